@@ -329,6 +329,21 @@ price, cooked = Price(), Cooked(); price.cents = price.tax = 2; Raw.n.__set__(co
             "(*was, price.twice) == (200, 200, 2, 600)"
         ),
     ),
+    "the index of a frame": (
+        (
+            "import pandas as pd\n"
+            "labelled = pd.DataFrame({'a': [1]}, ['x']); twin = labelled.copy()\n"
+            "column = pd.Series([1], ['y']); axes = labelled.index, labelled.columns, column.index"
+        ),
+        (
+            "for axis in axes: axis.name = 'n'\n"
+            "[o.name for o in (*labelled.axes, column.index, twin.index)] == ['n', 'n', 'n', None]"
+        ),
+    ),
+    "loggers and contexts": (
+        "import decimal, logging\nlogger, precision = logging.getLogger('l'), decimal.getcontext()",
+        "logger is logging.getLogger('l')",
+    ),
     "futures": ("from __future__ import annotations", "True\nunknown: Nope = 1\nTrue"),
 }
 DAMAGED = """
@@ -359,6 +374,7 @@ def test_notes_tell_what_has_changed_and_why(woken):
     assert woken.news.not_kept == (["numbers", "bad"] if woken.is_damaged else []), notes
     assert f"folder is now {woken.files.resolve()}." in notes
     assert "as a new import makes them: environ, path, stdout, table." in notes
+    assert "Set these up again: logger, precision." in notes
     assert ("numbers (TypeError: cannot pickle 'generator'" in notes) == woken.is_damaged
     assert ("bad (ValueError: invalid literal" in notes) == woken.is_damaged
 

@@ -91,6 +91,8 @@ class Lineage:
         # The cell may have waited for a thread that an earlier rollback has taken for needless.
         is_suspect = occasion == "timeout" and self._has_lost_threads
         self._has_lost_threads |= status.had_threads
+        if is_suspect:
+            self.news.add(News(explanations=[notes.MAY_HAVE_WAITED]))
         if status.misses_threads or status.has_stale_connections or is_suspect:
             self._move()
 

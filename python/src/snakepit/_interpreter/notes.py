@@ -18,6 +18,10 @@ NOT_MOVED: Final = (
     "The variables couldn't be copied into a new process, so thread pools and libraries that had "
     "threads may hang. Call reset if they do."
 )
+MAY_HAVE_WAITED: Final = (
+    "The cell may have waited for a library's thread that an earlier rollback has ended, so this "
+    "rollback copies the variables into a new process."
+)
 FOLDER_FULL: Final = (
     "The session's files have more than the {} bytes of sandbox_folder_size. Delete some before "
     "you write more, or the session loses its worker. Checkpoints lack the largest ones until then."
@@ -58,7 +62,7 @@ def of_news(news: News) -> list[str]:
     if news.is_restored:
         notes.append(
             "The variables are restored copies, so sets may have another order. "
-            "Settings inside modules are reset."
+            "Settings inside modules are reset, and what cells have registered with them."
         )
     if news.has_ended_background:
         notes.append("The threads and programs that earlier cells had started have been ended.")

@@ -10,6 +10,7 @@ import gc
 import importlib
 import inspect
 import pickle
+import sys
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -41,6 +42,10 @@ _GIVEN_UP: Final = "too many variables crash or hang when they are loaded"
 _WITHOUT_ATTRIBUTES: Final = (
     "Frames of these variables lack the attributes that cells have set on them, since one of "
     "those can't be saved: {}."
+)
+_SETTINGS: Final = (
+    "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
+    "Set these up again: {}."
 )
 _DEFAULT_CONNECTION: Final = (
     "The default connection of duckdb is a new one. The tables and views that duckdb.sql has made "
@@ -149,6 +154,7 @@ def unpack(packed: Packed, workspace: Workspace, blame: Blame, *, gives_up: bool
     missing = [name for name in header.names if name not in loaded]
     header.news.add(_not_kept({name: reasons.get(name, _GIVEN_UP) for name in missing}))
     header.news.add(_of_modules(items))
+    header.news.add(_of_settings(items))
     if header.surroundings.folder != str(workspace.folder):
         header.news.new_folder = cut(str(workspace.folder), 1024)
     return header.news
@@ -204,6 +210,14 @@ def _of_modules(items: dict[str, Any]) -> News:
             names.append(name)
     text = f"These belong to modules, and are as a new import makes them: {_listed(names)}."
     return News(explanations=[text] if names else [])
+
+
+def _of_settings(items: dict[str, Any]) -> News:
+    """Names the variables through which cells may have changed the settings of a module."""
+    places = ("logging", "Logger"), ("decimal", "Context")
+    kinds = tuple(getattr(sys.modules.get(module), name, ()) for module, name in places)
+    names = [name for name, value in items.items() if issubclass(type(value), kinds)]
+    return News(explanations=[_SETTINGS.format(_listed(names))] if names else [])
 
 
 def _listed(names: list[str]) -> str:

@@ -35,6 +35,7 @@ def _reduce_frame(frame: Any) -> Any:
     match reduced:
         case (make, arguments, {"_mgr": manager} as state, *rest):
             blocks = manager.blocks
+            manager.axes = list(frame._mgr.axes)  # noqa: SLF001  a variable may be its index
             reduced = make, arguments, {**attributes.added_to(frame), **state}, *rest
         case _:  # a subclass pickles itself in its own way
             blocks = frame._mgr.blocks  # noqa: SLF001
