@@ -344,6 +344,22 @@ price, cooked = Price(), Cooked(); price.cents = price.tax = 2; Raw.n.__set__(co
         "import decimal, logging\nlogger, precision = logging.getLogger('l'), decimal.getcontext()",
         "logger is logging.getLogger('l')",
     ),
+    "the order of subclasses, a path's attribute and a callback": (
+        """best = None
+import matplotlib.figure, pathlib
+class Root: pass
+class Early(Root): pass
+class Late(Root): pass
+class Marked(pathlib.PosixPath): pass
+best = Late(); marked = Marked('x'); marked.tag = 1
+left = matplotlib.figure.Figure().gca(); right = left.twinx()
+left.callbacks.connect('ylim_changed', lambda _: right.set_ylim(0, 99));""",
+        (
+            "left.set_ylim(0, 5); order = list(globals())\n"
+            "(Root.__subclasses__(), marked.tag, right.get_ylim()) == ([Early, Late], 1, (0, 99))"
+            " and order.index('best') < order.index('Root')"
+        ),
+    ),
     "futures": ("from __future__ import annotations", "True\nunknown: Nope = 1\nTrue"),
 }
 DAMAGED = """

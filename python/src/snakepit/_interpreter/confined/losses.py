@@ -38,12 +38,15 @@ def make_alias(name: str, value: object, parameters: tuple[object, ...]) -> Any:
 
 
 def _reduce_callbacks(registry: Any) -> Any:
-    """Lets a colour bar and an image go on following their limits and colours."""
+    """Keeps the cells' functions, and what lets a colour bar follow its image."""
     make, arguments, state, *_ = registry.__reduce_ex__(5)
-    for number, reference in registry.callbacks.get("changed", {}).items():
-        callback = reference()
-        if type(getattr(callback, "__self__", None)).__module__.startswith("matplotlib."):
-            state["callbacks"]["changed"][number] = callback
+    for signal, references in registry.callbacks.items():
+        for number, reference in references.items():
+            callback = reference()
+            owner = type(getattr(callback, "__self__", None)).__module__
+            is_of_cell = getattr(callback, "__module__", None) == "__main__"
+            if is_of_cell or (signal == "changed" and owner.startswith("matplotlib.")):
+                state["callbacks"][signal][number] = callback
     return make, arguments, state
 
 

@@ -50,7 +50,7 @@ def reduce(value: Any) -> Any:
     kind: Any = type(value)
     base = _base_of(kind)
     if base is None:
-        return _reduce_of_library(value) if _names_of_own(kind) else None
+        return _reduce_of_library(value) if _may_lose_attributes(kind) else None
     if base is object:
         return _reduce_without_value(value)
     make, arguments, *more = value.__reduce_ex__(5)
@@ -67,17 +67,25 @@ def reduce(value: Any) -> Any:
 
 
 @functools.cache
-def _names_of_own(kind: Any) -> frozenset[str]:
-    """Gives the names that own classes use, if a library's ``__reduce__`` may drop these."""
+def _may_lose_attributes(kind: Any) -> bool:
+    """Tells an own class whose objects a library's ``__reduce__`` pickles."""
     own = [base for base in kind.__mro__ if _is_own(base)]
     if not own or issubclass(kind, (*_LEFT_ALONE, enum.Enum)) or kind in copyreg.dispatch_table:
-        return frozenset()
+        return False
     is_plain = kind.__reduce__ is object.__reduce__ and kind.__reduce_ex__ is object.__reduce_ex__
-    if is_plain or any(not _OWN_WAYS.isdisjoint(vars(base)) for base in own):
-        return frozenset()
-    items = [item for base in own for item in vars(base).items()]
-    codes = [found.__code__ for _, found in items if type(found) is FunctionType]
-    return frozenset(name for name, _ in items).union(*(code.co_names for code in codes))
+    return not is_plain and all(_OWN_WAYS.isdisjoint(vars(base)) for base in own)
+
+
+@functools.cache
+def _names_of_library(kind: Any) -> set[str]:
+    """Gives the names that only a class's bases in libraries use. Their pickle sees to those."""
+    own: set[str] = set()
+    others: set[str] = set()
+    for base in kind.__mro__:
+        functions = [getattr(found, "fget", found) for found in vars(base).values()]
+        used = [found.__code__.co_names for found in functions if type(found) is FunctionType]
+        (own if _is_own(base) else others).update(vars(base), *used)
+    return others - own
 
 
 def _reduce_of_library(value: Any) -> Any:
@@ -85,7 +93,8 @@ def _reduce_of_library(value: Any) -> Any:
     kind: Any = type(value)
     if issubclass(kind, getattr(sys.modules.get("numpy"), "generic", ())):
         raise pickle.PicklingError("numpy would bring it back as an object of its base class")
-    own = {k: v for k, v in getattr(value, "__dict__", {}).items() if k in _names_of_own(kind)}
+    others = _names_of_library(kind)
+    own = {k: v for k, v in getattr(value, "__dict__", {}).items() if k not in others}
     reduced = picklers.reducer_of(kind)(value) if own else None
     if not isinstance(reduced, tuple):
         return None

@@ -113,8 +113,16 @@ def _unpicklable(
 
 def _dumped(dump: Callable[..., None], items: dict[str, Any], blame: Blame) -> Packed:
     sink = _Sink(blame)
-    dump(items, sink)
+    dump(dict(sorted(items.items(), key=lambda item: _rank(item[1]))), sink)
     return sink.packed
+
+
+def _rank(value: Any) -> tuple[int, ...]:
+    """Puts the cells' classes first, so that ``__subclasses__`` keeps its order."""
+    if not issubclass(type(value), type) or value.__module__ != "__main__":
+        return (1,)
+    siblings = type.__subclasses__(value.__bases__[0])
+    return 0, len(value.__mro__), [id(found) for found in siblings].index(id(value))
 
 
 class _Sink:
@@ -149,7 +157,8 @@ def unpack(packed: Packed, workspace: Workspace, blame: Blame, *, gives_up: bool
         with blame.attempt(), workspace.finder(header.surroundings) as finder:
             _import(header.surroundings.modules(), finder, blame)
             items, reasons = _loaded(packed, blame)
-    workspace.namespace.update(items)
+    in_order = {name: items[name] for name in header.names if name in items}
+    workspace.namespace.update(in_order | items)
     loaded = {cut(name, 256) for name in items}
     missing = [name for name in header.names if name not in loaded]
     header.news.add(_not_kept({name: reasons.get(name, _GIVEN_UP) for name in missing}))
