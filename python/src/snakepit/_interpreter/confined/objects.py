@@ -15,9 +15,8 @@ import pickle
 import sys
 from types import FunctionType, MemberDescriptorType
 from typing import Any, Final
-from weakref import WeakValueDictionary
 
-from snakepit._interpreter.confined import paths
+from snakepit._interpreter.confined import paths, singletons
 from snakepit._sessions.memory import picklers, wrappers
 from snakepit._sessions.memory.needs import ATOMS
 
@@ -57,7 +56,7 @@ def reduce(value: Any) -> Any:
     state, items = (*more, None, None)[:2]
     if make is not _NEW and make is not kind:
         return None
-    if make is _NEW and _is_of_module(value, base, arguments[1:]):
+    if make is _NEW and singletons.is_of_module(value, base, arguments[1:]):
         return None
     call = (base, kind, arguments[1:], False) if make is _NEW else (base, kind, arguments, True)
     state = state or object.__getstate__(value)  # Decimal and date leave the attributes out
@@ -106,7 +105,7 @@ def _reduce_without_value(value: Any) -> Any:
     kind: Any = type(value)
     is_plain = kind.__new__ is object.__new__ and not _intercepts(kind)
     has_own_hash = kind.__hash__ not in (None, object.__hash__)
-    if (is_plain and not has_own_hash) or _is_of_module(value, object, ()):
+    if (is_plain and not has_own_hash) or singletons.is_of_module(value, object, ()):
         return None
     make, arguments, state, *_ = value.__reduce_ex__(5)
     if _slots_of(kind) and not is_plain:
@@ -144,57 +143,6 @@ def _in_slots(value: Any) -> dict[str, Any]:
         with contextlib.suppress(AttributeError):  # it's empty
             found[name] = slot.__get__(value)
     return found
-
-
-def _is_of_module(value: object, base: type, arguments: tuple[Any, ...]) -> bool:
-    """Tells whether a module's ``__new__`` gives this very object, or needs to hear of each one.
-
-    A restore imports the module anew, so its singletons and tables must be made again.
-    """
-    kind: Any = type(value)
-    if not _has_maker_in_module(kind, base) or not _can_take(kind, len(arguments)):
-        return False
-    if base is not object and hasattr(kind.__new__, "cache_info"):
-        return True
-    defaults = _defaults_of_maker(kind)
-    held, tables = _holdings_of(kind)
-    if base is object and (not defaults or id(value) in held):
-        return True
-    given = arguments or defaults
-    with contextlib.suppress(Exception):  # an argument may have no hash
-        keys = kind, kind.__name__, *given[:1], given, (kind, *given)
-        return any(table.get(key) is value for table in tables for key in keys)
-    return False
-
-
-@functools.cache
-def _holdings_of(kind: Any) -> tuple[set[int], list[Any]]:
-    """Gives the ids of what a class and its module hold, and their tables."""
-    held = [found for base in kind.__mro__[:-1] for found in vars(base).values()]
-    module = sys.modules.get(kind.__module__) if kind.__module__ != "__main__" else None
-    around = [*held, *getattr(module, "__dict__", {}).values()]
-    return set(map(id, around)), [f for f in around if isinstance(f, dict | WeakValueDictionary)]
-
-
-@functools.cache
-def _has_maker_in_module(kind: Any, base: Any) -> bool:
-    below = kind.__mro__[: kind.__mro__.index(base)]
-    return any("__new__" in vars(found) and found.__module__ != "__main__" for found in below)
-
-
-@functools.cache
-def _can_take(kind: Any, count: int) -> bool:
-    try:
-        inspect.signature(kind.__new__).bind(kind, *range(count))
-    except (TypeError, ValueError):
-        return False
-    return True
-
-
-@functools.cache
-def _defaults_of_maker(kind: Any) -> tuple[Any, ...]:
-    """Gives one item for each parameter of ``__new__`` after the class."""
-    return tuple(p.default for p in inspect.signature(kind.__new__).parameters.values())[1:]
 
 
 @functools.cache
