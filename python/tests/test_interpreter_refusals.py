@@ -1,5 +1,6 @@
 """A result of builtin:interpreter says what the sandbox has refused or ignored."""
 
+import os
 import sys
 
 import pytest
@@ -82,6 +83,7 @@ def test_watched_functions_are_kept_as_those_of_their_module(landlocked):
 
 def test_restore_of_files_is_no_ignored_change_of_a_cell(landlocked):
     (landlocked.files / "kept").touch(0o700)
+    os.utime(landlocked.files / "kept", (5, 5))
     landlocked.sleep()
     assert not [note for note in landlocked.run("1").notes if "ignores" in note]
 

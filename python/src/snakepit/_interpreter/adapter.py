@@ -53,7 +53,6 @@ class Interpreter(Adapter, Keeper):
         kernels.start()
         for stream in kernels.outputs:
             stream.limit = min(self._max_output, stream.max_streamed)
-        self._folder_limit = kernels.folder_limit
         self._session = Session(kernels)
 
     @override
@@ -114,7 +113,7 @@ class Interpreter(Adapter, Keeper):
         if not call.request.session:
             text = "the call names no session, so no cell could read the file"
             raise errors.InvalidArgumentsError(text, hint=notes.NAME_A_SESSION)
-        self._session.ask(call, messages.PutFile(name, data, self._folder_limit), messages.Done)
+        self._session.ask(call, messages.PutFile(name, data), messages.Done)
         return FileEntry(name, len(data))
 
     @tool(cancel="cooperative", idempotent=True, read_only=True, title="Read a file")

@@ -24,6 +24,7 @@ MAX_HOST_CALL: Final = 32 << 20
 Count = Annotated[int, msgspec.Meta(ge=0, le=1 << 40)]
 Name = Annotated[str, msgspec.Meta(max_length=4096)]
 _Untold = Annotated[bytes, msgspec.Meta(max_length=1 << 20)]
+# Unlike Count it has no bound, since a program may write between two cells for ever.
 _Size = Annotated[int, msgspec.Meta(ge=0)]
 Files = Annotated[list[FileEntry], msgspec.Meta(max_length=MAX_NAMES)]
 
@@ -124,8 +125,6 @@ class PutFile(_Message):
 
     name: str
     content: bytes
-    folder_limit: int = 0
-    """How many bytes all files may have; 0 for no limit."""
 
 
 class GetFile(_Message):

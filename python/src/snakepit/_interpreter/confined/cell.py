@@ -7,25 +7,20 @@ import builtins
 import contextlib
 import contextvars
 import inspect
-import io
 import mmap
 import os
 import selectors
 import sys
-import traceback
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 import msgspec
-from typing_extensions import override
 
 from snakepit._interpreter import messages
-from snakepit._interpreter.confined import magics, moduleobjects, processes, source
+from snakepit._interpreter.confined import magics, moduleobjects, source, streams, tracebacks
 from snakepit._interpreter.confined.hostlink import Host, HostLink
 from snakepit._interpreter.confined.pictures import Pictures, text_of
 from snakepit._interpreter.confined.refusals import Refusals
 from snakepit._interpreter.plain import NotPlainError, TooLargeError, cut, plain
-from snakepit._interpreter.results import CellError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -36,7 +31,6 @@ if TYPE_CHECKING:
     from snakepit._interpreter.confined.openfiles import WriteBuffers
     from snakepit._interpreter.confined.workspace import Workspace
 
-_SDK: Final = f"{Path(__file__).parents[2]}/"
 _RESERVE: Final = 16 << 20
 
 
@@ -61,8 +55,7 @@ class Cells:
             input=_input,
             __magics__=magics,
         )
-        sys.stdout, sys.stderr = _unbuffered(1), _unbuffered(2)
-        vars(sys).update(__stdout__=sys.stdout, __stderr__=sys.stderr)
+        streams.replace()
         moduleobjects.note("sys")
         moduleobjects.note("builtins")
 
@@ -81,7 +74,7 @@ class Cells:
         if os.getpid() != pid:
             _end_fork(failure)
         if failure is not None and (request.console or not _is_clean_exit(failure)):
-            ended.error = _describe(failure, request.max_value)
+            ended.error = tracebacks.describe(failure, request.max_value)
             ended.must_roll_back = isinstance(failure, MemoryError)
         if self._refusals is not None:
             ended.notes += self._refusals.notes(failure)
@@ -92,7 +85,7 @@ class Cells:
             self._list_files(ended)
         if ended.error is not None and len(ended.error.traceback) > request.max_value:
             ended.left_out.append("The middle of the error is left out.")
-        _flush()
+        streams.flush()
         self._link.close()
         ended.left_out += self._pictures.take_left_out()
         return ended
@@ -105,7 +98,7 @@ class Cells:
         self, request: messages.Run, name: str, ended: messages.Ended
     ) -> BaseException | None:
         try:
-            _reopen_streams()
+            streams.reopen()
             code = request.code.replace("\r\n", "\n").replace("\r", "\n")
             self._workspace.add_source(name, code)
             cell = source.compile_cell(code, name, self._workspace.futures)
@@ -161,7 +154,7 @@ class Cells:
         try:
             self._pictures.show_open_figures()
         except Exception as e:  # noqa: BLE001  a figure is drawn only now
-            ended.error = ended.error or _describe(e, limit)
+            ended.error = ended.error or tracebacks.describe(e, limit)
 
     def _list_files(self, ended: messages.Ended) -> None:
         self._buffers.flush()
@@ -204,32 +197,6 @@ def _is_clean_exit(failure: BaseException) -> bool:
     return isinstance(failure, SystemExit) and failure.code in (None, 0)
 
 
-def _describe(failure: BaseException, limit: int) -> CellError:
-    described = traceback.TracebackException.from_exception(failure)
-    _keep_cell_frames(described)
-    try:
-        message = str(failure)
-    except Exception:  # noqa: BLE001  the cell's own class
-        message = "<the exception can't be shown>"
-    text = "".join(described.format())
-    return CellError(cut(type(failure).__name__, 128), cut(message, limit), cut(text, limit))
-
-
-def _keep_cell_frames(first: traceback.TracebackException) -> None:
-    """Removes the SDK's frames, and those of the compiler and the event loop before a cell's."""
-    if not any(frame.filename.startswith("<cell ") for frame in first.stack):
-        is_of_compiler = any(frame.filename == source.__file__ for frame in first.stack)
-        if is_of_compiler:
-            first.stack.clear()
-    while first.stack and first.stack[0].filename.startswith((_SDK, *asyncio.__path__)):
-        del first.stack[0]
-    waiting = [first]
-    while waiting:
-        found = waiting.pop()
-        found.stack[:] = [frame for frame in found.stack if not frame.filename.startswith(_SDK)]
-        waiting += filter(None, (found.__cause__, found.__context__, *(found.exceptions or ())))
-
-
 def _end_fork(failure: BaseException | None) -> NoReturn:
     """Ends a child that the cell has forked and that has reached the cell's end."""
     status = 0
@@ -238,58 +205,10 @@ def _end_fork(failure: BaseException | None) -> NoReturn:
     elif failure is not None:
         status = 1
         with contextlib.suppress(Exception):
-            sys.stderr.write(_describe(failure, 1 << 16).traceback)
-    _flush()
+            sys.stderr.write(tracebacks.describe(failure, 1 << 16).traceback)
+    streams.flush()
     os._exit(status & 0xFF)
 
 
 def _input(_prompt: object = "", /) -> NoReturn:
     raise EOFError("a cell has nobody to ask: put the value into the code")
-
-
-class _Unclosable(io.FileIO):
-    """Stays open for later cells, and for the loggers and libraries that hold it."""
-
-    @override
-    def close(self) -> None:
-        pass
-
-    @override
-    def write(self, data: Any, /) -> int:
-        """Goes on after a write that a signal has cut short, which a text stream wouldn't."""
-        rest = memoryview(data)
-        size = rest.nbytes
-        written = super().write(rest) or 0
-        while 0 < written < size:
-            more = super().write(rest.cast("B")[written:])
-            if not more:  # the cell has made the descriptor non-blocking
-                break
-            written += more
-        return written
-
-
-def _unbuffered(fd: int) -> io.TextIOWrapper:
-    """Makes a stream that loses nothing in a crash, and has no lock for a fork to find taken."""
-    file = _Unclosable(fd, "w", closefd=False)
-    return io.TextIOWrapper(file, "utf-8", "backslashreplace", write_through=True)
-
-
-def _reopen_streams() -> None:
-    for fd, name in enumerate(("stdout", "stderr"), 1):
-        for attribute in (name, f"__{name}__"):
-            if _is_unusable(getattr(sys, attribute, None)):
-                setattr(sys, attribute, _unbuffered(fd))
-
-
-def _is_unusable(stream: object) -> bool:
-    try:
-        return bool(getattr(stream, "closed", False))
-    except ValueError:  # its buffer is detached
-        return True
-
-
-def _flush() -> None:
-    for stream in (sys.stdout, sys.stderr):
-        with contextlib.suppress(Exception):  # the cell may have replaced it
-            stream.flush()
-    processes.libc.fflush(None)

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from snakepit._interpreter.confined.channel import Channel
+    from snakepit._interpreter.confined.reimports import Reimports
     from snakepit._interpreter.confined.standby import Standby
     from snakepit._interpreter.confined.workspace import Workspace
 
@@ -152,9 +153,11 @@ class Arrival:
     lost_files: list[str]
     blame: Blame
 
-    def unpack(self, workspace: Workspace, *, gives_up: bool) -> messages.News:
+    def unpack(
+        self, workspace: Workspace, reimports: Reimports, *, gives_up: bool
+    ) -> messages.News:
         """Fills an empty workspace."""
-        news = packing.unpack(self.packed, workspace, self.blame, gives_up=gives_up)
+        news = packing.unpack(self.packed, workspace, self.blame, reimports, gives_up=gives_up)
         if self.lost_files:
             news.add(messages.News(not_kept=self.lost_files, explanations=[_LOST_FILES]))
         return news

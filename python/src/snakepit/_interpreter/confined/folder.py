@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 from snakepit import errors
 from snakepit._interpreter.messages import MAX_LISTED
 from snakepit._interpreter.results import FileEntry
+from snakepit._sessions.memory import files
 from snakepit._sessions.memory.files import MIN_SIZE, OVERHEAD
 
 if TYPE_CHECKING:
@@ -68,8 +69,9 @@ class Folder:
         """Gives the name that a file had at the last scan, or ""."""
         return next((name for name, stamp in self._known.items() if stamp[1] == inode), "")
 
-    def put(self, name: str, content: bytes, limit: int) -> None:
-        """Writes a file, whole or not at all, if all files then fit into limit; 0 for none."""
+    def put(self, name: str, content: bytes) -> None:
+        """Writes a file, whole or not at all, if all files then fit into the folder's limit."""
+        limit = files.folder_limit
         if name.endswith("/"):
             text = f"{name!r} is the name of a folder"
             raise errors.InvalidArgumentsError(text, hint="name a file; its folders are made")

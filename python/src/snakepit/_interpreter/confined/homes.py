@@ -14,8 +14,10 @@ from typing import TYPE_CHECKING, Any, Final, Self
 
 import msgspec
 
+from snakepit._interpreter.confined import paths
+
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Callable, Collection, Iterator
 
 _working_folders: Final[dict[str, str]] = {}  # by the name of a module, at its import
 
@@ -68,13 +70,22 @@ def _folder_of(module: object) -> str | None:
 class Finder:
     """Takes part in the imports of a ``with`` block."""
 
-    def __init__(self, homes: dict[str, Home], installed: list[str]) -> None:
-        """Takes absolute paths."""
+    def __init__(
+        self, homes: dict[str, Home], installed: list[str], before_own: Callable[[str], None]
+    ) -> None:
+        """Takes absolute paths.
+
+        Args:
+            homes: by the names of the modules.
+            installed: the folders of the installed modules.
+            before_own: gets the name of each module in the session's folder before it runs.
+        """
+        self._before_own = before_own
         self._homes = homes
         self._installed = installed
 
     def __enter__(self) -> Self:
-        # Built-in modules go first, and so does the finder of reimports, which finds nothing.
+        # Built-in modules go first.
         sys.meta_path.insert(sys.meta_path.index(PathFinder), self)
         return self
 
@@ -84,14 +95,11 @@ class Finder:
 
     def find_spec(self, name: str, path: Any = None, _target: object = None, /) -> Any:
         """Gives None where the other finders will find the right file."""
-        if path is not None:
-            return None
-        if name in self._homes:
-            return PathFinder.find_spec(name, [self._homes[name].folder])
-        # The cells had the installed module, or none. A folder on sys.path may hide it by now.
-        installed = PathFinder.find_spec(name, self._installed)
-        now = None if installed is None else PathFinder.find_spec(name)
-        return installed if installed and now and now.origin != installed.origin else None
+        former = self._former_spec(name) if path is None else None
+        spec = former or PathFinder.find_spec(name, path)
+        if spec is not None and paths.below_folder(spec.origin or "") is not None:
+            self._before_own(name)
+        return former
 
     @contextlib.contextmanager
     def working_folder_of(self, module: str) -> Iterator[None]:
@@ -102,3 +110,11 @@ class Finder:
             return
         with contextlib.chdir(home.cwd):
             yield
+
+    def _former_spec(self, name: str) -> ModuleSpec | None:
+        if name in self._homes:
+            return PathFinder.find_spec(name, [self._homes[name].folder])
+        # The cells had the installed module, or none. A folder on sys.path may hide it by now.
+        installed = PathFinder.find_spec(name, self._installed)
+        now = None if installed is None else PathFinder.find_spec(name)
+        return installed if installed and now and now.origin != installed.origin else None

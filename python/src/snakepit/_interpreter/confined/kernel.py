@@ -129,8 +129,8 @@ class _Kernel:
 
     def _answer(self, request: messages.Order, fds: list[int]) -> messages.Reply:
         match request:
-            case messages.PutFile(name, content, folder_limit):
-                self._folder.put(name, content, folder_limit)
+            case messages.PutFile(name, content):
+                self._folder.put(name, content)
             case messages.GetFile(name, max_size):
                 return messages.Content(self._folder.get(name, max_size))
             case messages.ListFiles():
@@ -181,7 +181,7 @@ class _Kernel:
     def _unpack(self, *, gives_up: bool) -> messages.Unpacked:
         assert self._arrival is not None  # noqa: S101  the worker sends Read first
         with Reimports(self._folder, self._standby.buffers) as reimports:
-            news = self._arrival.unpack(self._workspace, gives_up=gives_up)
+            news = self._arrival.unpack(self._workspace, reimports, gives_up=gives_up)
         # They come first, since not_kept has the names of which the others tell.
         news.explanations = [*reimports.notes, *news.explanations][: messages.MAX_EXPLANATIONS]
         news.explanations = list(dict.fromkeys(news.explanations))

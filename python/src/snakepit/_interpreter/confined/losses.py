@@ -9,15 +9,17 @@ import sys
 import typing
 from typing import Any
 
+from snakepit._interpreter.confined.imported import class_of
+
 
 def reduce(value: Any) -> Any:
     """Gives None where an object's own way is right."""
     kind = type(value)
     if kind is typing.NewType or kind is getattr(typing, "TypeAliasType", None):
         return _reduce_alias(value)
-    if kind is _class("matplotlib.cbook", "CallbackRegistry"):
+    if kind is class_of("matplotlib.cbook", "CallbackRegistry"):
         return _reduce_callbacks(value)
-    if issubclass(kind, _class("PIL.Image", "Image")):
+    if issubclass(kind, class_of("PIL.Image", "Image")):
         return _reduce_image(value)
     return None
 
@@ -63,7 +65,3 @@ def fill_image(image: Any, parts: tuple[Any, list[int]]) -> None:
     state, palette = parts
     image.__setstate__(state)
     image.putpalette(palette, "RGBA")
-
-
-def _class(module: str, name: str) -> Any:
-    return getattr(sys.modules.get(module), name, ())

@@ -21,14 +21,12 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from typing_extensions import override
 
+from snakepit._interpreter.confined.expansion import expanded
 from snakepit._interpreter.confined.source import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-_FIELD: Final = re.compile(
-    r"\{\{|\}\}|\$\$|\$\{[^{}]*\}|\{(?P<code>[^{}]+)\}|\$(?P<name>\w+(?:\.\w+)*)"
-)
 # It finds quoted texts too, so that a # in them isn't taken for a comment.
 _COMMENT: Final = re.compile(r"""(\\.|'[^']*'|"(?:\\.|[^"\\])*")|(?:^|\s)#.*""")
 _TIMEIT_OPTION: Final = re.compile(r"-(?:([nrp]) *(\d+)|[qo]+)(?:\s+|$)")
@@ -62,7 +60,7 @@ def skip_install(line: str) -> None:
 
 def shell(command: str) -> None:
     """Runs ``!command``."""
-    line = _expanded(command, _names_of_caller())
+    line = expanded(command, _names_of_caller())
     try:
         sys.stdout.flush()
         fd = sys.stdout.fileno()
@@ -78,7 +76,7 @@ def shell(command: str) -> None:
 
 def shell_lines(command: str) -> list[str]:
     """Runs ``x = !command``, and gives the lines of its output."""
-    return _run(_expanded(command, _names_of_caller()), subprocess.PIPE).splitlines()
+    return _run(expanded(command, _names_of_caller()), subprocess.PIPE).splitlines()
 
 
 def script(program: str, line: str, body: str) -> None:
@@ -87,7 +85,7 @@ def script(program: str, line: str, body: str) -> None:
     parser.add_argument("--out")
     parser.add_argument("--err")
     parser.add_argument("--no-raise-error", action="store_true")
-    words = shlex.split(_expanded(_COMMENT.sub(r"\1", line), _names_of_caller()))
+    words = shlex.split(expanded(_COMMENT.sub(r"\1", line), _names_of_caller()))
     options, arguments = parser.parse_known_args(words)
     if not {"--bg", "--proc"}.isdisjoint(arguments):
         parser.error("use subprocess.Popen for a program in the background")
@@ -125,14 +123,14 @@ def write_file(line: str, body: str) -> None:
     rest = re.sub(r"^(-a|--append)\s+|\s+(-a|--append)$", "", line)
     if not rest or re.search(r"^-|\s--?\w+$", rest):
         raise UsageError("%%writefile takes a file's name, and -a to append")
-    name = _expanded(rest, _names_of_caller()).strip().strip("'\"")
+    name = expanded(rest, _names_of_caller()).strip().strip("'\"")
     with Path(name).expanduser().open("w" if rest == line else "a", encoding="utf-8") as file:
         file.write(body if body.endswith("\n") else body + "\n")
 
 
 def change_folder(line: str) -> None:
     """Runs ``%cd``."""
-    name = _expanded(re.sub(r"^-q\b\s*", "", line), _names_of_caller()).strip("'\"")
+    name = expanded(re.sub(r"^-q\b\s*", "", line), _names_of_caller()).strip("'\"")
     if name == "-" and not _last_folder:
         raise UsageError("%cd -: no earlier %cd is known; name the folder")
     here = []
@@ -216,38 +214,6 @@ def time_often(line: str, body: str | None = None) -> SimpleNamespace | None:
 def _names_of_caller() -> dict[str, Any]:
     frame = sys._getframe(2)  # noqa: SLF001  the cell's
     return {**frame.f_globals, **frame.f_locals}
-
-
-def _expanded(command: str, names: dict[str, Any]) -> str:
-    """Fills in ``{expression}`` and ``$variable``. If one fails, all are left to the shell."""
-
-    def fill(field: re.Match[str]) -> str:
-        if field["code"]:
-            code, conversion = field["code"], "s"
-            if code[-2:] in ("!r", "!s", "!a"):
-                code, conversion = code[:-2], code[-1]
-            return f"{{!{conversion}}}".format(eval(code, names))  # noqa: S307  the cell's own code
-        if field[0].startswith("${") and field[0][2:-1] not in names:
-            raise NameError(field[0])
-        is_quoted = command.count("'", 0, field.start()) % 2 == 1
-        if field["name"] and not is_quoted:
-            return _value_of(field["name"], names)
-        is_escape = field[0] == "$$" or (field[0] in ("{{", "}}") and "{{" in command)
-        return field[0][0] if is_escape else field[0]
-
-    try:
-        return _FIELD.sub(fill, command)
-    except Exception:  # noqa: BLE001  an expression may raise anything
-        return command
-
-
-def _value_of(path: str, names: dict[str, Any]) -> str:
-    """Follows attributes, as in ``$file.name``. What is none stays as text, as in ``$name.csv``."""
-    first, *rest = path.split(".")
-    value = names[first]
-    while rest and hasattr(value, rest[0]) and not callable(getattr(value, rest[0])):
-        value = getattr(value, rest.pop(0))
-    return ".".join([str(value), *rest])
 
 
 def _run(command: str, output: int) -> str:

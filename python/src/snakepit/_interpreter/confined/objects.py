@@ -17,19 +17,11 @@ from types import FunctionType, MemberDescriptorType
 from typing import Any, Final
 
 from snakepit._interpreter.confined import paths, singletons
-from snakepit._sessions.memory import picklers, wrappers
+from snakepit._interpreter.confined.imported import class_of
+from snakepit._sessions.memory import dicts, picklers, wrappers
 from snakepit._sessions.memory.needs import ATOMS
 
-_OWN_WAYS: Final = frozenset(
-    {
-        "__reduce__",
-        "__reduce_ex__",
-        "__getnewargs__",
-        "__getnewargs_ex__",
-        "__getstate__",
-        "__setstate__",
-    }
-)
+_OWN_WAYS: Final = frozenset({"__reduce_ex__", *dicts.HOOKS})
 # The classes of these modules pickle as a call with their value, or have no content at all.
 _OF_VALUES: Final = frozenset(
     {"builtins", "datetime", "decimal", "fractions", "collections"}
@@ -90,7 +82,7 @@ def _names_of_library(kind: Any) -> set[str]:
 def _reduce_of_library(value: Any) -> Any:
     """Adds the attributes of own classes to the pickle of their base."""
     kind: Any = type(value)
-    if issubclass(kind, getattr(sys.modules.get("numpy"), "generic", ())):
+    if issubclass(kind, class_of("numpy", "generic")):
         raise pickle.PicklingError("numpy would bring it back as an object of its base class")
     others = _names_of_library(kind)
     own = {k: v for k, v in getattr(value, "__dict__", {}).items() if k not in others}

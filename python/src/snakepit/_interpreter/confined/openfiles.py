@@ -45,10 +45,10 @@ class WriteBuffers:
         """Searches the heap for file objects only if a file was opened or closed.
 
         Returns:
-            What regular_files gives.
+            What files_and_folders gives.
         """
-        regular = regular_files()
-        inodes = {fd: inode for fd, (_, inode) in regular.items() if _access(fd) != os.O_RDONLY}
+        opened = files_and_folders()
+        inodes = {fd: inode for fd, (_, inode) in opened.items() if _access(fd) != os.O_RDONLY}
         if inodes != self._inodes or any(_descriptor(file()) is None for file in self._files):
             objects = gc.get_objects() if inodes else []
             files = [found for found in objects if issubclass(type(found), _BUFFERED)]
@@ -59,10 +59,10 @@ class WriteBuffers:
             if file is not None:
                 with contextlib.suppress(Exception):  # the cell that closes it gets the error
                     file.flush()
-        return regular
+        return opened
 
 
-def regular_files() -> dict[int, Identity]:
+def files_and_folders() -> dict[int, Identity]:
     """Gives the open regular files and folders by their descriptors. Both have a position."""
     kinds = stat.S_IFREG, stat.S_IFDIR
     return {fd: (s.st_dev, s.st_ino) for fd, s in _descriptors() if stat.S_IFMT(s.st_mode) in kinds}
@@ -85,12 +85,12 @@ def mapped_inodes() -> set[int]:
         return mappings.mapped_inodes()
     except PermissionError:  # Landlock hides the list from a kernel
         # Such a mapping needs a descriptor for both directions, and mmap and pyarrow keep theirs.
-        return {inode for fd, (_, inode) in regular_files().items() if _access(fd) == os.O_RDWR}
+        return {inode for fd, (_, inode) in files_and_folders().items() if _access(fd) == os.O_RDWR}
 
 
 def seek_writers_to_end(file: os.stat_result) -> bool:
     """Keeps later writes from covering a file's content; False if it isn't open for writing."""
-    fds = [fd for fd, found in regular_files().items() if found == (file.st_dev, file.st_ino)]
+    fds = [fd for fd, found in files_and_folders().items() if found == (file.st_dev, file.st_ino)]
     for fd in fds:
         if _access(fd) == os.O_WRONLY:
             os.lseek(fd, 0, os.SEEK_END)

@@ -10,7 +10,6 @@ import gc
 import importlib
 import inspect
 import pickle
-import sys
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -20,7 +19,7 @@ from typing_extensions import override
 
 from snakepit._interpreter.confined import attributes, moduleobjects, reducers
 from snakepit._interpreter.confined.blame import FATAL
-from snakepit._interpreter.confined.pieces import PieceReader
+from snakepit._interpreter.confined.imported import class_of
 from snakepit._interpreter.confined.salvage import Salvage
 from snakepit._interpreter.confined.workspace import Surroundings  # noqa: TC001  for msgspec
 from snakepit._interpreter.messages import MAX_EXPLANATIONS, MAX_NAMES, News
@@ -28,12 +27,14 @@ from snakepit._interpreter.plain import cut
 from snakepit._sessions.memory import image, picklers
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
 from snakepit._sessions.memory.memory import Memory
+from snakepit._sessions.memory.pieces import PieceReader
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._interpreter.confined.blame import Blame
     from snakepit._interpreter.confined.homes import Finder
+    from snakepit._interpreter.confined.reimports import Reimports
     from snakepit._interpreter.confined.workspace import Workspace
 
 # An import may take so many times as long as another step.
@@ -147,14 +148,16 @@ class _Sink:
         return len(view) < MIN_PART
 
 
-def unpack(packed: Packed, workspace: Workspace, blame: Blame, *, gives_up: bool) -> News:
+def unpack(
+    packed: Packed, workspace: Workspace, blame: Blame, reimports: Reimports, *, gives_up: bool
+) -> News:
     """Fills an empty workspace, and gives the news of the checkpoint and of this step."""
     header = msgspec.msgpack.decode(packed.header, type=_Header)
     workspace.adopt(header.surroundings)
     items: dict[str, Any] = {}
     reasons: dict[str, str] = {}
     if not gives_up:
-        with blame.attempt(), workspace.finder(header.surroundings) as finder:
+        with blame.attempt(), workspace.finder(header.surroundings, reimports.expect) as finder:
             _import(header.surroundings.modules(), finder, blame)
             items, reasons = _loaded(packed, blame)
     in_order = {name: items[name] for name in header.names if name in items}
@@ -185,10 +188,10 @@ def _loaded(packed: Packed, blame: Blame) -> tuple[dict[str, Any], dict[str, str
         image.uncount(piece)
     if blame.is_first:
         with contextlib.suppress(BaseException):
-            source = PieceReader(pieces, blame.progress, gives_views=True)
+            source = PieceReader(pieces, blame.progress)
             return _Unpickler(source, buffers=packed.buffers).load()[1], {}
         gc.collect()  # the half-built variables would count against limit_memory
-    source = PieceReader(pieces, lambda: None, gives_views=False)
+    source = PieceReader(pieces, gives_views=False)
     return Salvage(source, packed.buffers, blame).load()
 
 
@@ -223,8 +226,7 @@ def _of_modules(items: dict[str, Any]) -> News:
 
 def _of_settings(items: dict[str, Any]) -> News:
     """Names the variables through which cells may have changed the settings of a module."""
-    places = ("logging", "Logger"), ("decimal", "Context")
-    kinds = tuple(getattr(sys.modules.get(module), name, ()) for module, name in places)
+    kinds = class_of("logging", "Logger"), class_of("decimal", "Context")
     names = [name for name, value in items.items() if issubclass(type(value), kinds)]
     return News(explanations=[_SETTINGS.format(_listed(names))] if names else [])
 

@@ -15,6 +15,7 @@ import weakref
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import display
+from snakepit._interpreter.confined.imported import class_of
 from snakepit._interpreter.messages import MAX_PICTURE
 
 if TYPE_CHECKING:
@@ -62,8 +63,7 @@ class Pictures:
         """Shows each value: as a picture if it is one, else as printed text."""
         for value in values:
             if options.get("raw") and isinstance(value, dict):
-                picture = next((value[kind] for kind in _PICTURE_TYPES if kind in value), None)
-                if not self._send(_as_bytes(picture)):
+                if not self._send(_picture_in(value)):
                     sys.stdout.write(f"{value.get('text/plain', value)}\n")
                 continue
             if not self._show_for_now(value):
@@ -200,12 +200,16 @@ def _of_bundle(value: object) -> bytes | None:
     """Asks for the pictures alone. Widgets and charts that need a browser may fail at it."""
     with contextlib.suppress(Exception):
         bundle = _by_own_method(value, "_repr_mimebundle_", include=_PICTURE_TYPES, exclude=())
-        return _as_bytes(next((bundle[kind] for kind in _PICTURE_TYPES if kind in bundle), None))
+        return _picture_in(bundle)
     return None
 
 
+def _picture_in(bundle: dict[str, object]) -> bytes | None:
+    return _as_bytes(next((bundle[kind] for kind in _PICTURE_TYPES if kind in bundle), None))
+
+
 def _is_of(value: object, module: str, name: str) -> bool:
-    return isinstance(value, getattr(sys.modules.get(module), name, ()))
+    return isinstance(value, class_of(module, name))
 
 
 def _by_own_method(value: object, name: str, **options: object) -> Any:

@@ -7,12 +7,9 @@ from __future__ import annotations
 
 import contextlib
 import stat
-import sys
-from importlib.machinery import PathFinder
-from typing import TYPE_CHECKING, Any, Final, Self
+from typing import TYPE_CHECKING, Final, Self
 
-from snakepit._interpreter.confined import openfiles, paths
-from snakepit._interpreter.confined.homes import Finder
+from snakepit._interpreter.confined import openfiles
 from snakepit._interpreter.plain import cut
 
 if TYPE_CHECKING:
@@ -29,7 +26,7 @@ _CHANGED: Final = "That import has made, changed or removed these files, or has 
 
 
 class Reimports:
-    """Watches the imports of a ``with`` block, as a finder that finds nothing."""
+    """Puts files back at the end of a ``with`` block in which modules have run."""
 
     def __init__(self, folder: Folder, buffers: openfiles.WriteBuffers) -> None:
         """Takes a folder whose last scan has the files that are to stay."""
@@ -42,12 +39,9 @@ class Reimports:
         self._copies: dict[str, bytes] = {}
 
     def __enter__(self) -> Self:
-        sys.meta_path.insert(0, self)
         return self
 
     def __exit__(self, *_: object) -> None:
-        with contextlib.suppress(ValueError):  # a module has replaced the list
-            sys.meta_path.remove(self)
         if not self._modules:
             return
         self._buffers.flush()
@@ -57,13 +51,8 @@ class Reimports:
         if failed:
             self.notes.append(_CHANGED.format(cut(", ".join(map(repr, failed)), 1024)))
 
-    def find_spec(self, name: str, path: Any = None, _target: object = None, /) -> None:
-        """Notes a module in the session's folder, and leaves its import to the other finders."""
-        finders: list[Any] = [found for found in sys.meta_path if isinstance(found, Finder)]
-        specs = (finder.find_spec(name, path) for finder in (*finders, PathFinder))
-        spec = next(filter(None, specs), None)
-        if spec is None or paths.below_folder(spec.origin or "") is None:
-            return
+    def expect(self, name: str) -> None:
+        """Notes a module of the session's folder that is about to run."""
         if not self._modules:
             self._copy_files()
         self._modules[name] = None

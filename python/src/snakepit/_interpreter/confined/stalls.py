@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import threading
-import time
 from concurrent.futures import Future, wait
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeVar
+
+from snakepit._interpreter.confined import background
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -14,8 +15,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _INTERVAL: Final = 0.01
-# A thread that waits for a pool of threads uses less CPU time between two looks; in seconds.
-_IDLE: Final = 0.0005
+# A thread that waits for a pool of threads uses less CPU time between two looks; in nanoseconds.
+_IDLE: Final = 500_000
 # Each thread takes a part of limit_memory.
 _MAX_STALLED: Final = 8
 
@@ -47,9 +48,9 @@ class Caller:
 def _watch(function: Callable[[], T], looks: int) -> Future[T]:
     future: Future[T] = Future()
     threading.Thread(target=_run, args=(function, future), daemon=True).start()
-    used, idle_looks = _time_of_other_threads(), 0
+    used, idle_looks = background.time_of_other_threads()[0], 0
     while not wait([future], _INTERVAL).done:
-        before, used = used, _time_of_other_threads()
+        before, used = used, background.time_of_other_threads()[0]
         idle_looks = idle_looks + 1 if used - before < _IDLE else 0
         if idle_looks == looks:
             break
@@ -61,7 +62,3 @@ def _run(function: Callable[[], T], future: Future[T]) -> None:
         future.set_result(function())
     except BaseException as e:  # noqa: BLE001  the caller raises it
         future.set_exception(e)
-
-
-def _time_of_other_threads() -> float:
-    return time.process_time() - time.thread_time()

@@ -58,7 +58,7 @@ class Standby:
         self.takeover = takeover.Outcome()
         """What has become of the open files when this process took over."""
         self._folder = folder
-        self._inherited = openfiles.regular_files()  # other processes share their positions
+        self._inherited = openfiles.files_and_folders()  # other processes share their positions
         self._line = line
         self._pid = 0
         self._link: socket.socket | None = None
@@ -70,8 +70,8 @@ class Standby:
     def renew(self) -> None:
         """Replaces the standby by a fork of this moment. If no fork succeeds, the old one stays."""
         self._is_current = False
-        regular = self.buffers.flush()
-        fds = [fd for fd, identity in regular.items() if self._inherited.get(fd) != identity]
+        opened = self.buffers.flush()
+        fds = [fd for fd, identity in opened.items() if self._inherited.get(fd) != identity]
         with contextlib.suppress(OSError), reserve.in_use():
             while processes.IS_LINUX and not self._is_current:
                 self._fork(takeover.record(fds))

@@ -6,10 +6,10 @@ pandas lets frames share an array until one is written to, and a pickle has no r
 from __future__ import annotations
 
 import gc
-import sys
 from typing import Any, Final
 
 from snakepit._interpreter.confined import attributes, paths
+from snakepit._interpreter.confined.imported import class_of
 from snakepit._sessions.memory import tables
 
 _of_pandas: Final[dict[int, object]] = {}  # it keeps each array alive, and so its id
@@ -18,14 +18,14 @@ _of_pandas: Final[dict[int, object]] = {}  # it keeps each array alive, and so i
 def reduce(value: Any) -> Any:
     """Reduces a view, a frame, or what `paths` reduces. Gives None for all else."""
     kind = type(value)
-    if issubclass(kind, _class("pandas.core.generic", "NDFrame")):
+    if issubclass(kind, class_of("pandas.core.generic", "NDFrame")):
         return _reduce_frame(value)
-    if issubclass(kind, _class("pandas", "Index")):
+    if issubclass(kind, class_of("pandas", "Index")):
         _set_apart(vars(value).get("_data"))
     if id(value) in _of_pandas:
         return None if value.flags.writeable else paths.reduce(value)
     reduced = paths.reduce(value)
-    if reduced is None and kind is _class("numpy", "ndarray"):
+    if reduced is None and kind is class_of("numpy", "ndarray"):
         return _reduce_view(value)
     return reduced
 
@@ -46,11 +46,11 @@ def _reduce_frame(frame: Any) -> Any:
 
 def _set_apart(values: object) -> None:
     """Notes an array, or those that an extension array consists of."""
-    extension = _class("pandas.api.extensions", "ExtensionArray")
+    extension = class_of("pandas.api.extensions", "ExtensionArray")
     waiting, seen = [values], set()
     while waiting:
         found = waiting.pop()
-        if issubclass(type(found), _class("numpy", "ndarray")):
+        if issubclass(type(found), class_of("numpy", "ndarray")):
             _of_pandas[id(found)] = found
         elif issubclass(type(found), (dict, extension)) and id(found) not in seen:
             seen.add(id(found))
@@ -90,7 +90,3 @@ def _can_share(view: Any, whole: Any) -> bool:
     if whole.dtype.hasobject or view.dtype.hasobject:
         return bool(whole.dtype.kind == view.dtype.kind == "O")
     return bool(whole.dtype.isnative or whole.dtype.kind not in "mM")
-
-
-def _class(module: str, name: str) -> Any:
-    return getattr(sys.modules.get(module), name, ())

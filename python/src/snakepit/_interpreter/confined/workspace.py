@@ -11,7 +11,7 @@ import reprlib
 import sys
 import types
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -21,6 +21,9 @@ from snakepit._interpreter.confined.homes import Home
 from snakepit._interpreter.messages import MAX_LISTED
 from snakepit._interpreter.plain import cut
 from snakepit._interpreter.results import Variable
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 # The sources of the newest cells that define functions are kept for tracebacks; in characters.
 _MAX_SOURCES: Final = 1 << 20
@@ -129,13 +132,13 @@ class Workspace:
             found.homes[name] = Home(self._relative(home.folder), self._relative(home.cwd))
         return found
 
-    def finder(self, found: Surroundings) -> homes.Finder:
+    def finder(self, found: Surroundings, before_own: Callable[[str], None]) -> homes.Finder:
         """Gives the finder of a checkpoint's modules."""
         absolute = {
             name: Home(str(self.folder / home.folder), str(self.folder / home.cwd))
             for name, home in found.homes.items()
         }
-        return homes.Finder(absolute, self._installed)
+        return homes.Finder(absolute, self._installed, before_own)
 
     def adopt(self, found: Surroundings) -> None:
         """Takes a checkpoint's surroundings. The caller imports its modules."""

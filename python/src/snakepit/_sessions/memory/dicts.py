@@ -16,14 +16,14 @@ from typing import TYPE_CHECKING, Any, Final
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-# A class that has one of these pickles itself in its own way.
-_HOOKS: Final = (
+HOOKS: Final = (
     "__reduce__",
     "__getstate__",
     "__setstate__",
     "__getnewargs__",
     "__getnewargs_ex__",
 )
+"""A class that has one of these pickles itself in its own way."""
 _OF_ITEMS: Final = ("items", "__setitem__")
 
 
@@ -36,7 +36,7 @@ def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
     if is_inherited:
         return _reduce
     base = OrderedDict if issubclass(kind, OrderedDict) else dict
-    if kind is base or any(getattr(kind, n, None) is not getattr(base, n, None) for n in _HOOKS):
+    if kind is base or any(getattr(kind, n, None) is not getattr(base, n, None) for n in HOOKS):
         return None
     # A class that has both may undo in one what it does in the other.
     is_one_sided = sum(isinstance(getattr(kind, n), FunctionType) for n in _OF_ITEMS) == 1

@@ -146,8 +146,10 @@ class Files:
 
     def _fit_into_limit(self) -> None:
         """Leaves out the largest files beyond the limit. The host would kill their restore."""
+        if not folder_limit:
+            return
         excess = sum(max(entry.size, MIN_SIZE) for entry in self._entries) + OVERHEAD - folder_limit
-        if not folder_limit or excess <= 0:
+        if excess <= 0:
             return
         excess += OVERHEAD  # for what a new worker writes
         names = set()

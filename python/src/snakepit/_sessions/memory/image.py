@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
-import io
 import mmap
 import pickle
-from typing import TYPE_CHECKING, Any, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final
 
 from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.mappings import address_of
+from snakepit._sessions.memory.pieces import PieceReader
 from snakepit._sessions.memory.renaming import Renaming
 from snakepit._sessions.memory.unpickler import Unpickler
 
@@ -50,14 +48,14 @@ class Image:
     def unpickle(self) -> Memory:
         """Makes the memory. Its arrays use the image's buffers."""
         buffers = map(pickle.PickleBuffer, self._buffers)
-        return self._load(Unpickler(_View(self._pickle), buffers=buffers))
+        return self._load(Unpickler(PieceReader([self._pickle]), buffers=buffers))
 
     def unpickle_copy(self, renamed: Mapping[str, object]) -> Memory:
         """Makes a memory that shares nothing with the image."""
         copies = [allocate(len(buffer)) for buffer in self._buffers]
         for copy, buffer in zip(copies, self._buffers, strict=True):
             copy[:] = buffer
-        unpickler = Renaming(_View(self._pickle), buffers=map(pickle.PickleBuffer, copies))
+        unpickler = Renaming(PieceReader([self._pickle]), buffers=map(pickle.PickleBuffer, copies))
         unpickler.renamed = renamed
         return self._load(unpickler)
 
@@ -79,25 +77,6 @@ class Image:
             start, shift = end + size, shift + size
         yield self._pickle[start:]
         yield from payloads
-
-
-class _View(io.RawIOBase):
-    """Reads a memoryview as a file, without the copy that a BytesIO makes."""
-
-    def __init__(self, view: memoryview) -> None:
-        self._rest = view
-
-    @override
-    def read(self, size: int = -1, /) -> Any:
-        taken = self._rest if size < 0 else self._rest[:size]
-        self._rest = self._rest[len(taken) :]
-        return taken
-
-    @override
-    def readinto(self, buffer: Any, /) -> int:
-        taken = self.read(len(buffer))
-        buffer[: len(taken)] = taken
-        return len(taken)
 
 
 def allocate(size: int) -> memoryview:

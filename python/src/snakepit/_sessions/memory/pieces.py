@@ -16,7 +16,11 @@ class PieceReader(io.RawIOBase):
     """Has what an unpickler needs of a file."""
 
     def __init__(
-        self, pieces: list[memoryview], on_read: Callable[[], None], *, gives_views: bool
+        self,
+        pieces: list[memoryview],
+        on_read: Callable[[], None] = lambda: None,
+        *,
+        gives_views: bool = True,
     ) -> None:
         """With gives_views, read may give a view. Only the unpickler in C takes one for bytes."""
         self._pieces = deque(filter(len, pieces))
