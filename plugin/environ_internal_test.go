@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/specdigest"
 )
 
 // commandWith is a worker with variables of its own.
@@ -82,7 +83,7 @@ func TestAdapterArgumentsReachTheWorkerAndMakeItAnotherOne(t *testing.T) {
 	}
 	large := small
 	large.Settings.AdapterArgs = `{"name":"large"}`
-	if fingerprint(small) == fingerprint(large) || fingerprint(small) == fingerprint(commandWith(small.Command.Env...)) {
+	if specdigest.Of(small) == specdigest.Of(large) || specdigest.Of(small) == specdigest.Of(commandWith(small.Command.Env...)) {
 		t.Error("a host takes over workers that have other arguments")
 	}
 }

@@ -16,11 +16,11 @@ func TestAWorkerOfAnEarlierVersionIsKept(t *testing.T) {
 	now := former
 	now.Dir, now.Args, now.Former = "/srv", []string{"-c", "begin();run()", "/srv/tools.py"}, &former
 	if !startedBy(driver.Spec{Command: now}, old) {
-		t.Errorf("it's replaced; its former command is %s", fingerprint(driver.Spec{Command: former}))
+		t.Errorf("it's replaced; its former command is %s", specdigest.Of(driver.Spec{Command: former}))
 	}
 	elsewhere := now
 	elsewhere.Dir, elsewhere.Former = "/data", nil
-	for _, recorded := range []string{old, fingerprint(driver.Spec{Command: now})} {
+	for _, recorded := range []string{old, specdigest.Of(driver.Spec{Command: now})} {
 		if startedBy(driver.Spec{Command: elsewhere}, recorded) {
 			t.Errorf("%s is kept, though it runs in another folder than the one that was chosen", recorded)
 		}
@@ -30,7 +30,7 @@ func TestAWorkerOfAnEarlierVersionIsKept(t *testing.T) {
 func TestAWorkerWithTheDefaultOfThreadsIsKeptInBothDirections(t *testing.T) {
 	t.Parallel()
 	released := specdigest.AsReleased(driver.Spec{Settings: driver.WorkerSettings{Threads: 1}})
-	if !startedBy(driver.Spec{}, released) || fingerprint(driver.Spec{}) != released {
+	if !startedBy(driver.Spec{}, released) || specdigest.Of(driver.Spec{}) != released {
 		t.Error("an upgrade or a rollback would replace it")
 	}
 }

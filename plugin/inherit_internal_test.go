@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/snakepit-go/snakepit/internal/specdigest"
 )
 
 func TestWorkersInheritAllButWhatIsTheHostsOwn(t *testing.T) {
@@ -63,10 +65,10 @@ func TestPatternsSelectTheInheritedVariables(t *testing.T) {
 func TestANarrowerEnvironmentMakesAnotherWorker(t *testing.T) {
 	t.Parallel()
 	spec := commandWith("A=1")
-	same := fingerprint(spec)
+	same := specdigest.Of(spec)
 	narrowed := spec
 	narrowed.Command.Inherit = []string{}
-	if fingerprint(narrowed) == same {
+	if specdigest.Of(narrowed) == same {
 		t.Error("a worker that has inherited everything is taken for one that hasn't")
 	}
 }

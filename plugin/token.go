@@ -39,7 +39,7 @@ func randomHex(bytes int) string {
 // startedBy reports whether spec would start a process with the recorded fingerprint, or an earlier
 // version would have started such a process for spec.
 func startedBy(spec driver.Spec, recorded string) bool {
-	if recorded == fingerprint(spec) || recorded == specdigest.AsReleased(spec) {
+	if recorded == specdigest.Of(spec) || recorded == specdigest.AsReleased(spec) {
 		return true
 	}
 	former := spec.Command.Former
@@ -47,8 +47,5 @@ func startedBy(spec driver.Spec, recorded string) bool {
 		return false
 	}
 	spec.Command = *former
-	return recorded == fingerprint(spec) || recorded == specdigest.AsReleased(spec)
+	return recorded == specdigest.Of(spec) || recorded == specdigest.AsReleased(spec)
 }
-
-// fingerprint is equal for two specs that start the same worker.
-func fingerprint(spec driver.Spec) string { return specdigest.Of(spec) }

@@ -101,26 +101,40 @@ func (r *Reaper) keptFolder(from driver.Owner) (plugin.Estate, error) {
 	if err != nil {
 		return plugin.Estate{}, err
 	}
-	for _, base := range slices.Concat(r.Bases, r.basesOf(from)) {
-		for _, dir := range datadir.FoldersOf(base, row.Process.PID) {
-			if estate, kept := datadir.KeptIn(dir); kept && r.keepsWorkerOf(estate.Instance, from) {
-				return estate, nil
-			}
-		}
+	workers := r.workersOf(from)
+	if estate, kept := keptBelow(r.Bases, row.Process.PID, workers); kept {
+		return estate, nil
+	}
+	// Where a user has no runtime directory, each node has a base of its own, in its data directory.
+	if estate, kept := keptBelow(datadir.BasesOf(workers), row.Process.PID, workers); kept {
+		return estate, nil
 	}
 	return plugin.Estate{}, errNotKept
 }
 
-// basesOf returns the parents of the run folders in which an owner's workers live. Where a user has no runtime
-// directory, each node has its own, in its data directory.
-func (r *Reaper) basesOf(owner driver.Owner) []string {
+// workersOf returns the processes on this machine that are registered as an owner's workers.
+func (r *Reaper) workersOf(owner driver.Owner) []proc.ID {
 	var workers []proc.ID
 	for _, p := range r.Registry.Unverified(r.Machine) {
 		if p.Owner == owner {
 			workers = append(workers, identityOf(p.Process))
 		}
 	}
-	return datadir.BasesOf(workers)
+	return workers
+}
+
+// keptBelow finds a run folder of the dead host pid whose shim keeps one of the workers.
+// The run folder's lock alone doesn't prove whose it is: it has only a pid.
+func keptBelow(bases []string, pid int, workers []proc.ID) (plugin.Estate, bool) {
+	isWorker := func(o plugin.Orphan) bool { return slices.Contains(workers, proc.ID{PID: o.PID, Start: o.Start}) }
+	for _, base := range bases {
+		for _, dir := range datadir.FoldersOf(base, pid) {
+			if estate, kept := datadir.KeptIn(dir); kept && slices.ContainsFunc(plugin.Kept(estate.Instance), isWorker) {
+				return estate, true
+			}
+		}
+	}
+	return plugin.Estate{}, false
 }
 
 // deadMember finds the member that an owner was, if it ran on this machine and its
@@ -145,23 +159,6 @@ func (r *Reaper) deadMember(from driver.Owner) (cluster.Member, error) {
 		return m, nil
 	}
 	return cluster.Member{}, errors.New("the registry doesn't know it")
-}
-
-// keepsWorkerOf reports whether a live process of an instance is registered as a worker
-// of an owner. The run folder's lock alone doesn't prove that: it has only a pid.
-func (r *Reaper) keepsWorkerOf(instance string, of driver.Owner) bool {
-	recorded := map[driver.Process]bool{}
-	for _, p := range r.Registry.Unverified(r.Machine) {
-		if p.Owner == of {
-			recorded[p.Process] = true
-		}
-	}
-	for _, o := range plugin.Kept(instance) {
-		if recorded[driver.Process{PID: o.PID, StartTime: o.Start}] {
-			return true
-		}
-	}
-	return false
 }
 
 // awaitMoves returns once a lost owner owns no session, or after movesWait: a session
