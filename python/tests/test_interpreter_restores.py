@@ -593,3 +593,20 @@ s = df['a']; s.str.upper(); s.of = df; df.plot""")
         nb.sleep()
         check = "df.name, df._origin, df.attrs, s.name, s.of is df, s.str.upper()[0]"
         assert nb.value(check) == ["sales", [1], {"unit": "kg"}, "a", True, "X"]
+
+
+def test_attributes_that_a_cell_has_set_on_objects_that_pickle_themselves_are_kept():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import functools, io, random, types, uuid, numpy as np, pandas as pd, PIL.Image
+things = [
+    pd.Index([1]), pd.RangeIndex(2), pd.MultiIndex.from_tuples([(1, 2)]), pd.Timestamp(5),
+    pd.Timedelta(5), pd.Categorical(['a']), np.ma.array([1, 2], mask=[0, 1]), random.Random(1),
+    PIL.Image.new('RGBA', (1, 1)).convert('P'), functools.partial(max, 1), io.StringIO('a'),
+    types.SimpleNamespace(),
+]
+for thing in things: thing.remark = things
+odd = pd.Index([7]); odd.rows = (n for n in [])""")
+        nb.sleep()
+        result = nb.run("[thing.remark is things for thing in things], things[6].sum(), odd[0]")
+        assert (result.data, result.not_kept) == ([[True] * 12, 1, 7], [])
+        assert any(note.endswith("can't be saved: odd.") for note in result.notes)

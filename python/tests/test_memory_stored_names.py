@@ -35,6 +35,7 @@ OF_MEMORY = {
     "wrappers": {"make_cache": 2, "make_dispatcher": 0, "fill_dispatcher": 2, "make_descriptor": 2},
 }
 OF_INTERPRETER = {
+    "attributes": {"fill": 2},
     "classes": {"make_class": 3, "fill_class": 2},
     "hostlink": {"host_of_this_process": 0},
     "losses": {"make_alias": 3, "fill_image": 2},

@@ -28,7 +28,7 @@ _OF_VALUES: Final = frozenset(
     | {"abc", "collections.abc", "numbers", "typing"}
 )
 # Others have reducers of their own in a memory.
-_LEFT_ALONE: Final = (BaseException, dict, type, *wrappers.DESCRIPTORS)
+LEFT_ALONE: Final = (BaseException, dict, type, *wrappers.DESCRIPTORS)
 # Many objects may share a longer tuple, so it's looked at only once.
 _SHORT: Final = 16
 _NEW: Final = vars(copyreg)["__newobj__"]
@@ -60,22 +60,22 @@ def reduce(value: Any) -> Any:
 @functools.cache
 def _may_lose_attributes(kind: Any) -> bool:
     """Tells an own class whose objects a library's ``__reduce__`` pickles."""
-    own = [base for base in kind.__mro__ if _is_own(base)]
-    if not own or issubclass(kind, (*_LEFT_ALONE, enum.Enum)) or kind in copyreg.dispatch_table:
+    own = [base for base in kind.__mro__ if is_own(base)]
+    if not own or issubclass(kind, (*LEFT_ALONE, enum.Enum)) or kind in copyreg.dispatch_table:
         return False
     is_plain = kind.__reduce__ is object.__reduce__ and kind.__reduce_ex__ is object.__reduce_ex__
     return not is_plain and all(_OWN_WAYS.isdisjoint(vars(base)) for base in own)
 
 
 @functools.cache
-def _names_of_library(kind: Any) -> set[str]:
+def names_of_library(kind: Any) -> set[str]:
     """Gives the names that only a class's bases in libraries use. Their pickle sees to those."""
     own: set[str] = set()
     others: set[str] = set()
     for base in kind.__mro__:
         functions = [getattr(found, "fget", found) for found in vars(base).values()]
         used = [found.__code__.co_names for found in functions if type(found) is FunctionType]
-        (own if _is_own(base) else others).update(vars(base), *used)
+        (own if is_own(base) else others).update(vars(base), *used)
     return others - own
 
 
@@ -84,7 +84,7 @@ def _reduce_of_library(value: Any) -> Any:
     kind: Any = type(value)
     if issubclass(kind, class_of("numpy", "generic")):
         raise pickle.PicklingError("numpy would bring it back as an object of its base class")
-    others = _names_of_library(kind)
+    others = names_of_library(kind)
     own = {k: v for k, v in getattr(value, "__dict__", {}).items() if k not in others}
     reduced = picklers.reducer_of(kind)(value) if own else None
     if not isinstance(reduced, tuple):
@@ -140,13 +140,13 @@ def _in_slots(value: Any) -> dict[str, Any]:
 @functools.cache
 def _base_of(kind: Any) -> Any:
     """Gives the class that holds an object's value, or None if its pickle is right as it is."""
-    if not _is_own(kind) or issubclass(kind, _LEFT_ALONE) or kind in copyreg.dispatch_table:
+    if not is_own(kind) or issubclass(kind, LEFT_ALONE) or kind in copyreg.dispatch_table:
         return None
     holders = []
     for base in kind.__mro__[:-1]:
-        is_own, has_way = _is_own(base), not _OWN_WAYS.isdisjoint(vars(base))
-        is_holder = not is_own and (has_way or "__new__" in vars(base))
-        if (is_own and has_way) or (is_holder and base.__module__ not in _OF_VALUES):
+        is_ours, has_way = is_own(base), not _OWN_WAYS.isdisjoint(vars(base))
+        is_holder = not is_ours and (has_way or "__new__" in vars(base))
+        if (is_ours and has_way) or (is_holder and base.__module__ not in _OF_VALUES):
             return None
         if is_holder:
             holders.append(base)
@@ -155,7 +155,8 @@ def _base_of(kind: Any) -> Any:
     return object
 
 
-def _is_own(kind: type) -> bool:
+def is_own(kind: type) -> bool:
+    """Tells whether a cell or a module in the session's folder has defined a class."""
     file = getattr(sys.modules.get(str(kind.__module__)), "__file__", None)
     return kind.__module__ == "__main__" or paths.below_folder(str(file)) is not None
 

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 _IMPORT_STALLS: Final = 3
 _GIVEN_UP: Final = "too many variables crash or hang when they are loaded"
 _WITHOUT_ATTRIBUTES: Final = (
-    "Frames of these variables lack the attributes that cells have set on them, since one of "
+    "Objects of these variables lack the attributes that cells have set on them, since one of "
     "those can't be saved: {}."
 )
 _SETTINGS: Final = (

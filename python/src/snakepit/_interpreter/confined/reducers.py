@@ -20,6 +20,7 @@ from typing import Any, Final
 from typing_extensions import override
 
 from snakepit._interpreter.confined import (
+    attributes,
     classes,
     losses,
     moduleobjects,
@@ -83,7 +84,7 @@ def pickler_class() -> Any:
         if kind is types.ModuleType:
             _refuse_unnamed(value)
         reduced = views.reduce(value) or objects.reduce(value) or losses.reduce(value)
-        return reduced or inherited(self, value)
+        return attributes.reduce(value, reduced) or inherited(self, value)
 
     body = {"reducer_override": reducer_override, "persistent_id": staticmethod(_stand_in)}
     return type("VariablePickler", (base,), {**body, "unfinished": ()})
