@@ -184,13 +184,13 @@ clean: ## Remove what was built, but for the tools in .bin
 ## What the above stand on
 
 # The tests import a small part of these packages, so pip doesn't compile them all in advance.
-# One import compiles the large ones, which several tests would otherwise do at once.
+# One import compiles the large ones. Several tests would otherwise do that at once, and sandboxes each time.
 .PHONY: dev
 dev: $(VENV)/.dev ## Install what the Python linters and tests need into .venv
 
 $(VENV)/.dev: $(VENV)/.ready python/requirements-dev.txt
 	@.ci/step "installing what Python's linters and tests need" .ci/python install $(VENV) --no-compile -r python/requirements-dev.txt
-	@$(VENV)/bin/python -c 'import hypothesis, pandas, polars, pydantic, pytest'
+	@$(VENV)/bin/python -c 'import hypothesis, matplotlib.pyplot, pandas, polars, pydantic, pytest, sympy'
 	@touch $@
 
 $(abspath .)/.venv-%/.dev: python/pyproject.toml python/requirements-dev.txt
