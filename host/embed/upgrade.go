@@ -71,7 +71,7 @@ func (h *Host) outdatedPools(next *upgrade.Successor) (pools []string) {
 	return pools
 }
 
-// digestOf is a word of upgrade.Inheritance.Pools. It's short, since all must fit into one read.
+// digestOf is a word of upgrade.Inheritance.Pools.
 func digestOf(p host.PoolConfig) string {
 	sum := sha256.Sum256([]byte(p.Name + " " + specdigest.Of(host.Spec{Command: p.Command, Settings: p.Settings})))
 	return hex.EncodeToString(sum[:6])

@@ -16,6 +16,8 @@ const (
 	// poolsPrefix begins the line after that one, also in the same write. Its further words are the digests of the
 	// successor's pools. An older predecessor ignores the line.
 	poolsPrefix = "pools"
+	// maxPoolsLine is room for some 80,000 pools, in bytes.
+	maxPoolsLine = 1 << 20
 	// unstatedRules is the newest version that a program without that line knows.
 	unstatedRules = 4
 	// buildingPrefix and a pool's name are the line that a successor sends every buildingEvery while

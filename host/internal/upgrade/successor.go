@@ -137,15 +137,19 @@ func statedRules(lines *bufio.Reader) (rules uint32) {
 	return rules
 }
 
-// statedPools reads the line of poolsPrefix, if the whole of it has arrived.
+// statedPools reads the line of poolsPrefix. It waits only for the rest of a line that has begun.
 func statedPools(lines *bufio.Reader) []string {
 	arrived, _ := lines.Peek(lines.Buffered()) // they are in the buffer
-	for line := range strings.Lines(string(arrived)) {
-		if words := strings.Fields(line); strings.HasSuffix(line, "\n") && len(words) > 0 && words[0] == poolsPrefix {
-			return words[1:]
-		}
+	rules, _, hasBegun := strings.Cut(string(arrived), "\n"+poolsPrefix)
+	if !hasBegun {
+		return nil
 	}
-	return nil
+	_, _ = lines.Discard(len(rules) + 1) // as above
+	line, err := bufio.NewReader(io.LimitReader(lines, maxPoolsLine)).ReadString('\n')
+	if err != nil {
+		return nil
+	}
+	return strings.Fields(line)[1:]
 }
 
 // awaitBuilt waits for builtLine.

@@ -98,13 +98,19 @@ func TestASuccessorMustKnowTheRulesOfTheRegistry(t *testing.T) {
 
 func TestASuccessorLacksAPoolOnlyIfItHasStatedItsOwn(t *testing.T) {
 	t.Parallel()
-	for lines, lacks := range map[string]bool{"": false, "pools a b\n": false, "pools a": false, "pools a\n": true, "pools\n": true} {
+	many := "pools" + strings.Repeat(" a", 30_000)
+	for lines, lacks := range map[string]bool{
+		"": false, "pools a b\n": false, "pools a": false, "pools a\n": true, "pools\n": true, many + "\n": true, many + " b\n": false,
+	} {
 		ours, theirs := net.Pipe()
 		var successor sync.WaitGroup
-		successor.Go(func() { _, _ = io.WriteString(theirs, preparedLine+"rules 7\n"+lines) })
+		successor.Go(func() {
+			_, _ = io.WriteString(theirs, preparedLine+"rules 7\n"+lines)
+			_ = theirs.Close()
+		})
 		s := &Successor{control: ours}
 		if err := errors.Join(s.awaitPrepared(t.Context()), ours.Close()); err != nil || s.Lacks("b") != lacks {
-			t.Errorf("%q: lacks %v, %v", lines, s.Lacks("b"), err)
+			t.Errorf("%.40q: lacks %v, %v", lines, s.Lacks("b"), err)
 		}
 		successor.Wait()
 	}
