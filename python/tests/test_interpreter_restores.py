@@ -13,6 +13,21 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has 
 
 # A cell before the checkpoint, and an expression that is true after it.
 CASES = {
+    "labels that lead to a frame with the same index": (
+        (
+            "import pandas as pd\nclass Label: pass\n"
+            "tagged_frame = pd.DataFrame({'a': [1]}, index=[Label()])\n"
+            "tagged_frame.index[0].table = pd.DataFrame({'b': [3]}, index=tagged_frame.index)"
+        ),
+        "tagged_frame.index[0].table.b.tolist() == [3]",
+    ),
+    "added attributes that a library mentions, or that need their owner's hash": (
+        (
+            "import pandas as pd, PIL.Image\nphoto = PIL.Image.new('L', (1, 1)); photo.name = 'p'\n"
+            "grades = pd.CategoricalDtype(['a']); grades.labels = {grades: 'x'}"
+        ),
+        "photo.name == 'p' and grades.labels[grades] == 'x'",
+    ),
     "enums": (ENUMS, " and ".join(TRUE_OF_ENUMS)),
     "objects that need globals": (BUILT, " and ".join(TRUE_OF_BUILT)),
     "a class whose module isn't imported": (
@@ -610,3 +625,44 @@ odd = pd.Index([7]); odd.rows = (n for n in [])""")
         result = nb.run("[thing.remark is things for thing in things], things[6].sum(), odd[0]")
         assert (result.data, result.not_kept) == ([[True] * 12, 1, 7], [])
         assert any(note.endswith("can't be saved: odd.") for note in result.notes)
+
+
+def test_extras_that_cannot_be_saved_cost_no_object():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import random, threading, matplotlib.figure
+class Dice(random.Random):
+    def __init__(self, seed=0): super().__init__(seed); self.sides = 6
+dice = Dice(); dice.lock = threading.Lock()
+axes = matplotlib.figure.Figure().gca()
+axes.callbacks.connect('xlim_changed', lambda _, lock=dice.lock: None)""")
+        nb.sleep()
+        result = nb.run("dice.sides, hasattr(dice, 'lock'), axes.set_xlim(1, 2)")
+        assert (result.data, result.not_kept) == ([6, False, [1, 2]], [])
+        assert any(note.endswith("can't be saved: dice, axes.") for note in result.notes)
+
+
+def test_own_modules_run_again_in_their_order():
+    with notebook(LANDLOCK) as nb:
+        nb.call("put_file", name="pkg/__init__.py", text="")
+        nb.call("put_file", name="pkg/config.py", text="import os; os.environ['RATE'] = '5'")
+        nb.call("put_file", name="calc.py", text="import os; RATE = os.environ.get('RATE')")
+        nb.value("from pkg import config\nimport calc")
+        for _ in range(2):
+            nb.sleep()
+            assert nb.value("calc.RATE") == "5"
+
+
+@pytest.mark.parametrize("cache", ["cache", "lru_cache(8)"])
+def test_cached_constructor_of_a_module_converts_no_value_twice(cache):
+    module = f"""import functools
+class Kelvin(float):
+    @functools.{cache}
+    def __new__(cls, celsius): return super().__new__(cls, celsius + 273)
+class Code(int):
+    @functools.{cache}
+    def __new__(cls, number): return super().__new__(cls, number)"""
+    with notebook(LANDLOCK) as nb:
+        nb.call("put_file", name="units.py", text=module)
+        nb.value("from units import *; warm, code = Kelvin(1), Code(7)")
+        nb.sleep()
+        assert nb.value("float(warm), code is Code(7)") == [274, True]

@@ -1,7 +1,6 @@
 """Keeps the attributes that cells set on the objects of libraries, as by ``frame.name = "sales"``.
 
-A class that pickles itself often leaves them out. One that can't be pickled mustn't cost its
-object. Checkpoints name the function fill.
+A class that pickles itself often leaves them out. Checkpoints name the function fill.
 """
 
 from __future__ import annotations
@@ -10,30 +9,12 @@ import copyreg
 import enum
 import functools
 import sys
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any
 
-from snakepit._interpreter.confined import objects
+from snakepit._interpreter.confined import extras, objects
+from snakepit._interpreter.confined.deferred import Call
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._sessions.memory import picklers
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-
-@dataclass(slots=True)
-class _Trial:
-    """The dicts keep each object alive, and so its id."""
-
-    seen: dict[int, object] = field(default_factory=dict)
-    """The objects with added attributes in the variable that is being tried."""
-    is_bare: bool = False
-    """This try leaves out all added attributes."""
-    bare: dict[int, object] = field(default_factory=dict)
-    """The objects that all further pickles have without them."""
-
-
-_trial: Final = _Trial()
 
 
 def added_to(frame: Any) -> dict[str, Any]:
@@ -46,7 +27,7 @@ def added_to(frame: Any) -> dict[str, Any]:
     own = {"_attrs", *getattr(kind, "_internal_names_set", ())}
     base = next(base for base in kind.__mro__ if base.__module__.partition(".")[0] == "pandas")
     added = {k: v for k, v in vars(frame).items() if k not in own and not hasattr(base, k)}
-    return _on_trial(frame, added)
+    return extras.to_pickle(frame, added)
 
 
 def reduce(value: Any, reduced: Any) -> Any:
@@ -59,9 +40,9 @@ def reduce(value: Any, reduced: Any) -> Any:
     kind: Any = type(value)
     if not _may_drop_attributes(kind):
         return reduced
-    known = objects.names_of_library(kind)
     present = object.__getattribute__(value, "__dict__")
-    added = {k: v for k, v in present.items() if k not in known and not str(k).startswith("_")}
+    public = [name for name in present if not str(name).startswith("_")]
+    added = {name: present[name] for name in public if not objects.setters_of(kind, name)}
     if not added:
         return reduced
     reduced = reduced or picklers.reducer_of(kind)(value)
@@ -69,47 +50,20 @@ def reduce(value: Any, reduced: Any) -> Any:
         return reduced
     make, arguments, state, items, pairs, setter = (*reduced, None, None, None, None)[:6]
     carried = _keys_in((arguments, state), depth=3)
-    missing = _on_trial(value, {k: v for k, v in added.items() if k not in carried})
-    return (make, arguments, (state, setter, missing), items, pairs, fill) if missing else reduced
+    missing = extras.to_pickle(value, {k: v for k, v in added.items() if k not in carried})
+    if not missing:
+        return reduced
+    # The object gets its state first, since an attribute may need its hash.
+    with_state = Call(objects.fill_with_own, value, (state, setter, {}))
+    return make, arguments, (with_state, missing), items, pairs, fill
 
 
-def fill(made: Any, parts: tuple[Any, Any, dict[str, Any]]) -> None:
-    """Sets an object's state, and then the attributes that its library hasn't made again."""
-    state, setter, added = parts
-    objects.fill_with_own(made, (state, setter, {}))
+def fill(made: Any, parts: tuple[None, dict[str, Any]]) -> None:
+    """Sets the attributes that an object's library hasn't made again."""
+    _, added = parts
     present = object.__getattribute__(made, "__dict__")
     for name, value in added.items():
         present.setdefault(name, value)
-
-
-def are_left_out_of(dump: Callable[[], object]) -> bool:
-    """Runs a pickle, and again without the added attributes if it fails with them.
-
-    If only that succeeds, all later pickles leave out the attributes of these objects.
-    """
-    _trial.seen.clear()
-    try:
-        dump()
-    except Exception:
-        if not _trial.seen:
-            raise
-    else:
-        return False
-    _trial.is_bare = True
-    try:
-        dump()
-    finally:
-        _trial.is_bare = False
-    _trial.bare.update(_trial.seen)
-    return True
-
-
-def _on_trial(value: object, added: dict[str, Any]) -> dict[str, Any]:
-    """Gives those of an object's added attributes that the present pickle is to have."""
-    if not added or id(value) in _trial.bare:
-        return {}
-    _trial.seen[id(value)] = value
-    return {} if _trial.is_bare else added
 
 
 @functools.cache

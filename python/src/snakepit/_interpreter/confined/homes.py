@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
 
 _working_folders: Final[dict[str, str]] = {}  # by the name of a module, at its import
+_begun: Final[dict[str, None]] = {}  # the modules in the order in which their imports began
 
 
 class Home(msgspec.Struct, array_like=True):
@@ -31,9 +32,10 @@ class Home(msgspec.Struct, array_like=True):
 
 
 class _Watcher:
-    """Notes the working folder at the start of each import, as a finder that finds nothing."""
+    """Notes the start of each import and its working folder, as a finder that finds nothing."""
 
     def find_spec(self, name: str, path: Any = None, _target: object = None, /) -> None:
+        _begun[name] = None
         if path is None:
             with contextlib.suppress(OSError):  # the folder is removed
                 _working_folders[name] = str(Path.cwd())
@@ -52,6 +54,16 @@ def find(installed: Collection[str]) -> dict[str, Home]:
         if folder is not None and folder not in installed:
             found[name] = Home(folder, cwd)
     return found
+
+
+def in_order(named: Collection[str], packages: Collection[str]) -> list[str]:
+    """Gives those of the named modules and of the packages' modules that are imported.
+
+    They are in the order of their imports, since one may set up what the next one reads.
+    """
+    names = [name for name in named if name not in _begun]  # the forkserver has imported them
+    names += [name for name in _begun if name in named or name.partition(".")[0] in packages]
+    return [name for name in names if name in sys.modules]
 
 
 def _folder_of(module: object) -> str | None:

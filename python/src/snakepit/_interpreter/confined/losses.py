@@ -9,6 +9,7 @@ import sys
 import typing
 from typing import Any
 
+from snakepit._interpreter.confined import extras
 from snakepit._interpreter.confined.imported import class_of
 
 
@@ -42,13 +43,17 @@ def make_alias(name: str, value: object, parameters: tuple[object, ...]) -> Any:
 def _reduce_callbacks(registry: Any) -> Any:
     """Keeps the cells' functions, and what lets a colour bar follow its image."""
     make, arguments, state, *_ = registry.__reduce_ex__(5)
+    of_cells = {}
     for signal, references in registry.callbacks.items():
         for number, reference in references.items():
             callback = reference()
             owner = type(getattr(callback, "__self__", None)).__module__
-            is_of_cell = getattr(callback, "__module__", None) == "__main__"
-            if is_of_cell or (signal == "changed" and owner.startswith("matplotlib.")):
+            if getattr(callback, "__module__", None) == "__main__":
+                of_cells[signal, number] = callback
+            elif signal == "changed" and owner.startswith("matplotlib."):
                 state["callbacks"][signal][number] = callback
+    for (signal, number), callback in extras.to_pickle(registry, of_cells).items():
+        state["callbacks"][signal][number] = callback
     return make, arguments, state
 
 

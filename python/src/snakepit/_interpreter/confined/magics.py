@@ -6,6 +6,7 @@ import argparse
 import ast
 import contextlib
 import inspect
+import io
 import os
 import re
 import shlex
@@ -61,17 +62,24 @@ def skip_install(line: str) -> None:
 def shell(command: str) -> None:
     """Runs ``!command``."""
     line = expanded(command, _names_of_caller())
-    try:
-        sys.stdout.flush()
-        fd = sys.stdout.fileno()
-    except (AttributeError, OSError, ValueError):  # as under redirect_stdout
-        # Unlike a pipe, a file needs no wait for the programs in the background.
-        with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as file:
-            _run(line, file.fileno())
-            file.seek(0)
-            shutil.copyfileobj(file, sys.stdout)
-    else:
+    fd = _descriptor_of(sys.stdout)
+    if fd is not None:
         _run(line, fd)
+        return
+    # Unlike a pipe, a file needs no wait for the programs in the background.
+    with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace", newline="") as file:
+        _run(line, file.fileno())
+        file.seek(0)
+        shutil.copyfileobj(file, sys.stdout)
+
+
+def _descriptor_of(stream: object) -> int | None:
+    """Gives None if the text must go through the stream, as under redirect_stdout or a tee."""
+    if type(stream) is io.TextIOWrapper:
+        with contextlib.suppress(OSError, ValueError):
+            stream.flush()
+            return stream.fileno()
+    return None
 
 
 def shell_lines(command: str) -> list[str]:

@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import contextlib
 import copyreg
+import dis
 import enum
 import functools
 import inspect
 import pickle
 import sys
-from types import FunctionType, MemberDescriptorType
+from types import CodeType, FunctionType, MemberDescriptorType
 from typing import Any, Final
 
-from snakepit._interpreter.confined import paths, singletons
+from snakepit._interpreter.confined import extras, paths, singletons
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._sessions.memory import dicts, picklers, wrappers
 from snakepit._sessions.memory.needs import ATOMS
@@ -68,15 +69,21 @@ def _may_lose_attributes(kind: Any) -> bool:
 
 
 @functools.cache
-def names_of_library(kind: Any) -> set[str]:
-    """Gives the names that only a class's bases in libraries use. Their pickle sees to those."""
-    own: set[str] = set()
-    others: set[str] = set()
-    for base in kind.__mro__:
-        functions = [getattr(found, "fget", found) for found in vars(base).values()]
-        used = [found.__code__.co_names for found in functions if type(found) is FunctionType]
-        (own if is_own(base) else others).update(vars(base), *used)
-    return others - own
+def setters_of(kind: Any, name: str) -> list[type]:
+    """Gives the bases of a class that have an attribute, or whose methods assign to it."""
+    return [base for base in kind.__mro__ if name in vars(base) or _assigns(base, name)]
+
+
+def _assigns(kind: type, name: str) -> bool:
+    codes = [code for code in _methods_of(kind) if name in code.co_names]
+    steps = (step for code in codes for step in dis.get_instructions(code))
+    return any(step.opname == "STORE_ATTR" and step.argval == name for step in steps)
+
+
+@functools.cache
+def _methods_of(kind: Any) -> list[CodeType]:
+    functions = [getattr(found, "fget", found) for found in vars(kind).values()]
+    return [found.__code__ for found in functions if type(found) is FunctionType]
 
 
 def _reduce_of_library(value: Any) -> Any:
@@ -84,8 +91,9 @@ def _reduce_of_library(value: Any) -> Any:
     kind: Any = type(value)
     if issubclass(kind, class_of("numpy", "generic")):
         raise pickle.PicklingError("numpy would bring it back as an object of its base class")
-    others = names_of_library(kind)
-    own = {k: v for k, v in getattr(value, "__dict__", {}).items() if k not in others}
+    present = getattr(value, "__dict__", {})
+    added = extras.to_pickle(value, {k: v for k, v in present.items() if not setters_of(kind, k)})
+    own = {k: v for k, v in present.items() if k in added or any(map(is_own, setters_of(kind, k)))}
     reduced = picklers.reducer_of(kind)(value) if own else None
     if not isinstance(reduced, tuple):
         return None

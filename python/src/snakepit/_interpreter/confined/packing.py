@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from typing_extensions import override
 
-from snakepit._interpreter.confined import attributes, moduleobjects, reducers
+from snakepit._interpreter.confined import extras, moduleobjects, reducers
 from snakepit._interpreter.confined.blame import FATAL
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._interpreter.confined.salvage import Salvage
@@ -40,9 +40,9 @@ if TYPE_CHECKING:
 # An import may take so many times as long as another step.
 _IMPORT_STALLS: Final = 3
 _GIVEN_UP: Final = "too many variables crash or hang when they are loaded"
-_WITHOUT_ATTRIBUTES: Final = (
-    "Objects of these variables lack the attributes that cells have set on them, since one of "
-    "those can't be saved: {}."
+_WITHOUT_EXTRAS: Final = (
+    "Objects of these variables lack the attributes and callbacks that cells have set on them, "
+    "since one of those can't be saved: {}."
 )
 _SETTINGS: Final = (
     "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
@@ -95,20 +95,20 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
 def _unpicklable(
     dump: Callable[..., None], items: dict[str, Any], blame: Blame, news: News
 ) -> dict[str, str]:
-    """Gives the variables that fail on their own, with the reasons. Tells of lost attributes."""
+    """Gives the variables that fail on their own, with the reasons. Tells of lost extras."""
     reasons, bare = {}, []
     for step, (name, value) in enumerate(items.items(), 1):
         if not blame.begin(step):
             reasons[name] = FATAL
             continue
         try:
-            if attributes.are_left_out_of(partial(_dumped, dump, {name: value}, blame)):
+            if extras.are_left_out_of(partial(_dumped, dump, {name: value}, blame)):
                 bare.append(name)
         except BaseException as e:  # noqa: BLE001  a variable's own code may raise anything
             reasons[name] = picklers.reason_of(e)
     blame.end_step()
     if bare:
-        news.add(News(explanations=[_WITHOUT_ATTRIBUTES.format(_listed(bare))]))
+        news.add(News(explanations=[_WITHOUT_EXTRAS.format(_listed(bare))]))
     return reasons
 
 
@@ -158,7 +158,7 @@ def unpack(
     reasons: dict[str, str] = {}
     if not gives_up:
         with blame.attempt(), workspace.finder(header.surroundings, reimports.expect) as finder:
-            _import(header.surroundings.modules(), finder, blame)
+            _import(header.surroundings.imports, finder, blame)
             items, reasons = _loaded(packed, blame)
     in_order = {name: items[name] for name in header.names if name in items}
     workspace.namespace.update(in_order | items)

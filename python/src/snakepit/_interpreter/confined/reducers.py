@@ -29,6 +29,7 @@ from snakepit._interpreter.confined import (
     polarsframes,
     views,
 )
+from snakepit._interpreter.confined.deferred import Call
 from snakepit._sessions.memory import copies, methods, names, wrappers
 
 
@@ -40,21 +41,10 @@ class Namespace:
         return namespace, ()
 
 
-class _Call:
-    """Is unpickled as the result of a function."""
-
-    def __init__(self, function: Any, *arguments: object) -> None:
-        self._reduced = function, arguments
-
-    @override
-    def __reduce__(self) -> tuple[Any, ...]:
-        return self._reduced
-
-
 # A pickle has each of them once, however often it's used.
-_MATH_NAN: Final = _Call(moduleobjects.find, "math", "nan")
-_NUMPY_NAN: Final = _Call(moduleobjects.find, "numpy", "nan")
-_SUPPRESS: Final = _Call(moduleobjects.find, "argparse", "SUPPRESS")
+_MATH_NAN: Final = Call(moduleobjects.find, "math", "nan")
+_NUMPY_NAN: Final = Call(moduleobjects.find, "numpy", "nan")
+_SUPPRESS: Final = Call(moduleobjects.find, "argparse", "SUPPRESS")
 
 
 @functools.cache
@@ -95,24 +85,24 @@ def persistent_load(loaded: object) -> object:
     return loaded
 
 
-def _stand_in(value: object) -> _Call | None:
+def _stand_in(value: object) -> Call | None:
     """Replaces what belongs to this process. Only this hook of a pickler sees texts and dicts."""
     if type(value) is str:
         if value is argparse.SUPPRESS:  # argparse compares it by identity
             return _SUPPRESS
         rest = paths.below_folder(value) if paths.folder in value else None
-        return None if rest is None else _Call(paths.in_folder, rest)
+        return None if rest is None else Call(paths.in_folder, rest)
     if type(value) is float:
         return _named_nan(value) if math.isnan(value) else None
     if type(value) is dict and value is namespace():  # pickle would copy it as any dict
-        return _Call(namespace)
+        return Call(namespace)
     if id(value) not in moduleobjects.places:
         return None
     place = moduleobjects.place_of(value)
-    return None if place is None else _Call(moduleobjects.find, *place)
+    return None if place is None else Call(moduleobjects.find, *place)
 
 
-def _named_nan(value: float) -> _Call | None:
+def _named_nan(value: float) -> Call | None:
     """Sets and dicts tell NaNs apart by identity, which pickle doesn't keep for floats."""
     if value is math.nan:  # noqa: PLW0177  that very object
         return _MATH_NAN

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import gc
 import inspect
 import sys
+from itertools import pairwise
 from typing import Any
 from weakref import WeakValueDictionary
 
@@ -18,8 +20,6 @@ def is_of_module(value: object, base: type, arguments: tuple[Any, ...]) -> bool:
     kind: Any = type(value)
     if not _has_maker_in_module(kind, base) or not _can_take(kind, len(arguments)):
         return False
-    if base is not object and hasattr(kind.__new__, "cache_info"):
-        return True
     defaults = _defaults_of_maker(kind)
     held, tables = _holdings_of(kind)
     if base is object and (not defaults or id(value) in held):
@@ -37,7 +37,16 @@ def _holdings_of(kind: Any) -> tuple[set[int], list[Any]]:
     held = [found for base in kind.__mro__[:-1] for found in vars(base).values()]
     module = sys.modules.get(kind.__module__) if kind.__module__ != "__main__" else None
     around = [*held, *getattr(module, "__dict__", {}).values()]
-    return set(map(id, around)), [f for f in around if isinstance(f, dict | WeakValueDictionary)]
+    tables = [found for found in around if isinstance(found, dict | WeakValueDictionary)]
+    return set(map(id, around)), tables + _tables_of_cache(kind.__new__)
+
+
+def _tables_of_cache(function: Any) -> list[Any]:
+    """Gives the results of a ``functools.cache`` by their arguments."""
+    parts = gc.get_referents(function) if hasattr(function, "cache_info") else []
+    # A cache with a bound refers to each key, and then to its result.
+    bounded = {key: result for key, result in pairwise(parts) if type(key) is tuple}
+    return [bounded, *(part for part in parts if type(part) is dict)]
 
 
 @functools.cache

@@ -35,13 +35,19 @@ def _reduce_frame(frame: Any) -> Any:
     match reduced:
         case (make, arguments, {"_mgr": manager} as state, *rest):
             blocks = manager.blocks
-            manager.axes = list(frame._mgr.axes)  # noqa: SLF001  a variable may be its index
+            manager.axes = list(map(_axis_to_pickle, frame._mgr.axes, manager.axes))  # noqa: SLF001
             reduced = make, arguments, {**attributes.added_to(frame), **state}, *rest
         case _:  # a subclass pickles itself in its own way
             blocks = frame._mgr.blocks  # noqa: SLF001
     for block in blocks:
         _set_apart(block.values)
     return reduced
+
+
+def _axis_to_pickle(own: Any, copy: Any) -> Any:
+    """Prefers the frame's own, which a variable may be, unless its labels may lead back to it."""
+    has_objects = own.nlevels == 1 and own.dtype == object and own.inferred_type.startswith("mixed")
+    return copy if has_objects else own
 
 
 def _set_apart(values: object) -> None:

@@ -40,6 +40,7 @@ class Surroundings(msgspec.Struct):
     cells: int
     sources: dict[str, str]
     imports: list[str]
+    """The modules that cells have named and the session's own, in the order of their imports."""
     paths: list[str]
     """What cells have added to sys.path. These and cwd are relative if they are in the folder."""
     cwd: str
@@ -48,11 +49,6 @@ class Surroundings(msgspec.Struct):
     places: list[int] = []
     """The index of each of the paths."""
     homes: dict[str, Home] = {}
-
-    def modules(self) -> list[str]:
-        """Gives the session's own modules in the order of their imports, and then the others."""
-        own = [name for name, home in self.homes.items() if not Path(home.folder).is_absolute()]
-        return list(dict.fromkeys([*own, *self.imports]))
 
 
 class Workspace:
@@ -114,7 +110,12 @@ class Workspace:
 
     def surroundings(self) -> Surroundings:
         """Gives what a checkpoint has beside the variables."""
-        imports = [name for name in self.imports if name in sys.modules]
+        places_of_modules = {
+            name: Home(self._relative(home.folder), self._relative(home.cwd))
+            for name, home in homes.find(self._installed).items()
+        }
+        own = {name for name, home in places_of_modules.items() if not home.folder.startswith("/")}
+        imports = homes.in_order(self.imports, own)
         added = {
             place: self._relative(str(path))
             for place, path in enumerate(sys.path)
@@ -128,9 +129,7 @@ class Workspace:
         found = Surroundings(
             self.cells, self._sources, imports, texts, cwd, str(self.folder), self.futures, places
         )
-        for name, home in homes.find(self._installed).items():
-            found.homes[name] = Home(self._relative(home.folder), self._relative(home.cwd))
-        return found
+        return msgspec.structs.replace(found, homes=places_of_modules)
 
     def finder(self, found: Surroundings, before_own: Callable[[str], None]) -> homes.Finder:
         """Gives the finder of a checkpoint's modules."""
