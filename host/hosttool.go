@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/nearest"
 	"github.com/snakepit-go/snakepit/host/toolfunc"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
+	"github.com/snakepit-go/snakepit/internal/toolsession"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -203,7 +204,15 @@ func (t *hostTools) run(ctx context.Context, tool *HostTool, args []byte) (resul
 		f.RunHere(ctx, args, func(r []byte, e error) { result, err = r, e })
 		return result, err
 	}
-	return f.Run(ctx, args)
+	return f.Run(toolsession.With(ctx, string(callerSession(ctx))), args)
+}
+
+// callerSession returns the session of the innermost call that ctx is nested in.
+func callerSession(ctx context.Context) driver.SessionID {
+	if chain := Ancestors(ctx); len(chain) > 0 {
+		return chain[0]
+	}
+	return ""
 }
 
 func (t *hostTools) function(tool *HostTool) toolfunc.Function {

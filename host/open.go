@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/internal/toolsession"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -333,7 +334,7 @@ func (c *Call) invocation(g *pool.Grant, turn *session.Turn, atHome bool) driver
 
 // runLocal runs a host tool for a Go caller.
 func (h *Host) runLocal(ctx context.Context, c *Call) *attempt {
-	ctx = pool.WithNested(ctx)
+	ctx = toolsession.With(pool.WithNested(ctx), string(c.req.Session))
 	if c.span != nil || !trace.SpanContextFromContext(ctx).IsValid() { // else the caller's own span stays current
 		ctx = tracing.Extract(ctx, c.req.Metadata)
 	}

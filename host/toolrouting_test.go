@@ -12,6 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/toolsession"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -293,15 +294,16 @@ func TestToolsArePublishedOnceThereIsAMajority(t *testing.T) {
 func TestWorkerCallsAHostToolOfAnotherNode(t *testing.T) {
 	bubbleOf(t, 3, nil, func(n *nodes) {
 		var chain []host.SessionID
+		var session string
 		n.offer("n2", "lookup", func(ctx context.Context, args []byte) ([]byte, error) {
-			chain = host.Ancestors(ctx)
+			chain, session = host.Ancestors(ctx), toolsession.Of(ctx)
 			return append([]byte("n2:"), args...), nil
 		})
 		if got := string(n.rigs["n1"].must(host.Request{Tool: "ask", Payload: []byte("lookup"), Session: "s"})); got != "n2:" {
 			n.Errorf("%q", got)
 		}
-		if !slices.Equal(chain, []host.SessionID{"s"}) {
-			n.Errorf("ancestors %q", chain)
+		if !slices.Equal(chain, []host.SessionID{"s"}) || session != "s" {
+			n.Errorf("ancestors %q, session %q", chain, session)
 		}
 		n.offer("n1", "lookup", func(context.Context, []byte) ([]byte, error) { return []byte("n1:"), nil })
 		if got := string(n.rigs["n1"].must(host.Request{Tool: "ask", Payload: []byte("lookup")})); got != "n1:" {

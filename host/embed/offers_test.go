@@ -40,6 +40,26 @@ func TestBothDoorsTakeBackAHostTool(t *testing.T) {
 	}
 }
 
+func TestHostToolLearnsItsCallersSessionAtBothDoors(t *testing.T) {
+	t.Parallel()
+	length := func(ctx context.Context, _ number) (int, error) { return len(snakepit.CallerSession(ctx)), nil }
+	for name, sp := range callersBothWays(t) {
+		if err := snakepit.Handle(t.Context(), sp, "double", length); err != nil {
+			t.Fatal(err)
+		}
+		for _, tool := range []string{"ask", "double"} {
+			for _, id := range []string{"ann", ""} {
+				if got, err := snakepit.Call[int](t.Context(), sp, tool, number{4}, snakepit.Session(id)); err != nil || got != len(id) {
+					t.Errorf("%s, %s in session %q: an id of %d bytes, %v", name, tool, id, got, err)
+				}
+			}
+		}
+		if err := snakepit.Withdraw(t.Context(), sp, "double"); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 func TestClosedHostSaysSo(t *testing.T) {
 	t.Parallel()
 	sp := start(t, config(t))

@@ -26,7 +26,7 @@ const module = "github.com/snakepit-go/snakepit"
 // import that is absent from its row.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"":                     {"internal/tooltypes", "proto/errdefs", "proto/values"},
+		"":                     {"internal/tooltypes", "proto/errdefs", "internal/toolsession", "proto/values"},
 		"proto/snakepit/v1":    {},
 		"proto/errdefs":        {"proto/snakepit/v1"},
 		"proto/values":         {"proto/errdefs"},
@@ -43,7 +43,7 @@ func mayImport() map[string][]string {
 		"host/pool":            {"host/breaker", "host/driver", "host/fairqueue", "host/procrecords", "host/stats", "host/throttle", "host/tracing", "internal/checkpoint", "internal/sleep", "proto/errdefs", "proto/names"},
 		"host/session":         {"host/driver", "host/fairqueue", "host/internal/endedstate", "host/internal/jobs", "host/internal/outcome", "host/pool", "internal/checkpoint", "internal/identity", "proto/errdefs", "proto/names", "host/internal/ownerless"},
 		"host/balance":         {"host/driver", "proto/errdefs", "proto/names"},
-		"host":                 {"host/balance", "host/breaker", "host/driver", "host/internal/callids", "host/internal/carry", "host/internal/endedstate", "host/internal/jobs", "host/internal/keptresults", "host/internal/outcome", "host/internal/poolset", "host/internal/sessionmemory", "host/internal/toolcatalog", "host/nearest", "host/pool", "host/procrecords", "host/session", "host/stats", "host/toolfunc", "host/tracing", "internal/callread", "internal/checkpoint", "internal/claims", "internal/sessionpage", "internal/toolhints", "proto/errdefs", "proto/names", "host/internal/ownerless"},
+		"host":                 {"host/balance", "host/breaker", "host/driver", "host/internal/callids", "host/internal/carry", "host/internal/endedstate", "host/internal/jobs", "host/internal/keptresults", "host/internal/outcome", "host/internal/poolset", "host/internal/sessionmemory", "host/internal/toolcatalog", "host/nearest", "host/pool", "host/procrecords", "host/session", "host/stats", "host/toolfunc", "host/tracing", "internal/callread", "internal/checkpoint", "internal/claims", "internal/sessionpage", "internal/toolhints", "proto/errdefs", "internal/toolsession", "proto/names", "host/internal/ownerless"},
 		"host/backups":         {},
 		"host/boltfile":        {},
 		"host/config":          {"host/config/exs", "host/internal/arrival", "host/logcategory", "host/nearest", "host/userfile", "internal/credentials", "proto/errdefs", "proto/names"},
@@ -71,8 +71,8 @@ func mayImport() map[string][]string {
 		"host/input":           {""},
 		"host/inprocess":       {"", "host", "host/input", "internal/callread", "internal/callrequest", "proto/errdefs", "proto/names", "proto/values"},
 		"host/snakepittest":    {"", "host", "host/driver", "host/inprocess", "plugin/invocation", "plugin/lane", "plugin/worker", "proto/errdefs", "proto/snakepit/v1"},
-		"host/client":          {"", "host/discover", "host/events", "host/input", "host/internal/mux", "host/internal/outcome", "host/toolfunc", "host/tracing", "internal/callrequest", "internal/putbuffer", "internal/sleep", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
-		"host/rpc":             {"cluster/link", "host", "host/access", "host/config", "host/direct", "host/driver", "host/events", "host/internal/callerloss", "host/internal/mux", "host/members", "host/stacks", "host/tracing", "internal/callread", "internal/callrequest", "internal/identity", "internal/sessionpage", "internal/unixpeer", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"host/client":          {"", "host/discover", "host/events", "host/input", "host/internal/mux", "host/internal/outcome", "host/toolfunc", "host/tracing", "internal/callrequest", "internal/putbuffer", "internal/sleep", "proto/errdefs", "internal/toolsession", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"host/rpc":             {"cluster/link", "host", "host/access", "host/config", "host/direct", "host/driver", "host/events", "host/internal/callerloss", "host/internal/mux", "host/members", "host/stacks", "host/tracing", "internal/callread", "internal/callrequest", "internal/identity", "internal/sessionpage", "internal/unixpeer", "proto/errdefs", "internal/toolsession", "proto/names", "proto/snakepit/v1", "proto/values"},
 		"plugin":               {"adapters/python/venv", "host/boltfile", "host/crashes", "host/driver", "host/stacks", "internal/fdpass", "internal/importlist", "internal/sandbox", "internal/workerdir", "plugin/hardware", "plugin/internal/confined", "plugin/invocation", "plugin/lane", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1", "internal/specdigest"},
 		"internal/workerdir":   {},
 		"internal/sandbox":     {},
@@ -121,6 +121,7 @@ func mayImport() map[string][]string {
 		"internal/sessionpage":        {},
 		"internal/samefile":           {},
 		"host/internal/ownerless":     {"host/driver", "proto/errdefs", "proto/names"},
+		"internal/toolsession":        {},
 		"internal/specdigest":         {"host/driver"},
 		"internal/pixels":             {"proto/values"},
 		"internal/toolhints":          {"host/driver", "proto/values"},

@@ -107,6 +107,17 @@ func TestCellsReachOnlyTheirListedHostToolsAndNoOtherProcess(t *testing.T) {
 	}
 }
 
+func TestHostToolLearnsTheSessionOfTheCell(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "host_tools=whose")
+	h.must(snakepit.Handle(t.Context(), h, "whose", func(ctx context.Context, _ struct{}) (string, error) {
+		return snakepit.CallerSession(ctx), nil
+	}))
+	for _, id := range []string{"ann", "bob", ""} {
+		h.wantTrue(id, fmt.Sprintf("host.whose() == %q", id))
+	}
+}
+
 func TestCellsCannotReadTheModulesOfTheHostsFolder(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
