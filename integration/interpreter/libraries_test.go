@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
 )
 
@@ -71,6 +72,29 @@ func TestLossOfTheDefaultConnectionOfDuckDBIsTold(t *testing.T) {
 		t.Errorf("notes: %q", crashed.Notes)
 	}
 	h.wantTrue("ann", "duckdb.sql('show tables').fetchall() == []")
+}
+
+func TestOnlyTheTimeoutOfAWaitingCellCopiesTheVariablesOfALibraryWithThreads(t *testing.T) {
+	t.Parallel()
+	for _, namespaces := range []string{"auto", "off"} {
+		h := newHost(t, "sandbox_namespaces="+namespaces)
+		h.run("ann", "import duckdb, time; con = duckdb.connect(config={'threads': 2}); con.sql('create table t as select 7')")
+		timeOut := func(code string) interpreter.Result {
+			arguments := map[string]any{"code": code, "timeout": 0.5}
+			result, err := snakepit.Call[interpreter.Result](t.Context(), h, "run", arguments, snakepit.Session("ann"))
+			h.must(err)
+			return result
+		}
+		for _, code := range []string{"while True: pass", "con.sql('select sum(hash(range)) from range(1e14::bigint)').fetchall()"} {
+			if got := timeOut(code); got.State != interpreter.RolledBack || len(got.NotKept) > 0 {
+				t.Errorf("namespaces=%s: %q gives %+v", namespaces, code, got)
+			}
+		}
+		h.wantTrue("ann", "con.sql('from t').fetchall() == [(7,)]")
+		if got := timeOut("time.sleep(99)"); !slices.Equal(got.NotKept, []string{"con"}) {
+			t.Errorf("namespaces=%s: a waiting cell gives %+v", namespaces, got)
+		}
+	}
 }
 
 func TestLibrariesWorkInCellsAlsoAfterARollback(t *testing.T) {

@@ -666,3 +666,18 @@ class Code(int):
         nb.value("from units import *; warm, code = Kelvin(1), Code(7)")
         nb.sleep()
         assert nb.value("float(warm), code is Code(7)") == [274, True]
+
+
+def test_newest_file_and_folder_stay_the_newest():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import os, time
+names = ['z', 'm/', 'a', 'b/', 'k']
+for name in names:
+    os.mkdir(name) if name.endswith('/') else open(name, 'w').write(name)
+    time.sleep(0.02)""")
+        nb.sleep()
+        times = "os.path.getmtime, os.path.getctime"
+        result = nb.run(f"[sorted(sorted(names), key=key) == names for key in ({times})]")
+        assert result.data == [True, True]
+        assert any("new times of modification" in note for note in result.notes)
+        assert nb.value("open('z').read(), os.listdir('m')") == ["z", []]

@@ -33,6 +33,8 @@ class Change:
     has_kernel: bool
     exit_code: int
     """That of the old kernel; negative for a signal."""
+    was_computing: bool
+    """The supervisor has looked at the old kernel, which was using the CPU."""
 
     def cause(self) -> str:
         """Says how the old kernel has ended."""
@@ -105,9 +107,13 @@ class Kernels:
         """Ends the kernel, its standby and their children, and starts an empty kernel."""
         return self._replace_or_exit(messages.FRESH)
 
-    def promote(self) -> Change:
-        """Ends the kernel and its children, and makes its standby the kernel."""
-        return self._replace_or_exit(messages.PROMOTE)
+    def promote(self, *, looks: bool = False) -> Change:
+        """Ends the kernel and its children, and makes its standby the kernel.
+
+        Args:
+            looks: first find out whether the kernel computes.
+        """
+        return self._replace_or_exit(messages.LOOK_AND_PROMOTE if looks else messages.PROMOTE)
 
     def _replace_or_exit(self, order: bytes) -> Change:
         try:

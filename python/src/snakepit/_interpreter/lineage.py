@@ -13,7 +13,7 @@ from snakepit._interpreter.messages import News
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from snakepit._interpreter.kernels import Kernels
+    from snakepit._interpreter.kernels import Change, Kernels
     from snakepit._interpreter.results import FileEntry
 
 T = TypeVar("T")
@@ -74,7 +74,12 @@ class Lineage:
             occasion: when the kernel has died or was given up.
             fault: why the worker has given it up, if it has.
         """
-        status = self._promote()
+        # The cell may have waited for a thread that an earlier rollback has taken for needless.
+        is_suspect = occasion == "timeout" and self._has_lost_threads
+        change = self.kernels.promote(looks=is_suspect)
+        is_suspect &= not change.was_computing
+        self.cause = change.cause()
+        status = self._status_after(change)
         if occasion == "idle":
             self.news.idle_death = fault or self.cause
         if status is None:
@@ -88,8 +93,6 @@ class Lineage:
         if status.cells < self.cells:  # the kernel had no standby yet for its last cell
             self.news.add(News(is_lost=True, lost_calls=self.cells - status.cells))
         self.cells, self.files = status.cells, self.with_untold_files(status.files)
-        # The cell may have waited for a thread that an earlier rollback has taken for needless.
-        is_suspect = occasion == "timeout" and self._has_lost_threads
         self._has_lost_threads |= status.had_threads
         if is_suspect:
             self.news.add(News(explanations=[notes.MAY_HAVE_WAITED]))
@@ -126,11 +129,11 @@ class Lineage:
                     break
         raise KernelGoneError
 
-    def _promote(self) -> messages.Status | None:
+    def _status_after(self, change: Change) -> messages.Status | None:
+        """Asks the new kernel, or the standbys after it if it dies."""
         for attempt in range(_PROMOTIONS):
-            change = self.kernels.promote()
-            if attempt == 0:
-                self.cause = change.cause()
+            if attempt > 0:
+                change = self.kernels.promote()
             if not change.has_kernel:
                 break
             try:

@@ -32,11 +32,13 @@ Files = Annotated[list[FileEntry], msgspec.Meta(max_length=MAX_NAMES)]
 # ANSWER. Between them it sends DIED when a kernel has ended.
 FRESH: Final = b"f"
 PROMOTE: Final = b"p"
+LOOK_AND_PROMOTE: Final = b"l"
+"""Is PROMOTE after a short look whether the kernel computes."""
 DIED: Final = b"d"
 FAILED: Final = b"!"
 """The sandbox can't be entered, and standard error says why."""
-ANSWER: Final = struct.Struct(">?i")
-"""Whether there is a next kernel, and the exit code of the last one; negative for a signal."""
+ANSWER: Final = struct.Struct(">?i?")
+"""The fields of kernels.Change."""
 
 
 class News(msgspec.Struct):

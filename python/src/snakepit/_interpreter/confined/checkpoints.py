@@ -39,6 +39,9 @@ _LOST_FILES: Final = (
     "The files in not_kept, and maybe more, couldn't be read "
     "or didn't fit into sandbox_folder_size."
 )
+_NEW_TIMES: Final = (
+    "Files have new times of modification, which are in the order of their old ones."
+)
 
 
 class _Store(Connection):
@@ -152,6 +155,7 @@ class Arrival:
     packed: Packed
     lost_files: list[str]
     blame: Blame
+    has_file_times: bool = True
 
     def unpack(
         self, workspace: Workspace, reimports: Reimports, *, gives_up: bool
@@ -160,6 +164,8 @@ class Arrival:
         news = packing.unpack(self.packed, workspace, self.blame, reimports, gives_up=gives_up)
         if self.lost_files:
             news.add(messages.News(not_kept=self.lost_files, explanations=[_LOST_FILES]))
+        if not self.has_file_times:
+            news.add(messages.News(explanations=[_NEW_TIMES]))
         return news
 
 
@@ -177,7 +183,8 @@ def read(request: messages.Read, fd: int, folder: Path) -> Arrival:
         text = "another adapter, or a later interpreter, has written the session's checkpoint"
         raise errors.make("version_mismatch", text, hint="close the session") from None
     loss = image.layout.loss
-    return Arrival(packed, list(loss.keys) if loss and request.with_files else [], Blame())
+    lost_files = list(loss.keys) if loss and request.with_files else []
+    return Arrival(packed, lost_files, Blame(), image.has_file_times)
 
 
 def _read_parts(file: io.BufferedReader) -> list[Any]:

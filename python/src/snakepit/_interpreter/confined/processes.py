@@ -7,6 +7,7 @@ import ctypes
 import os
 import signal
 import sys
+import time
 import warnings
 from typing import TYPE_CHECKING, Final
 
@@ -18,6 +19,10 @@ libc: Final = ctypes.CDLL(None)
 
 _PR_SET_PDEATHSIG: Final = 1
 _PR_SET_CHILD_SUBREAPER: Final = 36
+# A process computes if it uses so much CPU time, in seconds, within so many short pauses.
+_COMPUTING: Final = 0.005
+_PAUSES: Final = 10
+_PAUSE: Final = 0.01
 
 
 def adopt_orphans() -> None:
@@ -71,6 +76,20 @@ def is_running_child(pid: int) -> bool:
         return pid > 0 and os.waitpid(pid, os.WNOHANG)[0] == 0
     except ChildProcessError:
         return False
+
+
+def is_computing(child: int) -> bool:
+    """Watches a child's CPU time for up to a tenth of a second."""
+    clock = ctypes.c_int()
+    if not IS_LINUX or libc.clock_getcpuclockid(child, ctypes.byref(clock)) != 0:
+        return False
+    with contextlib.suppress(OSError):
+        start = time.clock_gettime(clock.value)
+        for _ in range(_PAUSES):
+            time.sleep(_PAUSE)
+            if time.clock_gettime(clock.value) - start > _COMPUTING:
+                return True
+    return False
 
 
 def end_with_group(child: int) -> int:

@@ -81,13 +81,16 @@ class Supervisor:
         order, fds = packets.receive(self._worker)
         if len(fds) != 1:
             return False
+        looks = order == messages.LOOK_AND_PROMOTE and self._kernel != 0
+        was_computing = looks and processes.is_computing(self._kernel)
         with socket.socket(fileno=fds[0]) as control:
             self._end_kernel()
-            if order == messages.PROMOTE:
-                self._promote(control)
-            else:
+            if order == messages.FRESH:
                 self._fork_kernel(control)
-        packets.send(self._worker, messages.ANSWER.pack(self._kernel != 0, self._exit_code))
+            else:
+                self._promote(control)
+        answer = messages.ANSWER.pack(self._kernel != 0, self._exit_code, was_computing)
+        packets.send(self._worker, answer)
         return True
 
     def _read_line(self) -> bool:

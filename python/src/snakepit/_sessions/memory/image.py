@@ -37,6 +37,8 @@ class Image:
         self.layout = layout
         self.adapter: object | None = None
         """What the memory's references to the adapter's instance lead to."""
+        self.has_file_times = True
+        """False if the restored files couldn't get their old times of modification."""
         self._pickle = allocate(layout.whole_pickle())
         self._buffers = [allocate(size) for size in layout.buffers]
         saved = allocate(layout.saved)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from snakepit import errors
+from snakepit._sessions.memory import filetimes
 from snakepit._sessions.memory.files import Entry
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
 
@@ -19,8 +20,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def restore(folder: Path, index_size: int, fill: Callable[[memoryview], object]) -> None:
-    """Makes a folder what it was at a checkpoint.
+def restore(folder: Path, index_size: int, fill: Callable[[memoryview], object]) -> bool:
+    """Makes a folder what it was at a checkpoint, and tells whether files have their old times.
 
     A file that exists is overwritten in place, since the adapter's setup may have it open.
 
@@ -43,6 +44,7 @@ def restore(folder: Path, index_size: int, fill: Callable[[memoryview], object])
         text = f"the files of the session can't be restored from its checkpoint: {e}"
         hint = "the checkpoint is kept; make room in the host's TMPDIR, and call again"
         raise errors.InternalError(text, hint=hint) from None
+    return filetimes.put_in_order(entries)
 
 
 def _remove_others(folder: Path, entries: dict[Path, Entry]) -> None:

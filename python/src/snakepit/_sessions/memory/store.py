@@ -123,7 +123,7 @@ class Connection:
             return image
         index_size, size = found.files
         if folder is not None:
-            restorefiles.restore(folder, index_size, self._fill_from_chunks)
+            image.has_file_times = restorefiles.restore(folder, index_size, self._fill_from_chunks)
         elif size:  # the pool has no worker_per_session any more
             found.loss = combined(found.loss, MemoryLoss(keys=("./",)))
         return image
