@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/toolsession"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -31,6 +32,23 @@ func (r *rig) offer(name string, exposed bool, f func(context.Context, []byte) (
 
 func says(text string) func(context.Context, []byte) ([]byte, error) {
 	return func(context.Context, []byte) ([]byte, error) { return []byte(text), nil }
+}
+
+func TestHostToolNeverGetsTheSessionOfAnotherCallWithTheSameID(t *testing.T) {
+	oneWorker := func(c *host.Config, l *hosttest.Launcher) { c.Pools[0].Size, l.Slots = 1, 2 }
+	inBubble(t, oneWorker, func(r *rig) {
+		r.offer("whose", true, func(ctx context.Context, _ []byte) ([]byte, error) {
+			time.Sleep(time.Second)
+			return []byte(toolsession.Of(ctx)), nil
+		})
+		first := r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("whose"), Session: "ann", CallID: "a"})
+		if got := r.must(host.Request{Tool: "ask", Payload: []byte("whose"), Session: "bob", CallID: "a"}); string(got) != "bob" {
+			r.Errorf("the tool has got the session %q", got)
+		}
+		if err := <-first; err != nil {
+			r.Error(err)
+		}
+	})
 }
 
 func TestWorkersCallExposedHostToolsOnly(t *testing.T) {

@@ -108,7 +108,8 @@ func (p *Pool) Descent(worker driver.WorkerID, call string) *Lineage {
 
 // runs finds a running call by its worker and id; nil: there is none. A worker begins a prefetched
 // call before the host has released the call ahead of it, so prefetched calls count.
-func (p *Pool) runs(worker driver.WorkerID, call string) *Grant {
+// If calls of two sessions have the id, it finds none: either may be the wrong caller's.
+func (p *Pool) runs(worker driver.WorkerID, call string) (found *Grant) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m := p.serving[worker]
@@ -117,12 +118,16 @@ func (p *Pool) runs(worker driver.WorkerID, call string) *Grant {
 	}
 	for _, grants := range [...]*fairqueue.Fifo[*Grant]{&m.running, &m.prefetched} {
 		for l := grants.Head; l != nil; l = l.Next() {
-			if l.Value.ticket.call == call {
-				return l.Value
+			switch g := l.Value; {
+			case g.ticket.call != call:
+			case found == nil:
+				found = g
+			case found.ticket.session != g.ticket.session:
+				return nil
 			}
 		}
 	}
-	return nil
+	return found
 }
 
 // Ancestors names the sessions of the calls, each once, for another node.
