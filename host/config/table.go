@@ -286,7 +286,7 @@ func sessionKnobs() []Knob {
 	return []Knob{
 		{
 			Name: "session_ttl", Aliases: []Alias{{"session_default_ttl", Own}}, Kind: Duration, Default: "1h", Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "A session expires when it has had no call for this long.",
+			Text: "A session expires when it has had no call for this long. It keeps the value that it was opened with.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SessionTTL }),
 		},
 		{
