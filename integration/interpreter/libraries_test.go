@@ -97,6 +97,21 @@ func TestOnlyTheTimeoutOfAWaitingCellCopiesTheVariablesOfALibraryWithThreads(t *
 	}
 }
 
+func TestDatabaseOfDuckDBReadsParquetAndClosesAfterRollbacks(t *testing.T) {
+	t.Parallel()
+	for _, namespaces := range []string{"auto", "off"} {
+		h := newHost(t, "sandbox_namespaces="+namespaces)
+		h.run("ann", "import duckdb; duckdb.sql(\"copy (from range(3000000)) to 'a.parquet'\")")
+		for range 2 {
+			h.run("ann", "con, other = duckdb.connect(), duckdb.connect(config={'threads': 8})")
+			h.crash("ann", segfault)
+			h.wantTrue("ann", "[c.sql(\"select sum(range % 2) from 'a.parquet'\").fetchall() for c in (con, duckdb)] == [[(1500000,)]] * 2")
+			h.run("ann", "other.close(); con = duckdb.connect(); con.close()")
+		}
+		h.run("ann", "duckdb.close()")
+	}
+}
+
 func TestLibrariesWorkInCellsAlsoAfterARollback(t *testing.T) {
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestInterpreterSleepsAndWakesWithoutWhatCannotBeKept(t *testing.T) {
@@ -115,6 +116,62 @@ func TestHostToolLearnsTheSessionOfTheCell(t *testing.T) {
 	}))
 	for _, id := range []string{"ann", "bob", ""} {
 		h.wantTrue(id, fmt.Sprintf("host.whose() == %q", id))
+	}
+}
+
+func TestReplacedReadPathReachesNewSessionsAndIsToldToOldOnes(t *testing.T) {
+	t.Parallel()
+	for _, namespaces := range []string{"auto", "off"} {
+		dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // the host's user can't enter t.TempDir
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = os.RemoveAll(dir) })
+		file := filepath.Join(dir, "rates")
+		if err := errors.Join(os.Chmod(dir, 0o755), os.WriteFile(file, []byte("old"), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		h := newHost(t, "sandbox_read="+file, "sandbox_namespaces="+namespaces)
+		read := fmt.Sprintf("open(%q).read()", file)
+		h.wantTrue("ann", read+" == 'old'")
+		h.await("two waiting workers", func() bool { return len(h.waitingWorkers()) == 2 })
+		waiting := h.waitingWorkers()
+		h.must(errors.Join(os.WriteFile(file+".new", []byte("new"), 0o644), os.Rename(file+".new", file)))
+		if notes := h.run("ann", "1").Notes; len(notes) != 1 || !strings.Contains(notes[0], "has been replaced") {
+			t.Errorf("namespaces=%s: notes %q", namespaces, notes)
+		}
+		h.await("new waiting workers", func() bool {
+			return !slices.ContainsFunc(h.waitingWorkers(), func(id string) bool { return slices.Contains(waiting, id) })
+		})
+		h.wantTrue("bob", read+" == 'new'")
+	}
+}
+
+// waitingWorkers lists the workers other than that of the session ann.
+func (h *host) waitingWorkers() (ids []string) {
+	workers, err := h.Workers(h.tb.Context(), "")
+	h.must(err)
+	for _, w := range workers {
+		if w.GetId() != h.workerOfAnn() {
+			ids = append(ids, w.GetId())
+		}
+	}
+	return ids
+}
+
+func TestTextThatIsNoUTF8HarmsNoSession(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	py := h.session("ann")
+	h.must(py.PutFile(t.Context(), "caf\xe9.csv", []byte("7")))
+	if _, err := py.File(t.Context(), "caf\xe9.csv"); err != nil {
+		t.Error(err)
+	}
+	if _, err := py.Run(t.Context(), "#\xc3"); errdefs.ReasonOf(err) != errdefs.InvalidArguments {
+		t.Errorf("a cut character: %v", err)
+	}
+	if got := h.run("ann", `open(b'caf\xe9.csv').read()`); got.Value != "'7'" || len(got.Notes) > 0 {
+		t.Errorf("the next cell: %+v", got)
 	}
 }
 

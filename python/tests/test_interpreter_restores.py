@@ -13,6 +13,10 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has 
 
 # A cell before the checkpoint, and an expression that is true after it.
 CASES = {
+    "mixed labels": (
+        "import pandas as pd\nyears = pd.DataFrame({2020: [1], 'sum': [1]}); heads = years.columns",
+        "heads is years.columns",
+    ),
     "labels that lead to a frame with the same index": (
         (
             "import pandas as pd\nclass Label: pass\n"
@@ -646,6 +650,7 @@ def test_own_modules_run_again_in_their_order():
         nb.call("put_file", name="pkg/__init__.py", text="")
         nb.call("put_file", name="pkg/config.py", text="import os; os.environ['RATE'] = '5'")
         nb.call("put_file", name="calc.py", text="import os; RATE = os.environ.get('RATE')")
+        nb.value("import importlib.util; importlib.util.find_spec('calc')")
         nb.value("from pkg import config\nimport calc")
         for _ in range(2):
             nb.sleep()
@@ -681,3 +686,21 @@ for name in names:
         assert result.data == [True, True]
         assert any("new times of modification" in note for note in result.notes)
         assert nb.value("open('z').read(), os.listdir('m')") == ["z", []]
+
+
+def test_submodules_run_again_where_and_when_cells_have_imported_them():
+    files = {
+        "pkg/__init__.py": "RATE = 1\ndef load():\n    from . import lazy\n    return lazy.V",
+        "pkg/lazy.py": "from . import RATE as V",
+        "pkg/reader.py": "V = open('v').read()",
+        "v": "top",
+        "d/v": "below",
+    }
+    with notebook(LANDLOCK) as nb:
+        for name, text in files.items():
+            nb.call("put_file", name=name, text=text)
+        nb.value("import os, pkg; pkg.load(); os.chdir('d')")
+        nb.value("from pkg import reader; os.chdir('..')")
+        for rate in (5, 6):
+            nb.sleep()
+            assert nb.value(f"pkg.RATE = {rate}; pkg.load(), reader.V") == [rate, "below"]

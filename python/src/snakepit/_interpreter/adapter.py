@@ -83,6 +83,7 @@ class Interpreter(Adapter, Keeper):
             console: for a prompt that sends single lines. Figures stay open until plt.show(), and
                 each sys.exit() is an error, at which the prompt can end.
         """
+        _utf8(code, "code", "strict")
         # The SDK sends an encoded result as it is, and takes the schema from the annotation.
         return cast("Result", self._session.run(self._call(), code, timeout, console=console))
 
@@ -108,13 +109,13 @@ class Interpreter(Adapter, Keeper):
             hint = 'for an empty file, give text=""'
             raise errors.InvalidArgumentsError("give one of text, base64 and content", hint=hint)
         given = _decoded(base64 or "") or text or content or b""
-        data = given.encode() if isinstance(given, str) else given
+        data = _utf8(given, "text") if isinstance(given, str) else given
         call = self._call()
         if not call.request.session:
             text = "the call names no session, so no cell could read the file"
             raise errors.InvalidArgumentsError(text, hint=notes.NAME_A_SESSION)
-        self._session.ask(call, messages.PutFile(name, data), messages.Done)
-        return FileEntry(name, len(data))
+        self._session.ask(call, messages.PutFile(_utf8(name, "name"), data), messages.Done)
+        return FileEntry(name.encode(errors="backslashreplace").decode(), len(data))
 
     @tool(cancel="cooperative", idempotent=True, read_only=True, title="Read a file")
     def get_file(self, name: str) -> File:
@@ -124,7 +125,7 @@ class Interpreter(Adapter, Keeper):
             name: its path, as run and list_files give it.
         """
         call = self._call()
-        request = messages.GetFile(name, max(call.link.max_payload - _ENVELOPE, 0))
+        request = messages.GetFile(_utf8(name, "name"), max(call.link.max_payload - _ENVELOPE, 0))
         found = self._session.ask(call, request, messages.Content)
         return File(PurePosixPath(name).name, found.content)
 
@@ -176,3 +177,13 @@ def _decoded(base64: str) -> bytes:
     except ValueError as e:
         text = f"the argument base64 isn't base64 ({e})"
         raise errors.InvalidArgumentsError(text, hint="give a text file as text") from None
+
+
+def _utf8(text: str, argument: str, handler: str = "surrogateescape") -> bytes:
+    """By default gives the bytes that a Go caller has sent, also if they aren't UTF-8."""
+    try:
+        return text.encode(errors=handler)
+    except UnicodeEncodeError as e:
+        message = f"the argument {argument} isn't UTF-8 at its character {e.start + 1}"
+        hint = "convert it to UTF-8, and cut it only between characters"
+        raise errors.InvalidArgumentsError(message, hint=hint) from None

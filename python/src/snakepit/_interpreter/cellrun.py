@@ -46,6 +46,7 @@ class CellRun:
         self.fault = ""
         """Why the worker has given the kernel up, if it has."""
         self.files: list[FileEntry] = []
+        self.replaced_paths: list[str] = []
         self._call = call
         self._outputs = outputs
         self._timeout = timeout
@@ -216,6 +217,7 @@ class CellRun:
             found.append(notes.ROLLED_BACK)
         if self.lacks_standby:
             found.append(notes.NO_STANDBY)
+        found += [notes.REPLACED_PATH.format(repr(path)) for path in self.replaced_paths]
         if self.number == 1 and self.error is not None and self.error.type == "NameError":
             found.append(notes.NEW_SESSION if self._call.request.session else notes.NO_SESSION)
         return found

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit._interpreter import messages, packets
 from snakepit._interpreter.exchange import Exchange, KernelGoneError
+from snakepit._interpreter.readpaths import ReadPaths
 
 if TYPE_CHECKING:
     from snakepit._interpreter.output import Output
@@ -60,6 +61,7 @@ class Kernels:
         self.outputs = outputs
         self.folder_limit = 0
         """The bytes beyond which the host kills a cell for its files; 0 for no limit."""
+        self.read_paths = ReadPaths()
         self._supervisor = supervisor
         self._kernel: socket.socket | None = None
 
@@ -100,7 +102,11 @@ class Kernels:
                 ours.close()
                 raise KernelGoneError from None
         exchange = Exchange(ours, self._supervisor.fileno(), self.outputs)
-        exchange.send(request)
+        try:
+            exchange.send(request)
+        except BaseException:
+            ours.close()  # the kernel would wait for the request
+            raise
         return exchange
 
     def renew(self) -> Change:

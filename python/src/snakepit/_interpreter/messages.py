@@ -125,14 +125,14 @@ class Run(_Message):
 class PutFile(_Message):
     """Is answered by Done."""
 
-    name: str
+    name: bytes
     content: bytes
 
 
 class GetFile(_Message):
     """Is answered by Content."""
 
-    name: str
+    name: bytes
     max_size: int
 
 

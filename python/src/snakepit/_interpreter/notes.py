@@ -26,6 +26,10 @@ FOLDER_FULL: Final = (
     "The session's files have more than the {} bytes of sandbox_folder_size. Delete some before "
     "you write more, or the session loses its worker. Checkpoints lack the largest ones until then."
 )
+REPLACED_PATH: Final = (
+    "{} has been replaced or removed since this sandbox was made. Cells see its old content or "
+    "can't read it, until the session has slept. A new session gets the new content."
+)
 NEW_SESSION: Final = (
     "This is the first cell: the session is new, was reset or has expired, so it had no variables."
 )

@@ -61,6 +61,7 @@ class Session:
     def run(self, call: Call, code: str, timeout: float | None, *, console: bool) -> Encoded:
         """Runs a cell, and gives its result. A cell that gives none is undone."""
         cell = CellRun(call, self._kernels.outputs, timeout)
+        cell.replaced_paths = self._kernels.read_paths.replaced()
         request = cell.request(code, console=console)
         result = self._serve(call, partial(self._run_cell, call, cell, request))
         if result is not None:

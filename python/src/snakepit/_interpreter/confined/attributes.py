@@ -35,22 +35,22 @@ def reduce(value: Any, reduced: Any) -> Any:
 
     Args:
         value: any object.
-        reduced: its pickle, or None for its class's own. It comes back if nothing is missing.
+        reduced: its pickle, or None for its class's own. It's kept if nothing is missing.
     """
     kind: Any = type(value)
     if not _may_drop_attributes(kind):
         return reduced
     present = object.__getattribute__(value, "__dict__")
     public = [name for name in present if not str(name).startswith("_")]
-    added = {name: present[name] for name in public if not objects.setters_of(kind, name)}
-    if not added:
+    if not public:
         return reduced
     reduced = reduced or picklers.reducer_of(kind)(value)
     if not isinstance(reduced, tuple):
         return reduced
     make, arguments, state, items, pairs, setter = (*reduced, None, None, None, None)[:6]
     carried = _keys_in((arguments, state), depth=3)
-    missing = extras.to_pickle(value, {k: v for k, v in added.items() if k not in carried})
+    added = [name for name in public if name not in carried and not objects.setters_of(kind, name)]
+    missing = extras.to_pickle(value, {name: present[name] for name in added})
     if not missing:
         return reduced
     # The object gets its state first, since an attribute may need its hash.

@@ -37,13 +37,17 @@ def has_signal_handlers() -> bool:
     return any(callable(found) and found is not signal.default_int_handler for found in handlers)
 
 
+def count_threads() -> int | None:
+    """Counts all threads of this process; None if the system doesn't tell."""
+    try:
+        return Path("/proc/self/task").stat().st_nlink - 2
+    except OSError:
+        return None
+
+
 def native_threads() -> bytes:
     """Judges the threads that have outlasted a fork, at which OpenBLAS ends its own."""
-    try:
-        has_threads = Path("/proc/self/task").stat().st_nlink > 3  # two, and one for each thread
-    except OSError:
-        has_threads = True
-    if not has_threads:
+    if count_threads() == 1:
         return NO_THREADS
     loaded = sys.modules.keys()
     has_openmp = "sklearn" in loaded and os.environ.get("OMP_NUM_THREADS") != "1"

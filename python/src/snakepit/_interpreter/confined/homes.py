@@ -19,26 +19,25 @@ from snakepit._interpreter.confined import paths
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
 
-_working_folders: Final[dict[str, str]] = {}  # by the name of a module, at its import
-_begun: Final[dict[str, None]] = {}  # the modules in the order in which their imports began
+# By the name of a module, at the start of its import. They are in the order of these starts.
+_working_folders: Final[dict[str, str]] = {}
 
 
 class Home(msgspec.Struct, array_like=True):
     """Where a module was imported that isn't installed."""
 
     folder: str
-    """It has the module's file or package."""
+    """It has the module's file, or its top-level package."""
     cwd: str
 
 
 class _Watcher:
     """Notes the start of each import and its working folder, as a finder that finds nothing."""
 
-    def find_spec(self, name: str, path: Any = None, _target: object = None, /) -> None:
-        _begun[name] = None
-        if path is None:
-            with contextlib.suppress(OSError):  # the folder is removed
-                _working_folders[name] = str(Path.cwd())
+    def find_spec(self, name: str, _path: Any = None, _target: object = None, /) -> None:
+        _working_folders.pop(name, None)  # a cell may only have looked for it
+        with contextlib.suppress(OSError):  # the folder is removed
+            _working_folders[name] = str(Path.cwd())
 
 
 def watch_imports() -> None:
@@ -46,24 +45,22 @@ def watch_imports() -> None:
     sys.meta_path.insert(0, _Watcher())
 
 
-def find(installed: Collection[str]) -> dict[str, Home]:
-    """Gives the homes of the top-level modules that are in none of these folders."""
+def find(installed: Collection[str], named: Collection[str]) -> dict[str, Home]:
+    """Gives the homes of the top-level and the named modules that are in no installed folder."""
     found = {}
     for name, cwd in _working_folders.items():
-        folder = _folder_of(sys.modules.get(name))
+        top = name.partition(".")[0]
+        folder = _folder_of(sys.modules.get(top)) if name == top or name in named else None
         if folder is not None and folder not in installed:
             found[name] = Home(folder, cwd)
     return found
 
 
-def in_order(named: Collection[str], packages: Collection[str]) -> list[str]:
-    """Gives those of the named modules and of the packages' modules that are imported.
-
-    They are in the order of their imports, since one may set up what the next one reads.
-    """
-    names = [name for name in named if name not in _begun]  # the forkserver has imported them
-    names += [name for name in _begun if name in named or name.partition(".")[0] in packages]
-    return [name for name in names if name in sys.modules]
+def in_order(names: Collection[str]) -> list[str]:
+    """Sorts the imported ones by their imports, since one may set up what the next one reads."""
+    preloaded = [name for name in names if name not in _working_folders]
+    later = [name for name in _working_folders if name in names]
+    return [name for name in (*preloaded, *later) if name in sys.modules]
 
 
 def _folder_of(module: object) -> str | None:
@@ -116,7 +113,7 @@ class Finder:
     @contextlib.contextmanager
     def working_folder_of(self, module: str) -> Iterator[None]:
         """Goes to the folder in which the cells have imported a module."""
-        home = self._homes.get(module.partition(".")[0])
+        home = self._homes.get(module) or self._homes.get(module.partition(".")[0])
         if home is None or not Path(home.cwd).is_dir():
             yield
             return

@@ -130,9 +130,9 @@ class _Kernel:
     def _answer(self, request: messages.Order, fds: list[int]) -> messages.Reply:
         match request:
             case messages.PutFile(name, content):
-                self._folder.put(name, content)
+                self._folder.put(os.fsdecode(name), content)
             case messages.GetFile(name, max_size):
-                return messages.Content(self._folder.get(name, max_size))
+                return messages.Content(self._folder.get(os.fsdecode(name), max_size))
             case messages.ListFiles():
                 return messages.Listing(self._folder.listing())
             case messages.RemoveFiles():

@@ -172,18 +172,19 @@ def is_own(kind: type) -> bool:
 def _constants_in(state: Any) -> Any:
     """Gives the attributes that can't lead back to their object as a state; None if none can."""
     parts = [part or {} for part in (state if isinstance(state, tuple) else (state, None))]
-    if all(_is_constant(value) for part in parts for value in part.values()):
+    if all(is_constant(value) for part in parts for value in part.values()):
         return None
-    return tuple({k: v for k, v in part.items() if _is_constant(v)} or None for part in parts)
+    return tuple({k: v for k, v in part.items() if is_constant(v)} or None for part in parts)
 
 
-def _is_constant(value: Any) -> bool:
+def is_constant(value: Any) -> bool:
+    """Tells whether a value can lead to no object of a cell."""
     kind = type(value)
     if kind in (tuple, frozenset):
         if len(value) <= _SHORT:
-            return all(map(_is_constant, value))
+            return all(map(is_constant, value))
         if id(value) not in _long_tuples:
-            _long_tuples[id(value)] = value, all(map(_is_constant, value))
+            _long_tuples[id(value)] = value, all(map(is_constant, value))
         return _long_tuples[id(value)][1]
     return kind in ATOMS or kind.__module__ in ("datetime", "decimal", "uuid")
 

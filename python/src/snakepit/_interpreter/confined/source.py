@@ -70,8 +70,7 @@ def compile_cell(code: str, name: str, futures: int) -> Compiled:
     tree, code = _parse(code, name)
     nodes = list(ast.walk(tree))
     ipython.redirect_imports(nodes)
-    imports = [alias.name for n in nodes if isinstance(n, ast.Import) for alias in n.names]
-    imports += [n.module for n in nodes if isinstance(n, ast.ImportFrom) and n.module]
+    imports = [name for node in nodes for name in _imported_by(node)]
     last = None
     if tree.body and isinstance(tree.body[-1], ast.Expr) and not _is_muted(code, tree.body[-1]):
         expression = ast.Expression(tree.body[-1].value)
@@ -80,6 +79,15 @@ def compile_cell(code: str, name: str, futures: int) -> Compiled:
     body = compile(tree, name, "exec", _FLAGS | futures, dont_inherit=True)
     has_definitions = any(isinstance(n, _DEFINITIONS) for n in nodes)
     return Compiled(body, last, imports, has_definitions, body.co_flags & _FUTURES, is_timed)
+
+
+def _imported_by(node: ast.AST) -> list[str]:
+    """Gives the names of modules, and of what may be their submodules."""
+    if isinstance(node, ast.Import):
+        return [alias.name for alias in node.names]
+    if isinstance(node, ast.ImportFrom) and node.module:
+        return [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
+    return []
 
 
 def _dedented(code: str) -> str:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from snakepit._interpreter.confined import databases, openfiles
+from snakepit._interpreter.confined import databases, duckthreads, openfiles
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -96,6 +96,8 @@ def mend(files: list[OpenFile], name_of: Callable[[int], str], *, had_threads: b
     needs_new_kernel = bool(duckdb)
     if sqlite:
         needs_new_kernel |= had_threads or not databases.close_sqlite(descriptors, sqlite)
+    if not needs_new_kernel and not had_threads:
+        duckthreads.pin_databases()
     notes = [_CLOSED.format(names[file.fd]) for file in files if file.identity in sqlite | duckdb]
     for file in files:
         if file.fd in descriptors:

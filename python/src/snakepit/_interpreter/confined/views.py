@@ -8,11 +8,12 @@ from __future__ import annotations
 import gc
 from typing import Any, Final
 
-from snakepit._interpreter.confined import attributes, paths
+from snakepit._interpreter.confined import attributes, objects, paths
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._sessions.memory import tables
 
 _of_pandas: Final[dict[int, object]] = {}  # it keeps each array alive, and so its id
+_mixed_axes: Final[dict[int, tuple[object, bool]]] = {}  # each with whether its labels are constant
 
 
 def reduce(value: Any) -> Any:
@@ -46,8 +47,11 @@ def _reduce_frame(frame: Any) -> Any:
 
 def _axis_to_pickle(own: Any, copy: Any) -> Any:
     """Prefers the frame's own, which a variable may be, unless its labels may lead back to it."""
-    has_objects = own.nlevels == 1 and own.dtype == object and own.inferred_type.startswith("mixed")
-    return copy if has_objects else own
+    if own.nlevels > 1 or own.dtype != object or not own.inferred_type.startswith("mixed"):
+        return own
+    if id(own) not in _mixed_axes:
+        _mixed_axes[id(own)] = own, all(map(objects.is_constant, own))
+    return own if _mixed_axes[id(own)][1] else copy
 
 
 def _set_apart(values: object) -> None:

@@ -63,7 +63,7 @@ class Workspace:
         self.cells = 0
         """How many cells have run."""
         self.imports: dict[str, None] = {}
-        """The modules that the cells' import statements name."""
+        """What the cells' import statements name. Not all of it is a module."""
         self._sources: dict[str, str] = {}
         self._worker_main = sys.modules["__main__"]  # its functions are still running
         module = sys.modules["__main__"] = types.ModuleType("__main__")
@@ -112,10 +112,10 @@ class Workspace:
         """Gives what a checkpoint has beside the variables."""
         places_of_modules = {
             name: Home(self._relative(home.folder), self._relative(home.cwd))
-            for name, home in homes.find(self._installed).items()
+            for name, home in homes.find(self._installed, self.imports).items()
         }
-        own = {name for name, home in places_of_modules.items() if not home.folder.startswith("/")}
-        imports = homes.in_order(self.imports, own)
+        own = [name for name, home in places_of_modules.items() if not home.folder.startswith("/")]
+        imports = homes.in_order(self.imports | dict.fromkeys(own))
         added = {
             place: self._relative(str(path))
             for place, path in enumerate(sys.path)
