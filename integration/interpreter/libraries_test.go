@@ -78,19 +78,20 @@ func TestOnlyTheTimeoutOfAWaitingCellCopiesTheVariablesOfALibraryWithThreads(t *
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {
 		h := newHost(t, "sandbox_namespaces="+namespaces)
-		h.run("ann", "import duckdb, time; con = duckdb.connect(config={'threads': 2}); con.sql('create table t as select 7')")
+		h.run("ann", "import sqlite3, time, pandas as pd; pd.DataFrame({'a': [7]}).to_parquet('p')\n"+
+			"con = sqlite3.connect(':memory:'); pd.read_parquet('p').to_sql('t', con, index=False)")
 		timeOut := func(code string) interpreter.Result {
 			arguments := map[string]any{"code": code, "timeout": 0.5}
 			result, err := snakepit.Call[interpreter.Result](t.Context(), h, "run", arguments, snakepit.Session("ann"))
 			h.must(err)
 			return result
 		}
-		for _, code := range []string{"while True: pass", "con.sql('select sum(hash(range)) from range(1e14::bigint)').fetchall()"} {
+		for _, code := range []string{"while True: pass", "sum(range(10**15))"} {
 			if got := timeOut(code); got.State != interpreter.RolledBack || len(got.NotKept) > 0 {
 				t.Errorf("namespaces=%s: %q gives %+v", namespaces, code, got)
 			}
 		}
-		h.wantTrue("ann", "con.sql('from t').fetchall() == [(7,)]")
+		h.wantTrue("ann", "con.execute('select * from t').fetchall() == [(7,)]")
 		if got := timeOut("time.sleep(99)"); !slices.Equal(got.NotKept, []string{"con"}) {
 			t.Errorf("namespaces=%s: a waiting cell gives %+v", namespaces, got)
 		}
@@ -106,9 +107,39 @@ func TestDatabaseOfDuckDBReadsParquetAndClosesAfterRollbacks(t *testing.T) {
 			h.run("ann", "con, other = duckdb.connect(), duckdb.connect(config={'threads': 8})")
 			h.crash("ann", segfault)
 			h.wantTrue("ann", "[c.sql(\"select sum(range % 2) from 'a.parquet'\").fetchall() for c in (con, duckdb)] == [[(1500000,)]] * 2")
-			h.run("ann", "other.close(); con = duckdb.connect(); con.close()")
+			h.wantTrue("ann", "other.sql(\"select current_setting('threads')\").fetchall() == [(8,)]")
+			h.run("ann", "other.sql('set threads = 2'); other.sql(\"attach 'f.db'; create or replace table f.t as select 1\")")
+			h.wantTrue("ann", "other.close(); import os; not os.path.exists('f.db.wal')")
+			h.run("ann", "con = duckdb.connect(); con.close()")
 		}
 		h.run("ann", "duckdb.close()")
+	}
+}
+
+func TestRollbackGivesUpADatabaseWhoseSpilledPagesHaveChanged(t *testing.T) {
+	t.Parallel()
+	for _, namespaces := range []string{"auto", "off"} {
+		h := newHost(t, "sandbox_namespaces="+namespaces)
+		for id, cells := range map[string][2]string{
+			"sqlite": {
+				"import sqlite3; c = sqlite3.connect(':memory:'); c.execute('create temp table t(a)')\n" +
+					"c.executemany('insert into t values (?)', [('x' * 100,)] * 50000); c.commit()",
+				"c.execute(\"update t set a = replace(a, 'x', 'y')\")",
+			},
+			"duckdb": {
+				"import duckdb; c = duckdb.connect(config={'memory_limit': '30MB', 'threads': 1})\n" +
+					"c.sql('create table t as select hash(range) h from range(6000000)')",
+				"c.sql('select sum(h) from t').fetchall()",
+			},
+		} {
+			h.run(id, "import tempfile; own = tempfile.TemporaryFile()\n"+cells[0])
+			if got := h.crash(id, "own.write(b'x'); own.flush()\n"+segfault); len(got.NotKept) > 0 {
+				t.Errorf("namespaces=%s, %s: a cell that leaves the database alone gives %+v", namespaces, id, got)
+			}
+			if got := h.crash(id, cells[1]+"\n"+segfault); !slices.Contains(got.NotKept, "c") {
+				t.Errorf("namespaces=%s, %s: %+v", namespaces, id, got)
+			}
+		}
 	}
 }
 

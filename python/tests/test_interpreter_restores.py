@@ -651,7 +651,7 @@ def test_own_modules_run_again_in_their_order():
         nb.call("put_file", name="pkg/config.py", text="import os; os.environ['RATE'] = '5'")
         nb.call("put_file", name="calc.py", text="import os; RATE = os.environ.get('RATE')")
         nb.value("import importlib.util; importlib.util.find_spec('calc')")
-        nb.value("from pkg import config\nimport calc")
+        nb.value("from pkg import config\nimport calc; importlib.reload(config);")
         for _ in range(2):
             nb.sleep()
             assert nb.value("calc.RATE") == "5"
@@ -688,10 +688,10 @@ for name in names:
         assert nb.value("open('z').read(), os.listdir('m')") == ["z", []]
 
 
-def test_submodules_run_again_where_and_when_cells_have_imported_them():
+def test_submodules_run_again_in_the_folders_of_their_imports():
     files = {
-        "pkg/__init__.py": "RATE = 1\ndef load():\n    from . import lazy\n    return lazy.V",
-        "pkg/lazy.py": "from . import RATE as V",
+        "pkg/__init__.py": "READ = []",
+        "pkg/plugin.py": "from . import READ; READ.append(open('v').read())",
         "pkg/reader.py": "V = open('v').read()",
         "v": "top",
         "d/v": "below",
@@ -699,8 +699,8 @@ def test_submodules_run_again_where_and_when_cells_have_imported_them():
     with notebook(LANDLOCK) as nb:
         for name, text in files.items():
             nb.call("put_file", name=name, text=text)
-        nb.value("import os, pkg; pkg.load(); os.chdir('d')")
+        nb.value("import importlib, os, pkg; importlib.import_module('pkg.plugin'); os.chdir('d')")
         nb.value("from pkg import reader; os.chdir('..')")
-        for rate in (5, 6):
+        for _ in range(2):
             nb.sleep()
-            assert nb.value(f"pkg.RATE = {rate}; pkg.load(), reader.V") == [rate, "below"]
+            assert nb.value("pkg.READ, reader.V") == [["top"], "below"]

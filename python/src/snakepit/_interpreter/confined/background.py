@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 NO_THREADS: Final = b"0"
 NEEDLESS_THREADS: Final = b"1"
 NEEDED_THREADS: Final = b"2"
-# After a fork the first two work without their threads, and the others wait for theirs for ever.
-_FORK_WELL: Final = ("pyarrow", "duckdb")
+# After a fork the first starts its threads anew, and the others wait for theirs for ever.
+_FORK_WELL: Final = ("pyarrow",)
 _FORK_BADLY: Final = ("polars", "torch", "tensorflow", "jax", "onnxruntime", "numba", "tokenizers")
 _SIGNALS: Final = tuple(signal.valid_signals())
 

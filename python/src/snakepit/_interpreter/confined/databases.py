@@ -8,7 +8,9 @@ after any crash.
 from __future__ import annotations
 
 import contextlib
+import fcntl
 import gc
+import io
 import os
 import sys
 from pathlib import Path
@@ -30,6 +32,25 @@ def is_duckdb(fd: int) -> bool:
         return os.pread(fd, 4, 8) == b"DUCK"
     except OSError:
         return False
+
+
+def may_be_spill(fd: int, name: str) -> bool:
+    """Tells whether SQLite or DuckDB may keep pages in a file that don't fit into its cache.
+
+    Args:
+        fd: a descriptor of the file.
+        name: its name in the session's folder, or "".
+    """
+    if fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDWR:
+        return False
+    is_of_sqlite = "_sqlite3" in sys.modules and os.fstat(fd).st_nlink == 0
+    is_of_duckdb = "duckdb" in sys.modules and (not name or "duckdb_temp_" in name)
+    return (is_of_sqlite or is_of_duckdb) and not _has_file_object(fd)
+
+
+def _has_file_object(fd: int) -> bool:
+    files = (found for found in gc.get_objects() if type(found) is io.FileIO)
+    return any(not file.closed and file.fileno() == fd for file in files)
 
 
 def cut_off(descriptors: dict[int, Identity], files: set[Identity]) -> None:

@@ -1,7 +1,7 @@
-"""Lets DuckDB's databases in memory work in a standby, which lacks their threads.
+"""Stops DuckDB's threads between the cells, so that a standby can start its own.
 
-A query's caller does the work of missing threads, but not of those for reading files. And the end
-of a database joins its threads, whose stacks the C library has reused or unmapped by then.
+A database whose threads a fork has lost waits for ever when it reads Parquet, and crashes when it's
+closed.
 """
 
 from __future__ import annotations
@@ -10,49 +10,68 @@ import contextlib
 import gc
 import itertools
 import sys
-from typing import Any, Final
+import time
+import weakref
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import background
 
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+# With these values a database has no thread of its own.
+_WITHOUT_THREADS: Final = {"threads": 1, "async_threads": 0}
 _HAVE_GC: Final = 1 << 14
+_LOOKS: Final = 10
+_PAUSE: Final = 0.001
 
-_pins: Final[dict[int, object]] = {}  # further connections, by their ids
 
-
-class Readers:
-    """Ends the threads that read files, before a standby is forked."""
+class DuckThreads:
+    """Knows a connection to each database, and keeps none of them alive during a cell."""
 
     def __init__(self) -> None:
         """Begins without a database."""
-        self._threads: int | None = None
+        self._connections: list[Callable[[], Any]] = []
+        self._restarts: list[tuple[Any, str]] = []  # cursors, each with a statement
+        self._other_threads: int | None = 1  # so many were left at the last stop
 
-    def end(self) -> None:
-        """Searches the heap only if the number of threads has changed."""
-        if "duckdb" not in sys.modules or background.has_python_threads():
+    def stop(self) -> None:
+        """Searches the heap only if the known databases don't explain the number of threads."""
+        duckdb = sys.modules.get("duckdb")
+        if duckdb is None or self._restarts or background.has_python_threads():
             return
-        if background.count_threads() not in (1, self._threads):
-            for connection in _connections():
-                with contextlib.suppress(Exception):  # it's closed, or its version has none
-                    connection.cursor().execute("set async_threads = 0")
-        self._threads = background.count_threads()
+        self._connections = list(filter(self._stop, self._connections))
+        if _settled_count(self._other_threads) not in (1, self._other_threads):
+            with contextlib.suppress(Exception):  # it may be a session's own module
+                self._search(duckdb)
+        self._other_threads = background.count_threads()
 
+    def restart(self) -> None:
+        """Gives each database the threads that it had."""
+        while self._restarts:
+            cursor, statement = self._restarts.pop()
+            with contextlib.suppress(Exception):  # the database works without threads too
+                cursor.execute(statement)
 
-def pin_databases() -> None:
-    """Opens a connection that no cell can close to each database, so that none of them ends."""
-    for connection in _connections():
-        with contextlib.suppress(Exception):  # it's closed
-            # A connection closes its cursors, but finds no cursor of one that is gone.
-            pin = connection.cursor().cursor()
-            _pins[id(pin)] = pin
+    def _search(self, duckdb: Any) -> None:
+        found = map(weakref.ref, _objects_of(duckdb.DuckDBPyConnection))
+        self._connections += filter(self._stop, found)
+        # The default connection has no object of Python, and asking for it may open it.
+        if _settled_count(1) != 1 and self._stop(duckdb.default_connection):
+            self._connections.append(duckdb.default_connection)
+            _settled_count(1)
 
-
-def _connections() -> list[Any]:
-    duckdb: Any = sys.modules.get("duckdb")
-    found = []
-    with contextlib.suppress(Exception):  # it's missing, or is a session's own module
-        found += _objects_of(duckdb.DuckDBPyConnection)
-        found.append(duckdb.default_connection())  # it has no object of Python before that
-    return [connection for connection in found if id(connection) not in _pins]
+    def _stop(self, connection: Callable[[], Any]) -> bool:
+        """Tells whether a connection's database had threads."""
+        before = len(self._restarts)
+        for name, least in _WITHOUT_THREADS.items():
+            with contextlib.suppress(Exception):  # it's closed, or its version lacks the setting
+                cursor = connection().cursor()  # the cells' transactions and results stay
+                (value,) = cursor.execute(f"select current_setting('{name}')").fetchall()[0]
+                if value > least:
+                    cursor.execute(f"set {name} = {least}")
+                    self._restarts.append((cursor, f"set {name} = {value}"))
+        return len(self._restarts) > before
 
 
 def _objects_of(kind: type) -> list[Any]:
@@ -60,4 +79,13 @@ def _objects_of(kind: type) -> list[Any]:
     tracked = gc.get_objects()
     dicts = [] if kind.__flags__ & _HAVE_GC else [found for found in tracked if type(found) is dict]
     candidates = itertools.chain(tracked, *(found.values() for found in dicts))
-    return list({id(found): found for found in candidates if type(found) is kind}.values())
+    return [found for found in candidates if type(found) is kind]
+
+
+def _settled_count(expected: int | None) -> int | None:
+    """Counts the threads. One that has been joined is still listed for a moment."""
+    for _ in range(_LOOKS):
+        if background.count_threads() in (1, expected):
+            break
+        time.sleep(_PAUSE)
+    return background.count_threads()

@@ -35,7 +35,8 @@ class _Watcher:
     """Notes the start of each import and its working folder, as a finder that finds nothing."""
 
     def find_spec(self, name: str, _path: Any = None, _target: object = None, /) -> None:
-        _working_folders.pop(name, None)  # a cell may only have looked for it
+        if name not in sys.modules:  # a cell may only have looked for it; a reload keeps its place
+            _working_folders.pop(name, None)
         with contextlib.suppress(OSError):  # the folder is removed
             _working_folders[name] = str(Path.cwd())
 
@@ -45,13 +46,15 @@ def watch_imports() -> None:
     sys.meta_path.insert(0, _Watcher())
 
 
-def find(installed: Collection[str], named: Collection[str]) -> dict[str, Home]:
-    """Gives the homes of the top-level and the named modules that are in no installed folder."""
+def find(installed: Collection[str]) -> dict[str, Home]:
+    """Gives the homes of the imported modules that are in none of these folders."""
     found = {}
+    folders = {
+        name: _folder_of(sys.modules.get(name)) for name in _working_folders if "." not in name
+    }
     for name, cwd in _working_folders.items():
-        top = name.partition(".")[0]
-        folder = _folder_of(sys.modules.get(top)) if name == top or name in named else None
-        if folder is not None and folder not in installed:
+        folder = folders.get(name.partition(".")[0])
+        if folder is not None and folder not in installed and name in sys.modules:
             found[name] = Home(folder, cwd)
     return found
 

@@ -122,6 +122,7 @@ class _Kernel:
         if channel.receive() is None:
             return False
         self._limit_cpu(self._cpu_seconds)
+        self._standby.duck_threads.restart()
         channel.send(self._cells.run(request, channel))
         if not isinstance(channel.receive(), messages.Proceed):
             os._exit(0)

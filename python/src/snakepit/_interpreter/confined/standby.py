@@ -56,11 +56,11 @@ class Standby:
         self.origin = Moment()
         """When this process was forked from the kernel before it."""
         self.buffers = openfiles.WriteBuffers()
+        self.duck_threads = duckthreads.DuckThreads()
         self.takeover = takeover.Outcome()
         """What has become of the open files when this process took over."""
         self._folder = folder
         self._inherited = openfiles.files_and_folders()  # other processes share their positions
-        self._readers = duckthreads.Readers()
         self._line = line
         self._pid = 0
         self._link: socket.socket | None = None
@@ -72,7 +72,7 @@ class Standby:
     def renew(self) -> None:
         """Replaces the standby by a fork of this moment. If no fork succeeds, the old one stays."""
         self._is_current = False
-        self._readers.end()
+        self.duck_threads.stop()
         opened = self.buffers.flush()
         fds = [fd for fd, identity in opened.items() if self._inherited.get(fd) != identity]
         with contextlib.suppress(OSError), reserve.in_use():

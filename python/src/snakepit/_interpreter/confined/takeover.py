@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from snakepit._interpreter.confined import databases, duckthreads, openfiles
+from snakepit._interpreter.confined import databases, openfiles
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -26,6 +26,10 @@ _CLOSED: Final = (
     "The rollback has closed the connections to the database {}, or detached it from one in "
     "memory. What was committed is in the file, also by an undone cell, and the rest is gone. "
     "Connect again before you copy the file, since that recovers it from its journal."
+)
+_SPILLED: Final = (
+    "The undone cell has changed a temporary file in which a database keeps what doesn't fit into "
+    "its memory. Its tables would be wrong, so the rollback has closed all connections."
 )
 _READ: Final = "What the undone cell has read from a pipe or a socket is gone."
 _UNLOCKED: Final = "The rollback has released the lock on {}."
@@ -96,12 +100,15 @@ def mend(files: list[OpenFile], name_of: Callable[[int], str], *, had_threads: b
     needs_new_kernel = bool(duckdb)
     if sqlite:
         needs_new_kernel |= had_threads or not databases.close_sqlite(descriptors, sqlite)
-    if not needs_new_kernel and not had_threads:
-        duckthreads.pin_databases()
     notes = [_CLOSED.format(names[file.fd]) for file in files if file.identity in sqlite | duckdb]
     for file in files:
-        if file.fd in descriptors:
-            with contextlib.suppress(OSError):
+        if file.fd not in descriptors:
+            continue
+        with contextlib.suppress(OSError):
+            if _has_changed(file) and databases.may_be_spill(file.fd, name_of(file.status.st_ino)):
+                needs_new_kernel = True
+                notes.append(_SPILLED)
+            else:
                 notes += [note.format(names[file.fd]) for note in _put_back(file)]
     return Outcome(list(dict.fromkeys(notes)), needs_new_kernel)
 
@@ -115,7 +122,7 @@ def notes_on_pipes(before: dict[tuple[int, int], int]) -> list[str]:
 def _put_back(file: OpenFile) -> list[str]:
     """Leaves the position in a file that was written, so that no later write covers that."""
     now = os.fstat(file.fd)
-    has_changed = (now.st_size, now.st_mtime_ns) != (file.status.st_size, file.status.st_mtime_ns)
+    has_changed = _has_changed(file)
     is_writable = fcntl.fcntl(file.fd, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY
     notes = [_UNLOCKED] if file.is_locked else []
     if has_changed and is_writable:
@@ -123,6 +130,11 @@ def _put_back(file: OpenFile) -> list[str]:
     os.lseek(file.fd, file.position, os.SEEK_SET)
     has_read_nothing = stat.S_ISDIR(now.st_mode) and file.position == 0
     return [*notes, _CHANGED] if has_changed and not has_read_nothing else notes
+
+
+def _has_changed(file: OpenFile) -> bool:
+    now = os.fstat(file.fd)
+    return (now.st_size, now.st_mtime_ns) != (file.status.st_size, file.status.st_mtime_ns)
 
 
 def _first_lock(fd: int) -> tuple[int, int]:

@@ -112,7 +112,7 @@ class Workspace:
         """Gives what a checkpoint has beside the variables."""
         places_of_modules = {
             name: Home(self._relative(home.folder), self._relative(home.cwd))
-            for name, home in homes.find(self._installed, self.imports).items()
+            for name, home in homes.find(self._installed).items()
         }
         own = [name for name, home in places_of_modules.items() if not home.folder.startswith("/")]
         imports = homes.in_order(self.imports | dict.fromkeys(own))
