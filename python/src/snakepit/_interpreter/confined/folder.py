@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
+from snakepit._interpreter.confined import journals
 from snakepit._interpreter.messages import MAX_LISTED
 from snakepit._interpreter.results import FileEntry
 from snakepit._sessions.memory import files
@@ -41,9 +42,11 @@ class Folder:
         self.path = path.resolve()
         self.is_fully_scanned = True
         self._known = self.scan()
+        self._uploads: set[Path] = set()  # since the last cell
 
     def changes(self) -> list[FileEntry]:
         """Lists the files that are new or changed since the last call, or since put."""
+        self._uploads.clear()
         before, self._known = self._known, self.scan()
         changed = [name for name, stamp in self._known.items() if before.get(name) != stamp]
         return [_entry(name, self._known[name][0]) for name in sorted(changed)]
@@ -69,8 +72,12 @@ class Folder:
         """Gives the name that a file had at the last scan, or ""."""
         return next((name for name, stamp in self._known.items() if stamp[1] == inode), "")
 
-    def put(self, name: str, content: bytes) -> None:
-        """Writes a file, whole or not at all, if all files then fit into the folder's limit."""
+    def put(self, name: str, content: bytes) -> int | None:
+        """Writes a file, whole or not at all, if all files then fit into the folder's limit.
+
+        Returns:
+            The inode of the file that it has replaced, if any.
+        """
         limit = files.folder_limit
         if name.endswith("/"):
             text = f"{name!r} is the name of a folder"
@@ -92,6 +99,9 @@ class Folder:
             finally:
                 Path(draft).unlink(missing_ok=True)
             self._known[str(path.relative_to(self.path))] = _stamp(path.stat())
+            self._remove_logs_of_old(path, content[: journals.HEAD])
+            self._uploads.add(path)
+            return None if old is None else old[1]
 
     def get(self, name: str, max_size: int) -> bytes:
         """Reads a file."""
@@ -107,7 +117,9 @@ class Folder:
                 text = f"{name!r} has {found.st_size} bytes, and a result can have {max_size}"
                 raise errors.PayloadTooLargeError(text, hint="split or compress it in a cell")
             with path.open("rb") as file:
-                return file.read(found.st_size)
+                content = file.read(found.st_size)
+            _refuse_partial_database(name, path, content[: journals.HEAD])
+            return content
 
     def clear(self) -> None:
         """Removes all files."""
@@ -135,6 +147,13 @@ class Folder:
                 found[name] = _stamp(status)
         return found
 
+    def _remove_logs_of_old(self, database: Path, head: bytes) -> None:
+        """The next connection would apply them to the new database."""
+        for log in journals.beside(database, head):
+            if log not in self._uploads:
+                log.unlink()
+                self._known.pop(str(log.relative_to(self.path)), None)
+
     def _locate(self, name: str) -> Path:
         path = self.path if "\0" in name else Path(os.path.realpath(self.path / name))
         if self.path not in path.parents:
@@ -153,6 +172,13 @@ class Folder:
                         if stat.S_ISDIR(status.st_mode) and entry.name != "__pycache__":
                             folders.append(f"{folder}{entry.name}/")
                         yield folder + entry.name, status
+
+
+def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:
+    for log in filter(journals.has_changes, journals.beside(path, head)):
+        text = f"the database {name!r} isn't whole, since it has changes in {log.name!r}"
+        hint = "close its connections in a cell; if there is none, connect, run a query and close"
+        raise errors.ConflictError(text, hint=hint)
 
 
 def _stamp(status: os.stat_result) -> tuple[int, ...]:

@@ -9,7 +9,14 @@ import signal
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit._interpreter import messages, packets
-from snakepit._interpreter.confined import background, checkpoints, libraries, processes, reserve
+from snakepit._interpreter.confined import (
+    background,
+    checkpoints,
+    libraries,
+    openfiles,
+    processes,
+    reserve,
+)
 from snakepit._interpreter.confined.cell import Cells
 from snakepit._interpreter.confined.channel import Channel
 from snakepit._interpreter.confined.folder import Folder
@@ -25,7 +32,16 @@ if TYPE_CHECKING:
 
 # How often an idle kernel looks whether the writer of a checkpoint has ended, in milliseconds.
 _REAP_INTERVAL: Final = 100
+_MAX_TOLD: Final = 4
 _ENDED_TASKS: Final = "The tasks of asyncio that were pending have been ended."
+_WERE_OPEN: Final = (
+    "These files were open for writing: {}. A transaction without a commit is undone, and a "
+    "format that is finished by closing, such as gzip, zip or Parquet, is incomplete."
+)
+_STILL_OPEN: Final = (
+    "put_file has replaced {!r} while it was open. What holds it still has the old content. "
+    "Close that, and then open the file again."
+)
 
 
 def run(
@@ -60,6 +76,7 @@ class _Kernel:
         self._workspace = Workspace(folder.path)
         self._cells = Cells(self._workspace, folder, standby.buffers, is_confined=is_confined)
         self._writers: list[int] = []
+        self._replaced_open: dict[str, None] = {}  # files, since the last cell
         self._arrival: checkpoints.Arrival | None = None
 
     def serve(self) -> NoReturn:
@@ -123,7 +140,10 @@ class _Kernel:
             return False
         self._limit_cpu(self._cpu_seconds)
         self._standby.duck_threads.restart()
-        channel.send(self._cells.run(request, channel))
+        ended = self._cells.run(request, channel)
+        ended.notes += [_STILL_OPEN.format(name) for name in list(self._replaced_open)[:_MAX_TOLD]]
+        self._replaced_open.clear()
+        channel.send(ended)
         if not isinstance(channel.receive(), messages.Proceed):
             os._exit(0)
         return True
@@ -131,7 +151,7 @@ class _Kernel:
     def _answer(self, request: messages.Order, fds: list[int]) -> messages.Reply:
         match request:
             case messages.PutFile(name, content):
-                self._folder.put(os.fsdecode(name), content)
+                self._put(os.fsdecode(name), content)
             case messages.GetFile(name, max_size):
                 return messages.Content(self._folder.get(os.fsdecode(name), max_size))
             case messages.ListFiles():
@@ -149,6 +169,10 @@ class _Kernel:
             case messages.Unpack(gives_up):
                 return self._unpack(gives_up=gives_up)
         return messages.Done()
+
+    def _put(self, name: str, content: bytes) -> None:
+        if self._folder.put(name, content) in openfiles.inodes(only_writable=False):
+            self._replaced_open[name[:256]] = None
 
     def _status(self) -> messages.Status:
         origin, takeover = self._standby.origin, self._standby.takeover
@@ -175,9 +199,15 @@ class _Kernel:
             with contextlib.suppress(Exception):  # this child mustn't go on as the kernel
                 changed = [cut(file.name, 1024) for file in self._folder.changes()]
                 request.news.files = [*request.news.files, *changed][: messages.MAX_NAMES]
+                request.news.add(self._news_of_open_files())
             checkpoints.write(request, channel, fd, self._workspace, self._standby)
         self._writers.append(pid)
         self._standby.note_writer(pid)
+
+    def _news_of_open_files(self) -> messages.News:
+        names = filter(None, map(self._folder.name_of, openfiles.inodes(only_writable=True)))
+        listed = cut(", ".join(map(repr, sorted(names))), 1024)
+        return messages.News(explanations=[_WERE_OPEN.format(listed)] if listed else [])
 
     def _unpack(self, *, gives_up: bool) -> messages.Unpacked:
         assert self._arrival is not None  # noqa: S101  the worker sends Read first

@@ -48,12 +48,12 @@ class WriteBuffers:
             What files_and_folders gives.
         """
         opened = files_and_folders()
-        inodes = {fd: inode for fd, (_, inode) in opened.items() if _access(fd) != os.O_RDONLY}
-        if inodes != self._inodes or any(_descriptor(file()) is None for file in self._files):
-            objects = gc.get_objects() if inodes else []
+        writable = {fd: inode for fd, (_, inode) in opened.items() if _access(fd) != os.O_RDONLY}
+        if writable != self._inodes or any(_descriptor(file()) is None for file in self._files):
+            objects = gc.get_objects() if writable else []
             files = [found for found in objects if issubclass(type(found), _BUFFERED)]
-            self._files = [weakref.ref(file) for file in files if _descriptor(file) in inodes]
-            self._inodes = inodes
+            self._files = [weakref.ref(file) for file in files if _descriptor(file) in writable]
+            self._inodes = writable
         for reference in self._files:
             file = reference()
             if file is not None:
@@ -66,6 +66,12 @@ def files_and_folders() -> dict[int, Identity]:
     """Gives the open regular files and folders by their descriptors. Both have a position."""
     kinds = stat.S_IFREG, stat.S_IFDIR
     return {fd: (s.st_dev, s.st_ino) for fd, s in _descriptors() if stat.S_IFMT(s.st_mode) in kinds}
+
+
+def inodes(*, only_writable: bool) -> set[int]:
+    """Gives those of the open files."""
+    found = files_and_folders().items()
+    return {inode for fd, (_, inode) in found if not only_writable or _access(fd) != os.O_RDONLY}
 
 
 def unread() -> dict[tuple[int, int], int]:

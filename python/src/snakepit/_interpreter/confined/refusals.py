@@ -6,6 +6,7 @@ import contextlib
 import errno
 import functools
 import os
+import re
 import stat
 import sys
 import traceback
@@ -29,6 +30,13 @@ _NO_SEMAPHORES: Final = (
 _OUTSIDE: Final = (
     "Cells can write only in the session's folder and in that of the module tempfile, and can "
     "read few other paths. Use a relative path: uploaded files are in the working folder."
+)
+_SHARED_DATABASE: Final = (
+    "A database outside the session's folder can only be read: use duckdb.connect(path, "
+    "read_only=True), or sqlite3.connect(f'file:{path}?immutable=1', uri=True). Or copy it here."
+)
+_CANT_WRITE: Final = re.compile(
+    "unable to open database file|readonly database|Permission denied|Read-only file system"
 )
 _IGNORED: Final = "This sandbox ignores changes to a file's mode and times; one wasn't made."
 
@@ -125,6 +133,8 @@ def _with_causes(failure: BaseException | None) -> Iterator[BaseException]:
 def _explain(failure: BaseException) -> str | None:
     if type(failure) is RuntimeError and failure.args == ("can't start new thread",):
         return _NO_THREAD
+    if type(failure).__module__ in ("sqlite3", "duckdb", "_duckdb"):
+        return _SHARED_DATABASE if _CANT_WRITE.search(str(failure)) else None
     if not isinstance(failure, OSError) or isinstance(failure, TimeoutError | ConnectionError):
         return None
     if failure.errno in _OF_NUMBERS:

@@ -1,0 +1,28 @@
+"""The logs that SQLite and DuckDB keep beside a database. It isn't whole without them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+HEAD: Final = 16
+"""So many bytes tell a database."""
+
+
+def beside(path: Path, head: bytes) -> list[Path]:
+    """Gives the logs of a file that begins with head; none if it's no database."""
+    ends: tuple[str, ...] = ()
+    if head.startswith(b"SQLite format 3\0"):
+        ends = "-wal", "-journal"
+    elif head[8:12] == b"DUCK":
+        ends = (".wal",)
+    logs = [path.with_name(path.name + end) for end in ends]
+    return [log for log in logs if log.is_file()]
+
+
+def has_changes(log: Path) -> bool:
+    """SQLite ends a log by emptying it, or by zeroing its header."""
+    with log.open("rb") as file:
+        return any(file.read(HEAD))

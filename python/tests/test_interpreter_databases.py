@@ -1,0 +1,65 @@
+"""A database's file in builtin:interpreter is never mixed up with another one's log."""
+
+import contextlib
+import sqlite3
+import sys
+
+import pytest
+
+from interpreter_host import LANDLOCK, notebook
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a sandbox")
+
+DELETE = "import sqlite3; c = sqlite3.connect('u.db'); c.execute('delete from t'); c.commit()"
+ROWS = "sqlite3.connect('u.db').execute('select * from t').fetchall()"
+
+
+def database(folder, number):
+    path = folder / f"{number}.db"
+    with contextlib.closing(sqlite3.connect(path)) as connection:
+        connection.executescript(f"pragma journal_mode = wal; create table t as select {number}")
+    return path.read_bytes()
+
+
+def test_upload_over_a_database_gets_none_of_its_changes(tmp_path):
+    with notebook(LANDLOCK) as nb:
+        nb.call("put_file", name="u.db", content=database(tmp_path, 1))
+        nb.value(DELETE)
+        nb.sleep()
+        nb.call("put_file", name="u.db", content=database(tmp_path, 2))
+        result = nb.run(ROWS)
+        assert result.data == [[2]]
+        assert any(
+            note.startswith("These files were open for writing: 'u.db'") for note in result.notes
+        )
+
+
+def test_upload_over_an_open_file_is_told_once():
+    with notebook(LANDLOCK) as nb:
+        nb.call("put_file", name="a", text="old")
+        nb.value("file = open('a')")
+        for name in ("a", "b", "b"):
+            nb.call("put_file", name=name, text="new")
+        (note,) = nb.run("1").notes
+        assert "replaced 'a' while it was open" in note
+        assert nb.run("1").notes == []
+
+
+def test_database_with_changes_in_its_log_is_not_handed_out(tmp_path):
+    with notebook(LANDLOCK) as nb:
+        nb.call("put_file", name="u.db", content=database(tmp_path, 1))
+        nb.value(DELETE)
+        refusal = nb.refusal("get_file", name="u.db")
+        assert (refusal.reason, "'u.db-wal'" in refusal.message) == ("conflict", True)
+        nb.value("c.close()")
+        assert nb.call("get_file", name="u.db")
+
+
+def test_shared_database_that_needs_writing_is_explained(tmp_path):
+    database(tmp_path, 1)
+    with notebook(LANDLOCK | {"read": [str(tmp_path)]}) as nb:
+        nb.value(f"import sqlite3; path = {str(tmp_path / '1.db')!r}")
+        (note,) = nb.run("sqlite3.connect(path).execute('select * from t')").notes
+        opened = "sqlite3.connect(f'file:{path}?immutable=1', uri=True)"
+        assert opened in note
+        assert nb.value(opened + ROWS.removeprefix("sqlite3.connect('u.db')")) == [[1]]
