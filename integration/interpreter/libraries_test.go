@@ -112,7 +112,10 @@ func TestDatabaseOfDuckDBReadsParquetAndClosesAfterRollbacks(t *testing.T) {
 			h.wantTrue("ann", "other.close(); import os; not os.path.exists('f.db.wal')")
 			h.run("ann", "con = duckdb.connect(); con.close()")
 		}
-		h.run("ann", "duckdb.close()")
+		h.run("ann", "duckdb.close(); import pyarrow; locked = duckdb.connect(config={'threads': 2, 'lock_configuration': True})")
+		if got := h.crash("ann", segfault); !slices.Contains(got.NotKept, "locked") {
+			t.Errorf("namespaces=%s: a database that keeps its threads gives %+v", namespaces, got)
+		}
 	}
 }
 

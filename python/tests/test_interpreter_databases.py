@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from interpreter_host import LANDLOCK, notebook
+from interpreter_host import LANDLOCK, SEGFAULT, notebook
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a sandbox")
 
@@ -29,6 +29,7 @@ def test_upload_over_a_database_gets_none_of_its_changes(tmp_path):
         nb.call("put_file", name="u.db", content=database(tmp_path, 2))
         result = nb.run(ROWS)
         assert result.data == [[2]]
+        assert "has removed 'u.db-wal'" in result.notes[-1]
         assert any(
             note.startswith("These files were open for writing: 'u.db'") for note in result.notes
         )
@@ -63,3 +64,11 @@ def test_shared_database_that_needs_writing_is_explained(tmp_path):
         opened = "sqlite3.connect(f'file:{path}?immutable=1', uri=True)"
         assert opened in note
         assert nb.value(opened + ROWS.removeprefix("sqlite3.connect('u.db')")) == [[1]]
+
+
+def test_mapped_temporary_file_is_not_taken_for_that_of_a_database():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import sqlite3, tempfile, numpy as np
+c = sqlite3.connect(':memory:'); file = tempfile.TemporaryFile()
+m = np.memmap(file, 'u1', 'w+', shape=9999)""")
+        assert nb.run(f"m[:] = 1; file.write(b'x'); file.flush(); {SEGFAULT}").not_kept == []

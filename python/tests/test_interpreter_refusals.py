@@ -107,3 +107,9 @@ def test_limits_of_files_are_named():
 def test_rename_from_the_temporary_folder_works_or_is_explained(nb):
     result = nb.run("import os, tempfile; os.replace(tempfile.mkstemp()[1], 'moved')")
     assert result.error is None or "shutil.move" in result.notes[0]
+
+
+def test_file_in_the_home_folder_is_told_once(landlocked):
+    (note,) = landlocked.run("import os; open(os.path.expanduser('~/a'), 'w').close()").notes[-1:]
+    assert note.startswith("~ isn't the session's folder")
+    assert landlocked.run("os.mkdir(os.path.expanduser('~/.library'))").notes == []

@@ -3,6 +3,7 @@
 import sys
 import time
 
+import numpy as np
 import pytest
 
 from copied_code import BUILT, ENUMS, TRUE_OF_BUILT, TRUE_OF_ENUMS
@@ -704,3 +705,32 @@ def test_submodules_run_again_in_the_folders_of_their_imports():
         for _ in range(2):
             nb.sleep()
             assert nb.value("pkg.READ, reader.V") == [["top"], "below"]
+
+
+def test_mapped_array_never_gets_the_bytes_of_another_array(tmp_path):
+    def replace(name, rows):
+        np.save(tmp_path / "new.npy", rows)
+        (tmp_path / "new.npy").replace(tmp_path / name)
+
+    with notebook(LANDLOCK | {"read": [str(tmp_path)]}) as nb:
+        nb.value("import numpy as np")
+        for name in ("early", "late", "same"):
+            replace(name, [[1, 2], [3, 4]])
+            nb.value(f"{name} = np.load({str(tmp_path / name)!r}, mmap_mode='r')")
+        replace("early", [[1, 2, 9], [3, 4, 9]])
+        nb.save()
+        replace("late", [[1.5, 2], [3, 4]])
+        nb.load()
+        result = nb.run("early.tolist(), same.tolist(), same.filename is not None")
+        assert (result.data, result.not_kept) == ([[[1, 2], [3, 4]]] * 2 + [True], ["late"])
+
+
+def test_function_that_a_package_exports_lazily_does_not_become_its_module():
+    lazy = "def __getattr__(name):\n    if name != 'fit': raise AttributeError(name)\n"
+    lazy += "    global fit\n    from .fit import fit\n    return fit"
+    with notebook(LANDLOCK) as nb:
+        nb.call("put_file", name="pkg/__init__.py", text=lazy)
+        nb.call("put_file", name="pkg/fit.py", text="def fit(): return 7")
+        nb.value("import pkg; pkg.fit()")
+        nb.sleep()
+        assert nb.value("pkg.fit()") == 7

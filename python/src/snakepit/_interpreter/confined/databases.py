@@ -39,18 +39,18 @@ def may_be_spill(fd: int, name: str) -> bool:
 
     Args:
         fd: a descriptor of the file.
-        name: its name in the session's folder, or "".
+        name: its name or its path.
     """
     if fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDWR:
         return False
     is_of_sqlite = "_sqlite3" in sys.modules and os.fstat(fd).st_nlink == 0
-    is_of_duckdb = "duckdb" in sys.modules and (not name or "duckdb_temp_" in name)
-    return (is_of_sqlite or is_of_duckdb) and not _has_file_object(fd)
+    is_of_duckdb = "duckdb" in sys.modules and "duckdb_temp_" in name
+    return is_of_duckdb or (is_of_sqlite and not _has_file_object(fd))
 
 
 def _has_file_object(fd: int) -> bool:
     files = (found for found in gc.get_objects() if type(found) is io.FileIO)
-    return any(not file.closed and file.fileno() == fd for file in files)
+    return any(not file.closed and os.path.sameopenfile(file.fileno(), fd) for file in files)
 
 
 def cut_off(descriptors: dict[int, Identity], files: set[Identity]) -> None:

@@ -31,6 +31,8 @@ class DuckThreads:
 
     def __init__(self) -> None:
         """Begins without a database."""
+        self.has_failed = False
+        """A database has kept its threads, as with lock_configuration."""
         self._connections: list[Callable[[], Any]] = []
         self._restarts: list[tuple[Any, str]] = []  # cursors, each with a statement
         self._other_threads: int | None = 1  # so many were left at the last stop
@@ -40,6 +42,7 @@ class DuckThreads:
         duckdb = sys.modules.get("duckdb")
         if duckdb is None or self._restarts or background.has_python_threads():
             return
+        self.has_failed = False
         self._connections = list(filter(self._stop, self._connections))
         if _settled_count(self._other_threads) not in (1, self._other_threads):
             with contextlib.suppress(Exception):  # it may be a session's own module
@@ -63,15 +66,23 @@ class DuckThreads:
 
     def _stop(self, connection: Callable[[], Any]) -> bool:
         """Tells whether a connection's database had threads."""
-        before = len(self._restarts)
+        had_threads = False
         for name, least in _WITHOUT_THREADS.items():
             with contextlib.suppress(Exception):  # it's closed, or its version lacks the setting
                 cursor = connection().cursor()  # the cells' transactions and results stay
                 (value,) = cursor.execute(f"select current_setting('{name}')").fetchall()[0]
                 if value > least:
-                    cursor.execute(f"set {name} = {least}")
-                    self._restarts.append((cursor, f"set {name} = {value}"))
-        return len(self._restarts) > before
+                    had_threads = True
+                    self._set(cursor, name, least, value)
+        return had_threads
+
+    def _set(self, cursor: Any, name: str, for_now: int, later: int) -> None:
+        try:
+            cursor.execute(f"set {name} = {for_now}")
+        except Exception:  # noqa: BLE001  DuckDB's classes aren't imported here
+            self.has_failed = True
+        else:
+            self._restarts.append((cursor, f"set {name} = {later}"))
 
 
 def _objects_of(kind: type) -> list[Any]:

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
-from snakepit._interpreter.confined import journals
+from snakepit._interpreter.confined import journals, openfiles
 from snakepit._interpreter.messages import MAX_LISTED
 from snakepit._interpreter.results import FileEntry
 from snakepit._sessions.memory import files
@@ -26,6 +26,11 @@ if TYPE_CHECKING:
 _MAX_SCANNED: Final = 100_000
 # How a listing shows a byte of a name that isn't UTF-8.
 _ESCAPED_BYTE: Final = re.compile(r"\\u(dc[89a-f][0-9a-f])")
+_STILL_OPEN: Final = (
+    "put_file has replaced {!r} while it was open. What holds it still has the old content. "
+    "Close that, and then open the file again."
+)
+_LOG_REMOVED: Final = "put_file has removed {!r}, the log of the database that it has replaced."
 _REASONS: Final = {
     errno.ENOENT: "not_found",
     errno.ENOSPC: "disk_full",
@@ -42,11 +47,9 @@ class Folder:
         self.path = path.resolve()
         self.is_fully_scanned = True
         self._known = self.scan()
-        self._uploads: set[Path] = set()  # since the last cell
 
     def changes(self) -> list[FileEntry]:
         """Lists the files that are new or changed since the last call, or since put."""
-        self._uploads.clear()
         before, self._known = self._known, self.scan()
         changed = [name for name, stamp in self._known.items() if before.get(name) != stamp]
         return [_entry(name, self._known[name][0]) for name in sorted(changed)]
@@ -72,11 +75,11 @@ class Folder:
         """Gives the name that a file had at the last scan, or ""."""
         return next((name for name, stamp in self._known.items() if stamp[1] == inode), "")
 
-    def put(self, name: str, content: bytes) -> int | None:
+    def put(self, name: str, content: bytes) -> list[str]:
         """Writes a file, whole or not at all, if all files then fit into the folder's limit.
 
         Returns:
-            The inode of the file that it has replaced, if any.
+            Notes on what is left of the file that it has replaced.
         """
         limit = files.folder_limit
         if name.endswith("/"):
@@ -99,9 +102,11 @@ class Folder:
             finally:
                 Path(draft).unlink(missing_ok=True)
             self._known[str(path.relative_to(self.path))] = _stamp(path.stat())
-            self._remove_logs_of_old(path, content[: journals.HEAD])
-            self._uploads.add(path)
-            return None if old is None else old[1]
+            if old is None:
+                return []
+            is_open = old[1] in openfiles.inodes(only_writable=False)
+            notes = self._remove_logs_of_old(path, content[: journals.HEAD])
+            return [_STILL_OPEN.format(name[:256]), *notes] if is_open else notes
 
     def get(self, name: str, max_size: int) -> bytes:
         """Reads a file."""
@@ -147,12 +152,14 @@ class Folder:
                 found[name] = _stamp(status)
         return found
 
-    def _remove_logs_of_old(self, database: Path, head: bytes) -> None:
+    def _remove_logs_of_old(self, database: Path, head: bytes) -> list[str]:
         """The next connection would apply them to the new database."""
-        for log in journals.beside(database, head):
-            if log not in self._uploads:
-                log.unlink()
-                self._known.pop(str(log.relative_to(self.path)), None)
+        logs = journals.beside(database, head)
+        notes = [_LOG_REMOVED.format(log.name) for log in logs if journals.has_changes(log)]
+        for log in logs:
+            log.unlink()
+            self._known.pop(str(log.relative_to(self.path)), None)
+        return notes
 
     def _locate(self, name: str) -> Path:
         path = self.path if "\0" in name else Path(os.path.realpath(self.path / name))
@@ -176,8 +183,11 @@ class Folder:
 
 def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:
     for log in filter(journals.has_changes, journals.beside(path, head)):
-        text = f"the database {name!r} isn't whole, since it has changes in {log.name!r}"
-        hint = "close its connections in a cell; if there is none, connect, run a query and close"
+        text = f"the database {name!r} may not be whole, since there are changes in {log.name!r}"
+        hint = (
+            "in a cell, close its connections; if there is none, connect and run a query first. "
+            "Or run `checkpoint` for DuckDB, or `pragma wal_checkpoint(truncate)` for SQLite"
+        )
         raise errors.ConflictError(text, hint=hint)
 
 

@@ -54,7 +54,7 @@ def find(installed: Collection[str]) -> dict[str, Home]:
     }
     for name, cwd in _working_folders.items():
         folder = folders.get(name.partition(".")[0])
-        if folder is not None and folder not in installed and name in sys.modules:
+        if folder is not None and folder not in installed and _is_bound(name):
             found[name] = Home(folder, cwd)
     return found
 
@@ -64,6 +64,16 @@ def in_order(names: Collection[str]) -> list[str]:
     preloaded = [name for name in names if name not in _working_folders]
     later = [name for name in _working_folders if name in names]
     return [name for name in (*preloaded, *later) if name in sys.modules]
+
+
+def _is_bound(name: str) -> bool:
+    """Is False for a submodule whose name its package uses otherwise. An import would undo that."""
+    package, _, last = name.rpartition(".")
+    if not package or name not in sys.modules:
+        return name in sys.modules
+    parent = sys.modules.get(package)
+    is_module = issubclass(type(parent), ModuleType)
+    return is_module and object.__getattribute__(parent, "__dict__").get(last) is sys.modules[name]
 
 
 def _folder_of(module: object) -> str | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -19,7 +20,7 @@ def beside(path: Path, head: bytes) -> list[Path]:
     elif head[8:12] == b"DUCK":
         ends = (".wal",)
     logs = [path.with_name(path.name + end) for end in ends]
-    return [log for log in logs if log.is_file()]
+    return [log for log in logs if os.path.isfile(log)]  # noqa: PTH113  its name may be too long
 
 
 def has_changes(log: Path) -> bool:

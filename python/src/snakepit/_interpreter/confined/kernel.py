@@ -38,10 +38,6 @@ _WERE_OPEN: Final = (
     "These files were open for writing: {}. A transaction without a commit is undone, and a "
     "format that is finished by closing, such as gzip, zip or Parquet, is incomplete."
 )
-_STILL_OPEN: Final = (
-    "put_file has replaced {!r} while it was open. What holds it still has the old content. "
-    "Close that, and then open the file again."
-)
 
 
 def run(
@@ -76,7 +72,7 @@ class _Kernel:
         self._workspace = Workspace(folder.path)
         self._cells = Cells(self._workspace, folder, standby.buffers, is_confined=is_confined)
         self._writers: list[int] = []
-        self._replaced_open: dict[str, None] = {}  # files, since the last cell
+        self._notes_on_uploads: list[str] = []  # since the last cell
         self._arrival: checkpoints.Arrival | None = None
 
     def serve(self) -> NoReturn:
@@ -141,8 +137,8 @@ class _Kernel:
         self._limit_cpu(self._cpu_seconds)
         self._standby.duck_threads.restart()
         ended = self._cells.run(request, channel)
-        ended.notes += [_STILL_OPEN.format(name) for name in list(self._replaced_open)[:_MAX_TOLD]]
-        self._replaced_open.clear()
+        ended.notes += self._notes_on_uploads
+        self._notes_on_uploads = []
         channel.send(ended)
         if not isinstance(channel.receive(), messages.Proceed):
             os._exit(0)
@@ -171,8 +167,8 @@ class _Kernel:
         return messages.Done()
 
     def _put(self, name: str, content: bytes) -> None:
-        if self._folder.put(name, content) in openfiles.inodes(only_writable=False):
-            self._replaced_open[name[:256]] = None
+        notes = [*self._notes_on_uploads, *self._folder.put(name, content)]
+        self._notes_on_uploads = list(dict.fromkeys(notes))[:_MAX_TOLD]
 
     def _status(self) -> messages.Status:
         origin, takeover = self._standby.origin, self._standby.takeover

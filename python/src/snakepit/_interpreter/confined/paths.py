@@ -5,12 +5,16 @@ Checkpoints name this module's functions.
 
 from __future__ import annotations
 
+import functools
 import mmap
 import sys
 from pathlib import Path, PurePath
 from typing import Any, Final
 
+from snakepit._interpreter.confined import openfiles
+
 _MAX_PATH: Final = 4096
+_MAX_HEADER: Final = 4096
 
 folder = ""
 """The path of the session's folder in this process."""
@@ -46,17 +50,22 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
         mode = "r" if whole.mode == "r" else "r+"  # w+ would empty the file
         order = "C" if whole.flags.c_contiguous else "F"
         layout = whole.dtype, mode, whole.offset, whole.shape, order
-        return map_file, (whole.filename, whole.offset + whole.nbytes, layout)
+        form = _form_of(whole.filename, whole.offset)
+        return map_file, (whole.filename, whole.offset + whole.nbytes, layout, form)
     layout_of_view = value.shape, value.dtype, value.ctypes.data - whole.ctypes.data, value.strides
     return view_of, (whole, kind, layout_of_view, value.flags.writeable)
 
 
-def map_file(name: str | Path, size: int, layout: tuple[Any, ...]) -> Any:
+def map_file(name: str | Path, size: int, layout: tuple[Any, ...], form: tuple[Any, ...]) -> Any:
     """Maps a file again. numpy would fill one that is too short with zeros."""
     import numpy as np  # noqa: PLC0415  only sessions with such arrays have it
 
     if Path(name).stat().st_size < size:
         msg = f"{name} is shorter than the array that has mapped it"
+        raise ValueError(msg)
+    _, _, offset, *_ = layout
+    if _form_of(name, offset) != form:
+        msg = f"{name} has another header or size than when the array mapped it; load it again"
         raise ValueError(msg)
     return np.memmap(name, *layout)
 
@@ -75,4 +84,21 @@ def _maps_a_file(array: Any) -> bool:
     """A copy is right for an array whose writes reach no file, or one that nobody can open."""
     name = getattr(array, "filename", None)
     is_shared = isinstance(array.base, mmap.mmap) and name is not None and array.mode != "c"
-    return is_shared and Path(str(name)).exists()
+    if not is_shared or not Path(str(name)).exists():
+        return False
+    return Path(str(name)).stat().st_ino in _open_inodes()  # else another file has its name now
+
+
+@functools.cache
+def _open_inodes() -> set[int]:
+    """A mapping keeps its file open. Only the short-lived writer of a checkpoint asks."""
+    return openfiles.inodes(only_writable=False)
+
+
+def _form_of(name: str | Path, offset: int) -> tuple[bytes, int | None]:
+    """Gives the header of a .npy file, and any file's size unless the checkpoint has the file."""
+    with Path(name).open("rb") as file:
+        header = file.read(min(offset, _MAX_HEADER))
+    if not header.startswith(b"\x93NUMPY"):  # the bytes before a raw array may be another array
+        header = b""
+    return header, Path(name).stat().st_size if below_folder(str(name)) is None else None

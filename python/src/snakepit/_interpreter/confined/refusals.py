@@ -38,6 +38,10 @@ _SHARED_DATABASE: Final = (
 _CANT_WRITE: Final = re.compile(
     "unable to open database file|readonly database|Permission denied|Read-only file system"
 )
+_IN_HOME: Final = (
+    "~ isn't the session's folder. Files there aren't listed or kept, and get_file can't reach "
+    "them. Use a relative path instead."
+)
 _IGNORED: Final = "This sandbox ignores changes to a file's mode and times; one wasn't made."
 
 # By the end of the path of the module in which the system has refused something.
@@ -63,6 +67,8 @@ class Refusals:
     def __init__(self) -> None:
         """Watches the functions whose system calls may report success and do nothing."""
         self._has_ignored = False
+        self._home = os.environ.get("HOME", "")
+        self._in_home = self._list_home()
         self._watch("chmod", _has_mode)
         self._watch("fchmod", _has_mode)
         self._watch("utime", _has_times)
@@ -74,9 +80,18 @@ class Refusals:
     def notes(self, failure: BaseException | None) -> list[str]:
         """Takes the exception of the cell that has just ended."""
         notes = [_IGNORED] if self._has_ignored else []
+        before, self._in_home = self._in_home, self._list_home()
+        if self._in_home - before:
+            notes.append(_IN_HOME)
         with contextlib.suppress(Exception):  # the exception may be of a cell's own class
             notes += list(filter(None, map(_explain, _with_causes(failure))))[:1]
         return notes
+
+    def _list_home(self) -> set[str]:
+        """Leaves out the hidden names, under which libraries have their caches."""
+        with contextlib.suppress(OSError):
+            return {name for name in os.listdir(self._home) if name[0] != "."}  # noqa: PTH208  it's quicker
+        return set()
 
     def _watch(self, name: str, is_done: Callable[..., bool]) -> None:
         function = getattr(os, name)

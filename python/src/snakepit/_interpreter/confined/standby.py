@@ -125,7 +125,7 @@ class Standby:
                 random.setstate(state)  # Python seeds it anew in each fork
                 return
             self._time_of_threads = background.time_of_other_threads()[1]
-            needed = moment.has_python_threads
+            needed = moment.has_python_threads or self.duck_threads.has_failed
             packets.send(ours, background.NEEDED_THREADS if needed else background.native_threads())
             packets.send(self._line, supervisor.STANDBY + pid.to_bytes(3))
             link = socket.socket(fileno=ours.detach())

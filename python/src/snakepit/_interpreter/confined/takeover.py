@@ -105,7 +105,7 @@ def mend(files: list[OpenFile], name_of: Callable[[int], str], *, had_threads: b
         if file.fd not in descriptors:
             continue
         with contextlib.suppress(OSError):
-            if _has_changed(file) and databases.may_be_spill(file.fd, name_of(file.status.st_ino)):
+            if _has_changed(file) and databases.may_be_spill(file.fd, names[file.fd]):
                 needs_new_kernel = True
                 notes.append(_SPILLED)
             else:
