@@ -734,3 +734,17 @@ def test_function_that_a_package_exports_lazily_does_not_become_its_module():
         nb.value("import pkg; pkg.fit()")
         nb.sleep()
         assert nb.value("pkg.fit()") == 7
+
+
+def test_checkpoint_leaves_an_opened_image_readable_and_tells_of_its_further_frames():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import numpy as np; from PIL import Image
+noise = Image.fromarray(np.random.randint(0, 255, (300, 300), 'u1')); noise.save('a.png')
+noise.save('b.tif', save_all=True, append_images=[noise])
+single, pages = Image.open('a.png'), Image.open('b.tif')""")
+        nb.save()
+        assert nb.value("single.tobytes() == noise.tobytes()")
+        nb.load()
+        result = nb.run("single.tobytes() == pages.tobytes() == noise.tobytes()")
+        assert result.data
+        assert any(note.endswith("Open these again: 'b.tif'.") for note in result.notes)

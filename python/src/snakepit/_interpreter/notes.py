@@ -66,7 +66,8 @@ def of_news(news: News) -> list[str]:
     if news.is_restored:
         notes.append(
             "The variables are restored copies, so sets may have another order. "
-            "Settings inside modules are reset, and what cells have registered with them."
+            "Seeds and other settings inside modules are reset, "
+            "and what cells have registered with them."
         )
     if news.has_ended_background:
         notes.append("The threads and programs that earlier cells had started have been ended.")

@@ -5,12 +5,15 @@ Checkpoints name this module's functions.
 
 from __future__ import annotations
 
+import contextlib
 import sys
 import typing
-from typing import Any
+from typing import Any, Final
 
 from snakepit._interpreter.confined import extras
 from snakepit._interpreter.confined.imported import class_of
+
+_images: Final[dict[int, Any]] = {}  # those that were pickled, by their ids
 
 
 def reduce(value: Any) -> Any:
@@ -21,8 +24,19 @@ def reduce(value: Any) -> Any:
     if kind is class_of("matplotlib.cbook", "CallbackRegistry"):
         return _reduce_callbacks(value)
     if issubclass(kind, class_of("PIL.Image", "Image")):
+        _images[id(value)] = value
         return _reduce_image(value)
     return None
+
+
+def files_with_lost_frames() -> list[str]:
+    """Is called after the pickle, since Pillow may go through an image's frames to answer."""
+    names = []
+    for image in _images.values():
+        with contextlib.suppress(Exception):  # its file may be closed
+            if getattr(image, "is_animated", False):
+                names.append(repr(image.filename or image.format))
+    return list(dict.fromkeys(names))
 
 
 def _reduce_alias(alias: Any) -> Any:

@@ -103,6 +103,21 @@ def seek_writers_to_end(file: os.stat_result) -> bool:
     return any(_access(fd) != os.O_RDONLY for fd in fds)
 
 
+def unshare_positions() -> None:
+    """Opens the files anew in a fork, so that its reads move no position of the kernel.
+
+    The pickle of an opened image reads its file, for one.
+    """
+    for fd in files_and_folders():
+        with contextlib.suppress(OSError):  # it's no file that cells could open
+            flags = fcntl.fcntl(fd, fcntl.F_GETFL) & (os.O_ACCMODE | os.O_APPEND)
+            position = os.lseek(fd, 0, os.SEEK_CUR)
+            own = os.open(f"/proc/self/fd/{fd}", flags)
+            os.lseek(own, position, os.SEEK_SET)
+            os.dup2(own, fd, inheritable=False)
+            os.close(own)
+
+
 def drop_pipes_to_children() -> None:
     """Lets a program that an earlier cell has started see the end of its input in a later cell.
 

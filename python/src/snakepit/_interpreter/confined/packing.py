@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from typing_extensions import override
 
-from snakepit._interpreter.confined import extras, moduleobjects, reducers
+from snakepit._interpreter.confined import extras, losses, moduleobjects, reducers
 from snakepit._interpreter.confined.blame import FATAL
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._interpreter.confined.salvage import Salvage
@@ -44,6 +44,7 @@ _WITHOUT_EXTRAS: Final = (
     "Objects of these variables lack the attributes and callbacks that cells have set on them, "
     "since one of those can't be saved: {}."
 )
+_ONE_FRAME: Final = "Opened images have only their current frame or page. Open these again: {}."
 _SETTINGS: Final = (
     "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
     "Set these up again: {}."
@@ -85,6 +86,8 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
             items = {name: value for name, value in items.items() if name not in reasons}
             packed = _dumped(dump, items, blame)
     news.add(_not_kept(reasons))
+    if files := losses.files_with_lost_frames():
+        news.add(News(explanations=[_ONE_FRAME.format(_listed(files))]))
     if "duckdb" in workspace.imports:
         news.add(News(explanations=[_DEFAULT_CONNECTION]))
     names = [cut(name, 256) for name in items]

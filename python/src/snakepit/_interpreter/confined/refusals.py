@@ -36,7 +36,7 @@ _SHARED_DATABASE: Final = (
     "read_only=True), or sqlite3.connect(f'file:{path}?immutable=1', uri=True). Or copy it here."
 )
 _CANT_WRITE: Final = re.compile(
-    "unable to open database file|readonly database|Permission denied|Read-only file system"
+    "open database file|readonly database|Permission denied|Read-only file system"
 )
 _IN_HOME: Final = (
     "~ isn't the session's folder. Files there aren't listed or kept, and get_file can't reach "

@@ -102,6 +102,7 @@ class Standby:
         packets.send(self._line, supervisor.WRITER + os.getpid().to_bytes(3))
         self._line.close()
         self._leave_kernel()
+        openfiles.unshare_positions()
         null = os.open(os.devnull, os.O_WRONLY)
         for number in (1, 2):
             os.dup2(null, number)
