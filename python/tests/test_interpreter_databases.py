@@ -21,18 +21,28 @@ def database(folder, number):
     return path.read_bytes()
 
 
-def test_upload_over_a_database_gets_none_of_its_changes(tmp_path):
+@pytest.mark.parametrize("is_removed", [False, True])
+def test_upload_over_a_database_gets_none_of_its_changes(tmp_path, is_removed):
     with notebook(LANDLOCK) as nb:
         nb.call("put_file", name="u.db", content=database(tmp_path, 1))
         nb.value(DELETE)
         nb.sleep()
+        assert any(
+            note.startswith("These files were open for writing: 'u.db'")
+            for note in nb.run("import os").notes
+        )
+        nb.value("os.remove('u.db')" if is_removed else "1")
         nb.call("put_file", name="u.db", content=database(tmp_path, 2))
         result = nb.run(ROWS)
         assert result.data == [[2]]
         assert "has removed 'u.db-wal'" in result.notes[-1]
-        assert any(
-            note.startswith("These files were open for writing: 'u.db'") for note in result.notes
-        )
+
+
+def test_log_that_is_uploaded_before_its_database_stays(tmp_path):
+    with notebook(LANDLOCK) as nb:
+        nb.call("put_file", name="u.db-wal", text="a log")
+        nb.call("put_file", name="u.db", content=database(tmp_path, 1))
+        assert nb.value("open('u.db-wal').read()") == "a log"
 
 
 def test_upload_over_an_open_file_is_told_once():

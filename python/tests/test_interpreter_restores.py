@@ -717,7 +717,8 @@ def test_mapped_array_never_gets_the_bytes_of_another_array(tmp_path):
         for name in ("early", "late", "same"):
             replace(name, [[1, 2], [3, 4]])
             nb.value(f"{name} = np.load({str(tmp_path / name)!r}, mmap_mode='r')")
-        replace("early", [[1, 2, 9], [3, 4, 9]])
+        replace("early", [[1.5, 2], [3, 4]])
+        nb.value(f"newer = np.load({str(tmp_path / 'early')!r}, mmap_mode='r')")
         nb.save()
         replace("late", [[1.5, 2], [3, 4]])
         nb.load()
@@ -731,7 +732,7 @@ def test_function_that_a_package_exports_lazily_does_not_become_its_module():
     with notebook(LANDLOCK) as nb:
         nb.call("put_file", name="pkg/__init__.py", text=lazy)
         nb.call("put_file", name="pkg/fit.py", text="def fit(): return 7")
-        nb.value("import pkg; pkg.fit()")
+        nb.value("import pkg; from pkg import fit")
         nb.sleep()
         assert nb.value("pkg.fit()") == 7
 

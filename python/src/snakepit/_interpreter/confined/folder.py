@@ -30,7 +30,7 @@ _STILL_OPEN: Final = (
     "put_file has replaced {!r} while it was open. What holds it still has the old content. "
     "Close that, and then open the file again."
 )
-_LOG_REMOVED: Final = "put_file has removed {!r}, the log of the database that it has replaced."
+_LOG_REMOVED: Final = "put_file has removed {!r}, which it took for an earlier database's log."
 _REASONS: Final = {
     errno.ENOENT: "not_found",
     errno.ENOSPC: "disk_full",
@@ -46,6 +46,8 @@ class Folder:
         """Takes the files that are there as known."""
         self.path = path.resolve()
         self.is_fully_scanned = True
+        self.uploads: set[Path] = set()
+        """The files that put has written since the last cell."""
         self._known = self.scan()
 
     def changes(self) -> list[FileEntry]:
@@ -102,9 +104,8 @@ class Folder:
             finally:
                 Path(draft).unlink(missing_ok=True)
             self._known[str(path.relative_to(self.path))] = _stamp(path.stat())
-            if old is None:
-                return []
-            is_open = old[1] in openfiles.inodes(only_writable=False)
+            self.uploads.add(path)
+            is_open = old is not None and old[1] in openfiles.inodes(only_writable=False)
             notes = self._remove_logs_of_old(path, content[: journals.HEAD])
             return [_STILL_OPEN.format(name[:256]), *notes] if is_open else notes
 
@@ -154,7 +155,7 @@ class Folder:
 
     def _remove_logs_of_old(self, database: Path, head: bytes) -> list[str]:
         """The next connection would apply them to the new database."""
-        logs = journals.beside(database, head)
+        logs = [log for log in journals.beside(database, head) if log not in self.uploads]
         notes = [_LOG_REMOVED.format(log.name) for log in logs if journals.has_changes(log)]
         for log in logs:
             log.unlink()

@@ -29,6 +29,8 @@ class Home(msgspec.Struct, array_like=True):
     folder: str
     """It has the module's file, or its top-level package."""
     cwd: str
+    is_shadowed: bool = False
+    """Its package has, under its name, what the module itself has under that name."""
 
 
 class _Watcher:
@@ -54,8 +56,8 @@ def find(installed: Collection[str]) -> dict[str, Home]:
     }
     for name, cwd in _working_folders.items():
         folder = folders.get(name.partition(".")[0])
-        if folder is not None and folder not in installed and _is_bound(name):
-            found[name] = Home(folder, cwd)
+        if folder is not None and folder not in installed and name in sys.modules:
+            found[name] = Home(folder, cwd, _is_shadowed(name))
     return found
 
 
@@ -66,14 +68,17 @@ def in_order(names: Collection[str]) -> list[str]:
     return [name for name in (*preloaded, *later) if name in sys.modules]
 
 
-def _is_bound(name: str) -> bool:
-    """Is False for a submodule whose name its package uses otherwise. An import would undo that."""
+def _is_shadowed(name: str) -> bool:
     package, _, last = name.rpartition(".")
-    if not package or name not in sys.modules:
-        return name in sys.modules
-    parent = sys.modules.get(package)
-    is_module = issubclass(type(parent), ModuleType)
-    return is_module and object.__getattribute__(parent, "__dict__").get(last) is sys.modules[name]
+    exported = _names_of(package).get(last)
+    return exported is not None and exported is _names_of(name).get(last)
+
+
+def _names_of(name: str) -> dict[str, Any]:
+    """Leaves a lazy module unloaded."""
+    module = sys.modules.get(name)
+    is_module = issubclass(type(module), ModuleType)
+    return object.__getattribute__(module, "__dict__") if is_module else {}
 
 
 def _folder_of(module: object) -> str | None:
@@ -114,6 +119,10 @@ class Finder:
     def __exit__(self, *_: object) -> None:
         with contextlib.suppress(ValueError):  # a module has replaced the list
             sys.meta_path.remove(self)
+        for name, home in self._homes.items():  # an import binds the module in its package
+            package, _dot, last = name.rpartition(".")
+            if home.is_shadowed and last in _names_of(name):
+                _names_of(package)[last] = _names_of(name)[last]
 
     def find_spec(self, name: str, path: Any = None, _target: object = None, /) -> Any:
         """Gives None where the other finders will find the right file."""

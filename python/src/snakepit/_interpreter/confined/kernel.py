@@ -139,6 +139,7 @@ class _Kernel:
         ended = self._cells.run(request, channel)
         ended.notes += self._notes_on_uploads
         self._notes_on_uploads = []
+        self._folder.uploads.clear()
         channel.send(ended)
         if not isinstance(channel.receive(), messages.Proceed):
             os._exit(0)

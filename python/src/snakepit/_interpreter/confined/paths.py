@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import functools
 import mmap
+import os
+import pickle
 import sys
 from pathlib import Path, PurePath
 from typing import Any, Final
@@ -15,6 +17,8 @@ from snakepit._interpreter.confined import openfiles
 
 _MAX_PATH: Final = 4096
 _MAX_HEADER: Final = 4096
+_SAMPLE: Final = 64 << 10
+_MAX_COPY: Final = 64 << 20
 
 folder = ""
 """The path of the session's folder in this process."""
@@ -86,7 +90,27 @@ def _maps_a_file(array: Any) -> bool:
     is_shared = isinstance(array.base, mmap.mmap) and name is not None and array.mode != "c"
     if not is_shared or not Path(str(name)).exists():
         return False
-    return Path(str(name)).stat().st_ino in _open_inodes()  # else another file has its name now
+    if _is_mapped_by(array, Path(str(name))):
+        return True
+    if array.nbytes > _MAX_COPY:
+        msg = f"{name} was replaced after the array had mapped it; load it again"
+        raise pickle.PicklingError(msg)
+    return False
+
+
+def _is_mapped_by(array: Any, path: Path) -> bool:
+    """A mapping doesn't tell its file. So this compares the size, and the bytes at both ends."""
+    mapping, status = array.base, path.stat()
+    if status.st_ino not in _open_inodes() or status.st_size != mapping.size():
+        return False
+    start = array.offset - array.offset % mmap.ALLOCATIONGRANULARITY
+    if array.mode != "r" or status.st_size < start + len(mapping):
+        ends = [(0, array.offset - start)]  # the next cell may be writing, but not to the header
+    else:
+        ends = [(0, _SAMPLE), (max(len(mapping) - _SAMPLE, 0), len(mapping))]
+    with path.open("rb") as file:
+        parts = ((first, mapping[first:end]) for first, end in ends)
+        return all(os.pread(file.fileno(), len(part), start + at) == part for at, part in parts)
 
 
 @functools.cache

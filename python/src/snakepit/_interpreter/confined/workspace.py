@@ -111,7 +111,7 @@ class Workspace:
     def surroundings(self) -> Surroundings:
         """Gives what a checkpoint has beside the variables."""
         places_of_modules = {
-            name: Home(self._relative(home.folder), self._relative(home.cwd))
+            name: Home(self._relative(home.folder), self._relative(home.cwd), home.is_shadowed)
             for name, home in homes.find(self._installed).items()
         }
         own = [name for name, home in places_of_modules.items() if not home.folder.startswith("/")]
@@ -134,7 +134,9 @@ class Workspace:
     def finder(self, found: Surroundings, before_own: Callable[[str], None]) -> homes.Finder:
         """Gives the finder of a checkpoint's modules."""
         absolute = {
-            name: Home(str(self.folder / home.folder), str(self.folder / home.cwd))
+            name: Home(
+                str(self.folder / home.folder), str(self.folder / home.cwd), home.is_shadowed
+            )
             for name, home in found.homes.items()
         }
         return homes.Finder(absolute, self._installed, before_own)
