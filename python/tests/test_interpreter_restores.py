@@ -749,3 +749,18 @@ single, pages = Image.open('a.png'), Image.open('b.tif')""")
         result = nb.run("single.tobytes() == pages.tobytes() == noise.tobytes()")
         assert result.data
         assert any(note.endswith("Open these again: 'b.tif'.") for note in result.notes)
+
+
+def test_pickling_hook_writes_only_temporary_files():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import os, tempfile
+class Hooked:
+    def __init__(self, hook): self.hook = hook
+    def __getstate__(self): self.hook(); return {}
+log = open('log', 'wb', buffering=0)
+opens = Hooked(lambda: open('rows', 'a').write('a')); writes = Hooked(lambda: log.write(b'a'))
+harmless = Hooked(lambda: tempfile.NamedTemporaryFile().write(b'a'))""")
+        nb.save()
+        assert nb.value("os.listdir(), os.path.getsize('log')") == [["log"], 0]
+        nb.load()
+        assert nb.run("1").not_kept == ["log", "opens", "writes"]

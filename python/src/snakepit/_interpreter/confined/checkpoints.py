@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from snakepit import errors
 from snakepit._interpreter import messages
-from snakepit._interpreter.confined import openfiles, packing, processes
+from snakepit._interpreter.confined import openfiles, packing, processes, readonly
 from snakepit._interpreter.confined.blame import MAX_ATTEMPTS, Blame
 from snakepit._interpreter.confined.packing import Packed
 from snakepit._sessions.memory import snapshot
@@ -112,6 +112,7 @@ def _pack_and_send(
         if child == 0:
             try:
                 processes.end_with_parent()
+                readonly.enter()
                 packed = packing.pack(workspace, request.news, blame)
                 os.write(tell, b".")
                 send(packed)

@@ -103,7 +103,7 @@ def seek_writers_to_end(file: os.stat_result) -> bool:
     return any(_access(fd) != os.O_RDONLY for fd in fds)
 
 
-def unshare_positions() -> None:
+def unshare_positions(*, for_reading: bool = False) -> None:
     """Opens the files anew in a fork, so that its reads move no position of the kernel.
 
     The pickle of an opened image reads its file, for one.
@@ -112,7 +112,7 @@ def unshare_positions() -> None:
         with contextlib.suppress(OSError):  # it's no file that cells could open
             flags = fcntl.fcntl(fd, fcntl.F_GETFL) & (os.O_ACCMODE | os.O_APPEND)
             position = os.lseek(fd, 0, os.SEEK_CUR)
-            own = os.open(f"/proc/self/fd/{fd}", flags)
+            own = os.open(f"/proc/self/fd/{fd}", os.O_RDONLY if for_reading else flags)
             os.lseek(own, position, os.SEEK_SET)
             os.dup2(own, fd, inheritable=False)
             os.close(own)
