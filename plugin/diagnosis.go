@@ -10,16 +10,20 @@ import (
 	"github.com/snakepit-go/snakepit/host/crashes"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/stacks"
+	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const (
 	// diagnosisTime is how long an error or a kill waits for stacks.
 	diagnosisTime = 90 * time.Millisecond
-	// signalAfter is the first part of diagnosisTime, in which the worker is only asked over its lane.
-	// It lasts for some turns of the interpreter's lock.
-	signalAfter    = 45 * time.Millisecond
+	// Before the signal, the worker has so many chances to answer over its lane. Each lasts for some
+	// turns of the interpreter's lock.
+	chances        = 3
+	chanceTime     = 15 * time.Millisecond
 	diagnosisLines = 10
+	// memoryTools begins the name of each tool of proto/MEMORY.md, on either side.
+	memoryTools = "snakepit.memory."
 )
 
 // diagnose adds a diagnosis, which says what the tool was doing, to the error of a deadline, a hang or
@@ -57,22 +61,18 @@ func (r *running) isAlone() bool {
 	return isOldest && (len(open) == 1 || r.w.desc.Slots == 1)
 }
 
-// stack asks a live worker where the tool is. A worker with other running calls gets no signal, because
-// it may be silent only while their threads are busy.
+// stack asks a live worker where the tool is. The signal can crash a worker in which Python code runs, and
+// C code may return at any moment. So a worker with other calls or with sessions' memory gets no signal.
 func (r *running) stack(ctx context.Context) []errdefs.Frame {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.w.stackWait)
 	call := r.call.Describe()
 	var dumped []errdefs.Frame
 	var dumping sync.WaitGroup
 	dumping.Go(func() {
-		select {
-		case <-ctx.Done():
-		case <-time.After(signalAfter):
-			if r.isAlone() {
-				const alone = true
-				dumped = stacks.OfTool(r.w.dumpStacks(ctx), call.Tool, alone)
-				cancel()
-			}
+		if r.w.awaitChances(ctx) && r.isAlone() && !r.w.usesMemory.Load() {
+			const alone = true
+			dumped = stacks.OfTool(r.w.dumpStacks(ctx), call.Tool, alone)
+			cancel()
 		}
 	})
 	told, _ := r.w.askStacks(ctx, call.Call, 0) // the caller gets the call's error, not the error of askStacks
@@ -82,6 +82,31 @@ func (r *running) stack(ctx context.Context) []errdefs.Frame {
 		return stacks.Trim(told[0].Frames)
 	}
 	return dumped
+}
+
+// awaitChances reports whether the worker has had its chances to answer before ctx ends. Time in which it
+// only waits for a CPU is no chance, and a stall of the host, however long, is at most one.
+func (w *worker) awaitChances(ctx context.Context) bool {
+	id := proc.ID{PID: w.desc.Process.PID, Start: w.desc.Process.StartTime}
+	for had := 0; had < chances; {
+		before := proc.CPUSeconds(id)
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(chanceTime):
+		}
+		if proc.CPUSeconds(id) > before || !wantsCPU(id.PID) {
+			had++
+		}
+	}
+	return ctx.Err() == nil
+}
+
+// noteTool notes from the name of a tool, the worker's or the host's, that the worker may have sessions' memory.
+func (w *worker) noteTool(name string) {
+	if strings.HasPrefix(name, memoryTools) {
+		w.usesMemory.Store(true)
+	}
 }
 
 // lastLines returns the last lines of the worker's log, without the stacks of a fatal error.

@@ -88,6 +88,72 @@ func TestDeadlineNamesTheFrameInWhichItsToolHangs(t *testing.T) {
 	}
 }
 
+// silent has two tools that keep their worker from answering. starve leaves its threads no CPU beside a child.
+const silent = `
+import ctypes, os, subprocess, sys
+from snakepit import tool
+
+SPIN = """
+import time
+def spin(seconds):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        pass
+spin(0.3); print("going to starve", flush=True); spin(1.5)
+"""
+
+@tool
+def gil() -> None:
+    print("going to gil", flush=True); ctypes.PyDLL(None).usleep(2_000_000)
+
+@tool
+def starve() -> None:
+    threads = [int(name) for name in os.listdir("/proc/self/task")]
+    for thread in threads:
+        os.sched_setaffinity(thread, {min(os.sched_getaffinity(0))})
+    child = subprocess.Popen([sys.executable, "-c", SPIN])
+    for thread in threads:
+        os.sched_setscheduler(thread, os.SCHED_IDLE, os.sched_param(0))
+    try:
+        sum(range(20_000_000))
+    finally:
+        child.wait()
+`
+
+func TestDeadlineSendsNoSignalToAWorkerThatHasMemoryOrNoCPU(t *testing.T) {
+	t.Parallel()
+	h := newTestHost(t, commandOf(t, silent))
+	l, lines := h.comeBack(t)
+	for _, tool := range []string{"gil", "starve"} {
+		launched, err := l.Launch(t.Context(), h.spec(driver.WorkerID("default-"+tool)), toolless{})
+		w, ok := launched.(*worker)
+		if !ok {
+			t.Fatalf("%T, %v", launched, err)
+		}
+		start := func(tool string, stream bool) driver.Running {
+			run, err := w.Start(t.Context(), driver.Invocation{ID: tool, Tool: tool, Payload: []byte("\x80"), Stream: stream})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return run
+		}
+		if tool == "gil" {
+			<-start("snakepit.memory.list", true).Done()
+		}
+		run := start(tool, false)
+		lines.await(t, "going to "+tool)
+		overdue, cancel := context.WithDeadline(t.Context(), time.Now())
+		_, err = run.Recv(overdue)
+		cancel()
+		<-run.Done()
+		if dumped := w.readStackFile(); errdefs.ReasonOf(err) != errdefs.Deadline || dumped != "" {
+			t.Errorf("%s: %v, and the worker has written %q", tool, err, dumped)
+		}
+		w.Kill(err)
+		<-w.Done()
+	}
+}
+
 // hangsIn reports whether a diagnosis has the stack from a tool down to a function.
 func hangsIn(d *errdefs.Diagnosis, tool, function string) bool {
 	return d != nil && len(d.Stack) > 1 && d.Stack[0].Function == tool && d.Stack[1].Function == function

@@ -2,7 +2,10 @@ package plugin
 
 import (
 	"errors"
+	"os"
 	"os/exec"
+	"slices"
+	"strconv"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -35,6 +38,16 @@ func awaitExit(pid int) bool {
 // for a program would go on when that program ended.
 func askForStack(worker driver.Process) bool {
 	return proc.Signal(proc.ID{PID: worker.PID, Start: worker.StartTime}, unix.SIGSTKFLT)
+}
+
+// wantsCPU reports whether a thread of a process runs, or waits for a CPU or a disk.
+func wantsCPU(pid int) bool {
+	threads, _ := os.ReadDir("/proc/" + strconv.Itoa(pid) + "/task") // a process that is gone has none
+	return slices.ContainsFunc(threads, func(thread os.DirEntry) bool {
+		id, _ := strconv.Atoi(thread.Name()) // Read refuses zero
+		s, err := proc.Read(id)
+		return err == nil && (s.State == 'R' || s.State == 'D')
+	})
 }
 
 // limit turns core dumps off: a crash of a worker with a model in memory writes gigabytes.

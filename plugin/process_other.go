@@ -8,4 +8,6 @@ import "github.com/snakepit-go/snakepit/host/driver"
 // core dump.
 func askForStack(driver.Process) bool { return false }
 
+func wantsCPU(int) bool { return false }
+
 func limit(int) {}

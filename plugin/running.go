@@ -84,6 +84,7 @@ func (w *worker) serve(tools driver.ToolServer) func(context.Context, *lane.Inbo
 			in.End(nil, err)
 			return
 		}
+		w.noteTool(in.Request().Tool)
 		result, err := tools.ServeTool(ctx, w.id, invocation.Of(in.Request()))
 		in.End(result, err)
 	}

@@ -53,6 +53,7 @@ type worker struct {
 	stackWait   time.Duration // diagnosisTime, unless a test has changed it
 	crashDir    string
 	memory      atomic.Uint64 // the last sample of RSS
+	usesMemory  atomic.Bool   // it may have the memory of sessions
 	dumping     chan struct{} // capacity 1: full while the stack file is in use
 
 	watchdog *confined.Watchdog // nil without a sandbox
@@ -139,6 +140,7 @@ func (w *worker) Err() error {
 // Start implements driver.Worker.
 func (w *worker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
 	req := invocation.Request(inv, time.Now())
+	w.noteTool(inv.Tool)
 	if w.watchdog != nil {
 		w.beginConfinedCall(&req)
 	}
