@@ -36,7 +36,7 @@ func newOtherNode(t *testing.T, tools ...hosttest.Tool) *otherNode {
 	t.Helper()
 	t.Cleanup(func() { goleak.VerifyNone(t) })
 	engine, err := host.New(host.Config{
-		Node: "n2", Launcher: &hosttest.Launcher{Tools: tools, Slots: 4}, ShutdownTimeout: -1,
+		Node: "n2", Launcher: &hosttest.Launcher{Tools: tools, Slots: 4}, ShutdownTimeout: -1, StreamTimeout: time.Hour,
 		Pools: []host.PoolConfig{{Name: "main", Size: 1, Command: host.Command{Path: "fake"}}},
 	})
 	if err != nil {
