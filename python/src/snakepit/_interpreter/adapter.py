@@ -18,7 +18,7 @@ from snakepit._api.tool import tool
 from snakepit._calls.call import Call
 from snakepit._calls.memories import running_call
 from snakepit._interpreter import launch, messages, notes, output
-from snakepit._interpreter.results import FileEntry, Result, Variable
+from snakepit._interpreter.results import FileEntry, Result, Variable, file_entry
 from snakepit._interpreter.session import Session
 from snakepit._sessions.memory.keeper import Keeper
 from snakepit._sessions.memory.stay import Stay
@@ -115,7 +115,7 @@ class Interpreter(Adapter, Keeper):
             text = "the call names no session, so no cell could read the file"
             raise errors.InvalidArgumentsError(text, hint=notes.NAME_A_SESSION)
         self._session.ask(call, messages.PutFile(_utf8(name, "name"), data), messages.Done)
-        return FileEntry(name.encode(errors="backslashreplace").decode(), len(data))
+        return file_entry(name, len(data))
 
     @tool(cancel="cooperative", idempotent=True, read_only=True, title="Read a file")
     def get_file(self, name: str) -> File:

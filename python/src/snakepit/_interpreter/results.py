@@ -23,6 +23,11 @@ class FileEntry(msgspec.Struct):
     size: int
 
 
+def file_entry(name: str, size: int) -> FileEntry:
+    """Escapes the bytes of a name that aren't UTF-8."""
+    return FileEntry(name.encode(errors="backslashreplace").decode(), size)
+
+
 class Variable(msgspec.Struct):
     """A variable of the session.
 

@@ -8,13 +8,14 @@ after any crash.
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import gc
 import io
 import os
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._interpreter.confined import journals, openfiles
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -23,13 +24,12 @@ if TYPE_CHECKING:
 
 SQLITE_LOCKS: Final = range(1 << 30, (1 << 30) + 512)
 """The bytes of a database that SQLite locks."""
-_LOGS: Final = ("-journal", "-wal")
 
 
 def is_duckdb(fd: int) -> bool:
     """Tells whether a descriptor is that of a database of DuckDB."""
     try:
-        return os.pread(fd, 4, 8) == b"DUCK"
+        return journals.is_duckdb(os.pread(fd, journals.HEAD, 0))
     except OSError:
         return False
 
@@ -41,7 +41,7 @@ def may_be_spill(fd: int, name: str) -> bool:
         fd: a descriptor of the file.
         name: its name or its path.
     """
-    if fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDWR:
+    if openfiles.access(fd) != os.O_RDWR:
         return False
     is_of_sqlite = "_sqlite3" in sys.modules and os.fstat(fd).st_nlink == 0
     is_of_duckdb = "duckdb" in sys.modules and "duckdb_temp_" in name
@@ -82,11 +82,11 @@ def close_sqlite(descriptors: dict[int, Identity], files: set[Identity]) -> bool
             }
             if not stale:
                 continue
-            ends = (*_LOGS, "-shm")
+            ends = (*journals.OF_SQLITE, "-shm")
             beside = [_identity(path + end) for path in stale.values() for end in ends]
             cut_off(descriptors, set(filter(None, beside)))
             with contextlib.ExitStack() as stack:
-                for log in (path + end for path in stale.values() for end in _LOGS):
+                for log in (path + end for path in stale.values() for end in journals.OF_SQLITE):
                     stack.enter_context(_preserved(Path(log)))
                 _close(sqlite, connection, list(stale), is_in_memory=not paths["main"])
             closed.update(map(_identity, stale.values()))

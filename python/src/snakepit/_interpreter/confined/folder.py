@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 from snakepit import errors
 from snakepit._interpreter.confined import journals, openfiles
 from snakepit._interpreter.messages import MAX_LISTED
-from snakepit._interpreter.results import FileEntry
+from snakepit._interpreter.results import FileEntry, file_entry
 from snakepit._sessions.memory import files
 from snakepit._sessions.memory.files import MIN_SIZE, OVERHEAD
 
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 # After each cell so many files and folders are looked at.
 _MAX_SCANNED: Final = 100_000
+_MAX_NOTES: Final = 4
 # How a listing shows a byte of a name that isn't UTF-8.
 _ESCAPED_BYTE: Final = re.compile(r"\\u(dc[89a-f][0-9a-f])")
 _STILL_OPEN: Final = (
@@ -46,15 +47,16 @@ class Folder:
         """Takes the files that are there as known."""
         self.path = path.resolve()
         self.is_fully_scanned = True
-        self.uploads: set[Path] = set()
-        """The files that put has written since the last cell."""
+        # The files that put has written since the last cell, and the notes on them.
+        self._uploads: set[Path] = set()
+        self._notes: list[str] = []
         self._known = self.scan()
 
     def changes(self) -> list[FileEntry]:
         """Lists the files that are new or changed since the last call, or since put."""
         before, self._known = self._known, self.scan()
         changed = [name for name, stamp in self._known.items() if before.get(name) != stamp]
-        return [_entry(name, self._known[name][0]) for name in sorted(changed)]
+        return [file_entry(name, self._known[name][0]) for name in sorted(changed)]
 
     def forget(self, names: list[str]) -> None:
         """Makes the next call of changes list these files."""
@@ -67,7 +69,7 @@ class Folder:
         if len(found) > MAX_LISTED or not self.is_fully_scanned:
             text = f"the folder has more than {MAX_LISTED} files"
             raise errors.PayloadTooLargeError(text, hint="list a part of them in a cell")
-        return [_entry(name, stamp[0]) for name, stamp in sorted(found.items())]
+        return [file_entry(name, stamp[0]) for name, stamp in sorted(found.items())]
 
     def size(self) -> int:
         """Adds up the files of the last scan, as the host counts them."""
@@ -77,12 +79,8 @@ class Folder:
         """Gives the name that a file had at the last scan, or ""."""
         return next((name for name, stamp in self._known.items() if stamp[1] == inode), "")
 
-    def put(self, name: str, content: bytes) -> list[str]:
-        """Writes a file, whole or not at all, if all files then fit into the folder's limit.
-
-        Returns:
-            Notes on what is left of the file that it has replaced.
-        """
+    def put(self, name: str, content: bytes) -> None:
+        """Writes a file, whole or not at all, if all files then fit into the folder's limit."""
         limit = files.folder_limit
         if name.endswith("/"):
             text = f"{name!r} is the name of a folder"
@@ -104,10 +102,15 @@ class Folder:
             finally:
                 Path(draft).unlink(missing_ok=True)
             self._known[str(path.relative_to(self.path))] = _stamp(path.stat())
-            self.uploads.add(path)
-            is_open = old is not None and old[1] in openfiles.inodes(only_writable=False)
-            notes = self._remove_logs_of_old(path, content[: journals.HEAD])
-            return [_STILL_OPEN.format(name[:256]), *notes] if is_open else notes
+            self._uploads.add(path)
+            if old is not None and old[1] in openfiles.inodes(only_writable=False):
+                self._note(_STILL_OPEN.format(name[:256]))
+            self._remove_logs_of_old(path, content[: journals.HEAD])
+
+    def end_uploads(self) -> list[str]:
+        """Gives the notes on what put has replaced since the last call. It follows each cell."""
+        notes, self._notes, self._uploads = self._notes, [], set()
+        return notes
 
     def get(self, name: str, max_size: int) -> bytes:
         """Reads a file."""
@@ -153,14 +156,19 @@ class Folder:
                 found[name] = _stamp(status)
         return found
 
-    def _remove_logs_of_old(self, database: Path, head: bytes) -> list[str]:
+    def _remove_logs_of_old(self, database: Path, head: bytes) -> None:
         """The next connection would apply them to the new database."""
-        logs = [log for log in journals.beside(database, head) if log not in self.uploads]
-        notes = [_LOG_REMOVED.format(log.name) for log in logs if journals.has_changes(log)]
-        for log in logs:
+        for log in journals.beside(database, head):
+            if log in self._uploads:
+                continue
+            if journals.has_changes(log):
+                self._note(_LOG_REMOVED.format(log.name))
             log.unlink()
             self._known.pop(str(log.relative_to(self.path)), None)
-        return notes
+
+    def _note(self, text: str) -> None:
+        if text not in self._notes and len(self._notes) < _MAX_NOTES:
+            self._notes.append(text)
 
     def _locate(self, name: str) -> Path:
         path = self.path if "\0" in name else Path(os.path.realpath(self.path / name))
@@ -194,10 +202,6 @@ def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:
 
 def _stamp(status: os.stat_result) -> tuple[int, ...]:
     return status.st_size, status.st_ino, status.st_ctime_ns
-
-
-def _entry(name: str, size: int) -> FileEntry:
-    return FileEntry(name.encode(errors="backslashreplace").decode(), size)
 
 
 @contextlib.contextmanager

@@ -51,9 +51,7 @@ def watch_imports() -> None:
 def find(installed: Collection[str]) -> dict[str, Home]:
     """Gives the homes of the imported modules that are in none of these folders."""
     found = {}
-    folders = {
-        name: _folder_of(sys.modules.get(name)) for name in _working_folders if "." not in name
-    }
+    folders = {name: _folder_of(name) for name in _working_folders if "." not in name}
     for name, cwd in _working_folders.items():
         folder = folders.get(name.partition(".")[0])
         if folder is not None and folder not in installed and name in sys.modules:
@@ -81,10 +79,8 @@ def _names_of(name: str) -> dict[str, Any]:
     return object.__getattribute__(module, "__dict__") if is_module else {}
 
 
-def _folder_of(module: object) -> str | None:
-    if not issubclass(type(module), ModuleType):
-        return None
-    spec = object.__getattribute__(module, "__dict__").get("__spec__")  # a lazy one stays unloaded
+def _folder_of(module: str) -> str | None:
+    spec = _names_of(module).get("__spec__")
     if type(spec) is not ModuleSpec:
         return None
     places = list(spec.submodule_search_locations or [])

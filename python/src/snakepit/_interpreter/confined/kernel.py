@@ -32,7 +32,6 @@ if TYPE_CHECKING:
 
 # How often an idle kernel looks whether the writer of a checkpoint has ended, in milliseconds.
 _REAP_INTERVAL: Final = 100
-_MAX_TOLD: Final = 4
 _ENDED_TASKS: Final = "The tasks of asyncio that were pending have been ended."
 _WERE_OPEN: Final = (
     "These files were open for writing: {}. A transaction without a commit is undone, and a "
@@ -72,7 +71,6 @@ class _Kernel:
         self._workspace = Workspace(folder.path)
         self._cells = Cells(self._workspace, folder, standby.buffers, is_confined=is_confined)
         self._writers: list[int] = []
-        self._notes_on_uploads: list[str] = []  # since the last cell
         self._arrival: checkpoints.Arrival | None = None
 
     def serve(self) -> NoReturn:
@@ -137,9 +135,7 @@ class _Kernel:
         self._limit_cpu(self._cpu_seconds)
         self._standby.duck_threads.restart()
         ended = self._cells.run(request, channel)
-        ended.notes += self._notes_on_uploads
-        self._notes_on_uploads = []
-        self._folder.uploads.clear()
+        ended.notes += self._folder.end_uploads()
         channel.send(ended)
         if not isinstance(channel.receive(), messages.Proceed):
             os._exit(0)
@@ -148,7 +144,7 @@ class _Kernel:
     def _answer(self, request: messages.Order, fds: list[int]) -> messages.Reply:
         match request:
             case messages.PutFile(name, content):
-                self._put(os.fsdecode(name), content)
+                self._folder.put(os.fsdecode(name), content)
             case messages.GetFile(name, max_size):
                 return messages.Content(self._folder.get(os.fsdecode(name), max_size))
             case messages.ListFiles():
@@ -166,10 +162,6 @@ class _Kernel:
             case messages.Unpack(gives_up):
                 return self._unpack(gives_up=gives_up)
         return messages.Done()
-
-    def _put(self, name: str, content: bytes) -> None:
-        notes = [*self._notes_on_uploads, *self._folder.put(name, content)]
-        self._notes_on_uploads = list(dict.fromkeys(notes))[:_MAX_TOLD]
 
     def _status(self) -> messages.Status:
         origin, takeover = self._standby.origin, self._standby.takeover

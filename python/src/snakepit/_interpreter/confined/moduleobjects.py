@@ -19,8 +19,10 @@ if TYPE_CHECKING:
 
 _IMPORT_HAS_ENDED: Final = "import {!r} # {!r}"
 
+key_of: Final = object.__hash__
+"""Tells live objects apart, as id does. id would call the audit hook of a checkpoint's writer."""
 places: Final[dict[int, tuple[str, str, object]]] = {}
-"""By an object's id: the first module that has had it, its name there, and the object."""
+"""By an object's key: the first module that has had it, its name there, and the object."""
 
 
 def watch_imports(set_up: Callable[[str], None]) -> None:
@@ -48,16 +50,16 @@ def note(module_name: str) -> None:
     for name, value in names.items():
         try:
             if not name.startswith("__") and _has_identity(value, names):
-                places.setdefault(id(value), (module_name, name, value))
+                places.setdefault(key_of(value), (module_name, name, value))
         except Exception:  # noqa: BLE001, S112  an odd metaclass mustn't fail the import
             continue
 
 
 def place_of(value: object) -> tuple[str, str] | None:
     """Gives a module and a name under which a new process has the object."""
-    if id(value) not in places:
+    if key_of(value) not in places:
         return None
-    module, name, _ = places[id(value)]
+    module, name, _ = places[key_of(value)]
     return (module, name) if getattr(sys.modules.get(module), name, None) is value else None
 
 

@@ -48,7 +48,7 @@ class WriteBuffers:
             What files_and_folders gives.
         """
         opened = files_and_folders()
-        writable = {fd: inode for fd, (_, inode) in opened.items() if _access(fd) != os.O_RDONLY}
+        writable = {fd: inode for fd, (_, inode) in opened.items() if access(fd) != os.O_RDONLY}
         if writable != self._inodes or any(_descriptor(file()) is None for file in self._files):
             objects = gc.get_objects() if writable else []
             files = [found for found in objects if issubclass(type(found), _BUFFERED)]
@@ -71,7 +71,7 @@ def files_and_folders() -> dict[int, Identity]:
 def inodes(*, only_writable: bool) -> set[int]:
     """Gives those of the open files."""
     found = files_and_folders().items()
-    return {inode for fd, (_, inode) in found if not only_writable or _access(fd) != os.O_RDONLY}
+    return {inode for fd, (_, inode) in found if not only_writable or access(fd) != os.O_RDONLY}
 
 
 def unread() -> dict[tuple[int, int], int]:
@@ -91,16 +91,16 @@ def mapped_inodes() -> set[int]:
         return mappings.mapped_inodes()
     except PermissionError:  # Landlock hides the list from a kernel
         # Such a mapping needs a descriptor for both directions, and mmap and pyarrow keep theirs.
-        return {inode for fd, (_, inode) in files_and_folders().items() if _access(fd) == os.O_RDWR}
+        return {inode for fd, (_, inode) in files_and_folders().items() if access(fd) == os.O_RDWR}
 
 
 def seek_writers_to_end(file: os.stat_result) -> bool:
     """Keeps later writes from covering a file's content; False if it isn't open for writing."""
     fds = [fd for fd, found in files_and_folders().items() if found == (file.st_dev, file.st_ino)]
     for fd in fds:
-        if _access(fd) == os.O_WRONLY:
+        if access(fd) == os.O_WRONLY:
             os.lseek(fd, 0, os.SEEK_END)
-    return any(_access(fd) != os.O_RDONLY for fd in fds)
+    return any(access(fd) != os.O_RDONLY for fd in fds)
 
 
 def unshare_positions(*, for_reading: bool = False) -> None:
@@ -139,7 +139,8 @@ def drop_pipes_to_children() -> None:
         os.close(null)
 
 
-def _access(fd: int) -> int:
+def access(fd: int) -> int:
+    """Gives O_RDONLY, O_WRONLY or O_RDWR."""
     try:
         return fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE
     except OSError:  # a thread has closed it

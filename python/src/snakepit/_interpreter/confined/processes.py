@@ -11,6 +11,8 @@ import time
 import warnings
 from typing import TYPE_CHECKING, Final
 
+from snakepit._sessions.memory import clone
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -80,15 +82,13 @@ def is_running_child(pid: int) -> bool:
 
 def is_computing(child: int) -> bool:
     """Watches a child's CPU time for up to a tenth of a second."""
-    clock = ctypes.c_int()
-    if not IS_LINUX or libc.clock_getcpuclockid(child, ctypes.byref(clock)) != 0:
+    if not IS_LINUX:
         return False
-    with contextlib.suppress(OSError):
-        start = time.clock_gettime(clock.value)
-        for _ in range(_PAUSES):
-            time.sleep(_PAUSE)
-            if time.clock_gettime(clock.value) - start > _COMPUTING:
-                return True
+    start = clone.cpu_time(child)
+    for _ in range(_PAUSES):
+        time.sleep(_PAUSE)
+        if clone.cpu_time(child) - start > _COMPUTING:
+            return True
     return False
 
 

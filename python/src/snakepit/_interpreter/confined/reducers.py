@@ -96,7 +96,7 @@ def _stand_in(value: object) -> Call | None:
         return _named_nan(value) if math.isnan(value) else None
     if type(value) is dict and value is namespace():  # pickle would copy it as any dict
         return Call(namespace)
-    if id(value) not in moduleobjects.places:
+    if moduleobjects.key_of(value) not in moduleobjects.places:
         return None
     place = moduleobjects.place_of(value)
     return None if place is None else Call(moduleobjects.find, *place)

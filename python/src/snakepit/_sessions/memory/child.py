@@ -98,7 +98,7 @@ class Child:
             if message is not None and message != _SIGN:
                 return msgspec.msgpack.decode(message, type=Report)
             looks += 1
-            now = self._cpu_time()
+            now = clone.cpu_time(self._pid)
             if message == _SIGN or now - used > _MIN_CPU_TIME:
                 looks, used = 0, now
         return Report(trouble="it hangs, probably for a library's threads, which a fork lacks")
@@ -112,12 +112,6 @@ class Child:
             return b"" if has_ended else None
         except ConnectionError:
             return b""
-
-    def _cpu_time(self) -> float:
-        try:
-            return time.clock_gettime(~self._pid << 3 | 2)  # as clock_getcpuclockid makes it
-        except OSError:
-            return 0.0
 
 
 class _Job:

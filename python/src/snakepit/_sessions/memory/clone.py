@@ -18,6 +18,7 @@ import gc
 import os
 import signal
 import sys
+import time
 from functools import cache, partial
 from itertools import chain, pairwise, tee
 from operator import call
@@ -96,6 +97,14 @@ def has_ended(pid: int) -> bool:
         return os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT | _WALL) is not None
     except ChildProcessError:
         return True
+
+
+def cpu_time(pid: int) -> float:
+    """Gives the seconds that a process has computed on Linux; 0 if it's gone."""
+    try:
+        return time.clock_gettime(~pid << 3 | 2)  # as clock_getcpuclockid makes it
+    except OSError:
+        return 0.0
 
 
 def end(pid: int) -> None:
