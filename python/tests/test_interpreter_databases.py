@@ -45,6 +45,23 @@ def test_log_that_is_uploaded_before_its_database_stays(tmp_path):
         assert nb.value("open('u.db-wal').read()") == "a log"
 
 
+@pytest.mark.parametrize("between", ["database", "crash", "sleep"])
+def test_log_that_is_not_uploaded_for_its_database_is_removed_with_a_note(tmp_path, between):
+    with notebook(LANDLOCK) as nb:
+        nb.call("put_file", name="u.db-wal", text="a log")
+        if between == "database":
+            nb.call("put_file", name="u.db", content=database(tmp_path, 1))
+        elif between == "crash":
+            nb.run("import os; print('more', file=open('u.db-wal', 'a'), flush=True); os._exit(1)")
+        else:
+            nb.sleep()
+        nb.call("put_file", name="u.db", content=database(tmp_path, 2))
+        nb.sleep()
+        result = nb.run("import os; os.listdir()")
+        assert result.data == ["u.db"]
+        assert any("has removed 'u.db-wal'" in note for note in result.notes)
+
+
 def test_upload_over_an_open_file_is_told_once():
     with notebook(LANDLOCK) as nb:
         nb.call("put_file", name="a", text="old")

@@ -726,15 +726,39 @@ def test_mapped_array_never_gets_the_bytes_of_another_array(tmp_path):
         assert (result.data, result.not_kept) == ([[[1, 2], [3, 4]]] * 2 + [True], ["late"])
 
 
-def test_function_that_a_package_exports_lazily_does_not_become_its_module():
-    lazy = "def __getattr__(name):\n    if name != 'fit': raise AttributeError(name)\n"
-    lazy += "    global fit\n    from .fit import fit\n    return fit"
+def test_mapped_array_is_told_from_a_copy_by_its_file_and_not_by_its_bytes():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import os, threading, numpy as np
+def replace(name, array): np.save('new.npy', array); os.replace('new.npy', name)
+replace('a.npy', np.arange(4)); old = np.load('a.npy', mmap_mode='r+')
+replace('a.npy', np.arange(4) + 10); new = np.load('a.npy', mmap_mode='r')
+open('big', 'wb').truncate(65 << 20); head = np.memmap('big', mode='r')[:2]; replace('big', [1])
+written = np.memmap('m', 'i8', 'w+', shape=8192)
+readers = [np.memmap('m', 'i8', 'r') for _ in range(20)]
+def write():
+    while True: written[:] += 1
+threading.Thread(target=write).start()""")
+        nb.sleep()
+        assert nb.value("old, new, head") == [[0, 1, 2, 3], [10, 11, 12, 13], [0, 0]]
+        assert nb.value("written[0] = -5; [reader[0] for reader in readers]") == [-5] * 20
+
+
+def test_what_a_package_exports_lazily_does_not_become_its_module():
+    lazy = """import importlib
+def __getattr__(name):
+    if name not in ('fit', 'config'): raise AttributeError(name)
+    module = importlib.import_module('.' + name, __name__)
+    globals()[name] = module.fit if name == 'fit' else module.Config()
+    return globals()[name]"""
     with notebook(LANDLOCK) as nb:
         nb.call("put_file", name="pkg/__init__.py", text=lazy)
         nb.call("put_file", name="pkg/fit.py", text="def fit(): return 7")
-        nb.value("import pkg; from pkg import fit")
-        nb.sleep()
-        assert nb.value("pkg.fit()") == 7
+        nb.call("put_file", name="pkg/config.py", text="class Config: x = 1")
+        nb.call("put_file", name="user.py", text="from pkg import fit")
+        nb.value("import pkg; from pkg import fit; import user; pkg.config")
+        for _ in range(2):
+            nb.sleep()
+        assert nb.value("fit(), pkg.fit(), user.fit(), pkg.config.x") == [7, 7, 7, 1]
 
 
 def test_checkpoint_leaves_an_opened_image_readable_and_tells_of_its_further_frames():
@@ -759,8 +783,9 @@ class Hooked:
     def __getstate__(self): self.hook(); return {}
 log = open('log', 'wb', buffering=0)
 opens = Hooked(lambda: open('rows', 'a').write('a')); writes = Hooked(lambda: log.write(b'a'))
+cuts = Hooked(lambda: os.truncate('log', 9))
 harmless = Hooked(lambda: tempfile.NamedTemporaryFile().write(b'a'))""")
         nb.save()
         assert nb.value("os.listdir(), os.path.getsize('log')") == [["log"], 0]
         nb.load()
-        assert nb.run("1").not_kept == ["log", "opens", "writes"]
+        assert nb.run("1").not_kept == ["log", "opens", "writes", "cuts"]

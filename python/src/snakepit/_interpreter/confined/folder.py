@@ -48,7 +48,7 @@ class Folder:
         self.path = path.resolve()
         self.is_fully_scanned = True
         # The files that put has written since the last cell, and the notes on them.
-        self._uploads: set[Path] = set()
+        self._uploads: dict[Path, tuple[int, ...]] = {}
         self._notes: list[str] = []
         self._known = self.scan()
 
@@ -101,15 +101,15 @@ class Folder:
                 Path(draft).replace(path)
             finally:
                 Path(draft).unlink(missing_ok=True)
-            self._known[str(path.relative_to(self.path))] = _stamp(path.stat())
-            self._uploads.add(path)
+            stamp = self._known[str(path.relative_to(self.path))] = _stamp(path.stat())
             if old is not None and old[1] in openfiles.inodes(only_writable=False):
                 self._note(_STILL_OPEN.format(name[:256]))
             self._remove_logs_of_old(path, content[: journals.HEAD])
+            self._uploads[path] = stamp
 
     def end_uploads(self) -> list[str]:
-        """Gives the notes on what put has replaced since the last call. It follows each cell."""
-        notes, self._notes, self._uploads = self._notes, [], set()
+        """Gives the notes on what put has replaced since the last call, as after a cell."""
+        notes, self._notes, self._uploads = self._notes, [], {}
         return notes
 
     def get(self, name: str, max_size: int) -> bytes:
@@ -159,8 +159,8 @@ class Folder:
     def _remove_logs_of_old(self, database: Path, head: bytes) -> None:
         """The next connection would apply them to the new database."""
         for log in journals.beside(database, head):
-            if log in self._uploads:
-                continue
+            if database not in self._uploads and self._uploads.get(log) == _stamp(log.stat()):
+                continue  # it has come with this database
             if journals.has_changes(log):
                 self._note(_LOG_REMOVED.format(log.name))
             log.unlink()

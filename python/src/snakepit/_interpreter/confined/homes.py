@@ -29,8 +29,6 @@ class Home(msgspec.Struct, array_like=True):
     folder: str
     """It has the module's file, or its top-level package."""
     cwd: str
-    is_shadowed: bool = False
-    """Its package has, under its name, what the module itself has under that name."""
 
 
 class _Watcher:
@@ -55,7 +53,7 @@ def find(installed: Collection[str]) -> dict[str, Home]:
     for name, cwd in _working_folders.items():
         folder = folders.get(name.partition(".")[0])
         if folder is not None and folder not in installed and name in sys.modules:
-            found[name] = Home(folder, cwd, _is_shadowed(name))
+            found[name] = Home(folder, cwd)
     return found
 
 
@@ -66,10 +64,17 @@ def in_order(names: Collection[str]) -> list[str]:
     return [name for name in (*preloaded, *later) if name in sys.modules]
 
 
-def _is_shadowed(name: str) -> bool:
+def is_shadowed(name: str) -> bool:
+    """Tells whether a submodule's package has something else under its name, or nothing."""
     package, _, last = name.rpartition(".")
-    exported = _names_of(package).get(last)
-    return exported is not None and exported is _names_of(name).get(last)
+    return bool(package) and _names_of(package).get(last) is not sys.modules.get(name)
+
+
+def unbind(name: str) -> None:
+    """Takes a submodule out of its package, whose ``__getattr__`` can then export that name."""
+    package, _, last = name.rpartition(".")
+    if not is_shadowed(name):
+        _names_of(package).pop(last, None)
 
 
 def _names_of(name: str) -> dict[str, Any]:
@@ -115,10 +120,6 @@ class Finder:
     def __exit__(self, *_: object) -> None:
         with contextlib.suppress(ValueError):  # a module has replaced the list
             sys.meta_path.remove(self)
-        for name, home in self._homes.items():  # an import binds the module in its package
-            package, _dot, last = name.rpartition(".")
-            if home.is_shadowed and last in _names_of(name):
-                _names_of(package)[last] = _names_of(name)[last]
 
     def find_spec(self, name: str, path: Any = None, _target: object = None, /) -> Any:
         """Gives None where the other finders will find the right file."""

@@ -189,6 +189,7 @@ class _Kernel:
                 changed = [cut(file.name, 1024) for file in self._folder.changes()]
                 request.news.files = [*request.news.files, *changed][: messages.MAX_NAMES]
                 request.news.add(self._news_of_open_files())
+                request.news.add(messages.News(explanations=self._folder.end_uploads()))
             checkpoints.write(request, channel, fd, self._workspace, self._standby)
         self._writers.append(pid)
         self._standby.note_writer(pid)

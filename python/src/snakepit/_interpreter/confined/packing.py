@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from typing_extensions import override
 
-from snakepit._interpreter.confined import extras, losses, moduleobjects, reducers
+from snakepit._interpreter.confined import extras, homes, losses, moduleobjects, reducers
 from snakepit._interpreter.confined.blame import FATAL
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._interpreter.confined.salvage import Salvage
@@ -161,7 +161,7 @@ def unpack(
     reasons: dict[str, str] = {}
     if not gives_up:
         with blame.attempt(), workspace.finder(header.surroundings, reimports.expect) as finder:
-            _import(header.surroundings.imports, finder, blame)
+            _import(header.surroundings, finder, blame)
             items, reasons = _loaded(packed, blame)
     in_order = {name: items[name] for name in header.names if name in items}
     workspace.namespace.update(in_order | items)
@@ -175,12 +175,14 @@ def unpack(
     return header.news
 
 
-def _import(modules: list[str], finder: Finder, blame: Blame) -> None:
+def _import(found: Surroundings, finder: Finder, blame: Blame) -> None:
     """Brings back submodules, which no variable names, and gives slow imports their time."""
-    for step, name in enumerate(modules, 1):
+    for step, name in enumerate(found.imports, 1):
         if blame.begin(-step, _IMPORT_STALLS):
             with contextlib.suppress(BaseException), finder.working_folder_of(name):
                 importlib.import_module(name)
+                if name in found.shadowed:
+                    homes.unbind(name)
     blame.end_step()
 
 

@@ -17,7 +17,6 @@ from snakepit._interpreter.confined import openfiles
 
 _MAX_PATH: Final = 4096
 _MAX_HEADER: Final = 4096
-_SAMPLE: Final = 64 << 10
 _MAX_COPY: Final = 64 << 20
 
 folder = ""
@@ -48,7 +47,7 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
     whole = value
     while isinstance(whole.base, numpy.ndarray):
         whole = whole.base
-    if not _maps_a_file(whole):
+    if not _maps_a_file(whole, value.nbytes):
         return None
     if value is whole:
         mode = "r" if whole.mode == "r" else "r+"  # w+ would empty the file
@@ -84,39 +83,43 @@ def view_of(whole: Any, kind: type, layout: tuple[Any, ...], is_writable: bool) 
     return view
 
 
-def _maps_a_file(array: Any) -> bool:
+def _maps_a_file(array: Any, size_of_copy: int) -> bool:
     """A copy is right for an array whose writes reach no file, or one that nobody can open."""
     name = getattr(array, "filename", None)
     is_shared = isinstance(array.base, mmap.mmap) and name is not None and array.mode != "c"
     if not is_shared or not Path(str(name)).exists():
         return False
-    if _is_mapped_by(array, Path(str(name))):
+    if _is_mapping_of(array.base, Path(str(name))):
         return True
-    if array.nbytes > _MAX_COPY:
+    if size_of_copy > _MAX_COPY:
         msg = f"{name} was replaced after the array had mapped it; load it again"
         raise pickle.PicklingError(msg)
     return False
 
 
-def _is_mapped_by(array: Any, path: Path) -> bool:
-    """A mapping doesn't tell its file. So this compares the size, and the bytes at both ends."""
-    mapping, status = array.base, path.stat()
-    if status.st_ino not in _open_inodes() or status.st_size != mapping.size():
-        return False
-    start = array.offset - array.offset % mmap.ALLOCATIONGRANULARITY
-    if array.mode != "r" or status.st_size < start + len(mapping):
-        ends = [(0, array.offset - start)]  # the next cell may be writing, but not to the header
-    else:
-        ends = [(0, _SAMPLE), (max(len(mapping) - _SAMPLE, 0), len(mapping))]
-    with path.open("rb") as file:
-        parts = ((first, mapping[first:end]) for first, end in ends)
-        return all(os.pread(file.fileno(), len(part), start + at) == part for at, part in parts)
-
-
 @functools.cache
-def _open_inodes() -> set[int]:
-    """A mapping keeps its file open. Only the short-lived writer of a checkpoint asks."""
-    return openfiles.inodes(only_writable=False)
+def _is_mapping_of(mapping: mmap.mmap, path: Path) -> bool:
+    """Only the short-lived writer of a checkpoint asks, which has one thread."""
+    status = path.stat()
+    identity = status.st_dev, status.st_ino
+    return any(_is_own(mapping, fd) for fd, found in _open_files().items() if found == identity)
+
+
+_open_files: Final = functools.cache(openfiles.files_and_folders)
+
+
+def _is_own(mapping: mmap.mmap, fd: int) -> bool:
+    """A mapping tells neither its file nor its descriptor. But size fails while that is closed."""
+    spare = os.dup(fd)
+    os.close(fd)
+    try:
+        mapping.size()
+    except OSError:
+        return True
+    finally:
+        os.dup2(spare, fd, inheritable=False)
+        os.close(spare)
+    return False
 
 
 def _form_of(name: str | Path, offset: int) -> tuple[bytes, int | None]:

@@ -15,7 +15,7 @@ _WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 
 
 def enter() -> None:
-    """Holds until this process ends. It doesn't see the files that a library opens in C."""
+    """Holds until this process ends. It doesn't see C code, programs and mappings."""
     openfiles.unshare_positions(for_reading=True)
     sys.addaudithook(_audit)
 
@@ -26,6 +26,8 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     elif event in ("os.remove", "os.rename") and arguments[-1] == -1:  # without a dir_fd
         for path in arguments[:2]:
             _refuse(path)
+    elif event in ("os.truncate", "shutil.rmtree"):
+        _refuse(arguments[0])
 
 
 def _refuse(path: Any) -> None:

@@ -49,6 +49,8 @@ class Surroundings(msgspec.Struct):
     places: list[int] = []
     """The index of each of the paths."""
     homes: dict[str, Home] = {}
+    shadowed: list[str] = []
+    """Those of imports that their packages don't have under their names."""
 
 
 class Workspace:
@@ -111,7 +113,7 @@ class Workspace:
     def surroundings(self) -> Surroundings:
         """Gives what a checkpoint has beside the variables."""
         places_of_modules = {
-            name: Home(self._relative(home.folder), self._relative(home.cwd), home.is_shadowed)
+            name: Home(self._relative(home.folder), self._relative(home.cwd))
             for name, home in homes.find(self._installed).items()
         }
         own = [name for name, home in places_of_modules.items() if not home.folder.startswith("/")]
@@ -129,14 +131,13 @@ class Workspace:
         found = Surroundings(
             self.cells, self._sources, imports, texts, cwd, str(self.folder), self.futures, places
         )
-        return msgspec.structs.replace(found, homes=places_of_modules)
+        shadowed = list(filter(homes.is_shadowed, imports))
+        return msgspec.structs.replace(found, homes=places_of_modules, shadowed=shadowed)
 
     def finder(self, found: Surroundings, before_own: Callable[[str], None]) -> homes.Finder:
         """Gives the finder of a checkpoint's modules."""
         absolute = {
-            name: Home(
-                str(self.folder / home.folder), str(self.folder / home.cwd), home.is_shadowed
-            )
+            name: Home(str(self.folder / home.folder), str(self.folder / home.cwd))
             for name, home in found.homes.items()
         }
         return homes.Finder(absolute, self._installed, before_own)
