@@ -263,7 +263,9 @@ def test_data_has_missing_values_and_dates_or_a_note(nb):
     records = nb.value("pd.DataFrame({'n': [1, None], 'd': days}).to_dict('records')")
     assert records == [{"n": 1, "d": "2020-01-02T00:00:00"}, {"n": None, "d": None}]
     assert nb.value("days.values, days.values[1]") == [["2020-01-02T00:00:00", None], None]
-    for code, why in (("{1: 2}", "keys"), ("[1e999]", "infinite"), ("[{1}]", "builtins.set")):
+    reasons = {"{1: 2}": "keys", "[1e999]": "infinite", "[{1}]": "builtins.set"}
+    reasons |= {"import numpy; [numpy.longdouble(1)]": "numpy's float", "[" * 40 + "]" * 40: "deep"}
+    for code, why in reasons.items():
         result = nb.run(code)
         assert (result.data, result.truncated) == (None, False)
         assert why in result.notes[0]

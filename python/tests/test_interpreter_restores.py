@@ -33,6 +33,15 @@ CASES = {
         ),
         "photo.name == 'p' and grades.labels[grades] == 'x'",
     ),
+    "a list whose append needs its state, as those of openpyxl": (
+        (
+            "class Unique(list):\n  seen = {1}\n"
+            "  def append(self, item): item in self.seen or list.append(self, item)\n"
+            "  def __getstate__(self): return {'seen': set(self)}\n"
+            "unique = Unique([1])"
+        ),
+        "unique == [1]",
+    ),
     "enums": (ENUMS, " and ".join(TRUE_OF_ENUMS)),
     "objects that need globals": (BUILT, " and ".join(TRUE_OF_BUILT)),
     "a class whose module isn't imported": (

@@ -43,7 +43,8 @@ class _Walk:
         if self._left < 0:
             raise TooLargeError
         if depth == 0:
-            raise NotPlainError
+            msg = f"parts that are nested more than {_MAX_DEPTH} deep"
+            raise NotPlainError(msg)
         if isinstance(value, self._of_numpy):
             return self.convert(self._from_numpy(value), depth - 1)
         if isinstance(value, list | tuple):
@@ -68,7 +69,7 @@ class _Walk:
         raise NotPlainError(msg)
 
     def _from_numpy(self, value: Any) -> Any:
-        if value.dtype.kind not in "biufUOM":
+        if value.dtype.kind not in "biufUOM" or value.dtype.char == "g":  # no float is as long
             msg = f"numpy's {value.dtype}"
             raise NotPlainError(msg)
         if value.size > self._left:

@@ -189,8 +189,7 @@ def _as_json(value: object, limit: int) -> bytes:
 
 def _is_meant_as_data(value: object, failure: NotPlainError) -> bool:
     """Nobody misses the data of a frame, or of the lists that plotting functions return."""
-    is_explained = bool(failure.args) and "matplotlib" not in str(failure)
-    return is_explained and isinstance(value, list | tuple | dict)
+    return "matplotlib" not in str(failure) and isinstance(value, list | tuple | dict)
 
 
 def _is_clean_exit(failure: BaseException) -> bool:

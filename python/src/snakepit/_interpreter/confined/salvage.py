@@ -68,7 +68,7 @@ class Salvage:
         self._alive: list[object] = []  # no other object may get a noted id
         self._unpickler = _UNPICKLER(file, buffers=buffers)
         self._unpickler.persistent_load = reducers.persistent_load
-        plain = _UNPICKLER.dispatch
+        plain = {**_UNPICKLER.dispatch, pickle.APPEND[0]: _load_append}
         table = self._unpickler.dispatch = dict(plain)
         for code, count in _MAKERS.items():
             table[code[0]] = partial(self._make, plain[code[0]], count)
@@ -149,6 +149,14 @@ class Salvage:
                 self._damaged[id(found)] = found
                 self._reasons[id(found)] = reason
                 waiting += self._holders.get(id(found), ())
+
+
+def _load_append(unpickler: Any) -> None:
+    """Prefers extend, as the usual unpickler does. A subclass's append may need its state."""
+    item = unpickler.stack.pop()
+    unpickler.load_mark()
+    unpickler.append(item)
+    unpickler.load_appends()
 
 
 def _operands(unpickler: Any, count: int) -> tuple[list[Any], list[Any], int]:
