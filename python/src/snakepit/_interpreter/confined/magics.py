@@ -132,13 +132,17 @@ def write_file(line: str, body: str) -> None:
     if not rest or re.search(r"^-|\s--?\w+$", rest):
         raise UsageError("%%writefile takes a file's name, and -a to append")
     name = expanded(rest, _names_of_caller()).strip().strip("'\"")
-    with Path(name).expanduser().open("w" if rest == line else "a", encoding="utf-8") as file:
+    path = Path(name).expanduser()
+    mode, verb = ("w", "Overwriting") if rest == line else ("a", "Appending to")
+    sys.stdout.write(f"{verb if path.exists() else 'Writing'} {name}\n")
+    with path.open(mode, encoding="utf-8") as file:
         file.write(body if body.endswith("\n") else body + "\n")
 
 
 def change_folder(line: str) -> None:
     """Runs ``%cd``."""
-    name = expanded(re.sub(r"^-q\b\s*", "", line), _names_of_caller()).strip("'\"")
+    rest = re.sub(r"^-q\b\s*", "", line)
+    name = expanded(rest, _names_of_caller()).strip("'\"")
     if name == "-" and not _last_folder:
         raise UsageError("%cd -: no earlier %cd is known; name the folder")
     here = []
@@ -146,6 +150,8 @@ def change_folder(line: str) -> None:
         here.append(Path.cwd())
     os.chdir(_last_folder[0] if name == "-" else Path(name or "~").expanduser())
     _last_folder[:] = here
+    if rest == line:
+        sys.stdout.write(f"{Path.cwd()}\n")
 
 
 def working_folder(_line: str) -> str:
