@@ -752,19 +752,42 @@ threading.Thread(target=write).start()""")
         assert nb.value("written[0] = -5; [reader[0] for reader in readers]") == [-5] * 20
 
 
-def test_what_a_package_exports_lazily_does_not_become_its_module():
+def test_many_mappings_of_few_files_stay_mappings():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import numpy as np
+for name in 'ab': np.zeros(300).tofile(name)
+maps = [np.memmap(name, 'f8', 'r', 8 * i, 1) for i in range(300) for name in 'aab'][::-1]""")
+        nb.sleep()
+        nb.value("for name in 'ab': np.memmap(name, 'f8', 'r+')[:] = 1")
+        assert nb.value("sum(m[0] for m in maps)") == 900
+
+
+def test_submodule_that_a_cell_has_replaced_is_back_in_its_package():
+    with notebook(LANDLOCK) as nb:
+        nb.value("import urllib.request; urllib.request = None")
+        nb.sleep()
+        assert nb.value("urllib.request.__name__") == "urllib.request"
+
+
+@pytest.mark.parametrize("is_outside", [False, True])
+def test_what_a_package_exports_lazily_does_not_become_its_module(tmp_path, is_outside):
     lazy = """import importlib
 def __getattr__(name):
     if name not in ('fit', 'config'): raise AttributeError(name)
     module = importlib.import_module('.' + name, __name__)
     globals()[name] = module.fit if name == 'fit' else module.Config()
     return globals()[name]"""
-    with notebook(LANDLOCK) as nb:
-        nb.call("put_file", name="pkg/__init__.py", text=lazy)
-        nb.call("put_file", name="pkg/fit.py", text="def fit(): return 7")
-        nb.call("put_file", name="pkg/config.py", text="class Config: x = 1")
-        nb.call("put_file", name="user.py", text="from pkg import fit")
-        nb.value("import pkg; from pkg import fit; import user; pkg.config")
+    texts = {"pkg/__init__.py": lazy, "pkg/fit.py": "def fit(): return 7"}
+    texts |= {"pkg/config.py": "class Config: x = 1", "user.py": "from pkg import fit"}
+    (tmp_path / "pkg").mkdir()
+    with notebook(LANDLOCK | {"read": [str(tmp_path)]}) as nb:
+        for name, text in texts.items():
+            if is_outside:
+                (tmp_path / name).write_text(text)
+            else:
+                nb.call("put_file", name=name, text=text)
+        nb.value(f"import sys; sys.path.append({str(tmp_path)!r})" if is_outside else "1")
+        nb.value("import pkg; fit = pkg.fit; import user; pkg.config")
         for _ in range(2):
             nb.sleep()
         assert nb.value("fit(), pkg.fit(), user.fit(), pkg.config.x") == [7, 7, 7, 1]

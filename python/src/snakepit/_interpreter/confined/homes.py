@@ -67,14 +67,17 @@ def in_order(names: Collection[str]) -> list[str]:
 def is_shadowed(name: str) -> bool:
     """Tells whether a submodule's package has something else under its name, or nothing."""
     package, _, last = name.rpartition(".")
-    return bool(package) and _names_of(package).get(last) is not sys.modules.get(name)
+    module = sys.modules.get(name)
+    return bool(package) and module is not None and _names_of(package).get(last) is not module
 
 
 def unbind(name: str) -> None:
-    """Takes a submodule out of its package, whose ``__getattr__`` can then export that name."""
+    """Takes a submodule out of a package with a ``__getattr__``, which then exports that name."""
     package, _, last = name.rpartition(".")
-    if not is_shadowed(name):
-        _names_of(package).pop(last, None)
+    names = _names_of(package)
+    is_lazy = "__getattr__" in names or hasattr(type(sys.modules.get(package)), "__getattr__")
+    if is_lazy and not is_shadowed(name):
+        names.pop(last, None)
 
 
 def _names_of(name: str) -> dict[str, Any]:

@@ -101,11 +101,26 @@ def _maps_a_file(array: Any, size_of_copy: int) -> bool:
 def _is_mapping_of(mapping: mmap.mmap, path: Path) -> bool:
     """Only the short-lived writer of a checkpoint asks, which has one thread."""
     status = path.stat()
-    identity = status.st_dev, status.st_ino
-    return any(_is_own(mapping, fd) for fd, found in _open_files().items() if found == identity)
+    of_file, others = _descriptors_of((status.st_dev, status.st_ino))
+    return _claim(mapping, of_file) if len(of_file) <= len(others) else not _claim(mapping, others)
 
 
 _open_files: Final = functools.cache(openfiles.files_and_folders)
+
+
+@functools.cache
+def _descriptors_of(file: openfiles.Identity) -> tuple[list[int], list[int]]:
+    """Gives those of a file, and all others."""
+    opened = _open_files()
+    return [fd for fd in opened if opened[fd] == file], [fd for fd in opened if opened[fd] != file]
+
+
+def _claim(mapping: mmap.mmap, fds: list[int]) -> bool:
+    """Removes a mapping's descriptor, which the next one needn't try; False if it isn't there."""
+    own = next((fd for fd in fds if _is_own(mapping, fd)), None)
+    if own is not None:
+        fds.remove(own)
+    return own is not None
 
 
 def _is_own(mapping: mmap.mmap, fd: int) -> bool:

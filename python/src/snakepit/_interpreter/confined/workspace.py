@@ -117,7 +117,8 @@ class Workspace:
             for name, home in homes.find(self._installed).items()
         }
         own = [name for name, home in places_of_modules.items() if not home.folder.startswith("/")]
-        imports = homes.in_order(self.imports | dict.fromkeys(own))
+        shadowed = list(filter(homes.is_shadowed, self.imports | places_of_modules))
+        imports = homes.in_order(self.imports | dict.fromkeys(own + shadowed))
         added = {
             place: self._relative(str(path))
             for place, path in enumerate(sys.path)
@@ -131,7 +132,6 @@ class Workspace:
         found = Surroundings(
             self.cells, self._sources, imports, texts, cwd, str(self.folder), self.futures, places
         )
-        shadowed = list(filter(homes.is_shadowed, imports))
         return msgspec.structs.replace(found, homes=places_of_modules, shadowed=shadowed)
 
     def finder(self, found: Surroundings, before_own: Callable[[str], None]) -> homes.Finder:
