@@ -5,6 +5,8 @@ package plugin
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -99,25 +101,22 @@ def spin(seconds):
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         pass
-spin(0.3); print("going to starve", flush=True); spin(1.5)
+spin(0.3); print("going to starve", flush=True); spin(60)
 """
 
 @tool
 def gil() -> None:
-    print("going to gil", flush=True); ctypes.PyDLL(None).usleep(2_000_000)
+    print("going to gil", flush=True); ctypes.PyDLL(None).sleep(600)
 
 @tool
 def starve() -> None:
     threads = [int(name) for name in os.listdir("/proc/self/task")]
     for thread in threads:
         os.sched_setaffinity(thread, {min(os.sched_getaffinity(0))})
-    child = subprocess.Popen([sys.executable, "-c", SPIN])
+    subprocess.Popen([sys.executable, "-c", SPIN])
     for thread in threads:
         os.sched_setscheduler(thread, os.SCHED_IDLE, os.sched_param(0))
-    try:
-        sum(range(20_000_000))
-    finally:
-        child.wait()
+    sum(range(1 << 40))
 `
 
 func TestDeadlineSendsNoSignalToAWorkerThatHasMemoryOrNoCPU(t *testing.T) {
@@ -140,14 +139,17 @@ func TestDeadlineSendsNoSignalToAWorkerThatHasMemoryOrNoCPU(t *testing.T) {
 		if tool == "gil" {
 			<-start("snakepit.memory.list", true).Done()
 		}
+		file := filepath.Join(w.dir, stackFile) // The host makes it anew for each signal.
+		if err := os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
 		run := start(tool, false)
 		lines.await(t, "going to "+tool)
 		overdue, cancel := context.WithDeadline(t.Context(), time.Now())
 		_, err = run.Recv(overdue)
 		cancel()
-		<-run.Done()
-		if dumped := w.readStackFile(); errdefs.ReasonOf(err) != errdefs.Deadline || dumped != "" {
-			t.Errorf("%s: %v, and the worker has written %q", tool, err, dumped)
+		if _, missing := os.Stat(file); errdefs.ReasonOf(err) != errdefs.Deadline || missing == nil {
+			t.Errorf("%s: %v; the signal was sent: %t", tool, err, missing == nil)
 		}
 		w.Kill(err)
 		<-w.Done()
