@@ -38,10 +38,11 @@ for _ in range(20):
 // excess is code that exceeds a total, and a part of the error that it gets.
 type excess struct{ code, said string }
 
-func (p *place) serveWithTotals(t *testing.T, knob string) *boxed {
+// serveWithTotals takes the CPU time apart, since on a slow machine the cases of other totals would use up a short one.
+func (p *place) serveWithTotals(t *testing.T, knob, cpuTime string) *boxed {
 	t.Helper()
 	return p.serveHostile(t, knob, "start=fork", "cgroups=off", "breaker_threshold=100", "call_timeout=2m", "shared_memory=0",
-		"sandbox.cpu_time=2s", "sandbox.folder_size=8MiB", "sandbox.file_size=4MiB", "limit_memory=512MiB", "limit_processes=64")
+		"sandbox.cpu_time="+cpuTime, "sandbox.folder_size=8MiB", "sandbox.file_size=4MiB", "limit_memory=512MiB", "limit_processes=64")
 }
 
 // wantEnded takes only a few cases, since a pool waits longer after each crash in a row.
@@ -59,15 +60,20 @@ func TestWorkerThatExceedsATotalIsEndedAndTheErrorNamesTheKnob(t *testing.T) {
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
 		t.Helper()
-		b := p.serveWithTotals(t, knob)
-		b.want(t, "try: bytearray(600 << 20)\nexcept MemoryError: result = 'refused'", "refused")
-		b.want(t, "result = refusal(lambda: Path('large').write_bytes(bytes(5 << 20))); os.unlink('large')", "EFBIG")
+		b := p.serveWithTotals(t, knob, "2s")
 		for range 4 { // together they use more than one call may
 			b.eval(t, "end = time.process_time() + 0.7\nwhile time.process_time() < end: pass")
 		}
-		cases := []excess{
+		b.wantEnded(t, []excess{
 			{"while True: pass", "sandbox_cpu_time"},
 			{"if os.fork() == 0:\n if os.fork() == 0:\n  while True: pass\n os._exit(0)\ntime.sleep(600)", "sandbox_cpu_time"},
+			{unwaitedChildren, "sandbox_cpu_time"},
+		})
+		b.stop(t, syscall.SIGTERM)
+		b = p.serveWithTotals(t, knob, "10m")
+		b.want(t, "try: bytearray(600 << 20)\nexcept MemoryError: result = 'refused'", "refused")
+		b.want(t, "result = refusal(lambda: Path('large').write_bytes(bytes(5 << 20))); os.unlink('large')", "EFBIG")
+		cases := []excess{
 			{forks("4", "held = b'x' * (150 << 20)"), "limit_memory"},
 			{forks("3", "Path(str(os.getpid())).write_bytes(bytes(3 << 20))"), "sandbox_folder_size"},
 			{forks("3", "import tempfile; f = tempfile.TemporaryFile(); f.write(bytes(3 << 20))"), "sandbox_folder_size"},
@@ -88,14 +94,13 @@ func TestWhatAProcessHidesCountsForTheTotals(t *testing.T) {
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
 		t.Helper()
-		p.serveWithTotals(t, knob).wantEnded(t, []excess{
+		p.serveWithTotals(t, knob, "10m").wantEnded(t, []excess{
 			{forks("4", "held = b'x' * (150 << 20); "+leaveMainThread), "limit_memory"},
 			{forks("3", "import tempfile; f = tempfile.TemporaryFile(); f.write(bytes(3 << 20)); "+leaveMainThread), "sandbox_folder_size"},
 			{forks("3", "held = [socket.socketpair() for _ in range(300)]"), "limit_memory"},
 			{forks("3", inFlight), "limit_memory"},
 			{"import mmap; held = [mmap.mmap(-1, 4096) for _ in range(600)]; time.sleep(600)", "limit_memory"},
 			{forks("3", mapRemovedFile), "sandbox_folder_size"},
-			{unwaitedChildren, "sandbox_cpu_time"},
 		})
 	})
 }
