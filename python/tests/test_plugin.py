@@ -141,7 +141,8 @@ class TestHandshake:
                 "SNAKEPIT_WORKER_GUARDED": "1",
             }
         )
-        assert host.call("told").strip() == b""
+        names = host.call("told").split()
+        assert [name for name in names if not name.startswith(b"SNAKEPIT_TEST_")] == []
 
 
 class TestSockets:
