@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import TYPE_CHECKING
+
+from snakepit._interpreter.fileids import identity_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -14,16 +15,8 @@ class ReadPaths:
 
     def __init__(self, paths: Iterable[str] = ()) -> None:
         """Notes what the paths lead to now."""
-        self._identities = {path: _identity(path) for path in paths}
+        self._identities = {path: identity_of(path) for path in paths}
 
     def replaced(self) -> list[str]:
         """Gives the paths that lead to another file or folder by now, or to none."""
-        return [path for path, known in self._identities.items() if _identity(path) != known]
-
-
-def _identity(path: str) -> tuple[int, int] | None:
-    try:
-        status = Path(path).stat()
-    except OSError:
-        return None
-    return status.st_dev, status.st_ino
+        return [path for path, known in self._identities.items() if identity_of(path) != known]

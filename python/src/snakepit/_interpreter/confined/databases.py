@@ -16,11 +16,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import journals, openfiles
+from snakepit._interpreter.fileids import identity_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from snakepit._interpreter.confined.openfiles import Identity
+    from snakepit._interpreter.fileids import Identity
 
 SQLITE_LOCKS: Final = range(1 << 30, (1 << 30) + 512)
 """The bytes of a database that SQLite locks."""
@@ -78,18 +79,18 @@ def close_sqlite(descriptors: dict[int, Identity], files: set[Identity]) -> bool
             stale = {
                 name: path
                 for name, path in paths.items()
-                if path and _identity(path) in {*files, None}
+                if path and identity_of(path) in {*files, None}
             }
             if not stale:
                 continue
             ends = (*journals.OF_SQLITE, "-shm")
-            beside = [_identity(path + end) for path in stale.values() for end in ends]
+            beside = [identity_of(path + end) for path in stale.values() for end in ends]
             cut_off(descriptors, set(filter(None, beside)))
             with contextlib.ExitStack() as stack:
                 for log in (path + end for path in stale.values() for end in journals.OF_SQLITE):
                     stack.enter_context(_preserved(Path(log)))
                 _close(sqlite, connection, list(stale), is_in_memory=not paths["main"])
-            closed.update(map(_identity, stale.values()))
+            closed.update(map(identity_of, stale.values()))
     except (sqlite.Error, OSError):
         return False
     return files <= closed
@@ -133,11 +134,3 @@ def _preserved(log: Path) -> Iterator[None]:
         with contextlib.suppress(FileExistsError):
             log.hardlink_to(link)
         link.unlink()
-
-
-def _identity(path: str) -> Identity | None:
-    try:
-        status = Path(path).stat()
-    except OSError:
-        return None
-    return status.st_dev, status.st_ino

@@ -20,12 +20,11 @@ from snakepit._sessions.memory import mappings
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+    from snakepit._interpreter.fileids import Identity
+
 # Where descriptors can't be listed, those below this number are tried at most.
 _MAX_TRIED: Final = 1 << 16
 _BUFFERED: Final = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)
-
-Identity = tuple[int, int]
-"""The device and the inode of a file."""
 
 
 class WriteBuffers:

@@ -5,15 +5,13 @@ Checkpoints name this module's functions.
 
 from __future__ import annotations
 
-import functools
 import mmap
-import os
 import pickle
 import sys
 from pathlib import Path, PurePath
 from typing import Any, Final
 
-from snakepit._interpreter.confined import openfiles
+from snakepit._interpreter.confined import mappedfiles
 
 _MAX_PATH: Final = 4096
 _MAX_HEADER: Final = 4096
@@ -89,51 +87,11 @@ def _maps_a_file(array: Any, size_of_copy: int) -> bool:
     is_shared = isinstance(array.base, mmap.mmap) and name is not None and array.mode != "c"
     if not is_shared or not Path(str(name)).exists():
         return False
-    if _is_mapping_of(array.base, Path(str(name))):
+    if mappedfiles.is_mapping_of(array.base, Path(str(name))):
         return True
     if size_of_copy > _MAX_COPY:
         msg = f"{name} was replaced after the array had mapped it; load it again"
         raise pickle.PicklingError(msg)
-    return False
-
-
-@functools.cache
-def _is_mapping_of(mapping: mmap.mmap, path: Path) -> bool:
-    """Only the short-lived writer of a checkpoint asks, which has one thread."""
-    status = path.stat()
-    of_file, others = _descriptors_of((status.st_dev, status.st_ino))
-    return _claim(mapping, of_file) if len(of_file) <= len(others) else not _claim(mapping, others)
-
-
-_open_files: Final = functools.cache(openfiles.files_and_folders)
-
-
-@functools.cache
-def _descriptors_of(file: openfiles.Identity) -> tuple[list[int], list[int]]:
-    """Gives those of a file, and all others."""
-    opened = _open_files()
-    return [fd for fd in opened if opened[fd] == file], [fd for fd in opened if opened[fd] != file]
-
-
-def _claim(mapping: mmap.mmap, fds: list[int]) -> bool:
-    """Removes a mapping's descriptor, which the next one needn't try; False if it isn't there."""
-    own = next((fd for fd in fds if _is_own(mapping, fd)), None)
-    if own is not None:
-        fds.remove(own)
-    return own is not None
-
-
-def _is_own(mapping: mmap.mmap, fd: int) -> bool:
-    """A mapping tells neither its file nor its descriptor. But size fails while that is closed."""
-    spare = os.dup(fd)
-    os.close(fd)
-    try:
-        mapping.size()
-    except OSError:
-        return True
-    finally:
-        os.dup2(spare, fd, inheritable=False)
-        os.close(spare)
     return False
 
 

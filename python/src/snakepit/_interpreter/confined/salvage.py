@@ -68,13 +68,12 @@ class Salvage:
         self._alive: list[object] = []  # no other object may get a noted id
         self._unpickler = _UNPICKLER(file, buffers=buffers)
         self._unpickler.persistent_load = reducers.persistent_load
-        plain = {**_UNPICKLER.dispatch, pickle.APPEND[0]: _load_append}
-        table = self._unpickler.dispatch = dict(plain)
+        table = self._unpickler.dispatch = {**_UNPICKLER.dispatch, pickle.APPEND[0]: _load_append}
         for code, count in _MAKERS.items():
-            table[code[0]] = partial(self._make, plain[code[0]], count)
+            table[code[0]] = partial(self._make, table[code[0]], count)
         for code, count in _FILLERS.items():
-            table[code[0]] = partial(self._fill, plain[code[0]], count)
-        table[pickle.POP[0]] = partial(self._pop, plain[pickle.POP[0]])
+            table[code[0]] = partial(self._fill, table[code[0]], count)
+        table[pickle.POP[0]] = partial(self._pop, table[pickle.POP[0]])
 
     def load(self) -> tuple[dict[str, Any], dict[str, str]]:
         """Gives the variables that nothing is missing from, and the reasons of the others."""

@@ -16,7 +16,7 @@ from snakepit._interpreter.confined import databases, openfiles
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from snakepit._interpreter.confined.openfiles import Identity
+    from snakepit._interpreter.fileids import Identity
 
 _FLOCK: Final = struct.Struct("hhqqi4x")
 # Unlike F_GETLK, it also finds the locks of the process that asks.
