@@ -10,6 +10,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/crashes"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/stacks"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -22,8 +24,6 @@ const (
 	chances        = 3
 	chanceTime     = 15 * time.Millisecond
 	diagnosisLines = 10
-	// memoryTools begins the name of each tool of proto/MEMORY.md, on either side.
-	memoryTools = "snakepit.memory."
 )
 
 // diagnose adds a diagnosis, which says what the tool was doing, to the error of a deadline, a hang or
@@ -69,7 +69,10 @@ func (r *running) stack(ctx context.Context) []errdefs.Frame {
 	var dumped []errdefs.Frame
 	var dumping sync.WaitGroup
 	dumping.Go(func() {
-		if r.w.awaitChances(ctx) && r.isAlone() && !r.w.usesMemory.Load() {
+		if r.w.usesMemory.Load() || !r.w.awaitChances(ctx) {
+			return
+		}
+		if r.isAlone() && !r.w.usesMemory.Load() { // It may have opened a memory during the wait.
 			const alone = true
 			dumped = stacks.OfTool(r.w.dumpStacks(ctx), call.Tool, alone)
 			cancel()
@@ -90,10 +93,8 @@ func (w *worker) awaitChances(ctx context.Context) bool {
 	id := proc.ID{PID: w.desc.Process.PID, Start: w.desc.Process.StartTime}
 	for had := 0; had < chances; {
 		before := proc.CPUSeconds(id)
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, chanceTime) {
 			return false
-		case <-time.After(chanceTime):
 		}
 		if proc.CPUSeconds(id) > before || !wantsCPU(id.PID) {
 			had++
@@ -104,7 +105,7 @@ func (w *worker) awaitChances(ctx context.Context) bool {
 
 // noteTool notes from the name of a tool, the worker's or the host's, that the worker may have sessions' memory.
 func (w *worker) noteTool(name string) {
-	if strings.HasPrefix(name, memoryTools) {
+	if strings.HasPrefix(name, checkpoint.ToolPrefix) {
 		w.usesMemory.Store(true)
 	}
 }

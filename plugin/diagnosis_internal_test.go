@@ -90,10 +90,10 @@ func TestDeadlineNamesTheFrameInWhichItsToolHangs(t *testing.T) {
 	}
 }
 
-// silent has two tools that keep their worker from answering. starve leaves its threads no CPU beside a child.
+// silent has tools that keep their worker from answering. starve leaves its threads no CPU beside a child.
 const silent = `
-import ctypes, os, subprocess, sys
-from snakepit import tool
+import contextlib, ctypes, os, subprocess, sys
+from snakepit import Context, tool
 
 SPIN = """
 import time
@@ -107,6 +107,12 @@ spin(0.3); print("going to starve", flush=True); spin(60)
 @tool
 def gil() -> None:
     print("going to gil", flush=True); ctypes.PyDLL(None).sleep(600)
+
+@tool
+def remember(ctx: Context) -> None:
+    with contextlib.suppress(Exception):  # this host has no memory to give
+        ctx.session.memory["asked"] = True
+    print("going to remember", flush=True); ctypes.PyDLL(None).sleep(600)
 
 @tool
 def starve() -> None:
@@ -123,27 +129,27 @@ func TestDeadlineSendsNoSignalToAWorkerThatHasMemoryOrNoCPU(t *testing.T) {
 	t.Parallel()
 	h := newTestHost(t, commandOf(t, silent))
 	l, lines := h.comeBack(t)
-	for _, tool := range []string{"gil", "starve"} {
+	for _, tool := range []string{"gil", "remember", "starve"} {
 		launched, err := l.Launch(t.Context(), h.spec(driver.WorkerID("default-"+tool)), toolless{})
 		w, ok := launched.(*worker)
 		if !ok {
 			t.Fatalf("%T, %v", launched, err)
 		}
-		start := func(tool string, stream bool) driver.Running {
-			run, err := w.Start(t.Context(), driver.Invocation{ID: tool, Tool: tool, Payload: []byte("\x80"), Stream: stream})
+		start := func(tool string, session driver.SessionID, stream bool) driver.Running {
+			run, err := w.Start(t.Context(), driver.Invocation{ID: tool, Tool: tool, Session: session, Payload: []byte("\x80"), Stream: stream})
 			if err != nil {
 				t.Fatal(err)
 			}
 			return run
 		}
 		if tool == "gil" {
-			<-start("snakepit.memory.list", true).Done()
+			<-start("snakepit.memory.list", "", true).Done()
 		}
 		file := filepath.Join(w.dir, stackFile) // The host makes it anew for each signal.
 		if err := os.Remove(file); err != nil {
 			t.Fatal(err)
 		}
-		run := start(tool, false)
+		run := start(tool, "s", false)
 		lines.await(t, "going to "+tool)
 		overdue, cancel := context.WithDeadline(t.Context(), time.Now())
 		_, err = run.Recv(overdue)

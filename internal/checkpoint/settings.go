@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// ToolPrefix begins the name of each tool of proto/MEMORY.md, the host's and the worker's.
+const ToolPrefix = "snakepit.memory."
+
 // Settings are a pool's knobs for the memory of its sessions.
 type Settings struct {
 	Sync       bool          // a call is answered only when its checkpoint is stored

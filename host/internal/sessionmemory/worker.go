@@ -16,14 +16,14 @@ import (
 
 // The names of proto/MEMORY.md.
 const (
-	OpenTool = "snakepit.memory.open"
-	HoldTool = "snakepit.memory.hold"
-	LoadHook = "snakepit.memory.load"
+	OpenTool = checkpoint.ToolPrefix + "open"
+	HoldTool = checkpoint.ToolPrefix + "hold"
+	LoadHook = checkpoint.ToolPrefix + "load"
 
-	saveTool    = "snakepit.memory.save"
-	confirmTool = "snakepit.memory.confirm"
-	dropTool    = "snakepit.memory.drop"
-	listTool    = "snakepit.memory.list"
+	saveTool    = checkpoint.ToolPrefix + "save"
+	confirmTool = checkpoint.ToolPrefix + "confirm"
+	dropTool    = checkpoint.ToolPrefix + "drop"
+	listTool    = checkpoint.ToolPrefix + "list"
 )
 
 // dropWait bounds the wait for a worker to drop a dict. A tool that holds the interpreter's lock delays that.
