@@ -44,7 +44,7 @@ func (k *Keeper) Seal(ctx context.Context, s *session.Entry, saved []byte) error
 // SealAll seals the memory of all sessions, for a host that stops. It blocks until that's done or ctx ends.
 // With endsWorkers, no later host takes the workers over.
 func (k *Keeper) SealAll(ctx context.Context, endsWorkers bool) {
-	err := forEach(k.openDicts(), func(d *dict) error {
+	err := forEach(unsavedFirst(k.openDicts()), func(d *dict) error {
 		d.isEnding.Store(endsWorkers)
 		s := d.entry.Load()
 		turn := turnWait{s.ReserveTurn(), time.Now().Add(restWait)}
@@ -55,7 +55,8 @@ func (k *Keeper) SealAll(ctx context.Context, endsWorkers bool) {
 		return k.Seal(ctx, s, nil)
 	})
 	if err != nil {
-		k.Log.Error("the host stops without the last checkpoints of sessions", "error", err)
+		k.Log.Error("the host stops without the last checkpoints of sessions", "error", err,
+			"hint", "they keep their earlier checkpoints; if the time was too short, raise shutdown_timeout")
 	}
 }
 
@@ -73,6 +74,19 @@ func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
 // openDicts lists the dicts of the sessions that are open on this node.
 func (k *Keeper) openDicts() []*dict {
 	return slices.DeleteFunc(k.dicts(), func(d *dict) bool { return !d.entry.Load().State().Open() })
+}
+
+// unsavedFirst puts the dicts with calls that no checkpoint has before the others, in case the time is too short for all.
+func unsavedFirst(dicts []*dict) []*dict {
+	var unsaved, clean []*dict
+	for _, d := range dicts {
+		if d.isClean() {
+			clean = append(clean, d)
+		} else {
+			unsaved = append(unsaved, d)
+		}
+	}
+	return append(unsaved, clean...)
 }
 
 // forEach runs work for several dicts at once. Its error counts the failures, and has the first.
