@@ -762,6 +762,31 @@ maps = [np.memmap(name, 'f8', 'r', 8 * i, 1) for i in range(300) for name in 'aa
         assert nb.value("sum(m[0] for m in maps)") == 900
 
 
+def test_mappings_stay_mappings_although_a_pickle_between_them_closes_a_file():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import numpy as np
+class Reader:
+    def __init__(self, name): self.file = open(name, 'rb')
+    def __reduce__(self): self.file.close(); return int, ()
+for name in 'ab': np.zeros(100).tofile(name)
+def part(i): return np.memmap('a', 'f8', 'r', 8 * i, 1)
+both = [part(0), Reader('b'), [part(i) for i in range(1, 100)]]""")
+        nb.sleep()
+        nb.value("np.memmap('a', 'f8', 'r+')[:] = 1")
+        assert nb.value("both[0][0] + sum(m[0] for m in both[2])") == 100
+
+
+def test_mapping_of_a_replaced_file_keeps_its_values_also_with_a_standard_descriptor():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import numpy as np, os
+np.ones(100).tofile('a')
+with open('a', 'rb') as file: os.close(0); old = np.memmap(file, 'f8', 'r')
+np.zeros(100).tofile('b'); os.replace('b', 'a')
+new = [np.memmap('a', 'f8', 'r', 8 * i, 1) for i in range(100)]""")
+        nb.sleep()
+        assert nb.value("old.sum(), sum(m[0] for m in new)") == [100, 0]
+
+
 def test_submodule_that_a_cell_has_replaced_is_back_in_its_package():
     with notebook(LANDLOCK) as nb:
         nb.value("import urllib.request; urllib.request = None")

@@ -6,6 +6,7 @@ checkpoint may use it, which has one thread.
 
 from __future__ import annotations
 
+import errno
 import functools
 import os
 from typing import TYPE_CHECKING, Final
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
 
     from snakepit._interpreter.fileids import Identity
 
+_STANDARD: Final = (0, 1, 2)  # a mapping gets one of them if a cell has closed it
 _open_files: Final = functools.cache(openfiles.files_and_folders)
 
 
@@ -33,7 +35,8 @@ def is_mapping_of(mapping: mmap.mmap, path: Path) -> bool:
 def _descriptors_of(file: Identity) -> tuple[list[int], list[int]]:
     """Gives those of a file, and all others."""
     opened = _open_files()
-    return [fd for fd in opened if opened[fd] == file], [fd for fd in opened if opened[fd] != file]
+    others = [fd for fd in opened if opened[fd] != file]
+    return [fd for fd in opened if opened[fd] == file], [*others, *_STANDARD]
 
 
 def _claim(mapping: mmap.mmap, fds: list[int]) -> bool:
@@ -46,7 +49,12 @@ def _claim(mapping: mmap.mmap, fds: list[int]) -> bool:
 
 def _is_own(mapping: mmap.mmap, fd: int) -> bool:
     """A mapping tells neither its file nor its descriptor. But size fails while that is closed."""
-    spare = os.dup(fd)
+    try:
+        spare = os.dup(fd)
+    except OSError as e:
+        if e.errno != errno.EBADF:
+            raise
+        return False  # a pickle has closed it, as that of an opened image does
     os.close(fd)
     try:
         mapping.size()
