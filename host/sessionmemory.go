@@ -182,11 +182,13 @@ func (h *Host) evacuateEnding(ctx context.Context) {
 func (h *Host) evacuate(ctx context.Context, workers []pool.WorkerStatus) {
 	ctx, cancel := context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
 	defer cancel()
+	members := map[*pool.Member]bool{}
 	for _, w := range workers {
 		if _, m := h.worker(w.ID); m != nil {
-			h.memory.Evacuate(ctx, m)
+			members[m] = true
 		}
 	}
+	h.memory.EvacuateAll(ctx, members)
 }
 
 // sealMemory takes the last checkpoints of a host that stops.

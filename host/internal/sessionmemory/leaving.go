@@ -20,6 +20,8 @@ const (
 	restWait = 2 * time.Second
 	// sealsAtOnce bounds the checkpoints of a stop, and those that relieve a worker.
 	sealsAtOnce = 16
+	// timeHint follows checkpoint.SealTime.
+	timeHint = "they keep their earlier checkpoints; if the time was too short, raise shutdown_timeout above 30s"
 )
 
 // Seal records a checkpoint that has all of a session's memory, so that the session can leave this node. The
@@ -55,20 +57,30 @@ func (k *Keeper) SealAll(ctx context.Context, endsWorkers bool) {
 		return k.Seal(ctx, s, nil)
 	})
 	if err != nil {
-		k.Log.Error("the host stops without the last checkpoints of sessions", "error", err,
-			"hint", "they keep their earlier checkpoints; if the time was too short, raise shutdown_timeout")
+		k.Log.Error("the host stops without the last checkpoints of sessions", "error", err, "hint", timeHint)
 	}
 }
 
 // Evacuate takes the sessions' memory out of a worker that gets no more calls, and is about to be stopped.
 func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
-	here := slices.DeleteFunc(k.openDicts(), func(d *dict) bool { return d.member != member })
+	if err := k.evacuate(ctx, map[*pool.Member]bool{member: true}); err != nil {
+		k.Log.Error("a worker is stopped without the last checkpoints of sessions", "worker", member.ID(), "error", err)
+	}
+}
+
+// EvacuateAll is Evacuate for workers that share the time of a stop.
+func (k *Keeper) EvacuateAll(ctx context.Context, members map[*pool.Member]bool) {
+	if err := k.evacuate(ctx, members); err != nil {
+		k.Log.Error("workers are stopped without the last checkpoints of sessions", "error", err, "hint", timeHint)
+	}
+}
+
+func (k *Keeper) evacuate(ctx context.Context, members map[*pool.Member]bool) error {
+	here := slices.DeleteFunc(k.openDicts(), func(d *dict) bool { return !members[d.member] })
 	for _, d := range here {
 		d.isEnding.Store(true)
 	}
-	if err := forEach(here, func(d *dict) error { return k.unloadAtRest(ctx, d) }); err != nil {
-		k.Log.Error("a worker is stopped without the last checkpoints of sessions", "worker", member.ID(), "error", err)
-	}
+	return forEach(unsavedFirst(here), func(d *dict) error { return k.unloadAtRest(ctx, d) })
 }
 
 // openDicts lists the dicts of the sessions that are open on this node.
