@@ -762,6 +762,34 @@ maps = [np.memmap(name, 'f8', 'r', 8 * i, 1) for i in range(300) for name in 'aa
         assert nb.value("sum(m[0] for m in maps)") == 900
 
 
+def test_mapping_follows_its_file_to_another_name():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import numpy as np, os, tempfile
+def new(name): return np.memmap(name, 'i8', 'w+', shape=2)
+os.mkdir('d')
+maps = [new('a.tmp'), new('d/b')[:1], new('c')]
+maps += [new(open(os.open('f', os.O_CREAT | os.O_RDWR), 'r+b'))]
+os.rename('a.tmp', 'a'); os.rename('d', 'e'); os.rename('c', 'c.old'); new('c')
+gone = [new('g'), new(tempfile.TemporaryFile())]; os.remove('g')
+for m in gone: m[:] = 7""")
+        for value in (5, 6):
+            nb.sleep()
+            nb.value(f"for m in maps: m[0] = {value}")
+            read = "[int(np.fromfile(name, 'i8')[0]) for name in ('a', 'e/b', 'c.old', 'f', 'c')]"
+            assert nb.value(read) == [value] * 4 + [0]
+            assert nb.value("[m.tolist() for m in gone]") == [[7, 7]] * 2
+
+
+def test_mapping_whose_file_lives_on_under_an_unknown_name_is_not_kept():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import numpy as np, os
+m = np.memmap('a', 'i8', 'w+', shape=2); os.link('a', 'b'); os.remove('a')""")
+        nb.sleep()
+        result = nb.run("1")
+        assert result.not_kept == ["m"]
+        assert "map it again" in " ".join(result.notes)
+
+
 def test_mappings_stay_mappings_although_a_pickle_between_them_closes_a_file():
     with notebook(LANDLOCK) as nb:
         nb.value("""import numpy as np

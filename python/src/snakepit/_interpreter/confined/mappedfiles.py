@@ -6,16 +6,18 @@ checkpoint may use it, which has one thread.
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import functools
 import os
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from snakepit._interpreter.confined import openfiles
+from snakepit._interpreter.fileids import identity_of
 
 if TYPE_CHECKING:
     import mmap
-    from pathlib import Path
 
     from snakepit._interpreter.fileids import Identity
 
@@ -24,11 +26,46 @@ _open_files: Final = functools.cache(openfiles.files_and_folders)
 
 
 @functools.cache
-def is_mapping_of(mapping: mmap.mmap, path: Path) -> bool:
+def is_mapping_of(mapping: mmap.mmap, path: str) -> bool:
     """Tells whether the path still leads to the file that was mapped."""
-    status = path.stat()
-    of_file, others = _descriptors_of((status.st_dev, status.st_ino))
-    return _claim(mapping, of_file) if len(of_file) <= len(others) else not _claim(mapping, others)
+    file = identity_of(path)
+    if file is None:
+        return False
+    of_file, others = _descriptors_of(file)
+    if len(of_file) <= len(others):
+        return _claim(mapping, of_file) is not None
+    return _claim(mapping, others) is None
+
+
+def path_of(mapping: mmap.mmap) -> str | None:
+    """Gives the path that a mapping's file has now, or None if the file was removed.
+
+    Raises:
+        FileNotFoundError: The file has a path, but the system doesn't tell it.
+    """
+    own = _descriptor_with_path(mapping)
+    if own is None:
+        return None
+    with contextlib.suppress(OSError):
+        path = str(Path(f"/proc/self/fd/{own}").readlink())
+        if identity_of(path) == _open_files()[own]:
+            return path
+    msg = "the path that the array's file has now is unknown; map it again"
+    raise FileNotFoundError(msg)
+
+
+@functools.cache
+def _descriptor_with_path(mapping: mmap.mmap) -> int | None:
+    return _claim(mapping, _descriptors_with_paths())
+
+
+@functools.cache
+def _descriptors_with_paths() -> list[int]:
+    linked = []
+    for fd in _open_files():
+        with contextlib.suppress(OSError):  # a pickle has closed it
+            linked += [fd] if os.fstat(fd).st_nlink else []
+    return linked
 
 
 @functools.cache
@@ -39,12 +76,12 @@ def _descriptors_of(file: Identity) -> tuple[list[int], list[int]]:
     return [fd for fd in opened if opened[fd] == file], [*others, *_STANDARD]
 
 
-def _claim(mapping: mmap.mmap, fds: list[int]) -> bool:
-    """Removes a mapping's descriptor, which the next one needn't try; False if it isn't there."""
+def _claim(mapping: mmap.mmap, fds: list[int]) -> int | None:
+    """Removes and gives a mapping's descriptor, which the next mapping needn't try."""
     own = next((fd for fd in fds if _is_own(mapping, fd)), None)
     if own is not None:
         fds.remove(own)
-    return own is not None
+    return own
 
 
 def _is_own(mapping: mmap.mmap, fd: int) -> bool:

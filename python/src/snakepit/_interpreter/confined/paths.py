@@ -45,14 +45,15 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
     whole = value
     while isinstance(whole.base, numpy.ndarray):
         whole = whole.base
-    if not _maps_a_file(whole, value.nbytes):
+    name = _mapped_file(whole, value.nbytes)
+    if name is None:
         return None
     if value is whole:
         mode = "r" if whole.mode == "r" else "r+"  # w+ would empty the file
         order = "C" if whole.flags.c_contiguous else "F"
         layout = whole.dtype, mode, whole.offset, whole.shape, order
-        form = _form_of(whole.filename, whole.offset)
-        return map_file, (whole.filename, whole.offset + whole.nbytes, layout, form)
+        form = _form_of(name, whole.offset)
+        return map_file, (name, whole.offset + whole.nbytes, layout, form)
     layout_of_view = value.shape, value.dtype, value.ctypes.data - whole.ctypes.data, value.strides
     return view_of, (whole, kind, layout_of_view, value.flags.writeable)
 
@@ -81,18 +82,18 @@ def view_of(whole: Any, kind: type, layout: tuple[Any, ...], is_writable: bool) 
     return view
 
 
-def _maps_a_file(array: Any, size_of_copy: int) -> bool:
-    """A copy is right for an array whose writes reach no file, or one that nobody can open."""
-    name = getattr(array, "filename", None)
-    is_shared = isinstance(array.base, mmap.mmap) and name is not None and array.mode != "c"
-    if not is_shared or not Path(str(name)).exists():
-        return False
-    if mappedfiles.is_mapping_of(array.base, Path(str(name))):
-        return True
-    if size_of_copy > _MAX_COPY:
+def _mapped_file(array: Any, size_of_copy: int) -> str | Path | None:
+    """Gives None where a copy is right: the array's writes reach no file that anyone can open."""
+    if not isinstance(array.base, mmap.mmap) or getattr(array, "mode", "c") == "c":
+        return None
+    name: str | Path | None = array.filename
+    if name is not None and mappedfiles.is_mapping_of(array.base, str(name)):
+        return name
+    path = mappedfiles.path_of(array.base)
+    if path is None and name is not None and Path(name).exists() and size_of_copy > _MAX_COPY:
         msg = f"{name} was replaced after the array had mapped it; load it again"
         raise pickle.PicklingError(msg)
-    return False
+    return path
 
 
 def _form_of(name: str | Path, offset: int) -> tuple[bytes, int | None]:

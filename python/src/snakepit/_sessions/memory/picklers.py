@@ -247,7 +247,7 @@ def name_of(key: object) -> str:
 
 def reason_of(failure: BaseException) -> str:
     """Says why a value can't be pickled."""
-    text = _cut(f"{type(failure).__name__}: {failure}", _MAX_REASON)
+    text = _cut(f"{type(failure).__name__}: {failure}".removesuffix(": "), _MAX_REASON)
     if _cloudpickler() is None and ("<lambda>" in text or "<locals>" in text):
         return f"{text}; install cloudpickle to keep lambdas, local functions and local classes"
     return text
