@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -16,8 +17,8 @@ import (
 // aren't given. It leaves the others to [Host.Reconfigure]. New pools get their workers first, and ctx
 // bounds that. If one can't start, nothing changes. Then calls see all changes at once.
 //
-// The calls of a removed pool may finish for ShutdownTimeout, and ChangePools blocks until its workers
-// are gone. Its sessions move to nodes that have the pool. The remaining sessions keep their state until
+// The calls of a removed pool may finish for ShutdownTimeout, and are then cancelled. ChangePools blocks until its
+// workers are gone. Its sessions move to nodes that have the pool. The remaining sessions keep their state until
 // they expire or the pool is back, and their calls fail with pool_not_found.
 //
 // Errors: invalid_config, start_failed and the other errors of a start, draining, and those of ctx.
@@ -103,11 +104,32 @@ func (h *Host) restoreSessionsOf(ctx context.Context, p *pool.Pool) {
 
 // stopPool lets the calls of a pool that has ceased to serve finish, and stops its workers.
 func (h *Host) stopPool(ctx context.Context, p *pool.Pool) error {
-	draining, endDraining := context.WithTimeout(ctx, h.cfg.ShutdownTimeout)
-	defer endDraining()
-	poolset.AwaitIdle(draining, p)
+	isIdle := poolset.AwaitIdle(ctx, p, h.cfg.ShutdownTimeout)
 	h.runStopHooks(ctx, p.Workers(), h.cfg.ShutdownTimeout)
+	if !isIdle {
+		h.cutCalls(ctx, p)
+	}
 	h.evacuate(ctx, p.Workers())
 	h.log.Info("pool removed", "pool", p.Name())
 	return h.pools.Stop(p)
+}
+
+// cutCalls cancels the calls of a removed pool, since a session gets no checkpoint while its call runs. A tool
+// that doesn't stop takes its worker with it, so the other sessions of that worker are saved first.
+func (h *Host) cutCalls(ctx context.Context, p *pool.Pool) {
+	saving, cancel := context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
+	defer cancel()
+	h.memory.EvacuateNeighbours(saving, h.membersOf(p.Workers()))
+	if calls := p.Status().Open; calls > 0 {
+		h.log.Warn("calls are cut short", "pool", p.Name(), "calls", calls, "after", h.cfg.ShutdownTimeout)
+	}
+	h.pools.CutCalls(p)
+	poolset.AwaitIdle(ctx, p, p.Config().CancelGrace)
+}
+
+// poolRemoved is the error of a call that cutCalls has cancelled.
+func poolRemoved(p *pool.Pool) *errdefs.Error {
+	e := errdefs.New(errdefs.Draining, "pool %s was removed, and the call didn't end within shutdown_timeout", p.Name())
+	e.Hint = "call a host that has the pool, or this one when the pool is back"
+	return e
 }

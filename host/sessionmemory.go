@@ -182,13 +182,17 @@ func (h *Host) evacuateEnding(ctx context.Context) {
 func (h *Host) evacuate(ctx context.Context, workers []pool.WorkerStatus) {
 	ctx, cancel := context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
 	defer cancel()
+	h.memory.EvacuateAll(ctx, h.membersOf(workers))
+}
+
+func (h *Host) membersOf(workers []pool.WorkerStatus) map[*pool.Member]bool {
 	members := map[*pool.Member]bool{}
 	for _, w := range workers {
 		if _, m := h.worker(w.ID); m != nil {
 			members[m] = true
 		}
 	}
-	h.memory.EvacuateAll(ctx, members)
+	return members
 }
 
 // sealMemory takes the last checkpoints of a host that stops.

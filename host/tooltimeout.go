@@ -58,6 +58,8 @@ func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdef
 			}
 		case <-a.call.host.stopping:
 			return driver.Draining()
+		case <-a.call.host.pools.CallsCut(a.call.target.pool):
+			return poolRemoved(a.call.target.pool)
 		case <-overdue:
 			return errOverdue
 		}

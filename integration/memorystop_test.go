@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestWorkersThatStopTogetherSaveTheSessionsWithUnsavedCallsFirst(t *testing.T) {
@@ -54,6 +55,43 @@ func TestWorkersThatStopTogetherSaveTheSessionsWithUnsavedCallsFirst(t *testing.
 			if err != nil || len(begun) != saved+len(unsaved) || strings.Contains(s.stderr.String(), "without the last checkpoints") {
 				t.Errorf("%d checkpoints have begun (%v):\n%s", len(begun), err, s.stderr)
 			}
+		})
+	}
+}
+
+func TestCallThatOutlastsItsPoolTakesNoEarlierCallWithIt(t *testing.T) {
+	t.Parallel()
+	const other = "reload_pools: true\ncheckpoint_interval: 1h\nshutdown_timeout: 200ms\npool_size: 1\npools:\n  other: {adapter: diary.py}\n"
+	for name, c := range map[string]struct{ knobs, tool, session string }{
+		"in the session":             {"cancel_grace: 20s", "wait", "ann"},
+		"in its own worker":          {"cancel_grace: 20s, worker_per_session: true", "wait", "ann"},
+		"a neighbour that is killed": {"cancel_grace: 1ms", "ignore_cancel", "bob"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			p.adapter(t, "diary.py")
+			both := other + "  diary: {adapter: diary.py, " + c.knobs + "}\n"
+			p.write(t, "host.yaml", both)
+			client := dial(t, p.servePools(t, "--config", filepath.Join(p.dir, "host.yaml")))
+			ann := diarist{t: t, client: client, session: "ann", options: []snakepit.CallOption{snakepit.Pool("diary")}}
+			ann.add(1, 2)
+			caller, ended := ann, make(chan error, 1)
+			caller.session = c.session
+			go func() {
+				ended <- caller.try(c.tool, map[string]any{"begun": filepath.Join(p.dir, "begun"), "until": filepath.Join(p.dir, "never")})
+			}()
+			p.awaitFile(t, "begun")
+			for _, text := range []string{other, both} {
+				p.write(t, "host.yaml", text)
+				if _, err := client.ReloadConfig(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := <-ended; errdefs.ReasonOf(err) != errdefs.Draining || !errdefs.MayHaveRun(err) || !strings.Contains(err.Error(), "was removed") {
+				t.Errorf("the call has ended with %v", err)
+			}
+			ann.want(1, 2)
 		})
 	}
 }

@@ -1,6 +1,7 @@
 """Sessions that keep a list and an array in their memory."""
 
 import asyncio
+import contextlib
 import os
 import threading
 import time
@@ -105,6 +106,12 @@ class Diary(Adapter):
     @tool
     def remove(self, ctx: Context, key: str) -> None:
         del ctx.session.memory[key]
+
+    @tool
+    def ignore_cancel(self, begun: str, until: str) -> None:
+        while not Path(until).exists():
+            with contextlib.suppress(BaseException):
+                wait_for(begun, until)
 
     @tool
     def wait(self, begun: str, until: str) -> None:

@@ -45,10 +45,13 @@ func awaitWorkers(ctx context.Context, p *pool.Pool) error {
 
 // AwaitIdle blocks until a pool that has ceased to serve has no calls, or ctx ends. It sleeps first,
 // because a call that has just found the pool isn't counted yet.
-func AwaitIdle(ctx context.Context, p *pool.Pool) {
+func AwaitIdle(ctx context.Context, p *pool.Pool, most time.Duration) (isIdle bool) {
+	ctx, cancel := context.WithTimeout(ctx, most)
+	defer cancel()
 	for pool.Sleep(ctx, idleCheck) {
 		if s := p.Status(); s.Open == 0 && s.Busy == 0 {
-			return
+			return true
 		}
 	}
+	return false
 }

@@ -39,6 +39,7 @@ type lists struct {
 	byName  map[string]*pool.Pool // of serving
 	serving []*pool.Pool
 	all     []*pool.Pool
+	cuts    map[*pool.Pool]chan struct{} // of all
 }
 
 // run is the goroutines of one pool.
@@ -109,6 +110,15 @@ func (s *Set) Swap(in, out []*pool.Pool) {
 	s.store(append(without(s.Serving(), out...), in...), s.All())
 }
 
+// CutCalls refuses the waiting calls of a pool that doesn't serve, and closes its CallsCut. It's called at most once, before Stop.
+func (s *Set) CutCalls(p *pool.Pool) {
+	p.Close()
+	close(s.lists.Load().cuts[p])
+}
+
+// CallsCut is closed when the running calls of a pool are to be cancelled. It's nil for a pool that isn't in the set.
+func (s *Set) CallsCut(p *pool.Pool) <-chan struct{} { return s.lists.Load().cuts[p] }
+
 // Stop ends a pool that doesn't serve, and blocks until its workers are gone.
 func (s *Set) Stop(p *pool.Pool) error {
 	s.mu.Lock()
@@ -144,7 +154,15 @@ func (s *Set) add(pools []*pool.Pool) error {
 }
 
 func (s *Set) store(serving, all []*pool.Pool) {
-	next := &lists{byName: map[string]*pool.Pool{}, serving: sorted(serving), all: sorted(all)}
+	next := &lists{byName: map[string]*pool.Pool{}, serving: sorted(serving), all: sorted(all), cuts: map[*pool.Pool]chan struct{}{}}
+	last := s.lists.Load()
+	for _, p := range all {
+		if last != nil && last.cuts[p] != nil {
+			next.cuts[p] = last.cuts[p]
+		} else {
+			next.cuts[p] = make(chan struct{})
+		}
+	}
 	for _, p := range serving {
 		next.byName[p.Name()] = p
 	}

@@ -3,6 +3,7 @@ package sessionmemory
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -73,6 +74,14 @@ func (k *Keeper) EvacuateAll(ctx context.Context, members map[*pool.Member]bool)
 	if err := k.evacuate(ctx, members); err != nil {
 		k.Log.Error("workers are stopped without the last checkpoints of sessions", "error", err, "hint", timeHint)
 	}
+}
+
+// EvacuateNeighbours saves what the end of a call's worker would take from other sessions. What it can't save,
+// as the memory of that call's session, is left to EvacuateAll.
+func (k *Keeper) EvacuateNeighbours(ctx context.Context, members map[*pool.Member]bool) {
+	shared := maps.Clone(members)
+	maps.DeleteFunc(shared, func(m *pool.Member, _ bool) bool { return m.Pool().Config().Settings.PerSession })
+	_ = k.evacuate(ctx, shared) // EvacuateAll tries again, and reports
 }
 
 func (k *Keeper) evacuate(ctx context.Context, members map[*pool.Member]bool) error {
