@@ -790,6 +790,45 @@ m = np.memmap('a', 'i8', 'w+', shape=2); os.link('a', 'b'); os.remove('a')""")
         assert "map it again" in " ".join(result.notes)
 
 
+def test_note_names_a_mapped_file_that_was_replaced_during_the_sleep(tmp_path):
+    for name in ("same", "old"):
+        (tmp_path / name).write_bytes(b"\1")
+    (tmp_path / "new").write_bytes(b"\2")
+    with notebook(LANDLOCK | {"read": [str(tmp_path)]}) as nb:
+        nb.value(f"""import numpy as np
+maps = [np.memmap('{tmp_path}/' + name, 'u1', 'r') for name in ('same', 'old')]""")
+        nb.save()
+        (tmp_path / "new").replace(tmp_path / "old")
+        nb.load()
+        result = nb.run("[int(m[0]) for m in maps]")
+        assert result.data == [1, 2]
+        (note,) = (note for note in result.notes if "other values" in note)
+        assert note.endswith(f": '{tmp_path}/old'.")
+        nb.sleep()
+        assert "other values" not in " ".join(nb.run("1").notes)
+
+
+def test_copy_of_a_read_only_mapping_is_read_only():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import numpy as np, os
+np.ones(4).tofile('a'); m = np.memmap('a', 'f8', 'r'); part = m[1:]; os.remove('a')""")
+        for _ in range(2):
+            nb.sleep()
+            assert nb.value("[(a.sum(), a.flags.writeable) for a in (m, part)]") == [
+                [4, False],
+                [3, False],
+            ]
+
+
+def test_mapping_with_a_standard_descriptor_stays_a_mapping():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import numpy as np, os
+np.zeros(1).tofile('a')
+with open('a', 'r+b') as file: os.close(0); m = np.memmap(file, 'f8', 'r+')""")
+        nb.sleep()
+        assert nb.value("m[0] = 3; np.fromfile('a')[0]") == 3
+
+
 def test_mappings_stay_mappings_although_a_pickle_between_them_closes_a_file():
     with notebook(LANDLOCK) as nb:
         nb.value("""import numpy as np

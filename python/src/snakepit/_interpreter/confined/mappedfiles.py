@@ -10,6 +10,7 @@ import contextlib
 import errno
 import functools
 import os
+import stat
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
     from snakepit._interpreter.fileids import Identity
 
 _STANDARD: Final = (0, 1, 2)  # a mapping gets one of them if a cell has closed it
-_open_files: Final = functools.cache(openfiles.files_and_folders)
 
 
 @functools.cache
@@ -55,6 +55,17 @@ def path_of(mapping: mmap.mmap) -> str | None:
 
 
 @functools.cache
+def _open_files() -> dict[int, Identity]:
+    found = openfiles.files_and_folders()
+    for fd in _STANDARD:
+        with contextlib.suppress(OSError):  # it's closed
+            status = os.fstat(fd)
+            if stat.S_ISREG(status.st_mode):
+                found[fd] = status.st_dev, status.st_ino
+    return found
+
+
+@functools.cache
 def _descriptor_with_path(mapping: mmap.mmap) -> int | None:
     return _claim(mapping, _descriptors_with_paths())
 
@@ -72,8 +83,8 @@ def _descriptors_with_paths() -> list[int]:
 def _descriptors_of(file: Identity) -> tuple[list[int], list[int]]:
     """Gives those of a file, and all others."""
     opened = _open_files()
-    others = [fd for fd in opened if opened[fd] != file]
-    return [fd for fd in opened if opened[fd] == file], [*others, *_STANDARD]
+    others = [fd for fd in dict.fromkeys([*opened, *_STANDARD]) if opened.get(fd) != file]
+    return [fd for fd in opened if opened[fd] == file], others
 
 
 def _claim(mapping: mmap.mmap, fds: list[int]) -> int | None:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from typing_extensions import override
 
-from snakepit._interpreter.confined import extras, homes, losses, moduleobjects, reducers
+from snakepit._interpreter.confined import extras, homes, losses, moduleobjects, paths, reducers
 from snakepit._interpreter.confined.blame import FATAL
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._interpreter.confined.salvage import Salvage
@@ -45,6 +45,10 @@ _WITHOUT_EXTRAS: Final = (
     "since one of those can't be saved: {}."
 )
 _ONE_FRAME: Final = "Opened images have only their current frame or page. Open these again: {}."
+_CHANGED_FILES: Final = (
+    "Arrays that map these files may have other values now, since each has changed, was replaced, "
+    "or is another machine's copy: {}."
+)
 _SETTINGS: Final = (
     "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
     "Set these up again: {}."
@@ -168,6 +172,8 @@ def unpack(
     loaded = {cut(name, 256) for name in items}
     missing = [name for name in header.names if name not in loaded]
     header.news.add(_not_kept({name: reasons.get(name, _GIVEN_UP) for name in missing}))
+    if files := paths.take_changed_files():
+        header.news.add(News(explanations=[_CHANGED_FILES.format(_listed(files))]))
     header.news.add(_of_modules(items))
     header.news.add(_of_settings(items))
     if header.surroundings.folder != str(workspace.folder):

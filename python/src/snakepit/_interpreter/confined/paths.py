@@ -19,6 +19,7 @@ _MAX_COPY: Final = 64 << 20
 
 folder = ""
 """The path of the session's folder in this process."""
+_changed_files: Final[dict[str, None]] = {}
 
 
 def below_folder(text: str) -> str | None:
@@ -47,18 +48,32 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
         whole = whole.base
     name = _mapped_file(whole, value.nbytes)
     if name is None:
+        if kind is numpy.memmap and not value.flags.writeable:  # its own pickle forgets that
+            return *value.__reduce__(), None, None, fill_read_only
         return None
     if value is whole:
         mode = "r" if whole.mode == "r" else "r+"  # w+ would empty the file
         order = "C" if whole.flags.c_contiguous else "F"
         layout = whole.dtype, mode, whole.offset, whole.shape, order
         form = _form_of(name, whole.offset)
-        return map_file, (name, whole.offset + whole.nbytes, layout, form)
+        return map_file, (name, whole.offset + whole.nbytes, layout, form, _version_of(name))
     layout_of_view = value.shape, value.dtype, value.ctypes.data - whole.ctypes.data, value.strides
     return view_of, (whole, kind, layout_of_view, value.flags.writeable)
 
 
-def map_file(name: str | Path, size: int, layout: tuple[Any, ...], form: tuple[Any, ...]) -> Any:
+def fill_read_only(array: Any, state: tuple[Any, ...]) -> None:
+    """Sets the content of the copy of an array that can't be written."""
+    array.__setstate__(state)
+    array.flags.writeable = False
+
+
+def map_file(
+    name: str | Path,
+    size: int,
+    layout: tuple[Any, ...],
+    form: tuple[Any, ...],
+    version: tuple[int, int] | None = None,
+) -> Any:
     """Maps a file again. numpy would fill one that is too short with zeros."""
     import numpy as np  # noqa: PLC0415  only sessions with such arrays have it
 
@@ -69,7 +84,16 @@ def map_file(name: str | Path, size: int, layout: tuple[Any, ...], form: tuple[A
     if _form_of(name, offset) != form:
         msg = f"{name} has another header or size than when the array mapped it; load it again"
         raise ValueError(msg)
+    if version not in (None, _version_of(name)):
+        _changed_files[repr(str(name))] = None
     return np.memmap(name, *layout)
+
+
+def take_changed_files() -> list[str]:
+    """Gives the files that map_file has found changed or replaced since the checkpoint."""
+    names = list(_changed_files)
+    _changed_files.clear()
+    return names
 
 
 def view_of(whole: Any, kind: type, layout: tuple[Any, ...], is_writable: bool) -> Any:
@@ -103,3 +127,9 @@ def _form_of(name: str | Path, offset: int) -> tuple[bytes, int | None]:
     if not header.startswith(b"\x93NUMPY"):  # the bytes before a raw array may be another array
         header = b""
     return header, Path(name).stat().st_size if below_folder(str(name)) is None else None
+
+
+def _version_of(name: str | Path) -> tuple[int, int] | None:
+    """Gives None for a file that the checkpoint has. Another machine's copy has another version."""
+    status = Path(name).stat()
+    return (status.st_ino, status.st_mtime_ns) if below_folder(str(name)) is None else None
