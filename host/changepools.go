@@ -17,8 +17,8 @@ import (
 // aren't given. It leaves the others to [Host.Reconfigure]. New pools get their workers first, and ctx
 // bounds that. If one can't start, nothing changes. Then calls see all changes at once.
 //
-// The calls of a removed pool may finish for ShutdownTimeout, and are then cancelled. ChangePools blocks until its
-// workers are gone. Its sessions move to nodes that have the pool. The remaining sessions keep their state until
+// The calls of a removed pool may finish for ShutdownTimeout. The rest are cancelled once the idle sessions are saved.
+// ChangePools blocks until its workers are gone. Its sessions move to nodes that have the pool. The remaining sessions keep their state until
 // they expire or the pool is back, and their calls fail with pool_not_found.
 //
 // Errors: invalid_config, start_failed and the other errors of a start, draining, and those of ctx.
@@ -117,17 +117,18 @@ func (h *Host) stopPool(ctx context.Context, p *pool.Pool) error {
 // cutCalls cancels the calls of a removed pool, since a session gets no checkpoint while its call runs. A tool
 // that doesn't stop takes its worker with it, so the other sessions of that worker are saved first.
 func (h *Host) cutCalls(ctx context.Context, p *pool.Pool) {
+	p.CloseWith(func() *errdefs.Error { return poolRemoved(p) })
 	saving, cancel := context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
 	defer cancel()
 	h.memory.EvacuateNeighbours(saving, h.membersOf(p.Workers()))
-	if calls := p.Status().Open; calls > 0 {
-		h.log.Warn("calls are cut short", "pool", p.Name(), "calls", calls, "after", h.cfg.ShutdownTimeout)
+	if busy := p.Status().Busy; busy > 0 {
+		h.log.Warn("calls are cut short", "pool", p.Name(), "busy_workers", busy, "after", h.cfg.ShutdownTimeout)
 	}
 	h.pools.CutCalls(p)
 	poolset.AwaitIdle(ctx, p, p.Config().CancelGrace)
 }
 
-// poolRemoved is the error of a call that cutCalls has cancelled.
+// poolRemoved is the error of a call that cutCalls has refused or cancelled.
 func poolRemoved(p *pool.Pool) *errdefs.Error {
 	e := errdefs.New(errdefs.Draining, "pool %s was removed, and the call didn't end within shutdown_timeout", p.Name())
 	e.Hint = "call a host that has the pool, or this one when the pool is back"

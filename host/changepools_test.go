@@ -2,6 +2,7 @@ package host_test
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -107,5 +108,23 @@ func TestSessionOfARemovedPoolExpiresAfterARestart(t *testing.T) {
 		time.Sleep(20 * time.Minute)
 		next.fails(host.Request{Tool: "echo", Session: "left", MustExist: true}, errdefs.SessionExpired)
 		next.inSession("reused")
+	})
+}
+
+func TestCallsThatOutlastTheirPoolAreToldSo(t *testing.T) {
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.ShutdownTimeout = time.Second }, func(r *rig) {
+		r.ready()
+		var callers sync.WaitGroup
+		for _, mayHaveRun := range []bool{true, false} { // The second waits for the session's turn.
+			callers.Go(func() {
+				_, err := r.do(r.Context(), host.Request{Tool: "stuck", Session: "s"})
+				if e := errdefs.Of(err); e == nil || e.Reason != errdefs.Draining || e.MayHaveRun != mayHaveRun || !strings.Contains(e.Message, "was removed") {
+					r.Errorf("got %v, want draining with may_have_run %t", err, mayHaveRun)
+				}
+			})
+			synctest.Wait()
+		}
+		r.changePools()
+		callers.Wait()
 	})
 }

@@ -58,12 +58,20 @@ func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdef
 			}
 		case <-a.call.host.stopping:
 			return driver.Draining()
-		case <-a.call.host.pools.CallsCut(a.call.target.pool):
-			return poolRemoved(a.call.target.pool)
+		case <-a.callsCut():
+			return poolRemoved(a.grant.Pool())
 		case <-overdue:
 			return errOverdue
 		}
 	}
+}
+
+// callsCut is nil for a run that no worker of this node has.
+func (a *attempt) callsCut() <-chan struct{} {
+	if a.grant == nil {
+		return nil
+	}
+	return a.call.host.pools.CallsCut(a.grant.Pool())
 }
 
 // leaseOver is nil for a named call, which no other node could run. Its worker stays frozen until the

@@ -127,7 +127,7 @@ func (p *Pool) takeOrQueue(at Placement, t *Ticket) (*Grant, *waiter, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
-		return nil, nil, driver.Draining()
+		return nil, nil, p.refusal()
 	}
 	if at.Strict == driver.AffinityHome && at.homeGone() {
 		at.Strict = ""

@@ -65,6 +65,7 @@ type Pool struct {
 	startErr      error         // why the newest worker couldn't start; nil when it could
 	changed       chan struct{} // closed and renewed when a worker gets ready or fails to, and when the pool is resized or closed
 	closed        bool
+	refusal       func() *errdefs.Error // of a closed pool
 	everReady     bool
 	want          int  // how many workers the pool should have, replacements that aren't ready not counted
 	notifyWaiting bool // the reconciler is to be woken when a call waits
@@ -143,11 +144,16 @@ func (p *Pool) Calls() *stats.Calls { return p.calls }
 func (p *Pool) ToolCalls() *stats.Tools { return &p.toolCalls }
 
 // Close refuses all calls that wait, and all later ones, with draining.
-func (p *Pool) Close() {
+func (p *Pool) Close() { p.CloseWith(driver.Draining) }
+
+// CloseWith is Close with another error, unless the pool is closed already.
+func (p *Pool) CloseWith(refusal func() *errdefs.Error) {
 	var out replies
-	draining := func(*waiter) error { return driver.Draining() }
+	draining := func(*waiter) error { return p.refusal() }
 	p.mu.Lock()
-	p.closed = true
+	if !p.closed {
+		p.closed, p.refusal = true, refusal
+	}
 	p.rejectAll(&p.queue, draining, &out)
 	for _, m := range p.members {
 		if m.pins != nil {

@@ -43,8 +43,8 @@ func awaitWorkers(ctx context.Context, p *pool.Pool) error {
 	return nil
 }
 
-// AwaitIdle blocks until a pool that has ceased to serve has no calls, or ctx ends. It sleeps first,
-// because a call that has just found the pool isn't counted yet.
+// AwaitIdle reports whether the calls of a pool that has ceased to serve end within most, and before ctx.
+// It sleeps first, because a call that has just found the pool isn't counted yet.
 func AwaitIdle(ctx context.Context, p *pool.Pool, most time.Duration) (isIdle bool) {
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
