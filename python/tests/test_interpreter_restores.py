@@ -1,7 +1,9 @@
 """Variables of builtin:interpreter behave in another worker as they did in the first."""
 
+import shutil
 import sys
 import time
+from pathlib import Path
 
 import numpy as np
 import pytest
@@ -790,15 +792,17 @@ m = np.memmap('a', 'i8', 'w+', shape=2); os.link('a', 'b'); os.remove('a')""")
         assert "map it again" in " ".join(result.notes)
 
 
-def test_note_names_a_mapped_file_that_was_replaced_during_the_sleep(tmp_path):
+@pytest.mark.parametrize("refresh", [Path.replace, shutil.copy2])
+def test_note_names_a_mapped_file_that_was_replaced_during_the_sleep(tmp_path, refresh):
     for name in ("same", "old"):
         (tmp_path / name).write_bytes(b"\1")
     (tmp_path / "new").write_bytes(b"\2")
+    shutil.copystat(tmp_path / "old", tmp_path / "new")
     with notebook(LANDLOCK | {"read": [str(tmp_path)]}) as nb:
         nb.value(f"""import numpy as np
 maps = [np.memmap('{tmp_path}/' + name, 'u1', 'r') for name in ('same', 'old')]""")
         nb.save()
-        (tmp_path / "new").replace(tmp_path / "old")
+        refresh(tmp_path / "new", tmp_path / "old")
         nb.load()
         result = nb.run("[int(m[0]) for m in maps]")
         assert result.data == [1, 2]
@@ -806,6 +810,22 @@ maps = [np.memmap('{tmp_path}/' + name, 'u1', 'r') for name in ('same', 'old')]"
         assert note.endswith(f": '{tmp_path}/old'.")
         nb.sleep()
         assert "other values" not in " ".join(nb.run("1").notes)
+
+
+def test_mapping_keeps_its_values_when_the_link_to_its_data_is_switched(tmp_path):
+    for version in (1, 2):
+        (tmp_path / f"v{version}").mkdir()
+        (tmp_path / f"v{version}" / "a").write_bytes(bytes([version]))
+    link = tmp_path / "current"
+    link.symlink_to("v1")
+    with notebook(LANDLOCK | {"read": [str(tmp_path)]}) as nb:
+        nb.value(f"import numpy as np; m = np.memmap('{link}/a', 'u1', 'r')")
+        link.unlink()
+        link.symlink_to("v2")
+        nb.save()
+        shutil.rmtree(tmp_path / "v1")
+        nb.load()
+        assert nb.value("int(m[0])") == 1
 
 
 def test_copy_of_a_read_only_mapping_is_read_only():

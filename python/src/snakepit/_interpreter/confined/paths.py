@@ -72,7 +72,7 @@ def map_file(
     size: int,
     layout: tuple[Any, ...],
     form: tuple[Any, ...],
-    version: tuple[int, int] | None = None,
+    version: tuple[int, ...] | None = None,
 ) -> Any:
     """Maps a file again. numpy would fill one that is too short with zeros."""
     import numpy as np  # noqa: PLC0415  only sessions with such arrays have it
@@ -114,10 +114,14 @@ def _mapped_file(array: Any, size_of_copy: int) -> str | Path | None:
     if name is not None and mappedfiles.is_mapping_of(array.base, str(name)):
         return name
     path = mappedfiles.path_of(array.base)
-    if path is None and name is not None and Path(name).exists() and size_of_copy > _MAX_COPY:
+    is_replaced = name is not None and Path(name).exists()
+    # The next sandbox may not read where a replaced file has gone, outside the folder.
+    if not is_replaced or (path is not None and below_folder(path) is not None):
+        return path
+    if size_of_copy > _MAX_COPY:
         msg = f"{name} was replaced after the array had mapped it; load it again"
         raise pickle.PicklingError(msg)
-    return path
+    return None
 
 
 def _form_of(name: str | Path, offset: int) -> tuple[bytes, int | None]:
@@ -129,7 +133,9 @@ def _form_of(name: str | Path, offset: int) -> tuple[bytes, int | None]:
     return header, Path(name).stat().st_size if below_folder(str(name)) is None else None
 
 
-def _version_of(name: str | Path) -> tuple[int, int] | None:
+def _version_of(name: str | Path) -> tuple[int, ...] | None:
     """Gives None for a file that the checkpoint has. Another machine's copy has another version."""
+    if below_folder(str(name)) is not None:
+        return None
     status = Path(name).stat()
-    return (status.st_ino, status.st_mtime_ns) if below_folder(str(name)) is None else None
+    return status.st_ino, status.st_mtime_ns, status.st_ctime_ns  # cp -p keeps the first two
