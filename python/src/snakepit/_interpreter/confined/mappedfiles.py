@@ -50,7 +50,7 @@ def path_of(mapping: mmap.mmap) -> str | None:
         path = str(Path(f"/proc/self/fd/{own}").readlink())
         if identity_of(path) == _open_files()[own]:
             return path
-    msg = "the path that the array's file has now is unknown; map it again"
+    msg = "the array's file lives on under an unknown name, such as a hard link's; map it again"
     raise FileNotFoundError(msg)
 
 
