@@ -3,6 +3,7 @@
 package plugin
 
 import (
+	"errors"
 	"net"
 	"os"
 	"strings"
@@ -19,7 +20,7 @@ func TestSurvivorOfAnotherCommandIsReplaced(t *testing.T) {
 	spec := h.spec("default-1")
 	spec.Command.Env = append(spec.Command.Env, "MODEL=another")
 	_, err := l.Reattach(t.Context(), spec, toolless{})
-	if errdefs.ReasonOf(err) != errdefs.StartFailed || !strings.Contains(err.Error(), "another command") {
+	if errdefs.ReasonOf(err) != errdefs.StartFailed || !strings.Contains(err.Error(), "another command") || !errors.Is(err, outdatedError{}) {
 		t.Errorf("Reattach: %v, want that another command started it", err)
 	}
 	if isAlive(before) {

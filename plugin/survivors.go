@@ -292,9 +292,18 @@ func (l *Launcher) Reattach(ctx context.Context, spec driver.Spec, serve driver.
 	return w, nil
 }
 
+// outdatedError refuses a survivor as its operator has intended, so the pool logs no warning.
+type outdatedError struct{}
+
+func (outdatedError) Error() string {
+	return "the worker was started by another command, or with other knobs"
+}
+
+func (outdatedError) IsOutdated() bool { return true }
+
 func (s *startup) reattach(ctx context.Context, rec ledger.Record, serve driver.ToolServer) (driver.Worker, error) {
 	if !startedBy(s.spec, rec.Fingerprint) {
-		return nil, errors.New("the worker was started by another command, or with other knobs")
+		return nil, outdatedError{}
 	}
 	addr, err := rec.Reattach.Addr()
 	if err != nil {

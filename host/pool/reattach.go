@@ -2,6 +2,7 @@ package pool
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -44,7 +45,7 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 	}
 	worker, err := launcher.Reattach(seatCtx, p.spec(m), p.toolServer(rt, m))
 	if err != nil {
-		p.log.Warn("worker of another host can't go on here", "worker", m.id, "adopted", m.adopted, "error", err)
+		p.logNotReattached(m, err)
 		p.withdraw(m, WorkerDead)
 		p.mu.Lock()
 		changed := p.renewChanged()
@@ -58,4 +59,13 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 	p.takeKept(m, worker)
 	p.markReady(m, worker)
 	return p.supervise(hostCtx, seatCtx, s, worker, rt)
+}
+
+func (p *Pool) logNotReattached(m *Member, err error) {
+	var cause interface{ IsOutdated() bool }
+	if errors.As(err, &cause) && cause.IsOutdated() {
+		p.log.Info("worker of another host is ended, since its command or knobs have changed", "worker", m.id, "adopted", m.adopted)
+		return
+	}
+	p.log.Warn("worker of another host can't go on here", "worker", m.id, "adopted", m.adopted, "error", err)
 }
