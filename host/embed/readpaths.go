@@ -6,78 +6,59 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
-const (
-	readPathsEvery = time.Second
-	// maxLinkSearch is how many files and folders below a path are looked at for links.
-	maxLinkSearch = 100_000
-)
-
-// readPath is a path in the knob sandbox_read of a pool.
-type readPath struct{ pool, path string }
+// maxLinkSearch is how many files and folders below a path are looked at for links.
+const maxLinkSearch = 100_000
 
 // followReadPaths reloads a pool when another file or folder has taken the place of a path that its sandbox may read.
-// A sandbox is bound to what the path was at its start. It returns when ctx ends.
+// A sandbox is bound to what the path was at its start. A pool with a worker for each session replaces its workers
+// by itself. followReadPaths returns when ctx ends.
 func (h *Host) followReadPaths(ctx context.Context) {
-	var known map[readPath]os.FileInfo
-	for goesOn := true; goesOn; goesOn = sleep.For(ctx, readPathsEvery) {
+	var known map[string]sandbox.Targets // by pool
+	for goesOn := true; goesOn; goesOn = sleep.For(ctx, sandbox.LookEvery) {
 		before := known
-		known = h.statReadPaths(before)
-		replaced := map[string]string{}
-		for p, now := range known {
-			if before[p] != nil && os.SameFile(before[p], now) {
+		known = map[string]sandbox.Targets{}
+		for _, p := range h.applied.Load().pools {
+			if p.Settings.Sandbox == "" {
 				continue
 			}
-			if before[p] != nil {
-				replaced[p.pool] = p.path
+			now, replaced := before[p.Name].Look(p.Settings.Sandbox)
+			known[p.Name] = now
+			h.warnOfLinks(ctx, p.Name, before[p.Name], now)
+			if replaced != "" && !p.Settings.PerSession {
+				h.logger.Info("a path of sandbox_read was replaced, so the pool gets new workers", "pool", p.Name, "path", replaced)
+				_ = h.Reload(ctx, p.Name, nil) // The engine logs a failed reload.
 			}
-			h.warnOfLinks(ctx, p, known)
-		}
-		for pool, path := range replaced {
-			h.logger.Info("a path of sandbox_read was replaced, so the pool gets new workers", "pool", pool, "path", path)
-			_ = h.Reload(ctx, pool, nil) // The engine logs a failed reload.
 		}
 	}
 }
 
-// statReadPaths returns what each path leads to. A path that is missing for the moment keeps its entry of before.
-func (h *Host) statReadPaths(before map[readPath]os.FileInfo) map[readPath]os.FileInfo {
-	found := map[readPath]os.FileInfo{}
-	for _, p := range h.applied.Load().pools {
-		if p.Settings.Sandbox == "" {
+// warnOfLinks logs a link below a new target that leads out of all readable paths. Libraries that scan the folder
+// skip such a link, most of them without an error.
+func (h *Host) warnOfLinks(ctx context.Context, pool string, before, now sandbox.Targets) {
+	for path, found := range now {
+		if before[path] != nil && os.SameFile(before[path], found) {
 			continue
 		}
-		policy, _ := sandbox.Parse(p.Settings.Sandbox) // Workers refuse a policy that can't be read.
-		for _, path := range policy.Read {
-			key := readPath{p.Name, path}
-			if info, err := os.Stat(path); err == nil {
-				found[key] = info
-			} else if before[key] != nil {
-				found[key] = before[key]
-			}
+		if link, target := linkOutOf(ctx, path, rootsOf(now)); link != "" {
+			h.logger.Warn("a link leads out of sandbox_read, so scans of its folder may miss data: add its target to that knob",
+				"pool", pool, "link", link, "target", target)
 		}
 	}
-	return found
 }
 
-// warnOfLinks logs a link below a readable path that leads out of all of them. Libraries that scan the folder skip
-// such a link, most of them without an error.
-func (h *Host) warnOfLinks(ctx context.Context, of readPath, all map[readPath]os.FileInfo) {
-	var roots []string
-	for p := range all {
-		if root, err := filepath.EvalSymlinks(p.path); err == nil && p.pool == of.pool {
+// rootsOf returns the paths without their links.
+func rootsOf(targets sandbox.Targets) (roots []string) {
+	for path := range targets {
+		if root, err := filepath.EvalSymlinks(path); err == nil {
 			roots = append(roots, root)
 		}
 	}
-	if link, target := linkOutOf(ctx, of.path, roots); link != "" {
-		h.logger.Warn("a link leads out of sandbox_read, so scans of its folder may miss data: add its target to that knob",
-			"pool", of.pool, "link", link, "target", target)
-	}
+	return roots
 }
 
 // linkOutOf returns the first link below folder whose target is below none of roots.

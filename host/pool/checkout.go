@@ -42,6 +42,7 @@ type waiter struct {
 	order fairqueue.Link[*waiter] // in Pool.arrivals
 
 	shortWaitOver <-chan struct{}
+	readPaths     uint64 // their version when it began to wait
 
 	granted chan *Grant // gets the grant, or nil when err is set
 	err     error
@@ -56,6 +57,11 @@ type waiter struct {
 // It fails with queue_full, queue_timeout, no_workers, worker_busy,
 // session_worker_unavailable, session_moved, fenced, call_cycle, draining or the error of ctx.
 func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, error) {
+	if p.sandboxesSessions() && !p.Alive(at.Home) {
+		if err := p.lookAtReadPaths(ctx); err != nil {
+			return nil, err
+		}
+	}
 	g, w, err := p.takeOrQueue(at, t)
 	if w == nil {
 		p.TellIfFull(err)
@@ -126,7 +132,7 @@ func (p *Pool) reuse(w *waiter) {
 func (p *Pool) takeOrQueue(at Placement, t *Ticket) (*Grant, *waiter, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed {
+	if p.isClosed() {
 		return nil, nil, p.refusal()
 	}
 	if at.Strict == driver.AffinityHome && at.homeGone() {
@@ -241,6 +247,7 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 	}
 	q.Push(&w.entry)
 	w.shortWaitOver = p.nextShortWaitEnd()
+	w.readPaths = p.readPaths.version.Load()
 	p.noteArrival(w)
 	p.auto.countWaiter(t, 1)
 	return w, nil

@@ -182,6 +182,9 @@ func (p *Pool) grantWaiting(m *Member, out *replies) {
 // nextWaiter takes the call that m is to run next out of its queue; nil: m has no room, or
 // no call waits for it.
 func (p *Pool) nextWaiter(m *Member) *waiter {
+	if m.waitsWithOldSandbox() && !m.frozen {
+		return p.popEarlier(m)
+	}
 	if m.state == WorkerDraining || (!m.takesStrangers() && !m.frozen) {
 		return m.popPinned()
 	}

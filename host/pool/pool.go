@@ -40,6 +40,7 @@ type Pool struct {
 	stops     chan struct{}      // has an element for each session's worker that is being stopped
 	recycled  stats.Counters[RecycleCause]
 	event     events
+	readPaths readPaths
 	sizing
 	breaker       *breaker.Breaker
 	created       time.Time
@@ -62,10 +63,9 @@ type Pool struct {
 	ready         int
 	readySlots    int // slots of the ready workers
 	replaced      uint64
-	startErr      error         // why the newest worker couldn't start; nil when it could
-	changed       chan struct{} // closed and renewed when a worker gets ready or fails to, and when the pool is resized or closed
-	closed        bool
-	refusal       func() *errdefs.Error // of a closed pool
+	startErr      error                 // why the newest worker couldn't start; nil when it could
+	changed       chan struct{}         // closed and renewed when a worker gets ready or fails to, and when the pool is resized or closed
+	refusal       func() *errdefs.Error // nil: the pool isn't closed
 	everReady     bool
 	want          int  // how many workers the pool should have, replacements that aren't ready not counted
 	notifyWaiting bool // the reconciler is to be woken when a call waits
@@ -127,6 +127,7 @@ func New(cfg Config, host Env) *Pool {
 		want:     cfg.atFirst(),
 	}
 	p.conf.Store(&cfg)
+	p.readPaths.turn = make(chan struct{}, 1)
 	p.breaker = breaker.New(cfg.Name, func() breaker.Config { return p.Config().Breaker }, p.tellBreaker)
 	return p
 }
@@ -143,6 +144,9 @@ func (p *Pool) Calls() *stats.Calls { return p.calls }
 // ToolCalls counts the pool's calls by tool.
 func (p *Pool) ToolCalls() *stats.Tools { return &p.toolCalls }
 
+// isClosed is called under the pool's mutex.
+func (p *Pool) isClosed() bool { return p.refusal != nil }
+
 // Close refuses all calls that wait, and all later ones, with draining.
 func (p *Pool) Close() { p.CloseWith(driver.Draining) }
 
@@ -151,8 +155,8 @@ func (p *Pool) CloseWith(refusal func() *errdefs.Error) {
 	var out replies
 	draining := func(*waiter) error { return p.refusal() }
 	p.mu.Lock()
-	if !p.closed {
-		p.closed, p.refusal = true, refusal
+	if !p.isClosed() {
+		p.refusal = refusal
 	}
 	p.rejectAll(&p.queue, draining, &out)
 	for _, m := range p.members {

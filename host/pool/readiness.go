@@ -24,7 +24,7 @@ func (p *Pool) EverReady() bool { return p.startState().everReady }
 func (p *Pool) startState() startState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return startState{ready: p.ready, want: p.want, everReady: p.everReady, closed: p.closed, err: p.startErr, changed: p.changed}
+	return startState{ready: p.ready, want: p.want, everReady: p.everReady, closed: p.isClosed(), err: p.startErr, changed: p.changed}
 }
 
 // AwaitWorkers blocks until n workers are ready; zero: as many as the pool wants, which
@@ -84,5 +84,5 @@ func (p *Pool) notStarted(ctx context.Context, s startState, n int) error {
 func (p *Pool) MayServe() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.closed && (p.startErr == nil || p.readyForStrangers() > 0)
+	return !p.isClosed() && (p.startErr == nil || p.readyForStrangers() > 0)
 }

@@ -67,6 +67,8 @@ type reconciler struct {
 	load         loadHistory
 	recycling    recycleState
 	spares       spareState
+
+	looksAtReadPaths bool // the goroutine for that runs
 }
 
 // Run keeps the pool as its configuration wants it, until ctx ends. group runs a goroutine
@@ -139,6 +141,7 @@ func (rec *reconciler) reconcile(ctx context.Context, now time.Time) (next alarm
 	rec.takeClaimed()
 	rec.updateReplacements()
 	rec.advance(ctx)
+	rec.followReadPaths(ctx)
 	rec.autoscale(now, &next)
 	rec.resizeToWanted(ctx)
 	rec.recycle(ctx, now, &next)

@@ -211,7 +211,7 @@ func (p *Pool) startingFromZero() bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || p.ready != 0 || p.startErr != nil {
+	if p.isClosed() || p.ready != 0 || p.startErr != nil {
 		return false
 	}
 	return p.want == 0 || slices.ContainsFunc(p.members, func(m *Member) bool { return m.state == WorkerStarting })

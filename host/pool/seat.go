@@ -166,6 +166,10 @@ func (p *Pool) start(ctx context.Context, m *Member, rt *Runtime) (driver.Worker
 	}
 	startCtx, cancel := driver.WithStartTimeout(ctx, timeout)
 	defer cancel()
+	if err := p.lookAtReadPaths(startCtx); err != nil {
+		return nil, err
+	}
+	m.readPaths.Store(p.readPaths.version.Load())
 	worker, err := rt.launcher.Launch(startCtx, p.spec(m), p.toolServer(rt, m))
 	if err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ type spareState struct {
 func (rec *reconciler) keepSpares(ctx context.Context, now time.Time, next *alarm) {
 	p := rec.pool
 	p.mu.Lock()
-	settled := p.ready >= p.want && !p.closed
+	settled := p.ready >= p.want && !p.isClosed()
 	all := slices.Clone(p.spares)
 	p.mu.Unlock()
 	missing := p.Config().Spares
@@ -64,6 +64,9 @@ func (rec *reconciler) keepSpares(ctx context.Context, now time.Time, next *alar
 
 // isCurrent reports whether a spare worker is what a seat would start now.
 func (p *Pool) isCurrent(s *spare) bool {
+	if s.member.hasOldSandbox() {
+		return false
+	}
 	conf := p.Config()
 	return s.generation == p.generation.Load() && (s.conf == conf || !outdates(s.conf, conf))
 }

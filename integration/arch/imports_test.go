@@ -40,7 +40,7 @@ func mayImport() map[string][]string {
 		"host/stats":           {"proto/errdefs"},
 		"host/throttle":        {"host/fairqueue"},
 		"host/toolfunc":        {"proto/errdefs", "proto/names"},
-		"host/pool":            {"host/breaker", "host/driver", "host/fairqueue", "host/procrecords", "host/stats", "host/throttle", "host/tracing", "internal/checkpoint", "internal/sleep", "proto/errdefs", "proto/names"},
+		"host/pool":            {"host/breaker", "host/driver", "host/fairqueue", "host/procrecords", "host/stats", "host/throttle", "host/tracing", "internal/checkpoint", "internal/sandbox", "internal/sleep", "proto/errdefs", "proto/names"},
 		"host/session":         {"host/driver", "host/fairqueue", "host/internal/endedstate", "host/internal/jobs", "host/internal/outcome", "host/pool", "internal/checkpoint", "internal/identity", "proto/errdefs", "proto/names", "host/internal/ownerless"},
 		"host/balance":         {"host/driver", "proto/errdefs", "proto/names"},
 		"host":                 {"host/balance", "host/breaker", "host/driver", "host/internal/callids", "host/internal/carry", "host/internal/endedstate", "host/internal/jobs", "host/internal/keptresults", "host/internal/outcome", "host/internal/poolset", "host/internal/sessionmemory", "host/internal/toolcatalog", "host/nearest", "host/pool", "host/procrecords", "host/session", "host/stats", "host/toolfunc", "host/tracing", "internal/callread", "internal/checkpoint", "internal/claims", "internal/sessionpage", "internal/toolhints", "proto/errdefs", "internal/toolsession", "proto/names", "host/internal/ownerless"},

@@ -134,29 +134,15 @@ func TestReplacedReadPathReachesNewSessionsAndIsToldToOldOnes(t *testing.T) {
 		h := newHost(t, "sandbox_read="+file, "sandbox_namespaces="+namespaces)
 		read := fmt.Sprintf("open(%q).read()", file)
 		h.wantTrue("ann", read+" == 'old'")
-		h.await("two waiting workers", func() bool { return len(h.waitingWorkers()) == 2 })
-		waiting := h.waitingWorkers()
-		h.must(errors.Join(os.WriteFile(file+".new", []byte("new"), 0o644), os.Rename(file+".new", file)))
+		for _, content := range []string{"new", "newer", "newest"} {
+			h.must(errors.Join(os.WriteFile(file+".new", []byte(content), 0o644), os.Rename(file+".new", file)))
+			h.wantTrue(content, fmt.Sprintf("%s == %q", read, content))
+			h.wantTrue("", fmt.Sprintf("%s == %q", read, content))
+		}
 		if notes := h.run("ann", "1").Notes; len(notes) != 1 || !strings.Contains(notes[0], "has been replaced") {
 			t.Errorf("namespaces=%s: notes %q", namespaces, notes)
 		}
-		h.await("new waiting workers", func() bool {
-			return !slices.ContainsFunc(h.waitingWorkers(), func(id string) bool { return slices.Contains(waiting, id) })
-		})
-		h.wantTrue("bob", read+" == 'new'")
 	}
-}
-
-// waitingWorkers lists the workers other than that of the session ann.
-func (h *host) waitingWorkers() (ids []string) {
-	workers, err := h.Workers(h.tb.Context(), "")
-	h.must(err)
-	for _, w := range workers {
-		if w.GetId() != h.workerOfAnn() {
-			ids = append(ids, w.GetId())
-		}
-	}
-	return ids
 }
 
 func TestTextThatIsNoUTF8HarmsNoSession(t *testing.T) {

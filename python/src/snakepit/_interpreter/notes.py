@@ -28,8 +28,7 @@ FOLDER_FULL: Final = (
 )
 REPLACED_PATH: Final = (
     "{} has been replaced or removed since this sandbox was made. Cells see its old content or "
-    "can't read it, until the session has slept. Sessions that begin or wake get the new content "
-    "once the pool has reloaded, which takes some seconds."
+    "can't read it, until the session has slept. Sessions that begin or wake get the new content."
 )
 NEW_SESSION: Final = (
     "This is the first cell: the session is new, was reset or has expired, so it had no variables."
