@@ -9,7 +9,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -118,7 +117,7 @@ func (h *Host) stopPool(ctx context.Context, p *pool.Pool) error {
 // that doesn't stop takes its worker with it, so the other sessions of that worker are saved first.
 func (h *Host) cutCalls(ctx context.Context, p *pool.Pool) {
 	p.CloseWith(func() *errdefs.Error { return poolRemoved(p) })
-	saving, cancel := context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
+	saving, cancel := h.withSealTime(ctx)
 	defer cancel()
 	h.memory.EvacuateNeighbours(saving, h.membersOf(p.Workers()))
 	if busy := p.Status().Busy; busy > 0 {

@@ -128,3 +128,17 @@ func TestCallsThatOutlastTheirPoolAreToldSo(t *testing.T) {
 		callers.Wait()
 	})
 }
+
+func TestForwardedCallOutlivesThePoolOfTheNodeThatSentIt(t *testing.T) {
+	bubbleOf(t, 2, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.ShutdownTimeout = time.Second }, func(n *nodes) {
+		n.opened("s", "n1")
+		n.opened("local", "n2")
+		forwarded := n.rigs["n2"].start(n.Context(), host.Request{Tool: "busy", Session: "s"})
+		local := n.rigs["n2"].start(n.Context(), host.Request{Tool: "busy", Session: "local"})
+		n.rigs["n2"].changePools()
+		n.rigs["n2"].wantReason(<-local, errdefs.Draining)
+		if err := <-forwarded; err != nil {
+			n.Error(err)
+		}
+	})
+}

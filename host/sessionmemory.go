@@ -180,7 +180,7 @@ func (h *Host) evacuateEnding(ctx context.Context) {
 
 // evacuate takes the sessions' memory out of workers that get no more calls.
 func (h *Host) evacuate(ctx context.Context, workers []pool.WorkerStatus) {
-	ctx, cancel := context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
+	ctx, cancel := h.withSealTime(ctx)
 	defer cancel()
 	h.memory.EvacuateAll(ctx, h.membersOf(workers))
 }
@@ -197,7 +197,12 @@ func (h *Host) membersOf(workers []pool.WorkerStatus) map[*pool.Member]bool {
 
 // sealMemory takes the last checkpoints of a host that stops.
 func (h *Host) sealMemory(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
+	ctx, cancel := h.withSealTime(ctx)
 	defer cancel()
 	h.memory.SealAll(ctx, !h.leaving.Load())
+}
+
+// withSealTime bounds one round of last checkpoints.
+func (h *Host) withSealTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
 }

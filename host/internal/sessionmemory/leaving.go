@@ -3,7 +3,6 @@ package sessionmemory
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -64,14 +63,14 @@ func (k *Keeper) SealAll(ctx context.Context, endsWorkers bool) {
 
 // Evacuate takes the sessions' memory out of a worker that gets no more calls, and is about to be stopped.
 func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
-	if err := k.evacuate(ctx, map[*pool.Member]bool{member: true}); err != nil {
+	if err := k.evacuate(ctx, func(d *dict) bool { return d.member == member }); err != nil {
 		k.Log.Error("a worker is stopped without the last checkpoints of sessions", "worker", member.ID(), "error", err)
 	}
 }
 
 // EvacuateAll is Evacuate for workers that share the time of a stop.
 func (k *Keeper) EvacuateAll(ctx context.Context, members map[*pool.Member]bool) {
-	if err := k.evacuate(ctx, members); err != nil {
+	if err := k.evacuate(ctx, func(d *dict) bool { return members[d.member] }); err != nil {
 		k.Log.Error("workers are stopped without the last checkpoints of sessions", "error", err, "hint", timeHint)
 	}
 }
@@ -79,13 +78,12 @@ func (k *Keeper) EvacuateAll(ctx context.Context, members map[*pool.Member]bool)
 // EvacuateNeighbours saves what the end of a call's worker would take from other sessions. What it can't save,
 // as the memory of that call's session, is left to EvacuateAll.
 func (k *Keeper) EvacuateNeighbours(ctx context.Context, members map[*pool.Member]bool) {
-	shared := maps.Clone(members)
-	maps.DeleteFunc(shared, func(m *pool.Member, _ bool) bool { return m.Pool().Config().Settings.PerSession })
-	_ = k.evacuate(ctx, shared) // EvacuateAll tries again, and reports
+	sharesWorker := func(d *dict) bool { return members[d.member] && !d.hasOwnWorker() }
+	_ = k.evacuate(ctx, sharesWorker) // EvacuateAll tries again, and reports
 }
 
-func (k *Keeper) evacuate(ctx context.Context, members map[*pool.Member]bool) error {
-	here := slices.DeleteFunc(k.openDicts(), func(d *dict) bool { return !members[d.member] })
+func (k *Keeper) evacuate(ctx context.Context, leaves func(*dict) bool) error {
+	here := slices.DeleteFunc(k.openDicts(), func(d *dict) bool { return !leaves(d) })
 	for _, d := range here {
 		d.isEnding.Store(true)
 	}
