@@ -302,7 +302,7 @@ func TestBrokenConnectionSaysThatTheCallMayHaveRun(t *testing.T) {
 			c := r.dial(t)
 			go func() { <-started; r.listener.BreakAll() }()
 			err := c.Call(t.Context(), "stuck", nil, nil, opts...)
-			if errdefs.ReasonOf(err) != errdefs.HostUnreachable || !errdefs.MayHaveRun(err) {
+			if errdefs.ReasonOf(err) != errdefs.HostUnreachable || !errdefs.MayHaveRun(err) || !strings.Contains(err.Error(), "during the call") {
 				t.Errorf("%v", err)
 			}
 			<-ended

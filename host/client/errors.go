@@ -74,13 +74,21 @@ func fromStatus(sent bool, err error) error {
 		return out
 	}
 	if e.Reason == errdefs.HostUnreachable {
-		e.Hint = "is the host running? `snakepit status` tells"
-		if strings.Contains(e.Message, "permission denied") {
-			e.Hint = "this user can't open the socket: the host's knobs socket, socket_group and socket_mode say who can"
-		}
+		e.Hint = unreachableHint(sent, e.Message)
 	}
 	e.MayHaveRun = sent
 	return e
+}
+
+func unreachableHint(sent bool, message string) string {
+	switch {
+	case strings.Contains(message, "permission denied"):
+		return "this user can't open the socket: the host's knobs socket, socket_group and socket_mode say who can"
+	case sent:
+		return "the connection broke during the call, as when the host stops, is upgraded or crashes; `snakepit status` tells whether it runs"
+	default:
+		return "is the host running? `snakepit status` tells"
+	}
 }
 
 // isLocal reports whether an error was made on this side. The host's own errors have

@@ -20,6 +20,10 @@ func unreachable(err error, target string) error {
 	if why == "permission denied" {
 		gone.Hint = "this user can't open the socket: the host's knobs socket, socket_group and socket_mode say who can"
 	}
+	if e.MayHaveRun { // The host had the call, so it was found.
+		gone.Hint = e.Hint
+		return gone
+	}
 	hungUp := why == "EOF" || why == "connection reset by peer"
 	if hungUp && !ofSocket(target) {
 		gone.Hint = "a node with TLS needs a client's certificate: --set tls_dir=DIR, or SNAKEPIT_TLS_DIR, names a folder made by `snakepit cluster init-tls --client`"

@@ -96,6 +96,11 @@ def _hint(details: str, *, sent: bool) -> str:
         return "the host's knobs socket, socket_group and socket_mode say who can open the socket"
     if any(word in words for word in ("ssl", "tls", "certificate", "verification")):
         return "the host must serve TLS under this name, and ca_file or tls_dir name its authority"
-    if sent or any(word in words for word in ("connection refused", "no such file")):
+    if sent:
+        return (
+            "the connection broke during the call, as when the host stops, is upgraded or crashes; "
+            "`snakepit status` tells whether it runs"
+        )
+    if any(word in words for word in ("connection refused", "no such file")):
         return "is the host running? `snakepit status` tells"
     return "a port with TLS needs https:// or tls_dir, and a proxy must pass gRPC"
