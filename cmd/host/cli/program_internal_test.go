@@ -231,7 +231,7 @@ func TestCallOnAHostThatDiedMayHaveRun(t *testing.T) {
 	e := errdefs.New(errdefs.HostUnreachable, "EOF")
 	e.MayHaveRun = true
 	o := runWith(t.Context(), t, &fakeHost{err: e}, nil, "call", "f", "--host", "/s")
-	if o.code != 1 || !strings.Contains(o.stderr, "the call may have run") {
+	if o.code != 1 || !strings.Contains(o.stderr, "the call may have run") || strings.Contains(o.stderr, "snakepit serve") {
 		t.Errorf("exit %d, %s", o.code, o.stderr)
 	}
 }
@@ -419,12 +419,21 @@ func TestUnknownNamesSuggestTheNearest(t *testing.T) {
 		"tools predcit":            "did you mean predict?",
 		"tools --pool defalt":      "did you mean default?",
 		"workers --pool mm":        "did you mean ml?",
+		"sessions --pool mm":       "did you mean ml?",
 		"tools predict --pool ml":  "no tool is named",
 		"tools predict --pool mlx": "no pool is named",
 	} {
 		if o := runOn(t, h, strings.Fields(args)...); o.code != 1 || !strings.Contains(o.stderr, want) {
 			t.Errorf("%s: exit %d, %s; want %q", args, o.code, o.stderr, want)
 		}
+	}
+}
+
+func TestSessionsOfARemovedPoolAreListed(t *testing.T) {
+	t.Parallel()
+	left := backendtest.Sessions()[:1]
+	if o := runOn(t, &fakeHost{sessions: left}, "sessions", "--pool", left[0].Pool); o.code != 0 || !strings.Contains(o.stdout, left[0].Pool) {
+		t.Errorf("exit %d, %s%s", o.code, o.stdout, o.stderr)
 	}
 }
 

@@ -37,12 +37,10 @@ and COPIES counts the nodes that have it. TROUBLE counts lost calls, and keys th
 }
 
 func (p *program) sessions(ctx context.Context, e backend.Host, pool string) error {
-	if pool != "" {
-		if err := checkPool(ctx, e, pool); err != nil {
-			return err
-		}
-	}
 	list, err := e.Sessions(ctx, pool)
+	if err == nil && pool != "" && len(list) == 0 { // Sessions outlast their pool, and other nodes have other pools.
+		err = checkPool(ctx, e, pool)
+	}
 	if err != nil {
 		return err
 	}
