@@ -1,5 +1,6 @@
 """Variables of builtin:interpreter behave in another worker as they did in the first."""
 
+import mmap
 import shutil
 import sys
 import time
@@ -810,6 +811,66 @@ maps = [np.memmap('{tmp_path}/' + name, 'u1', 'r') for name in ('same', 'old')]"
         assert note.endswith(f": '{tmp_path}/old'.")
         nb.sleep()
         assert "other values" not in " ".join(nb.run("1").notes)
+
+
+def test_note_names_a_mapped_file_that_another_mapping_has_changed(tmp_path):
+    (tmp_path / "a").write_bytes(b"\0")
+    with (tmp_path / "a").open("r+b") as file, mmap.mmap(file.fileno(), 1) as feed:
+        feed[0] = 1  # later writes to this page change no time of the file
+        with notebook(LANDLOCK | {"read": [str(tmp_path)]}) as nb:
+            nb.value(f"import numpy as np; m = np.memmap('{tmp_path}/a', 'u1', 'r')")
+            nb.save()
+            feed[0] = 2
+            nb.load()
+            result = nb.run("int(m[0])")
+    assert result.data == 2
+    assert f": '{tmp_path}/a'." in " ".join(result.notes)
+
+
+def test_note_names_the_variables_that_share_no_memory_any_more():
+    with notebook() as nb:
+        nb.value("""import numpy as np, pandas as pd
+from PIL import Image
+class Box: pass
+pixels = np.zeros((2, 2), 'u1'); image = Image.fromarray(pixels)
+plain = np.zeros(4); box = Box(); box.parts = {'a': [np.ma.masked_array(plain)[1:]]}
+buffer = bytearray(8); over_buffer = np.frombuffer(buffer)
+records = np.zeros(2, 'f8,f8'); record = records[0]
+values = np.zeros((2, 2)); frame = pd.DataFrame(values, copy=False)
+
+base = np.zeros(4); view, same, again = base[::-1], base, [base[1:], base[:0].view(np.matrix)]
+table = pd.DataFrame({'a': [1.0]}); column = table['a']
+drawn, copied = Image.new('L', (2, 2)), np.ma.masked_array(base, copy=True)
+text = bytes(8); first, second = np.frombuffer(text), np.frombuffer(text)
+loop = []; loop.append(loop)""")
+        nb.sleep()
+        (note,) = (note for note in nb.run("1").notes if "shared memory" in note)
+        assert note.endswith(
+            ": image, plain, box, buffer, over_buffer, records, record, values, frame."
+        )
+        nb.sleep()
+        assert "shared memory" not in " ".join(nb.run("1").notes)
+
+
+def test_read_only_arrays_of_any_kind_stay_so():
+    with notebook() as nb:
+        nb.value("""import numpy as np
+arrays = [np.ones(2), np.ones(2, object), np.ones(2, 'M8[D]')]
+arrays += [np.ones(2, 'f8,f8').view(np.recarray)]
+arrays += [np.ma.masked_array([1, 2], [0, 1]), np.ones((2, 3, 4)).transpose(1, 0, 2).copy('K')]
+for a in arrays: a.flags.writeable = False
+before = repr(arrays); masked = np.ma.masked""")
+        for _ in range(2):
+            nb.sleep()
+            assert nb.value("[a.flags.writeable for a in arrays]") == [False] * 6
+            assert nb.value("repr(arrays) == before and masked is np.ma.masked")
+
+
+def test_reason_of_a_failure_without_a_message_is_its_class():
+    with notebook() as nb:
+        nb.value("class A:\n  def __reduce__(self): raise MemoryError\na = A()")
+        nb.sleep()
+        assert "Not kept: a (MemoryError)." in nb.run("1").notes
 
 
 def test_mapping_keeps_its_values_when_the_link_to_its_data_is_switched(tmp_path):

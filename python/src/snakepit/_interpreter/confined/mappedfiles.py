@@ -10,7 +10,6 @@ import contextlib
 import errno
 import functools
 import os
-import stat
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -56,13 +55,7 @@ def path_of(mapping: mmap.mmap) -> str | None:
 
 @functools.cache
 def _open_files() -> dict[int, Identity]:
-    found = openfiles.files_and_folders()
-    for fd in _STANDARD:
-        with contextlib.suppress(OSError):  # it's closed
-            status = os.fstat(fd)
-            if stat.S_ISREG(status.st_mode):
-                found[fd] = status.st_dev, status.st_ino
-    return found
+    return openfiles.files_and_folders(_STANDARD)
 
 
 @functools.cache

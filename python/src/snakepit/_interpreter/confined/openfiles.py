@@ -61,10 +61,15 @@ class WriteBuffers:
         return opened
 
 
-def files_and_folders() -> dict[int, Identity]:
-    """Gives the open regular files and folders by their descriptors. Both have a position."""
+def files_and_folders(standard: Iterable[int] = ()) -> dict[int, Identity]:
+    """Gives the open regular files and folders by their descriptors. Both have a position.
+
+    Args:
+        standard: those of the descriptors 0 to 2 that count too.
+    """
     kinds = stat.S_IFREG, stat.S_IFDIR
-    return {fd: (s.st_dev, s.st_ino) for fd, s in _descriptors() if stat.S_IFMT(s.st_mode) in kinds}
+    found = _descriptors(standard)
+    return {fd: (s.st_dev, s.st_ino) for fd, s in found if stat.S_IFMT(s.st_mode) in kinds}
 
 
 def inodes(*, only_writable: bool) -> set[int]:
@@ -146,8 +151,8 @@ def access(fd: int) -> int:
         return os.O_RDONLY
 
 
-def _descriptors() -> Iterator[tuple[int, os.stat_result]]:
-    for fd in _numbers():
+def _descriptors(standard: Iterable[int] = ()) -> Iterator[tuple[int, os.stat_result]]:
+    for fd in (*standard, *_numbers()):
         try:
             status = os.fstat(fd)
         except OSError:  # that of the listing, or a thread has closed it

@@ -17,7 +17,15 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from typing_extensions import override
 
-from snakepit._interpreter.confined import extras, homes, losses, moduleobjects, paths, reducers
+from snakepit._interpreter.confined import (
+    extras,
+    homes,
+    losses,
+    moduleobjects,
+    paths,
+    reducers,
+    sharing,
+)
 from snakepit._interpreter.confined.blame import FATAL
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._interpreter.confined.salvage import Salvage
@@ -48,6 +56,13 @@ _ONE_FRAME: Final = "Opened images have only their current frame or page. Open t
 _CHANGED_FILES: Final = (
     "Arrays that map these files may have other values now, since each has changed, was replaced, "
     "or is another machine's copy: {}."
+)
+_OUTSIDE_FILES: Final = (
+    "Arrays map these files again and show what they have now, since no checkpoint has them: {}."
+)
+_UNSHARED: Final = (
+    "These have shared memory with another array, frame or image. There are copies now, so a write "
+    "to one may not show in the other: {}."
 )
 _SETTINGS: Final = (
     "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
@@ -92,6 +107,8 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
     news.add(_not_kept(reasons))
     if files := losses.files_with_lost_frames():
         news.add(News(explanations=[_ONE_FRAME.format(_listed(files))]))
+    if unshared := sharing.names_of_unshared(items):
+        news.add(News(explanations=[_UNSHARED.format(_listed(unshared))]))
     if "duckdb" in workspace.imports:
         news.add(News(explanations=[_DEFAULT_CONNECTION]))
     names = [cut(name, 256) for name in items]
@@ -172,8 +189,7 @@ def unpack(
     loaded = {cut(name, 256) for name in items}
     missing = [name for name in header.names if name not in loaded]
     header.news.add(_not_kept({name: reasons.get(name, _GIVEN_UP) for name in missing}))
-    if files := paths.take_changed_files():
-        header.news.add(News(explanations=[_CHANGED_FILES.format(_listed(files))]))
+    header.news.add(_of_outside_files(paths.take_outside_files()))
     header.news.add(_of_modules(items))
     header.news.add(_of_settings(items))
     if header.surroundings.folder != str(workspace.folder):
@@ -219,6 +235,13 @@ def _not_kept(reasons: dict[str, str]) -> News:
     texts = [f"Not kept: {_listed(found)} ({cut(why, 512)})." for why, found in names.items()]
     not_kept = [cut(name, 256) for name in reasons]
     return News(not_kept=not_kept[:MAX_NAMES], explanations=texts[:MAX_EXPLANATIONS])
+
+
+def _of_outside_files(files: dict[str, bool]) -> News:
+    changed = [name for name, has_changed in files.items() if has_changed]
+    others = [name for name, has_changed in files.items() if not has_changed]
+    texts = (_CHANGED_FILES, changed), (_OUTSIDE_FILES, others)
+    return News(explanations=[text.format(_listed(names)) for text, names in texts if names])
 
 
 def _of_modules(items: dict[str, Any]) -> News:

@@ -9,9 +9,12 @@ import mmap
 import pickle
 import sys
 from pathlib import Path, PurePath
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import mappedfiles
+
+if TYPE_CHECKING:
+    from os import stat_result
 
 _MAX_PATH: Final = 4096
 _MAX_HEADER: Final = 4096
@@ -19,7 +22,7 @@ _MAX_COPY: Final = 64 << 20
 
 folder = ""
 """The path of the session's folder in this process."""
-_changed_files: Final[dict[str, None]] = {}
+_outside_files: Final[dict[str, bool]] = {}  # those mapped again, each with whether it has changed
 
 
 def below_folder(text: str) -> str | None:
@@ -48,15 +51,14 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
         whole = whole.base
     name = _mapped_file(whole, value.nbytes)
     if name is None:
-        if kind is numpy.memmap and not value.flags.writeable:  # its own pickle forgets that
-            return *value.__reduce__(), None, None, fill_read_only
         return None
     if value is whole:
         mode = "r" if whole.mode == "r" else "r+"  # w+ would empty the file
         order = "C" if whole.flags.c_contiguous else "F"
         layout = whole.dtype, mode, whole.offset, whole.shape, order
-        form = _form_of(name, whole.offset)
-        return map_file, (name, whole.offset + whole.nbytes, layout, form, _version_of(name))
+        status = Path(name).stat()
+        form, version = _form_of(name, whole.offset, status), _version_of(name, status)
+        return map_file, (name, whole.offset + whole.nbytes, layout, form, version)
     layout_of_view = value.shape, value.dtype, value.ctypes.data - whole.ctypes.data, value.strides
     return view_of, (whole, kind, layout_of_view, value.flags.writeable)
 
@@ -77,23 +79,27 @@ def map_file(
     """Maps a file again. numpy would fill one that is too short with zeros."""
     import numpy as np  # noqa: PLC0415  only sessions with such arrays have it
 
-    if Path(name).stat().st_size < size:
+    status = Path(name).stat()
+    if status.st_size < size:
         msg = f"{name} is shorter than the array that has mapped it"
         raise ValueError(msg)
     _, _, offset, *_ = layout
-    if _form_of(name, offset) != form:
+    if _form_of(name, offset, status) != form:
         msg = f"{name} has another header or size than when the array mapped it; load it again"
         raise ValueError(msg)
-    if version not in (None, _version_of(name)):
-        _changed_files[repr(str(name))] = None
+    if version is not None:
+        _outside_files[repr(str(name))] = version != _version_of(name, status)
     return np.memmap(name, *layout)
 
 
-def take_changed_files() -> list[str]:
-    """Gives the files that map_file has found changed or replaced since the checkpoint."""
-    names = list(_changed_files)
-    _changed_files.clear()
-    return names
+def take_outside_files() -> dict[str, bool]:
+    """Gives the files outside the folder that map_file has mapped, and which of them have changed.
+
+    The others may have changed too, since a write through an open mapping needn't set a time.
+    """
+    files = dict(_outside_files)
+    _outside_files.clear()
+    return files
 
 
 def view_of(whole: Any, kind: type, layout: tuple[Any, ...], is_writable: bool) -> Any:
@@ -124,18 +130,17 @@ def _mapped_file(array: Any, size_of_copy: int) -> str | Path | None:
     return None
 
 
-def _form_of(name: str | Path, offset: int) -> tuple[bytes, int | None]:
+def _form_of(name: str | Path, offset: int, status: stat_result) -> tuple[bytes, int | None]:
     """Gives the header of a .npy file, and any file's size unless the checkpoint has the file."""
     with Path(name).open("rb") as file:
         header = file.read(min(offset, _MAX_HEADER))
     if not header.startswith(b"\x93NUMPY"):  # the bytes before a raw array may be another array
         header = b""
-    return header, Path(name).stat().st_size if below_folder(str(name)) is None else None
+    return header, status.st_size if below_folder(str(name)) is None else None
 
 
-def _version_of(name: str | Path) -> tuple[int, ...] | None:
+def _version_of(name: str | Path, status: stat_result) -> tuple[int, ...] | None:
     """Gives None for a file that the checkpoint has. Another machine's copy has another version."""
     if below_folder(str(name)) is not None:
         return None
-    status = Path(name).stat()
     return status.st_ino, status.st_mtime_ns, status.st_ctime_ns  # cp -p keeps the first two

@@ -27,8 +27,35 @@ def reduce(value: Any) -> Any:
         return None if value.flags.writeable else paths.reduce(value)
     reduced = paths.reduce(value)
     if reduced is None and kind is class_of("numpy", "ndarray"):
-        return _reduce_view(value)
+        reduced = _reduce_view(value)
+    if reduced is None and issubclass(kind, class_of("numpy", "ndarray")):
+        return _reduce_read_only(value)
     return reduced
+
+
+def whole_of(array: Any) -> Any:
+    """Gives the array whose memory a restored array will have: its base, or itself for a copy."""
+    match reduce(array):
+        case (paths.view_of, (whole, *_)):
+            return whole
+    return array
+
+
+def bounds_of(array: Any) -> tuple[int, int]:
+    """Gives the address of the first byte of an array that isn't empty, and that after its last."""
+    spans = [(size - 1) * stride for size, stride in zip(array.shape, array.strides, strict=True)]
+    first = array.ctypes.data + sum(span for span in spans if span < 0)
+    return first, first + sum(map(abs, spans)) + array.itemsize
+
+
+def _reduce_read_only(array: Any) -> tuple[Any, ...] | None:
+    """Keeps the flag, which numpy's own pickle has only for plain, contiguous arrays of numbers."""
+    if type(array).__module__.partition(".")[0] != "numpy" or array.flags.writeable:
+        return None
+    match array.__reduce_ex__(5):
+        case (make, arguments, state):
+            return make, arguments, state, None, None, paths.fill_read_only
+    return None
 
 
 def _reduce_frame(frame: Any) -> Any:
@@ -72,10 +99,8 @@ def _reduce_view(view: Any) -> tuple[Any, ...] | None:
     if whole is view or view.size == 0 or not _can_share(view, whole):
         return None
     offset = view.ctypes.data - whole.ctypes.data
-    spans = [(size - 1) * stride for size, stride in zip(view.shape, view.strides, strict=True)]
-    first = offset + sum(span for span in spans if span < 0)
-    end = offset + sum(span for span in spans if span > 0) + view.itemsize
-    if first < 0 or end > whole.nbytes:
+    first, end = bounds_of(view)
+    if first < whole.ctypes.data or end > whole.ctypes.data + whole.nbytes:
         return None
     layout = view.shape, view.dtype, offset, view.strides
     return paths.view_of, (whole, type(view), layout, view.flags.writeable)
