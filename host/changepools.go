@@ -16,9 +16,10 @@ import (
 // aren't given. It leaves the others to [Host.Reconfigure]. New pools get their workers first, and ctx
 // bounds that. If one can't start, nothing changes. Then calls see all changes at once.
 //
-// The calls of a removed pool may finish for ShutdownTimeout. The rest are cancelled once the idle sessions are saved.
-// ChangePools blocks until its workers are gone. Its sessions move to nodes that have the pool. The remaining sessions keep their state until
-// they expire or the pool is back, and their calls fail with pool_not_found.
+// The calls of a removed pool may finish for ShutdownTimeout. The rest are cancelled once the idle sessions
+// are saved. ChangePools blocks until the pool's workers are gone. Its sessions move to nodes that have the
+// pool. The remaining sessions keep their state until they expire or the pool is back, and their calls fail
+// with pool_not_found.
 //
 // Errors: invalid_config, start_failed and the other errors of a start, draining, and those of ctx.
 func (h *Host) ChangePools(ctx context.Context, pools []pool.Config) error {

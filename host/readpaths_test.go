@@ -117,3 +117,27 @@ func TestNoCallGetsASandboxFromBeforeItCame(t *testing.T) {
 		})
 	}
 }
+
+func TestPoolGetsReadyAndRestsWhileAPathIsReplacedAllTheTime(t *testing.T) {
+	const start = 1500 * time.Millisecond
+	d := newDataLink(t)
+	inBubble(t, d.pool(start), func(r *rig) {
+		var switching sync.WaitGroup
+		switching.Go(func() {
+			for range 200 {
+				time.Sleep(300 * time.Millisecond)
+				d.switchOn()
+			}
+		})
+		if took := r.ready(); took > 3*start {
+			r.Errorf("the pool was ready after %s", took)
+		}
+		if took := timed(func() { r.ranOn(host.Request{}) }); took > 2*start {
+			r.Errorf("a call has waited for %s", took)
+		}
+		switching.Wait()
+		if launches := r.launcher.Launches(); launches > 25 {
+			r.Errorf("%d workers were started in a minute, for one call", launches)
+		}
+	})
+}

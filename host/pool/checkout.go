@@ -42,7 +42,7 @@ type waiter struct {
 	order fairqueue.Link[*waiter] // in Pool.arrivals
 
 	shortWaitOver <-chan struct{}
-	readPaths     uint64 // their version when it began to wait
+	pathsVersion  uint64 // readPaths.version when it began to wait
 
 	granted chan *Grant // gets the grant, or nil when err is set
 	err     error
@@ -247,7 +247,7 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 	}
 	q.Push(&w.entry)
 	w.shortWaitOver = p.nextShortWaitEnd()
-	w.readPaths = p.readPaths.version.Load()
+	w.pathsVersion = p.readPaths.version.Load()
 	p.noteArrival(w)
 	p.auto.countWaiter(t, 1)
 	return w, nil

@@ -72,7 +72,7 @@ type Member struct {
 	seat           int // for a spare worker, it's set when a seat takes the worker
 	launched       time.Time
 	conf           atomic.Pointer[Config]  // with which it was started; nil: it wasn't yet
-	readPaths      atomic.Uint64           // their version at its start
+	pathsVersion   atomic.Uint64           // readPaths.version at its start
 	crashCounted   atomic.Bool             // the breaker has been told of its crash
 	overran        atomic.Bool             // it's evicted for a tool's own timeout
 	blameless      atomic.Bool             // it was killed only because callers gave up
@@ -105,7 +105,7 @@ type Member struct {
 func newMember(p *Pool, seat int, id driver.WorkerID) *Member {
 	m := &Member{id: id, pool: p, seat: seat, launched: time.Now(), state: WorkerStarting, mustStop: make(chan struct{})}
 	m.free.Value = m
-	m.readPaths.Store(p.readPaths.version.Load())
+	m.pathsVersion.Store(p.readPaths.version.Load())
 	return m
 }
 

@@ -141,7 +141,7 @@ func (rec *reconciler) reconcile(ctx context.Context, now time.Time) (next alarm
 	rec.takeClaimed()
 	rec.updateReplacements()
 	rec.advance(ctx)
-	rec.followReadPaths(ctx)
+	rec.followReadPaths(ctx, now, &next)
 	rec.autoscale(now, &next)
 	rec.resizeToWanted(ctx)
 	rec.recycle(ctx, now, &next)

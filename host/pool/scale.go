@@ -116,7 +116,7 @@ func (p *Pool) noteArrival(w *waiter) {
 	w.since = time.Now()
 	w.order.Value = w
 	p.arrivals.Push(&w.order)
-	if p.notifyWaiting {
+	if p.notifyWaiting || p.sandboxesSessions() {
 		p.notifyWaiting = false
 		p.wakeReconciler()
 	}

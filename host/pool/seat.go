@@ -169,7 +169,7 @@ func (p *Pool) start(ctx context.Context, m *Member, rt *Runtime) (driver.Worker
 	if err := p.lookAtReadPaths(startCtx); err != nil {
 		return nil, err
 	}
-	m.readPaths.Store(p.readPaths.version.Load())
+	m.pathsVersion.Store(p.readPaths.version.Load())
 	worker, err := rt.launcher.Launch(startCtx, p.spec(m), p.toolServer(rt, m))
 	if err != nil {
 		return nil, err

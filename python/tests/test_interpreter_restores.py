@@ -1,6 +1,7 @@
 """Variables of builtin:interpreter behave in another worker as they did in the first."""
 
 import mmap
+import os
 import shutil
 import sys
 import time
@@ -842,7 +843,8 @@ base = np.zeros(4); view, same, again = base[::-1], base, [base[1:], base[:0].vi
 table = pd.DataFrame({'a': [1.0]}); column = table['a']
 drawn, copied = Image.new('L', (2, 2)), np.ma.masked_array(base, copy=True)
 text = bytes(8); first, second = np.frombuffer(text), np.frombuffer(text)
-loop = []; loop.append(loop)""")
+loop = []; loop.append(loop)
+one, other = np.zeros(2, 'f8,f8'); large = Image.fromarray(np.zeros((99, 99), 'u1'))""")
         nb.sleep()
         (note,) = (note for note in nb.run("1").notes if "shared memory" in note)
         assert note.endswith(
@@ -850,6 +852,30 @@ loop = []; loop.append(loop)""")
         )
         nb.sleep()
         assert "shared memory" not in " ".join(nb.run("1").notes)
+
+
+def test_odd_object_that_a_pickle_leaves_out_costs_no_checkpoint():
+    with notebook() as nb:
+        nb.value("""class Holder:
+    def __getstate__(self): return {}
+space = {}; exec("Bare = type('Bare', (), {})", space)
+holder = Holder(); holder.odd = space['Bare'](); del space""")
+        nb.sleep()
+        assert nb.value("vars(holder)") == {}
+
+
+def test_large_mapping_follows_its_file_when_the_link_is_switched(tmp_path):
+    for version in ("v1", "v2"):
+        (tmp_path / version).write_bytes(version.encode())
+        os.truncate(tmp_path / version, 65 << 20)
+    link = tmp_path / "current"
+    link.symlink_to("v1")
+    with notebook(LANDLOCK | {"read": [str(tmp_path)]}) as nb:
+        nb.value(f"import numpy as np; m = np.memmap('{link}', 'u1', 'r')")
+        link.unlink()
+        link.symlink_to("v2")
+        nb.sleep()
+        assert nb.value("bytes(m[:2]).decode()") == "v1"
 
 
 def test_read_only_arrays_of_any_kind_stay_so():

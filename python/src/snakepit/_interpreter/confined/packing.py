@@ -61,8 +61,8 @@ _OUTSIDE_FILES: Final = (
     "Arrays map these files again and show what they have now, since no checkpoint has them: {}."
 )
 _UNSHARED: Final = (
-    "These have shared memory with another array, frame or image. There are copies now, so a write "
-    "to one may not show in the other: {}."
+    "These may have shared memory with another array, frame or image. That has ended, so a write "
+    "to one doesn't show in the other: {}."
 )
 _SETTINGS: Final = (
     "Loggers have lost their levels and handlers, and no context of decimal is the current one. "

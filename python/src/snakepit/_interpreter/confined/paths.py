@@ -124,10 +124,12 @@ def _mapped_file(array: Any, size_of_copy: int) -> str | Path | None:
     # The next sandbox may not read where a replaced file has gone, outside the folder.
     if not is_replaced or (path is not None and below_folder(path) is not None):
         return path
-    if size_of_copy > _MAX_COPY:
+    if size_of_copy <= _MAX_COPY:
+        return None
+    if path is None:
         msg = f"{name} was replaced after the array had mapped it; load it again"
         raise pickle.PicklingError(msg)
-    return None
+    return path
 
 
 def _form_of(name: str | Path, offset: int, status: stat_result) -> tuple[bytes, int | None]:

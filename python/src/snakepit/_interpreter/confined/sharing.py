@@ -14,12 +14,20 @@ from snakepit._interpreter.confined import objects, views
 from snakepit._interpreter.confined.imported import class_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
 # So many objects are looked at for each variable.
 _MAX_OBJECTS: Final = 1000
-_SCALARS: Final = frozenset((int, float, str, bytes, bool, type(None)))
-_SEQUENCES: Final = (list, tuple, collections.deque)
+# The search ends after so many arrays, since each takes longer than its pickle.
+_MAX_SPANS: Final = 5000
+_SCALARS: Final = frozenset(map(id, (int, float, str, bytes, bool, type(None))))
+# No code of a subclass runs in these.
+_CONTAINERS: Final[dict[type, Callable[[Any], Iterable[Any]]]] = {
+    dict: dict.values,
+    list: list.__iter__,
+    tuple: tuple.__iter__,
+    collections.deque: collections.deque.__iter__,
+}
 # Stands for the memory of all frames, which pandas copies before a write could show in another.
 _COPY_ON_WRITE: Final = object()
 
@@ -36,15 +44,20 @@ class _Span:
 
 
 def names_of_unshared(items: dict[str, Any]) -> list[str]:
-    """Is called after the pickle of the variables."""
-    unshared = set()
+    """Gives the variables whose copies won't see each other's writes. Follows their pickle."""
     spans: list[tuple[_Span, str]] = []
+    images: list[tuple[int, str]] = []
     for name, value in items.items():
-        for found in _objects_in(value):
-            with contextlib.suppress(Exception):  # as for a tensor that isn't in memory
-                spans += [(span, name) for span in _spans_of(found) if span.start < span.end]
-                if _is_image_over_buffer(found):
-                    unshared.add(name)
+        if len(spans) >= _MAX_SPANS:
+            break
+        with contextlib.suppress(BaseException):  # an odd class mustn't cost the checkpoint
+            for found in _objects_in(value):
+                with contextlib.suppress(Exception):  # as for a tensor that isn't in memory
+                    spans += [(span, name) for span in _spans_of(found) if span.start < span.end]
+                    if _is_image_over_buffer(found):
+                        images.append((found.width * found.height, name))
+    largest = max((span.end - span.start for span, _ in spans if span.is_writable), default=-1)
+    unshared = {name for pixels, name in images if pixels <= largest}
     for group in _overlapping(spans):
         owners = {span.owner for span, _ in group}
         if len(owners) > 1 and any(span.is_writable for span, _ in group):
@@ -59,13 +72,14 @@ def _objects_in(value: Any) -> Iterator[Any]:
     while levels and left:
         level = list(itertools.islice(levels.popleft(), left))
         left -= len(level)
-        for found in (found for found in level if type(found) not in _SCALARS):
+        for found in (found for found in level if id(type(found)) not in _SCALARS):
             kind = type(found)
-            if kind is dict or kind in _SEQUENCES:
-                levels.append(found.values() if kind is dict else found)
+            container = next((base for base in _CONTAINERS if issubclass(kind, base)), None)
+            if container is not None:
+                levels.append(_CONTAINERS[container](found))
                 continue
             yield found
-            if issubclass(kind, (dict, *_SEQUENCES)) or objects.is_own(kind):
+            if objects.is_own(kind):
                 levels.append(gc.get_referents(found))
 
 
@@ -75,8 +89,8 @@ def _spans_of(value: Any) -> list[_Span]:
         return []
     if issubclass(kind, numpy.ndarray):
         return [_span_of(value, views.whole_of(value))]
-    if issubclass(kind, numpy.void) and value.base is not None:
-        return [_span_of(value.base, value)]
+    if issubclass(kind, numpy.void) and value.base is not None:  # asarray would copy any other
+        return [_span_of(numpy.asarray(value), value)]
     if kind is bytearray or kind is class_of("array", "array"):
         return [_span_of(numpy.frombuffer(value, "u1"), value)]
     if issubclass(kind, class_of("torch", "Tensor")):

@@ -25,17 +25,14 @@ def reduce(value: Any) -> Any:
         _set_apart(vars(value).get("_data"))
     if id(value) in _of_pandas:
         return None if value.flags.writeable else paths.reduce(value)
-    reduced = paths.reduce(value)
-    if reduced is None and kind is class_of("numpy", "ndarray"):
-        reduced = _reduce_view(value)
-    if reduced is None and issubclass(kind, class_of("numpy", "ndarray")):
-        return _reduce_read_only(value)
-    return reduced
+    if issubclass(kind, class_of("numpy", "ndarray")):
+        return _reduce_shared(value) or _reduce_read_only(value)
+    return paths.reduce(value)
 
 
 def whole_of(array: Any) -> Any:
     """Gives the array whose memory a restored array will have: its base, or itself for a copy."""
-    match reduce(array):
+    match None if id(array) in _of_pandas else _reduce_shared(array):
         case (paths.view_of, (whole, *_)):
             return whole
     return array
@@ -46,6 +43,14 @@ def bounds_of(array: Any) -> tuple[int, int]:
     spans = [(size - 1) * stride for size, stride in zip(array.shape, array.strides, strict=True)]
     first = array.ctypes.data + sum(span for span in spans if span < 0)
     return first, first + sum(map(abs, spans)) + array.itemsize
+
+
+def _reduce_shared(array: Any) -> tuple[Any, ...] | None:
+    """Reduces an array that goes on using the memory of a file or of its base."""
+    reduced = paths.reduce(array)
+    if reduced is None and type(array) is class_of("numpy", "ndarray"):
+        return _reduce_view(array)
+    return reduced
 
 
 def _reduce_read_only(array: Any) -> tuple[Any, ...] | None:
