@@ -7,14 +7,17 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // dataLink is a link in sandbox_read that is switched from one version of the data to the next.
@@ -79,8 +82,15 @@ func TestWaitingWorkersAreReplacedWithAReadablePathAndSessionsKeepTheirs(t *test
 			r.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		if r.launcher.Launches() != launches {
+		if r.launcher.Launches() != launches || r.ranOn(host.Request{Session: "ann"}) != ann {
 			r.Error("workers were replaced for a path that is missing")
+		}
+		if e := r.fails(host.Request{Tool: "echo", Session: "bob"}, errdefs.NoWorkers); !strings.Contains(e.Message, d.path) {
+			r.Errorf("the missing path isn't named: %s", e.Message)
+		}
+		time.AfterFunc(time.Second, d.switchOn)
+		if got := d.versionOf(r.ranOn(host.Request{Session: "bob"})); got != 3 {
+			r.Errorf("a call that has waited for the path got version %d", got)
 		}
 	})
 }
@@ -138,6 +148,79 @@ func TestPoolGetsReadyAndRestsWhileAPathIsReplacedAllTheTime(t *testing.T) {
 		switching.Wait()
 		if launches := r.launcher.Launches(); launches > 25 {
 			r.Errorf("%d workers were started in a minute, for one call", launches)
+		}
+	})
+}
+
+// targetsLauncher launches workers that tell their targets.
+type targetsLauncher struct {
+	*hosttest.Launcher
+
+	link    *dataLink
+	passing int64 // the start during which the path is switched and put back, counted from 1
+	ended   atomic.Int64
+}
+
+type targetsWorker struct {
+	driver.Worker
+
+	targets sandbox.Targets
+}
+
+func (w targetsWorker) Description() driver.Description {
+	d := w.Worker.Description()
+	d.SandboxTargets = w.targets
+	return d
+}
+
+func (l *targetsLauncher) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
+	targets, err := sandbox.Targets{}.Look(spec.Settings.Sandbox)
+	if err != nil {
+		return nil, err
+	}
+	w, err := l.Launcher.Launch(ctx, spec, serve)
+	if l.ended.Add(1) == l.passing {
+		targets[l.link.path] = "0:0"
+		l.link.bound.Store(spec.Worker, int64(-1))
+	}
+	return targetsWorker{w, targets}, err
+}
+
+func TestWorkerThatHasBoundAPassingTargetIsReplaced(t *testing.T) {
+	t.Parallel()
+	for _, perSession := range []bool{true, false} {
+		d := newDataLink(t)
+		change := func(c *host.Config, l *hosttest.Launcher) {
+			d.pool(50*time.Millisecond)(c, l)
+			c.Pools[0].Settings.PerSession, c.Pools[0].Spares = perSession, 0
+			c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: 1}
+		}
+		inBubbleNow(t, change, func(r *rig) {
+			time.Sleep(time.Minute)
+			for _, w := range r.launcher.Live() {
+				if d.versionOf(w.Spec.Worker) != 1 {
+					r.Errorf("per session %t: worker %s has a target that the path hasn't", perSession, w.Spec.Worker)
+				}
+			}
+			if live, launches := len(r.launcher.Live()), r.launcher.Launches(); live != 2 || launches > 4 {
+				r.Errorf("per session %t: %d workers live after %d starts", perSession, live, launches)
+			}
+		})
+	}
+}
+
+func TestCallThatComesDuringAStartGetsNoPassingTarget(t *testing.T) {
+	d := newDataLink(t)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.pool(time.Second)(c, l)
+		c.Pools[0].Size, c.Pools[0].Spares = 1, 0
+		c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: 2}
+	}
+	inBubble(t, change, func(r *rig) {
+		r.ranOn(host.Request{Session: "first"})
+		time.Sleep(time.Second / 2)
+		if got := d.versionOf(r.ranOn(host.Request{})); got != 1 {
+			r.Errorf("the call got version %d", got)
 		}
 	})
 }

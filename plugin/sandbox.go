@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 
@@ -118,6 +119,9 @@ func onlyTheLane(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn
 // checkSandbox asks the kernel how the worker's code is confined, and notes that in its description.
 func (s *startup) checkSandbox(desc *driver.Description) (err error) {
 	policy := s.proc.sandbox
+	maps.DeleteFunc(desc.SandboxTargets, func(path, target string) bool {
+		return policy == nil || !slices.Contains(policy.Read, path) || len(target) > maxWord
+	})
 	if policy == nil {
 		return nil
 	}

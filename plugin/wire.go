@@ -37,6 +37,7 @@ func descriptionOf(r *snakepitv1.DescribeResponse) (driver.Description, error) {
 	d.BatchSlots = min(batchSlots, d.Slots-1)
 	d.AwaitsOnOneSlot = r.GetHasAsyncTools() && r.GetSlots() == r.GetBatchSlots()+1
 	d.BufferScope = clean(r.GetBufferScope(), maxWord)
+	d.SandboxTargets = r.GetSandboxTargets()
 	capabilities := r.GetCapabilities()
 	for _, c := range capabilities[:min(len(capabilities), maxFields)] {
 		d.Capabilities = append(d.Capabilities, clean(c, maxWord))

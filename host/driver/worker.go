@@ -226,6 +226,8 @@ type Description struct {
 	BufferScope string
 	// Sandbox is the level at which the launcher has found the worker's code confined: "landlock", "namespaces", or empty.
 	Sandbox string
+	// SandboxTargets names the file or folder to which each readable path is bound (proto/SANDBOX.md); empty: that isn't known.
+	SandboxTargets map[string]string
 	// AwaitsOnOneSlot says that the worker has `async def` tools, and yet runs one call at a time.
 	AwaitsOnOneSlot bool
 }

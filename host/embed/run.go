@@ -64,7 +64,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	parts.Go(func() { _ = h.watch(engineCtx) }) // an error means that a watcher couldn't be closed
 	parts.Go(func() { h.pruneWorkerLogs(engineCtx) })
 	parts.Go(func() { h.followOverrides(engineCtx) })
-	parts.Go(func() { h.followReadPaths(engineCtx) })
+	parts.Go(func() { h.checkReadLinks(engineCtx) })
 	var deploying sync.WaitGroup
 	deploying.Go(func() { h.followDeploys(engineCtx) })
 	if h.node != nil {

@@ -37,12 +37,12 @@ type waiter struct {
 	// follows says that the call goes on to the session's next home once home is gone.
 	follows bool
 
-	entry fairqueue.Entry[*waiter]
-	since time.Time               // when it began to wait; set if any worker will do
-	order fairqueue.Link[*waiter] // in Pool.arrivals
+	entry  fairqueue.Entry[*waiter]
+	since  time.Time               // when it began to wait; set if any worker will do
+	order  fairqueue.Link[*waiter] // in Pool.arrivals
+	number uint64                  // counts from 1 in that order
 
 	shortWaitOver <-chan struct{}
-	pathsVersion  uint64 // readPaths.version when it began to wait
 
 	granted chan *Grant // gets the grant, or nil when err is set
 	err     error
@@ -58,7 +58,7 @@ type waiter struct {
 // session_worker_unavailable, session_moved, fenced, call_cycle, draining or the error of ctx.
 func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, error) {
 	if p.sandboxesSessions() && !p.Alive(at.Home) {
-		if err := p.lookAtReadPaths(ctx); err != nil {
+		if err := p.awaitReadPaths(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -247,7 +247,6 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 	}
 	q.Push(&w.entry)
 	w.shortWaitOver = p.nextShortWaitEnd()
-	w.pathsVersion = p.readPaths.version.Load()
 	p.noteArrival(w)
 	p.auto.countWaiter(t, 1)
 	return w, nil

@@ -73,6 +73,7 @@ type Member struct {
 	launched       time.Time
 	conf           atomic.Pointer[Config]  // with which it was started; nil: it wasn't yet
 	pathsVersion   atomic.Uint64           // readPaths.version at its start
+	arrivedBefore  atomic.Uint64           // Pool.arrived at its start
 	crashCounted   atomic.Bool             // the breaker has been told of its crash
 	overran        atomic.Bool             // it's evicted for a tool's own timeout
 	blameless      atomic.Bool             // it was killed only because callers gave up

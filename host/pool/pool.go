@@ -41,6 +41,7 @@ type Pool struct {
 	recycled  stats.Counters[RecycleCause]
 	event     events
 	readPaths readPaths
+	arrived   atomic.Uint64 // counts the calls that have waited for any worker
 	sizing
 	breaker       *breaker.Breaker
 	created       time.Time
@@ -127,7 +128,7 @@ func New(cfg Config, host Env) *Pool {
 		want:     cfg.atFirst(),
 	}
 	p.conf.Store(&cfg)
-	p.readPaths.turn = make(chan struct{}, 1)
+	p.readPaths.requests = make(chan chan<- look)
 	p.breaker = breaker.New(cfg.Name, func() breaker.Config { return p.Config().Breaker }, p.tellBreaker)
 	return p
 }

@@ -2,64 +2,118 @@ package pool
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// sandboxRest lets a pool get ready, and spares it endless starts, while a path is replaced again and again.
-const sandboxRest = 10 * time.Second
+// A call that needs a new sandbox looks so often, and so far apart, for a path that is removed and made again.
+const (
+	looksForMissing = 20
+	missingPause    = 100 * time.Millisecond
+)
 
-// readPaths follows the paths that the sandbox of a pool with Settings.PerSession may read. A sandbox is bound to
-// what they led to at its start, and a session keeps its worker. So a call never claims a worker whose start is
-// older than a replacement before that call.
+// readPaths follows the paths that a pool's sandbox may read. A sandbox is bound to what they led to at its start,
+// so the pool renews its workers when one is replaced.
 type readPaths struct {
-	version atomic.Uint64 // counts the replacements; it changes under the pool's mutex
+	version  atomic.Uint64    // counts the replacements; it changes under the pool's mutex
+	requests chan chan<- look // to serveLooks
+}
 
-	turn    chan struct{} // holds one token during a look, and guards targets
+// look is what the paths were at one moment.
+type look struct {
 	targets sandbox.Targets
+	missing error // of a path that leads nowhere; nil: there is none
+	version uint64
 }
 
-func (p *Pool) sandboxesSessions() bool {
-	conf := p.Config()
-	return conf.Settings.PerSession && conf.Settings.Sandbox != ""
-}
-
-// lookAtReadPaths withholds the waiting workers if a path was replaced. The look has a goroutine of its own, because
-// nothing ends a wait for a file system that hangs. There is at most one.
-func (p *Pool) lookAtReadPaths(ctx context.Context) error {
-	if !p.sandboxesSessions() {
-		return nil
+// lookAtReadPaths outdates the sandboxes if a path was replaced.
+func (p *Pool) lookAtReadPaths(ctx context.Context) (look, error) {
+	if p.Config().Settings.Sandbox == "" {
+		return look{version: p.readPaths.version.Load()}, nil
 	}
-	select {
-	case p.readPaths.turn <- struct{}{}:
-		looked := make(chan struct{})
-		go p.lookInTurn(looked)
+	looked := make(chan look, 1)
+	for requests := p.readPaths.requests; ; {
 		select {
-		case <-looked:
-			return nil
+		case requests <- looked:
+			requests = nil
+		case found := <-looked:
+			return found, nil
+		case <-p.ended:
+			return look{}, driver.Draining()
 		case <-ctx.Done():
+			return look{}, errdefs.Ended(ctx, "while pool "+p.name+" waited for the file systems of sandbox_read")
 		}
-	case <-ctx.Done():
 	}
-	return errdefs.Ended(ctx, "while pool "+p.name+" waited for the file systems of sandbox_read")
 }
 
-func (p *Pool) lookInTurn(looked chan<- struct{}) {
-	var replaced string
-	p.readPaths.targets, replaced = p.readPaths.targets.Look(p.Config().Settings.Sandbox)
-	if replaced != "" {
-		p.log.Info("a path of sandbox_read was replaced, so sessions that begin or wake get new workers", "path", replaced)
-		p.outdateSandboxes()
+// serveLooks returns when ctx ends. It's a goroutine of its own, so that a call doesn't hang with a file system.
+func (p *Pool) serveLooks(ctx context.Context) {
+	var last look
+	for {
+		select {
+		case looked := <-p.readPaths.requests:
+			last = p.lookAfter(last)
+			looked <- last
+		case <-ctx.Done():
+			return
+		}
 	}
-	<-p.readPaths.turn
-	close(looked)
 }
 
-func (p *Pool) outdateSandboxes() {
+func (p *Pool) lookAfter(last look) look {
+	targets, missing := last.targets.Look(p.Config().Settings.Sandbox)
+	if missing != nil && last.missing == nil {
+		p.log.Warn("a path of sandbox_read is gone: no worker can start, and the present ones may read its old content", "error", missing)
+	}
+	if path := last.targets.Replaced(targets); path != "" {
+		p.outdateSandboxes(path)
+	}
+	return look{targets: targets, missing: missing, version: p.readPaths.version.Load()}
+}
+
+// awaitReadPaths precedes the claim of a worker. It fails with no_workers if a path stays missing.
+func (p *Pool) awaitReadPaths(ctx context.Context) error {
+	for left := looksForMissing; ; left-- {
+		found, err := p.lookAtReadPaths(ctx)
+		if err != nil || found.missing == nil {
+			return err
+		}
+		if left == 0 {
+			e := errdefs.Wrap(errdefs.NoWorkers, found.missing, "pool %s can't make a sandbox, since a path of sandbox_read is gone", p.name)
+			e.Hint = "put it back, or take it out of sandbox_read"
+			return e
+		}
+		if !Sleep(ctx, missingPause) {
+			return errdefs.Ended(ctx, "while pool "+p.name+" waited for a missing path of sandbox_read")
+		}
+	}
+}
+
+// checkTargets compares what a worker has bound with the present paths. No other look sees a path that was
+// replaced and put back while the worker started.
+func (p *Pool) checkTargets(ctx context.Context, m *Member, worker driver.Worker) {
+	bound := worker.Description().SandboxTargets
+	if len(bound) == 0 {
+		return
+	}
+	found, err := p.lookAtReadPaths(ctx)
+	if err != nil {
+		return // The worker's seat is ending.
+	}
+	switch path := found.targets.Replaced(bound); {
+	case path == "":
+		m.pathsVersion.Store(found.version)
+	case !m.hasOldSandbox():
+		p.outdateSandboxes(path)
+	}
+}
+
+func (p *Pool) outdateSandboxes(path string) {
+	p.log.Info("a path of sandbox_read was replaced, so the pool gets new workers", "path", path)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.readPaths.version.Add(1)
@@ -71,70 +125,18 @@ func (p *Pool) outdateSandboxes() {
 	p.wakeReconciler()
 }
 
-func (m *Member) hasOldSandbox() bool {
-	return m.pathsVersion.Load() != m.pool.readPaths.version.Load()
-}
-
-// waitsWithOldSandbox reports whether m is unclaimed, and too old for calls that come now. The pool's mutex is held.
-func (m *Member) waitsWithOldSandbox() bool {
-	return m.state == WorkerReady && m.exclusive && m.claim == nil && !m.withheld && m.hasOldSandbox()
-}
-
-// popEarlier takes out a call that came before m's sandbox was outdated; nil: there is none. Without this, no call
-// would get a worker while a path is replaced more often than a worker starts. It goes by arrival, not by priority
-// or share. The pool's mutex is held.
-func (p *Pool) popEarlier(m *Member) *waiter {
-	oldest := p.arrivals.Head
-	if oldest == nil || oldest.Value.pathsVersion > m.pathsVersion.Load() {
-		return nil
-	}
-	oldest.Value.entry.Leave()
-	return oldest.Value
-}
-
-// followReadPaths retires the waiting workers with old sandboxes. It also has the paths looked at while no call
-// comes, since such a worker keeps a removed file on the disk.
-func (rec *reconciler) followReadPaths(ctx context.Context, now time.Time, next *alarm) {
-	p := rec.pool
-	if !p.sandboxesSessions() {
-		return
-	}
-	if !rec.looksAtReadPaths {
-		rec.looksAtReadPaths = true
-		rec.group.Go(func() error {
-			for Sleep(ctx, sandbox.LookEvery) {
-				_ = p.lookAtReadPaths(ctx) // It fails only when ctx has ended.
-			}
-			return nil
-		})
-	}
-	for _, s := range rec.seatsToRenew(now, next) {
-		if !rec.isBeingReplaced(s) {
-			rec.retireSeat(s, drainBound)
+// followReadPaths looks at the paths until ctx ends, and reloads a pool whose workers are shared. Any other pool
+// renews its waiting workers, which keep a removed file on the disk.
+func (p *Pool) followReadPaths(ctx context.Context) {
+	var reloaded uint64
+	for Sleep(ctx, sandbox.LookEvery) {
+		found, err := p.lookAtReadPaths(ctx)
+		if err != nil || found.version == reloaded {
+			continue
+		}
+		reloaded = found.version
+		if !p.Config().Settings.PerSession {
+			_ = p.Reload(ctx, ctx.Done(), nil) // The reconciler logs a failed reload.
 		}
 	}
 }
-
-// seatsToRenew lists the seats with old sandboxes, if a call waits or all seats have had their workers for sandboxRest.
-func (rec *reconciler) seatsToRenew(now time.Time, next *alarm) []*seat {
-	p := rec.pool
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	old := slices.DeleteFunc(slices.Clone(rec.seats), func(s *seat) bool { return !s.hasOldSandbox() })
-	if len(old) == 0 || p.arrivals.Head != nil {
-		return old
-	}
-	for _, s := range rec.seats {
-		if s.member == nil || s.member.state != WorkerReady {
-			return nil
-		}
-		if rested := s.member.age.since.Add(sandboxRest); now.Before(rested) {
-			next.before(rested)
-			return nil
-		}
-	}
-	return old
-}
-
-// hasOldSandbox is called under the pool's mutex.
-func (s *seat) hasOldSandbox() bool { return s.member != nil && s.member.waitsWithOldSandbox() }

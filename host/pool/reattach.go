@@ -55,6 +55,9 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 		return nil
 	}
 	p.log.Info("worker of another host goes on here", "worker", m.id, "pid", worker.Description().Process.PID, "adopted", m.adopted)
+	if !p.isClaimed(m) {
+		p.checkTargets(seatCtx, m, worker)
+	}
 	p.markExclusive(s, m)
 	p.takeKept(m, worker)
 	p.markReady(m, worker)

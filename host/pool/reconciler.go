@@ -68,7 +68,7 @@ type reconciler struct {
 	recycling    recycleState
 	spares       spareState
 
-	looksAtReadPaths bool // the goroutine for that runs
+	followsReadPaths bool // the goroutine for that runs
 }
 
 // Run keeps the pool as its configuration wants it, until ctx ends. group runs a goroutine
@@ -76,6 +76,7 @@ type reconciler struct {
 func (p *Pool) Run(ctx context.Context, group *errgroup.Group, rt *Runtime) {
 	defer close(p.ended)
 	rec := &reconciler{pool: p, shared: rt, group: group}
+	group.Go(func() error { p.serveLooks(ctx); return nil })
 	for _, m := range p.initialMembers() {
 		if m.retiring {
 			rec.beginAdopted(ctx, m)
@@ -141,7 +142,7 @@ func (rec *reconciler) reconcile(ctx context.Context, now time.Time) (next alarm
 	rec.takeClaimed()
 	rec.updateReplacements()
 	rec.advance(ctx)
-	rec.followReadPaths(ctx, now, &next)
+	rec.renewSandboxes(ctx, now, &next)
 	rec.autoscale(now, &next)
 	rec.resizeToWanted(ctx)
 	rec.recycle(ctx, now, &next)

@@ -114,6 +114,7 @@ func (p *Pool) noteArrival(w *waiter) {
 		return
 	}
 	w.since = time.Now()
+	w.number = p.arrived.Add(1)
 	w.order.Value = w
 	p.arrivals.Push(&w.order)
 	if p.notifyWaiting || p.sandboxesSessions() {

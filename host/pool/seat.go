@@ -166,14 +166,17 @@ func (p *Pool) start(ctx context.Context, m *Member, rt *Runtime) (driver.Worker
 	}
 	startCtx, cancel := driver.WithStartTimeout(ctx, timeout)
 	defer cancel()
-	if err := p.lookAtReadPaths(startCtx); err != nil {
+	before, err := p.lookAtReadPaths(startCtx)
+	if err != nil {
 		return nil, err
 	}
-	m.pathsVersion.Store(p.readPaths.version.Load())
+	m.pathsVersion.Store(before.version)
+	m.arrivedBefore.Store(p.arrived.Load())
 	worker, err := rt.launcher.Launch(startCtx, p.spec(m), p.toolServer(rt, m))
 	if err != nil {
 		return nil, err
 	}
+	p.checkTargets(ctx, m, worker)
 	return p.checked(ctx, worker)
 }
 

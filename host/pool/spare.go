@@ -36,7 +36,7 @@ type spareState struct {
 func (rec *reconciler) keepSpares(ctx context.Context, now time.Time, next *alarm) {
 	p := rec.pool
 	p.mu.Lock()
-	settled := p.ready >= p.want && !p.isClosed() && !slices.ContainsFunc(rec.seats, (*seat).hasOldSandbox)
+	settled := p.ready >= p.want && !p.isClosed() && !slices.ContainsFunc(rec.seats, (*seat).waitsWithOldSandbox)
 	all := slices.Clone(p.spares)
 	p.mu.Unlock()
 	missing := p.Config().Spares

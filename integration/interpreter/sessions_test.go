@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func TestInterpreterSleepsAndWakesWithoutWhatCannotBeKept(t *testing.T) {
@@ -122,13 +123,8 @@ func TestHostToolLearnsTheSessionOfTheCell(t *testing.T) {
 func TestReplacedReadPathReachesNewSessionsAndIsToldToOldOnes(t *testing.T) {
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {
-		dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // the host's user can't enter t.TempDir
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = os.RemoveAll(dir) })
-		file := filepath.Join(dir, "rates")
-		if err := errors.Join(os.Chmod(dir, 0o755), os.WriteFile(file, []byte("old"), 0o644)); err != nil {
+		file := filepath.Join(readableFolder(t), "rates")
+		if err := os.WriteFile(file, []byte("old"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		h := newHost(t, "sandbox_read="+file, "sandbox_namespaces="+namespaces)
@@ -141,6 +137,48 @@ func TestReplacedReadPathReachesNewSessionsAndIsToldToOldOnes(t *testing.T) {
 		}
 		if notes := h.run("ann", "1").Notes; len(notes) != 1 || !strings.Contains(notes[0], "has been replaced") {
 			t.Errorf("namespaces=%s: notes %q", namespaces, notes)
+		}
+	}
+}
+
+func readableFolder(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // the host's user can't enter t.TempDir
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	if err := os.Chmod(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func TestLinkThatIsSwitchedAndPutBackLeavesNoWorkerWithTheOtherData(t *testing.T) {
+	t.Parallel()
+	for _, namespaces := range []string{"auto", "off"} {
+		dir := readableFolder(t)
+		link := filepath.Join(dir, "current")
+		point := func(to string) error {
+			return errors.Join(os.Symlink(to, link+".new"), os.Rename(link+".new", link))
+		}
+		write := func(name string) error { return os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644) }
+		if err := errors.Join(write("a"), write("b"), point("a")); err != nil {
+			t.Fatal(err)
+		}
+		h := newHost(t, "sandbox_read="+link, "sandbox_namespaces="+namespaces)
+		for range 8 {
+			got := h.run("", fmt.Sprintf("open(%q).read()", link))
+			if got.Value != "'a'" || len(got.Notes) > 0 {
+				t.Errorf("namespaces=%s: %+v", namespaces, got)
+			}
+			h.must(point("b"))
+			h.await("the end of all starts", func() bool {
+				workers, err := h.Workers(t.Context(), "")
+				h.must(err)
+				return !slices.ContainsFunc(workers, func(w *snakepitv1.WorkerStatus) bool { return w.GetState() == "starting" })
+			})
+			h.must(point("a"))
 		}
 	}
 }

@@ -1,31 +1,37 @@
 package sandbox
 
-import (
-	"os"
-	"time"
-)
+import "time"
 
 // LookEvery is how often a host looks whether a path of Policy.Read was replaced.
 const LookEvery = time.Second
 
-// Targets are the files and folders to which the paths of Policy.Read lead. A sandbox is bound to those of its start.
-type Targets map[string]os.FileInfo
+// Targets names the file or folder to which each path of Policy.Read leads, as proto/SANDBOX.md says.
+// A sandbox is bound to the targets of its start.
+type Targets map[string]string
 
-// Look returns the present targets of a policy, and a path whose target isn't the one in t; empty: there is none.
-// A path that is missing for the moment keeps its target. Look blocks while a file system doesn't answer.
-func (t Targets) Look(policy string) (now Targets, replaced string) {
+// Look returns the present targets of a policy. A path that leads nowhere keeps its target in t, and the error
+// is that of such a path. Look blocks while a file system doesn't answer.
+func (t Targets) Look(policy string) (now Targets, missing error) {
 	parsed, _ := Parse(policy) // Workers refuse a policy that can't be read.
 	now = Targets{}
 	for _, path := range parsed.Read {
-		before, isKnown := t[path]
-		if found, err := os.Stat(path); err == nil {
-			now[path] = found
-		} else if isKnown {
-			now[path] = before
+		target, err := targetOf(path)
+		if err != nil {
+			target, missing = t[path], err
 		}
-		if isKnown && !os.SameFile(before, now[path]) {
-			replaced = path
+		if target != "" {
+			now[path] = target
 		}
 	}
-	return now, replaced
+	return now, missing
+}
+
+// Replaced returns a path that has one target in t and another in other; empty: there is none.
+func (t Targets) Replaced(other Targets) string {
+	for path, target := range t {
+		if found, ok := other[path]; ok && found != target {
+			return path
+		}
+	}
+	return ""
 }

@@ -830,7 +830,7 @@ def test_note_names_a_mapped_file_that_another_mapping_has_changed(tmp_path):
 
 def test_note_names_the_variables_that_share_no_memory_any_more():
     with notebook() as nb:
-        nb.value("""import numpy as np, pandas as pd
+        nb.value("""import numpy as np, pandas as pd, types
 from PIL import Image
 class Box: pass
 pixels = np.zeros((2, 2), 'u1'); image = Image.fromarray(pixels)
@@ -838,6 +838,8 @@ plain = np.zeros(4); box = Box(); box.parts = {'a': [np.ma.masked_array(plain)[1
 buffer = bytearray(8); over_buffer = np.frombuffer(buffer)
 records = np.zeros(2, 'f8,f8'); record = records[0]
 values = np.zeros((2, 2)); frame = pd.DataFrame(values, copy=False)
+counts = pd.Series([1], dtype='Int64'); held = types.SimpleNamespace(a=counts.array)
+masked = np.ma.masked_array([1], [0]); mask = masked.mask
 
 base = np.zeros(4); view, same, again = base[::-1], base, [base[1:], base[:0].view(np.matrix)]
 table = pd.DataFrame({'a': [1.0]}); column = table['a']
@@ -848,10 +850,40 @@ one, other = np.zeros(2, 'f8,f8'); large = Image.fromarray(np.zeros((99, 99), 'u
         nb.sleep()
         (note,) = (note for note in nb.run("1").notes if "shared memory" in note)
         assert note.endswith(
-            ": image, plain, box, buffer, over_buffer, records, record, values, frame."
+            ": image, plain, box, buffer, over_buffer, records, record, values, frame, "
+            "counts, held, masked, mask."
         )
         nb.sleep()
         assert "shared memory" not in " ".join(nb.run("1").notes)
+
+
+def test_note_names_the_variables_that_map_their_file_no_more():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import mmap, numpy as np, pandas as pd
+def mapped(mode): return np.memmap('a', 'f8', mode, shape=(2, 2))
+kept = mapped('w+'); part, private = kept[1:], mapped('c')
+read, written = pd.DataFrame(mapped('r'), copy=False), pd.DataFrame(mapped('r+'), copy=False)
+masked = np.ma.masked_array(mapped('r+'))
+with open('a', 'r+b') as file: raw = np.frombuffer(mmap.mmap(file.fileno(), 0))""")
+        nb.sleep()
+        (note,) = (note for note in nb.run("1").notes if "used a mapping" in note)
+        assert note.endswith(": written, masked, raw.")
+
+
+def test_note_names_a_replaced_path_unless_a_readable_folder_has_it(tmp_path):
+    (tmp_path / "data").mkdir()
+    paths = [tmp_path / "data" / "inner", tmp_path / "outer"]
+    for path in paths:
+        path.write_text("old")
+    with notebook(LANDLOCK | {"read": [str(tmp_path / "data"), *map(str, paths * 2)]}) as nb:
+        assert nb.run("1").notes == []
+        for path in paths:
+            (tmp_path / "new").write_text("new")
+            (tmp_path / "new").replace(path)
+        result = nb.run(f"open('{paths[0]}').read()")
+    (note,) = result.notes
+    assert result.data == "new"
+    assert note.startswith(f"'{paths[1]}' has been replaced")
 
 
 def test_odd_object_that_a_pickle_leaves_out_costs_no_checkpoint():

@@ -99,9 +99,11 @@ type DescribeResponse struct {
 	HasAsyncTools bool `protobuf:"varint,15,opt,name=has_async_tools,json=hasAsyncTools,proto3" json:"has_async_tools,omitempty"`
 	// It can fetch the buffers of Put from processes with this boot and network namespace
 	// (proto/VALUES.md); empty if it can't.
-	BufferScope   string `protobuf:"bytes,16,opt,name=buffer_scope,json=bufferScope,proto3" json:"buffer_scope,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	BufferScope string `protobuf:"bytes,16,opt,name=buffer_scope,json=bufferScope,proto3" json:"buffer_scope,omitempty"`
+	// The file or folder to which its sandbox has bound each readable path (proto/SANDBOX.md).
+	SandboxTargets map[string]string `protobuf:"bytes,17,rep,name=sandbox_targets,json=sandboxTargets,proto3" json:"sandbox_targets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *DescribeResponse) Reset() {
@@ -216,6 +218,13 @@ func (x *DescribeResponse) GetBufferScope() string {
 		return x.BufferScope
 	}
 	return ""
+}
+
+func (x *DescribeResponse) GetSandboxTargets() map[string]string {
+	if x != nil {
+		return x.SandboxTargets
+	}
+	return nil
 }
 
 // Tool is one function that can be called by name.
@@ -1221,7 +1230,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"8\n" +
 	"\x0fDescribeRequest\x12%\n" +
-	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\x9c\x03\n" +
+	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\xbb\x04\n" +
 	"\x10DescribeResponse\x12\x18\n" +
 	"\aadapter\x18\x01 \x01(\tR\aadapter\x12'\n" +
 	"\x05tools\x18\x02 \x03(\v2\x11.snakepit.v1.ToolR\x05tools\x12\x1f\n" +
@@ -1237,7 +1246,11 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x10declares_results\x18\n" +
 	" \x01(\bR\x0fdeclaresResults\x12&\n" +
 	"\x0fhas_async_tools\x18\x0f \x01(\bR\rhasAsyncTools\x12!\n" +
-	"\fbuffer_scope\x18\x10 \x01(\tR\vbufferScope\"\xac\x02\n" +
+	"\fbuffer_scope\x18\x10 \x01(\tR\vbufferScope\x12Z\n" +
+	"\x0fsandbox_targets\x18\x11 \x03(\v21.snakepit.v1.DescribeResponse.SandboxTargetsEntryR\x0esandboxTargets\x1aA\n" +
+	"\x13SandboxTargetsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xac\x02\n" +
 	"\x04Tool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12!\n" +
@@ -1340,7 +1353,7 @@ func file_snakepit_v1_worker_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_worker_proto_rawDescData
 }
 
-var file_snakepit_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_snakepit_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_snakepit_v1_worker_proto_goTypes = []any{
 	(*DescribeRequest)(nil),      // 0: snakepit.v1.DescribeRequest
 	(*DescribeResponse)(nil),     // 1: snakepit.v1.DescribeResponse
@@ -1358,43 +1371,45 @@ var file_snakepit_v1_worker_proto_goTypes = []any{
 	(*LaneResponse)(nil),         // 13: snakepit.v1.LaneResponse
 	(*DrainRequest)(nil),         // 14: snakepit.v1.DrainRequest
 	(*DrainResponse)(nil),        // 15: snakepit.v1.DrainResponse
-	nil,                          // 16: snakepit.v1.WorkerCallRequest.MetadataEntry
-	nil,                          // 17: snakepit.v1.WorkerStreamRequest.MetadataEntry
-	(*durationpb.Duration)(nil),  // 18: google.protobuf.Duration
-	(Keep)(0),                    // 19: snakepit.v1.Keep
-	(*Frame)(nil),                // 20: snakepit.v1.Frame
+	nil,                          // 16: snakepit.v1.DescribeResponse.SandboxTargetsEntry
+	nil,                          // 17: snakepit.v1.WorkerCallRequest.MetadataEntry
+	nil,                          // 18: snakepit.v1.WorkerStreamRequest.MetadataEntry
+	(*durationpb.Duration)(nil),  // 19: google.protobuf.Duration
+	(Keep)(0),                    // 20: snakepit.v1.Keep
+	(*Frame)(nil),                // 21: snakepit.v1.Frame
 }
 var file_snakepit_v1_worker_proto_depIdxs = []int32{
 	2,  // 0: snakepit.v1.DescribeResponse.tools:type_name -> snakepit.v1.Tool
-	4,  // 1: snakepit.v1.AttachRequest.settings:type_name -> snakepit.v1.WorkerSettings
-	18, // 2: snakepit.v1.WorkerSettings.stop_timeout:type_name -> google.protobuf.Duration
-	18, // 3: snakepit.v1.WorkerSettings.result_ttl:type_name -> google.protobuf.Duration
-	6,  // 4: snakepit.v1.AttachResponse.kept:type_name -> snakepit.v1.KeptCalls
-	7,  // 5: snakepit.v1.KeptCalls.calls:type_name -> snakepit.v1.KeptCall
-	18, // 6: snakepit.v1.KeptCalls.horizon:type_name -> google.protobuf.Duration
-	19, // 7: snakepit.v1.KeptCall.keep:type_name -> snakepit.v1.Keep
-	18, // 8: snakepit.v1.KeptCall.left:type_name -> google.protobuf.Duration
-	16, // 9: snakepit.v1.WorkerCallRequest.metadata:type_name -> snakepit.v1.WorkerCallRequest.MetadataEntry
-	17, // 10: snakepit.v1.WorkerStreamRequest.metadata:type_name -> snakepit.v1.WorkerStreamRequest.MetadataEntry
-	20, // 11: snakepit.v1.LaneRequest.frames:type_name -> snakepit.v1.Frame
-	20, // 12: snakepit.v1.LaneResponse.frames:type_name -> snakepit.v1.Frame
-	0,  // 13: snakepit.v1.Worker.Describe:input_type -> snakepit.v1.DescribeRequest
-	3,  // 14: snakepit.v1.Worker.Attach:input_type -> snakepit.v1.AttachRequest
-	8,  // 15: snakepit.v1.Worker.Call:input_type -> snakepit.v1.WorkerCallRequest
-	10, // 16: snakepit.v1.Worker.Stream:input_type -> snakepit.v1.WorkerStreamRequest
-	12, // 17: snakepit.v1.Worker.Lane:input_type -> snakepit.v1.LaneRequest
-	14, // 18: snakepit.v1.Worker.Drain:input_type -> snakepit.v1.DrainRequest
-	1,  // 19: snakepit.v1.Worker.Describe:output_type -> snakepit.v1.DescribeResponse
-	5,  // 20: snakepit.v1.Worker.Attach:output_type -> snakepit.v1.AttachResponse
-	9,  // 21: snakepit.v1.Worker.Call:output_type -> snakepit.v1.WorkerCallResponse
-	11, // 22: snakepit.v1.Worker.Stream:output_type -> snakepit.v1.WorkerStreamResponse
-	13, // 23: snakepit.v1.Worker.Lane:output_type -> snakepit.v1.LaneResponse
-	15, // 24: snakepit.v1.Worker.Drain:output_type -> snakepit.v1.DrainResponse
-	19, // [19:25] is the sub-list for method output_type
-	13, // [13:19] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	16, // 1: snakepit.v1.DescribeResponse.sandbox_targets:type_name -> snakepit.v1.DescribeResponse.SandboxTargetsEntry
+	4,  // 2: snakepit.v1.AttachRequest.settings:type_name -> snakepit.v1.WorkerSettings
+	19, // 3: snakepit.v1.WorkerSettings.stop_timeout:type_name -> google.protobuf.Duration
+	19, // 4: snakepit.v1.WorkerSettings.result_ttl:type_name -> google.protobuf.Duration
+	6,  // 5: snakepit.v1.AttachResponse.kept:type_name -> snakepit.v1.KeptCalls
+	7,  // 6: snakepit.v1.KeptCalls.calls:type_name -> snakepit.v1.KeptCall
+	19, // 7: snakepit.v1.KeptCalls.horizon:type_name -> google.protobuf.Duration
+	20, // 8: snakepit.v1.KeptCall.keep:type_name -> snakepit.v1.Keep
+	19, // 9: snakepit.v1.KeptCall.left:type_name -> google.protobuf.Duration
+	17, // 10: snakepit.v1.WorkerCallRequest.metadata:type_name -> snakepit.v1.WorkerCallRequest.MetadataEntry
+	18, // 11: snakepit.v1.WorkerStreamRequest.metadata:type_name -> snakepit.v1.WorkerStreamRequest.MetadataEntry
+	21, // 12: snakepit.v1.LaneRequest.frames:type_name -> snakepit.v1.Frame
+	21, // 13: snakepit.v1.LaneResponse.frames:type_name -> snakepit.v1.Frame
+	0,  // 14: snakepit.v1.Worker.Describe:input_type -> snakepit.v1.DescribeRequest
+	3,  // 15: snakepit.v1.Worker.Attach:input_type -> snakepit.v1.AttachRequest
+	8,  // 16: snakepit.v1.Worker.Call:input_type -> snakepit.v1.WorkerCallRequest
+	10, // 17: snakepit.v1.Worker.Stream:input_type -> snakepit.v1.WorkerStreamRequest
+	12, // 18: snakepit.v1.Worker.Lane:input_type -> snakepit.v1.LaneRequest
+	14, // 19: snakepit.v1.Worker.Drain:input_type -> snakepit.v1.DrainRequest
+	1,  // 20: snakepit.v1.Worker.Describe:output_type -> snakepit.v1.DescribeResponse
+	5,  // 21: snakepit.v1.Worker.Attach:output_type -> snakepit.v1.AttachResponse
+	9,  // 22: snakepit.v1.Worker.Call:output_type -> snakepit.v1.WorkerCallResponse
+	11, // 23: snakepit.v1.Worker.Stream:output_type -> snakepit.v1.WorkerStreamResponse
+	13, // 24: snakepit.v1.Worker.Lane:output_type -> snakepit.v1.LaneResponse
+	15, // 25: snakepit.v1.Worker.Drain:output_type -> snakepit.v1.DrainResponse
+	20, // [20:26] is the sub-list for method output_type
+	14, // [14:20] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_worker_proto_init() }
@@ -1409,7 +1424,7 @@ func file_snakepit_v1_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_worker_proto_rawDesc), len(file_snakepit_v1_worker_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit._interpreter import messages, packets
 from snakepit._interpreter.exchange import Exchange, KernelGoneError
-from snakepit._interpreter.readpaths import ReadPaths
+from snakepit._sessions import readtargets
 
 if TYPE_CHECKING:
     from snakepit._interpreter.output import Output
@@ -61,7 +61,8 @@ class Kernels:
         self.outputs = outputs
         self.folder_limit = 0
         """The bytes beyond which the host kills a cell for its files; 0 for no limit."""
-        self.read_paths = ReadPaths()
+        self.read_paths: tuple[str, ...] = ()
+        """The supervisor begins with a packet for the target of each."""
         self._supervisor = supervisor
         self._kernel: socket.socket | None = None
 
@@ -71,6 +72,8 @@ class Kernels:
         Raises:
             SupervisorError: with the reason why not.
         """
+        for path in self.read_paths:
+            readtargets.bound[path] = self._receive().decode()
         if not self._replace(messages.FRESH).has_kernel:
             raise SupervisorError("no process can be forked for the cells; is a limit too low?")
         os.waitpid(-1, os.WNOHANG)  # the process that has made a pid namespace has exited
@@ -141,19 +144,23 @@ class Kernels:
 
     def _answer(self) -> Change:
         for _ in range(_MAX_NOTICES):
-            try:
-                packet = packets.receive_plain(self._supervisor)
-            except OSError as e:
-                msg = f"the supervisor doesn't answer: {e}"
-                raise SupervisorError(msg) from None
-            if packet == messages.FAILED:
-                self.outputs[1].drain()
-                raise SupervisorError(self.outputs[1].text().strip())
+            packet = self._receive()
             if len(packet) == messages.ANSWER.size:
                 return Change(*messages.ANSWER.unpack(packet))
             if packet != messages.DIED:
                 break
         raise SupervisorError("the supervisor has ended")
+
+    def _receive(self) -> bytes:
+        try:
+            packet = packets.receive_plain(self._supervisor)
+        except OSError as e:
+            msg = f"the supervisor doesn't answer: {e}"
+            raise SupervisorError(msg) from None
+        if packet == messages.FAILED:
+            self.outputs[1].drain()
+            raise SupervisorError(self.outputs[1].text().strip())
+        return packet
 
 
 def _exit_worker(cause: SupervisorError) -> NoReturn:

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Final
 from snakepit._interpreter.confined import entry, libraries, processes
 from snakepit._interpreter.kernels import Kernels, SupervisorError
 from snakepit._interpreter.output import Output
-from snakepit._interpreter.readpaths import ReadPaths
 from snakepit._sandbox import policy as policies
 from snakepit._sessions.folder import own_folder
 
@@ -113,7 +112,6 @@ def start(folder: Path, policy: policies.Policy | None) -> Kernels:
         _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
         processes.adopt_orphans()  # in a pid namespace the supervisor is a child of the child
-    read_paths = ReadPaths(() if policy is None else policy.read)
     pid = processes.fork()
     if pid == 0:
         entry.run(theirs, (their_out, their_err), folder, policy)
@@ -126,5 +124,5 @@ def start(folder: Path, policy: policies.Policy | None) -> Kernels:
             output.max_streamed = policy.output
     kernels = Kernels(ours, outputs)
     kernels.folder_limit = 0 if policy is None else policy.folder_size
-    kernels.read_paths = read_paths
+    kernels.read_paths = () if policy is None else tuple(dict.fromkeys(policy.read))
     return kernels

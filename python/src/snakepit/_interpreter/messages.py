@@ -29,7 +29,8 @@ _Size = Annotated[int, msgspec.Meta(ge=0)]
 Files = Annotated[list[FileEntry], msgspec.Meta(max_length=MAX_NAMES)]
 
 # The supervisor's socket has packets: FRESH or PROMOTE with the next kernel's socket, answered by
-# ANSWER. Between them it sends DIED when a kernel has ended.
+# ANSWER. Between them it sends DIED when a kernel has ended. Before all that, it sends the target
+# of each path of sandbox.read.
 FRESH: Final = b"f"
 PROMOTE: Final = b"p"
 LOOK_AND_PROMOTE: Final = b"l"

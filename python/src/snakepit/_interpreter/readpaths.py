@@ -2,21 +2,28 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import os
+from pathlib import Path
 
-from snakepit._interpreter.fileids import identity_of
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
+from snakepit._sessions import readtargets
 
 
-class ReadPaths:
-    """Is used by the worker, which is outside the sandbox."""
+def replaced() -> list[str]:
+    """Gives the paths whose present content cells can't see. The worker looks from outside."""
+    bound = readtargets.bound
+    changed = [path for path, target in bound.items() if _target_now(path) != target]
+    unchanged = [path for path in bound if path not in changed]
+    return [path for path in changed if not any(_is_in(path, folder) for folder in unchanged)]
 
-    def __init__(self, paths: Iterable[str] = ()) -> None:
-        """Notes what the paths lead to now."""
-        self._identities = {path: identity_of(path) for path in paths}
 
-    def replaced(self) -> list[str]:
-        """Gives the paths that lead to another file or folder by now, or to none."""
-        return [path for path, known in self._identities.items() if identity_of(path) != known]
+def _target_now(path: str) -> str:
+    try:
+        return readtargets.target_of(Path(path).stat())
+    except OSError:
+        return readtargets.NONE
+
+
+def _is_in(path: str, folder: str) -> bool:
+    """Tells whether a folder has both the path and its target, so that a change shows at once."""
+    target = Path(os.path.realpath(path))
+    return Path(path).is_relative_to(folder) and target.is_relative_to(os.path.realpath(folder))

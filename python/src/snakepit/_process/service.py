@@ -20,6 +20,7 @@ from snakepit._lane.attachment import STALE
 from snakepit._lane.carrier import GrpcCarrier
 from snakepit._lane.limits import LaneError, limits_of, report_lane_error
 from snakepit._process.rpc import RpcLink, abort, forward, request_of
+from snakepit._sessions import readtargets
 from snakepit._tools.results.result import knobs_of
 from snakepit._tools.wiretypes import types_of
 from snakepit._values import shared
@@ -243,6 +244,7 @@ def describe(
         batch_slots=toolbox.capacity - toolbox.slots,
         capabilities=[*lanes, *toolbox.capabilities],
         buffer_scope=shared.scope(),
+        sandbox_targets=readtargets.bound,
         pid=os.getpid(),
         declares_results=True,
         has_async_tools=any(t.signature.is_async and not t.batch for t in toolbox.tools.values()),

@@ -64,13 +64,17 @@ def abi() -> int:
         raise SandboxError(msg) from None
 
 
-def restrict(version: int, rules: Iterable[tuple[str, int]]) -> None:
-    """Forbids every access to files but what the rules allow, each for a path and all below it."""
+def restrict(version: int, rules: Iterable[tuple[str, int]]) -> dict[str, os.stat_result]:
+    """Forbids every access to files but what the rules allow, each for a path and all below it.
+
+    Returns:
+        The file or folder that has got the rule of each path.
+    """
     handled = (1 << 13) - 1
     for since, right in (_REFER_ABI, _REFER), (TRUNCATE_ABI, _TRUNCATE), (_IOCTL_ABI, _IOCTL_DEV):
         if version >= since:
             handled |= right
-    _add_layer(version, handled, rules)
+    return _add_layer(version, handled, rules)
 
 
 def nest(version: int) -> None:
@@ -80,28 +84,34 @@ def nest(version: int) -> None:
     _add_layer(version, handled, [("/", _REFER)])
 
 
-def _add_layer(version: int, handled: int, rules: Iterable[tuple[str, int]]) -> None:
+def _add_layer(
+    version: int, handled: int, rules: Iterable[tuple[str, int]]
+) -> dict[str, os.stat_result]:
     network = _TCP_BIND_AND_CONNECT if version >= _TCP_ABI else 0
     scopes = _SCOPE_ABSTRACT_SOCKETS_AND_SIGNALS if version >= SCOPE_ABI else 0
     attributes = struct.pack("QQQ", handled, network, scopes)
     ruleset = syscalls.call("landlock_create_ruleset", attributes, len(attributes))
+    ruled = {}
     try:
         for path, rights in rules:
             # What this user can't reach stays forbidden.
             with contextlib.suppress(FileNotFoundError, PermissionError):
-                _add_rule(ruleset, path, rights & handled)
+                ruled[path] = _add_rule(ruleset, path, rights & handled)
         syscalls.call("landlock_restrict_self", ruleset)
     finally:
         os.close(ruleset)
+    return ruled
 
 
-def _add_rule(ruleset: int, path: str, rights: int) -> None:
+def _add_rule(ruleset: int, path: str, rights: int) -> os.stat_result:
     fd = os.open(path, os.O_PATH)
     try:
-        if not stat.S_ISDIR(os.fstat(fd).st_mode):
+        status = os.fstat(fd)
+        if not stat.S_ISDIR(status.st_mode):
             rights &= _OF_FILES
         if rights:
             rule = struct.pack("=Qi", rights, fd)
             syscalls.call("landlock_add_rule", ruleset, _RULE_PATH_BENEATH, rule)
     finally:
         os.close(fd)
+    return status

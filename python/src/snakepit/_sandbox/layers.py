@@ -22,6 +22,7 @@ from snakepit._sandbox import (
     syscalls,
 )
 from snakepit._sandbox.policy import Level, SandboxError
+from snakepit._sessions import readtargets
 
 if TYPE_CHECKING:
     from snakepit._sandbox.policy import Policy
@@ -146,9 +147,17 @@ def _apply(policy: Policy, needs: Needs) -> Level:
         limits.keep_joblib_in_process()
     syscalls.call("capset", struct.pack("Ii", _CAPABILITIES_VERSION_3, 0), bytes(24))
     syscalls.call("prctl", syscalls.PR_SET_NO_NEW_PRIVS, 1)
-    landlock.restrict(abi, rules)
+    _note_targets(policy, landlock.restrict(abi, rules))
     bpf.install(_filter(abi, level, needs) + of_metadata)
     return level
+
+
+def _note_targets(policy: Policy, ruled: dict[str, os.stat_result]) -> None:
+    for path in policy.read:
+        is_bound = path in ruled
+        readtargets.bound[path] = (
+            readtargets.target_of(ruled[path]) if is_bound else readtargets.NONE
+        )
 
 
 def _refuse_threads() -> None:

@@ -17,7 +17,14 @@ class DescribeRequest(_message.Message):
     def __init__(self, result_aliases: _Optional[bool] = ...) -> None: ...
 
 class DescribeResponse(_message.Message):
-    __slots__ = ("adapter", "tools", "sdk_version", "runtime_version", "runtime", "slots", "capabilities", "pid", "batch_slots", "declares_results", "has_async_tools", "buffer_scope")
+    __slots__ = ("adapter", "tools", "sdk_version", "runtime_version", "runtime", "slots", "capabilities", "pid", "batch_slots", "declares_results", "has_async_tools", "buffer_scope", "sandbox_targets")
+    class SandboxTargetsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     ADAPTER_FIELD_NUMBER: _ClassVar[int]
     TOOLS_FIELD_NUMBER: _ClassVar[int]
     SDK_VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -30,6 +37,7 @@ class DescribeResponse(_message.Message):
     DECLARES_RESULTS_FIELD_NUMBER: _ClassVar[int]
     HAS_ASYNC_TOOLS_FIELD_NUMBER: _ClassVar[int]
     BUFFER_SCOPE_FIELD_NUMBER: _ClassVar[int]
+    SANDBOX_TARGETS_FIELD_NUMBER: _ClassVar[int]
     adapter: str
     tools: _containers.RepeatedCompositeFieldContainer[Tool]
     sdk_version: str
@@ -42,7 +50,8 @@ class DescribeResponse(_message.Message):
     declares_results: bool
     has_async_tools: bool
     buffer_scope: str
-    def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: _Optional[bool] = ..., has_async_tools: _Optional[bool] = ..., buffer_scope: _Optional[str] = ...) -> None: ...
+    sandbox_targets: _containers.ScalarMap[str, str]
+    def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: _Optional[bool] = ..., has_async_tools: _Optional[bool] = ..., buffer_scope: _Optional[str] = ..., sandbox_targets: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class Tool(_message.Message):
     __slots__ = ("name", "description", "input_schema", "output_schema", "stream", "input_stream", "idempotent", "cancel", "timeout_us", "types")

@@ -17,6 +17,7 @@ from snakepit._interpreter import messages, packets
 from snakepit._interpreter.confined import kernel, reducers
 from snakepit._interpreter.confined.supervisor import Supervisor
 from snakepit._sandbox.policy import SandboxError
+from snakepit._sessions import readtargets
 from snakepit._sessions.memory import files
 from snakepit._telemetry import log
 
@@ -54,6 +55,8 @@ def run(
             os.write(pipes[1], str(e).encode(errors="replace")[:4096])
             packets.send(worker, messages.FAILED)
             os._exit(1)
+        for target in readtargets.bound.values():
+            packets.send(worker, target.encode())
         for number, pipe in enumerate(pipes, 1):
             os.dup2(pipe, number)
             os.close(pipe)

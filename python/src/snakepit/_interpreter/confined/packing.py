@@ -64,6 +64,10 @@ _UNSHARED: Final = (
     "These may have shared memory with another array, frame or image. That has ended, so a write "
     "to one doesn't show in the other: {}."
 )
+_UNMAPPED: Final = (
+    "These have used a mapping and are copies now, so no write passes between them and a file. "
+    "Map it again if you need that: {}."
+)
 _SETTINGS: Final = (
     "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
     "Set these up again: {}."
@@ -107,8 +111,8 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
     news.add(_not_kept(reasons))
     if files := losses.files_with_lost_frames():
         news.add(News(explanations=[_ONE_FRAME.format(_listed(files))]))
-    if unshared := sharing.names_of_unshared(items):
-        news.add(News(explanations=[_UNSHARED.format(_listed(unshared))]))
+    unshared = sharing.find(items)
+    news.add(_told((_UNSHARED, unshared.from_others), (_UNMAPPED, unshared.from_files)))
     if "duckdb" in workspace.imports:
         news.add(News(explanations=[_DEFAULT_CONNECTION]))
     names = [cut(name, 256) for name in items]
@@ -240,7 +244,11 @@ def _not_kept(reasons: dict[str, str]) -> News:
 def _of_outside_files(files: dict[str, bool]) -> News:
     changed = [name for name, has_changed in files.items() if has_changed]
     others = [name for name, has_changed in files.items() if not has_changed]
-    texts = (_CHANGED_FILES, changed), (_OUTSIDE_FILES, others)
+    return _told((_CHANGED_FILES, changed), (_OUTSIDE_FILES, others))
+
+
+def _told(*texts: tuple[str, list[str]]) -> News:
+    """Fills in each text that has names."""
     return News(explanations=[text.format(_listed(names)) for text, names in texts if names])
 
 

@@ -6,11 +6,13 @@ import collections
 import contextlib
 import gc
 import itertools
+import mmap
 import sys
+import types
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._interpreter.confined import objects, views
+from snakepit._interpreter.confined import objects, paths, views
 from snakepit._interpreter.confined.imported import class_of
 
 if TYPE_CHECKING:
@@ -38,13 +40,36 @@ class _Span:
 
     start: int
     end: int
-    is_writable: bool
     owner: int
     """The id of the object whose memory this will be after a restore."""
+    is_writable: bool = False
+    loses_file: bool = False
+    """It's in a mapping now, and will be a copy."""
 
 
-def names_of_unshared(items: dict[str, Any]) -> list[str]:
-    """Gives the variables whose copies won't see each other's writes. Follows their pickle."""
+@dataclass(slots=True)
+class Unshared:
+    """The names of variables that come back as copies."""
+
+    from_others: list[str]
+    from_files: list[str]
+
+
+def find(items: dict[str, Any]) -> Unshared:
+    """Is called after the pickle of the variables."""
+    spans, images = _search(items)
+    largest = max((span.end - span.start for span, _ in spans if span.is_writable), default=-1)
+    from_others = {name for pixels, name in images if pixels <= largest}
+    for group in _overlapping(spans):
+        owners = {span.owner for span, _ in group}
+        if len(owners) > 1 and any(span.is_writable for span, _ in group):
+            from_others.update(name for _, name in group)
+    from_files = dict.fromkeys(name for span, name in spans if span.loses_file)
+    return Unshared([name for name in items if name in from_others], list(from_files))
+
+
+def _search(items: dict[str, Any]) -> tuple[list[tuple[_Span, str]], list[tuple[int, str]]]:
+    """Gives the spans, and the pixels of each image over a buffer, with their variables' names."""
     spans: list[tuple[_Span, str]] = []
     images: list[tuple[int, str]] = []
     for name, value in items.items():
@@ -56,13 +81,7 @@ def names_of_unshared(items: dict[str, Any]) -> list[str]:
                     spans += [(span, name) for span in _spans_of(found) if span.start < span.end]
                     if _is_image_over_buffer(found):
                         images.append((found.width * found.height, name))
-    largest = max((span.end - span.start for span, _ in spans if span.is_writable), default=-1)
-    unshared = {name for pixels, name in images if pixels <= largest}
-    for group in _overlapping(spans):
-        owners = {span.owner for span, _ in group}
-        if len(owners) > 1 and any(span.is_writable for span, _ in group):
-            unshared.update(name for _, name in group)
-    return [name for name in items if name in unshared]
+    return spans, images
 
 
 def _objects_in(value: Any) -> Iterator[Any]:
@@ -79,7 +98,7 @@ def _objects_in(value: Any) -> Iterator[Any]:
                 levels.append(_CONTAINERS[container](found))
                 continue
             yield found
-            if objects.is_own(kind):
+            if kind is types.SimpleNamespace or objects.is_own(kind):
                 levels.append(gc.get_referents(found))
 
 
@@ -88,7 +107,7 @@ def _spans_of(value: Any) -> list[_Span]:
     if numpy is None:
         return []
     if issubclass(kind, numpy.ndarray):
-        return [_span_of(value, views.whole_of(value))]
+        return _spans_of_array(value)
     if issubclass(kind, numpy.void) and value.base is not None:  # asarray would copy any other
         return [_span_of(numpy.asarray(value), value)]
     if kind is bytearray or kind is class_of("array", "array"):
@@ -97,29 +116,47 @@ def _spans_of(value: Any) -> list[_Span]:
         return [_span_of(value.detach().numpy(), value)]
     if issubclass(kind, class_of("pyarrow.lib", "Array")):
         buffers = [buffer for buffer in value.buffers() if buffer is not None]
-        return [
-            _Span(b.address, b.address + b.size, is_writable=False, owner=id(value))
-            for b in buffers
-        ]
+        return [_Span(b.address, b.address + b.size, id(value)) for b in buffers]
     if issubclass(kind, class_of("pandas.core.generic", "NDFrame")):
         return _spans_of_frame(value)
+    if issubclass(kind, class_of("pandas.api.extensions", "ExtensionArray")):
+        return [_span_of(array, value, may_map=True) for array in views.arrays_in(value)]
     return []
 
 
+def _spans_of_array(array: Any) -> list[_Span]:
+    spans = [_span_of(array, views.whole_of(array), may_map=True)]
+    if issubclass(type(array), class_of("numpy.ma", "MaskedArray")):
+        spans += [_span_of(mask, array) for mask in views.arrays_in(vars(array).get("_mask"))]
+    return spans
+
+
 def _spans_of_frame(frame: Any) -> list[_Span]:
-    pandas, numpy = sys.modules["pandas"], sys.modules["numpy"]
+    pandas = sys.modules["pandas"]
     has_option = pandas.__version__.startswith(("1.", "2."))
     copies_on_write = not has_option or pandas.options.mode.copy_on_write is True
-    arrays = [block.values for block in frame._mgr.blocks]  # noqa: SLF001
     owner = _COPY_ON_WRITE if copies_on_write else frame
-    return [_span_of(array, owner) for array in arrays if isinstance(array, numpy.ndarray)]
+    blocks = frame._mgr.blocks  # noqa: SLF001
+    arrays = [array for block in blocks for array in views.arrays_in(block.values)]
+    return [_span_of(array, owner, may_map=not array.flags.writeable) for array in arrays]
 
 
-def _span_of(array: Any, owner: object) -> _Span:
+def _span_of(array: Any, owner: object, *, may_map: bool = False) -> _Span:
+    """Takes with may_map an array that maps its file again if `paths` can do that."""
     ndarray = sys.modules["numpy"].ndarray
     plain = ndarray.view(array, ndarray)  # no code of a subclass runs
     start, end = views.bounds_of(plain) if plain.size else (0, 0)
-    return _Span(start, end, plain.flags.writeable, id(owner))
+    loses_file = _is_over_mapping(array) and not (may_map and paths.reduce(array))
+    return _Span(start, end, id(owner), plain.flags.writeable, loses_file)
+
+
+def _is_over_mapping(array: Any) -> bool:
+    """Leaves out a private mapping of np.memmap, whose writes reach no file."""
+    whole = array
+    while isinstance(whole.base, sys.modules["numpy"].ndarray):
+        whole = whole.base
+    buffer = whole.base.obj if isinstance(whole.base, memoryview) else whole.base
+    return isinstance(buffer, mmap.mmap) and getattr(whole, "mode", None) != "c"
 
 
 def _is_image_over_buffer(value: Any) -> bool:

@@ -6,11 +6,14 @@ pandas lets frames share an array until one is written to, and a pickle has no r
 from __future__ import annotations
 
 import gc
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import attributes, objects, paths
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._sessions.memory import tables
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 _of_pandas: Final[dict[int, object]] = {}  # it keeps each array alive, and so its id
 _mixed_axes: Final[dict[int, tuple[object, bool]]] = {}  # each with whether its labels are constant
@@ -87,13 +90,17 @@ def _axis_to_pickle(own: Any, copy: Any) -> Any:
 
 
 def _set_apart(values: object) -> None:
-    """Notes an array, or those that an extension array consists of."""
+    _of_pandas.update({id(array): array for array in arrays_in(values)})
+
+
+def arrays_in(values: object) -> Iterator[Any]:
+    """Gives an array, or those that an extension array of pandas consists of."""
     extension = class_of("pandas.api.extensions", "ExtensionArray")
     waiting, seen = [values], set()
     while waiting:
         found = waiting.pop()
         if issubclass(type(found), class_of("numpy", "ndarray")):
-            _of_pandas[id(found)] = found
+            yield found
         elif issubclass(type(found), (dict, extension)) and id(found) not in seen:
             seen.add(id(found))
             waiting += gc.get_referents(found)

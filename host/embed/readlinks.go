@@ -14,24 +14,17 @@ import (
 // maxLinkSearch is how many files and folders below a path are looked at for links.
 const maxLinkSearch = 100_000
 
-// followReadPaths reloads a pool when another file or folder has taken the place of a path that its sandbox may read.
-// A sandbox is bound to what the path was at its start. A pool with a worker for each session replaces its workers
-// by itself. followReadPaths returns when ctx ends.
-func (h *Host) followReadPaths(ctx context.Context) {
+// checkReadLinks searches each path that a sandbox may read for links, and again when the path is replaced.
+// It returns when ctx ends.
+func (h *Host) checkReadLinks(ctx context.Context) {
 	var known map[string]sandbox.Targets // by pool
 	for goesOn := true; goesOn; goesOn = sleep.For(ctx, sandbox.LookEvery) {
 		before := known
 		known = map[string]sandbox.Targets{}
 		for _, p := range h.applied.Load().pools {
-			if p.Settings.Sandbox == "" {
-				continue
-			}
-			now, replaced := before[p.Name].Look(p.Settings.Sandbox)
-			known[p.Name] = now
-			h.warnOfLinks(ctx, p.Name, before[p.Name], now)
-			if replaced != "" && !p.Settings.PerSession {
-				h.logger.Info("a path of sandbox_read was replaced, so the pool gets new workers", "pool", p.Name, "path", replaced)
-				_ = h.Reload(ctx, p.Name, nil) // The engine logs a failed reload.
+			if p.Settings.Sandbox != "" {
+				known[p.Name], _ = before[p.Name].Look(p.Settings.Sandbox) // The pool tells of a missing path.
+				h.warnOfLinks(ctx, p.Name, before[p.Name], known[p.Name])
 			}
 		}
 	}
@@ -40,8 +33,8 @@ func (h *Host) followReadPaths(ctx context.Context) {
 // warnOfLinks logs a link below a new target that leads out of all readable paths. Libraries that scan the folder
 // skip such a link, most of them without an error.
 func (h *Host) warnOfLinks(ctx context.Context, pool string, before, now sandbox.Targets) {
-	for path, found := range now {
-		if before[path] != nil && os.SameFile(before[path], found) {
+	for path := range now {
+		if before[path] == now[path] {
 			continue
 		}
 		if link, target := linkOutOf(ctx, path, rootsOf(now)); link != "" {

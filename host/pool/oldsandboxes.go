@@ -1,0 +1,78 @@
+package pool
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// sandboxRest lets a pool get ready, and spares it endless starts, while a path is replaced again and again.
+const sandboxRest = 10 * time.Second
+
+// sandboxesSessions reports whether a session keeps the sandbox that its first call gets. Such a call never
+// claims a worker that has missed a replacement from before the call.
+func (p *Pool) sandboxesSessions() bool {
+	conf := p.Config()
+	return conf.Settings.PerSession && conf.Settings.Sandbox != ""
+}
+
+func (m *Member) hasOldSandbox() bool {
+	return m.pathsVersion.Load() != m.pool.readPaths.version.Load()
+}
+
+// waitsWithOldSandbox reports whether m is unclaimed, and too old for calls that come now. The pool's mutex is held.
+func (m *Member) waitsWithOldSandbox() bool {
+	return m.state == WorkerReady && m.exclusive && m.claim == nil && !m.withheld && m.hasOldSandbox()
+}
+
+// waitsWithOldSandbox is called under the pool's mutex.
+func (s *seat) waitsWithOldSandbox() bool { return s.member != nil && s.member.waitsWithOldSandbox() }
+
+// popEarlier takes out a call that came before m's start; nil: there is none. Without this, no call
+// would get a worker while a path is replaced more often than a worker starts. It goes by arrival, not by priority
+// or share. The pool's mutex is held.
+func (p *Pool) popEarlier(m *Member) *waiter {
+	oldest := p.arrivals.Head
+	if oldest == nil || oldest.Value.number > m.arrivedBefore.Load() {
+		return nil
+	}
+	oldest.Value.entry.Leave()
+	return oldest.Value
+}
+
+// renewSandboxes has the readable paths followed, and retires the waiting workers with old sandboxes.
+func (rec *reconciler) renewSandboxes(ctx context.Context, now time.Time, next *alarm) {
+	if rec.pool.Config().Settings.Sandbox == "" {
+		return
+	}
+	if !rec.followsReadPaths {
+		rec.followsReadPaths = true
+		rec.group.Go(func() error { rec.pool.followReadPaths(ctx); return nil })
+	}
+	for _, s := range rec.seatsToRenew(now, next) {
+		if !rec.isBeingReplaced(s) {
+			rec.retireSeat(s, drainBound)
+		}
+	}
+}
+
+// seatsToRenew lists the seats with old sandboxes, if a call waits or all seats have had their workers for sandboxRest.
+func (rec *reconciler) seatsToRenew(now time.Time, next *alarm) []*seat {
+	p := rec.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	old := slices.DeleteFunc(slices.Clone(rec.seats), func(s *seat) bool { return !s.waitsWithOldSandbox() })
+	if len(old) == 0 || p.arrivals.Head != nil {
+		return old
+	}
+	for _, s := range rec.seats {
+		if s.member == nil || s.member.state != WorkerReady {
+			return nil
+		}
+		if rested := s.member.age.since.Add(sandboxRest); now.Before(rested) {
+			next.before(rested)
+			return nil
+		}
+	}
+	return old
+}
