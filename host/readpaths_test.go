@@ -88,6 +88,7 @@ func TestWaitingWorkersAreReplacedWithAReadablePathAndSessionsKeepTheirs(t *test
 		if e := r.fails(host.Request{Tool: "echo", Session: "bob"}, errdefs.NoWorkers); !strings.Contains(e.Message, d.path) {
 			r.Errorf("the missing path isn't named: %s", e.Message)
 		}
+		r.wantReason(r.CheckPool(r.Context(), "ml"), errdefs.NoWorkers)
 		time.AfterFunc(time.Second, d.switchOn)
 		if got := d.versionOf(r.ranOn(host.Request{Session: "bob"})); got != 3 {
 			r.Errorf("a call that has waited for the path got version %d", got)
@@ -157,7 +158,7 @@ type targetsLauncher struct {
 	*hosttest.Launcher
 
 	link    *dataLink
-	passing int64 // the start during which the path is switched and put back, counted from 1
+	passing int64 // the start during which the path is switched and put back, counted from 1; zero: each
 	ended   atomic.Int64
 }
 
@@ -179,7 +180,7 @@ func (l *targetsLauncher) Launch(ctx context.Context, spec driver.Spec, serve dr
 		return nil, err
 	}
 	w, err := l.Launcher.Launch(ctx, spec, serve)
-	if l.ended.Add(1) == l.passing {
+	if l.ended.Add(1) == l.passing || l.passing == 0 {
 		targets[l.link.path] = "0:0"
 		l.link.bound.Store(spec.Worker, int64(-1))
 	}
@@ -221,6 +222,45 @@ func TestCallThatComesDuringAStartGetsNoPassingTarget(t *testing.T) {
 		time.Sleep(time.Second / 2)
 		if got := d.versionOf(r.ranOn(host.Request{})); got != 1 {
 			r.Errorf("the call got version %d", got)
+		}
+	})
+}
+
+func TestWorkerThatNeverHasThePresentTargetsFailsToStart(t *testing.T) {
+	d := newDataLink(t)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.pool(50*time.Millisecond)(c, l)
+		c.Launcher = &targetsLauncher{Launcher: l, link: d}
+	}
+	inBubble(t, change, func(r *rig) {
+		time.Sleep(time.Minute)
+		if said, launches := r.Status().Pools[0].LastStartError, r.launcher.Launches(); !strings.Contains(said, d.path) || launches > 30 {
+			r.Errorf("after %d starts: %q", launches, said)
+		}
+	})
+}
+
+func TestReloadForAReplacedPathIsRepeatedUntilItSucceeds(t *testing.T) {
+	d := newDataLink(t)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.pool(50*time.Millisecond)(c, l)
+		c.Pools[0].Settings.PerSession, c.Pools[0].Spares = false, 0
+		start := l.OnLaunch
+		l.OnLaunch = func(ctx context.Context, spec host.Spec, n int) error {
+			if n == 4 {
+				return errors.New("the disk was away")
+			}
+			return start(ctx, spec, n)
+		}
+	}
+	inBubble(t, change, func(r *rig) {
+		time.Sleep(time.Minute)
+		d.switchOn()
+		time.Sleep(time.Minute)
+		for _, w := range r.launcher.Live() {
+			if d.versionOf(w.Spec.Worker) != 2 {
+				r.Errorf("worker %s serves the old data", w.Spec.Worker)
+			}
 		}
 	})
 }

@@ -28,6 +28,11 @@ type Placement struct {
 // choosesHome reports whether the worker becomes the session's home.
 func (at Placement) choosesHome() bool { return at.Session != "" && at.homeGone() }
 
+// takesOtherWorker reports whether the call goes on once its home is gone.
+func (at Placement) takesOtherWorker() bool {
+	return at.Strict == "" || at.Strict == driver.AffinityHome
+}
+
 func (at Placement) homeGone() bool { return at.Home == nil || !at.Home.servesSessions() }
 
 // waiter is a call that waits for a slot, of one worker or of any.
@@ -57,7 +62,7 @@ type waiter struct {
 // It fails with queue_full, queue_timeout, no_workers, worker_busy,
 // session_worker_unavailable, session_moved, fenced, call_cycle, draining or the error of ctx.
 func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, error) {
-	if p.sandboxesSessions() && !p.Alive(at.Home) {
+	if p.sandboxesSessions() && at.takesOtherWorker() && !p.Alive(at.Home) {
 		if err := p.awaitReadPaths(ctx); err != nil {
 			return nil, err
 		}

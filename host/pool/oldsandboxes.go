@@ -25,7 +25,7 @@ func (m *Member) waitsWithOldSandbox() bool {
 	return m.state == WorkerReady && m.exclusive && m.claim == nil && !m.withheld && m.hasOldSandbox()
 }
 
-// waitsWithOldSandbox is called under the pool's mutex.
+// waitsWithOldSandbox reports that of the seat's worker. The pool's mutex is held.
 func (s *seat) waitsWithOldSandbox() bool { return s.member != nil && s.member.waitsWithOldSandbox() }
 
 // popEarlier takes out a call that came before m's start; nil: there is none. Without this, no call

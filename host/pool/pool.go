@@ -145,7 +145,7 @@ func (p *Pool) Calls() *stats.Calls { return p.calls }
 // ToolCalls counts the pool's calls by tool.
 func (p *Pool) ToolCalls() *stats.Tools { return &p.toolCalls }
 
-// isClosed is called under the pool's mutex.
+// isClosed reports whether the pool refuses all calls. The pool's mutex is held.
 func (p *Pool) isClosed() bool { return p.refusal != nil }
 
 // Close refuses all calls that wait, and all later ones, with draining.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/throttle"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -19,8 +20,9 @@ const (
 // readPaths follows the paths that a pool's sandbox may read. A sandbox is bound to what they led to at its start,
 // so the pool renews its workers when one is replaced.
 type readPaths struct {
-	version  atomic.Uint64    // counts the replacements; it changes under the pool's mutex
-	requests chan chan<- look // to serveLooks
+	version   atomic.Uint64    // counts the replacements; it changes under the pool's mutex
+	isMissing atomic.Bool      // the last look has found a path that leads nowhere
+	requests  chan chan<- look // to serveLooks
 }
 
 // look is what the paths were at one moment.
@@ -45,7 +47,7 @@ func (p *Pool) lookAtReadPaths(ctx context.Context) (look, error) {
 		case <-p.ended:
 			return look{}, driver.Draining()
 		case <-ctx.Done():
-			return look{}, errdefs.Ended(ctx, "while pool "+p.name+" waited for the file systems of sandbox_read")
+			return look{}, errdefs.Ended(ctx, "while pool "+p.name+" looked at the paths of sandbox_read")
 		}
 	}
 }
@@ -69,6 +71,7 @@ func (p *Pool) lookAfter(last look) look {
 	if missing != nil && last.missing == nil {
 		p.log.Warn("a path of sandbox_read is gone: no worker can start, and the present ones may read its old content", "error", missing)
 	}
+	p.readPaths.isMissing.Store(missing != nil)
 	if path := last.targets.Replaced(targets); path != "" {
 		p.outdateSandboxes(path)
 	}
@@ -79,7 +82,7 @@ func (p *Pool) lookAfter(last look) look {
 func (p *Pool) awaitReadPaths(ctx context.Context) error {
 	for left := looksForMissing; ; left-- {
 		found, err := p.lookAtReadPaths(ctx)
-		if err != nil || found.missing == nil {
+		if err != nil || found.missing == nil || p.startState().closed { // A closed pool has its own refusal.
 			return err
 		}
 		if left == 0 {
@@ -93,21 +96,33 @@ func (p *Pool) awaitReadPaths(ctx context.Context) error {
 	}
 }
 
-// checkTargets compares what a worker has bound with the present paths. No other look sees a path that was
-// replaced and put back while the worker started.
-func (p *Pool) checkTargets(ctx context.Context, m *Member, worker driver.Worker) {
-	bound := worker.Description().SandboxTargets
+// lacksReadPath reports whether awaitReadPaths would probably fail.
+func (p *Pool) lacksReadPath() bool { return p.sandboxesSessions() && p.readPaths.isMissing.Load() }
+
+// checkTargets compares what a started worker has bound with the present paths. It fails if they differ although no
+// look has seen a replacement: a path was switched and put back, or the sandbox can't have it at all. A failed start
+// has a backoff, which a renewal of the worker hasn't.
+func (p *Pool) checkTargets(ctx context.Context, m *Member, bound sandbox.Targets) error {
 	if len(bound) == 0 {
-		return
+		return nil
 	}
 	found, err := p.lookAtReadPaths(ctx)
 	if err != nil {
-		return // The worker's seat is ending.
+		return err
 	}
 	switch path := found.targets.Replaced(bound); {
 	case path == "":
 		m.pathsVersion.Store(found.version)
 	case !m.hasOldSandbox():
+		return errdefs.New(errdefs.StartFailed, "the worker's sandbox hasn't got the present %s of sandbox_read, as when that is switched and put back during a start", path)
+	}
+	return nil
+}
+
+// checkInheritedTargets notices a replacement that no host has seen, since it came between two.
+func (p *Pool) checkInheritedTargets(ctx context.Context, m *Member, bound sandbox.Targets) {
+	found, err := p.lookAtReadPaths(ctx)
+	if path := found.targets.Replaced(bound); err == nil && path != "" && !m.hasOldSandbox() {
 		p.outdateSandboxes(path)
 	}
 }
@@ -129,14 +144,16 @@ func (p *Pool) outdateSandboxes(path string) {
 // renews its waiting workers, which keep a removed file on the disk.
 func (p *Pool) followReadPaths(ctx context.Context) {
 	var reloaded uint64
-	for Sleep(ctx, sandbox.LookEvery) {
+	var backoff throttle.Backoff
+	for Sleep(ctx, sandbox.LookEvery+backoff.Delay()) {
 		found, err := p.lookAtReadPaths(ctx)
-		if err != nil || found.version == reloaded {
+		if err != nil || found.version == reloaded || found.missing != nil {
 			continue
 		}
-		reloaded = found.version
-		if !p.Config().Settings.PerSession {
-			_ = p.Reload(ctx, ctx.Done(), nil) // The reconciler logs a failed reload.
+		if !p.Config().Settings.PerSession && p.Reload(ctx, ctx.Done(), nil) != nil { // The reconciler logs why.
+			backoff.FailedToStart()
+			continue
 		}
+		reloaded, backoff = found.version, throttle.Backoff{}
 	}
 }

@@ -176,23 +176,24 @@ func (p *Pool) start(ctx context.Context, m *Member, rt *Runtime) (driver.Worker
 	if err != nil {
 		return nil, err
 	}
-	p.checkTargets(ctx, m, worker)
-	return p.checked(ctx, worker)
+	d := worker.Description()
+	refusal := cmp.Or(checkToolNames(d.Tools), p.checkTargets(startCtx, m, d.SandboxTargets))
+	if refusal == nil {
+		return worker, nil
+	}
+	bounded, endStop := context.WithTimeout(context.WithoutCancel(ctx), p.Config().Settings.StopTimeout+KillWait)
+	defer endStop()
+	return nil, errors.Join(refusal, worker.Stop(bounded))
 }
 
-// checked stops a worker whose adapter offers a tool under a reserved name, and fails.
-func (p *Pool) checked(ctx context.Context, worker driver.Worker) (driver.Worker, error) {
-	for _, t := range worker.Description().Tools {
-		if !driver.IsReserved(t.Name) {
-			continue
+// checkToolNames fails for a tool under a reserved name.
+func checkToolNames(tools []driver.Tool) error {
+	for _, t := range tools {
+		if driver.IsReserved(t.Name) {
+			return errdefs.Wrap(errdefs.StartFailed, driver.ReservedToolName(t.Name), "the adapter offers what it may not")
 		}
-		bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.Config().Settings.StopTimeout+KillWait)
-		defer cancel()
-		refusal := errdefs.Wrap(errdefs.StartFailed, driver.ReservedToolName(t.Name), "the adapter offers what it may not")
-		stopErr := worker.Stop(bounded)
-		return nil, errors.Join(refusal, stopErr)
 	}
-	return worker, nil
+	return nil
 }
 
 // batch is the size of a batch of starts, and the delay between two. If the newest worker

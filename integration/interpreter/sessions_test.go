@@ -163,7 +163,7 @@ func TestLinkThatIsSwitchedAndPutBackLeavesNoWorkerWithTheOtherData(t *testing.T
 			return errors.Join(os.Symlink(to, link+".new"), os.Rename(link+".new", link))
 		}
 		write := func(name string) error { return os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644) }
-		if err := errors.Join(write("a"), write("b"), point("a")); err != nil {
+		if err := errors.Join(write("a"), write("b"), os.Mkdir(filepath.Join(dir, "up"), 0o755), point("up/../a")); err != nil {
 			t.Fatal(err)
 		}
 		h := newHost(t, "sandbox_read="+link, "sandbox_namespaces="+namespaces)

@@ -886,12 +886,16 @@ def test_note_names_a_replaced_path_unless_a_readable_folder_has_it(tmp_path):
     assert note.startswith(f"'{paths[1]}' has been replaced")
 
 
-def test_odd_object_that_a_pickle_leaves_out_costs_no_checkpoint():
+@pytest.mark.parametrize("odd", ["space['Bare']()", "np.ones(1).view(Fatal)"])
+def test_odd_object_that_a_pickle_leaves_out_costs_no_checkpoint(odd):
     with notebook() as nb:
-        nb.value("""class Holder:
+        nb.value("""import numpy as np, os
+class Holder:
     def __getstate__(self): return {}
-space = {}; exec("Bare = type('Bare', (), {})", space)
-holder = Holder(); holder.odd = space['Bare'](); del space""")
+class Fatal(np.ndarray):
+    base = property(lambda _: os._exit(1))
+space = {}; exec("Bare = type('Bare', (), {})", space)""")
+        nb.value(f"holder = Holder(); holder.odd = {odd}; del space")
         nb.sleep()
         assert nb.value("vars(holder)") == {}
 
@@ -915,13 +919,15 @@ def test_read_only_arrays_of_any_kind_stay_so():
         nb.value("""import numpy as np
 arrays = [np.ones(2), np.ones(2, object), np.ones(2, 'M8[D]')]
 arrays += [np.ones(2, 'f8,f8').view(np.recarray)]
-arrays += [np.ma.masked_array([1, 2], [0, 1]), np.ones((2, 3, 4)).transpose(1, 0, 2).copy('K')]
+arrays += [np.ma.masked_array([1, 2], [0, 1], hard_mask=True)]
+arrays += [np.ones((2, 3, 4)).transpose(1, 0, 2).copy('K')]
 for a in arrays: a.flags.writeable = False
 before = repr(arrays); masked = np.ma.masked""")
         for _ in range(2):
             nb.sleep()
             assert nb.value("[a.flags.writeable for a in arrays]") == [False] * 6
             assert nb.value("repr(arrays) == before and masked is np.ma.masked")
+            assert nb.value("arrays[4].hardmask")
 
 
 def test_reason_of_a_failure_without_a_message_is_its_class():

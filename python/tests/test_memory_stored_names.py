@@ -41,9 +41,10 @@ OF_INTERPRETER = {
     "losses": {"make_alias": 3, "fill_image": 2},
     "moduleobjects": {"find": 2},
     "objects": {"make_keyed": 2, "make_value": 4, "fill": 2, "fill_items": 2, "fill_with_own": 2},
-    "paths": {"in_folder": 1, "fill_read_only": 2, "map_file": 5, "view_of": 4},
+    "paths": {"in_folder": 1, "map_file": 5, "view_of": 4},
     "polarsframes": {"make_slice": 2, "make_series": 3},
     "reducers": {"namespace": 0, "load_code": 2, "make_function": 2, "make_function_of_module": 3},
+    "views": {"fill_read_only": 2},
 }
 only_linux = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the interpreter")
 

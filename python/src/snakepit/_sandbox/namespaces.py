@@ -118,6 +118,7 @@ class Root:
         self._place = str(place.resolve())
         _mount("tmpfs", self._place, "tmpfs", _NOSUID | _NODEV, "mode=755")
         self._links: dict[str, str] = {}
+        self._passed: set[str] = set()  # folders that a path leaves again with ".."
 
     def add_shared_memory(self, size: int) -> None:
         """Adds a /dev/shm of at most size bytes; with 0 it may take half of the memory."""
@@ -156,6 +157,8 @@ class Root:
         self._links |= {
             f"/dev/{name}": f"/proc/self/{to}" for name, to in _DESCRIPTOR_LINKS.items()
         }
+        for folder in self._passed:
+            Path(self._place + folder).mkdir(parents=True, exist_ok=True)
         for link, target in self._links.items():
             inside = Path(self._place + link)
             if not inside.is_symlink():  # a folder that was added may have it
@@ -174,6 +177,7 @@ class Root:
         while rest and followed < _MAX_LINKS:
             name = rest.pop()
             if name == "..":
+                self._passed.add(real)
                 real = real.rpartition("/")[0]
             elif name not in {"", "."}:
                 try:

@@ -47,6 +47,8 @@ if TYPE_CHECKING:
 
 # An import may take so many times as long as another step.
 _IMPORT_STALLS: Final = 3
+# The step after the pickle. Those of the variables count from 1.
+_SEARCH: Final = -1
 _GIVEN_UP: Final = "too many variables crash or hang when they are loaded"
 _WITHOUT_EXTRAS: Final = (
     "Objects of these variables lack the attributes and callbacks that cells have set on them, "
@@ -65,8 +67,8 @@ _UNSHARED: Final = (
     "to one doesn't show in the other: {}."
 )
 _UNMAPPED: Final = (
-    "These have used a mapping and are copies now, so no write passes between them and a file. "
-    "Map it again if you need that: {}."
+    "These have used a mapping and are copies now. If writes are to pass between one of them and a "
+    "file, map that again: {}."
 )
 _SETTINGS: Final = (
     "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
@@ -108,16 +110,24 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
             reasons = _unpicklable(dump, items, blame, news)
             items = {name: value for name, value in items.items() if name not in reasons}
             packed = _dumped(dump, items, blame)
-    news.add(_not_kept(reasons))
-    if files := losses.files_with_lost_frames():
-        news.add(News(explanations=[_ONE_FRAME.format(_listed(files))]))
-    unshared = sharing.find(items)
-    news.add(_told((_UNSHARED, unshared.from_others), (_UNMAPPED, unshared.from_files)))
+        news.add(_not_kept(reasons))
+        if blame.begin(_SEARCH):
+            news.add(_of_losses(items))
     if "duckdb" in workspace.imports:
         news.add(News(explanations=[_DEFAULT_CONNECTION]))
     names = [cut(name, 256) for name in items]
     packed.header = msgspec.msgpack.encode(_Header(news, names, workspace.surroundings()))
     return packed
+
+
+def _of_losses(items: dict[str, Any]) -> News:
+    """Names what the variables' pickle lacks. Their own code may run."""
+    unshared = sharing.find(items)
+    return _told(
+        (_ONE_FRAME, losses.files_with_lost_frames()),
+        (_UNSHARED, unshared.from_others),
+        (_UNMAPPED, unshared.from_files),
+    )
 
 
 def _unpicklable(

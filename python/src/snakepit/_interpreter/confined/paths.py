@@ -63,12 +63,6 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
     return view_of, (whole, kind, layout_of_view, value.flags.writeable)
 
 
-def fill_read_only(array: Any, state: tuple[Any, ...]) -> None:
-    """Sets the content of the copy of an array that can't be written."""
-    array.__setstate__(state)
-    array.flags.writeable = False
-
-
 def map_file(
     name: str | Path,
     size: int,

@@ -18,10 +18,9 @@ from snakepit._interpreter.confined.imported import class_of
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-# So many objects are looked at for each variable.
+# So many objects are looked at for each variable, and so many in all, of which no scalar is one.
 _MAX_OBJECTS: Final = 1000
-# The search ends after so many arrays, since each takes longer than its pickle.
-_MAX_SPANS: Final = 5000
+_MAX_IN_ALL: Final = 10_000
 _SCALARS: Final = frozenset(map(id, (int, float, str, bytes, bool, type(None))))
 # No code of a subclass runs in these.
 _CONTAINERS: Final[dict[type, Callable[[Any], Iterable[Any]]]] = {
@@ -57,7 +56,7 @@ class Unshared:
 
 def find(items: dict[str, Any]) -> Unshared:
     """Is called after the pickle of the variables."""
-    spans, images = _search(items)
+    spans, images = _search(items) if "numpy" in sys.modules else ([], [])
     largest = max((span.end - span.start for span, _ in spans if span.is_writable), default=-1)
     from_others = {name for pixels, name in images if pixels <= largest}
     for group in _overlapping(spans):
@@ -72,40 +71,44 @@ def _search(items: dict[str, Any]) -> tuple[list[tuple[_Span, str]], list[tuple[
     """Gives the spans, and the pixels of each image over a buffer, with their variables' names."""
     spans: list[tuple[_Span, str]] = []
     images: list[tuple[int, str]] = []
-    for name, value in items.items():
-        if len(spans) >= _MAX_SPANS:
-            break
-        with contextlib.suppress(BaseException):  # an odd class mustn't cost the checkpoint
-            for found in _objects_in(value):
-                with contextlib.suppress(Exception):  # as for a tensor that isn't in memory
-                    spans += [(span, name) for span in _spans_of(found) if span.start < span.end]
-                    if _is_image_over_buffer(found):
-                        images.append((found.width * found.height, name))
+    for found, name in itertools.islice(_objects_of(items), _MAX_IN_ALL):
+        with contextlib.suppress(BaseException):  # as for a tensor that isn't in memory
+            spans += [(span, name) for span in _spans_of(found) if span.start < span.end]
+            if _is_image_over_buffer(found):
+                images.append((found.width * found.height, name))
     return spans, images
 
 
+def _objects_of(items: dict[str, Any]) -> Iterator[tuple[Any, str]]:
+    """Gives the variables first, so that no long list hides one of them."""
+    yield from ((value, name) for name, value in items.items() if id(type(value)) not in _SCALARS)
+    for name, value in items.items():
+        with contextlib.suppress(Exception):  # an odd class mustn't cost the checkpoint
+            yield from ((found, name) for found in _objects_in(value))
+
+
 def _objects_in(value: Any) -> Iterator[Any]:
-    """Searches containers and the objects of cells' classes, breadth first. Skips scalars."""
-    levels: collections.deque[Iterable[Any]] = collections.deque([[value]])
+    """Searches breadth first, and skips scalars."""
+    levels = collections.deque([_parts_of(value)])
     left = _MAX_OBJECTS
     while levels and left:
         level = list(itertools.islice(levels.popleft(), left))
         left -= len(level)
         for found in (found for found in level if id(type(found)) not in _SCALARS):
-            kind = type(found)
-            container = next((base for base in _CONTAINERS if issubclass(kind, base)), None)
-            if container is not None:
-                levels.append(_CONTAINERS[container](found))
-                continue
             yield found
-            if kind is types.SimpleNamespace or objects.is_own(kind):
-                levels.append(gc.get_referents(found))
+            levels.append(_parts_of(found))
+
+
+def _parts_of(value: Any) -> Iterable[Any]:
+    kind = type(value)
+    for container, parts in _CONTAINERS.items():
+        if issubclass(kind, container):
+            return parts(value)
+    return gc.get_referents(value) if kind is types.SimpleNamespace or objects.is_own(kind) else ()
 
 
 def _spans_of(value: Any) -> list[_Span]:
-    kind, numpy = type(value), sys.modules.get("numpy")
-    if numpy is None:
-        return []
+    kind, numpy = type(value), sys.modules["numpy"]
     if issubclass(kind, numpy.ndarray):
         return _spans_of_array(value)
     if issubclass(kind, numpy.void) and value.base is not None:  # asarray would copy any other

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import attributes, objects, paths
 from snakepit._interpreter.confined.imported import class_of
-from snakepit._sessions.memory import tables
+from snakepit._sessions.memory import picklers, tables
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -60,10 +60,19 @@ def _reduce_read_only(array: Any) -> tuple[Any, ...] | None:
     """Keeps the flag, which numpy's own pickle has only for plain, contiguous arrays of numbers."""
     if type(array).__module__.partition(".")[0] != "numpy" or array.flags.writeable:
         return None
-    match array.__reduce_ex__(5):
+    match picklers.reducer_of(type(array))(array):
         case (make, arguments, state):
-            return make, arguments, state, None, None, paths.fill_read_only
+            return make, arguments, (state, None), None, None, fill_read_only
+        case (make, arguments, state, None, None, fill):
+            return make, arguments, (state, fill), None, None, fill_read_only
     return None
+
+
+def fill_read_only(array: Any, parts: tuple[Any, Any]) -> None:
+    """Sets the content of an array that can't be written. Checkpoints name this function."""
+    state, fill = parts
+    (fill or type(array).__setstate__)(array, state)
+    array.flags.writeable = False
 
 
 def _reduce_frame(frame: Any) -> Any:
