@@ -48,7 +48,9 @@ func (d *dataLink) pool(start time.Duration) func(*host.Config, *hosttest.Launch
 		c.Pools[0].Settings.PerSession, c.Pools[0].Spares = true, 2
 		c.Pools[0].Settings.Sandbox = sandbox.Policy{Read: []string{d.path}}.String()
 		l.OnLaunch = func(_ context.Context, spec host.Spec, _ int) error {
-			d.bound.Store(spec.Worker, d.version.Load())
+			target, _ := os.Readlink(d.path) // A missing link counts as version 0.
+			version, _ := strconv.ParseInt(filepath.Base(target), 10, 64)
+			d.bound.Store(spec.Worker, version)
 			time.Sleep(start)
 			return nil
 		}
@@ -240,7 +242,7 @@ func TestWorkerThatNeverHasThePresentTargetsFailsToStart(t *testing.T) {
 	})
 }
 
-func TestReloadForAReplacedPathIsRepeatedUntilItSucceeds(t *testing.T) {
+func TestSharedWorkersFollowAReplacedPathDespiteAFailedStartAndALongCall(t *testing.T) {
 	d := newDataLink(t)
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		d.pool(50*time.Millisecond)(c, l)
@@ -255,12 +257,40 @@ func TestReloadForAReplacedPathIsRepeatedUntilItSucceeds(t *testing.T) {
 	}
 	inBubble(t, change, func(r *rig) {
 		time.Sleep(time.Minute)
-		d.switchOn()
-		time.Sleep(time.Minute)
-		for _, w := range r.launcher.Live() {
-			if d.versionOf(w.Spec.Worker) != 2 {
-				r.Errorf("worker %s serves the old data", w.Spec.Worker)
+		long := r.open(host.Request{Tool: "stuck"})
+		defer long.Close()
+		for range 2 {
+			d.switchOn()
+			time.Sleep(10 * time.Second)
+			for _, w := range r.launcher.Live() {
+				if w.Spec.Worker != long.Worker() && d.versionOf(w.Spec.Worker) != d.version.Load() {
+					r.Errorf("worker %s serves the old data", w.Spec.Worker)
+				}
 			}
+		}
+	})
+}
+
+func TestCallWaitsForNoBackoffOnceAMissingPathIsBack(t *testing.T) {
+	const start = 50 * time.Millisecond
+	d := newDataLink(t)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.pool(start)(c, l)
+		c.Pools[0].Size, c.Pools[0].Spares = 1, 0
+		c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: -1}
+	}
+	inBubble(t, change, func(r *rig) {
+		r.ready()
+		if err := os.Rename(d.path, d.path+".away"); err != nil {
+			r.Fatal(err)
+		}
+		r.launcher.Live()[0].Crash()
+		time.Sleep(10 * time.Minute)
+		if err := os.Rename(d.path+".away", d.path); err != nil {
+			r.Fatal(err)
+		}
+		if took := timed(func() { r.ranOn(host.Request{}) }); took > 2*start {
+			r.Errorf("the call has waited for %s", took)
 		}
 	})
 }

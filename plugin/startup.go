@@ -354,7 +354,7 @@ func (s *startup) timedOut(ctx context.Context) *errdefs.Error {
 
 // hint returns the adapter's advice that matches the worker's last lines or the error's message.
 func (s *startup) hint(e *errdefs.Error) string {
-	said := append(s.proc.log.last(), e.Message)
+	said := append(slices.DeleteFunc(s.proc.log.last(), s.echoesCommand), e.Message)
 	for _, h := range s.spec.Command.Hints {
 		for _, line := range said {
 			if strings.Contains(line, h.Match) {
@@ -363,6 +363,12 @@ func (s *startup) hint(e *errdefs.Error) string {
 		}
 	}
 	return ""
+}
+
+// echoesCommand reports whether a line only repeats an argument. From Python 3.13 on, a traceback shows the program
+// of -c, and with it the messages that it has for other faults.
+func (s *startup) echoesCommand(line string) bool {
+	return slices.Contains(s.spec.Command.Args, strings.TrimSpace(line))
 }
 
 func isClosed(c <-chan struct{}) bool {

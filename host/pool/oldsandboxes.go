@@ -40,7 +40,8 @@ func (p *Pool) popEarlier(m *Member) *waiter {
 	return oldest.Value
 }
 
-// renewSandboxes has the readable paths followed, and retires the waiting workers with old sandboxes.
+// renewSandboxes has the readable paths followed, and retires the seats with old sandboxes that serve no call. Shared
+// workers are recycled instead.
 func (rec *reconciler) renewSandboxes(ctx context.Context, now time.Time, next *alarm) {
 	if rec.pool.Config().Settings.Sandbox == "" {
 		return
@@ -49,7 +50,7 @@ func (rec *reconciler) renewSandboxes(ctx context.Context, now time.Time, next *
 		rec.followsReadPaths = true
 		rec.group.Go(func() error { rec.pool.followReadPaths(ctx); return nil })
 	}
-	for _, s := range rec.seatsToRenew(now, next) {
+	for _, s := range append(rec.seatsToRenew(now, next), rec.otherOldSeats()...) {
 		if !rec.isBeingReplaced(s) {
 			rec.retireSeat(s, drainBound)
 		}
@@ -72,6 +73,25 @@ func (rec *reconciler) seatsToRenew(now time.Time, next *alarm) []*seat {
 		if rested := s.member.age.since.Add(sandboxRest); now.Before(rested) {
 			next.before(rested)
 			return nil
+		}
+	}
+	return old
+}
+
+// otherOldSeats lists the adopted workers with old sandboxes. While a call waits, it also lists the seats whose
+// start has failed with the old paths, so that a new seat tries at once.
+func (rec *reconciler) otherOldSeats() (old []*seat) {
+	p := rec.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range slices.Concat(rec.adopted, rec.seats) {
+		m := s.member
+		if m == nil || m.exclusive || m.retiring || !m.hasOldSandbox() {
+			continue
+		}
+		hasFailed := m.state == WorkerDead && s.fault != nil && p.startErr != nil
+		if (s.adopted && m.state == WorkerReady) || (hasFailed && p.arrivals.Head != nil) {
+			old = append(old, s)
 		}
 	}
 	return old

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/throttle"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -69,11 +68,12 @@ func (p *Pool) serveLooks(ctx context.Context) {
 func (p *Pool) lookAfter(last look) look {
 	targets, missing := last.targets.Look(p.Config().Settings.Sandbox)
 	if missing != nil && last.missing == nil {
-		p.log.Warn("a path of sandbox_read is gone: no worker can start, and the present ones may read its old content", "error", missing)
+		p.log.Error("a path of sandbox_read is gone: no worker can start, and the present ones may read its old content", "error", missing)
 	}
 	p.readPaths.isMissing.Store(missing != nil)
-	if path := last.targets.Replaced(targets); path != "" {
-		p.outdateSandboxes(path)
+	// A path that is back counts as replaced, which ends the backoff of the starts that have failed without it.
+	if last.targets.Replaced(targets) != "" || (missing == nil && last.missing != nil) {
+		p.outdateSandboxes()
 	}
 	return look{targets: targets, missing: missing, version: p.readPaths.version.Load()}
 }
@@ -122,13 +122,13 @@ func (p *Pool) checkTargets(ctx context.Context, m *Member, bound sandbox.Target
 // checkInheritedTargets notices a replacement that no host has seen, since it came between two.
 func (p *Pool) checkInheritedTargets(ctx context.Context, m *Member, bound sandbox.Targets) {
 	found, err := p.lookAtReadPaths(ctx)
-	if path := found.targets.Replaced(bound); err == nil && path != "" && !m.hasOldSandbox() {
-		p.outdateSandboxes(path)
+	if err == nil && found.targets.Replaced(bound) != "" && !m.hasOldSandbox() {
+		p.outdateSandboxes()
 	}
 }
 
-func (p *Pool) outdateSandboxes(path string) {
-	p.log.Info("a path of sandbox_read was replaced, so the pool gets new workers", "path", path)
+func (p *Pool) outdateSandboxes() {
+	p.log.Info("a path of sandbox_read was replaced, so the pool gets new workers")
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.readPaths.version.Add(1)
@@ -140,20 +140,9 @@ func (p *Pool) outdateSandboxes(path string) {
 	p.wakeReconciler()
 }
 
-// followReadPaths looks at the paths until ctx ends, and reloads a pool whose workers are shared. Any other pool
-// renews its waiting workers, which keep a removed file on the disk.
+// followReadPaths looks at the paths until ctx ends, also while no call comes. An old sandbox keeps a removed file on the disk.
 func (p *Pool) followReadPaths(ctx context.Context) {
-	var reloaded uint64
-	var backoff throttle.Backoff
-	for Sleep(ctx, sandbox.LookEvery+backoff.Delay()) {
-		found, err := p.lookAtReadPaths(ctx)
-		if err != nil || found.version == reloaded || found.missing != nil {
-			continue
-		}
-		if !p.Config().Settings.PerSession && p.Reload(ctx, ctx.Done(), nil) != nil { // The reconciler logs why.
-			backoff.FailedToStart()
-			continue
-		}
-		reloaded, backoff = found.version, throttle.Backoff{}
+	for Sleep(ctx, sandbox.LookEvery) {
+		_, _ = p.lookAtReadPaths(ctx) // It fails only when the pool ends.
 	}
 }

@@ -67,7 +67,7 @@ func (m *Member) setAge(r Recycle) {
 // recycle begins to replace the workers that are due.
 func (rec *reconciler) recycle(ctx context.Context, now time.Time, next *alarm) {
 	r := rec.pool.Config().Recycle
-	if r.MaxAge <= 0 && r.MaxCalls <= 0 && r.MaxMemory <= 0 {
+	if r.MaxAge <= 0 && r.MaxCalls <= 0 && r.MaxMemory <= 0 && rec.pool.readPaths.version.Load() == 0 {
 		return
 	}
 	rec.readMemory(r, now, next)
@@ -120,6 +120,8 @@ func (m *Member) recycleCause(r Recycle, now time.Time, next *alarm) (why Recycl
 	switch {
 	case m.age.memoryExceeded:
 		return RecycleMemory, r.MemoryGrace
+	case !m.exclusive && m.hasOldSandbox():
+		return RecycleReload, drainBound
 	case (old || m.age.callsExceeded) && spared:
 		next.before(now.Add(pinnedEvery))
 		return "", 0

@@ -4,6 +4,7 @@ import mmap
 import os
 import shutil
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -884,6 +885,44 @@ def test_note_names_a_replaced_path_unless_a_readable_folder_has_it(tmp_path):
     (note,) = result.notes
     assert result.data == "new"
     assert note.startswith(f"'{paths[1]}' has been replaced")
+
+
+def test_cell_is_told_of_a_path_that_is_replaced_while_it_runs(tmp_path):
+    os.mkfifo(tmp_path / "gate")
+    (tmp_path / "data").mkdir()
+
+    def replace():
+        with (tmp_path / "gate").open("w"):
+            (tmp_path / "data").rename(tmp_path / "old")
+
+    with notebook(LANDLOCK | {"read": [str(tmp_path / "gate"), str(tmp_path / "data")]}) as nb:
+        operator = threading.Thread(target=replace, daemon=True)
+        operator.start()
+        (note,) = nb.run(f"open('{tmp_path}/gate').read()").notes
+        operator.join()
+    assert note.startswith(f"'{tmp_path}/data' has been replaced")
+
+
+@pytest.mark.parametrize("is_saved_first", [True, False])
+def test_note_tells_of_a_working_folder_that_is_gone(tmp_path, is_saved_first):
+    (tmp_path / "jan").mkdir()
+    with notebook(LANDLOCK | {"read": [str(tmp_path)]}) as nb:
+        nb.value(f"import os; os.chdir('{tmp_path}/jan')")
+        nb.sleep()
+        assert "working folder" not in " ".join(nb.run("1").notes)
+        steps = [nb.save, (tmp_path / "jan").rmdir]
+        for step in steps if is_saved_first else steps[::-1]:
+            step()
+        nb.load()
+        assert "former working folder is gone" in " ".join(nb.run("1").notes)
+
+
+def test_note_names_the_modules_from_an_added_folder(tmp_path):
+    (tmp_path / "shared.py").write_text("x = 1")
+    with notebook(LANDLOCK | {"read": [str(tmp_path)]}) as nb:
+        nb.value(f"import sys; sys.path.append('{tmp_path}/'); import shared, wave")
+        nb.sleep()
+        assert any(note.endswith("files are now: shared.") for note in nb.run("1").notes)
 
 
 @pytest.mark.parametrize("odd", ["space['Bare']()", "np.ones(1).view(Fatal)"])

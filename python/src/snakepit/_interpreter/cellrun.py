@@ -11,7 +11,7 @@ import msgspec
 from snakepit import errors
 from snakepit._api.file import File
 from snakepit._api.tool import NAME, RESERVED
-from snakepit._interpreter import messages, notes
+from snakepit._interpreter import messages, notes, readpaths
 from snakepit._interpreter.exchange import KernelGoneError
 from snakepit._interpreter.plain import NotPlainError, cut, plain
 from snakepit._interpreter.results import CellError, FileEntry, Result, State
@@ -46,7 +46,6 @@ class CellRun:
         self.fault = ""
         """Why the worker has given the kernel up, if it has."""
         self.files: list[FileEntry] = []
-        self.replaced_paths: list[str] = []
         self._call = call
         self._outputs = outputs
         self._timeout = timeout
@@ -217,7 +216,7 @@ class CellRun:
             found.append(notes.ROLLED_BACK)
         if self.lacks_standby:
             found.append(notes.NO_STANDBY)
-        found += [notes.REPLACED_PATH.format(repr(path)) for path in self.replaced_paths]
+        found += [notes.REPLACED_PATH.format(repr(path)) for path in readpaths.replaced()]
         if self.number == 1 and self.error is not None and self.error.type == "NameError":
             found.append(notes.NEW_SESSION if self._call.request.session else notes.NO_SESSION)
         return found

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 import msgspec
 
 from snakepit import errors
-from snakepit._interpreter import delivery, messages, notes, readpaths
+from snakepit._interpreter import delivery, messages, notes
 from snakepit._interpreter.cellrun import CellRun
 from snakepit._interpreter.exchange import TICK, KernelGoneError
 from snakepit._interpreter.lineage import PATIENCE, Lineage
@@ -61,7 +61,6 @@ class Session:
     def run(self, call: Call, code: str, timeout: float | None, *, console: bool) -> Encoded:
         """Runs a cell, and gives its result. A cell that gives none is undone."""
         cell = CellRun(call, self._kernels.outputs, timeout)
-        cell.replaced_paths = readpaths.replaced()
         request = cell.request(code, console=console)
         result = self._serve(call, partial(self._run_cell, call, cell, request))
         if result is not None:

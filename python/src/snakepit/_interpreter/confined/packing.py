@@ -10,8 +10,10 @@ import gc
 import importlib
 import inspect
 import pickle
+import sys
 from dataclasses import dataclass, field
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -61,6 +63,13 @@ _CHANGED_FILES: Final = (
 )
 _OUTSIDE_FILES: Final = (
     "Arrays map these files again and show what they have now, since no checkpoint has them: {}."
+)
+_OUTSIDE_MODULES: Final = (
+    "These modules from outside the session's folder have run again, as their files are now: {}."
+)
+_WORKING_FOLDER: Final = (
+    "The former working folder is gone or out of reach, so relative paths now begin in the "
+    "session's folder."
 )
 _UNSHARED: Final = (
     "These may have shared memory with another array, frame or image. That has ended, so a write "
@@ -191,7 +200,8 @@ def unpack(
 ) -> News:
     """Fills an empty workspace, and gives the news of the checkpoint and of this step."""
     header = msgspec.msgpack.decode(packed.header, type=_Header)
-    workspace.adopt(header.surroundings)
+    if not workspace.adopt(header.surroundings):
+        header.news.add(News(explanations=[_WORKING_FOLDER]))
     items: dict[str, Any] = {}
     reasons: dict[str, str] = {}
     if not gives_up:
@@ -204,6 +214,7 @@ def unpack(
     missing = [name for name in header.names if name not in loaded]
     header.news.add(_not_kept({name: reasons.get(name, _GIVEN_UP) for name in missing}))
     header.news.add(_of_outside_files(paths.take_outside_files()))
+    header.news.add(_told((_OUTSIDE_MODULES, _outside_modules(header.surroundings))))
     header.news.add(_of_modules(items))
     header.news.add(_of_settings(items))
     if header.surroundings.folder != str(workspace.folder):
@@ -260,6 +271,13 @@ def _of_outside_files(files: dict[str, bool]) -> News:
 def _told(*texts: tuple[str, list[str]]) -> News:
     """Fills in each text that has names."""
     return News(explanations=[text.format(_listed(names)) for text, names in texts if names])
+
+
+def _outside_modules(found: Surroundings) -> list[str]:
+    """Gives those from the folders outside the session's that cells have added to sys.path."""
+    outside = {Path(path) for path in found.paths if path.startswith("/")}
+    names = [name for name, home in found.homes.items() if Path(home.folder) in outside]
+    return [name for name in names if "." not in name and name in sys.modules]
 
 
 def _of_modules(items: dict[str, Any]) -> News:

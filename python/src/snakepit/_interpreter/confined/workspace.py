@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 
 # The sources of the newest cells that define functions are kept for tracebacks; in characters.
 _MAX_SOURCES: Final = 1 << 20
+REMOVED_FOLDER: Final = "/dev/null/removed"
+"""Stands for a working folder that has no path any more. Nothing can have this one."""
 _OF_MODULE: Final = ("__name__", "__doc__", "__package__", "__loader__", "__spec__", "__builtins__")
 _NOT_VARIABLES: Final = frozenset({*_OF_MODULE, "__warningregistry__"})
 _SHORT: Final = (type(None), bool, int, float, complex, str, bytes, range)
@@ -127,7 +129,7 @@ class Workspace:
         try:
             cwd = self._relative(str(Path.cwd()))
         except OSError:  # it's removed
-            cwd = "."
+            cwd = REMOVED_FOLDER
         texts, places = list(added.values()), list(added)
         found = Surroundings(
             self.cells, self._sources, imports, texts, cwd, str(self.folder), self.futures, places
@@ -142,16 +144,23 @@ class Workspace:
         }
         return homes.Finder(absolute, self._installed, before_own)
 
-    def adopt(self, found: Surroundings) -> None:
-        """Takes a checkpoint's surroundings. The caller imports its modules."""
+    def adopt(self, found: Surroundings) -> bool:
+        """Takes a checkpoint's surroundings. The caller imports its modules.
+
+        Returns:
+            Whether it has entered the checkpoint's working folder.
+        """
         self.cells, self.futures = found.cells, found.futures
         self.imports = dict.fromkeys(found.imports)
         for name, source in found.sources.items():
             self.add_source(name, source)
         for place, path in zip(found.places or itertools.count(), found.paths, strict=False):
             sys.path.insert(place, str(self.folder / path))
-        with contextlib.suppress(OSError):
+        try:
             os.chdir(self.folder / found.cwd)
+        except OSError:
+            return False
+        return True
 
     def _relative(self, path: str) -> str:
         is_inside = Path(path).is_relative_to(self.folder)
