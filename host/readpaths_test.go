@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -84,6 +85,7 @@ func TestWaitingWorkersAreReplacedWithAReadablePathAndSessionsKeepTheirs(t *test
 			r.Fatal(err)
 		}
 		time.Sleep(time.Minute)
+		r.fails(host.Request{Tool: "echo", Session: "ann"}, errdefs.Conflict)
 		if r.launcher.Launches() != launches || r.ranOn(host.Request{Session: "ann"}) != ann {
 			r.Error("workers were replaced for a path that is missing")
 		}
@@ -91,8 +93,13 @@ func TestWaitingWorkersAreReplacedWithAReadablePathAndSessionsKeepTheirs(t *test
 			r.Errorf("the missing path isn't named: %s", e.Message)
 		}
 		r.wantReason(r.CheckPool(r.Context(), "ml"), errdefs.NoWorkers)
+		d.switchOn()
+		r.ranOn(host.Request{})
+		if err := os.Remove(d.path); err != nil {
+			r.Fatal(err)
+		}
 		time.AfterFunc(time.Second, d.switchOn)
-		if got := d.versionOf(r.ranOn(host.Request{Session: "bob"})); got != 3 {
+		if got := d.versionOf(r.ranOn(host.Request{Session: "bob"})); got != 4 {
 			r.Errorf("a call that has waited for the path got version %d", got)
 		}
 	})
@@ -271,26 +278,74 @@ func TestSharedWorkersFollowAReplacedPathDespiteAFailedStartAndALongCall(t *test
 	})
 }
 
-func TestCallWaitsForNoBackoffOnceAMissingPathIsBack(t *testing.T) {
-	const start = 50 * time.Millisecond
+func TestPathThatIsBackEndsTheBackoffAndCostsNoWorker(t *testing.T) {
+	t.Parallel()
+	for _, perSession := range []bool{true, false} {
+		d := newDataLink(t)
+		change := func(c *host.Config, l *hosttest.Launcher) {
+			d.pool(50*time.Millisecond)(c, l)
+			c.Pools[0].Settings.PerSession, c.Pools[0].Spares = perSession, 0
+			c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: -1}
+		}
+		inBubbleNow(t, change, func(r *rig) {
+			time.Sleep(time.Minute)
+			if err := os.Rename(d.path, d.path+".away"); err != nil {
+				r.Fatal(err)
+			}
+			workers := r.launcher.Live()
+			workers[0].Crash()
+			time.Sleep(10 * time.Minute)
+			if err := os.Rename(d.path+".away", d.path); err != nil {
+				r.Fatal(err)
+			}
+			time.Sleep(3 * sandbox.LookEvery / 2)
+			if live := r.launcher.Live(); len(live) != 2 || !slices.Contains(live, workers[1]) {
+				r.Errorf("per session %t: %d workers live, or the sound one was replaced", perSession, len(live))
+			}
+		})
+	}
+}
+
+func TestSessionIsToldOnceThatItsSandboxHasLostAPath(t *testing.T) {
+	t.Parallel()
+	for _, lose := range []func(*dataLink){(*dataLink).switchOn, func(d *dataLink) { _ = os.Remove(d.path) }} {
+		d := newDataLink(t)
+		change := func(c *host.Config, l *hosttest.Launcher) {
+			d.pool(50*time.Millisecond)(c, l)
+			c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: -1}
+		}
+		inBubbleNow(t, change, func(r *rig) {
+			ann := host.Request{Tool: "echo", Session: "ann"}
+			worker := r.ranOn(ann)
+			r.must(ann)
+			lose(d)
+			time.Sleep(time.Minute)
+			r.wantRan(r.fails(ann, errdefs.Conflict), false)
+			if r.ranOn(ann) != worker {
+				r.Error("the session has lost its worker")
+			}
+		})
+	}
+}
+
+func TestSharedWorkersServeNoCallWhileAPathStaysMissing(t *testing.T) {
 	d := newDataLink(t)
 	change := func(c *host.Config, l *hosttest.Launcher) {
-		d.pool(start)(c, l)
-		c.Pools[0].Size, c.Pools[0].Spares = 1, 0
-		c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: -1}
+		d.pool(50*time.Millisecond)(c, l)
+		c.Pools[0].Settings.PerSession = false
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		if err := os.Rename(d.path, d.path+".away"); err != nil {
+		if err := os.Remove(d.path); err != nil {
 			r.Fatal(err)
 		}
-		r.launcher.Live()[0].Crash()
-		time.Sleep(10 * time.Minute)
-		if err := os.Rename(d.path+".away", d.path); err != nil {
-			r.Fatal(err)
+		time.Sleep(time.Minute)
+		r.fails(host.Request{Tool: "echo"}, errdefs.NoWorkers)
+		if said := r.Status().Pools[0].LastStartError; !strings.Contains(said, d.path) {
+			r.Errorf("status says %q", said)
 		}
-		if took := timed(func() { r.ranOn(host.Request{}) }); took > 2*start {
-			r.Errorf("the call has waited for %s", took)
-		}
+		d.switchOn()
+		time.Sleep(2 * sandbox.LookEvery)
+		r.must(host.Request{Tool: "echo"})
 	})
 }

@@ -60,10 +60,10 @@ type waiter struct {
 // call's turn has come, and takes the slot that gets free.
 //
 // It fails with queue_full, queue_timeout, no_workers, worker_busy,
-// session_worker_unavailable, session_moved, fenced, call_cycle, draining or the error of ctx.
+// session_worker_unavailable, session_moved, fenced, call_cycle, conflict, draining or the error of ctx.
 func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, error) {
-	if p.sandboxesSessions() && at.takesOtherWorker() && !p.Alive(at.Home) {
-		if err := p.awaitReadPaths(ctx); err != nil {
+	if p.Config().Settings.Sandbox != "" {
+		if err := p.checkReadPaths(ctx, at, t); err != nil {
 			return nil, err
 		}
 	}

@@ -40,8 +40,8 @@ func (p *Pool) popEarlier(m *Member) *waiter {
 	return oldest.Value
 }
 
-// renewSandboxes has the readable paths followed, and retires the seats with old sandboxes that serve no call. Shared
-// workers are recycled instead.
+// renewSandboxes has the readable paths followed, and retires the seats that a change of them has outdated.
+// recycle replaces the pool's own shared workers instead, since those must serve until their successors do.
 func (rec *reconciler) renewSandboxes(ctx context.Context, now time.Time, next *alarm) {
 	if rec.pool.Config().Settings.Sandbox == "" {
 		return
@@ -50,7 +50,7 @@ func (rec *reconciler) renewSandboxes(ctx context.Context, now time.Time, next *
 		rec.followsReadPaths = true
 		rec.group.Go(func() error { rec.pool.followReadPaths(ctx); return nil })
 	}
-	for _, s := range append(rec.seatsToRenew(now, next), rec.otherOldSeats()...) {
+	for _, s := range slices.Concat(rec.seatsToRenew(now, next), rec.seatsToRetry(), rec.oldAdopted()) {
 		if !rec.isBeingReplaced(s) {
 			rec.retireSeat(s, drainBound)
 		}
@@ -78,21 +78,29 @@ func (rec *reconciler) seatsToRenew(now time.Time, next *alarm) []*seat {
 	return old
 }
 
-// otherOldSeats lists the adopted workers with old sandboxes. While a call waits, it also lists the seats whose
-// start has failed with the old paths, so that a new seat tries at once.
-func (rec *reconciler) otherOldSeats() (old []*seat) {
+// seatsToRetry lists the seats that needn't wait out their backoff, since the paths have changed after their failed start.
+// A replacement counts only while a call waits, or it would keep a broken adapter starting.
+func (rec *reconciler) seatsToRetry() []*seat {
 	p := rec.pool
+	if last := p.readPaths.last.Load(); last == nil || last.missing != nil {
+		return nil
+	}
+	return p.seatsWhere(rec.seats, func(m *Member) bool {
+		failedToStart := m.state == WorkerDead && m.age.since.IsZero()
+		return failedToStart && (m.lackedPath.Load() || (m.hasOldSandbox() && p.arrivals.Head != nil))
+	})
+}
+
+// oldAdopted lists the seats of adopted workers that sessions share, and that have old sandboxes.
+func (rec *reconciler) oldAdopted() []*seat {
+	return rec.pool.seatsWhere(rec.adopted, func(m *Member) bool {
+		return m.state == WorkerReady && !m.exclusive && !m.retiring && m.hasOldSandbox()
+	})
+}
+
+// seatsWhere filters seats by their workers, under the pool's mutex.
+func (p *Pool) seatsWhere(seats []*seat, holds func(*Member) bool) []*seat {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, s := range slices.Concat(rec.adopted, rec.seats) {
-		m := s.member
-		if m == nil || m.exclusive || m.retiring || !m.hasOldSandbox() {
-			continue
-		}
-		hasFailed := m.state == WorkerDead && s.fault != nil && p.startErr != nil
-		if (s.adopted && m.state == WorkerReady) || (hasFailed && p.arrivals.Head != nil) {
-			old = append(old, s)
-		}
-	}
-	return old
+	return slices.DeleteFunc(slices.Clone(seats), func(s *seat) bool { return s.member == nil || !holds(s.member) })
 }

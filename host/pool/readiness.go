@@ -84,5 +84,5 @@ func (p *Pool) notStarted(ctx context.Context, s startState, n int) error {
 func (p *Pool) MayServe() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.isClosed() && !p.lacksReadPath() && (p.startErr == nil || p.readyForStrangers() > 0)
+	return !p.isClosed() && p.missingPathError() == nil && (p.startErr == nil || p.readyForStrangers() > 0)
 }

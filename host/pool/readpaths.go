@@ -10,25 +10,20 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// A call that needs a new sandbox looks so often, and so far apart, for a path that is removed and made again.
-const (
-	looksForMissing = 20
-	missingPause    = 100 * time.Millisecond
-)
-
 // readPaths follows the paths that a pool's sandbox may read. A sandbox is bound to what they led to at its start,
 // so the pool renews its workers when one is replaced.
 type readPaths struct {
-	version   atomic.Uint64    // counts the replacements; it changes under the pool's mutex
-	isMissing atomic.Bool      // the last look has found a path that leads nowhere
-	requests  chan chan<- look // to serveLooks
+	version  atomic.Uint64        // counts the replacements; it changes under the pool's mutex
+	last     atomic.Pointer[look] // nil: there has been none
+	requests chan chan<- look     // to serveLooks
 }
 
 // look is what the paths were at one moment.
 type look struct {
-	targets sandbox.Targets
-	missing error // of a path that leads nowhere; nil: there is none
-	version uint64
+	targets      sandbox.Targets
+	missing      error // of a path that leads nowhere; nil: there is none
+	missingSince time.Time
+	version      uint64
 }
 
 // lookAtReadPaths outdates the sandboxes if a path was replaced.
@@ -66,38 +61,22 @@ func (p *Pool) serveLooks(ctx context.Context) {
 }
 
 func (p *Pool) lookAfter(last look) look {
-	targets, missing := last.targets.Look(p.Config().Settings.Sandbox)
-	if missing != nil && last.missing == nil {
-		p.log.Error("a path of sandbox_read is gone: no worker can start, and the present ones may read its old content", "error", missing)
+	now := look{missingSince: last.missingSince}
+	now.targets, now.missing = last.targets.Look(p.Config().Settings.Sandbox)
+	if now.missing != nil && last.missing == nil {
+		p.log.Error("a path of sandbox_read is gone, so no worker can start", "error", now.missing)
+		now.missingSince = time.Now()
 	}
-	p.readPaths.isMissing.Store(missing != nil)
-	// A path that is back counts as replaced, which ends the backoff of the starts that have failed without it.
-	if last.targets.Replaced(targets) != "" || (missing == nil && last.missing != nil) {
-		p.outdateSandboxes()
+	if path := last.targets.Replaced(now.targets); path != "" {
+		p.outdateSandboxes(path)
 	}
-	return look{targets: targets, missing: missing, version: p.readPaths.version.Load()}
+	now.version = p.readPaths.version.Load()
+	p.readPaths.last.Store(&now)
+	if now.missing == nil && last.missing != nil {
+		p.wakeReconciler()
+	}
+	return now
 }
-
-// awaitReadPaths precedes the claim of a worker. It fails with no_workers if a path stays missing.
-func (p *Pool) awaitReadPaths(ctx context.Context) error {
-	for left := looksForMissing; ; left-- {
-		found, err := p.lookAtReadPaths(ctx)
-		if err != nil || found.missing == nil || p.startState().closed { // A closed pool has its own refusal.
-			return err
-		}
-		if left == 0 {
-			e := errdefs.Wrap(errdefs.NoWorkers, found.missing, "pool %s can't make a sandbox, since a path of sandbox_read is gone", p.name)
-			e.Hint = "put it back, or take it out of sandbox_read"
-			return e
-		}
-		if !Sleep(ctx, missingPause) {
-			return errdefs.Ended(ctx, "while pool "+p.name+" waited for a missing path of sandbox_read")
-		}
-	}
-}
-
-// lacksReadPath reports whether awaitReadPaths would probably fail.
-func (p *Pool) lacksReadPath() bool { return p.sandboxesSessions() && p.readPaths.isMissing.Load() }
 
 // checkTargets compares what a started worker has bound with the present paths. It fails if they differ although no
 // look has seen a replacement: a path was switched and put back, or the sandbox can't have it at all. A failed start
@@ -122,13 +101,13 @@ func (p *Pool) checkTargets(ctx context.Context, m *Member, bound sandbox.Target
 // checkInheritedTargets notices a replacement that no host has seen, since it came between two.
 func (p *Pool) checkInheritedTargets(ctx context.Context, m *Member, bound sandbox.Targets) {
 	found, err := p.lookAtReadPaths(ctx)
-	if err == nil && found.targets.Replaced(bound) != "" && !m.hasOldSandbox() {
-		p.outdateSandboxes()
+	if path := found.targets.Replaced(bound); err == nil && path != "" && !m.hasOldSandbox() {
+		p.outdateSandboxes(path)
 	}
 }
 
-func (p *Pool) outdateSandboxes() {
-	p.log.Info("a path of sandbox_read was replaced, so the pool gets new workers")
+func (p *Pool) outdateSandboxes(path string) {
+	p.log.Info("a path of sandbox_read was replaced, so the pool gets new workers", "path", path)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.readPaths.version.Add(1)

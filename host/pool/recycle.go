@@ -114,6 +114,7 @@ func (rec *reconciler) dueForRecycle(r Recycle, now time.Time, next *alarm) (lis
 // would be lost stays until the session has ended, or twice MaxAge is reached.
 //
 // No session keeps a worker that is above MaxMemory. If the machine runs out of memory, all sessions are lost.
+// Nor does a session keep a shared worker with an old sandbox, which would give all callers old data.
 func (m *Member) recycleCause(r Recycle, now time.Time, next *alarm) (why RecycleCause, grace time.Duration) {
 	old := !m.age.ends.IsZero() && !now.Before(m.age.ends)
 	spared := m.pinned() > 0 && (m.age.limit.IsZero() || now.Before(m.age.limit))

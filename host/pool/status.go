@@ -91,8 +91,8 @@ func (p *Pool) Status() Status {
 	s.Ready = p.ready
 	s.Queued = p.waiting
 	s.Replaced = p.replaced
-	if p.startErr != nil {
-		s.LastStartError = p.startErr.Error()
+	if err := cmp.Or(p.missingPathError(), p.startErr); err != nil {
+		s.LastStartError = err.Error()
 	}
 	for _, m := range p.members {
 		m.addTo(&s)

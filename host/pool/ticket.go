@@ -32,12 +32,13 @@ type Ticket struct {
 	held bool // it counts in Pool.waiting, whose mutex guards it
 	// served says that the call has had its turn, but its worker was dead. The call goes to the
 	// front of its flow.
-	served bool
-	away   bool // it would wait for its session's home for ever, and takes another worker
-	isHook bool // it's the host's own
-	isJob  bool // only its deadline ends its wait
-	timer  *time.Timer
-	since  time.Time // when it began to wait without the timer; zero: it didn't
+	served     bool
+	away       bool // it would wait for its session's home for ever, and takes another worker
+	isHook     bool // it's the host's own
+	isReserved bool // its tool is no tool of the adapter
+	isJob      bool // only its deadline ends its wait
+	timer      *time.Timer
+	since      time.Time // when it began to wait without the timer; zero: it didn't
 
 	mayRevoke bool // the call is placed again if a worker gives it back
 	revocable bool // autoPrefetch may give it to a busy worker
@@ -47,16 +48,17 @@ type Ticket struct {
 // NewTicket makes the ticket of a call to p. line names the calls that it's nested in.
 func NewTicket(p *Pool, id string, r driver.Request, line *Lineage) *Ticket {
 	t := &Ticket{
-		pool:     p,
-		flow:     fairqueue.FlowOf(r.Caller, string(r.Session)),
-		class:    fairqueue.ClassOf(int(r.Priority), line != nil),
-		call:     id,
-		caller:   r.Caller,
-		line:     line,
-		isHook:   r.Tool == driver.HookRestore,
-		session:  r.Session,
-		affinity: r.Affinity,
-		isJob:    r.Job == driver.JobStart,
+		pool:       p,
+		flow:       fairqueue.FlowOf(r.Caller, string(r.Session)),
+		class:      fairqueue.ClassOf(int(r.Priority), line != nil),
+		call:       id,
+		caller:     r.Caller,
+		line:       line,
+		isHook:     r.Tool == driver.HookRestore,
+		isReserved: r.Tool == "" || driver.IsReserved(r.Tool),
+		session:    r.Session,
+		affinity:   r.Affinity,
+		isJob:      r.Job == driver.JobStart,
 	}
 	if tracing.Has(r.Metadata) || tracing.HasBaggage(r.Metadata) {
 		t.metadata = new(maps.Clone(r.Metadata)) // a run can outlast its caller, which may then change the map

@@ -118,7 +118,6 @@ class Root:
         self._place = str(place.resolve())
         _mount("tmpfs", self._place, "tmpfs", _NOSUID | _NODEV, "mode=755")
         self._links: dict[str, str] = {}
-        self._passed: set[str] = set()  # folders that a path leaves again with ".."
 
     def add_shared_memory(self, size: int) -> None:
         """Adds a /dev/shm of at most size bytes; with 0 it may take half of the memory."""
@@ -157,8 +156,6 @@ class Root:
         self._links |= {
             f"/dev/{name}": f"/proc/self/{to}" for name, to in _DESCRIPTOR_LINKS.items()
         }
-        for folder in self._passed:
-            Path(self._place + folder).mkdir(parents=True, exist_ok=True)
         for link, target in self._links.items():
             inside = Path(self._place + link)
             if not inside.is_symlink():  # a folder that was added may have it
@@ -172,12 +169,12 @@ class Root:
             _change_mount(path, 0, remove=_READ_ONLY)
 
     def _resolve(self, path: str) -> str:
-        """Gives the real path, and notes the links on the way to it."""
+        """Gives the real path. Notes the links on the way, and makes the folders that it leaves."""
         real, rest, followed = "", path.split("/")[::-1], 0
         while rest and followed < _MAX_LINKS:
             name = rest.pop()
             if name == "..":
-                self._passed.add(real)
+                Path(self._place + real).mkdir(parents=True, exist_ok=True)
                 real = real.rpartition("/")[0]
             elif name not in {"", "."}:
                 try:

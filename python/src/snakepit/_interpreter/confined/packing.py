@@ -75,6 +75,10 @@ _UNSHARED: Final = (
     "These may have shared memory with another array, frame or image. That has ended, so a write "
     "to one doesn't show in the other: {}."
 )
+_NOT_SEARCHED: Final = (
+    "An object's own code has ended the search for shared memory. Arrays, frames and images may be "
+    "copies now that don't see each other's writes, and an opened image has only one frame."
+)
 _UNMAPPED: Final = (
     "These have used a mapping and are copies now. If writes are to pass between one of them and a "
     "file, map that again: {}."
@@ -120,8 +124,7 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
             items = {name: value for name, value in items.items() if name not in reasons}
             packed = _dumped(dump, items, blame)
         news.add(_not_kept(reasons))
-        if blame.begin(_SEARCH):
-            news.add(_of_losses(items))
+        news.add(_of_losses(items) if blame.begin(_SEARCH) else News(explanations=[_NOT_SEARCHED]))
     if "duckdb" in workspace.imports:
         news.add(News(explanations=[_DEFAULT_CONNECTION]))
     names = [cut(name, 256) for name in items]
