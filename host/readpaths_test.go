@@ -306,7 +306,7 @@ func TestPathThatIsBackEndsTheBackoffAndCostsNoWorker(t *testing.T) {
 	}
 }
 
-func TestSessionIsToldOnceThatItsSandboxHasLostAPath(t *testing.T) {
+func TestSessionIsToldOnceOfEachLossOfAPath(t *testing.T) {
 	t.Parallel()
 	for _, lose := range []func(*dataLink){(*dataLink).switchOn, func(d *dataLink) { _ = os.Remove(d.path) }} {
 		d := newDataLink(t)
@@ -324,6 +324,10 @@ func TestSessionIsToldOnceThatItsSandboxHasLostAPath(t *testing.T) {
 			if r.ranOn(ann) != worker {
 				r.Error("the session has lost its worker")
 			}
+			d.switchOn()
+			time.Sleep(time.Minute)
+			r.fails(ann, errdefs.Conflict)
+			r.must(ann)
 		})
 	}
 }
@@ -331,7 +335,7 @@ func TestSessionIsToldOnceThatItsSandboxHasLostAPath(t *testing.T) {
 func TestSharedWorkersServeNoCallWhileAPathStaysMissing(t *testing.T) {
 	d := newDataLink(t)
 	change := func(c *host.Config, l *hosttest.Launcher) {
-		d.pool(50*time.Millisecond)(c, l)
+		d.pool(3*time.Second)(c, l)
 		c.Pools[0].Settings.PerSession = false
 	}
 	inBubble(t, change, func(r *rig) {
@@ -346,6 +350,45 @@ func TestSharedWorkersServeNoCallWhileAPathStaysMissing(t *testing.T) {
 		}
 		d.switchOn()
 		time.Sleep(2 * sandbox.LookEvery)
-		r.must(host.Request{Tool: "echo"})
+		r.fails(host.Request{Tool: "echo"}, errdefs.NoWorkers)
+		time.Sleep(10 * time.Second)
+		if got := d.versionOf(r.ranOn(host.Request{})); got != 2 {
+			r.Errorf("the call got version %d", got)
+		}
+	})
+}
+
+func TestSharedWorkersServeNoOldPathWhileNoNewWorkerStarts(t *testing.T) {
+	d := newDataLink(t)
+	var isBroken atomic.Bool
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.pool(3*time.Second)(c, l)
+		c.Pools[0].Settings.PerSession, c.Pools[0].Spares = false, 0
+		start := l.OnLaunch
+		l.OnLaunch = func(ctx context.Context, spec host.Spec, n int) error {
+			if isBroken.Load() {
+				return errors.New("no such module")
+			}
+			return start(ctx, spec, n)
+		}
+	}
+	inBubble(t, change, func(r *rig) {
+		time.Sleep(time.Minute)
+		d.switchOn()
+		time.Sleep(2 * sandbox.LookEvery)
+		r.must(host.Request{Tool: "echo"}) // The replacement is under way.
+		time.Sleep(time.Minute)
+		isBroken.Store(true)
+		d.switchOn()
+		time.Sleep(time.Minute)
+		if e := r.fails(host.Request{Tool: "echo"}, errdefs.NoWorkers); !strings.Contains(e.Message, "no such module") {
+			r.Errorf("the cause isn't named: %s", e.Message)
+		}
+		r.wantReason(r.CheckPool(r.Context(), "ml"), errdefs.NoWorkers)
+		isBroken.Store(false)
+		time.Sleep(time.Minute)
+		if got := d.versionOf(r.ranOn(host.Request{})); got != 3 {
+			r.Errorf("the call got version %d", got)
+		}
 	})
 }

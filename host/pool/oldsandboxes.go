@@ -82,12 +82,13 @@ func (rec *reconciler) seatsToRenew(now time.Time, next *alarm) []*seat {
 // A replacement counts only while a call waits, or it would keep a broken adapter starting.
 func (rec *reconciler) seatsToRetry() []*seat {
 	p := rec.pool
-	if last := p.readPaths.last.Load(); last == nil || last.missing != nil {
+	last := p.readPaths.last.Load()
+	if last == nil || last.missing != nil {
 		return nil
 	}
 	return p.seatsWhere(rec.seats, func(m *Member) bool {
 		failedToStart := m.state == WorkerDead && m.age.since.IsZero()
-		return failedToStart && (m.lackedPath.Load() || (m.hasOldSandbox() && p.arrivals.Head != nil))
+		return failedToStart && (m.launched.Before(last.backSince) || (m.hasOldSandbox() && p.arrivals.Head != nil))
 	})
 }
 

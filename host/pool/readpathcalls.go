@@ -3,6 +3,7 @@ package pool
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/sandbox"
@@ -25,7 +26,7 @@ func (p *Pool) checkReadPaths(ctx context.Context, at Placement, t *Ticket) erro
 	case perSession:
 		return p.tellOfOldSandbox(at.Home)
 	default:
-		return p.missingPathError()
+		return p.readPathsError()
 	}
 }
 
@@ -45,10 +46,37 @@ func (p *Pool) awaitReadPaths(ctx context.Context) error {
 	}
 }
 
+// readPathsError is nil while the pool's paths let it serve. Shared workers with old sandboxes may find nothing at a
+// path. So they serve only while their replacement goes on, and not if the path was gone before.
+func (p *Pool) readPathsError() error {
+	if err := p.missingPathError(); err != nil {
+		return err
+	}
+	last := p.readPaths.last.Load()
+	if last == nil || last.version == 0 {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	isOld := func(m *Member) bool {
+		return m.state == WorkerReady && !m.exclusive && !m.retiring && m.hasOldSandbox()
+	}
+	switch {
+	case p.startErr == nil && !last.followsOutage, !slices.ContainsFunc(p.members, isOld):
+		return nil
+	case p.startErr != nil:
+		return errdefs.Wrap(errdefs.NoWorkers, p.startErr, "a path of sandbox_read was replaced, and pool %s can't start workers that see it", p.name)
+	default:
+		e := errdefs.New(errdefs.NoWorkers, "a path of sandbox_read is back, and pool %s is starting workers that see it", p.name)
+		e.Hint = "call again"
+		return e
+	}
+}
+
 // missingPathError is nil unless a path has been missing for missingWait.
 func (p *Pool) missingPathError() error {
 	last := p.readPaths.last.Load()
-	if last == nil || last.missing == nil || time.Since(last.missingSince) < missingWait || p.Config().Settings.Sandbox == "" {
+	if last == nil || !last.isOutage() || p.Config().Settings.Sandbox == "" {
 		return nil
 	}
 	e := errdefs.Wrap(errdefs.NoWorkers, last.missing, "pool %s lacks a path of sandbox_read", p.name)
@@ -56,11 +84,11 @@ func (p *Pool) missingPathError() error {
 	return e
 }
 
-// tellOfOldSandbox fails once for a session whose own worker has lost a path, since the result of a tool has no
-// place for that news. A supervised worker sees the paths itself, and tells its caller.
+// tellOfOldSandbox fails once for each loss of a path that a session's own worker has had, since the result of a tool
+// has no place for that news. A supervised worker sees the paths itself, and tells its caller.
 func (p *Pool) tellOfOldSandbox(home *Member) error {
 	last := p.readPaths.last.Load()
-	if last == nil || len(last.targets) == 0 || home == nil || home.hasToldOfSandbox.Load() {
+	if last == nil || len(last.targets) == 0 || home == nil {
 		return nil
 	}
 	worker := home.Worker()
@@ -68,11 +96,13 @@ func (p *Pool) tellOfOldSandbox(home *Member) error {
 		return nil
 	}
 	path := last.targets.Replaced(worker.Description().SandboxTargets)
-	if path == "" && p.missingPathError() == nil {
+	if path == "" && !last.isOutage() {
 		return nil
 	}
-	policy, _ := sandbox.Parse(p.Config().Settings.Sandbox) // The worker has started with it.
-	if home.hasToldOfSandbox.Swap(true) || policy.Supervised {
+	if told := home.toldOf.Swap(last); told != nil && told.version == last.version {
+		return nil
+	}
+	if policy, _ := sandbox.Parse(p.Config().Settings.Sandbox); policy.Supervised { // The worker has started with it.
 		return nil
 	}
 	e := errdefs.New(errdefs.Conflict, "%s was replaced or removed after the session's sandbox was made, so its tools read what is left of the old one, or nothing",

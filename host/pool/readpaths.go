@@ -20,11 +20,15 @@ type readPaths struct {
 
 // look is what the paths were at one moment.
 type look struct {
-	targets      sandbox.Targets
-	missing      error // of a path that leads nowhere; nil: there is none
-	missingSince time.Time
-	version      uint64
+	targets sandbox.Targets
+	missing error // of a path that leads nowhere; nil: there is none
+	version uint64
+
+	missingSince, backSince time.Time // of the latest time in which a path was missing
+	followsOutage           bool      // the latest replacement came after a path had been missing for missingWait
 }
+
+func (l *look) isOutage() bool { return l.missing != nil && time.Since(l.missingSince) >= missingWait }
 
 // lookAtReadPaths outdates the sandboxes if a path was replaced.
 func (p *Pool) lookAtReadPaths(ctx context.Context) (look, error) {
@@ -61,20 +65,22 @@ func (p *Pool) serveLooks(ctx context.Context) {
 }
 
 func (p *Pool) lookAfter(last look) look {
-	now := look{missingSince: last.missingSince}
+	now := last
 	now.targets, now.missing = last.targets.Look(p.Config().Settings.Sandbox)
-	if now.missing != nil && last.missing == nil {
+	switch {
+	case now.missing != nil && last.missing == nil:
 		p.log.Error("a path of sandbox_read is gone, so no worker can start", "error", now.missing)
 		now.missingSince = time.Now()
+	case now.missing == nil && last.missing != nil:
+		now.backSince = time.Now()
+		defer p.wakeReconciler()
 	}
 	if path := last.targets.Replaced(now.targets); path != "" {
+		now.followsOutage = last.isOutage()
 		p.outdateSandboxes(path)
 	}
 	now.version = p.readPaths.version.Load()
 	p.readPaths.last.Store(&now)
-	if now.missing == nil && last.missing != nil {
-		p.wakeReconciler()
-	}
 	return now
 }
 
@@ -93,7 +99,7 @@ func (p *Pool) checkTargets(ctx context.Context, m *Member, bound sandbox.Target
 	case path == "":
 		m.pathsVersion.Store(found.version)
 	case !m.hasOldSandbox():
-		return errdefs.New(errdefs.StartFailed, "the worker's sandbox hasn't got the present %s of sandbox_read, as when that is switched and put back during a start", path)
+		return errdefs.New(errdefs.StartFailed, "the worker's sandbox hasn't got the present %s of sandbox_read, as when that is removed, or switched and put back, during a start", path)
 	}
 	return nil
 }

@@ -171,7 +171,6 @@ func (p *Pool) start(ctx context.Context, m *Member, rt *Runtime) (driver.Worker
 		return nil, err
 	}
 	m.pathsVersion.Store(before.version)
-	m.lackedPath.Store(before.missing != nil)
 	m.arrivedBefore.Store(p.arrived.Load())
 	worker, err := rt.launcher.Launch(startCtx, p.spec(m), p.toolServer(rt, m))
 	if err != nil {
