@@ -8,31 +8,19 @@ from __future__ import annotations
 import contextlib
 import gc
 import importlib
-import inspect
 import pickle
-import sys
 from dataclasses import dataclass, field
 from functools import partial
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 from typing_extensions import override
 
-from snakepit._interpreter.confined import (
-    extras,
-    homes,
-    losses,
-    moduleobjects,
-    paths,
-    reducers,
-    sharing,
-)
+from snakepit._interpreter.confined import caveats, extras, homes, reducers
 from snakepit._interpreter.confined.blame import FATAL
-from snakepit._interpreter.confined.imported import class_of
 from snakepit._interpreter.confined.salvage import Salvage
 from snakepit._interpreter.confined.workspace import Surroundings  # noqa: TC001  for msgspec
-from snakepit._interpreter.messages import MAX_EXPLANATIONS, MAX_NAMES, News
+from snakepit._interpreter.messages import News
 from snakepit._interpreter.plain import cut
 from snakepit._sessions.memory import image, picklers
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
@@ -52,45 +40,6 @@ _IMPORT_STALLS: Final = 3
 # The step after the pickle. Those of the variables count from 1.
 _SEARCH: Final = -1
 _GIVEN_UP: Final = "too many variables crash or hang when they are loaded"
-_WITHOUT_EXTRAS: Final = (
-    "Objects of these variables lack the attributes and callbacks that cells have set on them, "
-    "since one of those can't be saved: {}."
-)
-_ONE_FRAME: Final = "Opened images have only their current frame or page. Open these again: {}."
-_CHANGED_FILES: Final = (
-    "Arrays that map these files may have other values now, since each has changed, was replaced, "
-    "or is another machine's copy: {}."
-)
-_OUTSIDE_FILES: Final = (
-    "Arrays map these files again and show what they have now, since no checkpoint has them: {}."
-)
-_OUTSIDE_MODULES: Final = (
-    "These modules from outside the session's folder have run again, as their files are now: {}."
-)
-_WORKING_FOLDER: Final = (
-    "The former working folder is gone or out of reach, so relative paths now begin in the "
-    "session's folder."
-)
-_UNSHARED: Final = (
-    "These may have shared memory with another array, frame or image. That has ended, so a write "
-    "to one doesn't show in the other: {}."
-)
-_NOT_SEARCHED: Final = (
-    "An object's own code has ended the search for shared memory. Arrays, frames and images may be "
-    "copies now that don't see each other's writes, and an opened image has only one frame."
-)
-_UNMAPPED: Final = (
-    "These have used a mapping and are copies now. If writes are to pass between one of them and a "
-    "file, map that again: {}."
-)
-_SETTINGS: Final = (
-    "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
-    "Set these up again: {}."
-)
-_DEFAULT_CONNECTION: Final = (
-    "The default connection of duckdb is a new one. The tables and views that duckdb.sql has made "
-    "are gone, and their names may now find a frame instead."
-)
 
 
 class _Header(msgspec.Struct):
@@ -123,23 +72,16 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
             reasons = _unpicklable(dump, items, blame, news)
             items = {name: value for name, value in items.items() if name not in reasons}
             packed = _dumped(dump, items, blame)
-        news.add(_not_kept(reasons))
-        news.add(_of_losses(items) if blame.begin(_SEARCH) else News(explanations=[_NOT_SEARCHED]))
+        news.add(caveats.not_kept(reasons))
+        if blame.begin(_SEARCH):
+            news.add(caveats.of_pickled(items))
+        else:
+            news.add(News(explanations=[caveats.NOT_SEARCHED]))
     if "duckdb" in workspace.imports:
-        news.add(News(explanations=[_DEFAULT_CONNECTION]))
+        news.add(News(explanations=[caveats.DEFAULT_CONNECTION]))
     names = [cut(name, 256) for name in items]
     packed.header = msgspec.msgpack.encode(_Header(news, names, workspace.surroundings()))
     return packed
-
-
-def _of_losses(items: dict[str, Any]) -> News:
-    """Names what the variables' pickle lacks. Their own code may run."""
-    unshared = sharing.find(items)
-    return _told(
-        (_ONE_FRAME, losses.files_with_lost_frames()),
-        (_UNSHARED, unshared.from_others),
-        (_UNMAPPED, unshared.from_files),
-    )
 
 
 def _unpicklable(
@@ -157,8 +99,7 @@ def _unpicklable(
         except BaseException as e:  # noqa: BLE001  a variable's own code may raise anything
             reasons[name] = picklers.reason_of(e)
     blame.end_step()
-    if bare:
-        news.add(News(explanations=[_WITHOUT_EXTRAS.format(_listed(bare))]))
+    news.add(caveats.of_extras(bare))
     return reasons
 
 
@@ -204,7 +145,7 @@ def unpack(
     """Fills an empty workspace, and gives the news of the checkpoint and of this step."""
     header = msgspec.msgpack.decode(packed.header, type=_Header)
     if not workspace.adopt(header.surroundings):
-        header.news.add(News(explanations=[_WORKING_FOLDER]))
+        header.news.add(News(explanations=[caveats.WORKING_FOLDER]))
     items: dict[str, Any] = {}
     reasons: dict[str, str] = {}
     if not gives_up:
@@ -215,11 +156,8 @@ def unpack(
     workspace.namespace.update(in_order | items)
     loaded = {cut(name, 256) for name in items}
     missing = [name for name in header.names if name not in loaded]
-    header.news.add(_not_kept({name: reasons.get(name, _GIVEN_UP) for name in missing}))
-    header.news.add(_of_outside_files(paths.take_outside_files()))
-    header.news.add(_told((_OUTSIDE_MODULES, _outside_modules(header.surroundings))))
-    header.news.add(_of_modules(items))
-    header.news.add(_of_settings(items))
+    header.news.add(caveats.not_kept({name: reasons.get(name, _GIVEN_UP) for name in missing}))
+    header.news.add(caveats.of_unpickled(items, header.surroundings))
     if header.surroundings.folder != str(workspace.folder):
         header.news.new_folder = cut(str(workspace.folder), 1024)
     return header.news
@@ -254,55 +192,3 @@ class _Unpickler(pickle.Unpickler):
     @override
     def persistent_load(self, pid: Any, /) -> Any:
         return reducers.persistent_load(pid)
-
-
-def _not_kept(reasons: dict[str, str]) -> News:
-    names: dict[str, list[str]] = {}
-    for name, reason in reasons.items():
-        names.setdefault(reason, []).append(name)
-    texts = [f"Not kept: {_listed(found)} ({cut(why, 512)})." for why, found in names.items()]
-    not_kept = [cut(name, 256) for name in reasons]
-    return News(not_kept=not_kept[:MAX_NAMES], explanations=texts[:MAX_EXPLANATIONS])
-
-
-def _of_outside_files(files: dict[str, bool]) -> News:
-    changed = [name for name, has_changed in files.items() if has_changed]
-    others = [name for name, has_changed in files.items() if not has_changed]
-    return _told((_CHANGED_FILES, changed), (_OUTSIDE_FILES, others))
-
-
-def _told(*texts: tuple[str, list[str]]) -> News:
-    """Fills in each text that has names."""
-    return News(explanations=[text.format(_listed(names)) for text, names in texts if names])
-
-
-def _outside_modules(found: Surroundings) -> list[str]:
-    """Gives those from the folders outside the session's that cells have added to sys.path."""
-    outside = {Path(path) for path in found.paths if path.startswith("/")}
-    names = [name for name, home in found.homes.items() if Path(home.folder) in outside]
-    return [name for name in names if "." not in name and name in sys.modules]
-
-
-def _of_modules(items: dict[str, Any]) -> News:
-    """Names the variables whose content a cell may have changed, and which is a module's."""
-    names = []
-    for name, value in items.items():
-        place = moduleobjects.place_of(value)
-        if place is None or place[0] in ("__future__", "typing"):
-            continue
-        is_function = inspect.isroutine(value) or type(value).__name__ == "ufunc"
-        if not is_function and not inspect.isclass(value):
-            names.append(name)
-    text = f"These belong to modules, and are as a new import makes them: {_listed(names)}."
-    return News(explanations=[text] if names else [])
-
-
-def _of_settings(items: dict[str, Any]) -> News:
-    """Names the variables through which cells may have changed the settings of a module."""
-    kinds = class_of("logging", "Logger"), class_of("decimal", "Context")
-    names = [name for name, value in items.items() if issubclass(type(value), kinds)]
-    return News(explanations=[_SETTINGS.format(_listed(names))] if names else [])
-
-
-def _listed(names: list[str]) -> str:
-    return cut(", ".join(names), 256)

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 # The sources of the newest cells that define functions are kept for tracebacks; in characters.
 _MAX_SOURCES: Final = 1 << 20
-REMOVED_FOLDER: Final = "/dev/null/removed"
+_REMOVED_FOLDER: Final = "/dev/null/removed"
 """Stands for a working folder that has no path any more. Nothing can have this one."""
 _OF_MODULE: Final = ("__name__", "__doc__", "__package__", "__loader__", "__spec__", "__builtins__")
 _NOT_VARIABLES: Final = frozenset({*_OF_MODULE, "__warningregistry__"})
@@ -129,7 +129,7 @@ class Workspace:
         try:
             cwd = self._relative(str(Path.cwd()))
         except OSError:  # it's removed
-            cwd = REMOVED_FOLDER
+            cwd = _REMOVED_FOLDER
         texts, places = list(added.values()), list(added)
         found = Surroundings(
             self.cells, self._sources, imports, texts, cwd, str(self.folder), self.futures, places
