@@ -20,6 +20,11 @@ func (m *Member) hasOldSandbox() bool {
 	return m.pathsVersion.Load() != m.pool.readPaths.version.Load()
 }
 
+// isSharedWithOldSandbox reports whether m serves any caller with old paths. The pool's mutex is held.
+func (m *Member) isSharedWithOldSandbox() bool {
+	return m.state == WorkerReady && !m.exclusive && !m.retiring && m.hasOldSandbox()
+}
+
 // waitsWithOldSandbox reports whether m is unclaimed, and too old for calls that come now. The pool's mutex is held.
 func (m *Member) waitsWithOldSandbox() bool {
 	return m.state == WorkerReady && m.exclusive && m.claim == nil && !m.withheld && m.hasOldSandbox()
@@ -94,9 +99,7 @@ func (rec *reconciler) seatsToRetry() []*seat {
 
 // oldAdopted lists the seats of adopted workers that sessions share, and that have old sandboxes.
 func (rec *reconciler) oldAdopted() []*seat {
-	return rec.pool.seatsWhere(rec.adopted, func(m *Member) bool {
-		return m.state == WorkerReady && !m.exclusive && !m.retiring && m.hasOldSandbox()
-	})
+	return rec.pool.seatsWhere(rec.adopted, (*Member).isSharedWithOldSandbox)
 }
 
 // seatsWhere filters seats by their workers, under the pool's mutex.

@@ -58,11 +58,8 @@ func (p *Pool) readPathsError() error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	isOld := func(m *Member) bool {
-		return m.state == WorkerReady && !m.exclusive && !m.retiring && m.hasOldSandbox()
-	}
 	switch {
-	case p.startErr == nil && !last.followsOutage, !slices.ContainsFunc(p.members, isOld):
+	case p.startErr == nil && !last.followsOutage, !slices.ContainsFunc(p.members, (*Member).isSharedWithOldSandbox):
 		return nil
 	case p.startErr != nil:
 		return errdefs.Wrap(errdefs.NoWorkers, p.startErr, "a path of sandbox_read was replaced, and pool %s can't start workers that see it", p.name)

@@ -46,6 +46,7 @@ _UNMAPPED: Final = (
     "These have used a mapping and are copies now. If writes are to pass between one of them and a "
     "file, map that again: {}."
 )
+_OF_MODULES: Final = "These belong to modules, and are as a new import makes them: {}."
 _SETTINGS: Final = (
     "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
     "Set these up again: {}."
@@ -118,15 +119,14 @@ def _of_modules(items: dict[str, Any]) -> News:
         is_function = inspect.isroutine(value) or type(value).__name__ == "ufunc"
         if not is_function and not inspect.isclass(value):
             names.append(name)
-    text = f"These belong to modules, and are as a new import makes them: {_listed(names)}."
-    return News(explanations=[text] if names else [])
+    return _told((_OF_MODULES, names))
 
 
 def _of_settings(items: dict[str, Any]) -> News:
     """Names the variables through which cells may have changed the settings of a module."""
     kinds = class_of("logging", "Logger"), class_of("decimal", "Context")
     names = [name for name, value in items.items() if issubclass(type(value), kinds)]
-    return News(explanations=[_SETTINGS.format(_listed(names))] if names else [])
+    return _told((_SETTINGS, names))
 
 
 def _listed(names: list[str]) -> str:

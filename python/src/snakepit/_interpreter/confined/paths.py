@@ -46,9 +46,7 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
     numpy = sys.modules.get("numpy")
     if numpy is None or kind not in (numpy.ndarray, numpy.memmap):
         return None
-    whole = value
-    while isinstance(whole.base, numpy.ndarray):
-        whole = whole.base
+    whole = last_base_of(value)
     name = _mapped_file(whole, value.nbytes)
     if name is None:
         return None
@@ -61,6 +59,13 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
         return map_file, (name, whole.offset + whole.nbytes, layout, form, version)
     layout_of_view = value.shape, value.dtype, value.ctypes.data - whole.ctypes.data, value.strides
     return view_of, (whole, kind, layout_of_view, value.flags.writeable)
+
+
+def last_base_of(array: Any) -> Any:
+    """Follows an array's bases for as long as they are arrays."""
+    while isinstance(array.base, sys.modules["numpy"].ndarray):
+        array = array.base
+    return array
 
 
 def map_file(

@@ -155,9 +155,7 @@ def _span_of(array: Any, owner: object, *, may_map: bool = False) -> _Span:
 
 def _is_over_mapping(array: Any) -> bool:
     """Leaves out a private mapping of np.memmap, whose writes reach no file."""
-    whole = array
-    while isinstance(whole.base, sys.modules["numpy"].ndarray):
-        whole = whole.base
+    whole = paths.last_base_of(array)
     buffer = whole.base.obj if isinstance(whole.base, memoryview) else whole.base
     return isinstance(buffer, mmap.mmap) and getattr(whole, "mode", None) != "c"
 
