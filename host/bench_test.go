@@ -6,6 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/sandbox"
 )
 
 // BenchmarkCall is what the engine, and the fake worker, cost a call.
@@ -36,6 +37,19 @@ func BenchmarkCallAmongNodes(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				runOne(b.Context(), b, h, host.Request{Tool: "echo", Session: session})
+			}
+		})
+	}
+}
+
+// BenchmarkCallInSandbox is what the engine's watch over a readable path costs a call.
+func BenchmarkCallInSandbox(b *testing.B) {
+	for name, read := range map[string][]string{"no path": nil, "one path": {b.TempDir()}} {
+		b.Run(name, func(b *testing.B) {
+			h := running(b, 2, func(c *host.Config) { c.Pools[0].Settings.Sandbox = sandbox.Policy{Read: read}.String() })
+			b.ReportAllocs()
+			for b.Loop() {
+				runOne(b.Context(), b, h, host.Request{Tool: "echo"})
 			}
 		})
 	}

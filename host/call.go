@@ -127,6 +127,7 @@ func (c *Call) Recv(ctx context.Context) (driver.Message, error) {
 	for {
 		a := c.attempt.Load()
 		m, err := a.run.Recv(ctx)
+		m, err = a.checkSandbox(ctx, m, err)
 		if err == nil && !m.Last {
 			c.noteMessage(m)
 			c.countOutput(m)

@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/internal/toolsession"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -222,11 +223,19 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 		turn.Pass()
 		return nil, err
 	}
-	a, err := c.place(ctx, turn, t)
-	if a == nil {
-		turn.Pass()
+	for sandboxes := 1; ; sandboxes++ {
+		if turn, err = c.leaveOldHome(ctx, turn, t); err != nil {
+			return nil, err
+		}
+		a, err := c.place(ctx, turn, t)
+		if errors.Is(err, sandbox.ErrReplaced) && sandboxes < maxOldSandboxes {
+			continue
+		}
+		if a == nil {
+			turn.Pass()
+		}
+		return a, turn.Explain(err)
 	}
-	return a, turn.Explain(err)
 }
 
 // place checks out a worker and starts the call on it. A call that never reached its
@@ -259,9 +268,12 @@ func (c *Call) place(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*
 	}
 }
 
-// offer starts the call on a worker, unless the breaker has opened while the call waited.
+// offer starts the call on a worker, unless the breaker has opened while the call waited, or the worker's sandbox has got old.
 func (c *Call) offer(ctx context.Context, turn *session.Turn, g *pool.Grant) (*attempt, error) {
 	if err := c.target.pool.RefusesCall(c.probe.Load()); err != nil {
+		return nil, err
+	}
+	if err := g.CheckSandboxBefore(ctx); err != nil {
 		return nil, err
 	}
 	c.tries.offers++

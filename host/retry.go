@@ -2,12 +2,14 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -127,6 +129,9 @@ func (c *Call) mayRerun(a *attempt, err error) bool {
 	}
 	if c.mayRetryElsewhere(err) && !errdefs.MayHaveRun(err) {
 		return true
+	}
+	if errors.Is(err, sandbox.ErrReplaced) {
+		return c.idempotent() && c.rerun()
 	}
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest were the call's own fault
 	case errdefs.WorkerCrashed, errdefs.WorkerHung:

@@ -17,14 +17,14 @@ const maxLinkSearch = 100_000
 // checkReadLinks searches each path that a sandbox may read for links, and again when the path is replaced.
 // It returns when ctx ends.
 func (h *Host) checkReadLinks(ctx context.Context) {
-	var known map[string]sandbox.Targets // by pool
+	var known map[string]sandbox.View // by pool
 	for goesOn := true; goesOn; goesOn = sleep.For(ctx, sandbox.LookEvery) {
 		before := known
-		known = map[string]sandbox.Targets{}
+		known = map[string]sandbox.View{}
 		for _, p := range h.applied.Load().pools {
 			if p.Settings.Sandbox != "" {
-				known[p.Name], _ = before[p.Name].Look(p.Settings.Sandbox) // The pool tells of a missing path.
-				h.warnOfLinks(ctx, p.Name, before[p.Name], known[p.Name])
+				known[p.Name] = before[p.Name].Look(p.Settings.Sandbox)
+				h.warnOfLinks(ctx, p.Name, before[p.Name].Targets(), known[p.Name].Targets())
 			}
 		}
 	}

@@ -58,7 +58,7 @@ func Catalogue() []Entry {
 		{Kind: WorkerHung, OfPool: true, When: "a worker has left its heartbeats unanswered"},
 		{Kind: WorkerKilled, OfPool: true, When: "the host kills a worker and replaces it: it hangs, a call doesn't stop, or an operator asks"},
 		{Kind: WorkerTainted, OfPool: true, When: "the crash barrier takes a worker out of service"},
-		{Kind: WorkerRecycled, OfPool: true, When: "a worker is replaced for its age, calls or memory, or by a reload; the reason says which, and is reload for a replaced path of sandbox_read too"},
+		{Kind: WorkerRecycled, OfPool: true, When: "a worker is replaced for its age, calls or memory, or by a reload; the reason says which"},
 		{Kind: WorkerEnded, OfPool: true, When: "a worker's process is gone, whatever the cause"},
 		{Kind: StartFailed, OfPool: true, When: "a worker couldn't start"},
 		{Kind: PoolGrown, OfPool: true, When: "a pool gets more workers"},

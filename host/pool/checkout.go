@@ -63,7 +63,7 @@ type waiter struct {
 // session_worker_unavailable, session_moved, fenced, call_cycle, conflict, draining or the error of ctx.
 func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, error) {
 	if p.Config().Settings.Sandbox != "" {
-		if err := p.checkReadPaths(ctx, at, t); err != nil {
+		if err := p.checkReadPaths(ctx, &at); err != nil {
 			return nil, err
 		}
 	}
@@ -103,7 +103,7 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 			p.giveUp(w)
 			return nil, driver.NoLease()
 		case <-t.Expired():
-			if w.home == nil && (p.startingFromZero() || p.startsWorkersForSessions()) {
+			if w.home == nil && (p.startingFromZero() || p.startsWorkersForSessions() || p.renewsSandboxes()) {
 				t.renew()
 				continue
 			}
@@ -251,6 +251,7 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 		return nil, err
 	}
 	q.Push(&w.entry)
+	t.hasQueued = true
 	w.shortWaitOver = p.nextShortWaitEnd()
 	p.noteArrival(w)
 	p.auto.countWaiter(t, 1)

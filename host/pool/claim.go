@@ -60,8 +60,11 @@ func (m *Member) claimInherited() {
 
 // takesStrangers reports whether calls that don't name the worker as their home may get it. The pool's mutex is held.
 func (m *Member) takesStrangers() bool {
+	if m.isOld {
+		return false
+	}
 	if m.exclusive {
-		return m.claim == nil && !m.withheld && !m.hasOldSandbox()
+		return m.claim == nil && !m.withheld
 	}
 	return !m.pool.Config().Settings.PerSession // It's from before that was set.
 }

@@ -183,7 +183,7 @@ func (p *Pool) grantWaiting(m *Member, out *replies) {
 // no call waits for it.
 func (p *Pool) nextWaiter(m *Member) *waiter {
 	if m.waitsWithOldSandbox() && !m.frozen {
-		return p.popEarlier(m)
+		return p.nextForOldSandbox(m)
 	}
 	if m.state == WorkerDraining || (!m.takesStrangers() && !m.frozen) {
 		return m.popPinned()

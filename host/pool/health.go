@@ -31,8 +31,8 @@ func (p *Pool) check(ctx context.Context) error {
 	if time.Now().Before(p.breaker.Status().RetryAt) { // after RetryAt, only calls can close the breaker
 		return errdefs.New(errdefs.CircuitOpen, "the circuit breaker is open")
 	}
-	if p.readPathsError() != nil {
-		return errdefs.New(errdefs.NoWorkers, "a path of sandbox_read is gone, or the workers don't see it")
+	if p.missingPathError() != nil {
+		return errdefs.New(errdefs.NoWorkers, "a path of sandbox_read is gone")
 	}
 	s := p.startState()
 	if p.Config().Settings.PerSession && s.err != nil && !p.MayServe() {

@@ -36,6 +36,7 @@ func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	m.hooks = driver.HooksOf(d.Capabilities)
 	m.pool.awaitsOnOneSlot.Store(d.AwaitsOnOneSlot)
 	m.syncPin()
+	p.noteSandbox(m)
 	p.serving[m.id] = m
 	m.age.since = time.Now()
 	m.setAge(p.Config().Recycle)

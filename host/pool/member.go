@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/sandbox"
 )
 
 // WorkerState is how far a worker has come. It only ever goes forward: a dead
@@ -62,6 +63,7 @@ type Member struct {
 	stalled    bool                    // it has given calls back, and has ended none since
 	exclusive  bool                    // its first call claims it
 	withheld   bool                    // it's exclusive, and no call may claim it any more
+	isOld      bool                    // it's in service with an old sandbox
 	claim      *claim                  // nil: it isn't claimed
 	stuck      int                     // running calls that have calls of their own in pins
 	free       fairqueue.Link[*Member] // in Pool.idle, partly or full
@@ -74,7 +76,8 @@ type Member struct {
 	conf           atomic.Pointer[Config]  // with which it was started; nil: it wasn't yet
 	pathsVersion   atomic.Uint64           // readPaths.version at its start
 	arrivedBefore  atomic.Uint64           // Pool.arrived at its start
-	toldOf         atomic.Pointer[look]    // the loss of a path that its session knows; nil: none
+	targets        sandbox.Targets         // what its sandbox is bound to; constant once it's ready
+	isGivenUp      bool                    // a session's call needs a newer sandbox, so the worker is to end
 	crashCounted   atomic.Bool             // the breaker has been told of its crash
 	overran        atomic.Bool             // it's evicted for a tool's own timeout
 	blameless      atomic.Bool             // it was killed only because callers gave up

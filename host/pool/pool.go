@@ -128,7 +128,7 @@ func New(cfg Config, host Env) *Pool {
 		want:     cfg.atFirst(),
 	}
 	p.conf.Store(&cfg)
-	p.readPaths.requests = make(chan chan<- look)
+	p.readPaths.requests = make(chan chan<- *look)
 	p.breaker = breaker.New(cfg.Name, func() breaker.Config { return p.Config().Breaker }, p.tellBreaker)
 	return p
 }

@@ -1,11 +1,11 @@
 package pool
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -13,60 +13,43 @@ import (
 const (
 	missingWait  = 2 * time.Second        // for a path that is removed and made again
 	missingPause = 100 * time.Millisecond // between the looks of a call that waits for it
+
+	aroundHint    = "call again if that's safe; no call fails like this if sandbox_read names the folder around that path"
+	newWorkerHint = "call again: the session gets a new worker, with its memory and its folder, but without the old one's variables"
 )
 
-// checkReadPaths precedes the checkout in a pool with a sandbox. It keeps a call from getting old data unawares.
-// Only a call that is to claim a worker waits for the disk.
-func (p *Pool) checkReadPaths(ctx context.Context, at Placement, t *Ticket) error {
-	switch perSession := p.Config().Settings.PerSession; {
-	case perSession && at.takesOtherWorker() && !p.Alive(at.Home):
-		return p.awaitReadPaths(ctx)
-	case t.isReserved:
+// checkReadPaths precedes the checkout in a pool with a sandbox, so that a call gets no worker that has missed a
+// replacement from before it. A call that takes only its session's home has passed MustLeaveHome instead.
+func (p *Pool) checkReadPaths(ctx context.Context, at *Placement) error {
+	if at.Strict != "" && (!at.takesOtherWorker() || p.Alive(at.Home)) {
 		return nil
-	case perSession:
-		return p.tellOfOldSandbox(at.Home)
-	default:
-		return p.readPathsError()
 	}
+	observe := p.glanceAtReadPaths
+	if p.Config().Settings.PerSession { // The session keeps this sandbox, which is worth the wait for any file system.
+		observe = p.lookAtReadPaths
+	}
+	if _, err := p.awaitReadPaths(ctx, observe); err != nil {
+		return err
+	}
+	if at.Strict == "" && at.Home != nil && at.Home.hasOldSandbox() {
+		at.Home = nil
+	}
+	return nil
 }
 
 // awaitReadPaths fails with no_workers if a path stays missing.
-func (p *Pool) awaitReadPaths(ctx context.Context) error {
+func (p *Pool) awaitReadPaths(ctx context.Context, observe func(context.Context) (*look, error)) (*look, error) {
 	for {
-		found, err := p.lookAtReadPaths(ctx)
-		if err != nil || found.missing == nil || p.startState().closed { // A closed pool has its own refusal.
-			return err
+		found, err := observe(ctx)
+		if err != nil || found.Missing == nil || p.startState().closed { // A closed pool has its own refusal.
+			return found, err
 		}
 		if err := p.missingPathError(); err != nil {
-			return err
+			return nil, err
 		}
 		if !Sleep(ctx, missingPause) {
-			return errdefs.Ended(ctx, "while pool "+p.name+" waited for a missing path of sandbox_read")
+			return nil, errdefs.Ended(ctx, "while pool "+p.name+" waited for a missing path of sandbox_read")
 		}
-	}
-}
-
-// readPathsError is nil while the pool's paths let it serve. Shared workers with old sandboxes may find nothing at a
-// path. So they serve only while their replacement goes on, and not if the path was gone before.
-func (p *Pool) readPathsError() error {
-	if err := p.missingPathError(); err != nil {
-		return err
-	}
-	last := p.readPaths.last.Load()
-	if last == nil || last.version == 0 {
-		return nil
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case p.startErr == nil && !last.followsOutage, !slices.ContainsFunc(p.members, (*Member).isSharedWithOldSandbox):
-		return nil
-	case p.startErr != nil:
-		return errdefs.Wrap(errdefs.NoWorkers, p.startErr, "a path of sandbox_read was replaced, and pool %s can't start workers that see it", p.name)
-	default:
-		e := errdefs.New(errdefs.NoWorkers, "a path of sandbox_read is back, and pool %s is starting workers that see it", p.name)
-		e.Hint = "call again"
-		return e
 	}
 }
 
@@ -76,34 +59,113 @@ func (p *Pool) missingPathError() error {
 	if last == nil || !last.isOutage() || p.Config().Settings.Sandbox == "" {
 		return nil
 	}
-	e := errdefs.Wrap(errdefs.NoWorkers, last.missing, "pool %s lacks a path of sandbox_read", p.name)
+	e := errdefs.Wrap(errdefs.NoWorkers, last.Missing, "pool %s lacks a path of sandbox_read", p.name)
 	e.Hint = "put it back, or take it out of sandbox_read"
 	return e
 }
 
-// tellOfOldSandbox fails once for each loss of a path that a session's own worker has had, since the result of a tool
-// has no place for that news. A supervised worker sees the paths itself, and tells its caller.
-func (p *Pool) tellOfOldSandbox(home *Member) error {
-	last := p.readPaths.last.Load()
-	if last == nil || len(last.targets) == 0 || home == nil {
+// MustLeaveHome reports whether a call has to wait until its session has left a home with an old sandbox, and has the
+// pool end that worker. The first such call of a session with a worker of its own fails with conflict instead, since the
+// session is to lose that worker's variables. A supervised worker stays, and tells its caller itself.
+//
+// Further errors: no_workers, worker_busy, queue_timeout, draining and those of ctx.
+func (p *Pool) MustLeaveHome(ctx context.Context, at Placement, t *Ticket) (bool, error) {
+	if at.Strict == "" || t.isReserved || t.line.Has(at.Session) || !p.Alive(at.Home) {
+		return false, nil
+	}
+	if last := p.readPaths.last.Load(); last != nil && last.isSupervised && p.isClaimed(at.Home) {
+		return false, nil
+	}
+	found, err := p.awaitReadPaths(ctx, p.glanceAtReadPaths)
+	if err != nil {
+		return false, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch home := at.Home; {
+	case p.isClosed():
+		return false, p.refusal()
+	case !home.isOld:
+		return false, nil
+	case home.giveUpForSandbox():
+		e := errdefs.New(errdefs.Conflict, "%s was replaced, and the session's sandbox can't see the new one", firstName(found.lostTo(home)))
+		e.Hint = newWorkerHint
+		return false, e
+	case at.Strict == driver.AffinityStrictFailFast:
+		return false, workerBusy(home.id)
+	}
+	select {
+	case <-t.Expired():
+		return false, errdefs.New(errdefs.QueueTimeout, "%s was replaced, and other calls have kept the session at its old worker %s for %s",
+			firstName(found.lostTo(at.Home)), at.Home.id, t.Timeout())
+	default:
+		return true, t.take()
+	}
+}
+
+func firstName(lost []sandbox.Path) string {
+	if len(lost) == 0 {
+		return "a path of sandbox_read"
+	}
+	return lost[0].Name
+}
+
+// CheckSandboxBefore fails with conflict if the grant's worker has lost a folder while the call waited for it, or
+// any path under another host. The call should wait for another worker.
+func (g *Grant) CheckSandboxBefore(ctx context.Context) error {
+	if !g.ticket.hasQueued && !g.member.hasOldSandbox() { // Checkout has just looked.
 		return nil
 	}
-	worker := home.Worker()
-	if worker == nil {
-		return nil
+	lost, err := g.lostPaths(ctx)
+	if g.member.pathsVersion.Load() != unseenVersion {
+		lost = foldersOf(lost)
 	}
-	path := last.targets.Replaced(worker.Description().SandboxTargets)
-	if path == "" && !last.isOutage() {
-		return nil
+	if len(lost) == 0 {
+		return err
 	}
-	if told := home.toldOf.Swap(last); told != nil && told.version == last.version {
-		return nil
+	e := errdefs.New(errdefs.Conflict, "%s was replaced each time before a worker could begin the call", lost[0].Name)
+	e.Hint = aroundHint
+	return e.Because(sandbox.ErrReplaced)
+}
+
+// CheckSandboxAfter fails with conflict if the grant's worker has lost a folder by the time of its tool's answer.
+func (g *Grant) CheckSandboxAfter(ctx context.Context) error {
+	lost, err := g.lostPaths(ctx)
+	lost = foldersOf(lost)
+	if len(lost) == 0 {
+		return err
 	}
-	if policy, _ := sandbox.Parse(p.Config().Settings.Sandbox); policy.Supervised { // The worker has started with it.
-		return nil
+	e := errdefs.New(errdefs.Conflict, "the folder %s was replaced during the call, so the tool may have found it empty", lost[0].Name)
+	e.MayHaveRun = true
+	m := g.member
+	m.pool.mu.Lock()
+	defer m.pool.mu.Unlock()
+	if g.ticket.session != "" && m.claim != nil { // A rerun would hide the loss of the variables.
+		m.giveUpForSandbox()
+		e.Hint = newWorkerHint
+		return e
 	}
-	e := errdefs.New(errdefs.Conflict, "%s was replaced or removed after the session's sandbox was made, so its tools read what is left of the old one, or nothing",
-		cmp.Or(path, "a path of sandbox_read"))
-	e.Hint = "call again to go on like that, or close the session: the next one gets the present content"
-	return e
+	e.Hint = aroundHint
+	return e.Because(sandbox.ErrReplaced)
+}
+
+// lostPaths lists the replaced paths that the grant's tool can't tell from the present ones.
+func (g *Grant) lostPaths(ctx context.Context) ([]sandbox.Path, error) {
+	p := g.member.pool
+	if p.Config().Settings.Sandbox == "" || g.ticket.isReserved {
+		return nil, nil
+	}
+	if last := p.readPaths.last.Load(); last != nil && last.isSupervised {
+		return nil, nil
+	}
+	found, err := p.glanceAtReadPaths(ctx)
+	if err != nil || found.version == g.member.pathsVersion.Load() {
+		return nil, err
+	}
+	return found.lostTo(g.member), nil
+}
+
+// foldersOf leaves out the files. A sandbox reads a lost file whole, or gets an error. Most libraries take a lost folder for empty.
+func foldersOf(paths []sandbox.Path) []sandbox.Path {
+	return slices.DeleteFunc(paths, func(p sandbox.Path) bool { return !p.IsFolder() })
 }

@@ -2,6 +2,8 @@ package pool
 
 import (
 	"context"
+	"maps"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -10,32 +12,64 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
+// unseenVersion is that of an inherited worker which has missed a replacement under another host.
+const unseenVersion = math.MaxUint64
+
 // readPaths follows the paths that a pool's sandbox may read. A sandbox is bound to what they led to at its start,
 // so the pool renews its workers when one is replaced.
 type readPaths struct {
 	version  atomic.Uint64        // counts the replacements; it changes under the pool's mutex
 	last     atomic.Pointer[look] // nil: there has been none
-	requests chan chan<- look     // to serveLooks
+	requests chan chan<- *look    // to serveLooks
+
+	// The pool's mutex guards these.
+	isRenewing bool // no worker with the present paths has got ready yet
+	isResting  bool // workers with old sandboxes stay for now, unless a call comes
 }
 
-// look is what the paths were at one moment.
+// look is what the paths were at one moment. It never changes.
 type look struct {
-	targets sandbox.Targets
-	missing error // of a path that leads nowhere; nil: there is none
-	version uint64
+	sandbox.View
+
+	policy       string
+	isSupervised bool
+	version      uint64
+	replacedIn   map[string]uint64 // the version that each path's latest replacement has begun
 
 	missingSince, backSince time.Time // of the latest time in which a path was missing
-	followsOutage           bool      // the latest replacement came after a path had been missing for missingWait
 }
 
-func (l *look) isOutage() bool { return l.missing != nil && time.Since(l.missingSince) >= missingWait }
+func (l *look) isOutage() bool { return l.Missing != nil && time.Since(l.missingSince) >= missingWait }
+
+// lostTo lists the paths that have had another target than in m's sandbox.
+func (l *look) lostTo(m *Member) (lost []sandbox.Path) {
+	for _, path := range l.Paths {
+		if l.replacedIn[path.Name] > m.pathsVersion.Load() || path.IsLostTo(m.targets) {
+			lost = append(lost, path)
+		}
+	}
+	return lost
+}
+
+// glanceAtReadPaths is lookAtReadPaths for the hot path. It waits for a look only after a change. followReadPaths keeps
+// local paths in the kernel's memory, so asking for them takes no disk. For other paths, the last look counts.
+func (p *Pool) glanceAtReadPaths(ctx context.Context) (*look, error) {
+	last := p.readPaths.last.Load()
+	if last == nil || last.policy != p.Config().Settings.Sandbox {
+		return p.lookAtReadPaths(ctx)
+	}
+	if last.IsLocal && (last.Missing != nil || !last.IsPresent()) {
+		return p.lookAtReadPaths(ctx)
+	}
+	return last, nil
+}
 
 // lookAtReadPaths outdates the sandboxes if a path was replaced.
-func (p *Pool) lookAtReadPaths(ctx context.Context) (look, error) {
+func (p *Pool) lookAtReadPaths(ctx context.Context) (*look, error) {
 	if p.Config().Settings.Sandbox == "" {
-		return look{version: p.readPaths.version.Load()}, nil
+		return &look{version: p.readPaths.version.Load()}, nil
 	}
-	looked := make(chan look, 1)
+	looked := make(chan *look, 1)
 	for requests := p.readPaths.requests; ; {
 		select {
 		case requests <- looked:
@@ -43,45 +77,68 @@ func (p *Pool) lookAtReadPaths(ctx context.Context) (look, error) {
 		case found := <-looked:
 			return found, nil
 		case <-p.ended:
-			return look{}, driver.Draining()
+			return nil, driver.Draining()
 		case <-ctx.Done():
-			return look{}, errdefs.Ended(ctx, "while pool "+p.name+" looked at the paths of sandbox_read")
+			return nil, errdefs.Ended(ctx, "while pool "+p.name+" looked at the paths of sandbox_read")
 		}
 	}
 }
 
 // serveLooks returns when ctx ends. It's a goroutine of its own, so that a call doesn't hang with a file system.
 func (p *Pool) serveLooks(ctx context.Context) {
-	var last look
+	last := &look{}
 	for {
 		select {
 		case looked := <-p.readPaths.requests:
-			last = p.lookAfter(last)
-			looked <- last
+			now := p.lookAfter(last)
+			p.readPaths.last.Store(now)
+			if now.Missing == nil && last.Missing != nil {
+				p.wakeReconciler()
+			}
+			last = now
+			looked <- now
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-func (p *Pool) lookAfter(last look) look {
-	now := last
-	now.targets, now.missing = last.targets.Look(p.Config().Settings.Sandbox)
+func (p *Pool) lookAfter(last *look) *look {
+	now := *last
+	now.policy = p.Config().Settings.Sandbox
+	now.View = last.Look(now.policy)
+	if now.policy != last.policy {
+		parsed, _ := sandbox.Parse(now.policy) // Workers refuse a policy that can't be read.
+		now.isSupervised = parsed.Supervised
+	}
 	switch {
-	case now.missing != nil && last.missing == nil:
-		p.log.Error("a path of sandbox_read is gone, so no worker can start", "error", now.missing)
+	case now.Missing != nil && last.Missing == nil:
+		p.log.Error("a path of sandbox_read is gone, so no worker can start", "error", now.Missing)
 		now.missingSince = time.Now()
-	case now.missing == nil && last.missing != nil:
+	case now.Missing == nil && last.Missing != nil:
 		now.backSince = time.Now()
-		defer p.wakeReconciler()
 	}
-	if path := last.targets.Replaced(now.targets); path != "" {
-		now.followsOutage = last.isOutage()
-		p.outdateSandboxes(path)
+	return p.noteReplacements(now, last.Targets())
+}
+
+// noteReplacements outdates the sandboxes if now has other targets than before.
+func (p *Pool) noteReplacements(now look, before sandbox.Targets) *look {
+	replaced := now.LostTo(before)
+	if replaced == "" {
+		return &now
 	}
-	now.version = p.readPaths.version.Load()
-	p.readPaths.last.Store(&now)
-	return now
+	p.log.Info("a path of sandbox_read was replaced, so the pool gets new workers", "path", replaced)
+	now.version++
+	replacedIn := map[string]uint64{}
+	maps.Copy(replacedIn, now.replacedIn)
+	for _, path := range now.Paths {
+		if path.IsLostTo(before) {
+			replacedIn[path.Name] = now.version
+		}
+	}
+	now.replacedIn = replacedIn
+	p.outdateSandboxes(now.version)
+	return &now
 }
 
 // checkTargets compares what a started worker has bound with the present paths. It fails if they differ although no
@@ -91,11 +148,12 @@ func (p *Pool) checkTargets(ctx context.Context, m *Member, bound sandbox.Target
 	if len(bound) == 0 {
 		return nil
 	}
+	m.targets = bound
 	found, err := p.lookAtReadPaths(ctx)
 	if err != nil {
 		return err
 	}
-	switch path := found.targets.Replaced(bound); {
+	switch path := found.LostTo(bound); {
 	case path == "":
 		m.pathsVersion.Store(found.version)
 	case !m.hasOldSandbox():
@@ -104,25 +162,12 @@ func (p *Pool) checkTargets(ctx context.Context, m *Member, bound sandbox.Target
 	return nil
 }
 
-// checkInheritedTargets notices a replacement that no host has seen, since it came between two.
+// checkInheritedTargets notices a replacement that this host hasn't seen.
 func (p *Pool) checkInheritedTargets(ctx context.Context, m *Member, bound sandbox.Targets) {
-	found, err := p.lookAtReadPaths(ctx)
-	if path := found.targets.Replaced(bound); err == nil && path != "" && !m.hasOldSandbox() {
-		p.outdateSandboxes(path)
+	m.targets = bound
+	if found, err := p.lookAtReadPaths(ctx); err == nil && found.LostTo(bound) != "" {
+		m.pathsVersion.Store(unseenVersion)
 	}
-}
-
-func (p *Pool) outdateSandboxes(path string) {
-	p.log.Info("a path of sandbox_read was replaced, so the pool gets new workers", "path", path)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.readPaths.version.Add(1)
-	for _, m := range p.members {
-		if m.waitsWithOldSandbox() {
-			p.unlist(m)
-		}
-	}
-	p.wakeReconciler()
 }
 
 // followReadPaths looks at the paths until ctx ends, also while no call comes. An old sandbox keeps a removed file on the disk.

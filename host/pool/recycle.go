@@ -67,7 +67,7 @@ func (m *Member) setAge(r Recycle) {
 // recycle begins to replace the workers that are due.
 func (rec *reconciler) recycle(ctx context.Context, now time.Time, next *alarm) {
 	r := rec.pool.Config().Recycle
-	if r.MaxAge <= 0 && r.MaxCalls <= 0 && r.MaxMemory <= 0 && rec.pool.readPaths.version.Load() == 0 {
+	if r.MaxAge <= 0 && r.MaxCalls <= 0 && r.MaxMemory <= 0 {
 		return
 	}
 	rec.readMemory(r, now, next)
@@ -114,15 +114,12 @@ func (rec *reconciler) dueForRecycle(r Recycle, now time.Time, next *alarm) (lis
 // would be lost stays until the session has ended, or twice MaxAge is reached.
 //
 // No session keeps a worker that is above MaxMemory. If the machine runs out of memory, all sessions are lost.
-// Nor does a session keep a shared worker with an old sandbox, which would give all callers old data.
 func (m *Member) recycleCause(r Recycle, now time.Time, next *alarm) (why RecycleCause, grace time.Duration) {
 	old := !m.age.ends.IsZero() && !now.Before(m.age.ends)
 	spared := m.pinned() > 0 && (m.age.limit.IsZero() || now.Before(m.age.limit))
 	switch {
 	case m.age.memoryExceeded:
 		return RecycleMemory, r.MemoryGrace
-	case !m.exclusive && m.hasOldSandbox():
-		return RecycleReload, drainBound
 	case (old || m.age.callsExceeded) && spared:
 		next.before(now.Add(pinnedEvery))
 		return "", 0

@@ -117,7 +117,7 @@ func (p *Pool) noteArrival(w *waiter) {
 	w.number = p.arrived.Add(1)
 	w.order.Value = w
 	p.arrivals.Push(&w.order)
-	if p.notifyWaiting || p.sandboxesSessions() || p.startErr != nil { // renewSandboxes asks whether a call waits.
+	if p.notifyWaiting || p.readPaths.isResting || p.startErr != nil { // renewSandboxes asks whether a call waits.
 		p.notifyWaiting = false
 		p.wakeReconciler()
 	}

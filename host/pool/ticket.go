@@ -37,6 +37,7 @@ type Ticket struct {
 	isHook     bool // it's the host's own
 	isReserved bool // its tool is no tool of the adapter
 	isJob      bool // only its deadline ends its wait
+	hasQueued  bool // it has waited for a slot
 	timer      *time.Timer
 	since      time.Time // when it began to wait without the timer; zero: it didn't
 

@@ -20,7 +20,8 @@ type turnWaiter struct {
 	shared bool          // set with the turn: other calls have theirs at the same time
 	after  *turnWaiter   // the next waiter for tellTurns
 
-	leaseOver <-chan struct{} // closed when other nodes may own the session; nil: they never do
+	hasReserved bool            // it has passed all other waiters
+	leaseOver   <-chan struct{} // closed when other nodes may own the session; nil: they never do
 }
 
 // take waits for the session's turn, in order of arrival. The turn serialises everything
@@ -40,9 +41,14 @@ func (s *Entry) take(ctx context.Context, t *pool.Ticket, alone bool) error {
 		return err
 	}
 	jobs.NotePlaced(ctx)
+	return s.awaitTurn(ctx, t, w)
+}
+
+// awaitTurn is the rest of take for a waiter in the queue.
+func (s *Entry) awaitTurn(ctx context.Context, t *pool.Ticket, w *turnWaiter) (err error) {
 	select {
 	case <-w.turn:
-		return s.checkTurn(alone)
+		return s.checkTurn(w.alone)
 	case <-ctx.Done():
 		err = errdefs.Ended(ctx, "while it waited for its session's turn")
 	case <-w.leaseOver:
@@ -231,7 +237,7 @@ func (s *Entry) ReserveTurn() (await func(context.Context) error) {
 
 // reserve takes the turn alone, or queues for it ahead of all waiters.
 func (s *Entry) reserve() (await func(context.Context) error) {
-	w := &turnWaiter{turn: make(chan struct{}), alone: true}
+	w := &turnWaiter{turn: make(chan struct{}), alone: true, hasReserved: true}
 	w.place.Value = w
 	s.mu.Lock()
 	err := s.checkPhase()

@@ -4,4 +4,4 @@ package sandbox
 
 import "errors"
 
-func targetOf(string) (string, error) { return "", errors.ErrUnsupported }
+func targetOf(string) (target, error) { return target{}, errors.ErrUnsupported }

@@ -3,16 +3,15 @@
 package sandbox
 
 import (
-	"fmt"
 	"os"
 	"syscall"
 )
 
-func targetOf(path string) (string, error) {
+func targetOf(path string) (target, error) {
 	found, err := os.Stat(path)
 	if err != nil {
-		return "", err
+		return target{}, err
 	}
-	stat, _ := found.Sys().(*syscall.Stat_t) // Each Unix has it.
-	return fmt.Sprintf("%d:%d", stat.Dev, stat.Ino), nil
+	stat, _ := found.Sys().(*syscall.Stat_t)                                               // Each Unix has it.
+	return target{device: uint64(stat.Dev), inode: stat.Ino, isFolder: found.IsDir()}, nil //nolint:unconvert // its type differs between systems
 }

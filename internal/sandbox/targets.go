@@ -1,37 +1,125 @@
 package sandbox
 
-import "time"
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+)
 
-// LookEvery is how often a host looks whether a path of Policy.Read was replaced.
+// LookEvery is how often a host looks whether a path of Policy.Read was replaced, also while no call comes.
 const LookEvery = time.Second
+
+// ErrReplaced is the cause of a call's failure if another worker, with a newer sandbox, may run it.
+var ErrReplaced = errors.New("a readable path was replaced")
 
 // Targets names the file or folder to which each path of Policy.Read leads, as proto/SANDBOX.md says.
 // A sandbox is bound to the targets of its start.
 type Targets map[string]string
 
-// Look returns the present targets of a policy. A path that leads nowhere keeps its target in t, and the error
-// is that of such a path. Look blocks while a file system doesn't answer.
-func (t Targets) Look(policy string) (now Targets, missing error) {
-	parsed, _ := Parse(policy) // Workers refuse a policy that can't be read.
-	now = Targets{}
-	for _, path := range parsed.Read {
-		target, err := targetOf(path)
-		if err != nil {
-			target, missing = t[path], err
-		}
-		if target != "" {
-			now[path] = target
-		}
-	}
-	return now, missing
+// target is a file or a folder. The zero value is none.
+type target struct {
+	device, inode uint64
+	isFolder      bool
 }
 
-// Replaced returns a path that has one target in t and another in other; empty: there is none.
-func (t Targets) Replaced(other Targets) string {
-	for path, target := range t {
-		if found, ok := other[path]; ok && found != target {
-			return path
+// Path is what a path of Policy.Read was at one moment.
+type Path struct {
+	Name    string
+	IsInner bool // another of the paths has both it and its target, so a sandbox sees a new target at once
+
+	target target // its last one, while it leads nowhere
+}
+
+// Target is the path's value in Targets; empty: it has never led anywhere.
+func (p Path) Target() string {
+	if p.target == (target{}) {
+		return ""
+	}
+	return fmt.Sprintf("%d:%d", p.target.device, p.target.inode)
+}
+
+// IsFolder reports whether the target is a folder.
+func (p Path) IsFolder() bool { return p.target.isFolder }
+
+// IsLostTo reports whether a sandbox with these targets can't see the path's target.
+func (p Path) IsLostTo(bound Targets) bool {
+	was, ok := bound[p.Name]
+	return ok && !p.IsInner && p.Target() != "" && was != p.Target()
+}
+
+// View is what the paths of a policy were at one moment.
+type View struct {
+	Paths   []Path
+	Missing error // of a path that leads nowhere; nil: there is none
+	IsLocal bool  // all lie on this machine's file systems, so the kernel has their names in memory
+}
+
+// Look returns the next view. It blocks while a file system doesn't answer.
+func (v View) Look(policy string) View {
+	parsed, _ := Parse(policy) // Workers refuse a policy that can't be read.
+	before := v.Targets()
+	now := View{IsLocal: true}
+	for _, name := range parsed.Read {
+		found, err := targetOf(name)
+		if err != nil {
+			now.Missing = err
+		}
+		if err != nil && before[name] != "" {
+			found = v.Paths[slices.IndexFunc(v.Paths, func(p Path) bool { return p.Name == name })].target
+		}
+		now.Paths = append(now.Paths, Path{Name: name, target: found})
+		now.IsLocal = now.IsLocal && isLocal(name)
+	}
+	for i, p := range now.Paths {
+		now.Paths[i].IsInner = slices.ContainsFunc(now.Paths, p.liesIn)
+	}
+	return now
+}
+
+// liesIn is false for a path on another device, since a sandbox doesn't see later mounts.
+func (p Path) liesIn(folder Path) bool {
+	if !isBelow(p.Name, folder.Name) || p.target.device != folder.target.device {
+		return false
+	}
+	inner, innerErr := filepath.EvalSymlinks(p.Name)
+	outer, outerErr := filepath.EvalSymlinks(folder.Name)
+	return innerErr == nil && outerErr == nil && isBelow(inner, outer)
+}
+
+func isBelow(path, folder string) bool {
+	below, err := filepath.Rel(folder, path)
+	return err == nil && below != "." && filepath.IsLocal(below)
+}
+
+// Targets gives the targets that the view knows.
+func (v View) Targets() Targets {
+	all := Targets{}
+	for _, p := range v.Paths {
+		if found := p.Target(); found != "" {
+			all[p.Name] = found
+		}
+	}
+	return all
+}
+
+// LostTo returns a path whose target a sandbox with these targets can't see; empty: there is none.
+func (v View) LostTo(bound Targets) string {
+	for _, p := range v.Paths {
+		if p.IsLostTo(bound) {
+			return p.Name
 		}
 	}
 	return ""
+}
+
+// IsPresent reports whether each path leads to its target. It takes a system call for each.
+func (v View) IsPresent() bool {
+	for _, p := range v.Paths {
+		if found, err := targetOf(p.Name); err != nil || found != p.target {
+			return false
+		}
+	}
+	return true
 }

@@ -1,0 +1,63 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// oldHomePause is how long a call waits before it looks again whether its session has left a home with an old sandbox.
+const oldHomePause = 10 * time.Millisecond
+
+// maxOldSandboxes is how many workers a call waits for, if each has lost a folder by the time it's granted.
+const maxOldSandboxes = 3
+
+// leaveOldHome waits until the call's session isn't bound to a worker whose sandbox has missed a replaced path.
+// It returns the turn that the call has then. After an error the call has none.
+func (c *Call) leaveOldHome(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*session.Turn, error) {
+	p := c.target.pool
+	if turn == nil || p.Config().Settings.Sandbox == "" {
+		return turn, nil
+	}
+	for {
+		mustLeave, err := p.MustLeaveHome(ctx, turn.Placement(), t)
+		if err == nil && !mustLeave {
+			return turn, nil
+		}
+		if err == nil && !pool.Sleep(ctx, oldHomePause) {
+			err = errdefs.Ended(ctx, "while its session left a worker with an old sandbox")
+		}
+		if err != nil {
+			turn.Pass()
+			return nil, err
+		}
+		if turn, err = turn.StepBack(ctx, t); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// checkSandbox replaces a chunk, a result or a tool's error by conflict, if the tool may have missed a replaced folder.
+func (a *attempt) checkSandbox(ctx context.Context, m driver.Message, ended error) (driver.Message, error) {
+	if a.grant == nil || m.Progress != nil || (ended != nil && !isOfTool(ended)) {
+		return m, ended
+	}
+	err := a.grant.CheckSandboxAfter(ctx)
+	if err == nil {
+		return m, ended
+	}
+	if m.Release != nil {
+		m.Release()
+	}
+	a.run.Cancel(err)
+	return driver.Message{}, err
+}
+
+func isOfTool(err error) bool {
+	reason := errdefs.ReasonOf(err)
+	return reason == errdefs.ToolError || reason == errdefs.PythonException
+}

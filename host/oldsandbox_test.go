@@ -1,0 +1,283 @@
+package host_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/sandbox"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func TestCallRightAfterAReplacementWaitsForANewSandbox(t *testing.T) {
+	t.Parallel()
+	for _, session := range []host.SessionID{"", "ann"} {
+		for _, affinity := range []driver.Affinity{driver.AffinityHint, driver.AffinityHome} {
+			d := newLink(t, true)
+			inBubbleNow(t, d.sharedPool(20*time.Second), func(r *rig) {
+				call := host.Request{Session: session}
+				if session != "" {
+					call.Affinity = affinity
+				}
+				for range 3 {
+					if got := d.versionOf(r.ranOn(call)); got != d.version.Load() {
+						r.Errorf("%q, %s: the call got version %d, want %d", session, affinity, got, d.version.Load())
+					}
+					d.switchOn()
+				}
+			})
+		}
+	}
+}
+
+func TestCallsOfASessionKeepTheirOrderAndStateWhileItLeavesAnOldSandbox(t *testing.T) {
+	d := newLink(t, true)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.sharedPool(time.Second)(c, l)
+		new(remembering).adapter(c, l)
+	}
+	inBubble(t, change, func(r *rig) {
+		say := func(word string) host.Request {
+			return host.Request{Tool: "say", Session: "ann", Affinity: driver.AffinityHome, Payload: []byte(word)}
+		}
+		r.must(say("a"))
+		d.switchOn()
+		var waiting []<-chan error
+		for _, word := range []string{"b", "c", "d", "e"} {
+			waiting = append(waiting, r.start(r.Context(), say(word)))
+		}
+		for _, ended := range waiting {
+			if err := <-ended; err != nil {
+				r.Error(err)
+			}
+		}
+		if said := string(r.must(say("f"))); said != "abcdef" || d.versionOf(r.ranOn(host.Request{Session: "ann"})) != 2 {
+			r.Errorf("the session has said %q, or is still at its old worker", said)
+		}
+	})
+}
+
+func TestSessionThatOtherCallsKeepAtAnOldSandboxIsRefusedAndGoesOnLater(t *testing.T) {
+	d := newLink(t, true)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.sharedPool(time.Second)(c, l)
+		new(remembering).adapter(c, l)
+		one(c, l)
+	}
+	inBubble(t, change, func(r *rig) {
+		ann := host.Request{Tool: "say", Session: "ann", Affinity: driver.AffinityHome, Payload: []byte("a")}
+		r.must(ann)
+		long := r.start(r.Context(), host.Request{Tool: "busy"})
+		d.switchOn()
+		short, cancel := context.WithTimeout(r.Context(), time.Second/2)
+		defer cancel()
+		_, err := r.do(short, ann)
+		r.wantRan(r.wantReason(err, errdefs.Deadline), false)
+		r.wantRan(r.fails(ann, errdefs.QueueTimeout), false)
+		if err := <-long; err != nil {
+			r.Error(err)
+		}
+		if said := string(r.must(ann)); said != "aa" {
+			r.Errorf("the session has said %q", said)
+		}
+	})
+}
+
+func TestSessionIsToldOfAReplacementAndThenGetsANewWorkerOfItsOwn(t *testing.T) {
+	t.Parallel()
+	for _, hasHooks := range []bool{true, false} {
+		d := newDataLink(t)
+		change := func(c *host.Config, l *hosttest.Launcher) {
+			d.pool(50*time.Millisecond)(c, l)
+			if hasHooks {
+				new(remembering).adapter(c, l)
+			}
+		}
+		inBubbleNow(t, change, func(r *rig) {
+			ann := host.Request{Tool: "echo", Session: "ann", Idempotent: true}
+			r.must(ann)
+			d.switchOn()
+			r.wantRan(r.fails(ann, errdefs.Conflict), false)
+			if got := d.versionOf(r.ranOn(ann)); got != 2 {
+				r.Errorf("hooks %t: the next call got version %d", hasHooks, got)
+			}
+			time.AfterFunc(time.Second/2, d.switchOn)
+			r.wantRan(r.fails(host.Request{Tool: "work", Session: "ann", Idempotent: true}, errdefs.Conflict), true)
+			if got := d.versionOf(r.ranOn(ann)); got != 3 {
+				r.Errorf("hooks %t: the call after a cut one got version %d", hasHooks, got)
+			}
+		})
+	}
+}
+
+func TestSessionKeepsItsWorkerIfAMissingPathComesBack(t *testing.T) {
+	d := newDataLink(t)
+	inBubble(t, d.pool(50*time.Millisecond), func(r *rig) {
+		ann := host.Request{Tool: "echo", Session: "ann"}
+		worker := r.ranOn(ann)
+		if err := os.Rename(d.path, d.path+".away"); err != nil {
+			r.Fatal(err)
+		}
+		r.fails(ann, errdefs.NoWorkers)
+		if err := os.Rename(d.path+".away", d.path); err != nil {
+			r.Fatal(err)
+		}
+		if r.ranOn(ann) != worker {
+			r.Error("the session has lost its worker")
+		}
+	})
+}
+
+func TestCallDuringWhichAFolderIsReplacedGivesNoAnswerOfItsOldSandbox(t *testing.T) {
+	d := newDataLink(t)
+	inBubble(t, d.sharedPool(50*time.Millisecond), func(r *rig) {
+		r.ready()
+		time.AfterFunc(time.Second/2, d.switchOn)
+		e := r.fails(host.Request{Tool: "work"}, errdefs.Conflict)
+		if !e.MayHaveRun || !strings.Contains(e.Message, d.path) {
+			r.Errorf("the error is %+v", e)
+		}
+		time.AfterFunc(time.Second/2, d.switchOn)
+		again := r.open(host.Request{Tool: "work", Idempotent: true})
+		if _, err := again.Recv(r.Context()); err != nil || d.versionOf(again.Worker()) != 3 {
+			r.Errorf("an idempotent call got version %d: %v", d.versionOf(again.Worker()), err)
+		}
+		stream := r.open(host.Request{Tool: "count", Stream: true})
+		if _, err := stream.Recv(r.Context()); err != nil {
+			r.Fatal(err)
+		}
+		d.switchOn()
+		_, err := stream.Recv(r.Context())
+		r.wantRan(r.wantReason(err, errdefs.Conflict), true)
+	})
+}
+
+func TestCallDuringWhichAFileIsReplacedEndsWell(t *testing.T) {
+	d := newLink(t, true)
+	inBubble(t, d.sharedPool(50*time.Millisecond), func(r *rig) {
+		r.ready()
+		time.AfterFunc(time.Second/2, d.switchOn)
+		r.must(host.Request{Tool: "work"})
+	})
+}
+
+func TestFolderThatIsReplacedFasterThanAWorkerStartsRunsNoCall(t *testing.T) {
+	d := newDataLink(t)
+	inBubble(t, d.sharedPool(time.Second), func(r *rig) {
+		var switching sync.WaitGroup
+		defer switching.Wait()
+		switching.Go(func() {
+			for range 100 {
+				time.Sleep(300 * time.Millisecond)
+				d.switchOn()
+			}
+		})
+		e := r.fails(host.Request{Tool: "echo"}, errdefs.Conflict)
+		if e.MayHaveRun || !strings.Contains(e.Hint, "folder around") {
+			r.Errorf("the error is %+v", e)
+		}
+	})
+}
+
+func TestPathInsideAnotherReadableFolderIsReplacedFreely(t *testing.T) {
+	d := newDataLink(t)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.pool(50*time.Millisecond)(c, l)
+		c.Pools[0].Settings.Sandbox = sandbox.Policy{Read: []string{d.path, filepath.Dir(d.path)}}.String()
+		c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: -1}
+	}
+	outside := t.TempDir()
+	inBubble(t, change, func(r *rig) {
+		ann := host.Request{Tool: "work", Session: "ann"}
+		r.must(ann)
+		time.Sleep(time.Minute)
+		launches := r.launcher.Launches()
+		time.AfterFunc(time.Second/2, d.switchOn)
+		r.must(ann)
+		time.Sleep(time.Minute)
+		if r.must(ann); r.launcher.Launches() != launches {
+			r.Error("workers were replaced")
+		}
+		if err := errors.Join(os.Remove(d.path), os.Symlink(outside, d.path)); err != nil {
+			r.Fatal(err)
+		}
+		r.fails(ann, errdefs.Conflict)
+	})
+}
+
+func TestLongCallsAndReplacementsPileUpNoWorkers(t *testing.T) {
+	d := newLink(t, true)
+	inBubble(t, d.sharedPool(50*time.Millisecond), func(r *rig) {
+		r.ready()
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		for range 10 {
+			r.start(ctx, host.Request{Tool: "stuck"})
+			time.Sleep(time.Second)
+			d.switchOn()
+		}
+		if live := len(r.launcher.Live()); live > 4 {
+			r.Errorf("a pool of 2 has %d workers", live)
+		}
+	})
+}
+
+func TestEachAnswerComesFromAPresentSandbox(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(16) {
+		d, isShared := newLink(t, seed&1 == 0), seed&2 == 0
+		change := func(c *host.Config, l *hosttest.Launcher) {
+			d.pool(200*time.Millisecond)(c, l)
+			c.Pools[0].Settings.PerSession = !isShared
+			new(remembering).adapter(c, l)
+		}
+		inBubbleNow(t, change, func(r *rig) {
+			var callers sync.WaitGroup
+			for i := range uint64(6) {
+				callers.Go(func() { callAcrossReplacements(r, d, isShared, rand.New(rand.NewPCG(seed, i)), i) })
+			}
+			for random := rand.New(rand.NewPCG(seed, 99)); d.version.Load() < 8; d.switchOn() {
+				time.Sleep(time.Second + time.Duration(random.Int64N(int64(time.Second))))
+			}
+			callers.Wait()
+		})
+	}
+}
+
+// callAcrossReplacements is one caller. Callers 2 and 3 share a concurrent session, and those from 4 on have none.
+func callAcrossReplacements(r *rig, d *dataLink, isShared bool, random *rand.Rand, caller uint64) {
+	req := host.Request{Tool: "short"}
+	if caller < 4 {
+		req.Session, req.Affinity, req.Concurrent = host.SessionID(fmt.Sprint("s", min(caller, 2))), driver.AffinityHome, caller >= 2
+	}
+	for range 30 {
+		time.Sleep(time.Duration(random.Int64N(int64(300 * time.Millisecond))))
+		least := d.version.Load()
+		c, err := r.Open(r.Context(), req)
+		if err == nil {
+			_, err = c.Recv(r.Context())
+		}
+		if !d.isFile {
+			least = d.version.Load()
+		}
+		wasCut := errdefs.MayHaveRun(err) && !d.isFile
+		isTold := req.Session != "" && !isShared
+		switch {
+		case err == nil && d.versionOf(c.Worker()) < least:
+			r.Errorf("caller %d got version %d, want %d", caller, d.versionOf(c.Worker()), least)
+		case err == nil, errdefs.ReasonOf(err) == errdefs.Conflict && (wasCut || isTold):
+		default:
+			r.Errorf("caller %d: %v", caller, err)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// publish removes the readable folder, and makes it anew with one file. It returns code that lists the folder as a scan would.
+func publish(t *testing.T, p *place, name string) (scan string) {
+	t.Helper()
+	folder := filepath.Join(p.dir, "public")
+	if err := errors.Join(os.RemoveAll(folder), os.Mkdir(folder, 0o755), os.WriteFile(filepath.Join(folder, name), nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("import glob; result = glob.glob('*', root_dir=%q)", folder)
+}
+
+func TestSharedWorkersGiveNoScanOfAReplacedFolder(t *testing.T) {
+	t.Parallel()
+	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
+		t.Helper()
+		scan := publish(t, p, "v1")
+		b := p.serveHostile(t, knob, "start=fork", "sandbox.read=public")
+		ann := snakepit.Session("ann")
+		scanAndKeep := scan + "; result = ctx.session.memory.setdefault('seen', result) + result"
+		b.want(t, scanAndKeep, "[v1 v1]", ann)
+		publish(t, p, "v2")
+		b.want(t, scan, "[v2]")
+		publish(t, p, "v3")
+		b.want(t, scanAndKeep, "[v1 v3]", ann)
+
+		b.stop(t, syscall.SIGKILL)
+		publish(t, p, "v4")
+		b.start(t)
+		b.want(t, scan, "[v4]")
+	})
+}
+
+func TestSessionsOwnWorkerGivesNoScanOfAReplacedFolder(t *testing.T) {
+	t.Parallel()
+	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
+		t.Helper()
+		scan := publish(t, p, "v1")
+		b := p.serveHostile(t, knob, "worker_per_session=true", "sandbox.read=public", "orphan_grace=5m")
+		ann := snakepit.Session("ann")
+		b.eval(t, "(ctx.session.folder / 'upload').touch()", ann)
+		wantToldThenServed := func(name string) {
+			t.Helper()
+			if got, err := b.try(t, scan, ann); errdefs.ReasonOf(err) != errdefs.Conflict || errdefs.MayHaveRun(err) {
+				t.Errorf("the first call after %s gives %s, %v", name, got, err)
+			}
+			b.want(t, scan+" + os.listdir(ctx.session.folder)", "["+name+" upload]", ann)
+		}
+		publish(t, p, "v2")
+		wantToldThenServed("v2")
+
+		b.stop(t, syscall.SIGKILL)
+		publish(t, p, "v3")
+		b.start(t)
+		wantToldThenServed("v3")
+	})
+}
