@@ -41,28 +41,89 @@ func TestCallRightAfterAReplacementWaitsForANewSandbox(t *testing.T) {
 }
 
 func TestCallsOfASessionKeepTheirOrderAndStateWhileItLeavesAnOldSandbox(t *testing.T) {
+	t.Parallel()
+	for affinity, idle := range map[driver.Affinity]time.Duration{driver.AffinityHome: 0, driver.AffinityHint: 0, driver.AffinityStrictQueue: 12 * time.Second} {
+		d := newLink(t, true)
+		change := func(c *host.Config, l *hosttest.Launcher) {
+			d.sharedPool(20*time.Second)(c, l)
+			new(remembering).adapter(c, l)
+		}
+		inBubbleNow(t, change, func(r *rig) {
+			say := func(word string) host.Request {
+				return host.Request{Tool: "say", Session: "ann", Affinity: affinity, Payload: []byte(word)}
+			}
+			r.must(say("a"))
+			d.switchOn()
+			time.Sleep(idle)
+			var waiting []<-chan error
+			for _, word := range []string{"b", "c", "d", "e"} {
+				waiting = append(waiting, r.start(r.Context(), say(word)))
+			}
+			for _, ended := range waiting {
+				if err := <-ended; err != nil {
+					r.Errorf("%s: %v", affinity, err)
+				}
+			}
+			if said := string(r.must(say("f"))); said != "abcdef" || d.versionOf(r.ranOn(host.Request{Session: "ann"})) != 2 {
+				r.Errorf("%s: the session has said %q, or is still at its old worker", affinity, said)
+			}
+		})
+	}
+}
+
+func TestSessionIsNotToldOfAWorkerThatHasOnlyRestoredIt(t *testing.T) {
 	d := newLink(t, true)
 	change := func(c *host.Config, l *hosttest.Launcher) {
-		d.sharedPool(time.Second)(c, l)
+		d.pool(time.Second)(c, l)
 		new(remembering).adapter(c, l)
 	}
 	inBubble(t, change, func(r *rig) {
-		say := func(word string) host.Request {
-			return host.Request{Tool: "say", Session: "ann", Affinity: driver.AffinityHome, Payload: []byte(word)}
-		}
-		r.must(say("a"))
+		ann := host.Request{Tool: "say", Session: "ann", Payload: []byte("a")}
+		r.must(ann)
 		d.switchOn()
-		var waiting []<-chan error
-		for _, word := range []string{"b", "c", "d", "e"} {
-			waiting = append(waiting, r.start(r.Context(), say(word)))
+		r.fails(ann, errdefs.Conflict)
+		time.Sleep(time.Minute)
+		d.switchOn()
+		if said := string(r.must(ann)); said != "aa" {
+			r.Errorf("the session has said %q", said)
 		}
-		for _, ended := range waiting {
-			if err := <-ended; err != nil {
-				r.Error(err)
-			}
+	})
+}
+
+func TestCallsThatRunOrWaitGiveNoAnswerFromARemovedFolder(t *testing.T) {
+	d := newDataLink(t)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.sharedPool(50*time.Millisecond)(c, l)
+		one(c, l)
+	}
+	inBubble(t, change, func(r *rig) {
+		r.ready()
+		runs, waits := r.start(r.Context(), host.Request{Tool: "work"}), r.start(r.Context(), host.Request{Tool: "work"})
+		if err := os.Remove(d.path); err != nil {
+			r.Fatal(err)
 		}
-		if said := string(r.must(say("f"))); said != "abcdef" || d.versionOf(r.ranOn(host.Request{Session: "ann"})) != 2 {
-			r.Errorf("the session has said %q, or is still at its old worker", said)
+		r.wantRan(r.wantReason(<-runs, errdefs.Conflict), true)
+		r.wantRan(r.wantReason(<-waits, errdefs.NoWorkers), false)
+	})
+}
+
+func TestAnswerThatARemovedPoolCannotCheckMayHaveRun(t *testing.T) {
+	d := newDataLink(t)
+	var other host.PoolConfig
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		other = c.Pools[0]
+		other.Name = "other"
+		d.sharedPool(time.Millisecond)(c, l)
+	}
+	inBubble(t, change, func(r *rig) {
+		unread := r.open(host.Request{Tool: "echo"})
+		time.Sleep(time.Second)
+		if err := r.ChangePools(r.Context(), []host.PoolConfig{other}); err != nil {
+			r.Fatal(err)
+		}
+		d.switchOn()
+		if _, err := unread.Recv(r.Context()); !errdefs.MayHaveRun(err) {
+			r.Errorf("the error is %v", err)
 		}
 	})
 }

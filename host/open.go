@@ -26,7 +26,7 @@ import (
 // Errors: queue_full, queue_timeout, no_workers, pool_not_found, tool_not_found,
 // invalid_tool_name, invalid_arguments, payload_too_large, session_not_found,
 // session_expired, session_quota, call_cycle, pool_starting, start_failed, circuit_open,
-// draining, deadline, cancelled, and those of the registry. The call hasn't run then.
+// conflict, draining, deadline, cancelled, and those of the registry. The call hasn't run then.
 //
 // Among several nodes a call of a session goes to the session's owner, and waits while
 // there is none. A call without a session goes to a node that has its tool. Errors may then

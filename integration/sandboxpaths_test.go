@@ -3,10 +3,12 @@
 package integration_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -67,5 +69,36 @@ func TestSessionsOwnWorkerGivesNoScanOfAReplacedFolder(t *testing.T) {
 		publish(t, p, "v3")
 		b.start(t)
 		wantToldThenServed("v3")
+	})
+}
+
+func TestCallThatOutlivesItsHostGivesNoScanOfAReplacedFolder(t *testing.T) {
+	t.Parallel()
+	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
+		t.Helper()
+		scan := publish(t, p, "v1")
+		b := p.serveHostile(t, knob, "start=fork", "pool_size=2", "sandbox.read=public", "orphan_grace=5m")
+		untilGone := fmt.Sprintf("while os.path.exists(%q): time.sleep(0.01)", filepath.Join(p.dir, "public", "v1"))
+		calls := map[string]string{"ends-without-a-host": untilGone, "goes-on": untilGone + "\ntime.sleep(5)"}
+		ctx, leave := context.WithCancel(t.Context())
+		var callers sync.WaitGroup
+		for id, wait := range calls {
+			began := make(chan struct{})
+			onProgress := snakepit.OnProgress(func(snakepit.Progress) { close(began) })
+			args := map[string]any{"code": "ctx.progress(0.5)\n" + wait + "\n" + scan}
+			callers.Go(func() { _ = b.client.Call(ctx, "evaluate", args, nil, snakepit.CallID(id), onProgress) })
+			<-began
+		}
+		b.stop(t, syscall.SIGKILL)
+		leave()
+		callers.Wait()
+		publish(t, p, "v2")
+		b.start(t)
+		for id := range calls {
+			var got any
+			if err := snakepit.Result(t.Context(), b.client, id, &got); errdefs.ReasonOf(err) != errdefs.Conflict || !errdefs.MayHaveRun(err) {
+				t.Errorf("%s gives %v, %v", id, got, err)
+			}
+		}
 	})
 }

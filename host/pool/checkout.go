@@ -103,8 +103,11 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 			p.giveUp(w)
 			return nil, driver.NoLease()
 		case <-t.Expired():
-			if w.home == nil && (p.startingFromZero() || p.startsWorkersForSessions() || p.renewsSandboxes()) {
+			if w.home == nil && (p.startingFromZero() || p.startsWorkersForSessions()) {
 				t.renew()
+				continue
+			}
+			if w.home == nil && t.RenewForSandboxes() {
 				continue
 			}
 			if left, given := p.abandon(w); !left {

@@ -20,6 +20,7 @@ const closeHookLinger = time.Second
 type claim struct {
 	session   driver.SessionID // empty: a call without one, or it isn't known yet
 	caller    string           // whose bound it counts against; empty: nobody's, or no call has said that since a restart
+	hasServed bool             // a tool of the adapter has had a slot, so the worker may have variables of the session
 	keptUntil time.Time        // it isn't ended before, although it's unused
 }
 
@@ -45,6 +46,7 @@ func (m *Member) claimFor(t *Ticket) {
 		m.claim = &claim{session: t.session}
 		m.pool.wakeReconciler()
 	}
+	m.claim.hasServed = m.claim.hasServed || !t.isReserved
 	if m.claim.caller == "" {
 		m.claim.caller = t.caller
 	}
@@ -54,7 +56,7 @@ func (m *Member) claimFor(t *Ticket) {
 // has adoptedWait to name the worker as its home.
 func (m *Member) claimInherited() {
 	if m.pool.Config().Settings.PerSession {
-		m.claim = &claim{keptUntil: time.Now().Add(adoptedWait)}
+		m.claim = &claim{hasServed: true, keptUntil: time.Now().Add(adoptedWait)}
 	}
 }
 

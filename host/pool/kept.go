@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"context"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -14,11 +15,14 @@ type Kept struct {
 	Grants  []*Grant  // of each call that runs; nil for the others
 	Since   time.Time // no call that began later is missing
 	Adopted bool      // the worker was another node's
+
+	// SandboxErr takes the place of the results of the calls that have ended, which no host has checked; nil: nothing does.
+	SandboxErr error
 }
 
 // takeKept gives the running calls of a reattached worker their slots, before the worker is ready
 // and other calls get them.
-func (p *Pool) takeKept(m *Member, worker driver.Worker) {
+func (p *Pool) takeKept(ctx context.Context, m *Member, worker driver.Worker) {
 	keeper, ok := worker.(driver.Keeper)
 	if !ok || !keeper.Keeps() || p.env.Resume == nil {
 		return
@@ -26,13 +30,16 @@ func (p *Pool) takeKept(m *Member, worker driver.Worker) {
 	k := Kept{ID: m.id, Worker: worker, Adopted: m.adopted && !m.retiring}
 	slots := worker.Description().Slots
 	k.Calls, k.Since = keeper.TakeKept()
+	if e := m.lostFolderError(ctx); e != nil {
+		k.SandboxErr = e
+	}
 	k.Grants = make([]*Grant, len(k.Calls))
 	p.mu.Lock()
 	m.worker = worker
 	m.slots = min(max(slots, 1), maxSlots)
 	for i, c := range k.Calls {
 		if c.Running {
-			k.Grants[i] = p.grant(m, NewTicket(p, c.ID, driver.Request{Session: c.Session}, nil))
+			k.Grants[i] = p.grant(m, NewTicket(p, c.ID, driver.Request{Tool: c.Tool, Session: c.Session}, nil))
 		}
 	}
 	p.mu.Unlock()

@@ -20,8 +20,8 @@ func (p *Pool) noteSandbox(m *Member) {
 	case m.retiring || m.claim != nil:
 	case m.isOld:
 		p.readPaths.isRenewing = true
-	default:
-		p.readPaths.isRenewing = false
+	case p.readPaths.isRenewing:
+		p.readPaths.isRenewing, p.readPaths.renewed = false, time.Now()
 	}
 }
 
@@ -40,21 +40,26 @@ func (p *Pool) outdateSandboxes(version uint64) {
 	p.wakeReconciler()
 }
 
-// renewsSandboxes reports whether a call that waits for any worker will get one that replaces an old sandbox.
-func (p *Pool) renewsSandboxes() bool {
+// sinceRenewal is for how long the pool has had a worker in place of old sandboxes; zero: it's starting one.
+func (p *Pool) sinceRenewal() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	isStarting := func(m *Member) bool { return m.state == WorkerStarting }
-	return p.readPaths.isRenewing && !p.isClosed() && p.startErr == nil && slices.ContainsFunc(p.members, isStarting)
+	if p.readPaths.isRenewing && !p.isClosed() && p.startErr == nil && slices.ContainsFunc(p.members, isStarting) {
+		return 0
+	}
+	return time.Since(p.readPaths.renewed)
 }
 
-// giveUpForSandbox has a session's home ended without a rest. It returns true if the worker is that session's own, and
-// wasn't given up before. The pool's mutex is held.
+// giveUpForSandbox has a session's home ended without a rest. It returns true if the worker is that session's own, has
+// served it, and wasn't given up before. The pool's mutex is held.
 func (m *Member) giveUpForSandbox() (isNews bool) {
-	isNews = m.claim != nil && !m.isGivenUp
+	if m.isGivenUp {
+		return false
+	}
 	m.isGivenUp = true
 	m.pool.wakeReconciler()
-	return isNews
+	return m.claim != nil && m.claim.hasServed
 }
 
 // waitsWithOldSandbox reports whether m is unclaimed, and too old for calls that come now. The pool's mutex is held.
@@ -89,7 +94,7 @@ func (p *Pool) hasEarlierCall(m *Member) bool {
 // renewSandboxes has the readable paths followed, and retires the seats that a change of them has outdated.
 func (rec *reconciler) renewSandboxes(ctx context.Context, now time.Time, next *alarm) {
 	p := rec.pool
-	if p.Config().Settings.Sandbox == "" {
+	if p.Config().Settings.Sandbox == "" && !rec.followsReadPaths {
 		return
 	}
 	if !rec.followsReadPaths {

@@ -2,7 +2,6 @@ package pool
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -14,8 +13,7 @@ const (
 	missingWait  = 2 * time.Second        // for a path that is removed and made again
 	missingPause = 100 * time.Millisecond // between the looks of a call that waits for it
 
-	aroundHint    = "call again if that's safe; no call fails like this if sandbox_read names the folder around that path"
-	newWorkerHint = "call again: the session gets a new worker, with its memory and its folder, but without the old one's variables"
+	newWorkerHint = "call again: unless the session is strict, it gets a new worker, with its memory and its folder, but without the old one's variables"
 )
 
 // checkReadPaths precedes the checkout in a pool with a sandbox, so that a call gets no worker that has missed a
@@ -70,7 +68,8 @@ func (p *Pool) missingPathError() error {
 //
 // Further errors: no_workers, worker_busy, queue_timeout, draining and those of ctx.
 func (p *Pool) MustLeaveHome(ctx context.Context, at Placement, t *Ticket) (bool, error) {
-	if at.Strict == "" || t.isReserved || t.line.Has(at.Session) || !p.Alive(at.Home) {
+	needsHome := at.Strict != "" || p.Hooked(at.Home, driver.HookRestore)
+	if !needsHome || t.isReserved || t.line.Has(at.Session) || !p.Alive(at.Home) {
 		return false, nil
 	}
 	if last := p.readPaths.last.Load(); last != nil && last.isSupervised && p.isClaimed(at.Home) {
@@ -96,6 +95,10 @@ func (p *Pool) MustLeaveHome(ctx context.Context, at Placement, t *Ticket) (bool
 	}
 	select {
 	case <-t.Expired():
+		if at.Strict == "" { // It runs away from its home, as when that is busy.
+			t.renew()
+			return false, nil
+		}
 		return false, errdefs.New(errdefs.QueueTimeout, "%s was replaced, and other calls have kept the session at its old worker %s for %s",
 			firstName(found.lostTo(at.Home)), at.Home.id, t.Timeout())
 	default:
@@ -108,64 +111,4 @@ func firstName(lost []sandbox.Path) string {
 		return "a path of sandbox_read"
 	}
 	return lost[0].Name
-}
-
-// CheckSandboxBefore fails with conflict if the grant's worker has lost a folder while the call waited for it, or
-// any path under another host. The call should wait for another worker.
-func (g *Grant) CheckSandboxBefore(ctx context.Context) error {
-	if !g.ticket.hasQueued && !g.member.hasOldSandbox() { // Checkout has just looked.
-		return nil
-	}
-	lost, err := g.lostPaths(ctx)
-	if g.member.pathsVersion.Load() != unseenVersion {
-		lost = foldersOf(lost)
-	}
-	if len(lost) == 0 {
-		return err
-	}
-	e := errdefs.New(errdefs.Conflict, "%s was replaced each time before a worker could begin the call", lost[0].Name)
-	e.Hint = aroundHint
-	return e.Because(sandbox.ErrReplaced)
-}
-
-// CheckSandboxAfter fails with conflict if the grant's worker has lost a folder by the time of its tool's answer.
-func (g *Grant) CheckSandboxAfter(ctx context.Context) error {
-	lost, err := g.lostPaths(ctx)
-	lost = foldersOf(lost)
-	if len(lost) == 0 {
-		return err
-	}
-	e := errdefs.New(errdefs.Conflict, "the folder %s was replaced during the call, so the tool may have found it empty", lost[0].Name)
-	e.MayHaveRun = true
-	m := g.member
-	m.pool.mu.Lock()
-	defer m.pool.mu.Unlock()
-	if g.ticket.session != "" && m.claim != nil { // A rerun would hide the loss of the variables.
-		m.giveUpForSandbox()
-		e.Hint = newWorkerHint
-		return e
-	}
-	e.Hint = aroundHint
-	return e.Because(sandbox.ErrReplaced)
-}
-
-// lostPaths lists the replaced paths that the grant's tool can't tell from the present ones.
-func (g *Grant) lostPaths(ctx context.Context) ([]sandbox.Path, error) {
-	p := g.member.pool
-	if p.Config().Settings.Sandbox == "" || g.ticket.isReserved {
-		return nil, nil
-	}
-	if last := p.readPaths.last.Load(); last != nil && last.isSupervised {
-		return nil, nil
-	}
-	found, err := p.glanceAtReadPaths(ctx)
-	if err != nil || found.version == g.member.pathsVersion.Load() {
-		return nil, err
-	}
-	return found.lostTo(g.member), nil
-}
-
-// foldersOf leaves out the files. A sandbox reads a lost file whole, or gets an error. Most libraries take a lost folder for empty.
-func foldersOf(paths []sandbox.Path) []sandbox.Path {
-	return slices.DeleteFunc(paths, func(p sandbox.Path) bool { return !p.IsFolder() })
 }

@@ -23,8 +23,9 @@ type readPaths struct {
 	requests chan chan<- *look    // to serveLooks
 
 	// The pool's mutex guards these.
-	isRenewing bool // no worker with the present paths has got ready yet
-	isResting  bool // workers with old sandboxes stay for now, unless a call comes
+	isRenewing bool      // no worker with the present paths has got ready yet
+	renewed    time.Time // when isRenewing has last ended
+	isResting  bool      // workers with old sandboxes stay for now, unless a call comes
 }
 
 // look is what the paths were at one moment. It never changes.
@@ -41,10 +42,11 @@ type look struct {
 
 func (l *look) isOutage() bool { return l.Missing != nil && time.Since(l.missingSince) >= missingWait }
 
-// lostTo lists the paths that have had another target than in m's sandbox.
+// lostTo lists the paths that are missing, or have had another target than in m's sandbox.
 func (l *look) lostTo(m *Member) (lost []sandbox.Path) {
 	for _, path := range l.Paths {
-		if l.replacedIn[path.Name] > m.pathsVersion.Load() || path.IsLostTo(m.targets) {
+		isReplaced := l.replacedIn[path.Name] > m.pathsVersion.Load() || path.IsLostTo(m.targets)
+		if isReplaced || (path.IsMissing && !path.IsInner) {
 			lost = append(lost, path)
 		}
 	}

@@ -57,7 +57,7 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 	p.log.Info("worker of another host goes on here", "worker", m.id, "pid", worker.Description().Process.PID, "adopted", m.adopted)
 	p.checkInheritedTargets(seatCtx, m, worker.Description().SandboxTargets)
 	p.markExclusive(s, m)
-	p.takeKept(m, worker)
+	p.takeKept(seatCtx, m, worker)
 	p.markReady(m, worker)
 	return p.supervise(hostCtx, seatCtx, s, worker, rt)
 }

@@ -56,7 +56,7 @@ func NewTicket(p *Pool, id string, r driver.Request, line *Lineage) *Ticket {
 		caller:     r.Caller,
 		line:       line,
 		isHook:     r.Tool == driver.HookRestore,
-		isReserved: r.Tool == "" || driver.IsReserved(r.Tool),
+		isReserved: driver.IsReserved(r.Tool),
 		session:    r.Session,
 		affinity:   r.Affinity,
 		isJob:      r.Job == driver.JobStart,
@@ -137,6 +137,16 @@ func (t *Ticket) Expired() <-chan time.Time {
 
 // renew starts the time anew after it has run out.
 func (t *Ticket) renew() { t.timer.Reset(t.Timeout()) }
+
+// RenewForSandboxes is called when the time has run out, and reports whether the call may go on waiting. While the pool
+// starts workers in place of old sandboxes, the time runs only from when the first is ready.
+func (t *Ticket) RenewForSandboxes() bool {
+	left := t.Timeout() - t.pool.sinceRenewal()
+	if left > 0 {
+		t.timer.Reset(left)
+	}
+	return left > 0
+}
 
 // Close ends the waiting, whether the call got a slot or not.
 func (t *Ticket) Close() {

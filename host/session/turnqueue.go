@@ -46,15 +46,19 @@ func (s *Entry) take(ctx context.Context, t *pool.Ticket, alone bool) error {
 
 // awaitTurn is the rest of take for a waiter in the queue.
 func (s *Entry) awaitTurn(ctx context.Context, t *pool.Ticket, w *turnWaiter) (err error) {
-	select {
-	case <-w.turn:
-		return s.checkTurn(w.alone)
-	case <-ctx.Done():
-		err = errdefs.Ended(ctx, "while it waited for its session's turn")
-	case <-w.leaseOver:
-		err = driver.NoLease()
-	case <-t.Expired():
-		err = s.waitedTooLong(t)
+	for err == nil {
+		select {
+		case <-w.turn:
+			return s.checkTurn(w.alone)
+		case <-ctx.Done():
+			err = errdefs.Ended(ctx, "while it waited for its session's turn")
+		case <-w.leaseOver:
+			err = driver.NoLease()
+		case <-t.Expired():
+			if !t.RenewForSandboxes() {
+				err = s.waitedTooLong(t)
+			}
+		}
 	}
 	s.leaveQueue(w)
 	return err

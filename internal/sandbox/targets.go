@@ -26,10 +26,11 @@ type target struct {
 
 // Path is what a path of Policy.Read was at one moment.
 type Path struct {
-	Name    string
-	IsInner bool // another of the paths has both it and its target, so a sandbox sees a new target at once
+	Name      string
+	IsMissing bool // it leads nowhere, and all else is as it was before
+	IsInner   bool // another of the paths has both it and its target, so a sandbox sees a new target at once
 
-	target target // its last one, while it leads nowhere
+	target target
 }
 
 // Target is the path's value in Targets; empty: it has never led anywhere.
@@ -59,23 +60,32 @@ type View struct {
 // Look returns the next view. It blocks while a file system doesn't answer.
 func (v View) Look(policy string) View {
 	parsed, _ := Parse(policy) // Workers refuse a policy that can't be read.
-	before := v.Targets()
 	now := View{IsLocal: true}
 	for _, name := range parsed.Read {
 		found, err := targetOf(name)
+		path := Path{Name: name, target: found}
 		if err != nil {
-			now.Missing = err
+			path, now.Missing = v.path(name), err
+			path.IsMissing = true
 		}
-		if err != nil && before[name] != "" {
-			found = v.Paths[slices.IndexFunc(v.Paths, func(p Path) bool { return p.Name == name })].target
-		}
-		now.Paths = append(now.Paths, Path{Name: name, target: found})
+		now.Paths = append(now.Paths, path)
 		now.IsLocal = now.IsLocal && isLocal(name)
 	}
 	for i, p := range now.Paths {
-		now.Paths[i].IsInner = slices.ContainsFunc(now.Paths, p.liesIn)
+		if !p.IsMissing {
+			now.Paths[i].IsInner = slices.ContainsFunc(now.Paths, p.liesIn)
+		}
 	}
 	return now
+}
+
+func (v View) path(name string) Path {
+	for _, p := range v.Paths {
+		if p.Name == name {
+			return p
+		}
+	}
+	return Path{Name: name}
 }
 
 // liesIn is false for a path on another device, since a sandbox doesn't see later mounts.

@@ -15,6 +15,18 @@ type Doubt interface {
 	Err() error
 }
 
+// verdict is a Doubt that is settled from the start.
+type verdict struct{ err error }
+
+func (v verdict) Await(context.Context) error { return v.err }
+func (v verdict) Err() error                  { return v.err }
+
+func (verdict) Settled() <-chan struct{} {
+	settled := make(chan struct{})
+	close(settled)
+	return settled
+}
+
 func (t *Table) keepOnceStored(doubt Doubt, keep func() bool) {
 	select {
 	case <-doubt.Settled():

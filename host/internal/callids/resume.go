@@ -51,7 +51,9 @@ func (t *Table) Resume(kept pool.Kept) {
 	for i, k := range kept.Calls {
 		call := results.Call{ID: k.ID, Tool: k.Tool, Session: k.Session, Stream: k.Stream, Named: k.Named, FirstChunk: k.FirstChunk, Digest: k.Digest, Run: k.Run}
 		left := leftCall{Call: call, until: k.Until, worker: kept.Worker}
-		if k.Stay != 0 {
+		if kept.SandboxErr != nil && !k.Running {
+			left.doubt = verdict{kept.SandboxErr}
+		} else if k.Stay != 0 {
 			left.doubt = t.engine.Doubt(kept, k)
 		}
 		switch g := kept.Grants[i]; {

@@ -1,0 +1,94 @@
+package pool
+
+import (
+	"context"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/sandbox"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const aroundHint = "call again if that's safe; no call fails like this if sandbox_read names the folder around that path"
+
+// CheckSandboxBefore fails with conflict if the grant's worker has lost a folder while the call waited for it, or
+// any path under another host. The call should wait for another worker.
+func (g *Grant) CheckSandboxBefore(ctx context.Context) error {
+	m := g.member
+	if g.ticket.isReserved || (!g.ticket.hasQueued && !m.hasOldSandbox()) { // Checkout has just looked.
+		return nil
+	}
+	lost, err := m.lostPaths(ctx)
+	if m.pathsVersion.Load() != unseenVersion {
+		lost = foldersOf(lost)
+	}
+	if len(lost) == 0 {
+		return err
+	}
+	e := errdefs.New(errdefs.Conflict, "%s was replaced each time before a worker could begin the call", lost[0].Name)
+	e.Hint = aroundHint
+	return e.Because(sandbox.ErrReplaced)
+}
+
+// CheckSandboxAfter fails with conflict if the grant's worker has lost a folder by the time of its tool's answer.
+// A session's call isn't to run again by itself, since the session may keep what the tool has found.
+func (g *Grant) CheckSandboxAfter(ctx context.Context) error {
+	if g.ticket.isReserved {
+		return nil
+	}
+	m := g.member
+	e := m.lostFolderError(ctx)
+	switch {
+	case e == nil:
+		return nil
+	case e.Reason != errdefs.Conflict:
+		return e
+	case g.ticket.session == "":
+		return e.Because(sandbox.ErrReplaced)
+	}
+	m.pool.mu.Lock()
+	defer m.pool.mu.Unlock()
+	if m.claim != nil && m.isOld {
+		m.giveUpForSandbox()
+		e.Hint = newWorkerHint
+	}
+	return e
+}
+
+// lostFolderError is what takes the place of an answer of m; nil: nothing does.
+func (m *Member) lostFolderError(ctx context.Context) *errdefs.Error {
+	lost, err := m.lostPaths(ctx)
+	lost = foldersOf(lost)
+	if err == nil && len(lost) == 0 {
+		return nil
+	}
+	var e *errdefs.Error
+	if err != nil {
+		e = errdefs.Of(err)
+	} else {
+		e = errdefs.New(errdefs.Conflict, "the folder %s was replaced or removed before the call's answer was read, so the tool may have found it empty", lost[0].Name)
+		e.Hint = aroundHint
+	}
+	e.MayHaveRun, e.Ran = true, true
+	return e
+}
+
+// lostPaths lists the paths of which m's tools can't tell that they have changed.
+func (m *Member) lostPaths(ctx context.Context) ([]sandbox.Path, error) {
+	p := m.pool
+	if p.Config().Settings.Sandbox == "" {
+		return nil, nil
+	}
+	if last := p.readPaths.last.Load(); last != nil && last.isSupervised {
+		return nil, nil
+	}
+	found, err := p.glanceAtReadPaths(ctx)
+	if err != nil || (found.Missing == nil && found.version == m.pathsVersion.Load()) {
+		return nil, err
+	}
+	return found.lostTo(m), nil
+}
+
+// foldersOf leaves out the files. A sandbox reads a lost file whole, or gets an error. Most libraries take a lost folder for empty.
+func foldersOf(paths []sandbox.Path) []sandbox.Path {
+	return slices.DeleteFunc(paths, func(p sandbox.Path) bool { return !p.IsFolder() })
+}
