@@ -23,22 +23,22 @@ func (c *Call) leaveOldHome(ctx context.Context, turn *session.Turn, t *pool.Tic
 	if turn == nil || p.Config().Settings.Sandbox == "" {
 		return turn, nil
 	}
-	for {
-		mustLeave, err := p.MustLeaveHome(ctx, turn.Placement(), t)
-		if err == nil && !mustLeave {
-			return turn, nil
-		}
-		if err == nil && !pool.Sleep(ctx, oldHomePause) {
-			err = errdefs.Ended(ctx, "while its session left a worker with an old sandbox")
-		}
-		if err != nil {
-			turn.Pass()
-			return nil, err
-		}
+	mustLeave, err := p.MustLeaveHome(ctx, turn.Placement(), t)
+	for mustLeave {
 		if turn, err = turn.StepBack(ctx, t); err != nil {
 			return nil, err
 		}
+		if !pool.Sleep(ctx, oldHomePause) {
+			err = errdefs.Ended(ctx, "while its session left a worker with an old sandbox")
+			break
+		}
+		mustLeave, err = p.MustLeaveHome(ctx, turn.Placement(), t)
 	}
+	if err != nil {
+		turn.Pass()
+		return nil, err
+	}
+	return turn, nil
 }
 
 // checkSandbox replaces a chunk, a result or a tool's error by conflict, if the tool may have missed a replaced folder.

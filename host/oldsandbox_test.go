@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -69,6 +70,71 @@ func TestCallsOfASessionKeepTheirOrderAndStateWhileItLeavesAnOldSandbox(t *testi
 			}
 		})
 	}
+}
+
+func TestSessionStaysAtItsOldWorkerUntilANewOneHasStarted(t *testing.T) {
+	t.Parallel()
+	for _, perSession := range []bool{true, false} {
+		d := newLink(t, true)
+		var isBroken atomic.Bool
+		var saves atomic.Int64
+		change := func(c *host.Config, l *hosttest.Launcher) {
+			d.pool(time.Second)(c, l)
+			c.Pools[0].Settings.PerSession = perSession
+			new(remembering).adapter(c, l)
+			failStartsWhile(l, isBroken.Load)
+			save := l.Hooks["session_save"]
+			l.Hooks["session_save"] = func(ctx context.Context, c *hosttest.Call) ([]byte, error) { saves.Add(1); return save(ctx, c) }
+		}
+		inBubbleNow(t, change, func(r *rig) {
+			ann := host.Request{Tool: "say", Session: "ann", Payload: []byte("a")}
+			r.must(ann)
+			time.Sleep(time.Minute)
+			isBroken.Store(true)
+			d.switchOn()
+			if perSession {
+				r.fails(ann, errdefs.Conflict)
+			}
+			_, err := r.do(r.Context(), ann)
+			if !strings.Contains(fmt.Sprint(err), "no such module") || saves.Load() > 0 || r.CheckPool(r.Context(), "ml") == nil {
+				r.Errorf("per session %t: %d saves, and %v; or the pool counts as well", perSession, saves.Load(), err)
+			}
+			isBroken.Store(false)
+			time.Sleep(2 * time.Minute)
+			if said := string(r.must(ann)); said != "aa" {
+				r.Errorf("per session %t: the session has said %q", perSession, said)
+			}
+		})
+	}
+}
+
+// failStartsWhile has each start fail at whose end isBroken holds.
+func failStartsWhile(l *hosttest.Launcher, isBroken func() bool) {
+	start := l.OnLaunch
+	l.OnLaunch = func(ctx context.Context, spec host.Spec, n int) error {
+		if err := start(ctx, spec, n); err != nil || !isBroken() {
+			return err
+		}
+		return errors.New("no such module")
+	}
+}
+
+func TestStartThatAReplacementUpsetsFailsNoCall(t *testing.T) {
+	d := newLink(t, true)
+	var isUpset atomic.Bool
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.sharedPool(4*time.Second)(c, l)
+		one(c, l)
+		failStartsWhile(l, func() bool { return isUpset.Swap(false) })
+	}
+	inBubble(t, change, func(r *rig) {
+		r.ready()
+		d.switchOn()
+		time.AfterFunc(time.Second, func() { isUpset.Store(true); d.switchOn() })
+		if got := d.versionOf(r.ranOn(host.Request{})); got != 3 {
+			r.Errorf("the call got version %d", got)
+		}
+	})
 }
 
 func TestSessionIsNotToldOfAWorkerThatHasOnlyRestoredIt(t *testing.T) {
@@ -174,6 +240,7 @@ func TestSessionIsToldOfAReplacementAndThenGetsANewWorkerOfItsOwn(t *testing.T) 
 			}
 			time.AfterFunc(time.Second/2, d.switchOn)
 			r.wantRan(r.fails(host.Request{Tool: "work", Session: "ann", Idempotent: true}, errdefs.Conflict), true)
+			r.wantRan(r.fails(ann, errdefs.Conflict), false)
 			if got := d.versionOf(r.ranOn(ann)); got != 3 {
 				r.Errorf("hooks %t: the call after a cut one got version %d", hasHooks, got)
 			}

@@ -356,13 +356,7 @@ func TestSharedWorkersServeNoOldPathWhileNoNewWorkerStarts(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		d.pool(3*time.Second)(c, l)
 		c.Pools[0].Settings.PerSession, c.Pools[0].Spares = false, 0
-		start := l.OnLaunch
-		l.OnLaunch = func(ctx context.Context, spec host.Spec, n int) error {
-			if isBroken.Load() {
-				return errors.New("no such module")
-			}
-			return start(ctx, spec, n)
-		}
+		failStartsWhile(l, isBroken.Load)
 	}
 	inBubble(t, change, func(r *rig) {
 		time.Sleep(time.Minute)

@@ -31,7 +31,7 @@ func TestSharedWorkersGiveNoScanOfAReplacedFolder(t *testing.T) {
 	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
 		t.Helper()
 		scan := publish(t, p, "v1")
-		b := p.serveHostile(t, knob, "start=fork", "sandbox.read=public")
+		b := p.serveHostile(t, knob, "start=fork", "sandbox.read=public", "orphan_grace=5m")
 		ann := snakepit.Session("ann")
 		scanAndKeep := scan + "; result = ctx.session.memory.setdefault('seen', result) + result"
 		b.want(t, scanAndKeep, "[v1 v1]", ann)
@@ -44,6 +44,16 @@ func TestSharedWorkersGiveNoScanOfAReplacedFolder(t *testing.T) {
 		publish(t, p, "v4")
 		b.start(t)
 		b.want(t, scan, "[v4]")
+		b.want(t, scanAndKeep, "[v1 v4]", ann)
+
+		if err := os.RemoveAll(filepath.Join(p.dir, "public")); err != nil {
+			t.Fatal(err)
+		}
+		upgraded := p.run(t, "upgrade", "--data-dir", filepath.Join(p.dir, "data"), "-o", "json")
+		defer p.stopHost(t, decode[map[string]int](t, upgraded.stdout)["pid"])
+		b.client = dial(t, b.server)
+		publish(t, p, "v5")
+		b.want(t, scan, "[v5]")
 	})
 }
 

@@ -101,7 +101,7 @@ func (rec *reconciler) isUnused(s *seat, now time.Time, next *alarm) bool {
 	switch {
 	case s.vacant:
 		return true
-	case s.member.sessions > 0:
+	case s.member.sessions > 0, !s.adopted && s.member.waitsWithOldSandbox(): // renewSandboxes ends the latter.
 		return false
 	case now.Before(leaves):
 		next.before(leaves)

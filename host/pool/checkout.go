@@ -287,12 +287,13 @@ func (p *Pool) giveUp(w *waiter) {
 func (p *Pool) queueTimeout(w *waiter) error {
 	p.mu.Lock()
 	ready, last := p.ready, p.startErr
+	needsStart := p.Config().Settings.PerSession || p.readPaths.isRenewing
 	p.mu.Unlock()
 	wait := p.Config().QueueTimeout
 	switch {
 	case w.home != nil:
 		return p.withSlotsHint(errdefs.New(errdefs.QueueTimeout, "worker %s, its session's home, wasn't free for %s", w.home.id, wait))
-	case last != nil && p.Config().Settings.PerSession:
+	case last != nil && needsStart:
 		return errdefs.Wrap(errdefs.NoWorkers, last, "pool %s couldn't start a worker for the call within %s", p.name, wait)
 	case ready > 0:
 		return p.withSlotsHint(errdefs.New(errdefs.QueueTimeout, "no worker of pool %s was free for %s", p.name, wait))

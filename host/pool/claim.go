@@ -146,8 +146,11 @@ func (p *Pool) IsFull() bool {
 	return p.Config().Settings.PerSession && p.refuseClaim(&Ticket{}) != nil
 }
 
-// readyForStrangers is how many workers in service no call has claimed. The pool's mutex is held.
+// readyForStrangers is how many workers in service no call has claimed; zero: all have old sandboxes. The pool's mutex is held.
 func (p *Pool) readyForStrangers() int {
+	if p.readPaths.isRenewing {
+		return 0
+	}
 	if !p.Config().Settings.PerSession {
 		return p.ready
 	}

@@ -38,6 +38,9 @@ func (p *Pool) check(ctx context.Context) error {
 	if p.Config().Settings.PerSession && s.err != nil && !p.MayServe() {
 		return errdefs.New(errdefs.NoWorkers, "no worker starts for a further session")
 	}
+	if p.Config().Settings.Sandbox != "" && s.err != nil && !p.MayServe() {
+		return errdefs.New(errdefs.NoWorkers, "no worker starts in the sandbox")
+	}
 	if s.ready == 0 {
 		scale := p.Config().Scale
 		mayBeEmpty := (scale.Max > 0 && scale.Min == 0) || p.Config().Settings.PerSession

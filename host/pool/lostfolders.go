@@ -35,21 +35,12 @@ func (g *Grant) CheckSandboxAfter(ctx context.Context) error {
 	if g.ticket.isReserved {
 		return nil
 	}
-	m := g.member
-	e := m.lostFolderError(ctx)
-	switch {
-	case e == nil:
+	e := g.member.lostFolderError(ctx)
+	if e == nil {
 		return nil
-	case e.Reason != errdefs.Conflict:
-		return e
-	case g.ticket.session == "":
-		return e.Because(sandbox.ErrReplaced)
 	}
-	m.pool.mu.Lock()
-	defer m.pool.mu.Unlock()
-	if m.claim != nil && m.isOld {
-		m.giveUpForSandbox()
-		e.Hint = newWorkerHint
+	if e.Reason == errdefs.Conflict && g.ticket.session == "" {
+		return e.Because(sandbox.ErrReplaced)
 	}
 	return e
 }

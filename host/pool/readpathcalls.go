@@ -12,8 +12,6 @@ import (
 const (
 	missingWait  = 2 * time.Second        // for a path that is removed and made again
 	missingPause = 100 * time.Millisecond // between the looks of a call that waits for it
-
-	newWorkerHint = "call again: unless the session is strict, it gets a new worker, with its memory and its folder, but without the old one's variables"
 )
 
 // checkReadPaths precedes the checkout in a pool with a sandbox, so that a call gets no worker that has missed a
@@ -79,31 +77,48 @@ func (p *Pool) MustLeaveHome(ctx context.Context, at Placement, t *Ticket) (bool
 	if err != nil {
 		return false, err
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch home := at.Home; {
-	case p.isClosed():
-		return false, p.refusal()
-	case !home.isOld:
+	if !at.Home.hasOldSandbox() {
 		return false, nil
-	case home.giveUpForSandbox():
-		e := errdefs.New(errdefs.Conflict, "%s was replaced, and the session's sandbox can't see the new one", firstName(found.lostTo(home)))
-		e.Hint = newWorkerHint
-		return false, e
-	case at.Strict == driver.AffinityStrictFailFast:
-		return false, workerBusy(home.id)
 	}
+	path := firstName(found.lostTo(at.Home))
 	select {
 	case <-t.Expired():
-		if at.Strict == "" { // It runs away from its home, as when that is busy.
-			t.renew()
-			return false, nil
+		if !t.RenewForSandboxes() {
+			return false, p.stillAtOldHome(at, t, path)
 		}
-		return false, errdefs.New(errdefs.QueueTimeout, "%s was replaced, and other calls have kept the session at its old worker %s for %s",
-			firstName(found.lostTo(at.Home)), at.Home.id, t.Timeout())
 	default:
-		return true, t.take()
 	}
+	err = p.giveUpHome(at, t, path)
+	return err == nil, err
+}
+
+// giveUpHome has a home with an old sandbox ended, and counts the call as waiting.
+func (p *Pool) giveUpHome(at Placement, t *Ticket, path string) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.isClosed():
+		return p.refusal()
+	case at.Home.giveUpForSandbox():
+		e := errdefs.New(errdefs.Conflict, "%s was replaced, and the session's sandbox can't see the new one", path)
+		e.Hint = "call again: unless the session is strict, it gets a new worker, with its memory and its folder, but without the old one's variables"
+		return e
+	case at.Strict == driver.AffinityStrictFailFast:
+		return workerBusy(at.Home.id)
+	}
+	return t.take()
+}
+
+// stillAtOldHome is the error of a call that has waited for too long; nil: it runs away from its home, as when that is busy.
+func (p *Pool) stillAtOldHome(at Placement, t *Ticket, path string) error {
+	if err := p.startState().err; err != nil {
+		return errdefs.Wrap(errdefs.NoWorkers, err, "%s was replaced, and pool %s can't start a worker that sees it", path, p.name)
+	}
+	if at.Strict == "" {
+		t.renew()
+		return nil
+	}
+	return errdefs.New(errdefs.QueueTimeout, "%s was replaced, and other calls have kept the session at its old worker %s for %s", path, at.Home.id, t.Timeout())
 }
 
 func firstName(lost []sandbox.Path) string {

@@ -15,6 +15,9 @@ import (
 // unseenVersion is that of an inherited worker which has missed a replacement under another host.
 const unseenVersion = math.MaxUint64
 
+// maxUpsetStarts is how many failed starts in a row, for each seat, a replacement may explain.
+const maxUpsetStarts = 3
+
 // readPaths follows the paths that a pool's sandbox may read. A sandbox is bound to what they led to at its start,
 // so the pool renews its workers when one is replaced.
 type readPaths struct {
@@ -23,6 +26,8 @@ type readPaths struct {
 	requests chan chan<- *look    // to serveLooks
 
 	// The pool's mutex guards these.
+	newest     *Member   // the unclaimed worker that has got ready last; nil: none has
+	forgiven   int       // the failed starts since then that a replacement explains
 	isRenewing bool      // no worker with the present paths has got ready yet
 	renewed    time.Time // when isRenewing has last ended
 	isResting  bool      // workers with old sandboxes stay for now, unless a call comes
@@ -95,7 +100,7 @@ func (p *Pool) serveLooks(ctx context.Context) {
 			now := p.lookAfter(last)
 			p.readPaths.last.Store(now)
 			if now.Missing == nil && last.Missing != nil {
-				p.wakeReconciler()
+				p.forgetFailedStarts()
 			}
 			last = now
 			looked <- now
@@ -103,6 +108,14 @@ func (p *Pool) serveLooks(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// forgetFailedStarts is for a missing path that is back. It explains why no worker could start.
+func (p *Pool) forgetFailedStarts() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.startErr = nil
+	p.wakeReconciler()
 }
 
 func (p *Pool) lookAfter(last *look) *look {
@@ -162,6 +175,23 @@ func (p *Pool) checkTargets(ctx context.Context, m *Member, bound sandbox.Target
 		return errdefs.New(errdefs.StartFailed, "the worker's sandbox hasn't got the present %s of sandbox_read, as when that is removed, or switched and put back, during a start", path)
 	}
 	return nil
+}
+
+// isUpsetStart reports whether m's start may have failed only because a path was replaced meanwhile. That says
+// nothing about the adapter, unless it happens again and again.
+func (p *Pool) isUpsetStart(ctx context.Context, m *Member) bool {
+	if p.Config().Settings.Sandbox == "" {
+		return false
+	}
+	bounded, cancel := context.WithTimeout(ctx, sandbox.LookEvery)
+	defer cancel()
+	if _, err := p.lookAtReadPaths(bounded); err != nil || !m.hasOldSandbox() {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.readPaths.forgiven++
+	return p.readPaths.forgiven <= maxUpsetStarts*max(p.want, 1)
 }
 
 // checkInheritedTargets notices a replacement that this host hasn't seen.

@@ -59,7 +59,7 @@ type reconciler struct {
 	group  *errgroup.Group // runs the goroutines of all seats of the host
 
 	seats        []*seat // in order, without retired ones
-	adopted      []*seat // seats of adopted workers, which the pool has beside the workers that it wants
+	adopted      []*seat // seats of adopted workers and of homes with old sandboxes, which the pool has beside the workers that it wants
 	claimed      []*seat // seats of workers that have a session or a call of their own, also beside those
 	next         int     // the number of the next seat
 	replacements []*replacement

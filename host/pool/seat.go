@@ -242,6 +242,10 @@ func (p *Pool) spec(m *Member) driver.Spec {
 // other worker serves.
 func (p *Pool) startFailed(seatCtx context.Context, s *seat, m *Member, err error) {
 	cut := seatCtx.Err() != nil
+	if !cut && p.isUpsetStart(seatCtx, m) {
+		p.log.Info("a start has failed while a path of sandbox_read was replaced", "worker", m.id, "error", err)
+		cut = true
+	}
 	if !cut {
 		err = p.asStartFailed(m, err)
 		p.log.Error("worker could not start", "worker", m.id, "error", err)

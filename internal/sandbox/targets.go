@@ -103,13 +103,11 @@ func isBelow(path, folder string) bool {
 	return err == nil && below != "." && filepath.IsLocal(below)
 }
 
-// Targets gives the targets that the view knows.
+// Targets gives the view's targets. That of a path which has never led anywhere equals no later one.
 func (v View) Targets() Targets {
 	all := Targets{}
 	for _, p := range v.Paths {
-		if found := p.Target(); found != "" {
-			all[p.Name] = found
-		}
+		all[p.Name] = p.Target()
 	}
 	return all
 }
