@@ -13,7 +13,7 @@ import (
 // oldHomePause is how long a call waits before it looks again whether its session has left a home with an old sandbox.
 const oldHomePause = 10 * time.Millisecond
 
-// maxOldSandboxes is how many workers a call waits for, if each has lost a folder by the time it's granted.
+// maxOldSandboxes is how many workers a call waits for, if each has lost a path by the time it's granted.
 const maxOldSandboxes = 3
 
 // leaveOldHome waits until the call's session isn't bound to a worker whose sandbox has missed a replaced path.
@@ -41,7 +41,7 @@ func (c *Call) leaveOldHome(ctx context.Context, turn *session.Turn, t *pool.Tic
 	return turn, nil
 }
 
-// checkSandbox replaces a chunk, a result or a tool's error by conflict, if the tool may have missed a replaced folder.
+// checkSandbox replaces a chunk, a result or a tool's error by conflict, if the tool may have missed a replaced path.
 func (a *attempt) checkSandbox(ctx context.Context, m driver.Message, ended error) (driver.Message, error) {
 	if a.grant == nil || m.Progress != nil || (ended != nil && !isOfTool(ended)) {
 		return m, ended

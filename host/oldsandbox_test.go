@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -343,6 +342,33 @@ func TestPathInsideAnotherReadableFolderIsReplacedFreely(t *testing.T) {
 	})
 }
 
+func TestInnerLinkThatTakesAnotherWayToItsFolderCountsAsReplaced(t *testing.T) {
+	d := newDataLink(t)
+	outside := t.TempDir()
+	staging, released := filepath.Join(outside, "staging"), filepath.Join(outside, "released")
+	point := func(to string) error { return errors.Join(os.Remove(d.path), os.Symlink(to, d.path)) }
+	if err := errors.Join(os.Mkdir(staging, 0o700), point(staging)); err != nil {
+		t.Fatal(err)
+	}
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.sharedPool(50*time.Millisecond)(c, l)
+		c.Pools[0].Size, c.Pools[0].Settings.Sandbox = 1, sandbox.Policy{Read: []string{d.path, filepath.Dir(d.path)}}.String()
+	}
+	inBubble(t, change, func(r *rig) {
+		first := r.ranOn(host.Request{})
+		if err := errors.Join(os.Rename(staging, released), point(released)); err != nil {
+			r.Fatal(err)
+		}
+		second := r.ranOn(host.Request{})
+		if err := errors.Join(os.Symlink(released, staging), point(staging)); err != nil {
+			r.Fatal(err)
+		}
+		if third := r.ranOn(host.Request{}); second == first || third == second {
+			r.Errorf("the calls ran on %s, %s and %s", first, second, third)
+		}
+	})
+}
+
 func TestLongCallsAndReplacementsPileUpNoWorkers(t *testing.T) {
 	d := newLink(t, true)
 	inBubble(t, d.sharedPool(50*time.Millisecond), func(r *rig) {
@@ -360,52 +386,56 @@ func TestLongCallsAndReplacementsPileUpNoWorkers(t *testing.T) {
 	})
 }
 
-func TestEachAnswerComesFromAPresentSandbox(t *testing.T) {
-	t.Parallel()
-	for seed := range uint64(16) {
-		d, isShared := newLink(t, seed&1 == 0), seed&2 == 0
-		change := func(c *host.Config, l *hosttest.Launcher) {
-			d.pool(200*time.Millisecond)(c, l)
-			c.Pools[0].Settings.PerSession = !isShared
-			new(remembering).adapter(c, l)
-		}
-		inBubbleNow(t, change, func(r *rig) {
-			var callers sync.WaitGroup
-			for i := range uint64(6) {
-				callers.Go(func() { callAcrossReplacements(r, d, isShared, rand.New(rand.NewPCG(seed, i)), i) })
-			}
-			for random := rand.New(rand.NewPCG(seed, 99)); d.version.Load() < 8; d.switchOn() {
-				time.Sleep(time.Second + time.Duration(random.Int64N(int64(time.Second))))
-			}
-			callers.Wait()
-		})
+func TestCallThatLeavesTheQueueLetsABusyOldWorkerBeReplaced(t *testing.T) {
+	d := newLink(t, true)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.sharedPool(time.Second)(c, l)
+		one(c, l)
 	}
+	inBubble(t, change, func(r *rig) {
+		time.Sleep(time.Minute)
+		long, endLong := context.WithCancel(r.Context())
+		defer endLong()
+		waiting, leave := context.WithCancel(r.Context())
+		d.switchOn()
+		r.start(long, host.Request{Tool: "stuck"})
+		r.start(waiting, host.Request{Tool: "echo"})
+		d.switchOn()
+		time.Sleep(3 * time.Second)
+		leave()
+		time.Sleep(time.Second)
+		r.must(host.Request{Tool: "echo"})
+	})
 }
 
-// callAcrossReplacements is one caller. Callers 2 and 3 share a concurrent session, and those from 4 on have none.
-func callAcrossReplacements(r *rig, d *dataLink, isShared bool, random *rand.Rand, caller uint64) {
-	req := host.Request{Tool: "short"}
-	if caller < 4 {
-		req.Session, req.Affinity, req.Concurrent = host.SessionID(fmt.Sprint("s", min(caller, 2))), driver.AffinityHome, caller >= 2
-	}
-	for range 30 {
-		time.Sleep(time.Duration(random.Int64N(int64(300 * time.Millisecond))))
-		least := d.version.Load()
-		c, err := r.Open(r.Context(), req)
-		if err == nil {
-			_, err = c.Recv(r.Context())
+func TestHomeStaysDespiteAnEarlierRenewalAReloadAndLongCallsWhileNoWorkerStarts(t *testing.T) {
+	t.Parallel()
+	for _, perSession := range []bool{true, false} {
+		d := newLink(t, true)
+		var isBroken atomic.Bool
+		change := func(c *host.Config, l *hosttest.Launcher) {
+			d.sharedPool(time.Second)(c, l)
+			c.Pools[0].Size, c.Pools[0].Settings.PerSession = 1, perSession
+			failStartsWhile(l, isBroken.Load)
 		}
-		if !d.isFile {
-			least = d.version.Load()
-		}
-		wasCut := errdefs.MayHaveRun(err) && !d.isFile
-		isTold := req.Session != "" && !isShared
-		switch {
-		case err == nil && d.versionOf(c.Worker()) < least:
-			r.Errorf("caller %d got version %d, want %d", caller, d.versionOf(c.Worker()), least)
-		case err == nil, errdefs.ReasonOf(err) == errdefs.Conflict && (wasCut || isTold):
-		default:
-			r.Errorf("caller %d: %v", caller, err)
-		}
+		inBubbleNow(t, change, func(r *rig) {
+			long := r.open(host.Request{Tool: "stuck"})
+			defer long.Close()
+			d.switchOn()
+			ann := host.Request{Tool: "echo", Session: "ann", Affinity: driver.AffinityHome}
+			home := r.launcher.Worker(r.ranOn(ann))
+			if perSession {
+				d.switchOn()
+				time.Sleep(20 * time.Second)
+			}
+			isBroken.Store(true)
+			d.switchOn()
+			_, err := r.do(r.Context(), ann)
+			_ = r.Reload(r.Context(), "ml", host.ReloadOptions{})
+			time.Sleep(5 * time.Second)
+			if err == nil || home.Stopped() {
+				r.Errorf("per session %t: the home has ended, or has served: %v", perSession, err)
+			}
+		})
 	}
 }

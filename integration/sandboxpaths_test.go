@@ -112,3 +112,38 @@ func TestCallThatOutlivesItsHostGivesNoScanOfAReplacedFolder(t *testing.T) {
 		}
 	})
 }
+
+func TestCallGetsAReplacedFileWholeOrFails(t *testing.T) {
+	t.Parallel()
+	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
+		t.Helper()
+		publish(t, p, "app.ini")
+		file := filepath.Join(p.dir, "public", "app.ini")
+		b := p.serveHostile(t, knob, "start=fork", "sandbox.read="+file)
+		replace := snakepit.OnProgress(func(snakepit.Progress) { publish(t, p, "app.ini") })
+		got, err := b.try(t, fmt.Sprintf("ctx.progress(0.5); time.sleep(2); import configparser; result = len(configparser.ConfigParser().read(%q))", file), replace)
+		if isRefused := errdefs.ReasonOf(err) == errdefs.Conflict; isRefused != (level == "landlock") || (!isRefused && got != "1") {
+			t.Errorf("got %s, %v", got, err)
+		}
+	})
+}
+
+func TestFolderThatMovesBehindAnInnerLinkStaysReadable(t *testing.T) {
+	t.Parallel()
+	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
+		t.Helper()
+		publish(t, p, "v1")
+		app, link := filepath.Join(p.dir, "app"), filepath.Join(p.dir, "app", "current")
+		if err := errors.Join(os.Mkdir(app, 0o755), os.Symlink("../public/.", link)); err != nil {
+			t.Fatal(err)
+		}
+		b := p.serveHostile(t, knob, "start=fork", "sandbox.read="+app+","+link)
+		scan := fmt.Sprintf("import glob; result = glob.glob('*', root_dir=%q)", link)
+		b.want(t, scan, "[v1]")
+		moved := filepath.Join(p.dir, "d\xe9plac\xe9")
+		if err := errors.Join(os.Rename(filepath.Join(p.dir, "public"), moved), os.Remove(link), os.Symlink(moved, link)); err != nil {
+			t.Fatal(err)
+		}
+		b.want(t, scan, "[v1]")
+	})
+}

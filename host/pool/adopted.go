@@ -101,7 +101,7 @@ func (rec *reconciler) isUnused(s *seat, now time.Time, next *alarm) bool {
 	switch {
 	case s.vacant:
 		return true
-	case s.member.sessions > 0, !s.adopted && s.member.waitsWithOldSandbox(): // renewSandboxes ends the latter.
+	case s.member.sessions > 0, s.isAside: // renewSandboxes ends the latter.
 		return false
 	case now.Before(leaves):
 		next.before(leaves)
@@ -127,9 +127,11 @@ func (p *Pool) starting(m *Member) bool {
 	return m.state == WorkerStarting
 }
 
-// retireAdopted ends all adopted workers: they run an outdated adapter.
+// retireAdopted ends all adopted workers: they run an outdated adapter. A seat that is set aside runs no further call.
 func (rec *reconciler) retireAdopted() {
 	for _, s := range slices.Clone(rec.adopted) {
-		rec.retireSeat(s, drainBound)
+		if !s.isAside {
+			rec.retireSeat(s, drainBound)
+		}
 	}
 }

@@ -63,7 +63,7 @@ type waiter struct {
 // session_worker_unavailable, session_moved, fenced, call_cycle, conflict, draining or the error of ctx.
 func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, error) {
 	if p.Config().Settings.Sandbox != "" {
-		if err := p.checkReadPaths(ctx, &at); err != nil {
+		if err := p.checkReadPaths(ctx, &at, t); err != nil {
 			return nil, err
 		}
 	}
@@ -268,6 +268,9 @@ func (p *Pool) abandon(w *waiter) (left bool, g *Grant) {
 	left = w.entry.Leave()
 	if left {
 		p.forgetWait(w)
+	}
+	if p.readPaths.version.Load() > 0 { // An old worker may have been kept for this call.
+		p.wakeReconciler()
 	}
 	p.mu.Unlock()
 	if left {

@@ -30,7 +30,7 @@ func (p *Pool) takeKept(ctx context.Context, m *Member, worker driver.Worker) {
 	k := Kept{ID: m.id, Worker: worker, Adopted: m.adopted && !m.retiring}
 	slots := worker.Description().Slots
 	k.Calls, k.Since = keeper.TakeKept()
-	if e := m.lostFolderError(ctx); e != nil {
+	if e := m.lostPathError(ctx); e != nil {
 		k.SandboxErr = e
 	}
 	k.Grants = make([]*Grant, len(k.Calls))

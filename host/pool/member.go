@@ -69,39 +69,41 @@ type Member struct {
 	free       fairqueue.Link[*Member] // in Pool.idle, partly or full
 	runs       stats.Runs
 
-	id             driver.WorkerID
-	pool           *Pool
-	seat           int // for a spare worker, it's set when a seat takes the worker
-	launched       time.Time
-	conf           atomic.Pointer[Config]  // with which it was started; nil: it wasn't yet
-	pathsVersion   atomic.Uint64           // readPaths.version at its start
-	arrivedBefore  atomic.Uint64           // Pool.arrived at its start
-	targets        sandbox.Targets         // what its sandbox is bound to; constant once it's ready
-	isGivenUp      bool                    // a session's call needs a newer sandbox, so the worker is to end
-	crashCounted   atomic.Bool             // the breaker has been told of its crash
-	overran        atomic.Bool             // it's evicted for a tool's own timeout
-	blameless      atomic.Bool             // it was killed only because callers gave up
-	served         atomic.Bool             // a call on it has ended well
-	tainted        atomic.Bool             // its seat stays empty for Barrier.Taint
-	evictor        atomic.Pointer[evictor] // nil: every call on it stops
-	mustStop       chan struct{}           // closed when a living worker is tainted: its seat drains and stops it
-	process        driver.Process
-	sessions       int           // counts the sessions whose home it is
-	strictSessions int           // how many of these sessions can't be served elsewhere
-	leasedSessions int           // how many of the strict sessions need a lease
-	isPinned       bool          // it's pinned because of leasedSessions
-	frozen         bool          // it waits for a lease, and gets no calls
-	hooks          []string      // hooks of sessions that its adapter has
-	reattached     bool          // another host started it
-	adopted        bool          // it was a neighbour's worker, and is here for its sessions alone
-	retiring       bool          // it only finishes the calls of an earlier host, and counts as adopted and frozen
-	unresponsive   int           // running calls that don't stop although they were cancelled
-	drained        chan struct{} // closed when no other calls are left; nil: nothing waits for that
-	isDrained      bool          // drained is closed
-	servesPinned   bool          // while it drains, it still serves pins
-	handsOver      bool          // while it drains, it still serves the sessions whose home it is
-	successor      *Member       // the worker that replaces it; nil: none does
-	probe          *sharedProbe  // the latest probe on behalf of cancelled calls; nil: there has been none
+	id              driver.WorkerID
+	pool            *Pool
+	seat            int // for a spare worker, it's set when a seat takes the worker
+	launched        time.Time
+	conf            atomic.Pointer[Config]  // with which it was started; nil: it wasn't yet
+	pathsVersion    atomic.Uint64           // readPaths.version at its start
+	arrivedBefore   atomic.Uint64           // Pool.arrived at its start
+	targets         sandbox.Targets         // what its sandbox is bound to; constant once it's ready
+	leavesSince     time.Time               // since when its sessions wait for a newer sandbox; zero: they don't
+	lacksNamespaces bool                    // its sandbox has Landlock alone; constant once it's ready
+	isGivenUp       bool                    // a session's call needs a newer sandbox, so the worker is to end
+	crashCounted    atomic.Bool             // the breaker has been told of its crash
+	overran         atomic.Bool             // it's evicted for a tool's own timeout
+	blameless       atomic.Bool             // it was killed only because callers gave up
+	served          atomic.Bool             // a call on it has ended well
+	tainted         atomic.Bool             // its seat stays empty for Barrier.Taint
+	evictor         atomic.Pointer[evictor] // nil: every call on it stops
+	mustStop        chan struct{}           // closed when a living worker is tainted: its seat drains and stops it
+	process         driver.Process
+	sessions        int           // counts the sessions whose home it is
+	strictSessions  int           // how many of these sessions can't be served elsewhere
+	leasedSessions  int           // how many of the strict sessions need a lease
+	isPinned        bool          // it's pinned because of leasedSessions
+	frozen          bool          // it waits for a lease, and gets no calls
+	hooks           []string      // hooks of sessions that its adapter has
+	reattached      bool          // another host started it
+	adopted         bool          // it was a neighbour's worker, and is here for its sessions alone
+	retiring        bool          // it only finishes the calls of an earlier host, and counts as adopted and frozen
+	unresponsive    int           // running calls that don't stop although they were cancelled
+	drained         chan struct{} // closed when no other calls are left; nil: nothing waits for that
+	isDrained       bool          // drained is closed
+	servesPinned    bool          // while it drains, it still serves pins
+	handsOver       bool          // while it drains, it still serves the sessions whose home it is
+	successor       *Member       // the worker that replaces it; nil: none does
+	probe           *sharedProbe  // the latest probe on behalf of cancelled calls; nil: there has been none
 
 	age      age    // when it's due for recycling
 	maxCalls uint64 // the number of calls at which the reconciler is woken; zero: never, or not again

@@ -15,13 +15,15 @@ func (p *Pool) noteSandbox(m *Member) {
 	if m.retiring || m.claim != nil {
 		return
 	}
-	p.readPaths.newest, p.readPaths.forgiven = m, 0
-	switch {
-	case m.isOld:
-		p.readPaths.isRenewing = true
-	case p.readPaths.isRenewing:
-		p.readPaths.isRenewing, p.readPaths.renewed = false, time.Now()
+	paths := &p.readPaths
+	paths.forgiven = 0
+	if m.isOld && paths.newest != nil && !paths.newest.hasOldSandbox() { // A later start has overtaken m's.
+		return
 	}
+	if paths.isRenewing && !m.isOld {
+		paths.renewed = time.Now()
+	}
+	paths.newest, paths.isRenewing = m, m.isOld
 }
 
 // outdateSandboxes keeps later calls from the present workers.

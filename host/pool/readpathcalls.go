@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -16,7 +17,7 @@ const (
 
 // checkReadPaths precedes the checkout in a pool with a sandbox, so that a call gets no worker that has missed a
 // replacement from before it. A call that takes only its session's home has passed MustLeaveHome instead.
-func (p *Pool) checkReadPaths(ctx context.Context, at *Placement) error {
+func (p *Pool) checkReadPaths(ctx context.Context, at *Placement, t *Ticket) error {
 	if at.Strict != "" && (!at.takesOtherWorker() || p.Alive(at.Home)) {
 		return nil
 	}
@@ -24,7 +25,7 @@ func (p *Pool) checkReadPaths(ctx context.Context, at *Placement) error {
 	if p.Config().Settings.PerSession { // The session keeps this sandbox, which is worth the wait for any file system.
 		observe = p.lookAtReadPaths
 	}
-	if _, err := p.awaitReadPaths(ctx, observe); err != nil {
+	if _, err := p.awaitReadPaths(ctx, t, observe); err != nil {
 		return err
 	}
 	if at.Strict == "" && at.Home != nil && at.Home.hasOldSandbox() {
@@ -34,9 +35,10 @@ func (p *Pool) checkReadPaths(ctx context.Context, at *Placement) error {
 }
 
 // awaitReadPaths fails with no_workers if a path stays missing.
-func (p *Pool) awaitReadPaths(ctx context.Context, observe func(context.Context) (*look, error)) (*look, error) {
+func (p *Pool) awaitReadPaths(ctx context.Context, t *Ticket, observe func(context.Context) (*look, error)) (*look, error) {
 	for {
 		found, err := observe(ctx)
+		t.firstLook = cmp.Or(t.firstLook, found)
 		if err != nil || found.Missing == nil || p.startState().closed { // A closed pool has its own refusal.
 			return found, err
 		}
@@ -73,7 +75,7 @@ func (p *Pool) MustLeaveHome(ctx context.Context, at Placement, t *Ticket) (bool
 	if last := p.readPaths.last.Load(); last != nil && last.isSupervised && p.isClaimed(at.Home) {
 		return false, nil
 	}
-	found, err := p.awaitReadPaths(ctx, p.glanceAtReadPaths)
+	found, err := p.awaitReadPaths(ctx, t, p.glanceAtReadPaths)
 	if err != nil {
 		return false, err
 	}

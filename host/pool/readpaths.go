@@ -26,7 +26,7 @@ type readPaths struct {
 	requests chan chan<- *look    // to serveLooks
 
 	// The pool's mutex guards these.
-	newest     *Member   // the unclaimed worker that has got ready last; nil: none has
+	newest     *Member   // the latest worker that has got ready for any call; nil: none has
 	forgiven   int       // the failed starts since then that a replacement explains
 	isRenewing bool      // no worker with the present paths has got ready yet
 	renewed    time.Time // when isRenewing has last ended
@@ -156,14 +156,19 @@ func (p *Pool) noteReplacements(now look, before sandbox.Targets) *look {
 	return &now
 }
 
+func (m *Member) noteTargets(d driver.Description) sandbox.Targets {
+	m.targets, m.lacksNamespaces = d.SandboxTargets, d.Sandbox == sandbox.Landlock
+	return m.targets
+}
+
 // checkTargets compares what a started worker has bound with the present paths. It fails if they differ although no
 // look has seen a replacement: a path was switched and put back, or the sandbox can't have it at all. A failed start
 // has a backoff, which a renewal of the worker hasn't.
-func (p *Pool) checkTargets(ctx context.Context, m *Member, bound sandbox.Targets) error {
+func (p *Pool) checkTargets(ctx context.Context, m *Member, d driver.Description) error {
+	bound := m.noteTargets(d)
 	if len(bound) == 0 {
 		return nil
 	}
-	m.targets = bound
 	found, err := p.lookAtReadPaths(ctx)
 	if err != nil {
 		return err
@@ -195,8 +200,8 @@ func (p *Pool) isUpsetStart(ctx context.Context, m *Member) bool {
 }
 
 // checkInheritedTargets notices a replacement that this host hasn't seen.
-func (p *Pool) checkInheritedTargets(ctx context.Context, m *Member, bound sandbox.Targets) {
-	m.targets = bound
+func (p *Pool) checkInheritedTargets(ctx context.Context, m *Member, d driver.Description) {
+	bound := m.noteTargets(d)
 	if found, err := p.lookAtReadPaths(ctx); err == nil && found.LostTo(bound) != "" {
 		m.pathsVersion.Store(unseenVersion)
 	}

@@ -55,7 +55,7 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 		return nil
 	}
 	p.log.Info("worker of another host goes on here", "worker", m.id, "pid", worker.Description().Process.PID, "adopted", m.adopted)
-	p.checkInheritedTargets(seatCtx, m, worker.Description().SandboxTargets)
+	p.checkInheritedTargets(seatCtx, m, worker.Description())
 	p.markExclusive(s, m)
 	p.takeKept(seatCtx, m, worker)
 	p.markReady(m, worker)

@@ -120,7 +120,7 @@ func (rec *reconciler) abandon(r *reload) bool {
 // meanwhile are dropped. A seat that is being replaced for another reason comes later, because its
 // fresh worker may be older than the reload.
 func (rec *reconciler) nextToReload(r *reload) *seat {
-	r.todo = slices.DeleteFunc(r.todo, func(s *seat) bool { return s.retired || s.isClaimed })
+	r.todo = slices.DeleteFunc(r.todo, func(s *seat) bool { return s.retired || s.isClaimed || s.isAside })
 	i := slices.IndexFunc(r.todo, func(s *seat) bool { return !rec.isBeingReplaced(s) })
 	if i < 0 {
 		return nil

@@ -28,32 +28,28 @@ func (rec *reconciler) renewSandboxes(ctx context.Context, now time.Time, next *
 			rec.retireSeat(s, drainBound)
 		}
 	}
-	for _, s := range aside {
-		rec.setAside(s)
-	}
+	rec.seats = slices.DeleteFunc(rec.seats, func(s *seat) bool { return s.isAside })
+	rec.adopted = append(rec.adopted, aside...)
 	lacksLease := p.env.LeaseLost()
 	mayEnd := func(m *Member) bool {
-		return (m.isGivenUp || m.waitsWithOldSandbox()) && m.hasNextHome() && m.knowsSessions(now, lacksLease, next)
+		return (m.isGivenUp || m.waitsWithOldSandbox()) && m.hasNextHome(now) && m.knowsSessions(now, lacksLease, next)
 	}
 	for _, s := range p.seatsWhere(slices.Concat(rec.adopted, rec.claimed), mayEnd) {
 		rec.endSeat(s, drainBound)
 	}
 }
 
-// setAside keeps a seat for its sessions alone, as that of an adopted worker. The pool opens another.
-func (rec *reconciler) setAside(s *seat) {
-	if !rec.isBeingReplaced(s) {
-		rec.seats = slices.DeleteFunc(rec.seats, func(o *seat) bool { return o == s })
-		rec.adopted = append(rec.adopted, s)
-		s.since = time.Now()
-	}
-}
-
 // hasNextHome reports whether a newer worker has started for m's sessions. What they have saved would otherwise wait
 // in the host's memory, for a worker that may never come. The pool's mutex is held.
-func (m *Member) hasNextHome() bool {
+func (m *Member) hasNextHome(now time.Time) bool {
+	if m.leavesSince.IsZero() {
+		m.leavesSince = now
+	}
 	newest := m.pool.readPaths.newest
-	return m.pool.want == 0 || (newest != nil && newest.pathsVersion.Load() != m.pathsVersion.Load())
+	if newest == nil || newest.pathsVersion.Load() == m.pathsVersion.Load() {
+		return m.pool.want == 0
+	}
+	return m.pool.want == 0 || !newest.hasOldSandbox() || !newest.launched.Before(m.leavesSince)
 }
 
 // knowsSessions is false while further sessions may turn out to live on an inherited worker. Their memory would be
@@ -75,7 +71,7 @@ func (m *Member) knowsSessions(now time.Time, lacksLease bool, next *alarm) bool
 	return !now.Before(known)
 }
 
-// seatsToRenew lists the seats with old sandboxes whose time has come: those that end, and those that stay for their sessions.
+// seatsToRenew lists the seats with old sandboxes whose time has come: those that end, and those that it marks to stay for their sessions.
 // A worker that runs calls has to wait while the pool has as many leaving workers as it wants ready ones, so that long calls and
 // frequent replacements don't pile up processes.
 func (rec *reconciler) seatsToRenew(now time.Time, next *alarm) (ending, aside []*seat) {
@@ -90,9 +86,10 @@ func (rec *reconciler) seatsToRenew(now time.Time, next *alarm) (ending, aside [
 	room := rec.roomForLeaving()
 	for _, s := range rec.seats {
 		switch m := s.member; {
-		case !s.waitsWithOldSandbox(), m.busy > 0 && (room <= 0 || p.hasEarlierCall(m)):
-		case m.reattached || (m.sessions > 0 && room > 0):
-			room--
+		case !s.waitsWithOldSandbox(), rec.isBeingReplaced(s), m.busy > 0 && (room <= 0 || p.hasEarlierCall(m)):
+		case m.reattached || m.sessions > 0:
+			room -= min(m.busy, 1)
+			s.isAside = true
 			aside = append(aside, s)
 		default:
 			room -= min(m.busy, 1)
@@ -111,7 +108,7 @@ func (rec *reconciler) roomForLeaving() int {
 		}
 	}
 	for _, s := range rec.adopted {
-		if !s.adopted {
+		if s.isAside && s.member.busy > 0 {
 			room--
 		}
 	}

@@ -49,6 +49,7 @@ type seat struct {
 	vacant  bool  // retired or claimed, and its last worker is gone
 
 	isWithheld bool // no call may claim a worker in it any more
+	isAside    bool // its worker has an old sandbox, and stays only for its sessions; the reconciler alone sets it
 }
 
 // keep has a worker in the seat until seatCtx ends, which is a child of hostCtx. It goes
@@ -63,7 +64,7 @@ func (p *Pool) keep(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) erro
 		if err := p.reattach(hostCtx, seatCtx, s, rt); err != nil {
 			return err
 		}
-		if s.adopted || p.isClaimed(s.reattached) {
+		if s.adopted || p.isLastIn(s, s.reattached) {
 			return nil
 		}
 		Sleep(seatCtx, p.taintDelay(s.reattached))
@@ -80,7 +81,7 @@ func (p *Pool) keep(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) erro
 				return err
 			}
 			switch {
-			case p.isClaimed(m):
+			case p.isLastIn(s, m):
 				return nil
 			case m.served.Load():
 				b.Served()
@@ -93,6 +94,13 @@ func (p *Pool) keep(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) erro
 		Sleep(seatCtx, max(b.Delay(), p.taintDelay(m)))
 	}
 	return nil
+}
+
+// isLastIn reports whether no other worker follows m in its seat.
+func (p *Pool) isLastIn(s *seat, m *Member) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return m.claim != nil || s.isAside
 }
 
 // nextWorker puts a spare worker into the seat. If there is none it starts one there.
@@ -177,7 +185,7 @@ func (p *Pool) start(ctx context.Context, m *Member, rt *Runtime) (driver.Worker
 		return nil, err
 	}
 	d := worker.Description()
-	refusal := cmp.Or(checkToolNames(d.Tools), p.checkTargets(startCtx, m, d.SandboxTargets))
+	refusal := cmp.Or(checkToolNames(d.Tools), p.checkTargets(startCtx, m, d))
 	if refusal == nil {
 		return worker, nil
 	}

@@ -33,11 +33,12 @@ type Ticket struct {
 	// served says that the call has had its turn, but its worker was dead. The call goes to the
 	// front of its flow.
 	served     bool
-	away       bool // it would wait for its session's home for ever, and takes another worker
-	isHook     bool // it's the host's own
-	isReserved bool // its tool is no tool of the adapter
-	isJob      bool // only its deadline ends its wait
-	hasQueued  bool // it has waited for a slot
+	away       bool  // it would wait for its session's home for ever, and takes another worker
+	isHook     bool  // it's the host's own
+	isReserved bool  // its tool is no tool of the adapter
+	isJob      bool  // only its deadline ends its wait
+	hasQueued  bool  // it has waited for a slot
+	firstLook  *look // at the paths of a sandbox; nil: it has had none
 	timer      *time.Timer
 	since      time.Time // when it began to wait without the timer; zero: it didn't
 

@@ -28,9 +28,11 @@ type target struct {
 type Path struct {
 	Name      string
 	IsMissing bool // it leads nowhere, and all else is as it was before
-	IsInner   bool // another of the paths has both it and its target, so a sandbox sees a new target at once
+	IsInner   bool // another of the paths has its whole route, so a sandbox sees a new target at once
 
-	target target
+	target    target
+	route     route
+	isWaySeen bool // a part of its route lies in another of the paths, so a sandbox follows a change of it
 }
 
 // Target is the path's value in Targets; empty: it has never led anywhere.
@@ -38,7 +40,7 @@ func (p Path) Target() string {
 	if p.target == (target{}) {
 		return ""
 	}
-	return fmt.Sprintf("%d:%d", p.target.device, p.target.inode)
+	return fmt.Sprintf("%d:%d:%d", p.target.device, p.target.inode, p.route.sum())
 }
 
 // IsFolder reports whether the target is a folder.
@@ -63,7 +65,7 @@ func (v View) Look(policy string) View {
 	now := View{IsLocal: true}
 	for _, name := range parsed.Read {
 		found, err := targetOf(name)
-		path := Path{Name: name, target: found}
+		path := Path{Name: name, target: found, route: routeOf(name)}
 		if err != nil {
 			path, now.Missing = v.path(name), err
 			path.IsMissing = true
@@ -74,6 +76,7 @@ func (v View) Look(policy string) View {
 	for i, p := range now.Paths {
 		if !p.IsMissing {
 			now.Paths[i].IsInner = slices.ContainsFunc(now.Paths, p.liesIn)
+			now.Paths[i].isWaySeen = slices.ContainsFunc(now.Paths, func(folder Path) bool { return slices.ContainsFunc(p.route, folder.route.holds) })
 		}
 	}
 	return now
@@ -93,9 +96,8 @@ func (p Path) liesIn(folder Path) bool {
 	if !isBelow(p.Name, folder.Name) || p.target.device != folder.target.device {
 		return false
 	}
-	inner, innerErr := filepath.EvalSymlinks(p.Name)
-	outer, outerErr := filepath.EvalSymlinks(folder.Name)
-	return innerErr == nil && outerErr == nil && isBelow(inner, outer)
+	isOutside := func(name string) bool { return !folder.route.holds(name) && !slices.Contains(folder.route, name) }
+	return !slices.ContainsFunc(p.route, isOutside)
 }
 
 func isBelow(path, folder string) bool {
@@ -122,10 +124,13 @@ func (v View) LostTo(bound Targets) string {
 	return ""
 }
 
-// IsPresent reports whether each path leads to its target. It takes a system call for each.
+// IsPresent reports whether each path leads to its target. It takes a system call for each, and more for one that lies in another.
 func (v View) IsPresent() bool {
 	for _, p := range v.Paths {
 		if found, err := targetOf(p.Name); err != nil || found != p.target {
+			return false
+		}
+		if p.isWaySeen && !slices.Equal(routeOf(p.Name), p.route) {
 			return false
 		}
 	}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 
 from snakepit._sessions import readtargets
@@ -18,12 +17,15 @@ def replaced() -> list[str]:
 
 def _target_now(path: str) -> str:
     try:
-        return readtargets.target_of(Path(path).stat())
+        return readtargets.target_of(Path(path).stat(), readtargets.route_of(path))
     except OSError:
         return readtargets.NONE
 
 
 def _is_in(path: str, folder: str) -> bool:
-    """Tells whether a folder has both the path and its target, so that a change shows at once."""
-    target = Path(os.path.realpath(path))
-    return Path(path).is_relative_to(folder) and target.is_relative_to(os.path.realpath(folder))
+    """Tells whether a folder has the path's whole route, so that a change shows at once."""
+    outer = readtargets.route_of(folder)
+    route = [name for name in readtargets.route_of(path) if name not in outer]
+    return Path(path).is_relative_to(folder) and all(
+        Path(name).is_relative_to(outer[-1]) for name in route
+    )

@@ -10,16 +10,16 @@ import (
 
 const aroundHint = "call again if that's safe; no call fails like this if sandbox_read names the folder around that path"
 
-// CheckSandboxBefore fails with conflict if the grant's worker has lost a folder while the call waited for it, or
-// any path under another host. The call should wait for another worker.
+// CheckSandboxBefore fails with conflict if the grant's worker has lost a path before the call came, or a misleading
+// one since. The call should wait for another worker.
 func (g *Grant) CheckSandboxBefore(ctx context.Context) error {
 	m := g.member
 	if g.ticket.isReserved || (!g.ticket.hasQueued && !m.hasOldSandbox()) { // Checkout has just looked.
 		return nil
 	}
 	lost, err := m.lostPaths(ctx)
-	if m.pathsVersion.Load() != unseenVersion {
-		lost = foldersOf(lost)
+	if !m.isOlderThan(g.ticket.firstLook) {
+		lost = m.misleading(lost)
 	}
 	if len(lost) == 0 {
 		return err
@@ -29,13 +29,19 @@ func (g *Grant) CheckSandboxBefore(ctx context.Context) error {
 	return e.Because(sandbox.ErrReplaced)
 }
 
-// CheckSandboxAfter fails with conflict if the grant's worker has lost a folder by the time of its tool's answer.
+// isOlderThan reports whether m had missed a replacement by the time of a look, which may be nil.
+func (m *Member) isOlderThan(l *look) bool {
+	version := m.pathsVersion.Load()
+	return version == unseenVersion || (l != nil && version < l.version)
+}
+
+// CheckSandboxAfter fails with conflict if the grant's worker has lost a misleading path by the time of its tool's answer.
 // A session's call isn't to run again by itself, since the session may keep what the tool has found.
 func (g *Grant) CheckSandboxAfter(ctx context.Context) error {
 	if g.ticket.isReserved {
 		return nil
 	}
-	e := g.member.lostFolderError(ctx)
+	e := g.member.lostPathError(ctx)
 	if e == nil {
 		return nil
 	}
@@ -45,10 +51,10 @@ func (g *Grant) CheckSandboxAfter(ctx context.Context) error {
 	return e
 }
 
-// lostFolderError is what takes the place of an answer of m; nil: nothing does.
-func (m *Member) lostFolderError(ctx context.Context) *errdefs.Error {
+// lostPathError is what takes the place of an answer of m; nil: nothing does.
+func (m *Member) lostPathError(ctx context.Context) *errdefs.Error {
 	lost, err := m.lostPaths(ctx)
-	lost = foldersOf(lost)
+	lost = m.misleading(lost)
 	if err == nil && len(lost) == 0 {
 		return nil
 	}
@@ -56,7 +62,7 @@ func (m *Member) lostFolderError(ctx context.Context) *errdefs.Error {
 	if err != nil {
 		e = errdefs.Of(err)
 	} else {
-		e = errdefs.New(errdefs.Conflict, "the folder %s was replaced or removed before the call's answer was read, so the tool may have found it empty", lost[0].Name)
+		e = errdefs.New(errdefs.Conflict, "%s was replaced or removed before the call's answer was read, so the tool may have found it empty", lost[0].Name)
 		e.Hint = aroundHint
 	}
 	e.MayHaveRun, e.Ran = true, true
@@ -79,7 +85,11 @@ func (m *Member) lostPaths(ctx context.Context) ([]sandbox.Path, error) {
 	return found.lostTo(m), nil
 }
 
-// foldersOf leaves out the files. A sandbox reads a lost file whole, or gets an error. Most libraries take a lost folder for empty.
-func foldersOf(paths []sandbox.Path) []sandbox.Path {
-	return slices.DeleteFunc(paths, func(p sandbox.Path) bool { return !p.IsFolder() })
+// misleading leaves out the files that m still reads whole, as it does with namespaces. Most libraries take a lost folder
+// for empty, and some a refused file too.
+func (m *Member) misleading(lost []sandbox.Path) []sandbox.Path {
+	if m.lacksNamespaces {
+		return lost
+	}
+	return slices.DeleteFunc(lost, func(p sandbox.Path) bool { return !p.IsFolder() })
 }
