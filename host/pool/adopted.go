@@ -127,7 +127,7 @@ func (p *Pool) starting(m *Member) bool {
 	return m.state == WorkerStarting
 }
 
-// retireAdopted ends all adopted workers: they run an outdated adapter. A seat that is set aside runs no further call.
+// retireAdopted ends all adopted workers: they run an outdated adapter. Seats that are set aside get no new call, and wait for a worker that starts.
 func (rec *reconciler) retireAdopted() {
 	for _, s := range slices.Clone(rec.adopted) {
 		if !s.isAside {

@@ -38,7 +38,7 @@ func (m *Member) countSession(n int, b binding) {
 		return
 	}
 	m.sessions += n
-	if m.sessions == 0 && m.adopted {
+	if m.sessions == 0 && (m.adopted || m.isOld) {
 		m.pool.wakeReconciler()
 	}
 	if m.sessions == 0 && m.claim != nil {

@@ -62,7 +62,7 @@ func (m *Member) lostPathError(ctx context.Context) *errdefs.Error {
 	if err != nil {
 		e = errdefs.Of(err)
 	} else {
-		e = errdefs.New(errdefs.Conflict, "%s was replaced or removed before the call's answer was read, so the tool may have found it empty", lost[0].Name)
+		e = errdefs.New(errdefs.Conflict, "%s was replaced or removed before the call's answer was read, so the tool may have found nothing there", lost[0].Name)
 		e.Hint = aroundHint
 	}
 	e.MayHaveRun, e.Ran = true, true
@@ -91,5 +91,5 @@ func (m *Member) misleading(lost []sandbox.Path) []sandbox.Path {
 	if m.lacksNamespaces {
 		return lost
 	}
-	return slices.DeleteFunc(lost, func(p sandbox.Path) bool { return !p.IsFolder() })
+	return slices.DeleteFunc(lost, sandbox.Path.StaysWhole)
 }

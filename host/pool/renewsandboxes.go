@@ -32,7 +32,8 @@ func (rec *reconciler) renewSandboxes(ctx context.Context, now time.Time, next *
 	rec.adopted = append(rec.adopted, aside...)
 	lacksLease := p.env.LeaseLost()
 	mayEnd := func(m *Member) bool {
-		return (m.isGivenUp || m.waitsWithOldSandbox()) && m.hasNextHome(now) && m.knowsSessions(now, lacksLease, next)
+		isDue := m.isGivenUp || m.waitsWithOldSandbox()
+		return isDue && (m.sessions == 0 || m.hasNextHome(now)) && m.knowsSessions(now, lacksLease, next)
 	}
 	for _, s := range p.seatsWhere(slices.Concat(rec.adopted, rec.claimed), mayEnd) {
 		rec.endSeat(s, drainBound)

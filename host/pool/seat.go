@@ -46,7 +46,7 @@ type seat struct {
 	grace   time.Duration // how long the calls of its worker may go on
 	member  *Member
 	fault   error // why its latest worker died or couldn't start; nil: it did neither by itself
-	vacant  bool  // retired or claimed, and its last worker is gone
+	vacant  bool  // retired, claimed or set aside, and its last worker is gone
 
 	isWithheld bool // no call may claim a worker in it any more
 	isAside    bool // its worker has an old sandbox, and stays only for its sessions; the reconciler alone sets it

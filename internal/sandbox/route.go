@@ -11,13 +11,16 @@ import (
 // maxLinks is the kernel's limit.
 const maxLinks = 40
 
-// route is the way of a path: the links that it follows, and last its name without links. A sandbox with namespaces has
-// only these names, so it may not find the same file by another way.
+// route is the way of a path: the links that it follows and the folders that it leaves by "..", and last its name without
+// links. A sandbox with namespaces has only these names, so it may not find the same file by another way.
 type route []string
 
 func routeOf(name string) (found route) {
 	here, rest := "/", strings.Split(name, "/")
-	for len(rest) > 0 && len(found) < maxLinks {
+	for links := 0; len(rest) > 0 && links < maxLinks; {
+		if rest[0] == ".." {
+			found = append(found, here)
+		}
 		next := path.Join(here, rest[0])
 		rest = rest[1:]
 		to, err := os.Readlink(next)
@@ -26,6 +29,7 @@ func routeOf(name string) (found route) {
 			continue
 		}
 		found = append(found, next)
+		links++
 		if path.IsAbs(to) {
 			here = "/"
 		}

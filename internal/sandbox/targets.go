@@ -33,6 +33,7 @@ type Path struct {
 	target    target
 	route     route
 	isWaySeen bool // a part of its route lies in another of the paths, so a sandbox follows a change of it
+	mayVanish bool // see StaysWhole
 }
 
 // Target is the path's value in Targets; empty: it has never led anywhere.
@@ -40,11 +41,16 @@ func (p Path) Target() string {
 	if p.target == (target{}) {
 		return ""
 	}
-	return fmt.Sprintf("%d:%d:%d", p.target.device, p.target.inode, p.route.sum())
+	way := p.route
+	if !p.isWaySeen { // A sandbox keeps its own copy of these links.
+		way = way[len(way)-1:]
+	}
+	return fmt.Sprintf("%d:%d:%d", p.target.device, p.target.inode, way.sum())
 }
 
-// IsFolder reports whether the target is a folder.
-func (p Path) IsFolder() bool { return p.target.isFolder }
+// StaysWhole reports whether a sandbox with namespaces reads the path as before after a replacement. It has always been a file
+// on a way that the sandbox doesn't see.
+func (p Path) StaysWhole() bool { return !p.mayVanish }
 
 // IsLostTo reports whether a sandbox with these targets can't see the path's target.
 func (p Path) IsLostTo(bound Targets) bool {
@@ -73,13 +79,18 @@ func (v View) Look(policy string) View {
 		now.Paths = append(now.Paths, path)
 		now.IsLocal = now.IsLocal && isLocal(name)
 	}
-	for i, p := range now.Paths {
-		if !p.IsMissing {
-			now.Paths[i].IsInner = slices.ContainsFunc(now.Paths, p.liesIn)
-			now.Paths[i].isWaySeen = slices.ContainsFunc(now.Paths, func(folder Path) bool { return slices.ContainsFunc(p.route, folder.route.holds) })
+	for i := range now.Paths {
+		if p := &now.Paths[i]; !p.IsMissing {
+			p.IsInner = slices.ContainsFunc(now.Paths, p.liesIn)
+			p.isWaySeen = slices.ContainsFunc(now.Paths, p.passesThrough)
+			p.mayVanish = p.target.isFolder || p.isWaySeen || v.path(p.Name).mayVanish
 		}
 	}
 	return now
+}
+
+func (p Path) passesThrough(folder Path) bool {
+	return folder.Name != p.Name && slices.ContainsFunc(p.route, folder.route.holds)
 }
 
 func (v View) path(name string) Path {

@@ -10,14 +10,15 @@ from snakepit._sessions import readtargets
 def replaced() -> list[str]:
     """Gives the paths whose present content cells can't see. The worker looks from outside."""
     bound = readtargets.bound
-    changed = [path for path, target in bound.items() if _target_now(path) != target]
+    ways = readtargets.ways_of(bound)
+    changed = [path for path, target in bound.items() if _target_now(path, ways[path]) != target]
     unchanged = [path for path in bound if path not in changed]
     return [path for path in changed if not any(_is_in(path, folder) for folder in unchanged)]
 
 
-def _target_now(path: str) -> str:
+def _target_now(path: str, way: int) -> str:
     try:
-        return readtargets.target_of(Path(path).stat(), readtargets.route_of(path))
+        return readtargets.target_of(Path(path).stat(), way)
     except OSError:
         return readtargets.NONE
 
@@ -27,5 +28,5 @@ def _is_in(path: str, folder: str) -> bool:
     outer = readtargets.route_of(folder)
     route = [name for name in readtargets.route_of(path) if name not in outer]
     return Path(path).is_relative_to(folder) and all(
-        Path(name).is_relative_to(outer[-1]) for name in route
+        readtargets.is_below(name, outer[-1]) for name in route
     )

@@ -120,7 +120,7 @@ def scopes_signals(policy: Policy) -> bool:
 def _apply(policy: Policy, needs: Needs) -> Level:
     abi, level = abi_of(policy), level_of(policy)
     _refuse_threads()
-    routes = {path: readtargets.route_of(path) for path in policy.read}
+    ways = readtargets.ways_of(policy.read)
     found = readable.find(policy, (*policy.code, *needs.code))
     policy.home.mkdir(mode=0o700, exist_ok=True)
     rules = [(path, landlock.READ) for path in (*found.paths, *_OF_PROC)]
@@ -148,16 +148,16 @@ def _apply(policy: Policy, needs: Needs) -> Level:
         limits.keep_joblib_in_process()
     syscalls.call("capset", struct.pack("Ii", _CAPABILITIES_VERSION_3, 0), bytes(24))
     syscalls.call("prctl", syscalls.PR_SET_NO_NEW_PRIVS, 1)
-    _note_targets(routes, landlock.restrict(abi, rules))
+    _note_targets(ways, landlock.restrict(abi, rules))
     bpf.install(_filter(abi, level, needs) + of_metadata)
     return level
 
 
-def _note_targets(routes: dict[str, list[str]], ruled: dict[str, os.stat_result]) -> None:
-    for path, route in routes.items():
+def _note_targets(ways: dict[str, int], ruled: dict[str, os.stat_result]) -> None:
+    for path, way in ways.items():
         is_bound = path in ruled
         readtargets.bound[path] = (
-            readtargets.target_of(ruled[path], route) if is_bound else readtargets.NONE
+            readtargets.target_of(ruled[path], way) if is_bound else readtargets.NONE
         )
 
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit._sandbox import syscalls
+from snakepit._sessions import readtargets
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -21,7 +22,6 @@ _NEW_MOUNT, _NEW_UTS, _NEW_IPC = 0x20000, 0x4000000, 0x8000000
 _NEW_USER, _NEW_PID, _NEW_NET = 0x10000000, 0x20000000, 0x40000000
 _NOSUID, _NODEV, _NOEXEC, _BIND, _RECURSIVE, _PRIVATE = 2, 4, 8, 0x1000, 0x4000, 0x40000
 _AT_FDCWD, _AT_RECURSIVE, _READ_ONLY, _DETACH = -100, 0x8000, 1, 2
-_MAX_LINKS: Final = 40
 _SHARED_MEMORY_FILES: Final = 4096
 _DESCRIPTOR_LINKS: Final = {"fd": "fd", "stdin": "fd/0", "stdout": "fd/1", "stderr": "fd/2"}
 
@@ -170,22 +170,12 @@ class Root:
 
     def _resolve(self, path: str) -> str:
         """Gives the real path. Notes the links on the way, and makes the folders that it leaves."""
-        real, rest, followed = "", path.split("/")[::-1], 0
-        while rest and followed < _MAX_LINKS:
-            name = rest.pop()
-            if name == "..":
-                Path(self._place + real).mkdir(parents=True, exist_ok=True)
-                real = real.rpartition("/")[0]
-            elif name not in {"", "."}:
-                try:
-                    target = os.readlink(f"{real}/{name}")  # noqa: PTH115  pathlib is slower
-                except OSError:
-                    real = f"{real}/{name}"
-                    continue
-                self._links[f"{real}/{name}"] = target
-                real = "" if target.startswith("/") else real
-                rest += target.split("/")[::-1]
-                followed += 1
+        *way, real = readtargets.route_of(path)
+        for name in way:
+            try:
+                self._links[name] = os.readlink(name)  # noqa: PTH115  pathlib is slower
+            except OSError:
+                Path(self._place + name).mkdir(parents=True, exist_ok=True)
         return real
 
     def _bind(self, real: str) -> None:
