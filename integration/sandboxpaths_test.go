@@ -147,3 +147,22 @@ func TestFolderThatMovesBehindAnInnerLinkStaysReadable(t *testing.T) {
 		b.want(t, scan, "[v1]")
 	})
 }
+
+func TestPathThatLeavesALinkNamesWhatTheKernelFinds(t *testing.T) {
+	t.Parallel()
+	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
+		t.Helper()
+		decoy := publish(t, p, "unnamed")
+		for _, folder := range []string{"releases/1", "releases/public/named"} {
+			if err := os.MkdirAll(filepath.Join(p.dir, folder), 0o755); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := os.Symlink("releases/1", filepath.Join(p.dir, "current")); err != nil {
+			t.Fatal(err)
+		}
+		b := p.serveHostile(t, knob, "sandbox.read=current/../public")
+		b.want(t, fmt.Sprintf("result = os.listdir(%q)", p.dir+"/current/../public"), "[named]")
+		b.want(t, decoy, "[]")
+	})
+}

@@ -65,7 +65,7 @@ func linkOutOf(ctx context.Context, folder string, roots []string) (link, target
 		if err != nil || entry.Type()&fs.ModeSymlink == 0 {
 			return nil //nolint:nilerr // the sandbox can't read that folder either
 		}
-		path := filepath.Join(folder, name)
+		path := tidyPath(folder + "/" + name)
 		resolved, err := filepath.EvalSymlinks(path)
 		holds := func(root string) bool {
 			below, err := filepath.Rel(root, resolved)

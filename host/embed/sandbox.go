@@ -45,16 +45,31 @@ func addSandbox(pc *host.PoolConfig, p config.Pool) error {
 // readablePaths returns the knob sandbox_read as absolute paths.
 func readablePaths(p config.Pool) (all []string, err error) {
 	for _, named := range p.Settings.SandboxRead {
-		path, err := userfile.Expand(named, userfile.Home(os.Getenv))
+		home := userfile.Home(os.Getenv)
+		path, err := userfile.Expand(named, home)
+		if below, ok := strings.CutPrefix(named, "~/"); ok { // Expand drops each "..".
+			path = home + "/" + below
+		}
 		if err == nil && !filepath.IsAbs(path) {
-			path, err = filepath.Abs(filepath.Join(folderOfKnob(p, "sandbox_read"), path))
+			var folder string
+			folder, err = filepath.Abs(folderOfKnob(p, "sandbox_read"))
+			path = folder + string(filepath.Separator) + path
 		}
 		if err != nil {
 			return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "sandbox_read: %s", named)
 		}
-		all = append(all, filepath.Clean(path))
+		all = append(all, tidyPath(path))
 	}
 	return all, nil
+}
+
+// tidyPath is filepath.Clean, but keeps each "..". After a link it leads elsewhere than its text says, and with namespaces
+// a sandbox has only the folders that its paths name.
+func tidyPath(path string) string {
+	const separator = string(filepath.Separator)
+	volume := filepath.VolumeName(path)
+	names := slices.DeleteFunc(strings.Split(path[len(volume):], separator), func(name string) bool { return name == "" || name == "." })
+	return volume + separator + strings.Join(names, separator)
 }
 
 // confineCommand keeps the adapter's folder and the working folder off Python's path, and returns the adapter's

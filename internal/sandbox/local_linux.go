@@ -15,7 +15,8 @@ func isLocal(path string) bool {
 	for {
 		var system unix.Statfs_t
 		err := unix.Statfs(path, &system)
-		if !errors.Is(err, unix.ENOENT) && !isLocalKind(uint32(system.Type)) { //nolint:gosec // the numbers have 32 bits
+		leadsNowhere := errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ELOOP)
+		if !leadsNowhere && !isLocalKind(uint32(system.Type)) { //nolint:gosec // the numbers have 32 bits
 			return false
 		}
 		parent := filepath.Dir(path)
