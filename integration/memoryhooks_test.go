@@ -221,6 +221,41 @@ func TestWhatTheSaveHookHasGivenOutlivesAHostThatDiesInTheCloseHook(t *testing.T
 	wantCount(t, dial(t, p.serve(t, adapter, args...)), 2)
 }
 
+func TestSessionWithoutAMemoryIsNotSavedAgainAfterItsCloseHook(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, release := p.adapter(t, "saving.py"), p.hold(t, "close")
+	args := []string{"--workers", "1", "--data-dir", filepath.Join(p.dir, "data"), "--set", "orphan_grace=1m", "--set", "worker_per_session=true"}
+	count := func(c *client.Client) int {
+		n, err := snakepit.Call[int](t.Context(), c, "count_without_memory", nil, snakepit.Session("ann"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	s := p.serve(t, adapter, args...)
+	c := dial(t, s)
+	count(c)
+	sessions, err := c.Sessions(t.Context(), "")
+	if err != nil || len(sessions) != 1 {
+		t.Fatal(sessions, err)
+	}
+	var draining sync.WaitGroup
+	draining.Go(func() { _ = c.DrainWorker(t.Context(), sessions[0].GetWorker()) }) // It ends with its client.
+	p.awaitFile(t, "begun-close")
+	s.stop(t, syscall.SIGKILL)
+	_ = c.Close()
+	draining.Wait()
+	release()
+	c = dial(t, p.serve(t, adapter, args...))
+	if err := c.DrainWorker(t.Context(), sessions[0].GetWorker()); err != nil {
+		t.Fatal(err)
+	}
+	if got := count(c); got != 2 {
+		t.Errorf("the session counts %d", got)
+	}
+}
+
 func TestSessionIsToldThatTheEndOfItsResourceWasCutShort(t *testing.T) {
 	t.Parallel()
 	const withHook = "from snakepit import Adapter\n\n\nclass Pens(Adapter):\n    async def on_session_close(self, session, moved): ...\n\n\n@dataclass"

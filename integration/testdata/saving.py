@@ -59,6 +59,11 @@ class Saving(Adapter):
         return self.counts[ctx.session.id]
 
     @tool
+    def count_without_memory(self, ctx: Context) -> int:
+        self.counts[ctx.session.id] += 1
+        return self.counts[ctx.session.id]
+
+    @tool
     def is_opened(self, ctx: Context) -> bool:
         return ctx.session.memory.get("is_opened", False)
 

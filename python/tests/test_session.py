@@ -13,8 +13,10 @@ from typing_extensions import override
 
 from snakepit import Adapter, Context, DefinitionError, Session, State, errors, tool
 from snakepit._adapter import collect, read_ahead
+from snakepit._sessions import departures
 from snakepit._sessions.fences import Fences
 from snakepit._sessions.state import GET, SET
+from snakepit._tools import hooks
 from snakepit.testing import Harness
 
 
@@ -415,6 +417,34 @@ def test_session_that_moves_takes_what_was_saved_along() -> None:
         assert first.adapter.log[-1] == ("close", "s", True)
         assert second.call("history") == ["a"]
         assert second.adapter.log == [("restore", "s", 2, 1, b"a")]
+
+
+def test_next_host_gets_what_a_session_has_saved_before_it_left() -> None:
+    with Harness(Chat, session="s") as chat:
+        chat.call("say", text="a")
+        assert chat.save_session() == b"a"
+        chat.call("say", text="b")
+        for _ in "the first host", "the next one":
+            assert chat.save_session() == b"a b"
+            chat._run_hook(hooks.CLOSE, "s", {"moved": True})
+        assert chat.adapter.log[1:] == [("close", "s", True)]
+        chat._held("s").epoch += 1
+        assert chat.save_session() is None
+        chat._held("s").record.epoch += 1
+        chat.restore_session(b"c")
+        assert chat.save_session() == b"c"
+
+
+def test_departures_are_bounded() -> None:
+    kept = departures.Departures()
+    kept.note_saved("huge", 1, bytes(departures.MAX_BYTES + 1))
+    assert kept.find("huge") == departures.Departure(1, None)
+    for name in "abc":
+        kept.note_saved(name, 1, bytes(departures.MAX_BYTES // 2))
+    assert [name for name in "abc" if kept.find(name)] == ["b", "c"]
+    for n in range(departures.MAX_SESSIONS):
+        kept.note_saved(str(n), 1, None)
+    assert kept.find("c") is None
 
 
 def test_hook_of_an_adapter_without_it_is_nothing() -> None:

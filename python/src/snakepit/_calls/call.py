@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from snakepit._calls.interrupt import Token
     from snakepit._calls.request import Request
     from snakepit._calls.scratch import Scratch
+    from snakepit._sessions.departures import Departures
     from snakepit._sessions.memory.stay import Stay
     from snakepit._tools.toolbox import Tool
     from snakepit.v1 import error_pb2
@@ -191,6 +192,8 @@ class Call:
     """Gives the memory of a call's session; the dispatcher sets it."""
     stays: Mapping[str, Stay]
     """The dicts that the worker has now; the dispatcher sets it."""
+    departures: Departures
+    """The sessions that are leaving the worker, or have left it; the dispatcher sets it."""
     last_stay: Stay | None = None
     """The empty memory of a close hook whose worker doesn't have the session's."""
 

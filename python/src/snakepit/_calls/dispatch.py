@@ -19,6 +19,7 @@ from snakepit._calls.keptcalls import KeptCalls
 from snakepit._calls.quicktools import QuickTools
 from snakepit._calls.runners import LoopRunner
 from snakepit._sessions import memorytools
+from snakepit._sessions.departures import Departures
 from snakepit._sessions.fences import Fences
 from snakepit._telemetry import tracing
 from snakepit._tools import check, hooks, variables
@@ -46,7 +47,11 @@ _RESEND: Final = 0.005
 _CLEAN_UP_TIMEOUT: Final = 0.5
 
 
+_OF_DEPARTURE: Final = frozenset({hooks.SAVE.tool, hooks.STOP.tool, hooks.CLOSE.tool})
+
+
 class _OfSession(Protocol):
+    tool: str
     session: str
     epoch: int
 
@@ -90,6 +95,7 @@ class Dispatcher:
         self.stays: dict[str, Stay] = {}
         """The memories of sessions, by their ids."""
         self.kept = KeptCalls(self.stays)
+        self._departures = Departures()
         self._memories: Memories | None = None
         self._inspection = inspection.Inspection()
         self._runner = runner
@@ -111,6 +117,7 @@ class Dispatcher:
         """Makes a call with the pool's knobs for results."""
         call = Call(request, tool, link, strict=self.strict, knobs=self.knobs)
         call.find_stay, call.stays = self._find_stay, self.stays
+        call.departures = self._departures
         return call
 
     def memories(self) -> Memories:
@@ -180,6 +187,8 @@ class Dispatcher:
             return None
         if request.tool == hooks.CLOSE.tool:
             self.toolbox.drop_cached(request.session)
+        if request.tool not in _OF_DEPARTURE:
+            self._departures.forget(request.session)
         if tool.batch:
             request.group, request.arrived = batchoptions.group_of(request, tool), time.monotonic()
         call = self.new_call(request, tool, link)
@@ -316,6 +325,8 @@ class Dispatcher:
             for call in calls:
                 if call.epoch:
                     self._fences.record(call.session, call.epoch)
+                    if call.tool not in _OF_DEPARTURE:
+                        self._departures.forget(call.session)
 
     def refusal(self, call: Call) -> errors.Error | None:
         """Gives an error when a call that is about to begin is revoked, or has an old epoch.

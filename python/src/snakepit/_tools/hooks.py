@@ -207,9 +207,12 @@ async def _result_of(hook: Hook, work: Awaitable[Any], restoring: Restoring | No
 def _result(hook: Hook, value: Any, restoring: Restoring | None) -> bytes | None:
     if restoring is not None and hook in (OPEN, RESTORE):
         restoring.note_restored()
-    if hook is not SAVE or value is None:
+    if hook is not SAVE:
         return None
-    if type(value) not in (bytes, bytearray, memoryview):
+    if value is not None and type(value) not in (bytes, bytearray, memoryview):
         msg = f"{hook.attribute} gives bytes or None, not {type(value).__name__}"
         raise TypeError(msg)
-    return bytes(value)
+    saved = None if value is None else bytes(value)
+    if restoring is not None:
+        restoring.note_saved(saved)
+    return saved

@@ -1,4 +1,4 @@
-"""Keeps track of whether a session with a memory waits for its on_session_restore.
+"""Keeps track of whether a session waits for its on_session_restore.
 
 Its host knows that too, but a later host takes the sessions of a worker for restored.
 """
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from snakepit._api.context import Context
+    from snakepit._sessions.departures import Departure, Departures
     from snakepit._sessions.memory.stay import Stay
 
 
@@ -26,13 +27,21 @@ class Restoring:
         # Under another epoch, the dict may be that of an earlier session with the same id.
         is_current = self._stay is not None and self._stay.held_epoch == self._epoch
         self._current = self._stay if is_current else None
+        self._departures: Departures = call.departures
+        self._departure: Departure | None = None
+        if self._stay is None:
+            self._departure = self._departures.find(self._session)
 
     def is_due(self) -> bool:
         """Tells that the adapter has nothing of the session, which it could save or close."""
+        if self._departure is not None:
+            return self._departure.has_left
         return self._current is not None and self._current.awaits_restore
 
     def saved(self) -> bytes | None:
         """Gives what on_session_save has returned before the session's sleep or move."""
+        if self._departure is not None:
+            return self._departure.saved_for(self._epoch)
         if self._current is None:
             return None
         kept = self._current.newly_saved or self._current.saved
@@ -42,6 +51,8 @@ class Restoring:
 
     def note_left(self, saved: bytes | None) -> None:
         """Records that the adapter lets the session go with these bytes. The dict may stay."""
+        if self._departure is not None:
+            self._departure.has_left = True
         if self._stay is not None:
             self._stay.awaits_restore = True
         # After a move to another node, the bytes have come with the last checkpoint instead.
@@ -52,6 +63,11 @@ class Restoring:
         """Records that the save hook runs, which outdates all earlier bytes."""
         if self._stay is not None:
             self._stay.newly_saved = self._stay.restored_with = None
+
+    def note_saved(self, saved: bytes | None) -> None:
+        """Records the save hook's result for a session without a dict."""
+        if self._stay is None:
+            self._departures.note_saved(self._session, self._epoch, saved)
 
     def note_restored(self) -> None:
         """Records the hook's success. Only a repeat of that hook gets the saved bytes again."""
