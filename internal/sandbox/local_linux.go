@@ -10,18 +10,18 @@ import (
 // Package unix lacks this one.
 const zfsMagic = 0x2fc12fc1
 
-// isLocal reports whether path and the folders above it lie on file systems that ask no other machine or program.
-func isLocal(path string) bool {
+// isRemote reports whether path or a folder above it lies on a file system that may ask another machine or program.
+func isRemote(path string) bool {
 	for {
 		var system unix.Statfs_t
 		err := unix.Statfs(path, &system)
 		leadsNowhere := errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ELOOP)
 		if !leadsNowhere && !isLocalKind(uint32(system.Type)) { //nolint:gosec // the numbers have 32 bits
-			return false
+			return true
 		}
 		parent := filepath.Dir(path)
 		if parent == path {
-			return true
+			return false
 		}
 		path = parent
 	}

@@ -2,5 +2,5 @@
 
 package sandbox
 
-// isLocal needn't know, since only Linux has sandboxes.
-func isLocal(string) bool { return true }
+// isRemote needn't know, since only Linux has sandboxes.
+func isRemote(string) bool { return false }

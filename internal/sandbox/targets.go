@@ -71,13 +71,14 @@ func (v View) Look(policy string) View {
 	now := View{IsLocal: true}
 	for _, name := range parsed.Read {
 		found, err := targetOf(name)
-		path := Path{Name: name, target: found, route: routeOf(name)}
+		way := routeOf(name)
+		path := Path{Name: name, target: found, route: way}
 		if err != nil {
 			path, now.Missing = v.path(name), err
 			path.IsMissing = true
 		}
 		now.Paths = append(now.Paths, path)
-		now.IsLocal = now.IsLocal && isLocal(name)
+		now.IsLocal = now.IsLocal && !slices.ContainsFunc(way, isRemote)
 	}
 	for i := range now.Paths {
 		if p := &now.Paths[i]; !p.IsMissing {

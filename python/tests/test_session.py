@@ -435,13 +435,32 @@ def test_next_host_gets_what_a_session_has_saved_before_it_left() -> None:
         assert chat.save_session() == b"c"
 
 
+def test_failed_save_and_a_reused_id_get_no_earlier_bytes() -> None:
+    with Harness(Chat, session="s") as chat:
+        chat.call("say", text="a")
+        chat.save_session()
+        chat.adapter.lines["s"] = None, None
+        with pytest.raises(errors.ToolFailedError):
+            chat.save_session()
+        chat._run_hook(hooks.CLOSE, "s", {"moved": True})
+        assert chat.save_session() is None
+    with Harness(Chat, session="s") as chat:
+        chat.call("say", text="a")
+        chat.save_session()
+        chat.close_session(moved=True)
+        chat.adapter.lines["s"] = []
+        chat.close_session()
+        chat.adapter.lines["s"] = ["new"]
+        assert chat.save_session() == b"new"
+
+
 def test_departures_are_bounded() -> None:
     kept = departures.Departures()
     kept.note_saved("huge", 1, bytes(departures.MAX_BYTES + 1))
     assert kept.find("huge") == departures.Departure(1, None)
     for name in "abc":
         kept.note_saved(name, 1, bytes(departures.MAX_BYTES // 2))
-    assert [name for name in "abc" if kept.find(name)] == ["b", "c"]
+    assert [name for name in "abc" if kept.find(name).saved] == ["b", "c"]
     for n in range(departures.MAX_SESSIONS):
         kept.note_saved(str(n), 1, None)
     assert kept.find("c") is None

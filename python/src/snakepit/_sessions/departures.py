@@ -29,7 +29,10 @@ class Departure:
 
 
 class Departures:
-    """Keeps each departure until its session has a call here. The oldest give way to new ones."""
+    """Keeps each departure until its session ends, comes back or calls a tool here.
+
+    Beyond the limits, the oldest lose their bytes or are forgotten.
+    """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -43,15 +46,20 @@ class Departures:
             self._drop(session)
             self._all[session] = Departure(epoch, kept)
             self._size += len(kept or b"")
-            while self._size > MAX_BYTES or len(self._all) > MAX_SESSIONS:
+            if len(self._all) > MAX_SESSIONS:
                 self._drop(next(iter(self._all)))
+            for oldest in self._all.values():
+                if self._size <= MAX_BYTES:
+                    break
+                self._size -= len(oldest.saved or b"")
+                oldest.saved = None
 
     def find(self, session: str) -> Departure | None:
-        """Gives None if the session has had a call since its last save hook."""
+        """Gives None for a session that is not leaving."""
         return self._all.get(session)
 
     def forget(self, session: str) -> None:
-        """Is called for each call that isn't part of a departure."""
+        """Drops the departure of a session, if it has one."""
         if session in self._all:
             with self._lock:
                 self._drop(session)

@@ -173,6 +173,8 @@ def _run(hook: Hook, method: Callable[..., Any], *, can_restore: bool) -> Callab
                 restoring.note_saving()
             if is_leaving:
                 restoring.note_left(given.get("saved"))
+            elif hook is CLOSE:
+                restoring.note_ended()
             if hook is RESTORE and given["saved"] is None:
                 given["saved"] = restoring.saved()
         value = method(session, *(given[name] for name in hook.more))

@@ -1,6 +1,7 @@
-"""Keeps track of whether a session waits for its on_session_restore.
+"""Keeps track of whether a session with a memory waits for its on_session_restore.
 
 Its host knows that too, but a later host takes the sessions of a worker for restored.
+Of a session without a memory, the worker knows only that it has left.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ class Restoring:
         self._current = self._stay if is_current else None
         self._departures: Departures = call.departures
         self._departure: Departure | None = None
-        if self._stay is None:
+        if self._current is None:
             self._departure = self._departures.find(self._session)
 
     def is_due(self) -> bool:
@@ -59,8 +60,13 @@ class Restoring:
         if self._current is not None and saved is not None:
             self._current.keep_saved(self._session, saved)
 
+    def note_ended(self) -> None:
+        """Records that the session is closed for good."""
+        self._departures.forget(self._session)
+
     def note_saving(self) -> None:
         """Records that the save hook runs, which outdates all earlier bytes."""
+        self.note_saved(None)
         if self._stay is not None:
             self._stay.newly_saved = self._stay.restored_with = None
 
