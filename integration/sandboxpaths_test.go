@@ -113,6 +113,30 @@ func TestCallThatOutlivesItsHostGivesNoScanOfAReplacedFolder(t *testing.T) {
 	})
 }
 
+func TestStreamThatEndsWithoutAHostGivesNoChunkOfAReplacedFolder(t *testing.T) {
+	t.Parallel()
+	p := newPlainUser(t).newPlace(t)
+	scan := publish(t, p, "v1")
+	b := p.serveHostile(t, "sandbox.read=public", "orphan_grace=5m")
+	untilGone := fmt.Sprintf("while os.path.exists(%q): time.sleep(0.01)\n", filepath.Join(p.dir, "public", "v1"))
+	var last error
+	for found, err := range snakepit.Stream[[]string](t.Context(), b.client, "each", map[string]any{"codes": []string{scan, untilGone + scan}}) {
+		last = err
+		if err != nil {
+			break
+		}
+		if len(found) != 1 {
+			t.Fatalf("a chunk is %q", found)
+		}
+		b.stop(t, syscall.SIGKILL)
+		publish(t, p, "v2")
+		b.start(t)
+	}
+	if errdefs.ReasonOf(last) != errdefs.Conflict {
+		t.Errorf("the stream ends with %v", last)
+	}
+}
+
 func TestCallGetsAReplacedFileWholeOrFails(t *testing.T) {
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {

@@ -38,6 +38,12 @@ def evaluate(ctx: Context, code: str) -> object:
 
 
 @tool
+def each(ctx: Context, codes: list[str]) -> Iterator[object]:
+    for code in codes:
+        yield evaluate(ctx, code)
+
+
+@tool
 def echo(data: bytes) -> bytes:
     return bytes(data)
 

@@ -15,7 +15,7 @@ type Doubt interface {
 	Err() error
 }
 
-// verdict is a Doubt that is settled from the start.
+// verdict is a Doubt that is settled from the start. It also takes the place of the call's chunks.
 type verdict struct{ err error }
 
 func (v verdict) Await(context.Context) error { return v.err }

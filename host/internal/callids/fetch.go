@@ -113,6 +113,9 @@ func (t *Table) fetch(left leftCall, e *results.Entry) {
 }
 
 func (c leftCall) open(ctx context.Context) (driver.Running, error) {
+	if v, isRefused := c.doubt.(verdict); isRefused {
+		return nil, v.err
+	}
 	if c.collected != nil {
 		return newReplay(c.collected, c.FirstChunk), nil
 	}
