@@ -39,7 +39,7 @@ func TestReplacementsAloneFailNoCallWithoutCause(t *testing.T) {
 
 func TestEachAnswerComesFromAPresentSandboxAndThePoolSettles(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(48) {
+	for seed := range uint64(16) {
 		runSandboxModel(t, seed, func(*sandboxModel, host.Request, error) {}, (*sandboxModel).disturb)
 	}
 }

@@ -97,7 +97,7 @@ func TestCheckpointThatKillsWorkersIsNamedAndLeavesThePoolAlone(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "hooked.py")
-	c := dial(t, p.serve(t, adapter, "--workers", "1"))
+	c := dial(t, p.serve(t, adapter, "--workers", "1", "--set", "queue_timeout=1m")) // Calls wait for each restart of the only worker.
 	ann, bob := diarist{t: t, client: c, session: "ann"}, diarist{t: t, client: c, session: "bob"}
 	ann.add(1)
 	change := func(pairs ...string) {
