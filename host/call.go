@@ -66,6 +66,7 @@ type attempt struct {
 	onRelease  func()                      // called by release; may be nil
 	reopen     func(context.Context) error // set for a caller that has joined another caller's named call
 	isReader   bool                        // its caller only asks for a result, so reopen only follows a job that has moved
+	wasCut     atomic.Bool                 // the host has ended its stream for an old sandbox
 	released   sync.Once
 	checkpoint *sessionmemory.Pending // what the answer waits for; set by release; nil: nothing
 	span       *tracing.Span          // of a run on a worker; nil: none
@@ -355,6 +356,7 @@ func (a *attempt) watch(ctx context.Context) {
 		return // The run still ends with ctx.
 	}
 	a.cancel(cause)
+	a.awaitCutStream()
 	if a.grant != nil {
 		end := a.grant.Reclaim
 		if !a.isHook && a.call.target.tool.Cancel == "kill" {

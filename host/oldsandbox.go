@@ -16,6 +16,10 @@ const oldHomePause = 10 * time.Millisecond
 // maxOldSandboxes is how many workers a call waits for, if each has lost a path by the time it's granted.
 const maxOldSandboxes = 3
 
+// cutGrace precedes CancelGrace for a stream that the host has cut for an old sandbox. No caller has asked for that, so a
+// slow step of its tool mustn't get the worker killed, with the other sessions there.
+const cutGrace = time.Minute
+
 // leaveOldHome waits until the call's session isn't bound to a worker whose sandbox has missed a replaced path.
 // It returns the turn that the call has then. After an error the call has none.
 func (c *Call) leaveOldHome(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*session.Turn, error) {
@@ -53,8 +57,21 @@ func (a *attempt) checkSandbox(ctx context.Context, m driver.Message, ended erro
 	if m.Release != nil {
 		m.Release()
 	}
+	a.wasCut.Store(true)
 	a.run.Cancel(err)
 	return driver.Message{}, err
+}
+
+// awaitCutStream waits until such a stream's tool has stopped, for at most cutGrace, and not beyond the call's deadline.
+func (a *attempt) awaitCutStream() {
+	if !a.wasCut.Load() {
+		return
+	}
+	select {
+	case <-a.run.Done():
+	case <-a.call.host.stopping:
+	case <-time.After(min(cutGrace, time.Until(a.call.ctx.deadline))):
+	}
 }
 
 func isOfTool(err error) bool {

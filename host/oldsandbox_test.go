@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -289,6 +290,30 @@ func TestCallDuringWhichAFolderIsReplacedGivesNoAnswerOfItsOldSandbox(t *testing
 	})
 }
 
+func TestSlowStreamThatIsCutCostsNoWorker(t *testing.T) {
+	d := newDataLink(t)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.sharedPool(50*time.Millisecond)(c, l)
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "slow", Stream: true}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+			time.Sleep(time.Second)
+			defer time.Sleep(5 * time.Second)
+			return nil, c.Emit(ctx, nil)
+		}})
+	}
+	inBubble(t, change, func(r *rig) {
+		stream := r.open(host.Request{Tool: "slow", Stream: true})
+		worker := r.launcher.Worker(stream.Worker())
+		d.switchOn()
+		_, err := stream.Recv(r.Context())
+		r.wantReason(err, errdefs.Conflict)
+		time.Sleep(4 * time.Second)
+		if pool.IsDone(worker.Done()) {
+			r.Error("the worker has ended before its tool")
+		}
+		time.Sleep(time.Minute)
+	})
+}
+
 func TestCallDuringWhichAFileIsReplacedEndsWell(t *testing.T) {
 	d := newLink(t, true)
 	inBubble(t, d.sharedPool(50*time.Millisecond), func(r *rig) {
@@ -397,9 +422,12 @@ func TestCallThatLeavesTheQueueLetsABusyOldWorkerBeReplaced(t *testing.T) {
 		long, endLong := context.WithCancel(r.Context())
 		defer endLong()
 		waiting, leave := context.WithCancel(r.Context())
-		d.switchOn()
+		r.start(long, host.Request{Tool: "work"})
 		r.start(long, host.Request{Tool: "stuck"})
 		r.start(waiting, host.Request{Tool: "echo"})
+		d.switchOn()
+		r.start(waiting, host.Request{Tool: "echo"}) // It has the next worker started, after the two that wait.
+		time.Sleep(time.Second / 2)
 		d.switchOn()
 		time.Sleep(3 * time.Second)
 		leave()
