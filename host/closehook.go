@@ -127,6 +127,7 @@ type hookRun struct {
 	session *session.Entry // set: the hook's worker is killed when this node ceases to own the session; nil: the hook may go on
 
 	priority driver.Priority // the hook's priority among the calls that wait for the home
+	isLast   bool            // it gets a slot of a pool that is closed
 }
 
 // runHook runs a hook on a session's home, in a slot of its own, and returns its result.
@@ -172,7 +173,7 @@ func (h *Host) hookSlot(ctx context.Context, r hookRun) (*Call, *pool.Grant, err
 	c := h.hookCall(ctx, r.pool, driver.Request{Tool: r.Name, Session: r.Session, Priority: r.priority})
 	t := pool.NewTicket(r.pool, c.id, c.req, nil)
 	defer t.Close()
-	g, err := r.pool.Checkout(ctx, pool.Placement{Home: r.home, Strict: driver.AffinityStrictQueue, Session: r.Session}, t)
+	g, err := r.pool.Checkout(ctx, pool.Placement{Home: r.home, Strict: driver.AffinityStrictQueue, Session: r.Session, IsLast: r.isLast}, t)
 	return c, g, err
 }
 

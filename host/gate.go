@@ -21,7 +21,7 @@ type gate struct {
 const (
 	gateOpen     int32 = iota
 	gateDraining       // lets in only calls with alsoWhileDraining
-	gateClosed         // lets in no call
+	gateClosed         // lets in no call, and only hooks with alsoWhenClosed
 )
 
 // admission says at which stages a call may enter the gate.
@@ -30,6 +30,7 @@ type admission int
 const (
 	onlyWhileOpen     admission = iota // a new call
 	alsoWhileDraining                  // a call that a call inside waits for, a further attempt, or a hook
+	alsoWhenClosed                     // a hook that saves a session for the next host
 )
 
 func newGate() *gate { return &gate{empty: make(chan struct{}, 1)} }
@@ -39,7 +40,7 @@ func newGate() *gate { return &gate{empty: make(chan struct{}, 1)} }
 func (g *gate) enter(a admission) error {
 	g.inside.Add(1)
 	stage := g.stage.Load()
-	if stage == gateOpen || (stage == gateDraining && a == alsoWhileDraining) {
+	if stage == gateOpen || (stage == gateDraining && a == alsoWhileDraining) || a == alsoWhenClosed {
 		return nil
 	}
 	g.leave()

@@ -58,6 +58,7 @@ type Host struct {
 	running  atomic.Bool
 	leaving  atomic.Bool              // the workers are to outlive the host
 	outdated atomic.Pointer[[]string] // the pools of FinishCallsOf
+	departed <-chan *session.Entry    // the sessions of TakeDeparted; nil: there are none
 	gate     *gate
 	seated   chan struct{} // closed when the workers and sessions of an earlier host are in place
 	stopping chan struct{} // closed when running calls must end
@@ -187,6 +188,7 @@ func (h *Host) Run(ctx context.Context) error {
 	h.startWorkers(life)
 	h.work.Go(func() { h.sessions.Sweep(life, h.shortestTTL()) })
 	h.work.Go(func() { h.memory.Run(life) })
+	h.work.Go(func() { h.restoreDeparted(life) })
 	h.work.Go(func() { h.records.Run(life, left) })
 	h.work.Go(func() { h.toolPublisher.Run(life) })
 
@@ -208,7 +210,7 @@ func (h *Host) shutDown(ctx context.Context, endPools func() error) error {
 	}
 	if pool.IsDone(h.callsLeft) {
 		defer close(h.stopping)
-		h.evacuateEnding(context.WithoutCancel(ctx))
+		h.emptyEndingWorkers(context.WithoutCancel(ctx))
 	} else {
 		h.drain(ctx)
 	}
@@ -256,6 +258,9 @@ func (h *Host) drain(ctx context.Context) {
 	}
 	close(h.stopping)
 	h.gate.waitFor(ctx, grace)
+	if h.leaving.Load() {
+		h.emptyEndingWorkers(ctx)
+	}
 	h.sealMemory(ctx)
 }
 

@@ -138,7 +138,10 @@ func (l *leavingHome) leave(ctx context.Context, s *session.Entry) (done bool) {
 	c, slot, err := l.slot(bounded, s)
 	switch {
 	case err == nil:
-		hooks := &slotHooks{l.host, s, c, slot}
+		hooks := &slotHooks{l.host, s, c, slot, alsoWhileDraining}
+		if l.isForNextHost() {
+			hooks.admission = alsoWhenClosed
+		}
 		defer hooks.release()
 		return l.runHooks(ctx, hooks, save, saved)
 	case home != nil, isCapable(l.member, capableWrites), s.UsesMemory():
@@ -203,8 +206,12 @@ func (l *leavingHome) tellLater(ctx context.Context, n *session.CloseNotice) {
 // slot waits for a slot of the home, ahead of the calls that wait for it.
 func (l *leavingHome) slot(ctx context.Context, s *session.Entry) (*Call, *pool.Grant, error) {
 	hook := session.Hook{Name: driver.HookSave, Session: s.ID()}
-	return l.host.hookSlot(ctx, hookRun{Hook: hook, pool: l.member.Pool(), home: l.member, priority: driver.PriorityHigh})
+	run := hookRun{Hook: hook, pool: l.member.Pool(), home: l.member, priority: driver.PriorityHigh, isLast: l.isForNextHost()}
+	return l.host.hookSlot(ctx, run)
 }
+
+// isForNextHost reports whether the hooks run although the host takes no more calls, since another host restores the sessions.
+func (l *leavingHome) isForNextHost() bool { return !l.mayStay && l.host.leaving.Load() }
 
 // awaitSlot waits until the home has had a free slot, and reports whether ctx has lasted.
 func (l *leavingHome) awaitSlot(ctx context.Context, s *session.Entry) bool {

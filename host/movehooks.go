@@ -71,7 +71,7 @@ func (m *move) awaitSlot(ctx context.Context, p *pool.Pool, home *pool.Member) (
 	}
 	switch {
 	case err == nil:
-		return &slotHooks{m.host, m.session, c, slot}, nil
+		return &slotHooks{m.host, m.session, c, slot, alsoWhileDraining}, nil
 	case errdefs.ReasonOf(err) == errdefs.SessionWorkerUnavailable:
 		m.host.logStateLost(m.from.ID, home.ID(), err)
 		return nil, nil

@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -170,12 +169,6 @@ func (h *Host) leaveHomeToSleep(ctx context.Context, s *session.Entry) (hasLeft 
 	defer l.all.Wait()
 	hasLeft = l.leave(ctx, s)
 	return hasLeft, l.saveErr
-}
-
-// evacuateEnding takes the sessions' memory out of the workers that won't go on under the next host.
-func (h *Host) evacuateEnding(ctx context.Context) {
-	goesOn := func(w pool.WorkerStatus) bool { return w.State != pool.WorkerDraining && !h.isOutdated(w.Pool) }
-	h.evacuate(ctx, slices.DeleteFunc(h.Workers(""), goesOn))
 }
 
 // evacuate takes the sessions' memory out of workers that get no more calls.

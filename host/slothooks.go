@@ -19,6 +19,8 @@ type slotHooks struct {
 	session *session.Entry
 	call    *Call
 	slot    *pool.Grant // nil: a hook didn't end in time, and its slot is free once it has ended
+
+	admission admission
 }
 
 // run runs a hook and returns its result. A hook that takes longer than most is cancelled; if
@@ -27,7 +29,7 @@ type slotHooks struct {
 // hook can be run after a hook that was cancelled.
 func (r *slotHooks) run(ctx context.Context, hook session.Hook, most time.Duration) ([]byte, error) {
 	slot := r.slot
-	if err := r.host.gate.enter(alsoWhileDraining); err != nil {
+	if err := r.host.gate.enter(r.admission); err != nil {
 		return nil, err
 	}
 	if err := r.session.AddHook(slot); err != nil {

@@ -54,6 +54,9 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 	}
 	h.activity.Bind(h.engine)
 	h.openResults()
+	if h.inherited != nil {
+		h.engine.TakeDeparted(h.inherited.TakeSessions())
+	}
 	h.openMemory()
 	h.attachPort() //nolint:contextcheck // The jobs that it adopts outlive the start.
 	h.caller = h.newCaller()

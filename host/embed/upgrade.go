@@ -152,7 +152,7 @@ func (h *Host) releaseSuccessor() error {
 		passed.MCP = (*sessions)()
 	}
 	port := h.http.port.Parcel(passed)
-	return h.successor.Load().Release(port, h.engine.KeptResults().Export)
+	return h.successor.Load().Release(port, h.engine.Departed(), h.engine.KeptResults().Export)
 }
 
 // announcePause tells the other nodes that this node restarts, so that they leave its

@@ -23,6 +23,8 @@ type Placement struct {
 	Settled bool
 	// Concurrent says that several calls of the session may wait for a slot at once.
 	Concurrent bool
+	// IsLast says that a closed pool takes the call too. It's a hook that saves a session for the next host.
+	IsLast bool
 }
 
 // choosesHome reports whether the worker becomes the session's home.
@@ -140,7 +142,7 @@ func (p *Pool) reuse(w *waiter) {
 func (p *Pool) takeOrQueue(at Placement, t *Ticket) (*Grant, *waiter, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.isClosed() {
+	if p.isClosed() && !at.IsLast {
 		return nil, nil, p.refusal()
 	}
 	if at.Strict == driver.AffinityHome && at.homeGone() {

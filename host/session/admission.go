@@ -41,7 +41,7 @@ func (t *Turn) startOnWorker(g *pool.Grant) (atHome bool, err error) {
 	t.homeUnused = s.homeUnused
 	t.dueHook = ""
 	if atHome {
-		t.dueHook = s.dueHook
+		t.readDueHook()
 	}
 	beginsMemory := s.homeUnused && atHome && t.affinity.Strict() == "" && s.pool.Config().SessionWorkers.AllSleep
 	t.memoryDue = (s.UsesMemory() || beginsMemory) && (s.memoryAt != g.Member() || (atHome && s.mayLackRestore))

@@ -12,23 +12,29 @@ import (
 // CloseNotice tells the home of a session that the session has ended or moved to another
 // node.
 type CloseNotice struct {
-	Session driver.SessionID
-	Pool    *pool.Pool
-	Home    *pool.Member
-	epoch   uint64
-	local   bool
-	moved   bool
-	saved   *[]byte // what the home has just saved of a session with a memory; a pointer keeps notices comparable
-	woken   *Entry  // set if the entry holds a slot for the hook
+	Session   driver.SessionID
+	Pool      *pool.Pool
+	Home      *pool.Member
+	epoch     uint64
+	local     bool
+	moved     bool
+	isTracked bool    // a session without a memory has moved, which a worker that tracks its sessions must hear
+	saved     *[]byte // what the home has just saved of a session with a memory; a pointer keeps notices comparable
+	woken     *Entry  // set if the entry holds a slot for the hook
 }
 
-// Due reports whether the home is alive and its adapter has the close hook. A nil notice
-// isn't due.
+// Due reports whether the home is alive, and its adapter has the close hook or it tracks the session. A nil
+// notice isn't due.
 func (n *CloseNotice) Due() bool {
-	if n != nil && n.woken != nil {
+	switch {
+	case n == nil:
+		return false
+	case n.woken != nil:
 		return n.Home.HasHook(driver.HookClose)
+	case n.isTracked && tracksSessions(n.Home):
+		return n.Pool.Hooked(n.Home, driver.HookRestore)
 	}
-	return n != nil && n.Pool.Hooked(n.Home, driver.HookClose)
+	return n.Pool.Hooked(n.Home, driver.HookClose)
 }
 
 // TakeSlot hands over the slot that is held for the hook; nil: the hook must wait for one.
@@ -62,6 +68,7 @@ func (s *Entry) closeNoticeLocked(moved bool) *CloseNotice {
 		return nil
 	}
 	n := &CloseNotice{Session: s.id, Pool: s.pool, Home: s.home, epoch: s.record.Epoch, local: s.record.Local(), moved: moved}
+	n.isTracked = moved && !s.UsesMemory()
 	if s.endSlot != nil {
 		n.woken = s
 	}

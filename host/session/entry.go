@@ -34,7 +34,9 @@ type Entry struct {
 	lastUse    time.Time
 	// mayLackRestore says that an earlier host may have ended before the restore hook. The worker knows.
 	mayLackRestore bool
-	memoryAt       *pool.Member // the worker that has the current dict of the session's memory; nil: none is known to
+	isTakenOver    bool            // the home is an earlier host's, and no hook of this host has made sure that it has the session
+	leftHome       driver.WorkerID // the home that an earlier host took the session off, in order; empty: none
+	memoryAt       *pool.Member    // the worker that has the current dict of the session's memory; nil: none is known to
 
 	pending        chan struct{}   // closed when it's settled whether the session goes on with its last home; nil: it's settled
 	homeLockHolder *pool.Grant     // grant of the call that runs the home's hook
@@ -112,7 +114,7 @@ const (
 // caller has just recorded home as the session's home.
 //
 // adopt also decides which hook is due. A home that was reattached from an earlier host had
-// its hook there. Any other home that the registry already named gets the restore hook,
+// its hook there, unless that host died during a move, which only the worker knows. Any other home that the registry already named gets the restore hook,
 // although the hook may have run. The answer to the write that named it may have been lost,
 // and a restore too many is harmless, one too few isn't.
 //
@@ -135,10 +137,11 @@ func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left
 	record = s.withMemoryAffinity(record)
 	lives := !fresh && home != nil && home.Reattached() && !lacksMemory
 	s.mayLackRestore = lives && memory.Worker == record.Home
+	s.isTakenOver = lives
 	s.phase = phaseOpen
 	s.record = record
 	s.home = home
-	homeIsLost := home == nil && record.Home != ""
+	homeIsLost := home == nil && record.Home != "" && record.Home != s.leftHome
 	s.homeUnused = !lives && !homeIsLost
 	s.next = nil
 	s.opened = s.opened || !fresh
@@ -204,6 +207,7 @@ type State struct {
 	memoryAt   *pool.Member
 
 	mayLackRestore bool
+	mayBeAbsent    bool
 }
 
 // State returns a copy of the session's state.
@@ -212,7 +216,7 @@ func (s *Entry) State() State {
 	defer s.mu.Unlock()
 	return State{
 		Record: s.record, phase: s.phase, home: s.home, next: s.next, homeUnused: s.homeUnused, dueHook: s.dueHook, pending: s.pending,
-		memoryAt: s.memoryAt, mayLackRestore: s.mayLackRestore,
+		memoryAt: s.memoryAt, mayLackRestore: s.mayLackRestore, mayBeAbsent: s.mayBeAbsent(),
 	}
 }
 

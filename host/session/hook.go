@@ -68,7 +68,7 @@ func (t *Turn) RunHook(ctx context.Context, g *pool.Grant, run func(h Hook, over
 
 // runDue runs the hook that is due, if the worker's adapter has it.
 func (t *Turn) runDue(ctx context.Context, g *pool.Grant, done func(), run func(Hook, func()) (bool, error)) (running bool, err error) {
-	if g.Member().HasHook(t.dueHook) {
+	if t.takesDueHook(g.Member()) {
 		payload, err := t.hookPayload(ctx)
 		if err != nil {
 			return false, err
@@ -94,9 +94,12 @@ func (s *Entry) SaveHook(at State) (h Hook, home *pool.Member, kept []byte) {
 		return h, nil, nil
 	}
 	payload := emptyMap()
-	if at.mayLackRestore {
-		const isInherited = true
-		payload = flag("inherited", isInherited)
+	const isSet = true
+	switch {
+	case at.mayLackRestore:
+		payload = flag("inherited", isSet)
+	case at.mayBeAbsent && tracksSessions(at.home):
+		payload = flag(takenOverFlag, isSet)
 	}
 	return Hook{Name: driver.HookSave, Session: s.id, Epoch: at.Record.Epoch, Payload: payload}, at.home, nil
 }
@@ -126,7 +129,7 @@ func (t *Turn) checkHook(g *pool.Grant) error {
 	if s.home != g.Member() {
 		return ErrHomeChanged
 	}
-	t.dueHook = s.dueHook
+	t.readDueHook()
 	return nil
 }
 
@@ -136,9 +139,10 @@ func (t *Turn) hookPayload(ctx context.Context) ([]byte, error) {
 		return emptyMap(), nil
 	}
 	in := struct {
-		State map[string][]byte `msgpack:"state"`
-		Saved []byte            `msgpack:"saved"` // nil: nothing was saved
-	}{map[string][]byte{}, t.entry.Saved()}
+		State     map[string][]byte `msgpack:"state"`
+		Saved     []byte            `msgpack:"saved"` // nil: nothing was saved
+		TakenOver bool              `msgpack:"taken_over,omitempty"`
+	}{map[string][]byte{}, t.entry.Saved(), t.mayBeAbsent}
 	if r, ok := t.table.registry.(driver.StateRegistry); ok {
 		state, err := r.State(ctx, t.entry.id)
 		if err != nil {
@@ -158,6 +162,7 @@ func (t *Turn) hookDone() {
 	defer s.mu.Unlock()
 	s.opened = true
 	s.dueHook = ""
+	s.isTakenOver = false
 	s.dropSaved()
 	t.dueHook = ""
 }

@@ -35,7 +35,7 @@ func (s State) MayLeave() bool {
 // A session that was closed or disowned meanwhile, for which nobody needs the turn, has left
 // its home already. LeaveHome does nothing then.
 //
-// The registry isn't told. If the host ends before that call, the session has lost its home.
+// The registry isn't told. If the host ends before that call, except by an upgrade, the session has lost its home.
 func (s *Entry) LeaveHome(saved []byte) (n *CloseNotice, kept bool) {
 	s.mu.Lock()
 	old, record := s.home, s.record
@@ -49,6 +49,7 @@ func (s *Entry) LeaveHome(saved []byte) (n *CloseNotice, kept bool) {
 		n.saved = &saved
 	}
 	s.home = nil
+	s.isTakenOver = false
 	s.next = s.pool.Successor(old)
 	s.homeUnused = true
 	if s.opened {

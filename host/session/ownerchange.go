@@ -78,10 +78,26 @@ func (t *Table) restore(record driver.Session, p *pool.Pool, home *pool.Member) 
 		return
 	}
 	t.count.Add(1)
-	s.setSaved(t.saved.take(record))
-	left := t.lastHome(record)
+	home, left := t.inherit(s, record, home)
 	settled := s.adopt(record, home, recordedEarlier, left)
 	t.rejoin(s, record, left, settled)
+	t.departed.noteOwned(s)
+}
+
+// inherit gives an entry what another node or the last host has saved of its session. It returns the home
+// that the session goes on with, and the last home to which it may return.
+func (t *Table) inherit(s *Entry, record driver.Session, home *pool.Member) (*pool.Member, driver.Left) {
+	left := t.lastHome(record)
+	d, hasLeft := t.departed.take(record, left)
+	if !hasLeft {
+		s.setSaved(t.saved.take(record))
+		return home, left
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.setSavedLocked(d.Saved)
+	s.leftHome = d.Home
+	return nil, driver.Left{}
 }
 
 // ownLate adopts a session whose OpenSession succeeded although its caller saw an error. s

@@ -29,6 +29,7 @@ type Table struct {
 	registry driver.Registry
 	ended    *endedstate.Keeper // nil: a close hook finds no state
 	saved    *savedStore
+	departed departedStore
 	max      int64
 	log      hclog.Logger
 	owners   *Owners // nil: there's only this node, which owns all sessions

@@ -14,19 +14,20 @@ import (
 
 // Turn is a call's turn in its session. A nil Turn is that of a call without a session.
 type Turn struct {
-	table      *Table
-	entry      *Entry
-	req        *driver.Request
-	affinity   driver.Affinity // the session's, or the call's own if that is stricter
-	homeUnused bool            // the home had no call before this one
-	grant      *pool.Grant     // set by startOnWorker, as are the fields below; nil: the call is on no worker
-	epoch      uint64          // the session's epoch under which the call runs
-	local      bool            // the session never leaves its node, so the call may run without a lease
-	dueHook    string          // the hook that must run on the worker before the call; empty: none
-	memoryDue  bool            // the worker must load the session's memory before that
-	hasOpened  bool            // the open hook has run for this call
-	leaseOver  <-chan struct{} // closed when other nodes may own the session; nil: they never do
-	isBorrowed bool            // the entry's turn stays with its holder when this one is passed
+	table       *Table
+	entry       *Entry
+	req         *driver.Request
+	affinity    driver.Affinity // the session's, or the call's own if that is stricter
+	homeUnused  bool            // the home had no call before this one
+	grant       *pool.Grant     // set by startOnWorker, as are the fields below; nil: the call is on no worker
+	epoch       uint64          // the session's epoch under which the call runs
+	local       bool            // the session never leaves its node, so the call may run without a lease
+	dueHook     string          // the hook that must run on the worker before the call; empty: none
+	mayBeAbsent bool            // the worker skips that hook if it has the session
+	memoryDue   bool            // the worker must load the session's memory before the hook
+	hasOpened   bool            // the open hook has run for this call
+	leaseOver   <-chan struct{} // closed when other nodes may own the session; nil: they never do
+	isBorrowed  bool            // the entry's turn stays with its holder when this one is passed
 
 	parked atomic.Pointer[time.Timer] // passes on a turn that PassAfter has kept
 }
@@ -105,8 +106,7 @@ func (t *Turn) takeOver(record driver.Session, home *pool.Member, fresh bool) er
 	}
 	var left driver.Left
 	if !fresh {
-		t.entry.setSaved(t.table.saved.take(record))
-		left = t.table.lastHome(record)
+		home, left = t.table.inherit(t.entry, record, home)
 	}
 	settled := t.entry.adopt(record, home, fresh, left)
 	t.table.rejoin(t.entry, record, left, settled)
@@ -123,7 +123,8 @@ func (t *Turn) Placement() pool.Placement {
 	}
 	s := t.entry.State()
 	x := pool.Placement{Home: s.home, Session: t.entry.id, Next: s.next, Concurrent: s.Record.Concurrent}
-	x.Settled = s.Open() && !s.homeUnused && s.dueHook == "" && !s.mayLackRestore && (s.memoryAt == s.home || !t.entry.UsesMemory())
+	mayNeedHook := s.dueHook != "" || s.mayLackRestore || s.mayBeAbsent
+	x.Settled = s.Open() && !s.homeUnused && !mayNeedHook && (s.memoryAt == s.home || !t.entry.UsesMemory())
 	switch {
 	case s.phase != phaseOpen:
 	case t.affinity == driver.AffinityHome:

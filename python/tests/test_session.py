@@ -454,6 +454,55 @@ def test_failed_save_and_a_reused_id_get_no_earlier_bytes() -> None:
         assert chat.save_session() == b"new"
 
 
+def restore_taken_over(harness, session="s"):
+    harness._run_hook(hooks.RESTORE, session, {"state": {}, "saved": None, "taken_over": True})
+
+
+class Giving(Adapter):
+    """Its save hook gives the only copy away, and it has no close hook."""
+
+    def setup(self):
+        self.texts = {}
+        self.restored = []
+
+    async def on_session_save(self, session):
+        return self.texts.pop(session.id)
+
+    async def on_session_restore(self, session, saved):
+        self.restored.append(saved)
+        self.texts[session.id] = saved
+
+    @tool
+    def put(self, ctx: Context, text: bytes) -> None:
+        self.texts[ctx.session.id] = text
+
+
+def test_next_host_restores_only_a_session_that_the_adapter_lacks() -> None:
+    with Harness(Giving, session="s") as giving:
+        giving.call("put", text=b"a")
+        restore_taken_over(giving)
+        assert giving.adapter.restored == []
+        giving.save_session()
+        assert giving._run_hook(hooks.SAVE, "s", {"taken_over": True}) == b"a"
+        for _ in "the next host", "a further one":
+            restore_taken_over(giving)
+        assert giving.adapter.restored == [b"a"]
+        giving.save_session()
+        giving._run_hook(hooks.CLOSE, "s", {"moved": True})
+        giving._held("s").epoch += 1  # It may have had another home since.
+        restore_taken_over(giving)
+        assert giving.adapter.restored == [b"a", None]
+
+
+def test_next_host_restores_a_session_that_never_came_and_saves_nothing_of_it() -> None:
+    with Harness(Chat, session="s") as chat:
+        assert chat._run_hook(hooks.SAVE, "s", {"taken_over": True}) is None
+        chat._run_hook(hooks.CLOSE, "s", {"moved": True})
+        assert chat.adapter.log == []
+        restore_taken_over(chat, "t")
+        assert chat.adapter.log == [("restore", "t", 1, 0, None)]
+
+
 def test_departures_are_bounded() -> None:
     kept = departures.Departures()
     kept.note_saved("huge", 1, bytes(departures.MAX_BYTES + 1))
@@ -464,6 +513,15 @@ def test_departures_are_bounded() -> None:
     for n in range(departures.MAX_SESSIONS):
         kept.note_saved(str(n), 1, None)
     assert kept.find("c") is None
+
+
+def test_full_fences_take_no_session_for_new() -> None:
+    fences = Fences(most=2)
+    fences.record("a", 1)
+    assert (fences.is_new("a"), fences.is_new("b")) == (False, True)
+    fences.record("b", 1)
+    fences.record("c", 1)
+    assert not fences.is_new("a")
 
 
 def test_hook_of_an_adapter_without_it_is_nothing() -> None:

@@ -46,8 +46,9 @@ type Inheritance struct {
 	// Pools has a word for each pool, which is equal in two hosts if one can go on with the other's workers.
 	Pools []string
 
-	control net.Conn
-	results []byte
+	control  net.Conn
+	results  []byte
+	sessions []byte
 }
 
 // InheritProbes takes the port of health_listen out of the files that [Start] gave to this process.
@@ -108,7 +109,7 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 	if in.WantsPort {
 		prepared = preparedForPortLine
 	}
-	pools := strings.Join(append([]string{poolsPrefix}, in.Pools...), " ")
+	pools := strings.Join(append([]string{poolsPrefix, takesSessionsWord}, in.Pools...), " ")
 	if _, err := fmt.Fprintf(in.control, "%s"+rulesFormat+"%s\n", prepared, ruleset.Latest, pools); err != nil {
 		return fmt.Errorf("the old process is gone: %w", err)
 	}
@@ -118,12 +119,12 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 	received := &fdpass.Reader{Conn: in.control, Most: maxParcelFiles}
 	from := bufio.NewReader(received)
 	line, _ := from.ReadString('\n')
-	if ctx.Err() != nil && line != goLine {
+	if ctx.Err() != nil && !isGo(line) {
 		// The old process may ask this one to stop right after the line, which then hasn't been read.
 		_ = in.control.SetReadDeadline(time.Now().Add(lastLook))
 		line, _ = from.ReadString('\n')
 	}
-	if ctx.Err() != nil && line != goLine {
+	if ctx.Err() != nil && !isGo(line) {
 		return errors.Join(context.Cause(ctx), in.control.Close())
 	}
 	_ = in.control.SetReadDeadline(time.Now().Add(resultsWait))
@@ -131,8 +132,20 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 		in.Port = readParcel(from)
 		in.Port.Files = received.Files
 	}
+	if line == goWithSessionsLine {
+		in.sessions = readBlock(from)
+	}
 	in.results, _ = io.ReadAll(from) // their reader notices a list that is cut off
 	return in.control.Close()
+}
+
+func isGo(line string) bool { return line == goLine || line == goWithSessionsLine }
+
+// TakeSessions returns the sessions that the old process has taken off their homes, once.
+func (in *Inheritance) TakeSessions() []byte {
+	sessions := in.sessions
+	in.sessions = nil
+	return sessions
 }
 
 // TakeResults returns the kept results that the old process has sent, once.

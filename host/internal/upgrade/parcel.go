@@ -24,28 +24,40 @@ func (p Parcel) Close() {
 // maxParcelFiles leaves room for the files of later versions.
 const maxParcelFiles = 16
 
-// maxJobs bounds what a damaged length makes a successor allocate.
-const maxJobs = 1 << 32
+// maxBlock bounds what a damaged length makes a successor allocate.
+const maxBlock = 1 << 32
 
 // write sends all but the files.
 func (p Parcel) write(to io.Writer) error {
-	head := binary.BigEndian.AppendUint64(append(p.State, '\n'), uint64(len(p.Jobs)))
-	if _, err := to.Write(head); err != nil {
+	if _, err := to.Write(append(p.State, '\n')); err != nil {
 		return err
 	}
-	_, err := to.Write(p.Jobs)
-	return err
+	return writeBlock(to, p.Jobs)
 }
 
 // readParcel reads what write has sent. The readers of State and Jobs notice what is cut off.
 func readParcel(from *bufio.Reader) (p Parcel) {
 	p.State, _ = from.ReadBytes('\n')
-	var size uint64
-	if binary.Read(from, binary.BigEndian, &size) != nil || size > maxJobs {
-		return p
-	}
-	p.Jobs = make([]byte, size)
-	n, _ := io.ReadFull(from, p.Jobs)
-	p.Jobs = p.Jobs[:n]
+	p.Jobs = readBlock(from)
 	return p
+}
+
+// writeBlock sends any bytes after their length.
+func writeBlock(to io.Writer, block []byte) error {
+	if err := binary.Write(to, binary.BigEndian, uint64(len(block))); err != nil {
+		return err
+	}
+	_, err := to.Write(block)
+	return err
+}
+
+// readBlock returns as much of a block as has come.
+func readBlock(from io.Reader) []byte {
+	var size uint64
+	if binary.Read(from, binary.BigEndian, &size) != nil || size > maxBlock {
+		return nil
+	}
+	block := make([]byte, size)
+	n, _ := io.ReadFull(from, block)
+	return block[:n]
 }

@@ -16,6 +16,10 @@ const (
 	// poolsPrefix begins the line after that one, also in the same write. Its further words are the digests of the
 	// successor's pools. An older predecessor ignores the line.
 	poolsPrefix = "pools"
+	// takesSessionsWord is a further word of that line, which is no digest. The answer to it is goWithSessionsLine in
+	// the place of goLine. A block with the sessions that have left their homes then comes before the kept results.
+	takesSessionsWord  = "+sessions"
+	goWithSessionsLine = "go with sessions\n"
 	// maxPoolsLine is room for some 80,000 pools, in bytes.
 	maxPoolsLine = 1 << 20
 	// unstatedRules is the newest version that a program without that line knows.

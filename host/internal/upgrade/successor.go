@@ -220,9 +220,13 @@ func (s *Successor) Dropped() bool {
 }
 
 // Release tells the successor that everything belongs to it.
-// It then sends the port, which it closes, and what results writes.
-func (s *Successor) Release(port Parcel, results func(io.Writer) error) error {
-	err := fdpass.Write(s.control, []byte(goLine), port.Files)
+// It then sends the port, which it closes, the sessions that have left their homes, and what results writes.
+func (s *Successor) Release(port Parcel, sessions []byte, results func(io.Writer) error) error {
+	line := goLine
+	if slices.Contains(s.pools, takesSessionsWord) {
+		line = goWithSessionsLine
+	}
+	err := fdpass.Write(s.control, []byte(line), port.Files)
 	port.Close()
 	if err != nil {
 		err = fmt.Errorf("the process that was to take over, %d, has ended: the workers wait for another host: %w", s.pid, err)
@@ -230,6 +234,9 @@ func (s *Successor) Release(port Parcel, results func(io.Writer) error) error {
 	_ = s.control.SetWriteDeadline(time.Now().Add(resultsWait))
 	if s.takesPort {
 		_ = port.write(s.control) // The successor does without a parcel that is cut off.
+	}
+	if line == goWithSessionsLine {
+		_ = writeBlock(s.control, sessions) // The successor reports a block that is cut off.
 	}
 	_ = results(s.control) // an earlier version doesn't read them, and any other reports what is missing
 	err = errors.Join(err, s.control.Close())

@@ -47,7 +47,7 @@ _RESEND: Final = 0.005
 _CLEAN_UP_TIMEOUT: Final = 0.5
 
 
-_OF_DEPARTURE: Final = frozenset({hooks.SAVE.tool, hooks.STOP.tool, hooks.CLOSE.tool})
+_HOOKS: Final = frozenset(hook.tool for hook in (*hooks.HOOKS, hooks.STOP))
 
 
 class _OfSession(Protocol):
@@ -180,6 +180,9 @@ class Dispatcher:
         if invalid is not None:
             link.end(b"", invalid)
             return None
+        if request.tool in _HOOKS:
+            with self._lock:
+                self._note_hook(request.session)
         highest = self.record_epoch(request.session, request.epoch) if request.epoch else 0
         fenced = _fenced_error(request, highest)
         if fenced is not None:
@@ -187,7 +190,7 @@ class Dispatcher:
             return None
         if request.tool == hooks.CLOSE.tool:
             self.toolbox.drop_cached(request.session)
-        if request.tool not in _OF_DEPARTURE:
+        if request.tool not in _HOOKS:
             self._departures.forget(request.session)
         if tool.batch:
             request.group, request.arrived = batchoptions.group_of(request, tool), time.monotonic()
@@ -323,10 +326,18 @@ class Dispatcher:
         """Records the epochs of those calls that have one."""
         with self._lock:
             for call in calls:
-                if call.epoch:
-                    self._fences.record(call.session, call.epoch)
-                    if call.tool not in _OF_DEPARTURE:
-                        self._departures.forget(call.session)
+                if not call.epoch:
+                    continue
+                if call.tool in _HOOKS:
+                    self._note_hook(call.session)
+                else:
+                    self._departures.forget(call.session)
+                self._fences.record(call.session, call.epoch)
+
+    def _note_hook(self, session: str) -> None:
+        """Comes before the hook's epoch is recorded. The caller holds the lock."""
+        if self._fences.is_new(session):
+            self._departures.note_unknown(session)
 
     def refusal(self, call: Call) -> errors.Error | None:
         """Gives an error when a call that is about to begin is revoked, or has an old epoch.

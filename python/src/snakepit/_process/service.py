@@ -21,6 +21,7 @@ from snakepit._lane.carrier import GrpcCarrier
 from snakepit._lane.limits import LaneError, limits_of, report_lane_error
 from snakepit._process.rpc import RpcLink, abort, forward, request_of
 from snakepit._sessions import readtargets
+from snakepit._tools import takenover
 from snakepit._tools.results.result import knobs_of
 from snakepit._tools.wiretypes import types_of
 from snakepit._values import shared
@@ -242,7 +243,7 @@ def describe(
         runtime=sys.implementation.name,
         slots=toolbox.capacity,
         batch_slots=toolbox.capacity - toolbox.slots,
-        capabilities=[*lanes, *toolbox.capabilities],
+        capabilities=[*lanes, *toolbox.capabilities, *takenover.capabilities_of(toolbox)],
         buffer_scope=shared.scope(),
         sandbox_targets=readtargets.bound,
         pid=os.getpid(),

@@ -1,7 +1,7 @@
-"""What sessions without a memory have saved when they left this worker.
+"""The sessions without a memory that have left this worker, or haven't quite come to it.
 
 A host that dies in the middle of a move takes the saved bytes with it. The next host takes this
-worker for the session's home, and asks for them again when the adapter has nothing left to save.
+worker for the session's home, although the adapter may have nothing of the session.
 """
 
 from __future__ import annotations
@@ -16,12 +16,18 @@ MAX_BYTES: Final = 16 << 20
 
 @dataclass(slots=True)
 class Departure:
-    """A session whose save hook has run."""
+    """A session that the adapter has saved, or may not have."""
 
     epoch: int
     saved: bytes | None
     has_left: bool = False
-    """Its close hook has begun."""
+    """Its close hook has begun, or its open or restore hook has begun and not succeeded."""
+    is_unknown: bool = False
+    """No call of it has come, or none since a session with its id has ended."""
+
+    def needs_restore(self, epoch: int) -> bool:
+        """Tells a host that has taken the worker over. A save hook may give its only copy away."""
+        return self.has_left or self.is_unknown or self.saved_for(epoch) is not None
 
     def saved_for(self, epoch: int) -> bytes | None:
         """Gives None under another epoch, which may be that of a later session with this id."""
@@ -29,7 +35,7 @@ class Departure:
 
 
 class Departures:
-    """Keeps each departure until its session ends, comes back or calls a tool here.
+    """Keeps each departure until its session is opened or restored, or calls a tool here.
 
     Beyond the limits, the oldest lose their bytes or are forgotten.
     """
@@ -41,11 +47,30 @@ class Departures:
 
     def note_saved(self, session: str, epoch: int, saved: bytes | None) -> None:
         """Records the result of a save hook."""
-        kept = None if saved is None or len(saved) > MAX_BYTES else saved
+        self._put(session, Departure(epoch, saved))
+
+    def note_arriving(self, session: str, epoch: int, saved: bytes | None) -> None:
+        """Records that an open or restore hook begins, which the loss of the host interrupts."""
+        self._put(session, Departure(epoch, saved, has_left=True))
+
+    def note_left(self, session: str, epoch: int) -> None:
+        """Records that a session goes on at another home. Its saved bytes stay."""
+        if departure := self.find(session):
+            departure.has_left = True
+        else:
+            self._put(session, Departure(epoch, None, has_left=True))
+
+    def note_unknown(self, session: str) -> None:
+        """Records that the adapter has no session with this id."""
+        self._put(session, Departure(0, None, is_unknown=True))
+
+    def _put(self, session: str, departure: Departure) -> None:
+        if len(departure.saved or b"") > MAX_BYTES:
+            departure.saved = None
         with self._lock:
             self._drop(session)
-            self._all[session] = Departure(epoch, kept)
-            self._size += len(kept or b"")
+            self._all[session] = departure
+            self._size += len(departure.saved or b"")
             if len(self._all) > MAX_SESSIONS:
                 self._drop(next(iter(self._all)))
             for oldest in self._all.values():
@@ -55,7 +80,7 @@ class Departures:
                 oldest.saved = None
 
     def find(self, session: str) -> Departure | None:
-        """Gives None for a session that is not leaving."""
+        """Gives None for a session that the adapter has, as far as is known."""
         return self._all.get(session)
 
     def forget(self, session: str) -> None:

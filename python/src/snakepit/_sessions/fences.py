@@ -35,6 +35,10 @@ class Fences:
         self._highest.move_to_end(session)
         return highest
 
+    def is_new(self, session: str) -> bool:
+        """Tells that no call of a session has come. Once the table is full, it can't know."""
+        return session not in self._highest and len(self._highest) < self._most
+
     def highest(self, session: str) -> int:
         """Gives the highest epoch of a session; 0 when none is remembered."""
         return self._highest.get(session, 0)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, get_args
 from snakepit._api import layers
 from snakepit._api.adapter import Adapter, Affinity
 from snakepit._api.tool import Definition, DefinitionError
-from snakepit._tools import adapterargs, hooks, marked, reading, wiretypes
+from snakepit._tools import adapterargs, hooks, marked, reading, takenover, wiretypes
 from snakepit._tools.resources import Resources
 from snakepit._tools.shape import Shape, shape_of
 from snakepit._tools.toolbox import MAX_SLOTS, Tool, Toolbox, hook_tool, make_tool, with_session_end
@@ -45,8 +45,8 @@ def toolbox_of(source: object, arguments: Mapping[str, object]) -> Toolbox:
     if resources.may_write_at_end():
         toolbox = replace(toolbox, capabilities=(*toolbox.capabilities, "session_end_writes"))
     if resources.has_sessions():
-        return with_session_end(toolbox, resources.end_session, hooks.STOP)
-    return toolbox
+        toolbox = with_session_end(toolbox, resources.end_session, hooks.STOP)
+    return takenover.with_tracking(toolbox)
 
 
 def follow_setup(toolbox: Toolbox, before: Mapping[str, object]) -> None:

@@ -175,6 +175,8 @@ def _run(hook: Hook, method: Callable[..., Any], *, can_restore: bool) -> Callab
                 restoring.note_left(given.get("saved"))
             elif hook is CLOSE:
                 restoring.note_ended()
+            if hook in (OPEN, RESTORE):
+                restoring.note_arriving(given.get("saved"))
             if hook is RESTORE and given["saved"] is None:
                 given["saved"] = restoring.saved()
         value = method(session, *(given[name] for name in hook.more))

@@ -1,7 +1,7 @@
 """Keeps track of whether a session with a memory waits for its on_session_restore.
 
 Its host knows that too, but a later host takes the sessions of a worker for restored.
-Of a session without a memory, the worker knows only that it has left.
+For a session without a memory, Departures has that knowledge.
 """
 
 from __future__ import annotations
@@ -52,8 +52,8 @@ class Restoring:
 
     def note_left(self, saved: bytes | None) -> None:
         """Records that the adapter lets the session go with these bytes. The dict may stay."""
-        if self._departure is not None:
-            self._departure.has_left = True
+        if self._stay is None or self._departure is not None:
+            self._departures.note_left(self._session, self._epoch)
         if self._stay is not None:
             self._stay.awaits_restore = True
         # After a move to another node, the bytes have come with the last checkpoint instead.
@@ -62,7 +62,14 @@ class Restoring:
 
     def note_ended(self) -> None:
         """Records that the session is closed for good."""
+        self._departures.note_unknown(self._session)
+
+    def note_arriving(self, saved: bytes | None) -> None:
+        """Records that the open or restore hook begins, with these bytes from the host."""
+        self._departure = None
         self._departures.forget(self._session)
+        if self._stay is None:
+            self._departures.note_arriving(self._session, self._epoch, saved)
 
     def note_saving(self) -> None:
         """Records that the save hook runs, which outdates all earlier bytes."""
@@ -77,6 +84,7 @@ class Restoring:
 
     def note_restored(self) -> None:
         """Records the hook's success. Only a repeat of that hook gets the saved bytes again."""
+        self._departures.forget(self._session)
         if self._stay is not None:
             self._stay.restored_epoch = self._epoch
             self._stay.awaits_restore = False

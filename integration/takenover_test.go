@@ -1,0 +1,141 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/client"
+)
+
+// stepsOf is what the hooks of carrying.py have done for a session, in their order.
+func (p *place) stepsOf(session string) string {
+	steps, _ := os.ReadFile(filepath.Join(p.dir, "steps-"+session)) // No hook may have run.
+	return strings.TrimSpace(string(steps))
+}
+
+func (p *place) wantSteps(t *testing.T, session, want string) {
+	t.Helper()
+	if got := p.stepsOf(session); got != want {
+		t.Errorf("the hooks of session %s were %q, want %q", session, got, want)
+	}
+}
+
+func TestSessionWithoutAMemoryGoesOnAfterAHostThatDiesInItsHook(t *testing.T) {
+	t.Parallel()
+	for hook, steps := range map[string]string{"save": "open save", "close": "open save close restore", "restore": "open save close restore restore"} {
+		t.Run(hook, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			adapter, release := p.adapter(t, "carrying.py"), p.hold(t, hook)
+			args := append(knobs("orphan_grace=1m", "save_timeout=1m", "worker_per_session=true"), "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))
+			s := p.serve(t, adapter, args...)
+			first := dial(t, s)
+			wantCount(t, first, 1)
+			sessions, err := first.Sessions(t.Context(), "")
+			if err != nil {
+				t.Fatal(err)
+			}
+			var moving sync.WaitGroup
+			moving.Go(func() { _ = first.DrainWorker(t.Context(), sessions[0].GetWorker()) }) // It ends with its client.
+			p.awaitFile(t, "begun-"+hook)
+			s.stop(t, syscall.SIGKILL)
+			_ = first.Close()
+			moving.Wait()
+			p.awaitFile(t, "ended-"+hook) // The loss of the host interrupts the hook.
+			release()
+			next := dial(t, p.serve(t, adapter, args...))
+			wantCount(t, next, 2)
+			wantCount(t, next, 3)
+			p.wantSteps(t, "ann", steps)
+		})
+	}
+}
+
+func TestSessionWhoseOpenHookWasInterruptedIsRestoredByTheNextHost(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, release := p.adapter(t, "carrying.py"), p.hold(t, "open")
+	args := append(knobs("orphan_grace=1m"), "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))
+	s := p.serve(t, adapter, args...)
+	c := dial(t, s)
+	var calling sync.WaitGroup
+	calling.Go(func() { _ = c.Call(t.Context(), "count", nil, nil, snakepit.Session("ann")) }) // It ends with its client.
+	p.awaitFile(t, "begun-open")
+	s.stop(t, syscall.SIGKILL)
+	_ = c.Close()
+	calling.Wait()
+	p.awaitFile(t, "ended-open")
+	release()
+	wantCount(t, dial(t, p.serve(t, adapter, args...)), -99)
+	p.wantSteps(t, "ann", "open restore")
+}
+
+// carriedSessions has one session of each kind, for carrying.py.
+type carriedSessions struct{ rounds int }
+
+func (s *carriedSessions) count(t *testing.T, c *client.Client) {
+	t.Helper()
+	s.rounds++
+	for id, option := range map[string]snakepit.CallOption{
+		"plain": snakepit.Session("plain"), "memory": snakepit.Session("memory"), "concurrent": snakepit.Concurrent(),
+		"strict": snakepit.Affinity("strict_queue"),
+	} {
+		got, err := snakepit.Call[int](t.Context(), c, "count", map[string]any{"uses_memory": id == "memory"}, snakepit.Session(id), option)
+		if err != nil || got != s.rounds {
+			t.Errorf("session %s counts %d, %v, want %d", id, got, err, s.rounds)
+		}
+	}
+}
+
+func TestUpgradeThatReplacesWorkersIsAPlannedMove(t *testing.T) {
+	t.Parallel()
+	for name, more := range map[string]string{"socket": "", "HTTP": "http_listen: 0\n", "own workers": "worker_per_session: true\n", "cluster": ""} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			adapter, file, data := p.adapter(t, "carrying.py"), filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "n1")
+			configure := func(slots int) {
+				if err := os.WriteFile(file, fmt.Appendf(nil, "%sslots: %d\n", more, slots), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			configure(1)
+			var c *client.Client
+			if name == "cluster" {
+				c = diaristOn(t, p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter, more: []string{"--config", file}}), "").client
+			} else {
+				c = dial(t, p.serve(t, adapter, "--workers", "2", "--config", file, "--data-dir", data))
+			}
+			var pid int
+			upgrade := func() { pid = decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"] }
+			defer func() { p.stopHost(t, pid) }()
+			var sessions carriedSessions
+			sessions.count(t, c)
+			upgrade()
+			sessions.count(t, c)
+			p.wantSteps(t, "plain", "open")
+
+			configure(2)
+			upgrade()
+			eventually(t, "a session waits for its next call", func() bool { return p.stepsOf("plain") == "open save close restore" })
+			sessions.count(t, c)
+			if got, err := snakepit.Call[int](t.Context(), c, "saves", nil, snakepit.Session("plain")); err != nil || got != 1 {
+				t.Errorf("the state counts %d saves, %v", got, err)
+			}
+
+			configure(3)
+			upgrade()
+			configure(4)
+			upgrade() // The sessions may have no home yet.
+			sessions.count(t, c)
+		})
+	}
+}

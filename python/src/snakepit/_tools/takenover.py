@@ -1,0 +1,110 @@
+"""The hooks of a session without a memory, under a host that has taken this worker over.
+
+That host can't know whether the last one died in the middle of the session's move. So it sends
+the restore hook before the session's first call, with ``taken_over``, and the worker decides.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._api.adapter import Adapter
+from snakepit._tools.hooks import CLOSE, RESTORE, SAVE, own_method
+from snakepit._tools.toolbox import hook_tool
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from snakepit._api.context import Context
+    from snakepit._sessions.departures import Departures
+    from snakepit._tools.hooks import Hook
+    from snakepit._tools.toolbox import Tool, Toolbox
+
+CAPABILITY: Final = "tracks_sessions"
+
+
+@dataclass(frozen=True, slots=True)
+class _Run:
+    """One run of a hook."""
+
+    session: str
+    epoch: int
+    has_memory: bool
+    departures: Departures
+
+
+@dataclass(frozen=True, slots=True)
+class _Answer:
+    """The result of a hook for which no code of the adapter runs."""
+
+    value: bytes | None = None
+
+
+def capabilities_of(toolbox: Toolbox) -> tuple[str, ...]:
+    """Gives what Describe says of this."""
+    return (CAPABILITY,) if _has(toolbox, RESTORE) else ()
+
+
+def with_tracking(toolbox: Toolbox) -> Toolbox:
+    """Gives an adapter with on_session_restore what the capability promises."""
+    if not _has(toolbox, RESTORE):
+        return toolbox
+    steps: dict[Hook, Callable[[_Run, dict[str, Any]], _Answer | None]] = {RESTORE: _before_restore}
+    if _has(toolbox, SAVE):
+        steps[SAVE] = _before_save
+    if not _has(toolbox, CLOSE):
+        steps[CLOSE] = _note_close
+    tools = {h.tool: _preceded(h, toolbox.hooks.get(h.tool), step) for h, step in steps.items()}
+    return replace(toolbox, hooks=toolbox.hooks | tools)
+
+
+def _has(toolbox: Toolbox, hook: Hook) -> bool:
+    return hook.tool in toolbox.hooks and own_method(toolbox.adapter, hook, Adapter) is not None
+
+
+def _before_restore(run: _Run, given: dict[str, Any]) -> _Answer | None:
+    if not given.get("taken_over"):
+        return None
+    departure = run.departures.find(run.session)
+    if departure is None or not departure.needs_restore(run.epoch):
+        return _Answer()
+    given["saved"] = departure.saved_for(run.epoch)
+    return None
+
+
+def _before_save(run: _Run, given: dict[str, Any]) -> _Answer | None:
+    departure = run.departures.find(run.session) if given.get("taken_over") else None
+    if departure is None or not departure.needs_restore(run.epoch):
+        return None
+    if departure.is_unknown:  # There is nothing to close either.
+        departure.has_left = True
+    return _Answer(departure.saved_for(run.epoch))
+
+
+def _note_close(run: _Run, given: dict[str, Any]) -> None:
+    if not given["moved"]:
+        run.departures.note_unknown(run.session)
+    elif not run.has_memory:
+        run.departures.note_left(run.session, run.epoch)
+
+
+def _preceded(
+    hook: Hook, tool: Tool | None, step: Callable[[_Run, dict[str, Any]], _Answer | None]
+) -> Tool:
+    """Makes a hook that runs step, and then the tool unless step has answered."""
+
+    def run(ctx: Context, **given: Any) -> Any:
+        call: Any = ctx._port  # noqa: SLF001  the SDK's own
+        session: str = call.request.session
+        this = _Run(session, call.request.epoch, session in call.stays, call.departures)
+        if answer := step(this, given):
+            return answer.value
+        return None if tool is None else tool.function(ctx=ctx, **given)
+
+    async def run_async(ctx: Context, **given: Any) -> Any:
+        value = run(ctx, **given)
+        return value if value is None or isinstance(value, bytes) else await value
+
+    is_async = tool is not None and tool.signature.is_async
+    return hook_tool(hook, run_async if is_async else run, is_async=is_async)
