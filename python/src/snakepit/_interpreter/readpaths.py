@@ -11,9 +11,19 @@ def replaced() -> list[str]:
     """Gives the paths whose present content cells can't see. The worker looks from outside."""
     bound = readtargets.bound
     ways = readtargets.ways_of(bound)
-    changed = [path for path, target in bound.items() if _target_now(path, ways[path]) != target]
-    unchanged = [path for path in bound if path not in changed]
-    return [path for path in changed if not any(_is_in(path, folder) for folder in unchanged)]
+    now = {path: _target_now(path, ways[path]) for path in bound}
+    unchanged = [path for path in bound if now[path] == bound[path]]
+
+    def is_seen_in(path: str, folder: str) -> bool:
+        return _share_device(bound[folder], bound[path], now[path]) and _is_in(path, folder)
+
+    changed = [path for path in bound if path not in unchanged]
+    return [path for path in changed if not any(is_seen_in(path, folder) for folder in unchanged)]
+
+
+def _share_device(*targets: str) -> bool:
+    """A sandbox doesn't see what is mounted or unmounted after its start."""
+    return len({target.partition(":")[0] for target in targets if target != readtargets.NONE}) <= 1
 
 
 def _target_now(path: str, way: int) -> str:
