@@ -9,6 +9,9 @@ func (n *Node) Moved(from driver.Owner) []MovedSession { return n.machine.Moved(
 // Left implements driver.LeftRegistry.
 func (n *Node) Left(id driver.SessionID) driver.Left { return n.machine.LeftHome(id) }
 
+// LeftEpoch is the epoch that a session had at the home of Left; zero: there is none.
+func (n *Node) LeftEpoch(id driver.SessionID) uint64 { return n.machine.LeftEpoch(id) }
+
 // Lived says where a session lived before its last owner was lost, whatever has become of
 // the session since. It's read from memory.
 func (n *Node) Lived(id driver.SessionID) driver.Left { return n.machine.LastHome(id) }

@@ -59,11 +59,15 @@ type Host struct {
 	leaving  atomic.Bool              // the workers are to outlive the host
 	outdated atomic.Pointer[[]string] // the pools of FinishCallsOf
 	departed <-chan *session.Entry    // the sessions of TakeDeparted; nil: there are none
-	gate     *gate
-	seated   chan struct{} // closed when the workers and sessions of an earlier host are in place
-	stopping chan struct{} // closed when running calls must end
-	stopped  chan struct{} // closed when Run returns
-	work     sync.WaitGroup
+
+	leavingSince atomic.Int64 // the clock at Leave
+	emptying     sync.Once    // of emptyEndingWorkers
+	isEmptied    atomic.Bool  // that has ended
+	gate         *gate
+	seated       chan struct{} // closed when the workers and sessions of an earlier host are in place
+	stopping     chan struct{} // closed when running calls must end
+	stopped      chan struct{} // closed when Run returns
+	work         sync.WaitGroup
 
 	unwatched unwatched
 
@@ -210,7 +214,7 @@ func (h *Host) shutDown(ctx context.Context, endPools func() error) error {
 	}
 	if pool.IsDone(h.callsLeft) {
 		defer close(h.stopping)
-		h.emptyEndingWorkers(context.WithoutCancel(ctx))
+		h.evacuate(context.WithoutCancel(ctx), h.endingWorkers())
 	} else {
 		h.drain(ctx)
 	}
@@ -246,6 +250,8 @@ func (h *Host) drain(ctx context.Context) {
 	end := time.Now().Add(timeout)
 	if !h.gate.waitFor(ctx, timeout) {
 		h.log.Warn("calls are cut short", "calls", h.gate.inside.Load(), "after", timeout)
+	} else if h.leaving.Load() {
+		h.emptyEndingWorkers(ctx)
 	}
 	if !h.leaving.Load() {
 		h.runStopHooks(ctx, h.Workers(""), time.Until(end))
@@ -258,7 +264,7 @@ func (h *Host) drain(ctx context.Context) {
 	}
 	close(h.stopping)
 	h.gate.waitFor(ctx, grace)
-	if h.leaving.Load() {
+	if h.leaving.Load() { // The calls that were cut short have freed their slots by now.
 		h.emptyEndingWorkers(ctx)
 	}
 	h.sealMemory(ctx)
@@ -267,7 +273,10 @@ func (h *Host) drain(ctx context.Context) {
 // Leave tells Run not to stop the workers that can go on without the host.
 // Calls under way may finish for LeaveWait, and the next host finds the workers with what
 // they hold in memory. It's called before Run's context ends.
-func (h *Host) Leave() { h.leaving.Store(true) }
+func (h *Host) Leave() {
+	h.leavingSince.Store(int64(h.clock()))
+	h.leaving.Store(true)
+}
 
 // Stay takes Leave back: the workers that Run hasn't left yet are stopped at its end.
 func (h *Host) Stay() { h.leaving.Store(false) }

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -20,6 +21,10 @@ func (h *Host) LeaveCalls() bool {
 		return false
 	}
 	if calls, can := h.CanLeaveCalls(); calls == 0 || !can || h.callIDs.QueuedJobBytes() > 0 {
+		return false
+	}
+	if !h.isEmptied.Load() && len(h.endingWorkers()) > 0 { // Callers wouldn't wait long enough once their calls are left.
+		h.background(func() { h.emptyEndingWorkers(context.Background()) })
 		return false
 	}
 	h.closeForNextHost()
@@ -53,9 +58,10 @@ func (h *Host) isOutdated(pool string) bool {
 }
 
 // LeaveCallsNow is LeaveCalls without its condition. A call that can't go on ends as it would in a crash.
-// Queued jobs go to [Host.PassedJobs].
+// Queued jobs go to [Host.PassedJobs]. It blocks while the workers that end with this host save their sessions.
 func (h *Host) LeaveCallsNow() {
 	h.callIDs.PassJobsOn()
+	h.emptyEndingWorkers(context.Background())
 	h.closeForNextHost()
 }
 

@@ -102,7 +102,8 @@ func (l *leavingHome) handOver(ctx context.Context, s *session.Entry) {
 			return
 		}
 	}
-	if s.NeedsHome() && l.restoring.enter(ctx) {
+	restoresLater := l.host.isOutdated(l.member.Pool().Name()) // The next host does that.
+	if s.NeedsHome() && !restoresLater && l.restoring.enter(ctx) {
 		defer l.restoring.leave()
 		l.host.findHome(ctx, s)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -30,14 +31,26 @@ func (p *place) wantSteps(t *testing.T, session, want string) {
 
 func TestSessionWithoutAMemoryGoesOnAfterAHostThatDiesInItsHook(t *testing.T) {
 	t.Parallel()
-	for hook, steps := range map[string]string{"save": "open save", "close": "open save close restore", "restore": "open save close restore restore"} {
-		t.Run(hook, func(t *testing.T) {
+	for name, steps := range map[string]string{
+		"save": "open save", "close": "open save close restore", "restore": "open save close restore restore",
+		"close in a cluster": "open save close restore", "restore in a cluster": "open save close restore restore",
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newPlace(t)
-			adapter, release := p.adapter(t, "carrying.py"), p.hold(t, hook)
-			args := append(knobs("orphan_grace=1m", "save_timeout=1m", "worker_per_session=true"), "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))
-			s := p.serve(t, adapter, args...)
-			first := dial(t, s)
+			hook, isNode := strings.CutSuffix(name, " in a cluster")
+			release := p.hold(t, hook)
+			at := seat{address: freeAddress(t), machine: "n1", adapter: p.adapter(t, "carrying.py")}
+			at.more = knobs("orphan_grace=1m", "save_timeout=1m", "worker_per_session=true")
+			start := func() (*server, *client.Client) {
+				if isNode {
+					node := p.memberOn(t, "n1", at)
+					return node.server, diaristOn(t, node, "").client
+				}
+				s := p.serve(t, at.adapter, slices.Concat(at.more, []string{"--workers", "1", "--data-dir", filepath.Join(p.dir, "data")})...)
+				return s, dial(t, s)
+			}
+			s, first := start()
 			wantCount(t, first, 1)
 			sessions, err := first.Sessions(t.Context(), "")
 			if err != nil {
@@ -51,7 +64,7 @@ func TestSessionWithoutAMemoryGoesOnAfterAHostThatDiesInItsHook(t *testing.T) {
 			moving.Wait()
 			p.awaitFile(t, "ended-"+hook) // The loss of the host interrupts the hook.
 			release()
-			next := dial(t, p.serve(t, adapter, args...))
+			_, next := start()
 			wantCount(t, next, 2)
 			wantCount(t, next, 3)
 			p.wantSteps(t, "ann", steps)
@@ -136,6 +149,65 @@ func TestUpgradeThatReplacesWorkersIsAPlannedMove(t *testing.T) {
 			configure(4)
 			upgrade() // The sessions may have no home yet.
 			sessions.count(t, c)
+		})
+	}
+}
+
+func TestSlowSaveHookInAnUpgradeHarmsNoOtherSessionOrPool(t *testing.T) {
+	t.Parallel()
+	const slowSave = `        if not hasattr(self, "was_slow"):
+            self.was_slow = True
+            try:
+                time.sleep(60)
+            finally:
+                time.sleep(1.5)
+        step("save", session)`
+	for name, door := range map[string]string{"alone": "", "beside a call": "", "beside a call with HTTP": "http_listen: 0\n"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			rewrite(t, p.adapter(t, "carrying.py"), `        step("save", session)`, slowSave)
+			p.adapter(t, "saving.py")
+			file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
+			configure := func(value string) {
+				text := door + "save_timeout: 2s\ncancel_grace: 20s\npool_size: 1\n" +
+					"pools:\n  changed: {adapter: carrying.py, env: {Q: " + value + "}}\n  same: {adapter: saving.py}\n"
+				if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			configure("old")
+			c := dial(t, p.servePools(t, "--config", file, "--data-dir", data))
+			countAll := func() (counts []int) {
+				for _, id := range []string{"ann", "bob", "eve"} {
+					n, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Pool("changed"), snakepit.Session(id))
+					if err != nil {
+						t.Fatal(err)
+					}
+					counts = append(counts, n)
+				}
+				return slices.Sorted(slices.Values(counts))
+			}
+			countAll()
+			var beside sync.WaitGroup
+			defer beside.Wait()
+			release := p.hold(t, "block")
+			defer release()
+			if name != "alone" {
+				beside.Go(func() {
+					if err := c.Call(t.Context(), "block", nil, nil); err != nil {
+						t.Error(err)
+					}
+				})
+				p.awaitFile(t, "begun-block")
+			}
+			configure("new")
+			defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
+			if got := countAll(); !slices.Equal(got, []int{-99, 2, 2}) {
+				t.Errorf("the sessions count %v", got)
+			}
+			release()
+			beside.Wait()
 		})
 	}
 }

@@ -15,7 +15,8 @@ type lastHomes map[driver.SessionID]lastHome
 type lastHome struct {
 	driver.Left
 
-	kept bool // the worker there wasn't told to forget the session
+	epoch uint64 // the session's, with that owner
+	kept  bool   // the worker there wasn't told to forget the session
 }
 
 // lostNodes are the incarnations of nodes that were lost while this machine followed the
@@ -27,7 +28,7 @@ type lostNodes map[string]uint64
 func (s *state) rememberHome(was *Session) {
 	delete(s.lastHomes, was.ID)
 	if incarnation, seen := s.lostNodes[was.Owner.Node]; seen && incarnation == was.Owner.Incarnation {
-		s.lastHomes[was.ID] = lastHome{Left: driver.Left{Owner: was.Owner, Home: was.Home}, kept: true}
+		s.lastHomes[was.ID] = lastHome{Left: driver.Left{Owner: was.Owner, Home: was.Home}, epoch: was.Epoch, kept: true}
 	}
 }
 
@@ -62,11 +63,22 @@ func (m *Machine) Moved(from driver.Owner) []MovedSession {
 func (m *Machine) LeftHome(id driver.SessionID) driver.Left {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	row, l := m.state.sessions[id], m.state.lastHomes[id]
+	return m.state.keptHome(id).Left
+}
+
+// LeftEpoch is the epoch that a session had at its LeftHome; zero: there is none.
+func (m *Machine) LeftEpoch(id driver.SessionID) uint64 {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.state.keptHome(id).epoch
+}
+
+func (s *state) keptHome(id driver.SessionID) lastHome {
+	row, l := s.sessions[id], s.lastHomes[id]
 	if row == nil || row.Home != "" || !l.kept {
-		return driver.Left{}
+		return lastHome{}
 	}
-	return l.Left
+	return l
 }
 
 // LastHome is the home that a session had before its last owner was lost, whatever has

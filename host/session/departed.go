@@ -16,18 +16,8 @@ const departedKept = 5 * time.Minute
 // departure is a session that a host took off its home, and didn't restore before an upgrade.
 type departure struct {
 	ID    driver.SessionID `msgpack:"id"`
-	Home  driver.WorkerID  `msgpack:"home"` // as recorded
 	Epoch uint64           `msgpack:"epoch"`
 	Saved []byte           `msgpack:"saved"` // nil: nothing
-}
-
-// isCurrent reports whether the session has had no other home since. In a cluster, the next start of a node gets
-// its sessions under a higher epoch and without their homes.
-func (d departure) isCurrent(record driver.Session, left driver.Left) bool {
-	if record.Epoch == d.Epoch {
-		return record.Home == d.Home
-	}
-	return record.Epoch > d.Epoch && record.Home == "" && (left.Home == d.Home || left.Home == "" || d.Home == "")
 }
 
 // departedStore keeps the last host's departures until this host owns their sessions.
@@ -43,7 +33,7 @@ func (t *Table) ExportDeparted() []byte {
 	t.byID.Range(func(_, v any) bool {
 		if s, ok := v.(*Entry); ok && s.State().Open() && (s.NeedsHome() || s.Saved() != nil) {
 			record := s.State().Record
-			all = append(all, departure{ID: s.id, Home: record.Home, Epoch: record.Epoch, Saved: s.Saved()})
+			all = append(all, departure{ID: s.id, Epoch: record.Epoch, Saved: s.Saved()})
 		}
 		return true
 	})
@@ -78,13 +68,14 @@ func (st *departedStore) all() (all []departure) {
 	return all
 }
 
-// take removes a session's departure, and returns it unless it's outdated.
-func (st *departedStore) take(record driver.Session, left driver.Left) (departure, bool) {
+// take removes a session's departure. It returns it only for the same epoch, since any other home or owner would
+// have raised that.
+func (st *departedStore) take(id driver.SessionID, epoch uint64) (departure, bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	d, ok := st.byID[record.ID]
-	delete(st.byID, record.ID)
-	return d, ok && d.isCurrent(record, left)
+	d, ok := st.byID[id]
+	delete(st.byID, id)
+	return d, ok && d.Epoch == epoch
 }
 
 // noteOwned reports an entry that has got a departure. Without a report, the session's next call finds the home.
@@ -110,5 +101,5 @@ func (st *departedStore) forget() {
 func (s *Entry) hasDeparted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.leftHome != ""
+	return s.departedAt != 0
 }

@@ -34,9 +34,10 @@ type Entry struct {
 	lastUse    time.Time
 	// mayLackRestore says that an earlier host may have ended before the restore hook. The worker knows.
 	mayLackRestore bool
-	isTakenOver    bool            // the home is an earlier host's, and no hook of this host has made sure that it has the session
-	leftHome       driver.WorkerID // the home that an earlier host took the session off, in order; empty: none
-	memoryAt       *pool.Member    // the worker that has the current dict of the session's memory; nil: none is known to
+	isTakenOver    bool         // the home is an earlier host's, and no hook of this host has made sure that it has the session
+	lastEpoch      uint64       // the session's epoch under the last host or owner
+	departedAt     uint64       // the epoch of the record whose home an earlier host has left in order; zero: none
+	memoryAt       *pool.Member // the worker that has the current dict of the session's memory; nil: none is known to
 
 	pending        chan struct{}   // closed when it's settled whether the session goes on with its last home; nil: it's settled
 	homeLockHolder *pool.Grant     // grant of the call that runs the home's hook
@@ -141,7 +142,7 @@ func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left
 	s.phase = phaseOpen
 	s.record = record
 	s.home = home
-	homeIsLost := home == nil && record.Home != "" && record.Home != s.leftHome
+	homeIsLost := home == nil && record.Home != "" && record.Epoch != s.departedAt
 	s.homeUnused = !lives && !homeIsLost
 	s.next = nil
 	s.opened = s.opened || !fresh
@@ -207,7 +208,7 @@ type State struct {
 	memoryAt   *pool.Member
 
 	mayLackRestore bool
-	mayBeAbsent    bool
+	takenOverAt    uint64
 }
 
 // State returns a copy of the session's state.
@@ -216,7 +217,7 @@ func (s *Entry) State() State {
 	defer s.mu.Unlock()
 	return State{
 		Record: s.record, phase: s.phase, home: s.home, next: s.next, homeUnused: s.homeUnused, dueHook: s.dueHook, pending: s.pending,
-		memoryAt: s.memoryAt, mayLackRestore: s.mayLackRestore, mayBeAbsent: s.mayBeAbsent(),
+		memoryAt: s.memoryAt, mayLackRestore: s.mayLackRestore, takenOverAt: s.takenOverAt(),
 	}
 }
 

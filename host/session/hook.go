@@ -94,12 +94,12 @@ func (s *Entry) SaveHook(at State) (h Hook, home *pool.Member, kept []byte) {
 		return h, nil, nil
 	}
 	payload := emptyMap()
-	const isSet = true
 	switch {
 	case at.mayLackRestore:
-		payload = flag("inherited", isSet)
-	case at.mayBeAbsent && tracksSessions(at.home):
-		payload = flag(takenOverFlag, isSet)
+		const isInherited = true
+		payload = flag("inherited", isInherited)
+	case at.takenOverAt != 0 && tracksSessions(at.home):
+		payload, _ = msgpack.Marshal(map[string]uint64{"taken_over": at.takenOverAt}) // It can't fail.
 	}
 	return Hook{Name: driver.HookSave, Session: s.id, Epoch: at.Record.Epoch, Payload: payload}, at.home, nil
 }
@@ -141,8 +141,8 @@ func (t *Turn) hookPayload(ctx context.Context) ([]byte, error) {
 	in := struct {
 		State     map[string][]byte `msgpack:"state"`
 		Saved     []byte            `msgpack:"saved"` // nil: nothing was saved
-		TakenOver bool              `msgpack:"taken_over,omitempty"`
-	}{map[string][]byte{}, t.entry.Saved(), t.mayBeAbsent}
+		TakenOver uint64            `msgpack:"taken_over,omitempty"`
+	}{map[string][]byte{}, t.entry.Saved(), t.takenOverAt}
 	if r, ok := t.table.registry.(driver.StateRegistry); ok {
 		state, err := r.State(ctx, t.entry.id)
 		if err != nil {

@@ -100,7 +100,7 @@ func (s *Entry) NoteLoaded(m *pool.Member, result []byte) {
 func (t *Turn) NoteLoaded(g *pool.Grant, result []byte) {
 	t.entry.NoteLoaded(g.Member(), result)
 	if at := t.entry.State(); at.home == g.Member() {
-		t.dueHook, t.mayBeAbsent = at.dueHook, false
+		t.dueHook, t.takenOverAt = at.dueHook, 0
 	}
 }
 

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -87,17 +88,31 @@ func (t *Table) restore(record driver.Session, p *pool.Pool, home *pool.Member) 
 // inherit gives an entry what another node or the last host has saved of its session. It returns the home
 // that the session goes on with, and the last home to which it may return.
 func (t *Table) inherit(s *Entry, record driver.Session, home *pool.Member) (*pool.Member, driver.Left) {
-	left := t.lastHome(record)
-	d, hasLeft := t.departed.take(record, left)
-	if !hasLeft {
-		s.setSaved(t.saved.take(record))
-		return home, left
-	}
+	lastEpoch := t.lastEpoch(record)
+	d, hasDeparted := t.departed.take(record.ID, lastEpoch)
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.setSavedLocked(d.Saved)
-	s.leftHome = d.Home
-	return nil, driver.Left{}
+	s.lastEpoch = lastEpoch
+	if hasDeparted {
+		s.departedAt = record.Epoch
+	}
+	s.mu.Unlock()
+	if hasDeparted {
+		s.setSaved(d.Saved)
+		return nil, driver.Left{}
+	}
+	s.setSaved(t.saved.take(record))
+	return home, t.lastHome(record)
+}
+
+// lastEpoch is the epoch that a session had under the last host. It's the record's, unless the session has lost its
+// owner and has had no home since.
+func (t *Table) lastEpoch(record driver.Session) uint64 {
+	if registry, ok := t.registry.(interface {
+		LeftEpoch(id driver.SessionID) uint64
+	}); ok && record.Home == "" {
+		return cmp.Or(registry.LeftEpoch(record.ID), record.Epoch)
+	}
+	return record.Epoch
 }
 
 // ownLate adopts a session whose OpenSession succeeded although its caller saw an error. s

@@ -23,7 +23,7 @@ type Turn struct {
 	epoch       uint64          // the session's epoch under which the call runs
 	local       bool            // the session never leaves its node, so the call may run without a lease
 	dueHook     string          // the hook that must run on the worker before the call; empty: none
-	mayBeAbsent bool            // the worker skips that hook if it has the session
+	takenOverAt uint64          // not zero: the worker skips that hook if it has the session
 	memoryDue   bool            // the worker must load the session's memory before the hook
 	hasOpened   bool            // the open hook has run for this call
 	leaseOver   <-chan struct{} // closed when other nodes may own the session; nil: they never do
@@ -123,7 +123,7 @@ func (t *Turn) Placement() pool.Placement {
 	}
 	s := t.entry.State()
 	x := pool.Placement{Home: s.home, Session: t.entry.id, Next: s.next, Concurrent: s.Record.Concurrent}
-	mayNeedHook := s.dueHook != "" || s.mayLackRestore || s.mayBeAbsent
+	mayNeedHook := s.dueHook != "" || s.mayLackRestore || s.takenOverAt != 0
 	x.Settled = s.Open() && !s.homeUnused && !mayNeedHook && (s.memoryAt == s.home || !t.entry.UsesMemory())
 	switch {
 	case s.phase != phaseOpen:

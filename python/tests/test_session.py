@@ -454,8 +454,9 @@ def test_failed_save_and_a_reused_id_get_no_earlier_bytes() -> None:
         assert chat.save_session() == b"new"
 
 
-def restore_taken_over(harness, session="s"):
-    harness._run_hook(hooks.RESTORE, session, {"state": {}, "saved": None, "taken_over": True})
+def restore_taken_over(harness, session="s", last_epoch=1):
+    given = {"state": {}, "saved": None, "taken_over": last_epoch}
+    harness._run_hook(hooks.RESTORE, session, given)
 
 
 class Giving(Adapter):
@@ -483,20 +484,25 @@ def test_next_host_restores_only_a_session_that_the_adapter_lacks() -> None:
         restore_taken_over(giving)
         assert giving.adapter.restored == []
         giving.save_session()
-        assert giving._run_hook(hooks.SAVE, "s", {"taken_over": True}) == b"a"
+        assert giving._run_hook(hooks.SAVE, "s", {"taken_over": 1}) == b"a"
         for _ in "the next host", "a further one":
             restore_taken_over(giving)
         assert giving.adapter.restored == [b"a"]
         giving.save_session()
         giving._run_hook(hooks.CLOSE, "s", {"moved": True})
-        giving._held("s").epoch += 1  # It may have had another home since.
+        giving._held("s").epoch = 5  # A node's next start has it under a higher epoch.
         restore_taken_over(giving)
-        assert giving.adapter.restored == [b"a", None]
+        assert giving.adapter.restored == [b"a", b"a"]
+        giving.save_session()
+        giving._run_hook(hooks.CLOSE, "s", {"moved": True})
+        giving._held("s").epoch = 9
+        restore_taken_over(giving, last_epoch=7)  # It has had another home since.
+        assert giving.adapter.restored == [b"a", b"a", None]
 
 
 def test_next_host_restores_a_session_that_never_came_and_saves_nothing_of_it() -> None:
     with Harness(Chat, session="s") as chat:
-        assert chat._run_hook(hooks.SAVE, "s", {"taken_over": True}) is None
+        assert chat._run_hook(hooks.SAVE, "s", {"taken_over": 1}) is None
         chat._run_hook(hooks.CLOSE, "s", {"moved": True})
         assert chat.adapter.log == []
         restore_taken_over(chat, "t")
@@ -510,6 +516,10 @@ def test_departures_are_bounded() -> None:
     for name in "abc":
         kept.note_saved(name, 1, bytes(departures.MAX_BYTES // 2))
     assert [name for name in "abc" if kept.find(name).saved] == ["b", "c"]
+    for n in range(departures.MAX_SESSIONS + 1):
+        kept.note_unknown(str(n))
+    assert (kept.is_unknown("0"), kept.is_unknown("1")) == (False, True)
+    assert kept.find("c").saved
     for n in range(departures.MAX_SESSIONS):
         kept.note_saved(str(n), 1, None)
     assert kept.find("c") is None

@@ -7,6 +7,7 @@ worker for the session's home, although the adapter may have nothing of the sess
 from __future__ import annotations
 
 import threading
+from collections import OrderedDict
 from dataclasses import dataclass
 from typing import Final
 
@@ -22,12 +23,6 @@ class Departure:
     saved: bytes | None
     has_left: bool = False
     """Its close hook has begun, or its open or restore hook has begun and not succeeded."""
-    is_unknown: bool = False
-    """No call of it has come, or none since a session with its id has ended."""
-
-    def needs_restore(self, epoch: int) -> bool:
-        """Tells a host that has taken the worker over. A save hook may give its only copy away."""
-        return self.has_left or self.is_unknown or self.saved_for(epoch) is not None
 
     def saved_for(self, epoch: int) -> bytes | None:
         """Gives None under another epoch, which may be that of a later session with this id."""
@@ -42,7 +37,9 @@ class Departures:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._all: dict[str, Departure] = {}
+        self._all: OrderedDict[str, Departure] = OrderedDict()
+        self._with_bytes: OrderedDict[str, Departure] = OrderedDict()
+        self._unknown: OrderedDict[str, None] = OrderedDict()
         self._size = 0
 
     def note_saved(self, session: str, epoch: int, saved: bytes | None) -> None:
@@ -61,8 +58,26 @@ class Departures:
             self._put(session, Departure(epoch, None, has_left=True))
 
     def note_unknown(self, session: str) -> None:
-        """Records that the adapter has no session with this id."""
-        self._put(session, Departure(0, None, is_unknown=True))
+        """Records that no call of a session has come, or none since one with its id has ended."""
+        with self._lock:
+            self._drop(session)
+            self._unknown[session] = None
+            if len(self._unknown) > MAX_SESSIONS:
+                self._drop(next(iter(self._unknown)))
+
+    def is_unknown(self, session: str) -> bool:
+        """Tells whether that is the last that was recorded of a session."""
+        return session in self._unknown
+
+    def find(self, session: str) -> Departure | None:
+        """Gives None for a session that is neither leaving nor arriving."""
+        return self._all.get(session)
+
+    def forget(self, session: str) -> None:
+        """Records that the adapter has a session."""
+        if session in self._all or session in self._unknown:
+            with self._lock:
+                self._drop(session)
 
     def _put(self, session: str, departure: Departure) -> None:
         if len(departure.saved or b"") > MAX_BYTES:
@@ -70,25 +85,18 @@ class Departures:
         with self._lock:
             self._drop(session)
             self._all[session] = departure
-            self._size += len(departure.saved or b"")
+            if departure.saved:
+                self._with_bytes[session] = departure
+                self._size += len(departure.saved)
             if len(self._all) > MAX_SESSIONS:
                 self._drop(next(iter(self._all)))
-            for oldest in self._all.values():
-                if self._size <= MAX_BYTES:
-                    break
+            while self._size > MAX_BYTES:
+                _, oldest = self._with_bytes.popitem(last=False)
                 self._size -= len(oldest.saved or b"")
                 oldest.saved = None
 
-    def find(self, session: str) -> Departure | None:
-        """Gives None for a session that the adapter has, as far as is known."""
-        return self._all.get(session)
-
-    def forget(self, session: str) -> None:
-        """Drops the departure of a session, if it has one."""
-        if session in self._all:
-            with self._lock:
-                self._drop(session)
-
     def _drop(self, session: str) -> None:
-        if gone := self._all.pop(session, None):
+        self._unknown.pop(session, None)
+        self._all.pop(session, None)
+        if gone := self._with_bytes.pop(session, None):
             self._size -= len(gone.saved or b"")

@@ -1,7 +1,8 @@
 """The hooks of a session without a memory, under a host that has taken this worker over.
 
 That host can't know whether the last one died in the middle of the session's move. So it sends
-the restore hook before the session's first call, with ``taken_over``, and the worker decides.
+the restore hook before the session's first call, and the worker decides. That hook's argument
+``taken_over`` is the session's epoch under the last host.
 """
 
 from __future__ import annotations
@@ -63,23 +64,31 @@ def _has(toolbox: Toolbox, hook: Hook) -> bool:
     return hook.tool in toolbox.hooks and own_method(toolbox.adapter, hook, Adapter) is not None
 
 
-def _before_restore(run: _Run, given: dict[str, Any]) -> _Answer | None:
-    if not given.get("taken_over"):
-        return None
+def _absence(run: _Run, given: dict[str, Any]) -> _Answer | None:
+    """Gives the saved bytes of a taken-over session that the adapter may lack."""
+    last_epoch: int | None = given.get("taken_over")
     departure = run.departures.find(run.session)
-    if departure is None or not departure.needs_restore(run.epoch):
-        return _Answer()
-    given["saved"] = departure.saved_for(run.epoch)
-    return None
+    if not last_epoch:
+        return None
+    if departure is None:
+        return _Answer() if run.departures.is_unknown(run.session) else None
+    saved = departure.saved if departure.epoch in (last_epoch, run.epoch) else None
+    # Even without a close, the save hook may have given its only copy away.
+    return _Answer(saved) if departure.has_left or saved is not None else None
+
+
+def _before_restore(run: _Run, given: dict[str, Any]) -> _Answer | None:
+    if absence := _absence(run, given):
+        given["saved"] = absence.value
+        return None
+    return _Answer() if given.get("taken_over") else None
 
 
 def _before_save(run: _Run, given: dict[str, Any]) -> _Answer | None:
-    departure = run.departures.find(run.session) if given.get("taken_over") else None
-    if departure is None or not departure.needs_restore(run.epoch):
-        return None
-    if departure.is_unknown:  # There is nothing to close either.
-        departure.has_left = True
-    return _Answer(departure.saved_for(run.epoch))
+    absence = _absence(run, given)
+    if absence and run.departures.is_unknown(run.session):  # There is nothing to close either.
+        run.departures.note_left(run.session, run.epoch)
+    return absence
 
 
 def _note_close(run: _Run, given: dict[str, Any]) -> None:
