@@ -176,7 +176,7 @@ func (h *Host) Run(ctx context.Context) error {
 	defer h.callIDs.Close()
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
-	left := h.reattachWorkers()
+	left := h.reattachWorkers(ctx)
 	err := h.restoreSessions(ctx)
 	awaitsQuorum := err != nil && h.routes != nil && errdefs.ReasonOf(err) == errdefs.NoQuorum
 	if err != nil && !awaitsQuorum {

@@ -1,7 +1,9 @@
 package host
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -10,9 +12,10 @@ import (
 )
 
 // reattachWorkers gives the workers of an earlier host seats in their pools, as starting,
-// so that sessions keep their homes. A worker for which its pool has no seat is ended.
+// so that sessions keep their homes. A worker for which its pool has no seat is ended, if it's a
+// home after it has handed its sessions over.
 // reattachWorkers returns the ids of the seated workers.
-func (h *Host) reattachWorkers() (seated []driver.WorkerID) {
+func (h *Host) reattachWorkers(ctx context.Context) (seated []driver.WorkerID) {
 	launcher, ok := h.cfg.Launcher.(driver.Reattacher)
 	if !ok {
 		return nil
@@ -21,24 +24,54 @@ func (h *Host) reattachWorkers() (seated []driver.WorkerID) {
 	if losses, ok := launcher.(driver.LossRecorder); ok {
 		h.callIDs.ExpectSurvivors(len(survivors), losses.LastLoss())
 	}
-	var retiring []driver.Survivor
+	var retiring, surplus []driver.Survivor
+	homes := h.putHomesFirst(ctx, survivors)
 	for _, s := range survivors {
 		if h.cfg.Retires != nil && h.cfg.Retires(s.Worker) && h.pools.Named(s.Pool) != nil {
 			retiring = append(retiring, s)
 			continue
 		}
-		if p := h.pools.Named(s.Pool); p != nil && p.SeatReattached(s.Worker) {
+		switch p := h.pools.Named(s.Pool); {
+		case p != nil && p.SeatReattached(s.Worker):
 			seated = append(seated, s.Worker)
-			continue
+		case p != nil && (homes[s.Worker] != 0 || h.cfg.Retires != nil): // A node retires all that aren't homes.
+			surplus = append(surplus, s)
+		default:
+			h.log.Info("a worker of the last host has no seat any more", "worker", s.Worker, "pool", s.Pool)
+			launcher.Forsake(s.Worker)
 		}
-		h.log.Info("a worker of the last host has no seat any more", "worker", s.Worker, "pool", s.Pool)
-		launcher.Forsake(s.Worker)
+	}
+	for _, s := range surplus {
+		h.pools.Named(s.Pool).SeatSurplus(s.Worker, h.routes != nil)
+		seated = append(seated, s.Worker)
 	}
 	for _, s := range retiring {
 		h.pools.Named(s.Pool).SeatRetiring(s.Worker)
 		seated = append(seated, s.Worker)
 	}
 	return seated
+}
+
+// putHomesFirst orders the survivors by their claim to a seat, if a pool may have too many. That happens when it's
+// smaller now, or the last host died while it replaced a worker. The home that has got a session last comes first,
+// since a worker that is replaced gets none. homes has the highest epoch of each home's sessions.
+func (h *Host) putHomesFirst(ctx context.Context, survivors []driver.Survivor) (homes map[driver.WorkerID]uint64) {
+	counts := map[string]int{}
+	for _, s := range survivors {
+		counts[s.Pool]++
+	}
+	isCrowded := func(p *pool.Pool) bool { return counts[p.Name()] > p.Config().Size && !p.Config().Settings.PerSession }
+	if !slices.ContainsFunc(h.pools.Serving(), isCrowded) {
+		return nil
+	}
+	records, _ := h.cfg.Registry.Sessions(ctx) // restoreSessions reports the error.
+	homes = map[driver.WorkerID]uint64{}
+	for _, r := range records {
+		home, epoch := h.sessions.LastStay(r)
+		homes[home] = max(homes[home], epoch)
+	}
+	slices.SortStableFunc(survivors, func(a, b driver.Survivor) int { return cmp.Compare(homes[b.Worker], homes[a.Worker]) })
+	return homes
 }
 
 // startingReattached lists the workers of other hosts that have seats here, and aren't ready yet.

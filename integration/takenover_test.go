@@ -211,3 +211,63 @@ func TestSlowSaveHookInAnUpgradeHarmsNoOtherSessionOrPool(t *testing.T) {
 		})
 	}
 }
+
+func TestSessionsOfASurvivorWithoutASeatMakeAPlannedMove(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"alone", "in a cluster"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			p.adapter(t, "carrying.py")
+			file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
+			configure := func(size int) {
+				if err := os.WriteFile(file, fmt.Appendf(nil, "pools:\n  main: {adapter: carrying.py, pool_size: %d}\n", size), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			configure(3)
+			args := []string{"--config", file, "--data-dir", data}
+			if name != "alone" {
+				args = append(args, "--cluster-listen", freeAddress(t))
+			}
+			c := dial(t, p.servePools(t, args...))
+			var sessions carriedSessions
+			sessions.count(t, c)
+			configure(1)
+			defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
+			sessions.count(t, c)
+			eventually(t, "the pool doesn't shrink", func() bool {
+				workers, err := c.Workers(t.Context(), "")
+				return err == nil && len(workers) == 1
+			})
+			sessions.count(t, c)
+		})
+	}
+}
+
+func TestSessionsThatAReloadHasMovedOutliveTheHost(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, release := p.adapter(t, "saving.py"), p.hold(t, "block")
+	defer release()
+	args := append(knobs("orphan_grace=1m", "slots=2", "worker_profile=thread"), "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))
+	s := p.serve(t, adapter, args...)
+	c := dial(t, s)
+	wantCount(t, c, 1)
+	var calling sync.WaitGroup
+	calling.Go(func() { _ = c.Call(t.Context(), "block", nil, nil, snakepit.Session("bob")) }) // Both end with their client.
+	p.awaitFile(t, "begun-block")
+	calling.Go(func() { _ = c.Reload(t.Context(), "", nil) })
+	p.awaitFile(t, "moved-ann-1")
+	wantCount(t, c, 2)
+	s.stop(t, syscall.SIGKILL)
+	_ = c.Close()
+	calling.Wait()
+	release()
+	c = dial(t, p.serve(t, adapter, args...))
+	wantCount(t, c, 3)
+	p.awaitFile(t, "moved-bob-0")
+	if got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session("bob")); err != nil || got != 1 {
+		t.Errorf("the session of the old worker counts %d, %v", got, err)
+	}
+}

@@ -90,8 +90,9 @@ func (rec *reconciler) retireUnusedAdopted(now time.Time, next *alarm) {
 }
 
 // isUnused reports whether an adopted worker is gone, or has been without a session for
-// long enough.
+// long enough, or is a surplus worker whose time is over.
 func (rec *reconciler) isUnused(s *seat, now time.Time, next *alarm) bool {
+	lacksLease := rec.pool.env.LeaseLost()
 	rec.pool.mu.Lock()
 	defer rec.pool.mu.Unlock()
 	leaves := s.since.Add(adoptedWait)
@@ -101,6 +102,8 @@ func (rec *reconciler) isUnused(s *seat, now time.Time, next *alarm) bool {
 	switch {
 	case s.vacant:
 		return true
+	case s.member.surplusStay != 0 && !s.isAside:
+		return s.member.isSurplusDue(now, lacksLease, next)
 	case s.member.sessions > 0, s.isAside: // renewSandboxes ends the latter.
 		return false
 	case now.Before(leaves):

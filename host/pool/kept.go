@@ -27,7 +27,7 @@ func (p *Pool) takeKept(ctx context.Context, m *Member, worker driver.Worker) {
 	if !ok || !keeper.Keeps() || p.env.Resume == nil {
 		return
 	}
-	k := Kept{ID: m.id, Worker: worker, Adopted: m.adopted && !m.retiring}
+	k := Kept{ID: m.id, Worker: worker, Adopted: m.adopted && !m.retiring && m.surplusStay == 0}
 	slots := worker.Description().Slots
 	k.Calls, k.Since = keeper.TakeKept()
 	if e := m.lostPathError(ctx); e != nil {

@@ -96,6 +96,7 @@ type Member struct {
 	hooks           []string      // hooks of sessions that its adapter has
 	reattached      bool          // another host started it
 	adopted         bool          // it was a neighbour's worker, and is here for its sessions alone
+	surplusStay     time.Duration // not zero: it's a home without a seat, counts as adopted, and is retired after that time
 	retiring        bool          // it only finishes the calls of an earlier host, and counts as adopted and frozen
 	unresponsive    int           // running calls that don't stop although they were cancelled
 	drained         chan struct{} // closed when no other calls are left; nil: nothing waits for that

@@ -78,7 +78,7 @@ func (p *Pool) Run(ctx context.Context, group *errgroup.Group, rt *Runtime) {
 	rec := &reconciler{pool: p, shared: rt, group: group}
 	group.Go(func() error { p.serveLooks(ctx); return nil })
 	for _, m := range p.initialMembers() {
-		if m.retiring {
+		if m.adopted {
 			rec.beginAdopted(ctx, m)
 		} else {
 			rec.open(ctx, m)

@@ -60,6 +60,10 @@ func (rec *reconciler) replaceWorker(ctx context.Context, m *Member, over chan<-
 	if rec.replaceClaimed(m, over) {
 		return
 	}
+	if m.surplusStay != 0 {
+		over <- errdefs.New(errdefs.Conflict, "the worker is one more than its pool wants: it hands its sessions over and ends within seconds")
+		return
+	}
 	if m.adopted {
 		over <- errdefs.New(errdefs.Conflict, "the worker was taken over from a dead node for its sessions: it ends with them, and isn't replaced")
 		return

@@ -104,6 +104,11 @@ func (t *Table) inherit(s *Entry, record driver.Session, home *pool.Member) (*po
 	return home, t.lastHome(record)
 }
 
+// LastStay returns the home and the epoch that a session had under the last host. The home is empty if it isn't known.
+func (t *Table) LastStay(record driver.Session) (home driver.WorkerID, epoch uint64) {
+	return cmp.Or(record.Home, t.lastHome(record).Home), t.lastEpoch(record)
+}
+
 // lastEpoch is the epoch that a session had under the last host. It's the record's, unless the session has lost its
 // owner and has had no home since.
 func (t *Table) lastEpoch(record driver.Session) uint64 {

@@ -56,6 +56,10 @@ func (p *program) upgrade(ctx context.Context, e backend.Host) error {
 	_, _ = fmt.Fprintf(p.stderr, "process %d takes over once the running calls have ended or can be handed over …\n", pid)
 	after, err := p.awaitUpgrade(ctx, e, before.PID)
 	switch {
+	case errdefs.ReasonOf(err) == errdefs.HostUnreachable:
+		e := errdefs.Wrap(errdefs.HostUnreachable, err, "process %d was to take over, and doesn't answer", pid)
+		e.Hint = "the host's log says why; if its workers couldn't start, mend the cause and run `snakepit serve` again"
+		return e
 	case err != nil:
 		return err
 	case after.PID != pid:
