@@ -9,7 +9,7 @@ func (n *Node) Moved(from driver.Owner) []MovedSession { return n.machine.Moved(
 // Left implements driver.LeftRegistry.
 func (n *Node) Left(id driver.SessionID) driver.Left { return n.machine.LeftHome(id) }
 
-// LeftEpoch is the epoch that a session had at the home of Left; zero: there is none.
+// LeftEpoch is an epoch since which a session has had no other home than that of Left; zero: there is none.
 func (n *Node) LeftEpoch(id driver.SessionID) uint64 { return n.machine.LeftEpoch(id) }
 
 // Lived says where a session lived before its last owner was lost, whatever has become of

@@ -91,7 +91,7 @@ func (h *Host) runCloseHook(ctx context.Context, n *session.CloseNotice, timeout
 	case <-h.stopping:
 		return
 	}
-	h.logNotTold(n, h.runHookWithLease(ctx, hookRun{Hook: hook, pool: n.Pool, home: n.Home, isLast: h.leaving.Load()}))
+	h.logNotTold(n, h.runHookWithLease(ctx, hookRun{Hook: hook, pool: n.Pool, home: n.Home, isLast: h.leavingSince.Load() != nil}))
 }
 
 // runHookWithLease is runHook that waits while a missing lease keeps the hook from its worker. A

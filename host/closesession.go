@@ -25,7 +25,7 @@ type sessionEnd struct {
 // A host tool that runs for one of the session's own calls can't wait for that call. Given such
 // a tool's ctx, CloseSession returns at once, and the session ends after the call.
 func (h *Host) CloseSession(ctx context.Context, id driver.SessionID) error {
-	end := sessionEnd{here: h.sessions.Close}
+	end := sessionEnd{here: h.close}
 	if h.routes != nil {
 		end.there = h.routes.peers.CloseSession
 	}
@@ -40,6 +40,12 @@ func (h *Host) CloseSession(ctx context.Context, id driver.SessionID) error {
 			}
 		}
 	})
+}
+
+// close ends a session of this node after its calls, also those of the last host.
+func (h *Host) close(ctx context.Context, id driver.SessionID) error {
+	h.callIDs.AwaitListing(ctx)
+	return h.sessions.Close(ctx, id)
 }
 
 // stillBusy reports whether a session wasn't closed because its calls hadn't ended.
@@ -112,7 +118,7 @@ func (h *Host) endLater(ctx context.Context, id driver.SessionID, end func(ctx c
 // Errors: session_moved when this node isn't its owner; fenced when it has no lease; those
 // of CloseSession.
 func (h *Host) CloseForwarded(ctx context.Context, id driver.SessionID) error {
-	return h.endForwarded(ctx, id, h.sessions.Close)
+	return h.endForwarded(ctx, id, h.close)
 }
 
 // TerminateForwarded is CloseForwarded for TerminateSession.

@@ -44,14 +44,24 @@ func (h *Host) emptyEndingWorkers(ctx context.Context) {
 			}
 		}
 		ending := h.endingWorkers()
+		h.cutOverdue(ending)
 		h.handOverLast(ctx, ending)
 		h.evacuate(ctx, ending)
 	})
 }
 
+// cutOverdue cancels the calls that would end with their workers, if save hooks need their slots.
+func (h *Host) cutOverdue(ending []pool.WorkerStatus) {
+	for m := range h.membersOf(ending) {
+		if p := m.Pool(); h.isOutdated(p.Name()) && p.Hooked(m, driver.HookSave) && p.Status().Busy > 0 {
+			h.pools.CutCalls(p)
+		}
+	}
+}
+
 // handOverLast has what is left of LeaveWait, and at least minLastSaves.
 func (h *Host) handOverLast(ctx context.Context, workers []pool.WorkerStatus) {
-	waited := h.clock() - time.Duration(h.leavingSince.Load())
+	waited := time.Since(*h.leavingSince.Load())
 	ctx, cancel := context.WithTimeout(ctx, max(h.cfg.LeaveWait-waited, minLastSaves))
 	defer cancel()
 	var homes sync.WaitGroup

@@ -60,9 +60,9 @@ type Host struct {
 	outdated atomic.Pointer[[]string] // the pools of FinishCallsOf
 	departed <-chan *session.Entry    // the sessions of TakeDeparted; nil: there are none
 
-	leavingSince atomic.Int64 // the clock at Leave
-	emptying     sync.Once    // of emptyEndingWorkers
-	isEmptied    atomic.Bool  // that has ended
+	leavingSince atomic.Pointer[time.Time] // the time of Leave, also after Stay; nil: there was none
+	emptying     sync.Once                 // of emptyEndingWorkers
+	isEmptied    atomic.Bool               // that has ended
 	gate         *gate
 	seated       chan struct{} // closed when the workers and sessions of an earlier host are in place
 	stopping     chan struct{} // closed when running calls must end
@@ -274,7 +274,7 @@ func (h *Host) drain(ctx context.Context) {
 // Calls under way may finish for LeaveWait, and the next host finds the workers with what
 // they hold in memory. It's called before Run's context ends.
 func (h *Host) Leave() {
-	h.leavingSince.Store(int64(h.clock()))
+	h.leavingSince.Store(new(time.Now()))
 	h.leaving.Store(true)
 }
 

@@ -123,6 +123,9 @@ func (l *leavingHome) leave(ctx context.Context, s *session.Entry) (done bool) {
 	if err != nil || !at.IsAt(l.member) || !at.MayLeave() {
 		return true
 	}
+	if l.host.callIDs.AwaitAllResumed(ctx, s.ID()) != nil { // Such a call may not have joined the turn yet.
+		return !l.mayStay
+	}
 	if err := l.host.sessions.Owns(at.Record); err != nil {
 		return errdefs.ReasonOf(err) != errdefs.Fenced
 	}
@@ -211,8 +214,8 @@ func (l *leavingHome) slot(ctx context.Context, s *session.Entry) (*Call, *pool.
 	return l.host.hookSlot(ctx, run)
 }
 
-// isForNextHost reports whether the hooks run although the host takes no more calls, since another host restores the sessions.
-func (l *leavingHome) isForNextHost() bool { return !l.mayStay && l.host.leaving.Load() }
+// isForNextHost reports whether the hooks run although the host takes no more calls, since another host is to restore the sessions.
+func (l *leavingHome) isForNextHost() bool { return !l.mayStay && l.host.leavingSince.Load() != nil }
 
 // awaitSlot waits until the home has had a free slot, and reports whether ctx has lasted.
 func (l *leavingHome) awaitSlot(ctx context.Context, s *session.Entry) bool {

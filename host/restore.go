@@ -12,8 +12,8 @@ import (
 )
 
 // reattachWorkers gives the workers of an earlier host seats in their pools, as starting,
-// so that sessions keep their homes. A worker for which its pool has no seat is ended, if it's a
-// home after it has handed its sessions over.
+// so that sessions keep their homes. A worker for which its pool has no seat finishes its calls, hands its
+// sessions over, and ends.
 // reattachWorkers returns the ids of the seated workers.
 func (h *Host) reattachWorkers(ctx context.Context) (seated []driver.WorkerID) {
 	launcher, ok := h.cfg.Launcher.(driver.Reattacher)
@@ -36,6 +36,8 @@ func (h *Host) reattachWorkers(ctx context.Context) (seated []driver.WorkerID) {
 			seated = append(seated, s.Worker)
 		case p != nil && (homes[s.Worker] != 0 || h.cfg.Retires != nil): // A node retires all that aren't homes.
 			surplus = append(surplus, s)
+		case p != nil && h.cfg.ResumeWait != 0: // It may run calls.
+			retiring = append(retiring, s)
 		default:
 			h.log.Info("a worker of the last host has no seat any more", "worker", s.Worker, "pool", s.Pool)
 			launcher.Forsake(s.Worker)
@@ -60,7 +62,10 @@ func (h *Host) putHomesFirst(ctx context.Context, survivors []driver.Survivor) (
 	for _, s := range survivors {
 		counts[s.Pool]++
 	}
-	isCrowded := func(p *pool.Pool) bool { return counts[p.Name()] > p.Config().Size && !p.Config().Settings.PerSession }
+	isCrowded := func(p *pool.Pool) bool {
+		cfg := p.Config()
+		return counts[p.Name()] > cmp.Or(cfg.Scale.Max, cfg.Size) && !cfg.Settings.PerSession
+	}
 	if !slices.ContainsFunc(h.pools.Serving(), isCrowded) {
 		return nil
 	}

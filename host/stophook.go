@@ -65,7 +65,7 @@ func takeUnlessBusy(ctx context.Context, s *session.Entry) bool {
 // runStopHook ends the resources of a session whose turn the caller has alone, and logs a failure.
 func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member, s *session.Entry) {
 	record := s.State().Record
-	_, err := h.runHook(ctx, hookRun{Hook: stopHookOf(record), pool: p, home: home, session: s})
+	_, err := h.runHook(ctx, hookRun{Hook: stopHookOf(record), pool: p, home: home, session: s, isLast: h.isOutdated(p.Name())})
 	h.logNotTold(&session.CloseNotice{Session: record.ID, Home: home}, err)
 }
 

@@ -59,6 +59,9 @@ func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdef
 		case <-a.call.host.stopping:
 			return driver.Draining()
 		case <-a.callsCut():
+			if a.call.host.isOutdated(a.grant.Pool().Name()) {
+				return driver.Draining()
+			}
 			return poolRemoved(a.grant.Pool())
 		case <-overdue:
 			return errOverdue

@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,9 +12,11 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // stepsOf is what the hooks of carrying.py have done for a session, in their order.
@@ -220,12 +223,7 @@ func TestSessionsOfASurvivorWithoutASeatMakeAPlannedMove(t *testing.T) {
 			p := newPlace(t)
 			p.adapter(t, "carrying.py")
 			file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
-			configure := func(size int) {
-				if err := os.WriteFile(file, fmt.Appendf(nil, "pools:\n  main: {adapter: carrying.py, pool_size: %d}\n", size), 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
-			configure(3)
+			writePool(t, file, "", "adapter: carrying.py, pool_size: 3")
 			args := []string{"--config", file, "--data-dir", data}
 			if name != "alone" {
 				args = append(args, "--cluster-listen", freeAddress(t))
@@ -233,7 +231,7 @@ func TestSessionsOfASurvivorWithoutASeatMakeAPlannedMove(t *testing.T) {
 			c := dial(t, p.servePools(t, args...))
 			var sessions carriedSessions
 			sessions.count(t, c)
-			configure(1)
+			writePool(t, file, "", "adapter: carrying.py, pool_size: 1")
 			defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
 			sessions.count(t, c)
 			eventually(t, "the pool doesn't shrink", func() bool {
@@ -269,5 +267,127 @@ func TestSessionsThatAReloadHasMovedOutliveTheHost(t *testing.T) {
 	p.awaitFile(t, "moved-bob-0")
 	if got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session("bob")); err != nil || got != 1 {
 		t.Errorf("the session of the old worker counts %d, %v", got, err)
+	}
+}
+
+func TestHooksOfASessionWaitForItsResumedCall(t *testing.T) {
+	t.Parallel()
+	for name, steps := range map[string]string{"reload": "open call save close restore", "close": "open call close", "force": "open call close"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			data, release := filepath.Join(p.dir, "data"), p.hold(t, "call")
+			defer release()
+			c := dial(t, p.serve(t, p.adapter(t, "carrying.py"), append(knobs("slots=2", "worker_profile=thread"), "--workers", "1", "--data-dir", data)...))
+			var calling, changing sync.WaitGroup
+			calling.Go(func() {
+				got, err := snakepit.Call[int](t.Context(), c, "count_slowly", nil, snakepit.Session("ann"))
+				if name == "force" && errdefs.ReasonOf(err) != errdefs.Cancelled || name != "force" && got != 1 {
+					t.Errorf("the resumed call gives %d, %v", got, err)
+				}
+			})
+			p.awaitFile(t, "begun-call")
+			defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
+			soon, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			switch name {
+			case "reload":
+				changing.Go(func() { p.must(t, "reload", "--data-dir", data) })
+				eventually(t, "the worker doesn't drain", func() bool { return strings.Contains(p.must(t, "workers", "--data-dir", data), "draining") })
+				<-soon.Done()
+			case "close":
+				if err := c.CloseSession(soon, "ann"); errdefs.ReasonOf(err) != errdefs.Deadline {
+					t.Errorf("the close gives %v", err)
+				}
+			case "force":
+				p.must(t, "sessions", "close", "ann", "--force", "--data-dir", data)
+			}
+			release()
+			calling.Wait()
+			changing.Wait()
+			if name == "reload" {
+				wantCount(t, c, 2)
+			} else if err := c.CloseSession(t.Context(), "ann"); err != nil {
+				t.Error(err)
+			}
+			eventually(t, "the hooks aren't "+steps, func() bool { return p.stepsOf("ann") == steps })
+		})
+	}
+}
+
+func TestSurplusWorkersFinishTheirCalls(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.adapter(t, "saving.py")
+	file, data, release := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data"), p.hold(t, "block")
+	defer release()
+	writePool(t, file, "", "adapter: saving.py, pool_size: 2")
+	c := dial(t, p.servePools(t, "--config", file, "--data-dir", data))
+	var calling sync.WaitGroup
+	for range 2 {
+		calling.Go(func() {
+			if err := c.Call(t.Context(), "block", nil, nil); err != nil {
+				t.Error(err)
+			}
+		})
+		p.awaitFile(t, "begun-block")
+		_ = os.Remove(filepath.Join(p.dir, "begun-block")) // It's there.
+	}
+	writePool(t, file, "", "adapter: saving.py, pool_size: 1")
+	defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
+	release()
+	calling.Wait()
+}
+
+// writePool writes a configuration with some knobs of the host and one pool.
+func writePool(t *testing.T, file, host, pool string) {
+	t.Helper()
+	if err := os.WriteFile(file, []byte(host+"pools:\n  main: {"+pool+"}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestOverdueCallOfAnUpgradeMakesWayForSaveHooks(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.adapter(t, "carrying.py")
+	file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
+	defer p.hold(t, "call")()
+	const host = "http_listen: 0\nupgrade_wait: 1s\ncancel_grace: 20s\n"
+	writePool(t, file, host, "adapter: carrying.py, pool_size: 1")
+	c := dial(t, p.servePools(t, "--config", file, "--data-dir", data))
+	wantCount(t, c, 1)
+	var calling sync.WaitGroup
+	defer calling.Wait()
+	calling.Go(func() {
+		if err := c.Call(t.Context(), "count_slowly", nil, nil, snakepit.Session("bob"), snakepit.CallID("slow")); !errdefs.MayHaveRun(err) {
+			t.Errorf("the overdue call gives %v", err)
+		}
+	})
+	p.awaitFile(t, "begun-call")
+	writePool(t, file, host, "adapter: carrying.py, pool_size: 1, env: {Q: new}")
+	defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
+	wantCount(t, c, 2)
+	calling.Wait()
+}
+
+func TestStopDuringTheSaveHooksOfAnUpgradeLetsThemEnd(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.adapter(t, "carrying.py")
+	file, data, release := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data"), p.hold(t, "save")
+	const host = "upgrade_wait: 10m\nsave_timeout: 1m\n"
+	writePool(t, file, host, "adapter: carrying.py, pool_size: 1")
+	s := p.servePools(t, "--config", file, "--data-dir", data)
+	new(carriedSessions).count(t, dial(t, s))
+	writePool(t, file, host, "adapter: carrying.py, pool_size: 1, env: {Q: new}")
+	var upgrading sync.WaitGroup
+	upgrading.Go(func() { p.run(t, "upgrade", "--data-dir", data) }) // It fails with the stop.
+	p.awaitFile(t, "begun-save")
+	defer time.AfterFunc(time.Second, release).Stop()
+	s.stop(t, syscall.SIGTERM)
+	upgrading.Wait()
+	for _, id := range []string{"plain", "concurrent", "strict"} {
+		p.wantSteps(t, id, "open save close")
 	}
 }

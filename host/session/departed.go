@@ -68,14 +68,13 @@ func (st *departedStore) all() (all []departure) {
 	return all
 }
 
-// take removes a session's departure. It returns it only for the same epoch, since any other home or owner would
-// have raised that.
-func (st *departedStore) take(id driver.SessionID, epoch uint64) (departure, bool) {
+// take removes a session's departure. It returns nothing if that is older than the session's last stay.
+func (st *departedStore) take(id driver.SessionID, staysSince uint64) (departure, bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	d, ok := st.byID[id]
 	delete(st.byID, id)
-	return d, ok && d.Epoch == epoch
+	return d, ok && d.Epoch >= staysSince
 }
 
 // noteOwned reports an entry that has got a departure. Without a report, the session's next call finds the home.

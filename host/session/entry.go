@@ -23,6 +23,7 @@ type Entry struct {
 	pool       *pool.Pool // the record's pool; until the session is recorded, that of the call with the turn
 	phase      phase
 	holders    int     // number of calls that have the turn; several when it's shared
+	resumed    int     // how many of those are calls of an earlier host
 	shared     bool    // the turn is shared: further calls of a concurrent session may have it too
 	expiry     *expiry // the attempt to end the session, which has expired; nil: there's none now
 	queue      fairqueue.Fifo[*turnWaiter]
@@ -35,7 +36,7 @@ type Entry struct {
 	// mayLackRestore says that an earlier host may have ended before the restore hook. The worker knows.
 	mayLackRestore bool
 	isTakenOver    bool         // the home is an earlier host's, and no hook of this host has made sure that it has the session
-	lastEpoch      uint64       // the session's epoch under the last host or owner
+	lastEpoch      uint64       // Table.lastEpoch, when this host got the session
 	departedAt     uint64       // the epoch of the record whose home an earlier host has left in order; zero: none
 	memoryAt       *pool.Member // the worker that has the current dict of the session's memory; nil: none is known to
 

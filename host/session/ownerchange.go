@@ -109,7 +109,7 @@ func (t *Table) LastStay(record driver.Session) (home driver.WorkerID, epoch uin
 	return cmp.Or(record.Home, t.lastHome(record).Home), t.lastEpoch(record)
 }
 
-// lastEpoch is the epoch that a session had under the last host. It's the record's, unless the session has lost its
+// lastEpoch is an epoch since which a session has had no other home than its last. It's the record's, unless the session has lost its
 // owner and has had no home since.
 func (t *Table) lastEpoch(record driver.Session) uint64 {
 	if registry, ok := t.registry.(interface {

@@ -16,7 +16,7 @@ func tracksSessions(m *pool.Member) bool {
 	return worker != nil && slices.Contains(worker.Description().Capabilities, capableTracking)
 }
 
-// takenOverAt is the session's epoch under the last host, if that may have died after the home had closed the
+// takenOverAt is the epoch since which the session is at its home, if an earlier host may have died after the home had closed the
 // session, or before the home had restored it. Otherwise it's zero, as for a session with a memory, whose load
 // finds that out. The session's mutex is held.
 func (s *Entry) takenOverAt() uint64 {

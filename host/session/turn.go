@@ -27,6 +27,7 @@ type Turn struct {
 	memoryDue   bool            // the worker must load the session's memory before the hook
 	hasOpened   bool            // the open hook has run for this call
 	leaseOver   <-chan struct{} // closed when other nodes may own the session; nil: they never do
+	isResumed   bool            // it's from JoinTurn
 	isBorrowed  bool            // the entry's turn stays with its holder when this one is passed
 
 	parked atomic.Pointer[time.Timer] // passes on a turn that PassAfter has kept
@@ -281,6 +282,8 @@ func (t *Turn) CurrentEpoch() uint64 { return t.entry.State().Record.Epoch }
 func (t *Turn) Pass() {
 	switch {
 	case t == nil:
+	case t.isResumed:
+		t.entry.passResumed()
 	case t.isBorrowed:
 		t.LeaveWorker()
 	default:

@@ -132,7 +132,7 @@ const exclusively = false
 
 // turnIsFree reports whether a call, which would share the turn or not, can have it now.
 func (s *Entry) turnIsFree(shared bool) bool {
-	mayJoin := shared && s.shared
+	mayJoin := shared && (s.shared || s.holders == s.resumed)
 	return s.holders == 0 || mayJoin
 }
 
@@ -215,6 +215,27 @@ func (s *Entry) TakeIfFree() bool {
 	}
 	s.holdTurn(exclusively)
 	return true
+}
+
+// JoinTurn gives the turn to a call that an earlier host has started, whoever else has it. It returns nil unless
+// the session is open.
+func (s *Entry) JoinTurn() *Turn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.phase != phaseOpen {
+		return nil
+	}
+	s.holders++
+	s.resumed++
+	return &Turn{table: s.table, entry: s, isResumed: true}
+}
+
+// passResumed is Pass for a turn of JoinTurn.
+func (s *Entry) passResumed() {
+	s.mu.Lock()
+	s.resumed--
+	s.mu.Unlock()
+	s.Pass()
 }
 
 // TakeFirst waits for a turn that excludes all others, ahead of all waiters, for as long as

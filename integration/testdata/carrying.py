@@ -50,5 +50,10 @@ class Carrying(Adapter):
         return self.counts[ctx.session.id]
 
     @tool
+    def count_slowly(self, ctx: Context) -> int:
+        step("call", ctx.session)
+        return self.count(ctx)
+
+    @tool
     def saves(self, ctx: Context) -> int:
         return ctx.session.state.get("saves", 0)

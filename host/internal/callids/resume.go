@@ -78,7 +78,8 @@ func (t *Table) resumeRunning(left leftCall, g *pool.Grant) {
 	call := left.Call
 	r := driver.Request{CallID: call.ID, Tool: call.Tool, Session: call.Session, Stream: call.Stream, Named: call.Named, Resumable: true}
 	ctx, detached := detach(context.Background(), r, left.until.Add(t.cfg.DeadlineMargin))
-	resumed := &resumedCall{table: t, request: r, grant: g, uncount: t.running.add(call.Session)}
+	resumed := &resumedCall{table: t, request: r, grant: g, uncount: t.running.add(call.Session), cancel: detached.Cancel}
+	resumed.join(t.sessions.Find(call.Session))
 	begin, err := t.engine.Resume(Resumed{Detached: detached, Grant: g, Reopen: resumed.reopen, Released: resumed.released})
 	if err != nil { // the host is ending
 		detached.Cancel()
@@ -146,11 +147,40 @@ func (t *Table) addRunning(call results.Call, d Detached, w driver.Worker) (_ *r
 
 // resumedCall is a running call of an earlier host, with what it holds of its session.
 type resumedCall struct {
-	table   *Table
-	request driver.Request
-	grant   *pool.Grant
-	uncount func()         // takes the call out of Table.running
-	session *session.Entry // set by reopen; nil: the call has none, or this node didn't get it
+	table     *Table
+	request   driver.Request
+	grant     *pool.Grant
+	uncount   func()         // takes the call out of Table.running
+	session   *session.Entry // set by reopen; nil: the call has none, or this node didn't get it
+	cancel    context.CancelFunc
+	joined    *session.Entry // the session whose turn the call holds; nil: none
+	leaveTurn func()
+}
+
+// join makes the call a holder of its session's turn, so that no hook, move or close comes before its end.
+func (c *resumedCall) join(s *session.Entry) {
+	if s == nil || s == c.joined {
+		return
+	}
+	turn := s.JoinTurn()
+	if turn == nil {
+		return
+	}
+	if c.joined != nil {
+		c.leaveTurn()
+	}
+	left := make(chan struct{})
+	c.joined, c.leaveTurn = s, func() {
+		close(left)
+		turn.Pass()
+	}
+	c.table.engine.Go(func() {
+		select {
+		case <-turn.Terminated():
+			c.cancel()
+		case <-left:
+		}
+	})
 }
 
 // reopen gives the call to this host's lane, under its session's present epoch.
@@ -164,6 +194,7 @@ func (c *resumedCall) reopen(ctx context.Context) (driver.Running, error) {
 			return nil, driver.SessionMoved(r.Session)
 		}
 		c.session = s
+		c.join(s)
 		record := s.State().Record
 		inv.Epoch, inv.Local = record.Epoch, record.Local()
 		g.BindSession(inv.Epoch, inv.Local)
@@ -181,6 +212,9 @@ func (c *resumedCall) released() {
 		c.session.RemoveHook(c.grant)
 	}
 	c.uncount()
+	if c.joined != nil {
+		c.leaveTurn()
+	}
 }
 
 // startWhenThawed starts a call, and tries again while the worker is fenced: the shim learns of the

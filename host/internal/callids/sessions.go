@@ -16,8 +16,9 @@ import (
 // registry doesn't announce a renewed lease, or a session that goes from one other owner to the next.
 const recheckAfter = 50 * time.Millisecond
 
-// runningCalls are the resumed calls that still run, by their sessions. Such a call doesn't take its
-// session's turn, because a later call may hold the turn already and wait for the resumed call's slot.
+// runningCalls are the resumed calls that still run, by their sessions. Such a call joins its
+// session's turn once this host has the session. It doesn't wait for the turn, because a later call may hold that
+// already and wait for the resumed call's slot.
 type runningCalls struct {
 	count atomic.Int64 // lets all other calls skip the mutex
 
@@ -64,6 +65,19 @@ func (t *Table) AwaitResumed(ctx context.Context, id driver.SessionID) error {
 	if t.running.count.Load() == 0 || t.sessions.Concurrent(id) {
 		return nil
 	}
+	return t.AwaitAllResumed(ctx, id)
+}
+
+// AwaitListing waits, for a bounded time, until the workers of the last host have said which calls they run.
+func (t *Table) AwaitListing(ctx context.Context) {
+	if t.cfg.ResumeWait != 0 {
+		t.awaitListing(ctx)
+	}
+}
+
+// AwaitInherited is AwaitListing, and then AwaitAllResumed.
+func (t *Table) AwaitInherited(ctx context.Context, id driver.SessionID) error {
+	t.AwaitListing(ctx)
 	return t.AwaitAllResumed(ctx, id)
 }
 

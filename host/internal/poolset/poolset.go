@@ -110,8 +110,14 @@ func (s *Set) Swap(in, out []*pool.Pool) {
 	s.store(append(without(s.Serving(), out...), in...), s.All())
 }
 
-// CutCalls closes CallsCut of a pool that doesn't serve. It's called at most once, before Stop.
-func (s *Set) CutCalls(p *pool.Pool) { close(s.lists.Load().cuts[p]) }
+// CutCalls closes CallsCut of a pool that is closed.
+func (s *Set) CutCalls(p *pool.Pool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if cut := s.lists.Load().cuts[p]; cut != nil && !pool.IsDone(cut) {
+		close(cut)
+	}
+}
 
 // CallsCut is closed when the running calls of a pool are to be cancelled. It's nil for a pool that isn't in the set.
 func (s *Set) CallsCut(p *pool.Pool) <-chan struct{} { return s.lists.Load().cuts[p] }

@@ -2,7 +2,7 @@
 
 That host can't know whether the last one died in the middle of the session's move. So it sends
 the restore hook before the session's first call, and the worker decides. That hook's argument
-``taken_over`` is the session's epoch under the last host.
+``taken_over`` is an epoch since which the session has had no other home.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ def _absence(run: _Run, given: dict[str, Any]) -> _Answer | None:
         return None
     if departure is None:
         return _Answer() if run.departures.is_unknown(run.session) else None
-    saved = departure.saved if departure.epoch in (last_epoch, run.epoch) else None
+    saved = departure.saved if departure.epoch >= last_epoch else None
     # Even without a close, the save hook may have given its only copy away.
     return _Answer(saved) if departure.has_left or saved is not None else None
 

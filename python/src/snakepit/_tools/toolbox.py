@@ -271,16 +271,15 @@ def _ending(hook: Hook, own: Tool | None, end: Callable[[str], object]) -> Tool:
 
 
 def _note_cut_end(ctx: Context, hook: Hook) -> None:
-    """Tells the session, or else the log, that its resources may not have written their last."""
+    """Tells the log and the session's memory that its resources may not have written their last."""
     call: Any = ctx._port  # noqa: SLF001  the SDK's own
     stay = call.stays.get(call.request.session)
     if hook in (OPEN, RESTORE):
         return
     if stay is not None:
         stay.note_unknown_loss()
-    else:  # the host that would log the hook's error may be gone
-        text = "session %r: the end of its resources was cut short, and may not have written all"
-        _logger.error(text, call.request.session)
+    text = "session %r: the end of its resources was cut short, and may not have written all"
+    _logger.error(text, call.request.session)  # the host that would log it may be gone
 
 
 def _failure_of(end: Callable[[str], object], session: Session, hook: Hook) -> Exception | None:
