@@ -220,7 +220,7 @@ func (a *api) stop(ctx context.Context, g *grpc.Server, listeners []*drainingLis
 	if a.cfg.Settle != nil && a.cfg.Settle(context.WithoutCancel(ctx), a.mayLeave) {
 		defer time.AfterFunc(leaveWait, cancel).Stop()
 	} else {
-		polite.Go(func() { a.leaveCalls(cancel) })
+		polite.Go(func() { a.leaveCalls(cancel) }) //nolint:contextcheck // the save hooks have a time of their own
 	}
 	a.calls.wait(ctx)
 	close(a.ending)
