@@ -357,7 +357,8 @@ func (a *attempt) watch(ctx context.Context) {
 	}
 	a.cancel(cause)
 	a.awaitCutStream()
-	if a.grant != nil {
+	endsWithHost := a.grant != nil && cause.Reason == errdefs.Draining && a.call.host.savesForNextHost(a.grant.Member())
+	if a.grant != nil && !endsWithHost { // A kill would take the other sessions' save hooks away.
 		end := a.grant.Reclaim
 		if !a.isHook && a.call.target.tool.Cancel == "kill" {
 			end = a.grant.EndAtOnce

@@ -44,7 +44,9 @@ func (h *Host) CloseSession(ctx context.Context, id driver.SessionID) error {
 
 // close ends a session of this node after its calls, also those of the last host.
 func (h *Host) close(ctx context.Context, id driver.SessionID) error {
-	h.callIDs.AwaitListing(ctx)
+	if err := h.callIDs.AwaitJoined(ctx, id); err != nil {
+		return err
+	}
 	return h.sessions.Close(ctx, id)
 }
 
@@ -91,7 +93,10 @@ func (h *Host) terminate(ctx context.Context, id driver.SessionID) error {
 func (h *Host) terminateToTheEnd(ctx context.Context, id driver.SessionID) error {
 	for {
 		bounded, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
-		err := h.sessions.Terminate(bounded, id)
+		err := h.callIDs.AwaitJoined(bounded, id)
+		if err == nil {
+			err = h.sessions.Terminate(bounded, id)
+		}
 		cancel()
 		if errdefs.ReasonOf(err) != errdefs.Deadline || !h.sleep(ctx, lookupPauseMax) {
 			return err

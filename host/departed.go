@@ -44,25 +44,39 @@ func (h *Host) emptyEndingWorkers(ctx context.Context) {
 			}
 		}
 		ending := h.endingWorkers()
-		h.cutOverdue(ending)
-		h.handOverLast(ctx, ending)
+		timeLeft := h.cfg.LeaveWait
+		if since := h.leavingSince.Load(); since != nil {
+			timeLeft -= time.Since(*since)
+		}
+		defer h.cutWhenOverdue(ending, timeLeft).Stop()
+		h.handOverLast(ctx, ending, max(timeLeft, minLastSaves))
 		h.evacuate(ctx, ending)
 	})
 }
 
-// cutOverdue cancels the calls that would end with their workers, if save hooks need their slots.
-func (h *Host) cutOverdue(ending []pool.WorkerStatus) {
+// cutWhenOverdue cancels the calls that would end with their workers after wait, if save hooks need their slots.
+func (h *Host) cutWhenOverdue(ending []pool.WorkerStatus, wait time.Duration) *time.Timer {
+	var busy []*pool.Pool
 	for m := range h.membersOf(ending) {
-		if p := m.Pool(); h.isOutdated(p.Name()) && p.Hooked(m, driver.HookSave) && p.Status().Busy > 0 {
-			h.pools.CutCalls(p)
+		if h.savesForNextHost(m) && m.Pool().Status().Busy > 0 {
+			busy = append(busy, m.Pool())
 		}
 	}
+	return time.AfterFunc(wait, func() {
+		for _, p := range busy {
+			h.pools.CutCalls(p)
+		}
+	})
 }
 
-// handOverLast has what is left of LeaveWait, and at least minLastSaves.
-func (h *Host) handOverLast(ctx context.Context, workers []pool.WorkerStatus) {
-	waited := time.Since(*h.leavingSince.Load())
-	ctx, cancel := context.WithTimeout(ctx, max(h.cfg.LeaveWait-waited, minLastSaves))
+// savesForNextHost reports whether a worker ends with this host, after its sessions' save hooks.
+func (h *Host) savesForNextHost(m *pool.Member) bool {
+	return h.leaving.Load() && h.isOutdated(m.Pool().Name()) && m.Pool().Hooked(m, driver.HookSave)
+}
+
+// handOverLast takes the sessions off the workers, and logs how many are left after timeout.
+func (h *Host) handOverLast(ctx context.Context, workers []pool.WorkerStatus, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var homes sync.WaitGroup
 	defer homes.Wait()

@@ -230,6 +230,9 @@ func (h *Host) handOver(ctx context.Context, id driver.SessionID, to destination
 		err = h.callIDs.AwaitArrivals(ctx, &driver.Request{Session: id})
 	}
 	if err == nil {
+		err = h.callIDs.AwaitJoined(ctx, id)
+	}
+	if err == nil {
 		err = s.TakeFirst(ctx)
 	}
 	if err != nil {

@@ -107,9 +107,6 @@ func (m *move) prepare(ctx context.Context, s session.State) error {
 	if err := m.host.sessions.Owns(s.Record); err != nil {
 		return err
 	}
-	if err := m.host.callIDs.AwaitInherited(ctx, m.from.ID); err != nil {
-		return err
-	}
 	saved, err := m.runHooks(ctx, s)
 	if err != nil {
 		return err

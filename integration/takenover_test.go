@@ -272,7 +272,10 @@ func TestSessionsThatAReloadHasMovedOutliveTheHost(t *testing.T) {
 
 func TestHooksOfASessionWaitForItsResumedCall(t *testing.T) {
 	t.Parallel()
-	for name, steps := range map[string]string{"reload": "open call save close restore", "close": "open call close", "force": "open call close"} {
+	for name, steps := range map[string]string{
+		"reload": "open call save close restore", "close": "open call close", "force": "open call close",
+		"reload and close": "open call save close restore close",
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newPlace(t)
@@ -291,9 +294,12 @@ func TestHooksOfASessionWaitForItsResumedCall(t *testing.T) {
 			soon, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			switch name {
-			case "reload":
+			case "reload", "reload and close":
 				changing.Go(func() { p.must(t, "reload", "--data-dir", data) })
 				eventually(t, "the worker doesn't drain", func() bool { return strings.Contains(p.must(t, "workers", "--data-dir", data), "draining") })
+				if name != "reload" {
+					changing.Go(func() { p.must(t, "sessions", "close", "ann", "--data-dir", data) })
+				}
 				<-soon.Done()
 			case "close":
 				if err := c.CloseSession(soon, "ann"); errdefs.ReasonOf(err) != errdefs.Deadline {
@@ -349,26 +355,35 @@ func writePool(t *testing.T, file, host, pool string) {
 
 func TestOverdueCallOfAnUpgradeMakesWayForSaveHooks(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
-	p.adapter(t, "carrying.py")
-	file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
-	defer p.hold(t, "call")()
-	const host = "http_listen: 0\nupgrade_wait: 1s\ncancel_grace: 20s\n"
-	writePool(t, file, host, "adapter: carrying.py, pool_size: 1")
-	c := dial(t, p.servePools(t, "--config", file, "--data-dir", data))
-	wantCount(t, c, 1)
-	var calling sync.WaitGroup
-	defer calling.Wait()
-	calling.Go(func() {
-		if err := c.Call(t.Context(), "count_slowly", nil, nil, snakepit.Session("bob"), snakepit.CallID("slow")); !errdefs.MayHaveRun(err) {
-			t.Errorf("the overdue call gives %v", err)
-		}
-	})
-	p.awaitFile(t, "begun-call")
-	writePool(t, file, host, "adapter: carrying.py, pool_size: 1, env: {Q: new}")
-	defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
-	wantCount(t, c, 2)
-	calling.Wait()
+	for name, c := range map[string]struct{ host, cancel, slots string }{
+		"in the only slot":               {"http_listen: 0\ncancel_grace: 20s\n", "interrupt", "1"},
+		"that only a kill ends":          {"http_listen: 0\n", "kill", "2"},
+		"that only a kill ends, no port": {"", "kill", "2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			rewrite(t, p.adapter(t, "carrying.py"), "@tool\n    def count_slowly", "@tool(cancel='"+c.cancel+"')\n    def count_slowly")
+			file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
+			defer p.hold(t, "call")()
+			host, pool := c.host+"upgrade_wait: 1s\n", "adapter: carrying.py, pool_size: 1, slots: "+c.slots
+			writePool(t, file, host, pool)
+			caller := dial(t, p.servePools(t, "--config", file, "--data-dir", data))
+			var sessions carriedSessions
+			sessions.count(t, caller)
+			var calling sync.WaitGroup
+			calling.Go(func() {
+				if err := caller.Call(t.Context(), "count_slowly", nil, nil, snakepit.Session("bob"), snakepit.CallID("slow")); !errdefs.MayHaveRun(err) {
+					t.Errorf("the overdue call gives %v", err)
+				}
+			})
+			p.awaitFile(t, "begun-call")
+			writePool(t, file, host, pool+", env: {Q: new}")
+			defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
+			sessions.count(t, caller)
+			calling.Wait()
+		})
+	}
 }
 
 func TestStopDuringTheSaveHooksOfAnUpgradeLetsThemEnd(t *testing.T) {

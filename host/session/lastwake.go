@@ -39,7 +39,7 @@ func (s *Entry) releaseEndSlot() {
 }
 
 // needsLastWake reports whether the session must be restored before its end. It has a memory, as a
-// sleeping session does, and no home that would run the adapter's close hook.
+// sleeping session does, or saved bytes, as in the middle of a move. And it has no home that would run the adapter's close hook.
 func (s *Entry) needsLastWake() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,7 +47,7 @@ func (s *Entry) needsLastWake() bool {
 }
 
 func (s *Entry) needsLastWakeLocked() bool {
-	if !s.UsesMemory() || s.phase != phaseOpen {
+	if (!s.UsesMemory() && s.saved == nil) || s.phase != phaseOpen {
 		return false
 	}
 	if tools := s.pool.Tools(); tools != nil && !tools.HasOwnCloseHook() {

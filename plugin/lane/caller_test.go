@@ -99,6 +99,26 @@ func TestCancelOfACallThatIsNotWrittenYetEndsIt(t *testing.T) {
 	})
 }
 
+func TestCancelOfAResumedCallThatIsNotWrittenYetReachesItsTool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, r := toRawWorker(t, lane.Config{}, greeting())
+		mustOpen(t, l, lane.Request{Tool: "first"})
+		synctest.Wait() // the writer waits for a reader
+		c := mustOpen(t, l, lane.Request{Tool: "second", Resume: true})
+		c.Cancel(nil)
+		r.next()
+		if f := r.next(); !f.GetCall().GetResume() {
+			t.Fatalf("the second frame is %v", f)
+		}
+		if f := r.next(); f.GetCancel() == nil || f.GetCallId() != 3 {
+			t.Errorf("the third frame is %v", f)
+		}
+		if isDone(c) {
+			t.Error("the call is done, although its tool runs")
+		}
+	})
+}
+
 func TestMayHaveRunSaysWhetherTheCallWasHandedOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, r := toRawWorker(t, lane.Config{}, greeting())

@@ -16,6 +16,7 @@ type outbound struct {
 	done        chan struct{} // made by the first Done
 	sent        bool          // the whole call was handed to the carrier
 	begun       bool          // a part of it was
+	lateCancel  string        // the reason of a cancel that follows the call's frame; empty: none
 	result      []byte
 	err         error // how it ended
 	parent      uint64
@@ -129,8 +130,12 @@ func (l *Lane) cancelCall(c *outbound, cause error) effects {
 	c.cause = cause
 	c.progress, c.result = nil, nil
 	c.in.close()
-	c.out.clear()
 	e := effects{ready: c.ready, room: c.room}
+	if c.req.Resume && !c.begun && !c.ended { // Its tool runs already, so the worker must get the call and the cancel.
+		c.lateCancel = reasonOf(cause)
+		return e
+	}
+	c.out.clear()
 	if c.ended {
 		return e
 	}

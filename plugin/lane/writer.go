@@ -264,6 +264,10 @@ func (l *Lane) composeLane(now time.Time) {
 	w.pings, w.pongs, w.refused = w.pings[:0], w.pongs[:0], w.refused[:0]
 }
 
+func cancelFrame(reason string) *snakepitv1.Frame {
+	return &snakepitv1.Frame{Kind: &snakepitv1.Frame_Cancel{Cancel: &snakepitv1.Cancel{Reason: reason}}}
+}
+
 func creditFrame(n int64) *snakepitv1.Frame {
 	return &snakepitv1.Frame{Kind: &snakepitv1.Frame_Credit{Credit: &snakepitv1.Credit{Bytes: uint64(n)}}} //nolint:gosec // positive
 }
@@ -300,7 +304,7 @@ func (l *Lane) composeReport(s *stream, now time.Time) {
 func (l *Lane) composeControl(s *stream, now time.Time) {
 	b := &l.writer.batch
 	if s.cancel != "" && !s.ended {
-		b.control(s.id, &snakepitv1.Frame{Kind: &snakepitv1.Frame_Cancel{Cancel: &snakepitv1.Cancel{Reason: s.cancel}}})
+		b.control(s.id, cancelFrame(s.cancel))
 	}
 	if s.creditDue > 0 && !s.ended {
 		b.control(s.id, creditFrame(s.creditDue))
@@ -347,6 +351,9 @@ func (l *Lane) composeCall(s *stream, part []byte, more, first bool, now time.Ti
 		open.Keep, open.Resume = req.Keep, req.Resume
 		open.Digest, open.Run = req.Digest, req.Run
 		c.req = Request{} // lets go of the arguments
+	}
+	if c.lateCancel != "" && !more {
+		l.writer.batch.control(s.id, cancelFrame(c.lateCancel))
 	}
 }
 

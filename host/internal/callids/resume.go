@@ -3,6 +3,7 @@ package callids
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -79,6 +80,7 @@ func (t *Table) resumeRunning(left leftCall, g *pool.Grant) {
 	r := driver.Request{CallID: call.ID, Tool: call.Tool, Session: call.Session, Stream: call.Stream, Named: call.Named, Resumable: true}
 	ctx, detached := detach(context.Background(), r, left.until.Add(t.cfg.DeadlineMargin))
 	resumed := &resumedCall{table: t, request: r, grant: g, uncount: t.running.add(call.Session), cancel: detached.Cancel}
+	resumed.endJoining = sync.OnceFunc(t.joining.add(call.Session))
 	resumed.join(t.sessions.Find(call.Session))
 	begin, err := t.engine.Resume(Resumed{Detached: detached, Grant: g, Reopen: resumed.reopen, Released: resumed.released})
 	if err != nil { // the host is ending
@@ -147,14 +149,15 @@ func (t *Table) addRunning(call results.Call, d Detached, w driver.Worker) (_ *r
 
 // resumedCall is a running call of an earlier host, with what it holds of its session.
 type resumedCall struct {
-	table     *Table
-	request   driver.Request
-	grant     *pool.Grant
-	uncount   func()         // takes the call out of Table.running
-	session   *session.Entry // set by reopen; nil: the call has none, or this node didn't get it
-	cancel    context.CancelFunc
-	joined    *session.Entry // the session whose turn the call holds; nil: none
-	leaveTurn func()
+	table      *Table
+	request    driver.Request
+	grant      *pool.Grant
+	uncount    func()         // takes the call out of Table.running
+	session    *session.Entry // set by reopen; nil: the call has none, or this node didn't get it
+	cancel     context.CancelFunc
+	joined     *session.Entry // the session whose turn the call holds; nil: none
+	leaveTurn  func()
+	endJoining func() // takes the call out of Table.joining
 }
 
 // join makes the call a holder of its session's turn, so that no hook, move or close comes before its end.
@@ -169,6 +172,7 @@ func (c *resumedCall) join(s *session.Entry) {
 	if c.joined != nil {
 		c.leaveTurn()
 	}
+	c.endJoining()
 	left := make(chan struct{})
 	c.joined, c.leaveTurn = s, func() {
 		close(left)
@@ -212,6 +216,7 @@ func (c *resumedCall) released() {
 		c.session.RemoveHook(c.grant)
 	}
 	c.uncount()
+	c.endJoining()
 	if c.joined != nil {
 		c.leaveTurn()
 	}

@@ -68,17 +68,18 @@ func (t *Table) AwaitResumed(ctx context.Context, id driver.SessionID) error {
 	return t.AwaitAllResumed(ctx, id)
 }
 
-// AwaitListing waits, for a bounded time, until the workers of the last host have said which calls they run.
-func (t *Table) AwaitListing(ctx context.Context) {
-	if t.cfg.ResumeWait != 0 {
-		t.awaitListing(ctx)
+// AwaitJoined waits until the resumed calls of a session hold its turn. Whoever asks for the turn then comes after them.
+func (t *Table) AwaitJoined(ctx context.Context, id driver.SessionID) error {
+	if t.cfg.ResumeWait == 0 {
+		return nil
 	}
-}
-
-// AwaitInherited is AwaitListing, and then AwaitAllResumed.
-func (t *Table) AwaitInherited(ctx context.Context, id driver.SessionID) error {
-	t.AwaitListing(ctx)
-	return t.AwaitAllResumed(ctx, id)
+	t.awaitListing(ctx)
+	if s := t.sessions.Find(id); s != nil {
+		if _, err := s.Await(ctx); err != nil { // An adopted home has listed its calls by then.
+			return err
+		}
+	}
+	return t.joining.await(ctx, id)
 }
 
 // RunsResumed reports whether a resumed call of a session still runs.
@@ -88,7 +89,11 @@ func (t *Table) RunsResumed(id driver.SessionID) bool {
 
 // AwaitAllResumed waits for the resumed calls that a session is known to have, also if it's concurrent.
 func (t *Table) AwaitAllResumed(ctx context.Context, id driver.SessionID) error {
-	for _, ended := range t.running.of(id) {
+	return t.running.await(ctx, id)
+}
+
+func (r *runningCalls) await(ctx context.Context, id driver.SessionID) error {
+	for _, ended := range r.of(id) {
 		select {
 		case <-ended:
 		case <-ctx.Done():

@@ -50,6 +50,7 @@ type Table struct {
 	locks    sync.Map      // by claims.Key: a channel that is closed when the id's lock is free
 	horizon  horizon
 	running  runningCalls
+	joining  runningCalls // those of them that have yet to join their turn
 	quick    quickTools
 	jobs     jobCounts
 	waiting  jobBytes

@@ -39,8 +39,8 @@ func (k *Keeper) lockAfterInherited(ctx context.Context, d *dict) (*memory, erro
 	return k.lockDict(ctx, d)
 }
 
-// awaitInherited waits for the calls that an earlier host has started on a dict, since they hold no turn. The
-// caller doesn't have the session's lock, which those calls may need.
+// awaitInherited waits for the calls that an earlier host has started on a dict, since they may join a turn
+// that is taken. The caller doesn't have the session's lock, which those calls may need.
 func (k *Keeper) awaitInherited(ctx context.Context, d *dict) error {
 	if !d.member.Reattached() {
 		return nil

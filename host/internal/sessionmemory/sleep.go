@@ -36,7 +36,7 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 	if k.dictOf(d.id) != d { // It has slept while this job waited, and the hooks would be those of its next dict.
 		return
 	}
-	if s.Busy() || k.RunsResumed(d.id) { // A call of an earlier host runs without the turn.
+	if s.Busy() || k.RunsResumed(d.id) { // A call of an earlier host may not have joined the turn yet.
 		return
 	}
 	if k.saveWithTurnKept(ctx, d) != nil { // This comes first, because the hooks can't be taken back if it fails.
