@@ -72,6 +72,7 @@ type attempt struct {
 	span       *tracing.Span          // of a run on a worker; nil: none
 
 	goesOnUntil time.Time // set for a hook that its call's end doesn't cancel
+	sparedUntil time.Time // see callids.Resumed
 
 	whole       context.Context          //nolint:containedctx // the call's, for a watch that starts late
 	unwatchedAt *atomic.Pointer[attempt] // its place in Host.unwatched; nil: add was never called for it
@@ -357,8 +358,9 @@ func (a *attempt) watch(ctx context.Context) {
 	}
 	a.cancel(cause)
 	a.awaitCutStream()
-	endsWithHost := a.grant != nil && cause.Reason == errdefs.Draining && a.call.host.savesForNextHost(a.grant.Member())
-	if a.grant != nil && !endsWithHost { // A kill would take the other sessions' save hooks away.
+	if a.grant != nil {
+		a.awaitSpared()
+		a.awaitLastSaves()
 		end := a.grant.Reclaim
 		if !a.isHook && a.call.target.tool.Cancel == "kill" {
 			end = a.grant.EndAtOnce

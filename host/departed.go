@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
 )
 
 // minLastSaves is what the hooks of an upgrade have when calls have used up LeaveWait.
@@ -44,34 +46,65 @@ func (h *Host) emptyEndingWorkers(ctx context.Context) {
 			}
 		}
 		ending := h.endingWorkers()
-		timeLeft := h.cfg.LeaveWait
-		if since := h.leavingSince.Load(); since != nil {
-			timeLeft -= time.Since(*since)
+		if busy := h.outdatedWithCalls(); len(busy) > 0 {
+			h.endCalls(ctx, busy)
 		}
-		defer h.cutWhenOverdue(ending, timeLeft).Stop()
-		h.handOverLast(ctx, ending, max(timeLeft, minLastSaves))
+		h.handOverLast(ctx, ending, max(h.leaveWaitLeft(), minLastSaves))
 		h.evacuate(ctx, ending)
 	})
 }
 
-// cutWhenOverdue cancels the calls that would end with their workers after wait, if save hooks need their slots.
-func (h *Host) cutWhenOverdue(ending []pool.WorkerStatus, wait time.Duration) *time.Timer {
-	var busy []*pool.Pool
-	for m := range h.membersOf(ending) {
-		if h.savesForNextHost(m) && m.Pool().Status().Busy > 0 {
-			busy = append(busy, m.Pool())
-		}
+// leaveWaitLeft is zero once the running calls are overdue.
+func (h *Host) leaveWaitLeft() time.Duration {
+	since := h.leavingSince.Load()
+	if since == nil {
+		return 0
 	}
-	return time.AfterFunc(wait, func() {
-		for _, p := range busy {
-			h.pools.CutCalls(p)
-		}
-	})
+	return max(h.cfg.LeaveWait-time.Since(*since), 0)
 }
 
-// savesForNextHost reports whether a worker ends with this host, after its sessions' save hooks.
-func (h *Host) savesForNextHost(m *pool.Member) bool {
-	return h.leaving.Load() && h.isOutdated(m.Pool().Name()) && m.Pool().Hooked(m, driver.HookSave)
+func (h *Host) outdatedWithCalls() []*pool.Pool {
+	isBusy := func(p *pool.Pool) bool { return h.isOutdated(p.Name()) && p.Status().Busy > 0 }
+	return slices.DeleteFunc(slices.Clone(h.pools.All()), func(p *pool.Pool) bool { return !isBusy(p) })
+}
+
+// endCalls lets the calls of closed pools run until they are overdue, and then cancels them. They would end with
+// their workers, and hold the turns and the slots that hooks and checkpoints need.
+func (h *Host) endCalls(ctx context.Context, pools []*pool.Pool) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	for _, p := range pools {
+		all.Go(func() {
+			poolset.AwaitIdle(ctx, p, h.leaveWaitLeft())
+			if p.Status().Busy > 0 {
+				h.pools.CutCalls(p)
+				poolset.AwaitIdle(ctx, p, p.Config().CancelGrace)
+			}
+		})
+	}
+}
+
+// awaitLastSaves puts off the kill of a worker for an overdue call, while its other slots can save other sessions.
+func (a *attempt) awaitLastSaves() {
+	const lookEvery = 100 * time.Millisecond
+	h, m, own := a.call.host, a.grant.Member(), a.session()
+	isOther := func(s *session.Entry) bool { return s != own }
+	for !a.isHook && h.leaving.Load() && h.isOutdated(m.Pool().Name()) && h.leaveWaitLeft() == 0 && !h.isEmptied.Load() {
+		if !hasHooks(m) || m.Pool().Slots(m) == 1 || !slices.ContainsFunc(h.sessions.AtHome(m), isOther) {
+			return
+		}
+		select {
+		case <-a.run.Done():
+			return
+		case <-time.After(lookEvery):
+		}
+	}
+}
+
+// hasHooks reports whether a worker is in service, and its adapter takes part in moves.
+func hasHooks(m *pool.Member) bool {
+	isHooked := func(hook string) bool { return m.Pool().Hooked(m, hook) }
+	return slices.ContainsFunc([]string{driver.HookRestore, driver.HookSave, driver.HookClose}, isHooked)
 }
 
 // handOverLast takes the sessions off the workers, and logs how many are left after timeout.
@@ -81,15 +114,14 @@ func (h *Host) handOverLast(ctx context.Context, workers []pool.WorkerStatus, ti
 	var homes sync.WaitGroup
 	defer homes.Wait()
 	for m := range h.membersOf(workers) {
-		isHooked := func(hook string) bool { return m.Pool().Hooked(m, hook) }
-		if !slices.ContainsFunc([]string{driver.HookRestore, driver.HookSave, driver.HookClose}, isHooked) {
+		if !hasHooks(m) {
 			continue
 		}
 		homes.Go(func() {
 			h.handOverHome(ctx, m)
-			if left := len(h.sessions.AtHome(m)); left > 0 && m.HasHook(driver.HookSave) && m.HasHook(driver.HookRestore) {
+			if left := len(h.sessions.AtHome(m)); left > 0 {
 				h.log.Error("sessions go on under the next process without what their worker holds of them", "sessions", left, "worker", m.ID(),
-					"hint", "raise upgrade_wait if the worker's calls or save hooks need longer")
+					"hint", "raise upgrade_wait if the worker's calls or hooks need longer; a strict session needs on_session_restore")
 			}
 		})
 	}

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
@@ -15,7 +16,7 @@ func (h *Host) takeResumed(r callids.Resumed) (begin func(context.Context) (call
 	}
 	c := h.newDetached(r.Detached)
 	c.target = target{pool: r.Grant.Pool(), tool: toolNamed(r.Grant.Worker(), c.req.Tool)}
-	a := &attempt{call: c, grant: r.Grant, atHome: true, resumable: c.enterResumable(), onRelease: r.Released}
+	a := &attempt{call: c, grant: r.Grant, atHome: true, resumable: c.enterResumable(), onRelease: r.Released, sparedUntil: r.SparedUntil}
 	return func(ctx context.Context) (callids.Run, error) { return c, a.beginResumed(ctx, r.Reopen) }, nil
 }
 
@@ -36,6 +37,18 @@ func (a *attempt) beginResumed(ctx context.Context, reopen func(context.Context)
 	a.run = run
 	h.work.Go(func() { a.watch(ctx) })
 	return nil
+}
+
+// awaitSpared lets a cancelled call of an earlier host end by itself, so that a crash costs no worker.
+func (a *attempt) awaitSpared() {
+	if a.sparedUntil.IsZero() {
+		return
+	}
+	select {
+	case <-a.run.Done():
+	case <-a.call.host.stopping:
+	case <-time.After(time.Until(a.sparedUntil)):
+	}
 }
 
 // toolNamed describes a worker's tool, or gives just its name if the worker doesn't list it.

@@ -355,10 +355,11 @@ func writePool(t *testing.T, file, host, pool string) {
 
 func TestOverdueCallOfAnUpgradeMakesWayForSaveHooks(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct{ host, cancel, slots string }{
-		"in the only slot":               {"http_listen: 0\ncancel_grace: 20s\n", "interrupt", "1"},
-		"that only a kill ends":          {"http_listen: 0\n", "kill", "2"},
-		"that only a kill ends, no port": {"", "kill", "2"},
+	for name, c := range map[string]struct{ host, cancel, slots, id string }{
+		"in the only slot":               {"http_listen: 0\ncancel_grace: 20s\n", "interrupt", "1", "slow"},
+		"that only a kill ends":          {"http_listen: 0\n", "kill", "2", "slow"},
+		"that only a kill ends, no port": {"", "kill", "2", "slow"},
+		"without an id":                  {"", "kill", "2", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -373,7 +374,7 @@ func TestOverdueCallOfAnUpgradeMakesWayForSaveHooks(t *testing.T) {
 			sessions.count(t, caller)
 			var calling sync.WaitGroup
 			calling.Go(func() {
-				if err := caller.Call(t.Context(), "count_slowly", nil, nil, snakepit.Session("bob"), snakepit.CallID("slow")); !errdefs.MayHaveRun(err) {
+				if err := caller.Call(t.Context(), "count_slowly", nil, nil, snakepit.Session("bob"), snakepit.CallID(c.id)); !errdefs.MayHaveRun(err) {
 					t.Errorf("the overdue call gives %v", err)
 				}
 			})
@@ -405,4 +406,48 @@ func TestStopDuringTheSaveHooksOfAnUpgradeLetsThemEnd(t *testing.T) {
 	for _, id := range []string{"plain", "concurrent", "strict"} {
 		p.wantSteps(t, id, "open save close")
 	}
+}
+
+func TestOverdueCallOfAnUpgradeMakesWayForResourcesAndCheckpoints(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	rewrite(t, p.adapter(t, "carrying.py"), "def on_session_save", "def unused")
+	file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
+	defer p.hold(t, "call")()
+	const host = "http_listen: 0\nupgrade_wait: 1s\ncancel_grace: 20s\ncheckpoint_interval: 1h\n"
+	writePool(t, file, host, "adapter: carrying.py, pool_size: 1")
+	c := dial(t, p.servePools(t, "--config", file, "--data-dir", data))
+	new(carriedSessions).count(t, c)
+	var calling sync.WaitGroup
+	calling.Go(func() {
+		_ = c.Call(t.Context(), "count_slowly", nil, nil, snakepit.Session("memory"), snakepit.CallID("slow"))
+	}) // It's overdue.
+	p.awaitFile(t, "begun-call")
+	writePool(t, file, host, "adapter: carrying.py, pool_size: 1, env: {Q: new}")
+	defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
+	calling.Wait()
+	p.wantSteps(t, "plain", "open close")
+	if got, err := snakepit.Call[bool](t.Context(), c, "is_whole", nil, snakepit.Session("memory")); err != nil || !got {
+		t.Errorf("the memory answers %t, %v", got, err)
+	}
+}
+
+func TestHTTPCallThatACrashHasCutEndsBeforeItsSessionsNextCall(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, data, release := p.adapter(t, "carrying.py"), filepath.Join(p.dir, "data"), p.hold(t, "call")
+	rewrite(t, adapter, "@tool\n    def count_slowly", "@tool(cancel='kill')\n    def count_slowly")
+	args := append(knobs("orphan_grace=1m", "slots=2", "http_listen=0"), "--workers", "1", "--data-dir", data, "-o", "json")
+	s := p.serve(t, adapter, args...)
+	door := doors{p, decode[observed](t, s.ready)}
+	token := door.token(t, "shop", "--data-dir", data)
+	var calling sync.WaitGroup
+	calling.Go(func() { door.ask(t.Context(), token, "POST /v1/tools/count_slowly", "Snakepit-Session: ann") }) // It ends with the host.
+	p.awaitFile(t, "begun-call")
+	s.stop(t, syscall.SIGKILL)
+	calling.Wait()
+	s = p.serve(t, adapter, args...)
+	defer time.AfterFunc(2*time.Second, release).Stop()
+	door = doors{p, decode[observed](t, s.ready)}
+	door.want(t, token, "POST /v1/tools/count", "Snakepit-Session: ann", "200 application/json 2")
 }

@@ -168,7 +168,7 @@ func (h *Host) settleHTTP(ctx context.Context, clientsAllow func(calls int64) bo
 		return false
 	}
 	if time.Since(began) >= h.set.host.UpgradeWait && !canLeave() {
-		h.logger.Warn("calls that can't go on under the next process are cut short", "upgrade_wait", h.set.host.UpgradeWait)
+		h.logger.Warn("the upgrade waits no longer: any call that can't go on under the next process is cut short", "upgrade_wait", h.set.host.UpgradeWait)
 	}
 	h.handsOver()            // From here on a stop is the successor's job, which lets the running calls finish.
 	h.engine.LeaveCallsNow() //nolint:contextcheck // the save hooks have a time of their own

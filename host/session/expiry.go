@@ -191,7 +191,7 @@ func (t *Table) sweepOnce(ctx context.Context, now time.Time) map[*pool.Pool][]*
 	var last error
 	t.byID.Range(func(_, v any) bool {
 		s, _ := v.(*Entry)
-		if s.UsesMemory() && s.needsLastWake() {
+		if s.needsLastWake() {
 			if at := s.ExpiresAt(now); !at.IsZero() && now.After(at) {
 				sleepers[s.pool] = append(sleepers[s.pool], s)
 			}

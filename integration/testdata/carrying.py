@@ -9,7 +9,7 @@ HERE = Path(__file__).parent
 
 
 def step(name, session):
-    with (HERE / f"steps-{session.id}").open("a") as steps:
+    with (HERE / f"steps-{Path(session.id).name}").open("a") as steps:
         steps.write(f"{name} ")
     if not (HERE / f"hold-{name}").exists():
         return
@@ -53,6 +53,10 @@ class Carrying(Adapter):
     def count_slowly(self, ctx: Context) -> int:
         step("call", ctx.session)
         return self.count(ctx)
+
+    @tool
+    def is_whole(self, ctx: Context) -> bool:
+        return "used" in ctx.session.memory and ctx.session.take_loss() is None
 
     @tool
     def saves(self, ctx: Context) -> int:

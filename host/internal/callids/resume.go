@@ -82,7 +82,11 @@ func (t *Table) resumeRunning(left leftCall, g *pool.Grant) {
 	resumed := &resumedCall{table: t, request: r, grant: g, uncount: t.running.add(call.Session), cancel: detached.Cancel}
 	resumed.endJoining = sync.OnceFunc(t.joining.add(call.Session))
 	resumed.join(t.sessions.Find(call.Session))
-	begin, err := t.engine.Resume(Resumed{Detached: detached, Grant: g, Reopen: resumed.reopen, Released: resumed.released})
+	taken := Resumed{Detached: detached, Grant: g, Reopen: resumed.reopen, Released: resumed.released}
+	if !call.Named && t.claimWaitOf(call.ID) == 0 { // The crash, not its caller, has given up on it.
+		taken.SparedUntil = time.Now().Add(claimWait)
+	}
+	begin, err := t.engine.Resume(taken)
 	if err != nil { // the host is ending
 		detached.Cancel()
 		g.Release()
