@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 )
 
 // minLastSaves is what the hooks of an upgrade have when calls have used up LeaveWait.
@@ -39,16 +37,14 @@ func (h *Host) endingWorkers() []pool.WorkerStatus {
 // that the next host replaces, so that no call changes a session after its save hook.
 func (h *Host) emptyEndingWorkers(ctx context.Context) {
 	h.emptying.Do(func() {
-		defer h.isEmptied.Store(true)
+		defer close(h.emptied)
 		for _, p := range h.pools.All() {
 			if h.isOutdated(p.Name()) {
 				p.Close()
 			}
 		}
 		ending := h.endingWorkers()
-		if busy := h.outdatedWithCalls(); len(busy) > 0 {
-			h.endCalls(ctx, busy)
-		}
+		h.cutOverdueCalls(ctx)
 		h.handOverLast(ctx, ending, max(h.leaveWaitLeft(), minLastSaves))
 		h.evacuate(ctx, ending)
 	})
@@ -61,44 +57,6 @@ func (h *Host) leaveWaitLeft() time.Duration {
 		return 0
 	}
 	return max(h.cfg.LeaveWait-time.Since(*since), 0)
-}
-
-func (h *Host) outdatedWithCalls() []*pool.Pool {
-	isBusy := func(p *pool.Pool) bool { return h.isOutdated(p.Name()) && p.Status().Busy > 0 }
-	return slices.DeleteFunc(slices.Clone(h.pools.All()), func(p *pool.Pool) bool { return !isBusy(p) })
-}
-
-// endCalls lets the calls of closed pools run until they are overdue, and then cancels them. They would end with
-// their workers, and hold the turns and the slots that hooks and checkpoints need.
-func (h *Host) endCalls(ctx context.Context, pools []*pool.Pool) {
-	var all sync.WaitGroup
-	defer all.Wait()
-	for _, p := range pools {
-		all.Go(func() {
-			poolset.AwaitIdle(ctx, p, h.leaveWaitLeft())
-			if p.Status().Busy > 0 {
-				h.pools.CutCalls(p)
-				poolset.AwaitIdle(ctx, p, p.Config().CancelGrace)
-			}
-		})
-	}
-}
-
-// awaitLastSaves puts off the kill of a worker for an overdue call, while its other slots can save other sessions.
-func (a *attempt) awaitLastSaves() {
-	const lookEvery = 100 * time.Millisecond
-	h, m, own := a.call.host, a.grant.Member(), a.session()
-	isOther := func(s *session.Entry) bool { return s != own }
-	for !a.isHook && h.leaving.Load() && h.isOutdated(m.Pool().Name()) && h.leaveWaitLeft() == 0 && !h.isEmptied.Load() {
-		if !hasHooks(m) || m.Pool().Slots(m) == 1 || !slices.ContainsFunc(h.sessions.AtHome(m), isOther) {
-			return
-		}
-		select {
-		case <-a.run.Done():
-			return
-		case <-time.After(lookEvery):
-		}
-	}
 }
 
 // hasHooks reports whether a worker is in service, and its adapter takes part in moves.
@@ -118,6 +76,9 @@ func (h *Host) handOverLast(ctx context.Context, workers []pool.WorkerStatus, ti
 			continue
 		}
 		homes.Go(func() {
+			ctx, giveUp := context.WithCancel(ctx)
+			defer giveUp()
+			homes.Go(func() { h.awaitOnlyStuck(ctx, m); giveUp() })
 			h.handOverHome(ctx, m)
 			if left := len(h.sessions.AtHome(m)); left > 0 {
 				h.log.Error("sessions go on under the next process without what their worker holds of them", "sessions", left, "worker", m.ID(),

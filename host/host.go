@@ -62,12 +62,14 @@ type Host struct {
 
 	leavingSince atomic.Pointer[time.Time] // the time of Leave, also after Stay; nil: there was none
 	emptying     sync.Once                 // of emptyEndingWorkers
-	isEmptied    atomic.Bool               // that has ended
-	gate         *gate
-	seated       chan struct{} // closed when the workers and sessions of an earlier host are in place
-	stopping     chan struct{} // closed when running calls must end
-	stopped      chan struct{} // closed when Run returns
-	work         sync.WaitGroup
+	emptied      chan struct{}             // closed when that has ended
+	stuck        stuckCalls
+
+	gate     *gate
+	seated   chan struct{} // closed when the workers and sessions of an earlier host are in place
+	stopping chan struct{} // closed when running calls must end
+	stopped  chan struct{} // closed when Run returns
+	work     sync.WaitGroup
 
 	unwatched unwatched
 
@@ -103,6 +105,7 @@ func New(cfg Config) (*Host, error) {
 		gate:           newGate(),
 
 		callsLeft:     make(chan struct{}),
+		emptied:       make(chan struct{}),
 		reconfiguring: make(chan struct{}, 1),
 		seated:        make(chan struct{}),
 		stopping:      make(chan struct{}),
@@ -248,7 +251,7 @@ func (h *Host) drain(ctx context.Context) {
 		timeout = h.cfg.LeaveWait
 	}
 	end := time.Now().Add(timeout)
-	if !h.gate.waitFor(ctx, timeout) {
+	if !h.awaitCallsUnlessStuck(ctx, timeout) {
 		h.log.Warn("calls are cut short", "calls", h.gate.inside.Load(), "after", timeout)
 	} else if h.leaving.Load() {
 		h.emptyEndingWorkers(ctx)
@@ -263,10 +266,10 @@ func (h *Host) drain(ctx context.Context) {
 		grace = max(grace, p.Config().CancelGrace)
 	}
 	close(h.stopping)
-	h.gate.waitFor(ctx, grace)
-	if h.leaving.Load() { // The calls that were cut short have freed their slots by now.
+	if h.leaving.Load() {
 		h.emptyEndingWorkers(ctx)
 	}
+	h.gate.waitFor(ctx, grace)
 	h.sealMemory(ctx)
 }
 

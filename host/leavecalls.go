@@ -23,7 +23,7 @@ func (h *Host) LeaveCalls() bool {
 	if calls, can := h.CanLeaveCalls(); calls == 0 || !can || h.callIDs.QueuedJobBytes() > 0 {
 		return false
 	}
-	if !h.isEmptied.Load() && len(h.endingWorkers()) > 0 { // Callers wouldn't wait long enough once their calls are left.
+	if !pool.IsDone(h.emptied) && len(h.endingWorkers()) > 0 { // Callers wouldn't wait long enough once their calls are left.
 		h.background(func() { h.emptyEndingWorkers(context.Background()) })
 		return false
 	}

@@ -69,9 +69,9 @@ func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdef
 	}
 }
 
-// callsCut is nil for a run that no worker of this node has.
+// callsCut is nil for a run that no worker of this node has, and for the hooks for which an upgrade cuts calls.
 func (a *attempt) callsCut() <-chan struct{} {
-	if a.grant == nil {
+	if a.grant == nil || (a.isHook && a.call.host.isOutdated(a.grant.Pool().Name())) {
 		return nil
 	}
 	return a.call.host.pools.CallsCut(a.grant.Pool())

@@ -408,6 +408,36 @@ func TestStopDuringTheSaveHooksOfAnUpgradeLetsThemEnd(t *testing.T) {
 	}
 }
 
+func TestKillForAnOverdueCallOfAnUpgradeComesAfterOtherSessionsCheckpoints(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ host, slots string }{
+		"one slot": {"http_listen: 0\n", "1"}, "two slots": {"http_listen: 0\n", "2"}, "no port": {"", "1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			rewrite(t, p.adapter(t, "carrying.py"), "@tool\n    def count_slowly", "@tool(cancel='kill')\n    def count_slowly")
+			file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
+			defer p.hold(t, "call")()
+			host, pool := c.host+"upgrade_wait: 1s\ncheckpoint_interval: 1h\n", "adapter: carrying.py, pool_size: 1, slots: "+c.slots
+			writePool(t, file, host, pool)
+			caller := dial(t, p.servePools(t, "--config", file, "--data-dir", data))
+			new(carriedSessions).count(t, caller)
+			var calling sync.WaitGroup
+			calling.Go(func() {
+				_ = caller.Call(t.Context(), "count_slowly", nil, nil, snakepit.Session("bob"), snakepit.CallID("slow"))
+			}) // It's overdue.
+			p.awaitFile(t, "begun-call")
+			writePool(t, file, host, pool+", env: {Q: new}")
+			defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
+			calling.Wait()
+			if got, err := snakepit.Call[bool](t.Context(), caller, "is_whole", nil, snakepit.Session("memory")); err != nil || !got {
+				t.Errorf("the memory answers %t, %v", got, err)
+			}
+		})
+	}
+}
+
 func TestOverdueCallOfAnUpgradeMakesWayForResourcesAndCheckpoints(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
