@@ -80,11 +80,24 @@ func (h *Host) handOverLast(ctx context.Context, workers []pool.WorkerStatus, ti
 			defer giveUp()
 			homes.Go(func() { h.awaitOnlyStuck(ctx, m); giveUp() })
 			h.handOverHome(ctx, m)
-			if left := len(h.sessions.AtHome(m)); left > 0 {
-				h.log.Error("sessions go on under the next process without what their worker holds of them", "sessions", left, "worker", m.ID(),
-					"hint", "raise upgrade_wait if the worker's calls or hooks need longer; a strict session needs on_session_restore")
-			}
+			h.reportUnsaved(m)
 		})
+	}
+}
+
+// reportUnsaved tells the log, and their memories, of the sessions that an ending worker still has.
+func (h *Host) reportUnsaved(m *pool.Member) {
+	left := h.sessions.AtHome(m)
+	if len(left) == 0 {
+		return
+	}
+	h.log.Error("sessions go on under the next process without what their worker holds of them", "sessions", len(left), "worker", m.ID(),
+		"hint", "raise upgrade_wait if the worker's calls or hooks need longer; a strict session needs on_session_restore")
+	tools := m.Pool().Tools()
+	if m.HasHook(driver.HookSave) || (tools != nil && tools.HasOwnCloseHook()) { // The worker itself knows of resources that haven't ended.
+		for _, s := range left {
+			h.memory.NoteMissedHook(s)
+		}
 	}
 }
 

@@ -11,12 +11,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/session"
 )
 
-const (
-	// overdueStopWait is how long overdue calls have to stop before their workers' other sessions are saved.
-	overdueStopWait = time.Second
-	// stuckPoll is the time between two looks at the stuck calls.
-	stuckPoll = 50 * time.Millisecond
-)
+// stuckPoll is the time between two looks at the stuck calls.
+const stuckPoll = 50 * time.Millisecond
 
 // stuckCalls are the overdue calls of an upgrade that only the end of their worker stops. That end is put off
 // until the worker's sessions are saved.
@@ -54,9 +50,21 @@ func (h *Host) cutOverdueCalls(ctx context.Context) {
 		all.Go(func() {
 			if !poolset.AwaitIdle(ctx, p, h.leaveWaitLeft()) {
 				h.pools.CutCalls(p)
-				poolset.AwaitIdle(ctx, p, overdueStopWait)
+				h.awaitStopped(ctx, p)
 			}
 		})
+	}
+}
+
+// awaitStopped gives the cancelled calls of a pool CancelGrace, unless only stuck ones are left.
+func (h *Host) awaitStopped(ctx context.Context, p *pool.Pool) {
+	ctx, cancel := context.WithTimeout(ctx, p.Config().CancelGrace)
+	defer cancel()
+	for pool.Sleep(ctx, stuckPoll) {
+		stuck := slices.DeleteFunc(h.stuck.list(), func(a *attempt) bool { return a.grant.Pool() != p })
+		if p.Status().Busy <= len(stuck) {
+			return
+		}
 	}
 }
 

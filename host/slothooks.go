@@ -28,6 +28,16 @@ type slotHooks struct {
 // process should have ended, since a process that hangs in the kernel outlives its kill. No other
 // hook can be run after a hook that was cancelled.
 func (r *slotHooks) run(ctx context.Context, hook session.Hook, most time.Duration) ([]byte, error) {
+	home, end := r.slot.Member(), r.host.memory.BeginLastHook(r.session)
+	result, err := r.runInSlot(ctx, hook, most)
+	reason := errdefs.ReasonOf(err)
+	isLate := reason == errdefs.Deadline && hook.Name != driver.HookSave // A failed save has its own report.
+	isLost := err != nil && (reason == errdefs.WorkerCrashed || !home.Pool().Alive(home))
+	end(isLate || isLost)
+	return result, err
+}
+
+func (r *slotHooks) runInSlot(ctx context.Context, hook session.Hook, most time.Duration) ([]byte, error) {
 	slot := r.slot
 	if err := r.host.gate.enter(r.admission); err != nil {
 		return nil, err

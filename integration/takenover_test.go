@@ -431,8 +431,12 @@ func TestKillForAnOverdueCallOfAnUpgradeComesAfterOtherSessionsCheckpoints(t *te
 			writePool(t, file, host, pool+", env: {Q: new}")
 			defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
 			calling.Wait()
-			if got, err := snakepit.Call[bool](t.Context(), caller, "is_whole", nil, snakepit.Session("memory")); err != nil || !got {
-				t.Errorf("the memory answers %t, %v", got, err)
+			want := "kept, with a loss" // Its hooks had no slot.
+			if c.slots == "2" {
+				want = "kept"
+			}
+			if got, err := snakepit.Call[string](t.Context(), caller, "memory", nil, snakepit.Session("memory")); err != nil || got != want {
+				t.Errorf("the memory is %s, %v", got, err)
 			}
 		})
 	}
@@ -457,8 +461,8 @@ func TestOverdueCallOfAnUpgradeMakesWayForResourcesAndCheckpoints(t *testing.T) 
 	defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
 	calling.Wait()
 	p.wantSteps(t, "plain", "open close")
-	if got, err := snakepit.Call[bool](t.Context(), c, "is_whole", nil, snakepit.Session("memory")); err != nil || !got {
-		t.Errorf("the memory answers %t, %v", got, err)
+	if got, err := snakepit.Call[string](t.Context(), c, "memory", nil, snakepit.Session("memory")); err != nil || got != "kept" {
+		t.Errorf("the memory is %s, %v", got, err)
 	}
 }
 
@@ -480,4 +484,23 @@ func TestHTTPCallThatACrashHasCutEndsBeforeItsSessionsNextCall(t *testing.T) {
 	defer time.AfterFunc(2*time.Second, release).Stop()
 	door = doors{p, decode[observed](t, s.ready)}
 	door.want(t, token, "POST /v1/tools/count", "Snakepit-Session: ann", "200 application/json 2")
+}
+
+func TestSessionIsToldThatItsWorkerWasKilledForItsLastHook(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "carrying.py")
+	rewrite(t, adapter, `        step("close", session)`, "        time.sleep(60 if moved else 0)")
+	c := dial(t, p.serve(t, adapter, append(knobs("slots=2", "session_durability=sync"), "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))...))
+	if err := c.Call(t.Context(), "count", map[string]any{"uses_memory": true}, nil, snakepit.Session("ann")); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Reload(t.Context(), "", nil); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"kept, with a loss", "kept"} {
+		if got, err := snakepit.Call[string](t.Context(), c, "memory", nil, snakepit.Session("ann")); err != nil || got != want {
+			t.Errorf("the memory is %s, %v, want %s", got, err, want)
+		}
+	}
 }

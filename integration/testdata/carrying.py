@@ -55,8 +55,9 @@ class Carrying(Adapter):
         return self.count(ctx)
 
     @tool
-    def is_whole(self, ctx: Context) -> bool:
-        return "used" in ctx.session.memory and ctx.session.take_loss() is None
+    def memory(self, ctx: Context) -> str:
+        told = "" if ctx.session.take_loss() is None else ", with a loss"
+        return ("kept" if "used" in ctx.session.memory else "empty") + told
 
     @tool
     def saves(self, ctx: Context) -> int:

@@ -85,12 +85,16 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	d.countRestore()
 	has := d.beginCheckpoint(isSync)
 	d.saves++
+	lackedHooks := d.lacksHooks.Load()
 	leftOut, err := m.receiveAndRecord(ctx, d, w, upload{has: has, fate: f, isSync: isSync, taken: taken})
 	if err != nil {
 		d.failCheckpoint(errdefs.ReasonOf(err) == errdefs.PayloadTooLarge)
 		m.reportFailure(ctx, d, err)
 		m.recordFailure(ctx, d, err)
 		return err
+	}
+	if lackedHooks {
+		d.lacksHooks.Store(false)
 	}
 	d.endCheckpoint(has, isSync, leftOut)
 	m.keeper.settleDoubt(d, refuseLeftOut(d))

@@ -21,6 +21,8 @@ type dict struct {
 	isMissing           atomic.Bool // the worker has said that it doesn't have the dict
 	hasUncountedRestore atomic.Bool // the restore hook may have written what neither the last checkpoint nor made has
 	hasHadHook          atomic.Bool // the open or the restore hook won't be repeated: it has succeeded, or an earlier host has run it
+	lacksHooks          atomic.Bool // a hook that may write to it was cut short or skipped since the last checkpoint
+	runsLastHook        atomic.Bool // such a hook runs now
 	isEnding            atomic.Bool // its worker is about to be stopped, and runs no further hook
 	isSealed            atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
 

@@ -43,6 +43,30 @@ func (k *Keeper) Seal(ctx context.Context, s *session.Entry, saved []byte) error
 	return m.seal(ctx, d, staysInWorker)
 }
 
+// BeginLastHook is called before a hook by which a session leaves its worker, and which may write to its memory.
+// If the worker dies meanwhile, or end is told that the hook was cut short, the session gets a loss of unknown size.
+func (k *Keeper) BeginLastHook(s *session.Entry) (end func(isCut bool)) {
+	d := k.dictOf(s.ID())
+	if d == nil || d.entry.Load() != s {
+		return func(bool) {}
+	}
+	d.runsLastHook.Store(true)
+	return func(isCut bool) {
+		if isCut {
+			k.NoteMissedHook(s)
+		}
+		d.runsLastHook.Store(false)
+	}
+}
+
+// NoteMissedHook gives a session a loss of unknown size, because such a hook was cut short or skipped.
+func (k *Keeper) NoteMissedHook(s *session.Entry) {
+	if d := k.dictOf(s.ID()); d != nil && d.entry.Load() == s {
+		d.lacksHooks.Store(true)
+		d.noteChange(0, time.Now())
+	}
+}
+
 // SealAll seals the memory of all sessions, for a host that stops. It blocks until that's done or ctx ends.
 // With endsWorkers, no later host takes the workers over.
 func (k *Keeper) SealAll(ctx context.Context, endsWorkers bool) {
@@ -241,7 +265,7 @@ func (m *memory) recordLoss(ctx context.Context, d *dict) error {
 	lost, isExact := d.unsaved()
 	next := leavesWorker.of(row.Record)
 	next.Lost += lost.calls
-	next.LostUnknown = row.LostUnknown || !isExact
+	next.LostUnknown = row.LostUnknown || !isExact || d.lacksHooks.Load() || d.runsLastHook.Load()
 	next.Asleep = true
 	if err := m.write(ctx, row, next); err != nil {
 		return err

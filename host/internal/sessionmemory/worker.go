@@ -46,6 +46,7 @@ type dictRequest struct {
 	Saved    []byte           `msgpack:"saved"`
 	Number   uint64           `msgpack:"number,omitempty"`
 	IsLast   bool             `msgpack:"is_last,omitempty"`
+	HasLoss  bool             `msgpack:"has_loss,omitempty"`
 	IsUnused bool             `msgpack:"is_unused,omitempty"`
 }
 
@@ -71,7 +72,7 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 		saved = d.entry.Load().Saved()
 	}
 	r := dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved, Number: d.saves}
-	r.IsLast, r.IsUnused = d.isEnding.Load(), d.isUnused()
+	r.IsLast, r.IsUnused, r.HasLoss = d.isEnding.Load(), d.isUnused(), d.lacksHooks.Load()
 	_, err := ask(ctx, w, saveTool, r)
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
 		d.isMissing.Store(true)

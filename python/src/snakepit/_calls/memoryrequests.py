@@ -37,6 +37,7 @@ class _Arguments(msgspec.Struct):
     number: int = 0
     is_last: bool = False
     is_unused: bool = False
+    has_loss: bool = False
 
 
 class MemoryRequests:
@@ -74,7 +75,7 @@ class MemoryRequests:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
             raise errors.make("session_not_found", text)
         stay.last_save = arguments.number, time.monotonic()
-        if arguments.is_last and self._awaits_end(arguments.session):
+        if arguments.has_loss or (arguments.is_last and self._awaits_end(arguments.session)):
             stay.note_unknown_loss()
         if not arguments.is_unused:
             stay.restored_with = None
