@@ -62,7 +62,13 @@ func (h *Host) handOverHome(ctx context.Context, m *pool.Member) {
 	n := min(max(m.Pool().Slots(m), 1), handOverLimit)
 	l := &leavingHome{host: h, member: m, saving: make(places, n), awaiting: make(places, n), restoring: make(places, n)}
 	defer l.all.Wait()
-	for _, s := range h.sessions.AtHome(m) {
+	sessions := h.sessions.AtHome(m)
+	if hasWritingHooks(m) {
+		for _, s := range sessions {
+			h.memory.ExpectLastHooks(s)
+		}
+	}
+	for _, s := range sessions {
 		if !l.saving.enter(ctx) {
 			return
 		}
@@ -182,10 +188,14 @@ func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save sessi
 		}
 		if err != nil {
 			l.host.logStateLost(hooks.session.ID(), l.member.ID(), err)
+			l.host.memory.NoteMissedHook(hooks.session)
 		}
 	}
 	switch n := l.takeOff(hooks.session, saved); {
 	case hooks.slot == nil:
+		if n.Due() { // The memory may go on elsewhere before that hook has written to it.
+			l.host.memory.NoteMissedHook(hooks.session)
+		}
 		l.tellLater(ctx, n)
 	case n.Due():
 		hook, err := n.Hook()
@@ -196,6 +206,7 @@ func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save sessi
 			_, err = hooks.run(ctx, hook, session.CloseHookWait)
 		}
 		l.host.logNotTold(n, err)
+		l.host.noteFailedHook(hooks.session, err)
 	}
 	return true
 }

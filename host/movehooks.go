@@ -90,6 +90,7 @@ func (m *move) endResources(ctx context.Context, hooks *slotHooks, home *pool.Me
 	if hooks.slot != nil {
 		_, err := hooks.run(ctx, stopHookOf(m.from), m.host.cfg.SaveTimeout)
 		m.host.logNotTold(&session.CloseNotice{Session: m.from.ID, Home: home}, err)
+		m.host.noteFailedHook(m.session, err)
 	} else if !m.session.Busy() { // The save hook was cancelled, and has taken the slot with it.
 		ctx, cancel := context.WithTimeout(ctx, m.host.cfg.SaveTimeout)
 		defer cancel()
@@ -104,6 +105,7 @@ func (m *move) savedOf(result []byte, err error) (saved []byte) {
 	}
 	if err != nil {
 		m.host.logStateLost(m.from.ID, m.from.Home, err)
+		m.host.memory.NoteMissedHook(m.session)
 	}
 	return saved
 }

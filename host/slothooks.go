@@ -28,16 +28,7 @@ type slotHooks struct {
 // process should have ended, since a process that hangs in the kernel outlives its kill. No other
 // hook can be run after a hook that was cancelled.
 func (r *slotHooks) run(ctx context.Context, hook session.Hook, most time.Duration) ([]byte, error) {
-	home, end := r.slot.Member(), r.host.memory.BeginLastHook(r.session)
-	result, err := r.runInSlot(ctx, hook, most)
-	reason := errdefs.ReasonOf(err)
-	isLate := reason == errdefs.Deadline && hook.Name != driver.HookSave // A failed save has its own report.
-	isLost := err != nil && (reason == errdefs.WorkerCrashed || !home.Pool().Alive(home))
-	end(isLate || isLost)
-	return result, err
-}
-
-func (r *slotHooks) runInSlot(ctx context.Context, hook session.Hook, most time.Duration) ([]byte, error) {
+	r.host.memory.BeginLastHook(r.session)
 	slot := r.slot
 	if err := r.host.gate.enter(r.admission); err != nil {
 		return nil, err
@@ -78,6 +69,22 @@ func (h *Host) decodeSaved(result []byte) (saved []byte, err error) {
 		return nil, errdefs.New(errdefs.PayloadTooLarge, "%d bytes were saved; at most %d", len(saved), most)
 	}
 	return saved, nil
+}
+
+// hasWritingHooks reports whether the hooks by which a session leaves a worker may write to its memory.
+func hasWritingHooks(m *pool.Member) bool { return hasOwnLeavingHook(m) || isCapable(m, capableWrites) }
+
+// hasOwnLeavingHook reports whether a worker's adapter has on_session_save or on_session_close.
+func hasOwnLeavingHook(m *pool.Member) bool {
+	tools := m.Pool().Tools()
+	return m.HasHook(driver.HookSave) || (tools != nil && tools.HasOwnCloseHook())
+}
+
+// noteFailedHook gives a session's memory a loss, unless err is nil.
+func (h *Host) noteFailedHook(s *session.Entry, err error) {
+	if err != nil {
+		h.memory.NoteMissedHook(s)
+	}
 }
 
 // logStateLost logs that a session goes on without what its home holds of it.

@@ -67,6 +67,7 @@ func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member,
 	record := s.State().Record
 	_, err := h.runHook(ctx, hookRun{Hook: stopHookOf(record), pool: p, home: home, session: s, isLast: h.isOutdated(p.Name())})
 	h.logNotTold(&session.CloseNotice{Session: record.ID, Home: home}, err)
+	h.noteFailedHook(s, err)
 }
 
 func stopHookOf(record driver.Session) session.Hook {

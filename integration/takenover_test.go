@@ -486,21 +486,44 @@ func TestHTTPCallThatACrashHasCutEndsBeforeItsSessionsNextCall(t *testing.T) {
 	door.want(t, token, "POST /v1/tools/count", "Snakepit-Session: ann", "200 application/json 2")
 }
 
-func TestSessionIsToldThatItsWorkerWasKilledForItsLastHook(t *testing.T) {
+func TestMemoryHasALossUnlessACheckpointHasItsLastHooks(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
-	adapter := p.adapter(t, "carrying.py")
-	rewrite(t, adapter, `        step("close", session)`, "        time.sleep(60 if moved else 0)")
-	c := dial(t, p.serve(t, adapter, append(knobs("slots=2", "session_durability=sync"), "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))...))
-	if err := c.Call(t.Context(), "count", map[string]any{"uses_memory": true}, nil, snakepit.Session("ann")); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Reload(t.Context(), "", nil); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{"kept, with a loss", "kept"} {
-		if got, err := snakepit.Call[string](t.Context(), c, "memory", nil, snakepit.Session("ann")); err != nil || got != want {
-			t.Errorf("the memory is %s, %v, want %s", got, err, want)
-		}
+	const save, closing = `        step("save", session)`, `        step("close", session)`
+	const slowStop = "        try:\n            time.sleep(60)\n        finally:\n            time.sleep(1)"
+	for name, c := range map[string]struct{ hook, code, slots, want string }{
+		"quick hooks":              {save, save, "1", "kept"},
+		"a save that raises":       {save, "        raise ValueError", "1", "kept, with a loss"},
+		"a save that is late":      {save, slowStop, "1", "kept, with a loss"},
+		"a close that raises":      {closing, "        assert not moved", "1", "kept, with a loss"},
+		"a close that is killed":   {closing, "        time.sleep(60 if moved else 0)", "2", "kept, with a loss"},
+		"a death in another close": {closing, "        __import__('os')._exit(1)", "1", "kept, with a loss"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			adapter := p.adapter(t, "carrying.py")
+			rewrite(t, adapter, c.hook, c.code)
+			set := knobs("slots="+c.slots, "session_durability=sync")
+			if c.code == slowStop {
+				set = append(set, knobs("save_timeout=500ms", "cancel_grace=20s")...)
+			}
+			caller := dial(t, p.serve(t, adapter, append(set, "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))...))
+			sessions := []string{"ann", "bob"}
+			for _, id := range sessions {
+				if err := caller.Call(t.Context(), "count", map[string]any{"uses_memory": true}, nil, snakepit.Session(id)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := caller.Reload(t.Context(), "", nil); err != nil {
+				t.Fatal(err)
+			}
+			for _, want := range []string{c.want, "kept"} {
+				for _, id := range sessions {
+					if got, err := snakepit.Call[string](t.Context(), caller, "memory", nil, snakepit.Session(id)); err != nil || got != want {
+						t.Errorf("the memory of %s is %s, %v, want %s", id, got, err, want)
+					}
+				}
+			}
+		})
 	}
 }

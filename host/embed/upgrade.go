@@ -165,5 +165,5 @@ func (h *Host) announcePause(ctx context.Context) error {
 	if h.http.handsOn { // An HTTP call that begins meanwhile gets upgrade_wait too.
 		wait *= 2
 	}
-	return h.node.Pause(ctx, wait+successorGrace)
+	return h.node.Pause(ctx, wait+h.longestCancelGrace()+successorGrace)
 }

@@ -85,7 +85,7 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	d.countRestore()
 	has := d.beginCheckpoint(isSync)
 	d.saves++
-	lackedHooks := d.lacksHooks.Load()
+	lackedHooks, hadHook := d.lacksHooks.Load(), d.hasUnsavedHook.Load()
 	leftOut, err := m.receiveAndRecord(ctx, d, w, upload{has: has, fate: f, isSync: isSync, taken: taken})
 	if err != nil {
 		d.failCheckpoint(errdefs.ReasonOf(err) == errdefs.PayloadTooLarge)
@@ -95,6 +95,9 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	}
 	if lackedHooks {
 		d.lacksHooks.Store(false)
+	}
+	if hadHook {
+		d.hasUnsavedHook.Store(false)
 	}
 	d.endCheckpoint(has, isSync, leftOut)
 	m.keeper.settleDoubt(d, refuseLeftOut(d))

@@ -22,7 +22,8 @@ type dict struct {
 	hasUncountedRestore atomic.Bool // the restore hook may have written what neither the last checkpoint nor made has
 	hasHadHook          atomic.Bool // the open or the restore hook won't be repeated: it has succeeded, or an earlier host has run it
 	lacksHooks          atomic.Bool // a hook that may write to it was cut short or skipped since the last checkpoint
-	runsLastHook        atomic.Bool // such a hook runs now
+	hasUnsavedHook      atomic.Bool // such a hook has begun since the last checkpoint
+	expectsHooks        atomic.Bool // its worker hands its sessions over, and has yet to run such hooks for it
 	isEnding            atomic.Bool // its worker is about to be stopped, and runs no further hook
 	isSealed            atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
 

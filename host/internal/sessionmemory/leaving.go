@@ -43,23 +43,23 @@ func (k *Keeper) Seal(ctx context.Context, s *session.Entry, saved []byte) error
 	return m.seal(ctx, d, staysInWorker)
 }
 
-// BeginLastHook is called before a hook by which a session leaves its worker, and which may write to its memory.
-// If the worker dies meanwhile, or end is told that the hook was cut short, the session gets a loss of unknown size.
-func (k *Keeper) BeginLastHook(s *session.Entry) (end func(isCut bool)) {
-	d := k.dictOf(s.ID())
-	if d == nil || d.entry.Load() != s {
-		return func(bool) {}
-	}
-	d.runsLastHook.Store(true)
-	return func(isCut bool) {
-		if isCut {
-			k.NoteMissedHook(s)
-		}
-		d.runsLastHook.Store(false)
+// ExpectLastHooks says that a session is about to leave its worker by hooks which may write to its memory. From
+// then until a checkpoint has their work, the worker's death gives the session a loss of unknown size.
+func (k *Keeper) ExpectLastHooks(s *session.Entry) {
+	if d := k.dictOf(s.ID()); d != nil && d.entry.Load() == s {
+		d.expectsHooks.Store(true)
 	}
 }
 
-// NoteMissedHook gives a session a loss of unknown size, because such a hook was cut short or skipped.
+// BeginLastHook is called before each such hook, in the session's turn.
+func (k *Keeper) BeginLastHook(s *session.Entry) {
+	if d := k.dictOf(s.ID()); d != nil && d.entry.Load() == s {
+		d.hasUnsavedHook.Store(true)
+		d.expectsHooks.Store(false)
+	}
+}
+
+// NoteMissedHook gives a session a loss of unknown size, because such a hook has failed or was skipped.
 func (k *Keeper) NoteMissedHook(s *session.Entry) {
 	if d := k.dictOf(s.ID()); d != nil && d.entry.Load() == s {
 		d.lacksHooks.Store(true)
@@ -265,7 +265,7 @@ func (m *memory) recordLoss(ctx context.Context, d *dict) error {
 	lost, isExact := d.unsaved()
 	next := leavesWorker.of(row.Record)
 	next.Lost += lost.calls
-	next.LostUnknown = row.LostUnknown || !isExact || d.lacksHooks.Load() || d.runsLastHook.Load()
+	next.LostUnknown = row.LostUnknown || !isExact || d.lacksHooks.Load() || d.hasUnsavedHook.Load() || d.expectsHooks.Load()
 	next.Asleep = true
 	if err := m.write(ctx, row, next); err != nil {
 		return err
