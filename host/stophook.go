@@ -67,7 +67,9 @@ func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member,
 	record := s.State().Record
 	_, err := h.runHook(ctx, hookRun{Hook: stopHookOf(record), pool: p, home: home, session: s, isLast: h.isOutdated(p.Name())})
 	h.logNotTold(&session.CloseNotice{Session: record.ID, Home: home}, err)
-	h.noteFailedHook(s, err)
+	if isOfTool(err) { // Otherwise the worker knows whether the session has a resource that hasn't ended.
+		h.memory.NoteMissedHook(s)
+	}
 }
 
 func stopHookOf(record driver.Session) session.Hook {
