@@ -21,8 +21,9 @@ func (h *Host) TakeDeparted(data []byte) {
 	if len(data) == 0 {
 		return
 	}
-	var err error
-	if h.departed, err = h.sessions.ImportDeparted(data); err != nil {
+	departed, err := h.sessions.ImportDeparted(data)
+	h.departed = departed
+	if err != nil {
 		h.log.Error("the sessions of replaced workers go on without what they have saved under the last process", "error", err)
 	}
 }

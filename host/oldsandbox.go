@@ -64,13 +64,8 @@ func (a *attempt) checkSandbox(ctx context.Context, m driver.Message, ended erro
 
 // awaitCutStream waits until such a stream's tool has stopped, for at most cutGrace, and not beyond the call's deadline.
 func (a *attempt) awaitCutStream() {
-	if !a.wasCut.Load() {
-		return
-	}
-	select {
-	case <-a.run.Done():
-	case <-a.call.host.stopping:
-	case <-time.After(min(cutGrace, time.Until(a.call.ctx.deadline))):
+	if a.wasCut.Load() {
+		a.awaitStop(min(cutGrace, time.Until(a.call.ctx.deadline)))
 	}
 }
 

@@ -41,13 +41,8 @@ func (a *attempt) beginResumed(ctx context.Context, reopen func(context.Context)
 
 // awaitSpared lets a cancelled call of an earlier host end by itself, so that a crash costs no worker.
 func (a *attempt) awaitSpared() {
-	if a.sparedUntil.IsZero() {
-		return
-	}
-	select {
-	case <-a.run.Done():
-	case <-a.call.host.stopping:
-	case <-time.After(time.Until(a.sparedUntil)):
+	if !a.sparedUntil.IsZero() {
+		a.awaitStop(time.Until(a.sparedUntil))
 	}
 }
 

@@ -69,6 +69,15 @@ func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdef
 	}
 }
 
+// awaitStop gives a cancelled run some time to end, unless the host stops.
+func (a *attempt) awaitStop(most time.Duration) {
+	select {
+	case <-a.run.Done():
+	case <-a.call.host.stopping:
+	case <-time.After(most):
+	}
+}
+
 // callsCut is nil for a run that no worker of this node has, and for the hooks for which an upgrade cuts calls.
 func (a *attempt) callsCut() <-chan struct{} {
 	if a.grant == nil || (a.isHook && a.call.host.isOutdated(a.grant.Pool().Name())) {

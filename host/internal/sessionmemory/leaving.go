@@ -28,8 +28,8 @@ const (
 // caller has the session's turn alone. If the session stays after all, its next call goes on with the dict.
 // saved is what the save hook has just given, for that checkpoint; nil: nothing.
 func (k *Keeper) Seal(ctx context.Context, s *session.Entry, saved []byte) error {
-	d := k.dictOf(s.ID())
-	if d == nil || d.entry.Load() != s {
+	d := k.dictOfEntry(s)
+	if d == nil {
 		return nil
 	}
 	m, err := k.lockAfterInherited(ctx, d)
@@ -43,17 +43,26 @@ func (k *Keeper) Seal(ctx context.Context, s *session.Entry, saved []byte) error
 	return m.seal(ctx, d, staysInWorker)
 }
 
+// dictOfEntry is dictOf, but gives nil for the dict of another entry with that id.
+func (k *Keeper) dictOfEntry(s *session.Entry) *dict {
+	d := k.dictOf(s.ID())
+	if d == nil || d.entry.Load() != s {
+		return nil
+	}
+	return d
+}
+
 // ExpectLastHooks says that a session is about to leave its worker by hooks which may write to its memory. From
 // then until a checkpoint has their work, the worker's death gives the session a loss of unknown size.
 func (k *Keeper) ExpectLastHooks(s *session.Entry) {
-	if d := k.dictOf(s.ID()); d != nil && d.entry.Load() == s {
+	if d := k.dictOfEntry(s); d != nil {
 		d.expectsHooks.Store(true)
 	}
 }
 
 // BeginLastHook is called before each such hook, in the session's turn.
 func (k *Keeper) BeginLastHook(s *session.Entry) {
-	if d := k.dictOf(s.ID()); d != nil && d.entry.Load() == s {
+	if d := k.dictOfEntry(s); d != nil {
 		d.hasUnsavedHook.Store(true)
 		d.expectsHooks.Store(false)
 	}
@@ -61,7 +70,7 @@ func (k *Keeper) BeginLastHook(s *session.Entry) {
 
 // NoteMissedHook gives a session a loss of unknown size, because such a hook has failed or was skipped.
 func (k *Keeper) NoteMissedHook(s *session.Entry) {
-	if d := k.dictOf(s.ID()); d != nil && d.entry.Load() == s {
+	if d := k.dictOfEntry(s); d != nil {
 		d.lacksHooks.Store(true)
 		d.noteChange(0, time.Now())
 	}
