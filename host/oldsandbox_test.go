@@ -41,6 +41,55 @@ func TestCallRightAfterAReplacementWaitsForANewSandbox(t *testing.T) {
 	}
 }
 
+// The starts take any part of queue_timeout, so for some the time runs out while a call waits for the one before it.
+func TestWaitForAStartDoesNotCountWhileConcurrentCallsQueueAtTheirHome(t *testing.T) {
+	t.Parallel()
+	for _, isPerSession := range []bool{false, true} {
+		for start := 4700 * time.Millisecond; start < 5*time.Second; start += 70 * time.Millisecond {
+			d := newLink(t, true)
+			change := func(c *host.Config, l *hosttest.Launcher) {
+				d.sharedPool(start)(c, l)
+				new(remembering).adapter(c, l)
+				c.Pools[0].Settings.PerSession, c.Pools[0].Size = isPerSession, 1
+			}
+			inBubbleNow(t, change, func(r *rig) {
+				r.ready()
+				call := host.Request{Tool: "short", Session: "ann", Affinity: driver.AffinityHome, Concurrent: true}
+				if isPerSession {
+					r.must(host.Request{Tool: "short"}) // It takes the worker that waits.
+				} else {
+					r.must(call)
+					d.switchOn()
+				}
+				for _, ended := range []<-chan error{r.start(r.Context(), call), r.start(r.Context(), call), r.start(r.Context(), call)} {
+					if err := <-ended; err != nil {
+						r.Errorf("a worker per session: %t, starts of %s: %v", isPerSession, start, err)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestCallThatWaitsForABusyHomeTimesOutDespiteReplacements(t *testing.T) {
+	d := newLink(t, true)
+	inBubble(t, d.pool(time.Second), func(r *rig) {
+		call := host.Request{Tool: "busy", Session: "ann", Concurrent: true}
+		running := r.start(r.Context(), call)
+		time.Sleep(2 * time.Second)
+		began, waiting := time.Now(), r.start(r.Context(), call)
+		for range 2 {
+			time.Sleep(2 * time.Second)
+			d.switchOn()
+		}
+		r.wantReason(<-waiting, errdefs.QueueTimeout)
+		if waited := time.Since(began); waited != 5*time.Second {
+			r.Errorf("the call has waited for %s", waited)
+		}
+		<-running
+	})
+}
+
 func TestCallsOfASessionKeepTheirOrderAndStateWhileItLeavesAnOldSandbox(t *testing.T) {
 	t.Parallel()
 	for affinity, idle := range map[driver.Affinity]time.Duration{driver.AffinityHome: 0, driver.AffinityHint: 0, driver.AffinityStrictQueue: 12 * time.Second} {

@@ -112,6 +112,9 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 			if w.home == nil && t.RenewForSandboxes() {
 				continue
 			}
+			if w.home != nil && t.renewForHome(w.home) {
+				continue
+			}
 			if left, given := p.abandon(w); !left {
 				return given, w.err
 			}

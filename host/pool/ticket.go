@@ -141,8 +141,23 @@ func (t *Ticket) renew() { t.timer.Reset(t.Timeout()) }
 
 // RenewForSandboxes is called when the time has run out, and reports whether the call may go on waiting. While the pool
 // starts workers in place of old sandboxes, the time runs only from when the first is ready.
-func (t *Ticket) RenewForSandboxes() bool {
-	left := t.Timeout() - t.pool.sinceRenewal()
+func (t *Ticket) RenewForSandboxes() bool { return t.countOnly(t.pool.sinceRenewal()) }
+
+// renewForHome is RenewForSandboxes for a call that waits for its session's home. Where a call may have waited for that
+// worker's start, the time runs only from when it got ready.
+func (t *Ticket) renewForHome(home *Member) bool {
+	if settings := t.pool.Config().Settings; !settings.PerSession && settings.Sandbox == "" {
+		return false
+	}
+	t.pool.mu.Lock()
+	readySince := home.age.since
+	t.pool.mu.Unlock()
+	return t.countOnly(time.Since(readySince))
+}
+
+// countOnly sets the time that has run out as if the call had waited no longer, and reports whether some is left.
+func (t *Ticket) countOnly(waited time.Duration) bool {
+	left := t.Timeout() - waited
 	if left > 0 {
 		t.timer.Reset(left)
 	}
