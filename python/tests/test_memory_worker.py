@@ -8,7 +8,8 @@ import struct
 import sys
 import tempfile
 import threading
-from contextlib import suppress
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import grpc
@@ -111,9 +112,9 @@ class Upload:
 class Host:
     """Keeps the memory of one session."""
 
-    def __init__(self, worker, lane, folder):
-        self.worker, self.lane = worker, lane
-        self.path = f"{folder}/store"
+    def __init__(self, worker, lane, folder, session="ann"):
+        self.worker, self.lane, self.session = worker, lane, session
+        self.path = f"{folder}/{session}"
         self.listener = socket.socket(socket.AF_UNIX)
         self.listener.bind(self.path)
         self.listener.listen()
@@ -130,7 +131,7 @@ class Host:
         return connection
 
     def start(self, tool, /, **arguments):
-        return self.lane.open(tool, arguments, session="ann", epoch=self.epoch)
+        return self.lane.open(tool, arguments, session=self.session, epoch=self.epoch)
 
     def end(self, number):
         while number not in self.ends:
@@ -187,7 +188,7 @@ class Host:
             connection.sendall(b"C" + self.chunks[key])
 
     def request(self, name, **more):
-        arguments = {"session": "ann", "stay": self.stay} | more
+        arguments = {"session": self.session, "stay": self.stay} | more
         return self.lane.open(f"snakepit.memory.{name}", arguments, stream=True)
 
     def begin_save(self):
@@ -329,6 +330,23 @@ def test_calls_after_taken_do_not_change_the_checkpoint(host, value):
     assert not host.children()
     host.drop()
     assert host.run("result = int(m['a'][0]), 'later' in m") == (0, False)
+
+
+def test_only_four_checkpoints_have_a_large_copy_at_once(own_host):
+    with ExitStack() as stack, ThreadPoolExecutor(1) as thread:
+        folder = Path(own_host.path).parent
+        hosts = [Host(own_host.worker, own_host.lane, folder, f"s{i}") for i in range(5)]
+        for one in hosts:
+            stack.enter_context(one.listener)
+            one.run("m['a'] = np.ones(8 << 20, np.uint8)")
+        own_host.run("m['a'] = np.ones(1 << 20, np.uint8)")
+        uploads = [one.begin_save() for one in hosts[:4]]
+        assert own_host.save().is_taken
+        fifth = thread.submit(hosts[4].begin_save)
+        assert not wait([fifth], 0.3).done
+        assert uploads.pop().finish() == ""
+        for upload in [fifth.result(), *uploads]:
+            assert (upload.is_taken, upload.finish()) == (True, "")
 
 
 def test_large_shared_mapping_is_written_without_taken(host):

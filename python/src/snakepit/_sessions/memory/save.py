@@ -32,8 +32,12 @@ if TYPE_CHECKING:
 _BUDGET: Final = 0.012
 # Each child may come to need a copy of all that calls write while it runs.
 _MAX_CHILDREN: Final = 4
+# A worker's own copies count for max_memory, so few may exist of more than so many bytes.
+_SMALL_COPY: Final = 1 << 20
+_MAX_COPIES: Final = 4
 
 _children: Final = threading.BoundedSemaphore(_MAX_CHILDREN)
+_copies: Final = threading.BoundedSemaphore(_MAX_COPIES)
 
 
 def save(stay: Stay, store: Connection) -> None:
@@ -70,11 +74,18 @@ def _save_with_files(stay: Stay, files: Files, store: Connection) -> None:
 def _save_beside_calls(stay: Stay, store: Connection) -> None:
     can_fork = stay.can_fork and clone.is_supported()
     taken = _take(stay, store.check, has_child=can_fork and stay.can_pickle_in_child)
-    if taken is not None and taken.freeze():
+    if taken is not None and taken.changeable_size() <= snapshot.MAX_COPY:
+        _write_copy(stay, taken, store)
+    elif not (can_fork and _write_in_child(stay, taken, store)):
+        _write(stay, taken or snapshot.take(stay, store.check), store)
+
+
+def _write_copy(stay: Stay, taken: Snapshot, store: Connection) -> None:
+    is_small = taken.changeable_size() <= _SMALL_COPY
+    with contextlib.nullcontext() if is_small else _place(_copies, store.check):
+        taken.freeze()
         store.tell_taken()
-    elif can_fork and _write_in_child(stay, taken, store):
-        return
-    _write(stay, taken or snapshot.take(stay, store.check), store)
+        _write(stay, taken, store)
 
 
 def _write(stay: Stay, taken: Snapshot, store: Connection) -> None:
@@ -96,7 +107,7 @@ def _take(stay: Stay, check: Callable[[], None], *, has_child: bool) -> Snapshot
 
 def _write_in_child(stay: Stay, taken: Snapshot | None, store: Connection) -> bool:
     """Returns False if the fork has failed, and nothing is written."""
-    with _place_for_child(store.check):
+    with _place(_children, store.check):
         try:
             child = Child(stay, taken, store)
         except OSError:
@@ -110,13 +121,13 @@ def _write_in_child(stay: Stay, taken: Snapshot | None, store: Connection) -> bo
 
 
 @contextlib.contextmanager
-def _place_for_child(check: Callable[[], None]) -> Iterator[None]:
-    while not _children.acquire(timeout=0.05):
+def _place(places: threading.BoundedSemaphore, check: Callable[[], None]) -> Iterator[None]:
+    while not places.acquire(timeout=0.05):
         check()
     try:
         yield
     finally:
-        _children.release()
+        places.release()
 
 
 def _conclude(stay: Stay, report: Report, *, has_pickled: bool) -> None:

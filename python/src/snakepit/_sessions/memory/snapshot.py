@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from snakepit._sessions.memory.stay import Stay
 
 # Copying so many bytes takes about as long as a fork.
-_MAX_COPY: Final = 8 << 20
+MAX_COPY: Final = 8 << 20
 
 
 class OverBudget(BaseException):
@@ -55,6 +55,10 @@ class Snapshot:
             lost = MemoryLoss(keys=tuple(files.left_out[:MAX_KEYS]))
             self.layout.loss = combined(self.layout.loss, lost)
 
+    def changeable_size(self) -> int:
+        """Counts the bytes of the parts that calls can change."""
+        return sum(len(part) for part in self.parts if isinstance(part, memoryview))
+
     def freeze(self, can_change: Callable[[memoryview], bool] = lambda _: True) -> bool:
         """Copies the parts that calls can change; False if those are too large for that."""
         views = {
@@ -62,7 +66,7 @@ class Snapshot:
             for i, part in enumerate(self.parts)
             if isinstance(part, memoryview) and can_change(part)
         }
-        if sum(map(len, views.values())) > _MAX_COPY:
+        if sum(map(len, views.values())) > MAX_COPY:
             return False
         for i, view in views.items():
             self.parts[i] = bytes(view)
