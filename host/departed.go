@@ -94,11 +94,7 @@ func (h *Host) reportUnsaved(m *pool.Member) {
 	}
 	h.log.Error("sessions go on under the next process without what their worker holds of them", "sessions", len(left), "worker", m.ID(),
 		"hint", "raise upgrade_wait if the worker's calls or hooks need longer; a strict session needs on_session_restore")
-	if hasOwnLeavingHook(m) { // The worker itself knows of resources that haven't ended.
-		for _, s := range left {
-			h.memory.NoteMissedHook(s)
-		}
-	}
+	h.noteSkippedHooks(m)
 }
 
 // restoreDeparted gives the last host's departed sessions their homes, so that a crash of this host doesn't lose

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -61,7 +62,12 @@ func (p places) leave() { <-p }
 func (h *Host) handOverHome(ctx context.Context, m *pool.Member) {
 	n := min(max(m.Pool().Slots(m), 1), handOverLimit)
 	l := &leavingHome{host: h, member: m, saving: make(places, n), awaiting: make(places, n), restoring: make(places, n)}
-	defer l.all.Wait()
+	defer func() {
+		l.all.Wait()
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			h.noteSkippedHooks(m)
+		}
+	}()
 	sessions := h.sessions.AtHome(m)
 	if hasWritingHooks(m) {
 		for _, s := range sessions {
@@ -193,9 +199,6 @@ func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save sessi
 	}
 	switch n := l.takeOff(hooks.session, saved); {
 	case hooks.slot == nil:
-		if n.Due() { // The memory may go on elsewhere before that hook has written to it.
-			l.host.memory.NoteMissedHook(hooks.session)
-		}
 		l.tellLater(ctx, n)
 	case n.Due():
 		hook, err := n.Hook()

@@ -51,6 +51,9 @@ func (m *move) runHooksWithMemory(ctx context.Context, s session.State) ([]byte,
 		if outcome.EndedBy(ctx, err) {
 			return nil, errdefs.Wrap(errdefs.ReasonOf(err), err, "the move has ended while the session's save hook ran")
 		}
+		if reason := errdefs.ReasonOf(err); reason == errdefs.Fenced || reason == errdefs.Draining {
+			return nil, errdefs.Wrap(reason, err, "the session stays, since its save hook couldn't run")
+		}
 		saved = m.savedOf(result, err)
 	}
 	if hasResources {

@@ -87,6 +87,15 @@ func (h *Host) noteFailedHook(s *session.Entry, err error) {
 	}
 }
 
+// noteSkippedHooks gives a loss to the memories of the sessions that a worker has failed to hand over.
+func (h *Host) noteSkippedHooks(m *pool.Member) {
+	if hasOwnLeavingHook(m) { // The worker itself knows of resources that haven't ended.
+		for _, s := range h.sessions.AtHome(m) {
+			h.memory.NoteMissedHook(s)
+		}
+	}
+}
+
 // logStateLost logs that a session goes on without what its home holds of it.
 func (h *Host) logStateLost(id driver.SessionID, home driver.WorkerID, why error) {
 	h.log.Error("a session moves without what its worker holds of it", "session", id, "worker", home, "error", why)

@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // The stop hook ends a session's resources while the host can still store what they write. It isn't
@@ -65,11 +66,22 @@ func takeUnlessBusy(ctx context.Context, s *session.Entry) bool {
 // runStopHook ends the resources of a session whose turn the caller has alone, and logs a failure.
 func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member, s *session.Entry) {
 	record := s.State().Record
-	_, err := h.runHook(ctx, hookRun{Hook: stopHookOf(record), pool: p, home: home, session: s, isLast: h.isOutdated(p.Name())})
-	h.logNotTold(&session.CloseNotice{Session: record.ID, Home: home}, err)
-	if isOfTool(err) { // Otherwise the worker knows whether the session has a resource that hasn't ended.
+	run := hookRun{Hook: stopHookOf(record), pool: p, home: home, session: s, isLast: h.isOutdated(p.Name())}
+	a, err := h.beginHook(ctx, run)
+	switch {
+	case err == nil:
+		h.memory.BeginLastHook(s)
+		_, err = h.awaitHook(ctx, a, run)
+		h.noteFailedHook(s, err)
+	case errdefs.ReasonOf(err) == errdefs.WorkerCrashed || hasDied(home): // A live one knows which resources haven't ended.
 		h.memory.NoteMissedHook(s)
 	}
+	h.logNotTold(&session.CloseNotice{Session: record.ID, Home: home}, err)
+}
+
+func hasDied(m *pool.Member) bool {
+	worker := m.Worker()
+	return worker == nil || pool.IsDone(worker.Done())
 }
 
 func stopHookOf(record driver.Session) session.Hook {

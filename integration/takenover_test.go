@@ -527,3 +527,54 @@ func TestMemoryHasALossUnlessACheckpointHasItsLastHooks(t *testing.T) {
 		})
 	}
 }
+
+func TestMemoryHasALossUnlessAStopHasEndedItsResources(t *testing.T) {
+	t.Parallel()
+	for code, want := range map[string]string{
+		"pass":             "last used",
+		"raise ValueError": "used loss",
+		"raise errors.InvalidArgumentsError('x')": "used loss",
+		"os._exit(1)": "used loss",
+	} {
+		t.Run(code[:4], func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			adapter := p.adapter(t, "endwrites.py")
+			rewrite(t, adapter, "    end()\n", "    "+code+"\n")
+			args := append(knobs("session_durability=sync"), "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))
+			first, sessions := p.serve(t, adapter, args...), []string{"ann", "bob"}
+			for _, id := range sessions {
+				if err := dial(t, first).Call(t.Context(), "use", nil, nil, snakepit.Session(id)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			first.stop(t, syscall.SIGTERM)
+			caller := dial(t, p.serve(t, adapter, args...))
+			for _, id := range sessions {
+				if got, err := snakepit.Call[string](t.Context(), caller, "memory", nil, snakepit.Session(id)); err != nil || got != want {
+					t.Errorf("%s: the memory of %s has %q, %v, want %q", code, id, got, err, want)
+				}
+			}
+		})
+	}
+}
+
+func TestMemoryHasALossIfItsHooksGetNoSlotWithinTheGrace(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "carrying.py")
+	const begin = `        step("call", ctx.session)`
+	rewrite(t, adapter, begin, "        self.ballast = b'x' * (400 << 20)\n"+begin)
+	set := knobs("session_durability=sync", "slots=1", "max_memory=300MiB", "memory_grace=1s")
+	c := dial(t, p.serve(t, adapter, append(set, "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))...))
+	if err := c.Call(t.Context(), "count", map[string]any{"uses_memory": true}, nil, snakepit.Session("ann")); err != nil {
+		t.Fatal(err)
+	}
+	defer p.hold(t, "call")()
+	if err := c.Call(t.Context(), "count_slowly", nil, nil, snakepit.Session("bob")); !errdefs.MayHaveRun(err) || !strings.Contains(err.Error(), "went on for 1s") {
+		t.Fatalf("the call that outlasts the grace gives %v", err)
+	}
+	if got, err := snakepit.Call[string](t.Context(), c, "memory", nil, snakepit.Session("ann")); err != nil || got != "kept, with a loss" {
+		t.Errorf("the memory is %s, %v", got, err)
+	}
+}

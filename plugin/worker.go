@@ -386,6 +386,14 @@ func (w *worker) crashError() error {
 	return e
 }
 
+// stopError is the error of a call that a stop has cut short.
+func (w *worker) stopError() *errdefs.Error {
+	if cause := w.proc.killError(); cause != nil {
+		return errdefs.Wrap(errdefs.Draining, cause, "the worker was stopped")
+	}
+	return errdefs.New(errdefs.Draining, "the worker was stopped")
+}
+
 // explain replaces the lane's error by the process's end, which is known a moment later.
 func (w *worker) explain(ctx context.Context, err error) error {
 	var e *errdefs.Error
@@ -404,7 +412,7 @@ func (w *worker) explain(ctx context.Context, err error) error {
 	}
 	var why *errdefs.Error
 	if !errors.As(w.Err(), &why) {
-		why = errdefs.New(errdefs.Draining, "the worker was stopped")
+		why = w.stopError()
 	}
 	out := *why
 	out.MayHaveRun = e.MayHaveRun

@@ -12,12 +12,12 @@ import (
 // are handed over, its calls may end, then it's stopped. After grace it's killed with what is
 // left.
 func (p *Pool) retireWorker(hostCtx context.Context, m *Member, worker driver.Worker, grace time.Duration) error {
-	ends := time.Now().Add(grace)
+	began := time.Now()
 	if hostCtx.Err() == nil && p.beginHandOver(m) {
-		p.handOver(hostCtx, m, worker, ends)
+		p.handOver(hostCtx, m, worker, began.Add(grace))
 		p.endHandOver(m)
 	}
-	return p.drainAndStop(hostCtx, m, worker, time.Until(ends))
+	return p.drainAndStop(hostCtx, m, worker, began, grace)
 }
 
 // beginHandOver has a worker take calls of its own sessions alone, and reports whether these

@@ -75,7 +75,7 @@ func (p *Pool) supervise(hostCtx, seatCtx context.Context, s *seat, worker drive
 		p.noteLoss(hostCtx, m)
 		p.markLost(m, worker.Err())
 	case <-m.mustStop:
-		if err := p.drainAndStop(hostCtx, m, worker, drainBound); err != nil {
+		if err := p.drainAndStop(hostCtx, m, worker, time.Now(), drainBound); err != nil {
 			return err
 		}
 	case <-seatCtx.Done():
@@ -121,17 +121,17 @@ func (p *Pool) leaveRunning(m *Member, worker driver.Worker) bool {
 }
 
 // drainAndStop drains a worker, then stops it.
-func (p *Pool) drainAndStop(hostCtx context.Context, m *Member, worker driver.Worker, grace time.Duration) error {
-	p.drain(hostCtx, m, worker, grace)
+func (p *Pool) drainAndStop(hostCtx context.Context, m *Member, worker driver.Worker, since time.Time, grace time.Duration) error {
+	p.drain(hostCtx, m, worker, since, grace)
 	return p.awaitStop(hostCtx, m, worker)
 }
 
-// drain takes a worker out of service and lets its calls end. After grace it's killed with
-// the calls that are left. When hostCtx ends nothing is waited for, because the host has
-// waited for its calls by then.
-func (p *Pool) drain(hostCtx context.Context, m *Member, worker driver.Worker, grace time.Duration) {
+// drain takes a worker out of service and lets its calls end. After grace, counted from since,
+// it's killed with the calls that are left. When hostCtx ends nothing is waited for, because the
+// host has waited for its calls by then.
+func (p *Pool) drain(hostCtx context.Context, m *Member, worker driver.Worker, since time.Time, grace time.Duration) {
 	quiet := p.drainPinned(m)
-	bound := time.NewTimer(grace)
+	bound := time.NewTimer(grace - time.Since(since))
 	defer bound.Stop()
 	select {
 	case <-quiet:

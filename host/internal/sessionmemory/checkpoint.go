@@ -85,9 +85,10 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	d.countRestore()
 	has := d.beginCheckpoint(isSync)
 	d.saves++
-	lackedHooks, hadHook := d.lacksHooks.Load(), d.hasUnsavedHook.Load()
+	lackedHooks, hadHook := d.lacksHooks.Load(), d.hasUnsavedHook.Swap(false)
 	leftOut, err := m.receiveAndRecord(ctx, d, w, upload{has: has, fate: f, isSync: isSync, taken: taken})
 	if err != nil {
+		d.hasUnsavedHook.CompareAndSwap(false, hadHook)
 		d.failCheckpoint(errdefs.ReasonOf(err) == errdefs.PayloadTooLarge)
 		m.reportFailure(ctx, d, err)
 		m.recordFailure(ctx, d, err)
@@ -95,9 +96,6 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	}
 	if lackedHooks {
 		d.lacksHooks.Store(false)
-	}
-	if hadHook {
-		d.hasUnsavedHook.Store(false)
 	}
 	d.endCheckpoint(has, isSync, leftOut)
 	m.keeper.settleDoubt(d, refuseLeftOut(d))

@@ -65,6 +65,7 @@ func (k *Keeper) BeginLastHook(s *session.Entry) {
 	if d := k.dictOfEntry(s); d != nil {
 		d.hasUnsavedHook.Store(true)
 		d.expectsHooks.Store(false)
+		d.noteChange(0, time.Now()) // A checkpoint follows, even if the session stays.
 	}
 }
 
