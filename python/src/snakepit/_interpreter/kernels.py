@@ -43,8 +43,9 @@ class Change:
             return f"it has exited with status {self.exit_code}"
         if self.exit_code == -signal.SIGKILL:
             return (
-                "it was killed by SIGKILL, as happens when memory runs out, and beyond "
-                "limit_processes, sandbox_folder_size or sandbox_cpu_time"
+                "it was killed by SIGKILL, as happens when memory runs out, beyond "
+                "limit_processes, sandbox_folder_size or sandbox_cpu_time, and when a cell "
+                "calls os.exec or closes descriptors that it hasn't opened"
             )
         if self.exit_code == -signal.SIGPROF:
             return "it has used up the CPU time that sandbox_cpu_time allows a cell"
