@@ -71,6 +71,28 @@ func TestWaitForAStartDoesNotCountWhileConcurrentCallsQueueAtTheirHome(t *testin
 	}
 }
 
+func TestCallGetsNoOlderSandboxFromAnEarlierCallOfItsSession(t *testing.T) {
+	d := newLink(t, true)
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.pool(2*time.Second)(c, l)
+		c.Pools[0].Size, c.Pools[0].Spares = 1, 0
+	}
+	inBubble(t, change, func(r *rig) {
+		r.fails(host.Request{Tool: "crash", Session: "ann", Concurrent: true}, errdefs.WorkerCrashed)
+		r.ranOn(host.Request{})
+		earlier := r.start(r.Context(), host.Request{Tool: "echo", Session: "ann"})
+		time.Sleep(time.Second)
+		d.switchOn()
+		c, err := r.Open(r.Context(), host.Request{Tool: "echo", Session: "ann"})
+		if err != nil {
+			r.wantReason(err, errdefs.Conflict)
+		} else if _, err = c.Recv(r.Context()); err != nil || d.versionOf(c.Worker()) != 2 {
+			r.Errorf("the call got version %d, %v", d.versionOf(c.Worker()), err)
+		}
+		<-earlier
+	})
+}
+
 func TestCallThatWaitsForABusyHomeTimesOutDespiteReplacements(t *testing.T) {
 	d := newLink(t, true)
 	inBubble(t, d.pool(time.Second), func(r *rig) {

@@ -242,7 +242,11 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 // worker, because that was dead already, is offered to another one. An attempt along with
 // an error is a session hook that hasn't stopped yet.
 func (c *Call) place(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*attempt, error) {
+	defer turn.EndSearch()
 	for {
+		if err := turn.BeginSearch(ctx, t); err != nil {
+			return nil, err
+		}
 		g, err := c.checkout(ctx, turn, t)
 		if err != nil {
 			if turn.FollowsHome(err) {

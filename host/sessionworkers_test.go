@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -382,6 +383,64 @@ func TestSurvivorsServeTheirSessionsAndCountAlthoughNoWorkerStarts(t *testing.T)
 		if next.ranOn(host.Request{Session: "shop/a", Caller: "shop"}) != home || next.Room()["ml"] > 0 {
 			r.Error("the session has lost its worker, or the node offers room")
 		}
+	})
+}
+
+// concurrentWithoutAWorker has a session "ann" that has lost its worker, in a pool where none waits.
+func concurrentWithoutAWorker(t *testing.T, isBroken *atomic.Bool, test func(r *rig, starts *atomic.Int64)) {
+	t.Helper()
+	var starts atomic.Int64
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		c.Pools[0].Settings.PerSession, c.Pools[0].Size = true, 1
+		l.OnLaunch = func(context.Context, host.Spec, int) error { starts.Add(1); time.Sleep(7 * time.Second); return nil }
+		failStartsWhile(l, isBroken.Load)
+	}
+	inBubble(t, change, func(r *rig) {
+		r.fails(host.Request{Tool: "crash", Session: "ann", Concurrent: true}, errdefs.WorkerCrashed)
+		time.Sleep(time.Minute)
+		starts.Store(0)
+		test(r, &starts)
+	})
+}
+
+func TestCallsOfAConcurrentSessionWaitForOneStart(t *testing.T) {
+	concurrentWithoutAWorker(t, new(atomic.Bool), func(r *rig, starts *atomic.Int64) {
+		r.ranOn(host.Request{})
+		began := time.Now()
+		impatient, cancel := context.WithTimeout(r.Context(), time.Second)
+		defer cancel()
+		first := r.start(impatient, host.Request{Tool: "echo", Session: "ann"})
+		var calls []<-chan error
+		for range 8 {
+			calls = append(calls, r.start(r.Context(), host.Request{Tool: "short", Session: "ann"}))
+		}
+		r.wantReason(<-first, errdefs.Deadline)
+		for _, ended := range calls {
+			if err := <-ended; err != nil {
+				r.Error(err)
+			}
+		}
+		if took := time.Since(began); took > 8*time.Second || starts.Load() != 2 {
+			r.Errorf("the calls have taken %s and %d starts, want one and that of the next worker to wait", took, starts.Load())
+		}
+	})
+}
+
+func TestCallsOfAConcurrentSessionFailTogetherIfNoWorkerStarts(t *testing.T) {
+	var isBroken atomic.Bool
+	concurrentWithoutAWorker(t, &isBroken, func(r *rig, _ *atomic.Int64) {
+		isBroken.Store(true)
+		r.ranOn(host.Request{})
+		var calls []<-chan error
+		for range 8 {
+			calls = append(calls, r.start(r.Context(), host.Request{Tool: "short", Session: "ann"}))
+		}
+		for _, ended := range calls {
+			r.wantReason(<-ended, errdefs.NoWorkers)
+		}
+		isBroken.Store(false)
+		time.Sleep(2 * time.Minute)
+		r.ranOn(host.Request{Session: "ann"})
 	})
 }
 

@@ -118,7 +118,7 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 			if left, given := p.abandon(w); !left {
 				return given, w.err
 			}
-			return nil, p.queueTimeout(w)
+			return nil, p.queueTimeout(w.home)
 		}
 	}
 }
@@ -291,16 +291,16 @@ func (p *Pool) giveUp(w *waiter) {
 	}
 }
 
-// queueTimeout is the error of a call that has waited for QueueTimeout.
-func (p *Pool) queueTimeout(w *waiter) error {
+// queueTimeout is the error of a call that has waited for QueueTimeout; a nil home: for any worker.
+func (p *Pool) queueTimeout(home *Member) error {
 	p.mu.Lock()
 	ready, last := p.ready, p.startErr
 	needsStart := p.Config().Settings.PerSession || p.readPaths.isRenewing
 	p.mu.Unlock()
 	wait := p.Config().QueueTimeout
 	switch {
-	case w.home != nil:
-		return p.withSlotsHint(errdefs.New(errdefs.QueueTimeout, "worker %s, its session's home, wasn't free for %s", w.home.id, wait))
+	case home != nil:
+		return p.withSlotsHint(errdefs.New(errdefs.QueueTimeout, "worker %s, its session's home, wasn't free for %s", home.id, wait))
 	case last != nil && needsStart:
 		return errdefs.Wrap(errdefs.NoWorkers, last, "pool %s couldn't start a worker for the call within %s", p.name, wait)
 	case ready > 0:

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"context"
 	"iter"
 	"strings"
 	"time"
@@ -121,6 +122,30 @@ func (p *Pool) refuseClaim(t *Ticket) error {
 func (p *Pool) startsWorkersForSessions() bool {
 	s := p.startState()
 	return p.Config().Settings.PerSession && !s.closed && s.err == nil
+}
+
+// AwaitSearch waits until over is closed, while another call of the ticket's session waits for a worker of its own.
+// It fails as that wait would: with queue_full, queue_timeout, no_workers or the error of ctx.
+func (t *Ticket) AwaitSearch(ctx context.Context, over <-chan struct{}) error {
+	expired := t.Expired()
+	if err := t.Wait(); err != nil {
+		t.pool.TellIfFull(err)
+		return err
+	}
+	for {
+		select {
+		case <-over:
+			return nil
+		case <-ctx.Done():
+			return errdefs.Ended(ctx, "while it waited for a worker of pool "+t.pool.name)
+		case <-expired:
+			if t.pool.startsWorkersForSessions() {
+				t.renew()
+			} else if !t.RenewForSandboxes() {
+				return t.pool.queueTimeout(nil)
+			}
+		}
+	}
 }
 
 // claimsInUse gives one claim for each session that has a worker, and for each call without a session. The pool's mutex is held.

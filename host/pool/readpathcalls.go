@@ -68,8 +68,15 @@ func (p *Pool) missingPathError() error {
 //
 // Further errors: no_workers, worker_busy, queue_timeout, draining and those of ctx.
 func (p *Pool) MustLeaveHome(ctx context.Context, at Placement, t *Ticket) (bool, error) {
-	needsHome := at.Strict != "" || p.Hooked(at.Home, driver.HookRestore)
-	if !needsHome || t.isReserved || t.line.Has(at.Session) || !p.Alive(at.Home) {
+	if t.isReserved || t.line.Has(at.Session) {
+		return false, nil
+	}
+	if !p.Alive(at.Home) { // Another call may find a home before this one's checkout, which then doesn't look.
+		found, err := p.glanceAtReadPaths(ctx)
+		t.firstLook = cmp.Or(t.firstLook, found)
+		return false, err
+	}
+	if at.Strict == "" && !p.Hooked(at.Home, driver.HookRestore) {
 		return false, nil
 	}
 	if last := p.readPaths.last.Load(); last != nil && last.isSupervised && p.isClaimed(at.Home) {

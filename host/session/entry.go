@@ -32,6 +32,7 @@ type Entry struct {
 	homeUnused bool          // nothing is lost with the home: no call has reached it yet, or the session was taken off it in order
 	next       *pool.Member  // the worker that has replaced the last home, for a session that was taken off it; nil: there's none
 	homeLock   chan struct{} // closed when the call that binds a new home, or runs the home's hook, is done; nil: there's no such call
+	search     chan struct{} // closed when the call that asks for the session's own worker is done; nil: there's no such call
 	lastUse    time.Time
 	// mayLackRestore says that an earlier host may have ended before the restore hook. The worker knows.
 	mayLackRestore bool

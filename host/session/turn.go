@@ -27,6 +27,7 @@ type Turn struct {
 	memoryDue   bool            // the worker must load the session's memory before the hook
 	hasOpened   bool            // the open hook has run for this call
 	leaseOver   <-chan struct{} // closed when other nodes may own the session; nil: they never do
+	isSearching bool            // it has begun the entry's search
 	isResumed   bool            // it's from JoinTurn
 	isBorrowed  bool            // the entry's turn stays with its holder when this one is passed
 
@@ -160,6 +161,7 @@ func (t *Turn) EnsureHome(ctx context.Context, g *pool.Grant) (atHome bool, err 
 		return true, nil
 	}
 	atHome, err = t.findHome(ctx, g)
+	t.EndSearch()
 	if errors.Is(err, driver.ErrOwnedElsewhere) {
 		t.table.Disown(t.entry, hasMoved) // the entry is out of date: the next call looks the session up
 	}
