@@ -51,7 +51,8 @@ func (m *move) runHooksWithMemory(ctx context.Context, s session.State) ([]byte,
 		if outcome.EndedBy(ctx, err) {
 			return nil, errdefs.Wrap(errdefs.ReasonOf(err), err, "the move has ended while the session's save hook ran")
 		}
-		if reason := errdefs.ReasonOf(err); reason == errdefs.Fenced || reason == errdefs.Draining {
+		reason := errdefs.ReasonOf(err)
+		if (reason == errdefs.Fenced || reason == errdefs.Draining) && !errdefs.MayHaveRun(err) {
 			return nil, errdefs.Wrap(reason, err, "the session stays, since its save hook couldn't run")
 		}
 		saved = m.savedOf(result, err)

@@ -91,8 +91,8 @@ func (p *Pool) isClaimed(m *Member) bool {
 }
 
 // refuseClaim fails with session_quota if the ticket's call may not have one more worker of its own. Hooks
-// always may, so that a sleeping session can be closed. So may the calls of a concurrent session that look for
-// its next home together: one worker stays, and the others end unused. The pool's mutex is held.
+// always may, so that a sleeping session can be closed. So may a call whose session counts already, as when its
+// last worker has yet to end. The pool's mutex is held.
 func (p *Pool) refuseClaim(t *Ticket) error {
 	all, callers := 0, 0
 	for c := range p.claimsInUse() {

@@ -1,9 +1,10 @@
 """An adapter whose checkpoints note the order in which they begin while the host stops."""
 
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
-from snakepit import Context, tool
+from snakepit import Context, resource, tool
 
 STOPPING = Path(__file__).with_name("stopping")
 
@@ -23,6 +24,20 @@ class Note:
 
     def have_begun(self):
         return all((STOPPING / name).exists() for name in self.unsaved)
+
+
+class Pen:
+    """With a resource in the adapter, a stop runs a hook for each session."""
+
+
+@resource(scope="session")
+def pen() -> Iterator[Pen]:
+    yield Pen()
+
+
+@tool
+def write(pen: Pen) -> bool:
+    return isinstance(pen, Pen)
 
 
 @tool

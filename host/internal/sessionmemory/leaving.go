@@ -131,15 +131,15 @@ func (k *Keeper) openDicts() []*dict {
 
 // unsavedFirst puts the dicts with calls that no checkpoint has before the others, in case the time is too short for all.
 func unsavedFirst(dicts []*dict) []*dict {
-	var unsaved, clean []*dict
+	var unsaved, others []*dict
 	for _, d := range dicts {
-		if d.isClean() {
-			clean = append(clean, d)
-		} else {
+		if p, isExact := d.unsaved(); p.calls > 0 || (p.changes > 0 && !isExact) {
 			unsaved = append(unsaved, d)
+		} else {
+			others = append(others, d)
 		}
 	}
-	return append(unsaved, clean...)
+	return append(unsaved, others...)
 }
 
 // forEach runs work for several dicts at once. Its error counts the failures, and has the first.
