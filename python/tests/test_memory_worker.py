@@ -349,6 +349,12 @@ def test_only_four_checkpoints_have_a_large_copy_at_once(own_host):
             assert (upload.is_taken, upload.finish()) == (True, "")
 
 
+def test_save_without_a_thread_names_the_limits(own_host):
+    own_host.run("m['a'] = 1; threading.stack_size(1 << 47)")
+    error = own_host.end(own_host.request("save", socket=own_host.path, ticket=b"t" * 16)).error
+    assert (error.reason, "limit_processes" in error.message) == ("queue_full", True)
+
+
 def test_large_shared_mapping_is_written_without_taken(host):
     host.run("m['a'] = np.frombuffer(mmap.mmap(-1, 9 << 20), np.uint8)")
     assert not host.save().is_taken

@@ -64,8 +64,10 @@ class MemoryRequests:
         call = link.call = Call(request, self._memories.load_tool, link, strict=True)
         is_save = request.tool == memorytools.SAVE
         queue, work = (self._saves, self._save) if is_save else (self._drops, self._drop)
-        if not queue.add(partial(_answer, call, partial(work, call, arguments))):
-            link.end(b"", errors.make("queue_full", f"the worker has no room for {request.tool}"))
+        trouble = queue.add(partial(_answer, call, partial(work, call, arguments)))
+        if trouble is not None:
+            text = f"the worker has no room for {request.tool}: {trouble}"
+            link.end(b"", errors.make("queue_full", text))
             return None
         return call
 
@@ -136,21 +138,24 @@ class _Queue:
         self._jobs: deque[Callable[[], None]] = deque()
         self._threads = 0
 
-    def add(self, job: Callable[[], None]) -> bool:
-        """Returns False if the job won't run."""
+    def add(self, job: Callable[[], None]) -> str | None:
+        """Returns why the job won't run, or None."""
         with self._lock:
             if self._threads == self._most:
-                has_room = len(self._jobs) < _MAX_WAITING
-                if has_room:
-                    self._jobs.append(job)
-                return has_room
+                if len(self._jobs) >= _MAX_WAITING:
+                    return f"{_MAX_WAITING} such requests wait already"
+                self._jobs.append(job)
+                return None
             try:
                 threading.Thread(target=self._run, name=self._name, daemon=True).start()
-            except RuntimeError:  # the system allows no further thread
-                return False
+            except RuntimeError:
+                return (
+                    "it can't start a thread; end threads or child processes of its tools, "
+                    "or raise limit_processes or limit_memory"
+                )
             self._threads += 1
             self._jobs.append(job)
-            return True
+            return None
 
     def _run(self) -> None:
         while True:
