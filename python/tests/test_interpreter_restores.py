@@ -871,6 +871,15 @@ with open('a', 'r+b') as file: raw = np.frombuffer(mmap.mmap(file.fileno(), 0))"
         assert note.endswith(": written, masked, raw.")
 
 
+def test_large_restored_array_counts_as_no_mapping():
+    with notebook(LANDLOCK) as nb:
+        nb.value("import os, threading, time, numpy as np; large = np.ones((500, 500))")
+        for _ in range(2):  # with a thread, a rollback restores a copy
+            nb.value("threading.Thread(target=time.sleep, args=(99,), daemon=True).start()")
+            assert "used a mapping" not in " ".join(nb.run("os._exit(1)").notes)
+        assert nb.value("int(large.sum())") == "250000"
+
+
 def test_note_names_a_replaced_path_unless_a_readable_folder_has_it(tmp_path):
     (tmp_path / "data").mkdir()
     paths = [tmp_path / "data" / "inner", tmp_path / "outer"]

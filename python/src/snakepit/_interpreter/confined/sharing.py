@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import objects, paths, views
 from snakepit._interpreter.confined.imported import class_of
+from snakepit._sessions.memory.image import Allocation
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -154,10 +155,11 @@ def _span_of(array: Any, owner: object, *, may_map: bool = False) -> _Span:
 
 
 def _is_over_mapping(array: Any) -> bool:
-    """Leaves out a private mapping of np.memmap, whose writes reach no file."""
+    """Leaves out the private mappings of a restore and of np.memmap, whose writes reach no file."""
     whole = paths.last_base_of(array)
     buffer = whole.base.obj if isinstance(whole.base, memoryview) else whole.base
-    return isinstance(buffer, mmap.mmap) and getattr(whole, "mode", None) != "c"
+    is_private = isinstance(buffer, Allocation) or getattr(whole, "mode", None) == "c"
+    return isinstance(buffer, mmap.mmap) and not is_private
 
 
 def _is_image_over_buffer(value: Any) -> bool:

@@ -81,11 +81,15 @@ class Image:
         yield from payloads
 
 
+class Allocation(mmap.mmap):
+    """A mapping that only holds restored values, and has no file."""
+
+
 def allocate(size: int) -> memoryview:
     """Gives zeroed bytes. Large ones go back to the system when they are freed."""
     if size < _MIN_MAPPING:
         return memoryview(bytearray(size))
-    mapping = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE)
+    mapping = Allocation(-1, size, flags=mmap.MAP_PRIVATE)
     with contextlib.suppress(AttributeError, OSError):  # this system has no huge pages
         mapping.madvise(mmap.MADV_HUGEPAGE)  # a fork then copies 512 times fewer entries
     return memoryview(mapping)
