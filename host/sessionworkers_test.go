@@ -439,7 +439,7 @@ func TestCallsOfAConcurrentSessionFailTogetherIfNoWorkerStarts(t *testing.T) {
 			r.wantReason(<-ended, errdefs.NoWorkers)
 		}
 		isBroken.Store(false)
-		time.Sleep(2 * time.Minute)
+		r.wantLive(1)
 		r.ranOn(host.Request{Session: "ann"})
 	})
 }

@@ -87,7 +87,7 @@ func (h *Host) noteFailedHook(s *session.Entry, err error) {
 	}
 }
 
-// noteSkippedHooks gives a loss to the memories of the sessions that a worker has failed to hand over.
+// noteSkippedHooks gives a loss to the memories of the sessions that a worker still has after its hand-over.
 func (h *Host) noteSkippedHooks(m *pool.Member) {
 	if hasOwnLeavingHook(m) { // The worker itself knows of resources that haven't ended.
 		for _, s := range h.sessions.AtHome(m) {

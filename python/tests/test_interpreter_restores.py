@@ -877,7 +877,7 @@ def test_large_restored_array_counts_as_no_mapping():
         for _ in range(2):  # with a thread, a rollback restores a copy
             nb.value("threading.Thread(target=time.sleep, args=(99,), daemon=True).start()")
             assert "used a mapping" not in " ".join(nb.run("os._exit(1)").notes)
-        assert nb.value("int(large.sum())") == "250000"
+        assert nb.value("int(large.sum())") == 250_000
 
 
 def test_note_names_a_replaced_path_unless_a_readable_folder_has_it(tmp_path):
