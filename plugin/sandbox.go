@@ -158,14 +158,18 @@ func (s *startup) startWatchdog(ctx context.Context) (stop func()) {
 	if p.sandbox == nil {
 		return func() {}
 	}
+	private := workerdir.PrivateOf(s.dir)
 	s.watchdog = confined.NewWatchdog(confined.Config{
 		Worker: func() proc.ID {
 			id := p.identity()
 			return proc.ID{PID: id.PID, Start: id.StartTime}
 		},
-		Census: &p.l.census, Private: string(workerdir.PrivateOf(s.dir)), Sockets: s.dir,
+		Census: &p.l.census, Private: string(private), Sockets: s.dir,
 		Totals: confined.TotalsOf(*p.sandbox, s.spec.Settings.SharedMemory), Supervised: p.sandbox.Supervised,
-		OnRollback: func(excess error) { p.logAsync(hclog.Warn, "the processes of a cell are killed", "why", excess) },
+		OnRollback: func(excess error) {
+			p.logAsync(hclog.Warn, "the processes of a cell are killed", "why", excess)
+			_ = private.NoteKill(excess) // on a full disk the cell learns only of the signal
+		},
 	})
 	lifetime, end := p.lifetime(ctx)
 	p.l.wg.Go(func() {

@@ -23,10 +23,11 @@ func growing(name string) string {
 }
 
 // wantRollback runs a cell of the session ann that changes x and then waits until it's killed.
-func (h *host) wantRollback(code string) {
+// Its error must have the words of the cause.
+func (h *host) wantRollback(code, cause string) {
 	h.tb.Helper()
 	const id = "ann"
-	if got := h.crash(id, "x = 2\n"+code+"\ntime.sleep(600)"); got.State != interpreter.RolledBack {
+	if got := h.crash(id, "x = 2\n"+code+"\ntime.sleep(600)"); got.State != interpreter.RolledBack || !strings.Contains(got.Error.Message, cause) {
 		h.tb.Errorf("%q: %s, %v", code, got.State, got.Error)
 	}
 	h.wantTrue(id, "x == 1 and next(steps) >= 0")
@@ -40,16 +41,18 @@ func TestCellThatExceedsATotalIsRolledBack(t *testing.T) {
 			h := newHost(t, "sandbox_namespaces="+namespaces, "adapter_args=preload=", "cgroups=off", "shared_memory=0",
 				"sandbox_cpu_time=1s", "sandbox_folder_size=8MiB", "limit_memory=200MiB", "limit_processes=16")
 			h.run("ann", "import os, signal, socket, time; x = 1; steps = (n for n in range(99))") // no checkpoint keeps a generator
-			h.wantRollback("os.makedirs('a/' * 102)")
-			h.wantRollback(inChildren(7, "held = b'x' * (100 << 20)"))
-			h.wantRollback("signal.setitimer(signal.ITIMER_PROF, 0)\nwhile True: pass")
+			h.wantRollback("os.makedirs('a/' * 102)", "nested more than")
+			h.wantRollback(inChildren(7, "held = b'x' * (100 << 20)"), "more than limit_memory allows")
+			h.wantRollback("signal.setitimer(signal.ITIMER_PROF, 0)\nwhile True: pass", "more than sandbox_cpu_time allows")
+			h.wantRollback("os.execvp('sleep', ['sleep', '600'])", "lost its connection")
 			if namespaces == "off" { // with namespaces the fork fails
-				h.wantRollback(inChildren(90, "os.setpgid(0, 0)"))
+				h.wantRollback(inChildren(90, "os.setpgid(0, 0)"), "more than limit_processes allows")
 			}
 
-			h.wantRollback(growing("0"))
-			h.wantRollback(growing("1"))
+			h.wantRollback(growing("0"), "8 MiB that sandbox_folder_size allows")
+			h.wantRollback(growing("1"), "8 MiB that sandbox_folder_size allows")
 			h.wantTrue("ann", "os.remove('0'); os.remove('1'); x == 1")
+			h.wantRollback("os.kill(os.getpid(), 9)", "killed by SIGKILL") // no earlier cause is told again
 		})
 	}
 }
@@ -73,7 +76,7 @@ func TestWorkerEndsIfItsFolderKeepsGrowingOverItsLimit(t *testing.T) {
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=1MiB")
 	h.run("ann", "import time; x = 1; steps = (n for n in range(99))")
 	for range 3 {
-		h.wantRollback(growing("large"))
+		h.wantRollback(growing("large"), "sandbox_folder_size")
 	}
 	crashed, err := h.session("ann").Stream(t.Context(), "print(1)\n"+segfault, nil, nil)
 	if err != nil || !strings.Contains(strings.Join(crashed.Notes, " "), "Delete some") {

@@ -47,3 +47,8 @@ func (p Private) Files() string { return filepath.Join(string(p), "files") }
 
 // Temp is the worker's TMPDIR.
 func (p Private) Temp() string { return filepath.Join(string(p), "tmp") }
+
+// NoteKill tells a supervised worker why the processes of its cell are about to be killed.
+func (p Private) NoteKill(why error) error {
+	return os.WriteFile(filepath.Join(string(p), "killed"), []byte(why.Error()), 0o600)
+}

@@ -110,10 +110,10 @@ func (w *Watchdog) killCell(excess error) (killed []proc.ID) {
 	if proc.Gone(w.worker) || proc.Gone(supervisor.ID) { // their pids may have named others meanwhile
 		return nil
 	}
+	w.cfg.OnRollback(excess)
 	for _, child := range children {
 		proc.Kill(child) // it may have ended by itself
 	}
-	w.cfg.OnRollback(excess)
 	w.isBusy, w.hasChanged = true, true
 	return children
 }

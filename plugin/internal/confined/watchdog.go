@@ -34,7 +34,7 @@ type Config struct {
 	Totals  Totals
 	// Supervised says that the worker is trusted, and outlives the processes of its cells.
 	Supervised bool
-	// OnRollback is told why the processes of a cell are killed.
+	// OnRollback is told why the processes of a cell are killed, just before they are.
 	OnRollback func(excess error)
 }
 

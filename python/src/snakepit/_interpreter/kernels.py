@@ -15,6 +15,8 @@ from snakepit._interpreter.exchange import Exchange, KernelGoneError
 from snakepit._sessions import readtargets
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from snakepit._interpreter.output import Output
 
 # How long the supervisor may take to end a kernel with all of its memory, in seconds.
@@ -36,21 +38,31 @@ class Change:
     """That of the old kernel; negative for a signal."""
     was_computing: bool
     """The supervisor has looked at the old kernel, which was using the CPU."""
+    was_alive: bool
+    """The old kernel has lived until the supervisor killed it."""
+    excess: str = ""
+    """The limit for which the host has killed the old kernel, in the host's words."""
 
     def cause(self) -> str:
         """Says how the old kernel has ended."""
         if self.exit_code >= 0:
             return f"it has exited with status {self.exit_code}"
         if self.exit_code == -signal.SIGKILL:
-            return (
-                "it was killed by SIGKILL, as happens when memory runs out, beyond "
-                "limit_processes, sandbox_folder_size or sandbox_cpu_time, and when a cell "
-                "calls os.exec or closes descriptors that it hasn't opened"
-            )
+            return self._cause_of_kill()
         if self.exit_code == -signal.SIGPROF:
             return "it has used up the CPU time that sandbox_cpu_time allows a cell"
         names = {-number: number.name for number in signal.Signals}
         return f"it was killed by {names.get(self.exit_code, f'signal {-self.exit_code}')}"
+
+    def _cause_of_kill(self) -> str:
+        if self.was_alive:
+            return (
+                "it has lost its connection to the worker, as happens when a cell calls os.exec "
+                "or closes descriptors that it hasn't opened"
+            )
+        if self.excess:
+            return f"the host has killed it, since {self.excess}"
+        return "it was killed by SIGKILL, as happens when the machine or a cgroup is out of memory"
 
 
 class Kernels:
@@ -64,6 +76,8 @@ class Kernels:
         """The bytes beyond which the host kills a cell for its files; 0 for no limit."""
         self.read_paths: tuple[str, ...] = ()
         """The supervisor begins with a packet for the target of each."""
+        self.kill_note: Path | None = None
+        """The file in which the host says why it kills a cell. Cells can't write there."""
         self._supervisor = supervisor
         self._kernel: socket.socket | None = None
 
@@ -113,6 +127,20 @@ class Kernels:
             raise
         return exchange
 
+    def excess(self) -> str:
+        """Gives the limit for which the host has killed the present kernel, if it has."""
+        try:
+            return "" if self.kill_note is None else self.kill_note.read_text(errors="replace")
+        except OSError:
+            return ""
+
+    def _take_excess(self) -> str:
+        excess = self.excess()
+        if excess and self.kill_note is not None:
+            with contextlib.suppress(OSError):
+                self.kill_note.unlink()
+        return excess
+
     def renew(self) -> Change:
         """Ends the kernel, its standby and their children, and starts an empty kernel."""
         return self._replace_or_exit(messages.FRESH)
@@ -147,7 +175,8 @@ class Kernels:
         for _ in range(_MAX_NOTICES):
             packet = self._receive()
             if len(packet) == messages.ANSWER.size:
-                return Change(*messages.ANSWER.unpack(packet))
+                has_kernel, code, was_computing, was_alive = messages.ANSWER.unpack(packet)
+                return Change(has_kernel, code, was_computing, was_alive, self._take_excess())
             if packet != messages.DIED:
                 break
         raise SupervisorError("the supervisor has ended")

@@ -125,4 +125,5 @@ def start(folder: Path, policy: policies.Policy | None) -> Kernels:
     kernels = Kernels(ours, outputs)
     kernels.folder_limit = 0 if policy is None else policy.folder_size
     kernels.read_paths = () if policy is None else tuple(dict.fromkeys(policy.read))
+    kernels.kill_note = None if policy is None else policy.private / "killed"
     return kernels

@@ -78,10 +78,10 @@ class Lineage:
         is_suspect = occasion == "timeout" and self._has_lost_threads
         change = self.kernels.promote(looks=is_suspect)
         is_suspect &= not change.was_computing
-        self.cause = change.cause()
+        self.cause = fault or change.cause()
         status = self._status_after(change)
         if occasion == "idle":
-            self.news.idle_death = fault or self.cause
+            self.news.idle_death = self.cause
         if status is None:
             self.is_lost = True
             return

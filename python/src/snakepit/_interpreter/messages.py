@@ -38,8 +38,8 @@ LOOK_AND_PROMOTE: Final = b"l"
 DIED: Final = b"d"
 FAILED: Final = b"!"
 """The sandbox can't be entered, and standard error says why."""
-ANSWER: Final = struct.Struct(">?i?")
-"""The fields of kernels.Change."""
+ANSWER: Final = struct.Struct(">?i??")
+"""The first fields of kernels.Change."""
 
 
 class News(msgspec.Struct):

@@ -114,6 +114,8 @@ class Session:
                 self._load(store, check)
             except KernelGoneError:
                 text = "the interpreter has died while it loaded the session's checkpoint"
+                if excess := self._kernels.excess():
+                    text += f", since {excess}"
                 hint = (
                     "the checkpoint is kept, so call again; if this repeats, raise limit_memory "
                     "or sandbox_folder_size, or close the session"
@@ -175,6 +177,8 @@ class Session:
                 except KernelGoneError as e:
                     self._begin_rollback("idle", str(e))
         text = "the session's interpreter dies again and again before it answers"
+        if self._lineage.cause:
+            text += f"; the last time {self._lineage.cause}"
         raise errors.InternalError(text, hint="call reset, or close the session")
 
     @contextlib.contextmanager
@@ -266,7 +270,10 @@ class Session:
     def _begin_rollback(self, occasion: Occasion, fault: str = "") -> None:
         work = partial(self._roll_back, occasion, fault)
         self._rollback = threading.Thread(target=work, name="interpreter-rollback", daemon=True)
-        self._rollback.start()
+        try:
+            self._rollback.start()
+        except RuntimeError:  # the cell has taken all that the worker's cgroup allows
+            work()
 
     def _roll_back(self, occasion: Occasion, fault: str) -> None:
         try:

@@ -25,6 +25,7 @@ _PR_SET_CHILD_SUBREAPER: Final = 36
 _COMPUTING: Final = 0.005
 _PAUSES: Final = 10
 _PAUSE: Final = 0.01
+_SHORT_PAUSE: Final = 0.0005
 
 
 def adopt_orphans() -> None:
@@ -89,6 +90,24 @@ def is_computing(child: int) -> bool:
         time.sleep(_PAUSE)
         if clone.cpu_time(child) - start > _COMPUTING:
             return True
+    return False
+
+
+def can_be_stopped(child: int) -> bool:
+    """Stops a child. One that is dying can't be, though it may be no zombie yet.
+
+    After a tenth of a second the answer is no.
+    """
+    if not IS_LINUX or child <= 0:
+        return False
+    end = time.monotonic() + _PAUSES * _PAUSE
+    with contextlib.suppress(OSError):
+        os.kill(child, signal.SIGSTOP)
+        while time.monotonic() < end:
+            found = os.waitid(os.P_PID, child, os.WEXITED | os.WSTOPPED | os.WNOHANG | os.WNOWAIT)
+            if found is not None:
+                return found.si_code == os.CLD_STOPPED
+            time.sleep(_SHORT_PAUSE)
     return False
 
 

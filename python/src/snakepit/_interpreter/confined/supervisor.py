@@ -83,13 +83,14 @@ class Supervisor:
             return False
         looks = order == messages.LOOK_AND_PROMOTE and self._kernel != 0
         was_computing = looks and processes.is_computing(self._kernel)
+        was_alive = order == messages.PROMOTE and processes.can_be_stopped(self._kernel)
         with socket.socket(fileno=fds[0]) as control:
             self._end_kernel()
             if order == messages.FRESH:
                 self._fork_kernel(control)
             else:
                 self._promote(control)
-        answer = messages.ANSWER.pack(self._kernel != 0, self._exit_code, was_computing)
+        answer = messages.ANSWER.pack(self._kernel != 0, self._exit_code, was_computing, was_alive)
         packets.send(self._worker, answer)
         return True
 
