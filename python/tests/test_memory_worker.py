@@ -349,8 +349,18 @@ def test_only_four_checkpoints_have_a_large_copy_at_once(own_host):
             assert (upload.is_taken, upload.finish()) == (True, "")
 
 
-def test_save_without_a_thread_names_the_limits(own_host):
+def test_memory_is_saved_and_dropped_after_tools_have_taken_all_threads(own_host):
     own_host.run("m['a'] = 1; threading.stack_size(1 << 47)")
+    first = own_host.begin_save()
+    second = own_host.request("save", socket=own_host.path, ticket=b"t" * 16)
+    assert (first.finish(), Upload(own_host, second).finish()) == ("", "")
+    own_host.drop()
+    assert own_host.run("result = m") == {"a": 1}
+
+
+def test_save_without_a_thread_names_the_limits(own_host):
+    own_host.plain("threading.stack_size(1 << 47)")
+    own_host.run("m['a'] = 1")
     error = own_host.end(own_host.request("save", socket=own_host.path, ticket=b"t" * 16)).error
     assert (error.reason, "limit_processes" in error.message) == ("queue_full", True)
 

@@ -210,6 +210,11 @@ class _Worker:
         dispatcher = Dispatcher(toolbox, pool or self._runner, loop=self._loop)
         if pool is not None:
             pool.dispatcher = dispatcher
+            pool.reserve_thread()
+        if any(tool.signature.is_async for tool in toolbox.tools.values()):
+            self._loop.reserve_thread()
+        is_confined = self._lane_socket is not None
+        dispatcher.keep_memory_threads(at_once=is_confined)
         self._runner.open_fast_path(dispatcher, self._loop, pool)
         dispatcher.on_change = self._runner.wake_standby
         self._runner.dispatcher = self._dispatcher = dispatcher

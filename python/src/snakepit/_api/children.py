@@ -216,7 +216,11 @@ def _end(processes: list[Process]) -> None:
         process.signal_all(signal.SIGTERM)
     thread = threading.Thread(target=_finish, args=(processes,), name="end-children", daemon=True)
     _ends.add(thread)
-    thread.start()
+    try:
+        thread.start()
+    except RuntimeError:  # these processes may be why there is no room for a thread
+        _ends.discard(thread)
+        _finish(processes)
 
 
 def _finish(processes: list[Process]) -> None:

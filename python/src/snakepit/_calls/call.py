@@ -43,6 +43,7 @@ FRAME_COST: Final = 64
 """The credit that a frame costs in addition to its payload, in bytes."""
 IN_CHILD: Final = "a forked child of a worker can't reach the host: do it in the tool"
 _TELL_TIMEOUT: Final = 2.0
+_POLL: Final = 0.002
 _threads_lock: Final = threading.Lock()
 _children_lock: Final = threading.Lock()
 _scratch_lock: Final = threading.Lock()
@@ -702,9 +703,18 @@ class Call:
             over.set()
             self.notify()
 
+        def is_over() -> bool:
+            return ready() or over.is_set() or self.reason is not None
+
         timer = threading.Timer(seconds, expire)
-        timer.start()
-        self._block(lambda: ready() or over.is_set() or self.reason is not None)
+        try:
+            timer.start()
+        except RuntimeError:  # the process can't have another thread
+            end = time.monotonic() + seconds
+            while not is_over() and time.monotonic() < end:
+                time.sleep(_POLL)
+            return
+        self._block(is_over)
         timer.cancel()
 
     def wait(self, ready: Callable[[], bool]) -> None:

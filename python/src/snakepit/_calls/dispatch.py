@@ -97,6 +97,7 @@ class Dispatcher:
         self.kept = KeptCalls(self.stays)
         self._departures = Departures()
         self._memories: Memories | None = None
+        self._keeps_memory_threads = False
         self._inspection = inspection.Inspection()
         self._runner = runner
         self._loop = loop or ToolLoop()
@@ -132,6 +133,15 @@ class Dispatcher:
             self._memories = self._memories or made
             return self._memories
 
+    def keep_memory_threads(self, *, at_once: bool) -> None:
+        """Keeps threads for checkpoints from now on, or from the first use of a memory.
+
+        They never end, so only a worker calls this.
+        """
+        self._keeps_memory_threads = True
+        if at_once:
+            _ = self._memory_requests
+
     def _find_stay(self, call: Call) -> Stay:
         if self._memories is None:
             with call.mask_interrupt():  # an interrupt could leave an import half done
@@ -142,7 +152,10 @@ class Dispatcher:
     def _memory_requests(self) -> MemoryRequests:
         from snakepit._calls.memoryrequests import MemoryRequests  # noqa: PLC0415  as above
 
-        return MemoryRequests(self.memories(), self.toolbox.resources.awaits_end)
+        requests = MemoryRequests(self.memories(), self.toolbox.resources.awaits_end)
+        if self._keeps_memory_threads and self.memories().keeper is None:
+            requests.reserve_threads()  # a keeper's code runs in other processes
+        return requests
 
     def open(self, request: Request, link: Link) -> Call | None:
         """Takes a call. The link always gets its end, a refusal included.

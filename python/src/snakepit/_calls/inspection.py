@@ -58,7 +58,14 @@ class Inspection:
             _send(link, _all(running))
         elif self._sampling.acquire(blocking=False):
             args = link, min(seconds, _MAX_SAMPLING)
-            threading.Thread(target=self._sample, args=args, name="sampler", daemon=True).start()
+            sampler = threading.Thread(target=self._sample, args=args, name="sampler", daemon=True)
+            try:
+                sampler.start()
+            except RuntimeError:
+                self._sampling.release()
+                text = "the worker can't start a thread for the profile"
+                hint = "raise limit_processes or limit_memory"
+                link.end(b"", errors.make("worker_busy", text, hint=hint))
         else:
             link.end(b"", errors.ConflictError("the worker is being profiled already"))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import threading
 import time
 from collections import deque
@@ -49,6 +50,11 @@ class MemoryRequests:
         self._memories = memories
         self._saves = _Queue("memory-save", _SAVE_THREADS)
         self._drops = _Queue("memory-drop", 1)  # they don't wait for slow saves
+
+    def reserve_threads(self) -> None:
+        """Keeps a thread for each kind of request, since tools may take all that limits allow."""
+        self._saves.reserve_thread()
+        self._drops.reserve_thread()
 
     def open(self, request: Request, link: Link) -> Call | None:
         """Takes a request as Dispatcher.open does. The Call only carries a cancel."""
@@ -133,35 +139,55 @@ class _Queue:
     def __init__(self, name: str, threads: int) -> None:
         self._name = name
         self._most = threads
-        self._lock = threading.Lock()
-        # Guarded by the lock.
+        self._changed = threading.Condition()
+        # Guarded by its lock.
         self._jobs: deque[Callable[[], None]] = deque()
         self._threads = 0
+        self._keeps_one = False
+        self._is_one_idle = False
+
+    def reserve_thread(self) -> None:
+        """Lets the last thread wait for the next job."""
+        with self._changed:
+            self._keeps_one = True
+            if not self._threads:
+                self._add_thread()
 
     def add(self, job: Callable[[], None]) -> str | None:
         """Returns why the job won't run, or None."""
-        with self._lock:
-            if self._threads == self._most:
-                if len(self._jobs) >= _MAX_WAITING:
-                    return f"{_MAX_WAITING} such requests wait already"
-                self._jobs.append(job)
-                return None
-            try:
-                threading.Thread(target=self._run, name=self._name, daemon=True).start()
-            except RuntimeError:
+        with self._changed:
+            if len(self._jobs) >= _MAX_WAITING:
+                return f"{_MAX_WAITING} such requests wait already"
+            if self._is_one_idle:
+                self._is_one_idle = False
+                self._changed.notify()
+            elif self._threads < self._most:
+                self._add_thread()
+            if not self._threads:
                 return (
                     "it can't start a thread; end threads or child processes of its tools, "
                     "or raise limit_processes or limit_memory"
                 )
-            self._threads += 1
             self._jobs.append(job)
             return None
 
+    def _add_thread(self) -> None:
+        with contextlib.suppress(RuntimeError):  # the process can't have another thread
+            threading.Thread(target=self._run, name=self._name, daemon=True).start()
+            self._threads += 1
+
     def _run(self) -> None:
-        while True:
-            with self._lock:
-                if not self._jobs:
-                    self._threads -= 1
-                    return
-                job = self._jobs.popleft()
+        while (job := self._take()) is not None:
             job()
+            del job  # it holds a call
+
+    def _take(self) -> Callable[[], None] | None:
+        """Gives None to a thread that is to end."""
+        with self._changed:
+            while not self._jobs:
+                if not self._keeps_one or self._threads > 1:
+                    self._threads -= 1
+                    return None
+                self._is_one_idle = True
+                self._changed.wait()
+            return self._jobs.popleft()

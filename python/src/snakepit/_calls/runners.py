@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import contextvars
 import functools
 import threading
@@ -66,7 +67,7 @@ class ThreadRunner:
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._threads = 0
-        self._spare = 0
+        self._spare = 0  # negative while jobs wait for a thread
         self.dispatcher: Scheduler | None = None
         """Set before the first call."""
 
@@ -79,15 +80,31 @@ class ThreadRunner:
         self.dispatcher.run(call, interrupt.thread_token())
 
     def submit(self, job: Callable[[], None]) -> None:
-        """Gives a job to a free thread, or to a new one."""
+        """Gives a job to a free thread, or to a new one. Without either it waits for a busy one.
+
+        Raises:
+            RuntimeError: it has no thread, and can't start one.
+        """
         with self._lock:
-            if self._spare:
-                self._spare -= 1
-            elif self._threads < self._slots:
-                self._threads += 1
-                name = f"tool-{self._threads}"
-                threading.Thread(target=self._work, name=name, daemon=True).start()
+            if self._spare <= 0 and self._threads < self._slots:
+                try:
+                    self._add_thread()
+                except RuntimeError:
+                    if not self._threads:
+                        raise
+            self._spare -= 1
         self._jobs.put(job)
+
+    def reserve_thread(self) -> None:
+        """Starts its first thread, before tools can take all that the limits allow."""
+        with self._lock, contextlib.suppress(RuntimeError):
+            self._add_thread()
+
+    def _add_thread(self) -> None:
+        name = f"tool-{self._threads + 1}"
+        threading.Thread(target=self._work, name=name, daemon=True).start()
+        self._threads += 1
+        self._spare += 1
 
     def close(self) -> None:
         """Ends its threads."""

@@ -159,6 +159,7 @@ def _prepare_sandbox(sandbox: Policy) -> None:
 
     confine.prepare(sandbox)
     import_module("snakepit._sandbox.worker")
+    import_module("snakepit._calls.memoryrequests")
     with _plot_cache():
         for module in sandbox.preload:
             import_module(module)

@@ -150,8 +150,13 @@ class LocalCarrier:
             return True
         self._rest = data[sent:]
         if self._flusher is None:
-            self._flusher = threading.Thread(target=self._flush, name="lane-flush", daemon=True)
-            self._flusher.start()
+            flusher = threading.Thread(target=self._flush, name="lane-flush", daemon=True)
+            try:
+                flusher.start()
+            except RuntimeError:  # the process can't have another thread
+                self._write_rest()
+                return True
+            self._flusher = flusher
         self._blocked.release()
         return False
 

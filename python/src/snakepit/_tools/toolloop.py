@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import contextvars
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor
+from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
 from typing_extensions import override
@@ -24,6 +26,7 @@ class ToolLoop:
         """Starts nothing yet."""
         self._lock = threading.Lock()
         self._loop: asyncio.AbstractEventLoop | None = None
+        self._handover: SimpleQueue[asyncio.AbstractEventLoop] | None = None  # to a waiting thread
         self.setup_variables: contextvars.Context | None = None
         """Those of an ``async def setup``. close gets them too, so it can reset what setup set."""
 
@@ -33,11 +36,18 @@ class ToolLoop:
             return self._loop
         with self._lock:
             if self._loop is None:
-                self._loop = asyncio.new_event_loop()
-                self._loop.set_default_executor(_Executor(thread_name_prefix="asyncio"))
-                args = (self._loop,)
-                threading.Thread(target=_run, args=args, name="tool-loop", daemon=True).start()
+                self._handover = self._handover or _start_thread()
+                loop = asyncio.new_event_loop()
+                loop.set_default_executor(_Executor(thread_name_prefix="asyncio"))
+                self._handover.put(loop)
+                self._loop, self._handover = loop, None
             return self._loop
+
+    def reserve_thread(self) -> None:
+        """Starts the loop's thread, before tools can take all that the limits allow."""
+        with self._lock, contextlib.suppress(RuntimeError):
+            if self._loop is None:
+                self._handover = self._handover or _start_thread()
 
     def run(self, work: Awaitable[Any], variables: contextvars.Context | None = None) -> Any:
         """Runs something on the loop and waits for it in another thread.
@@ -61,6 +71,13 @@ class ToolLoop:
             loop, self._loop = self._loop, None
         if loop is not None:
             call_in_loop(loop, loop.stop)
+
+
+def _start_thread() -> SimpleQueue[asyncio.AbstractEventLoop]:
+    """Starts a thread that runs the loop that is put into the queue."""
+    handover: SimpleQueue[asyncio.AbstractEventLoop] = SimpleQueue()
+    threading.Thread(target=lambda: _run(handover.get()), name="tool-loop", daemon=True).start()
+    return handover
 
 
 class _Executor(ThreadPoolExecutor):

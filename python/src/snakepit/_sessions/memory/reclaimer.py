@@ -51,10 +51,11 @@ class Reclaimer:
         if due >= self._due:
             return
         self._cancel()
-        self._due = due
-        self._timer = threading.Timer(due - time.monotonic(), self._collect)
-        self._timer.name, self._timer.daemon = "memory-reclaim", True
-        self._timer.start()
+        timer = threading.Timer(due - time.monotonic(), self._collect)
+        timer.name, timer.daemon = "memory-reclaim", True
+        with contextlib.suppress(RuntimeError):  # without a thread, the next drop collects
+            timer.start()
+            self._timer, self._due = timer, due
 
     def _cancel(self) -> None:
         if self._timer is not None:

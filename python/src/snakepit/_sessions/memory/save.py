@@ -83,8 +83,8 @@ def _save_beside_calls(stay: Stay, store: Connection) -> None:
 def _write_copy(stay: Stay, taken: Snapshot, store: Connection) -> None:
     is_small = taken.changeable_size() <= _SMALL_COPY
     with contextlib.nullcontext() if is_small else _place(_copies, store.check):
-        taken.freeze()
-        store.tell_taken()
+        if taken.freeze():
+            store.tell_taken()
         _write(stay, taken, store)
 
 
