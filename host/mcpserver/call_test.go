@@ -163,6 +163,38 @@ func TestOnlyACancelOnStandardInputStopsACallWithAKey(t *testing.T) {
 	}
 }
 
+func TestCancelledRequestGetsAResponseOnlyInOlderRevisions(t *testing.T) {
+	t.Parallel()
+	const (
+		greeting = `{"jsonrpc":"2.0","id":1,"method":"initialize","params":{"protocolVersion":"2025-06-18"}}`
+		meta     = `{"io.modelcontextprotocol/protocolVersion":"2026-07-28","io.modelcontextprotocol/clientCapabilities":{}}`
+		call     = `{"jsonrpc":"2.0","id":%s,"method":"tools/call","params":{"name":%q,"arguments":{"value":1},"_meta":%s}}`
+		cancel   = `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":%s}}`
+	)
+	for _, c := range []struct {
+		opening, meta, id string
+		responses         int
+	}{{"", meta, `2`, 1}, {"", meta, `"two"`, 1}, {greeting, `{}`, `2`, 2}} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newHost()
+			requests, client := io.Pipe()
+			var output strings.Builder
+			var serving sync.WaitGroup
+			serving.Go(func() { _ = mcpserver.ServeStdio(t.Context(), mcpserver.Config{Host: h}, requests, &output) })
+			waiting, cancelling := fmt.Sprintf(call, c.id, "wait", c.meta), fmt.Sprintf(cancel, c.id)
+			for _, line := range []string{c.opening, waiting, cancelling, cancelling, fmt.Sprintf(call, c.id, "echo", c.meta)} {
+				_, _ = fmt.Fprintln(client, line)
+				pass(time.Second)
+			}
+			client.Close()
+			serving.Wait()
+			if got := output.String(); strings.Count(got, `"id":`+c.id) != c.responses || !strings.Contains(got, `{"result":1}`) || len(h.stopped) != 1 {
+				t.Errorf("with %s and the id %s, %d tools have stopped: %s", c.meta, c.id, len(h.stopped), got)
+			}
+		})
+	}
+}
+
 func TestParallelCallsWaitForOneSlotBeyondTheQueuesTimeout(t *testing.T) {
 	t.Parallel()
 	inEachWay(t, func(w way) {

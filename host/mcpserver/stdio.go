@@ -43,6 +43,7 @@ type pipe struct {
 	in     io.Reader
 	out    io.Writer
 	client *session
+	open   openRequests
 }
 
 func (p *pipe) Connect(ctx context.Context) (_ mcp.Connection, err error) {
@@ -61,9 +62,17 @@ func (p *pipe) Read(ctx context.Context) (jsonrpc.Message, error) {
 		}
 		if request, ok := message.(*jsonrpc.Request); ok {
 			markTask(request)
+			p.open.note(request)
 		}
 		return message, err
 	}
+}
+
+func (p *pipe) Write(ctx context.Context, message jsonrpc.Message) error {
+	if response, ok := message.(*jsonrpc.Response); ok && !p.open.end(response.ID) {
+		return nil
+	}
+	return p.Connection.Write(ctx, message)
 }
 
 type keptOpen struct{ io.Writer }
