@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -73,15 +74,10 @@ func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member,
 		h.memory.BeginLastHook(s)
 		_, err = h.awaitHook(ctx, a, run)
 		h.noteFailedHook(s, err)
-	case errdefs.ReasonOf(err) == errdefs.WorkerCrashed || hasDied(home): // A live one knows which resources haven't ended.
+	case errdefs.ReasonOf(err) == errdefs.WorkerCrashed || sessionmemory.HasEnded(home): // A live one knows which resources haven't ended.
 		h.memory.NoteMissedHook(s)
 	}
 	h.logNotTold(&session.CloseNotice{Session: record.ID, Home: home}, err)
-}
-
-func hasDied(m *pool.Member) bool {
-	worker := m.Worker()
-	return worker == nil || pool.IsDone(worker.Done())
 }
 
 func stopHookOf(record driver.Session) session.Hook {

@@ -105,11 +105,7 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 			p.giveUp(w)
 			return nil, driver.NoLease()
 		case <-t.Expired():
-			if w.home == nil && (p.startingFromZero() || p.startsWorkersForSessions()) {
-				t.renew()
-				continue
-			}
-			if w.home == nil && t.RenewForSandboxes() {
+			if w.home == nil && t.renewForStart() {
 				continue
 			}
 			if w.home != nil && t.renewForHome(w.home) {

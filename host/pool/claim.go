@@ -139,9 +139,7 @@ func (t *Ticket) AwaitSearch(ctx context.Context, over <-chan struct{}) error {
 		case <-ctx.Done():
 			return errdefs.Ended(ctx, "while it waited for a worker of pool "+t.pool.name)
 		case <-expired:
-			if t.pool.startsWorkersForSessions() {
-				t.renew()
-			} else if !t.RenewForSandboxes() {
+			if !t.renewForStart() {
 				return t.pool.queueTimeout(nil)
 			}
 		}

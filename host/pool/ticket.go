@@ -174,3 +174,12 @@ func (t *Ticket) Close() {
 	t.drop()
 	t.pool.mu.Unlock()
 }
+
+// renewForStart gives a call that takes any worker a new wait if one is being started for it, and reports whether it has.
+func (t *Ticket) renewForStart() bool {
+	if t.pool.startingFromZero() || t.pool.startsWorkersForSessions() {
+		t.renew()
+		return true
+	}
+	return t.RenewForSandboxes()
+}

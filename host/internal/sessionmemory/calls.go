@@ -62,7 +62,7 @@ func (k *Keeper) Ended(s *session.Entry, c EndedCall) *Pending {
 	if d == nil || d.member != g.Member() {
 		return nil
 	}
-	if !mayHaveChanged(c.Run) && (!c.HasOpened || hasEnded(d.member)) {
+	if !mayHaveChanged(c.Run) && (!c.HasOpened || HasEnded(d.member)) {
 		return nil
 	}
 	now, settings := time.Now(), d.settings()

@@ -254,7 +254,7 @@ func (d *dict) keepAwake() {
 }
 
 // isLost reports whether the dict is gone, mostly with its worker.
-func (d *dict) isLost() bool { return d.isMissing.Load() || hasEnded(d.member) }
+func (d *dict) isLost() bool { return d.isMissing.Load() || HasEnded(d.member) }
 
 // hasHooks reports whether the adapter has hooks, which may change the dict outside of calls.
 func (d *dict) hasHooks() bool {

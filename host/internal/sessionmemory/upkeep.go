@@ -46,7 +46,7 @@ func (k *Keeper) look(ctx context.Context, awake []*dict) {
 }
 
 func (k *Keeper) lookAt(ctx context.Context, member *pool.Member, dicts []*dict) {
-	isDead := hasEnded(member)
+	isDead := HasEnded(member)
 	for _, d := range dicts {
 		if work := k.jobFor(d, time.Now(), isDead); work != nil {
 			k.runJob(ctx, d, work)

@@ -29,8 +29,8 @@ const (
 // dropWait bounds the wait for a worker to drop a dict. A tool that holds the interpreter's lock delays that.
 const dropWait = 2 * time.Second
 
-// hasEnded reports whether a worker's process is gone. One that is still being reattached isn't.
-func hasEnded(m *pool.Member) bool {
+// HasEnded reports whether a worker's process is gone. One that is still being reattached isn't.
+func HasEnded(m *pool.Member) bool {
 	if w := m.Worker(); w != nil {
 		return pool.IsDone(w.Done())
 	}
