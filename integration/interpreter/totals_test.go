@@ -51,7 +51,12 @@ func TestCellThatExceedsATotalIsRolledBack(t *testing.T) {
 
 			h.wantRollback(growing("0"), "8 MiB that sandbox_folder_size allows")
 			h.wantRollback(growing("1"), "8 MiB that sandbox_folder_size allows")
-			h.wantTrue("ann", "os.remove('0'); os.remove('1'); x == 1")
+			if notes := strings.Join(h.run("ann", "x").Notes, " "); !strings.Contains(notes, "Delete some") {
+				t.Errorf("beside the full folder: %s", notes)
+			}
+			if notes := h.run("ann", "os.remove('0'); os.remove('1')").Notes; len(notes) > 0 {
+				t.Errorf("after the files are deleted: %s", notes)
+			}
 			h.wantRollback("os.kill(os.getpid(), 9)", "killed by SIGKILL") // no earlier cause is told again
 		})
 	}

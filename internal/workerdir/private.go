@@ -50,5 +50,8 @@ func (p Private) Temp() string { return filepath.Join(string(p), "tmp") }
 
 // NoteKill tells a supervised worker why the processes of its cell are about to be killed.
 func (p Private) NoteKill(why error) error {
+	if p == "" {
+		return errors.New("the worker has no private folder")
+	}
 	return os.WriteFile(filepath.Join(string(p), "killed"), []byte(why.Error()), 0o600)
 }

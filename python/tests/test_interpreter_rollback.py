@@ -45,7 +45,7 @@ def await_end(pidfd):
         (SEGFAULT, "Crash", "SIGSEGV"),
         ("import os; os._exit(3)", "Crash", "status 3"),
         ("import os; os.killpg(0, 9)", "Crash", "SIGKILL"),
-        ("import os; os.closerange(3, 999)", "Crash", ""),
+        ("import os; os.closerange(3, 999)", "Crash", "lost its connection"),
         ("import os, time; os.closerange(3, 999); time.sleep(600)", "Crash", "lost its connection"),
         ("import os; os.execvp('sleep', ['sleep', '600'])", "Crash", "lost its connection"),
         ("import os, time\nif os.fork(): os._exit(4)\ntime.sleep(600)", "Crash", "status 4"),

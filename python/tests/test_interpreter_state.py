@@ -97,6 +97,19 @@ def test_death_between_cells_loses_the_work_in_the_background_and_says_so(nb, ho
     assert nb.run("x").notes == []
 
 
+def test_files_of_a_death_between_cells_are_named_once_and_only_if_they_still_exist(nb):
+    pid = nb.value("import os; os.getpid()")
+    nb.call("variables")
+    for name in ("stays", "goes"):
+        (nb.files / name).write_text("new")
+    kill(pid)
+    assert nb.run("os.remove('goes')").files == [{"name": "stays", "size": 3}]
+    assert nb.run(f"open('undone', 'w').close(); {SEGFAULT}").files == [
+        {"name": "undone", "size": 0}
+    ]
+    assert nb.run(SEGFAULT).files == []
+
+
 def test_death_between_cells_is_told_also_if_it_has_cost_nothing(nb):
     pid = nb.value("import os; os.getpid()")
     nb.call("variables")

@@ -101,6 +101,7 @@ func (w *Watchdog) killCell(excess error) (killed []proc.ID) {
 	if !ok || supervisor.session != w.worker.PID {
 		return nil
 	}
+	w.cfg.OnRollback(excess) // first, so that the worker is told before it replaces any of these children
 	var children []proc.ID
 	for _, pid := range childrenOf(supervisor.PID) {
 		if child, ok := readProcess(pid); ok && child.parent == supervisor.PID {
@@ -110,7 +111,6 @@ func (w *Watchdog) killCell(excess error) (killed []proc.ID) {
 	if proc.Gone(w.worker) || proc.Gone(supervisor.ID) { // their pids may have named others meanwhile
 		return nil
 	}
-	w.cfg.OnRollback(excess)
 	for _, child := range children {
 		proc.Kill(child) // it may have ended by itself
 	}

@@ -46,6 +46,7 @@ class CellRun:
         self.fault = ""
         """Why the worker has given the kernel up, if it has."""
         self.files: list[FileEntry] = []
+        self.folder_size = 0
         self._call = call
         self._outputs = outputs
         self._timeout = timeout
@@ -80,6 +81,7 @@ class CellRun:
             self.is_rolled_back = True
         else:
             self.error, self.files = self._ended.error, self._ended.files
+            self.folder_size = self._ended.folder_size
             self.is_rolled_back = self._ended.must_roll_back
 
     def end_output(self) -> list[dict[str, str]]:

@@ -23,6 +23,10 @@ if TYPE_CHECKING:
 _PATIENCE: Final = 60.0
 # A supervisor sends one notice before its answer, or none.
 _MAX_NOTICES: Final = 4
+_CUT_OFF: Final = (
+    "it has lost its connection to the worker, as happens when a cell calls os.exec or closes "
+    "descriptors that it hasn't opened"
+)
 
 
 class SupervisorError(Exception):
@@ -45,24 +49,23 @@ class Change:
 
     def cause(self) -> str:
         """Says how the old kernel has ended."""
+        if self.exit_code == messages.CUT_OFF:
+            return _CUT_OFF
         if self.exit_code >= 0:
             return f"it has exited with status {self.exit_code}"
         if self.exit_code == -signal.SIGKILL:
             return self._cause_of_kill()
         if self.exit_code == -signal.SIGPROF:
-            return "it has used up the CPU time that sandbox_cpu_time allows a cell"
+            return "it was killed by SIGPROF, which ends a cell that has used up sandbox_cpu_time"
         names = {-number: number.name for number in signal.Signals}
         return f"it was killed by {names.get(self.exit_code, f'signal {-self.exit_code}')}"
 
     def _cause_of_kill(self) -> str:
         if self.was_alive:
-            return (
-                "it has lost its connection to the worker, as happens when a cell calls os.exec "
-                "or closes descriptors that it hasn't opened"
-            )
+            return _CUT_OFF
         if self.excess:
             return f"the host has killed it, since {self.excess}"
-        return "it was killed by SIGKILL, as happens when the machine or a cgroup is out of memory"
+        return "it was killed by SIGKILL, as can happen when the system is out of memory or disk"
 
 
 class Kernels:
@@ -136,7 +139,7 @@ class Kernels:
 
     def _take_excess(self) -> str:
         excess = self.excess()
-        if excess and self.kill_note is not None:
+        if self.kill_note is not None:
             with contextlib.suppress(OSError):
                 self.kill_note.unlink()
         return excess

@@ -5,6 +5,8 @@ from __future__ import annotations
 import socket
 from typing import TYPE_CHECKING, Final, Literal, TypeVar
 
+import msgspec
+
 from snakepit import errors
 from snakepit._interpreter import messages, notes
 from snakepit._interpreter.exchange import KernelGoneError
@@ -44,6 +46,8 @@ class Lineage:
         """How the kernel before the last rollback has ended."""
         self.files: list[FileEntry] = []
         """The files that had changed at rollbacks, and that no result has named."""
+        self.folder_size = 0
+        """As the last cell or rollback has found it."""
         self._has_lost_threads = False
 
     def forget_news(self) -> None:
@@ -51,10 +55,16 @@ class Lineage:
         self.news = News(told_calls=self.news.told_calls + self.news.lost_calls)
         self.files = []
 
-    def with_untold_files(self, newer: list[FileEntry]) -> list[FileEntry]:
-        """Adds the files of rollbacks to a list of files that have changed."""
-        by_name = {file.name: file for file in (*self.files, *newer)}
-        return list(by_name.values())[: messages.MAX_NAMES]
+    def untold_names(self) -> list[str]:
+        """Names the files that no result has named."""
+        return [file.name for file in self.files]
+
+    def news_for_result(self) -> News:
+        """Gives the news, with what holds for each result while the folder is too large."""
+        news = msgspec.structs.replace(self.news)
+        if 0 < self.kernels.folder_limit < self.folder_size:
+            news.add(News(explanations=[notes.FOLDER_FULL.format(self.kernels.folder_limit)]))
+        return news
 
     def renew(self) -> None:
         """Goes on in a kernel without variables.
@@ -87,12 +97,11 @@ class Lineage:
             return
         self.news.has_lost_background |= occasion == "idle" and status.was_active
         self.news.add(News(explanations=status.file_notes))
-        if 0 < self.kernels.folder_limit < status.folder_size:
-            self.news.add(News(explanations=[notes.FOLDER_FULL.format(self.kernels.folder_limit)]))
+        self.folder_size = status.folder_size
         self.news.has_ended_background |= status.had_background
         if status.cells < self.cells:  # the kernel had no standby yet for its last cell
             self.news.add(News(is_lost=True, lost_calls=self.cells - status.cells))
-        self.cells, self.files = status.cells, self.with_untold_files(status.files)
+        self.cells, self.files = status.cells, status.files
         self._has_lost_threads |= status.had_threads
         if is_suspect:
             self.news.add(News(explanations=[notes.MAY_HAVE_WAITED]))
@@ -109,7 +118,7 @@ class Lineage:
 
         Raises:
             Error: the kernel can't read them.
-            KernelGoneError: it has died, and no attempt is left.
+            KernelGoneError: it has died, and no attempt is left. The text may say how.
         """
         with self.kernels.open(read, fd) as exchange:
             exchange.expect(messages.Done, check, _LONG_PATIENCE)
@@ -120,14 +129,17 @@ class Lineage:
         return unpacked.news.output
 
     def _unpack(self, check: Callable[[], None]) -> messages.Unpacked:
+        cause = ""
         for attempt in range(_UNPACK_ATTEMPTS + 1):
             try:
                 with self.kernels.open(messages.Unpack(attempt == _UNPACK_ATTEMPTS)) as exchange:
                     return exchange.expect(messages.Unpacked, check, _LONG_PATIENCE)
             except KernelGoneError:
-                if not self.kernels.promote().has_kernel:
+                change = self.kernels.promote()
+                cause = change.cause()
+                if not change.has_kernel:
                     break
-        raise KernelGoneError
+        raise KernelGoneError(cause)
 
     def _status_after(self, change: Change) -> messages.Status | None:
         """Asks the new kernel, or the standbys after it if it dies."""
@@ -137,7 +149,7 @@ class Lineage:
             if not change.has_kernel:
                 break
             try:
-                with self.kernels.open(messages.Report()) as exchange:
+                with self.kernels.open(messages.Report(self.untold_names())) as exchange:
                     return exchange.expect(messages.Status, _go_on, PATIENCE)
             except (KernelGoneError, errors.Error):
                 continue

@@ -38,6 +38,8 @@ LOOK_AND_PROMOTE: Final = b"l"
 DIED: Final = b"d"
 FAILED: Final = b"!"
 """The sandbox can't be entered, and standard error says why."""
+CUT_OFF: Final = 121
+"""The exit status of a kernel whose sockets a cell has closed."""
 ANSWER: Final = struct.Struct(">?i??")
 """The first fields of kernels.Change."""
 
@@ -121,6 +123,8 @@ class Run(_Message):
     """Host tools read data frames as tables."""
     console: bool = False
     """Figures stay open until they are shown."""
+    untold_files: list[str] = []
+    """Ended names these files too, if they still exist."""
 
 
 class PutFile(_Message):
@@ -151,6 +155,9 @@ class ListVariables(_Message):
 
 class Report(_Message):
     """Is answered by Status."""
+
+    untold_files: list[str] = []
+    """Status names these files too, if they still exist."""
 
 
 class Save(_Message):
@@ -224,6 +231,7 @@ class Ended(_Message):
     """Sentences about what is too large for the result."""
     notes: Annotated[list[Name], msgspec.Meta(max_length=8)] = []
     must_roll_back: bool = False
+    folder_size: int = 0
 
 
 class Listing(_Message):

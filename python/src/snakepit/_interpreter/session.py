@@ -42,7 +42,8 @@ class _LateError(Exception):
 class Session:
     """Gives the kernel to one request at a time, and replaces it when it dies.
 
-    A rollback runs on a thread of its own, since it may take longer than a cancel allows.
+    A rollback runs on a thread of its own, since it may take longer than a cancel allows. Only
+    where the limits allow no thread, the request waits for it.
     """
 
     def __init__(self, kernels: Kernels) -> None:
@@ -112,10 +113,10 @@ class Session:
         with self._turn(check):
             try:
                 self._load(store, check)
-            except KernelGoneError:
+            except KernelGoneError as e:
                 text = "the interpreter has died while it loaded the session's checkpoint"
-                if excess := self._kernels.excess():
-                    text += f", since {excess}"
+                if cause := str(e) or self._kernels.excess():
+                    text += f": {cause}"
                 hint = (
                     "the checkpoint is kept, so call again; if this repeats, raise limit_memory "
                     "or sandbox_folder_size, or close the session"
@@ -157,13 +158,14 @@ class Session:
         for output in self._kernels.outputs:
             output.drain()
         texts = [output.untold() for output in self._kernels.outputs]
-        files = [file.name for file in self._lineage.files]
+        files = self._lineage.untold_names()
         return msgspec.structs.replace(self._lineage.news, output=texts, files=files)
 
     def _serve(
         self, call: Call, work: Callable[[], T], check: Callable[[], None] | None = None
     ) -> T:
         """Does some work with a live kernel that has the session's variables."""
+        has_died = False
         for _ in range(_ATTEMPTS):
             if call.request.session:
                 call.stay()  # it calls load if that's needed
@@ -175,10 +177,12 @@ class Session:
                 try:
                     return work()
                 except KernelGoneError as e:
+                    has_died = True
                     self._begin_rollback("idle", str(e))
         text = "the session's interpreter dies again and again before it answers"
-        if self._lineage.cause:
-            text += f"; the last time {self._lineage.cause}"
+        with self._turn(check or call.raise_if_stopped):  # the last rollback finds the cause
+            if has_died:
+                text += f"; the last time {self._lineage.cause}"
         raise errors.InternalError(text, hint="call reset, or close the session")
 
     @contextlib.contextmanager
@@ -205,6 +209,7 @@ class Session:
 
     def _run_cell(self, call: Call, cell: CellRun, request: messages.Run) -> Encoded | None:
         """Gives None if the cell is being rolled back."""
+        request.untold_files = self._lineage.untold_names()
         with self._kernels.open(request) as exchange:
             ready = exchange.expect(messages.Ready, call.raise_if_stopped, PATIENCE)
             cell.number, cell.lacks_standby = self._lineage.cells + 1, ready.lacks_standby
@@ -259,8 +264,11 @@ class Session:
     def _tell(self, call: Call, cell: CellRun) -> Encoded:
         """Makes a result with the news, and forgets those only when nothing can fail any more."""
         news = self._lineage.news
-        cell.files = self._lineage.with_untold_files(cell.files)
-        result = delivery.encode(call, cell.result(news))
+        if cell.is_rolled_back:
+            cell.files = self._lineage.files
+        else:
+            self._lineage.folder_size = cell.folder_size
+        result = delivery.encode(call, cell.result(self._lineage.news_for_result()))
         if news.lost_calls:
             delivery.record_told_calls(call, news.told_calls + news.lost_calls)
         delivery.check_caller(call)

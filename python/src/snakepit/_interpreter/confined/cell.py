@@ -159,6 +159,7 @@ class Cells:
     def _list_files(self, ended: messages.Ended) -> None:
         self._buffers.flush()
         changed = self._folder.changes()
+        ended.folder_size = self._folder.size()
         ended.files = changed[: messages.MAX_NAMES]
         if len(changed) > messages.MAX_NAMES or not self._folder.is_fully_scanned:
             ended.left_out.append("The folder has more new files than files names.")

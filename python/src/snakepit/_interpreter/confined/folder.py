@@ -61,7 +61,7 @@ class Folder:
     def forget(self, names: list[str]) -> None:
         """Makes the next call of changes list these files."""
         for name in names:
-            self._known.pop(name, None)
+            self._known.pop(name if name in self._known else _unescaped(name), None)
 
     def listing(self) -> list[FileEntry]:
         """Lists all files."""
@@ -117,7 +117,7 @@ class Folder:
         with _explained(name):
             path = self._locate(name)
             if not path.exists():
-                path = self._locate(_ESCAPED_BYTE.sub(lambda byte: chr(int(byte[1], 16)), name))
+                path = self._locate(_unescaped(name))
             found = path.stat()
             if not stat.S_ISREG(found.st_mode):  # a pipe would block
                 text = f"{name!r} isn't a regular file"
@@ -198,6 +198,10 @@ def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:
             "Or run `checkpoint` for DuckDB, or `pragma wal_checkpoint(truncate)` for SQLite"
         )
         raise errors.ConflictError(text, hint=hint)
+
+
+def _unescaped(name: str) -> str:
+    return _ESCAPED_BYTE.sub(lambda byte: chr(int(byte[1], 16)), name)
 
 
 def _stamp(status: os.stat_result) -> tuple[int, ...]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import os
 import select
 import signal
@@ -58,7 +59,10 @@ def run(
     libraries.prepare_kernel()
     files = Folder(folder)
     standby = Standby(control, line, files)
-    _Kernel(standby, files, cpu_seconds, is_confined=narrow is not None).serve()
+    try:
+        _Kernel(standby, files, cpu_seconds, is_confined=narrow is not None).serve()
+    except OSError as e:
+        os._exit(messages.CUT_OFF if e.errno in (errno.EBADF, errno.ENOTSOCK) else 1)
 
 
 class _Kernel:
@@ -118,6 +122,10 @@ class _Kernel:
             with reserve.in_use():
                 if isinstance(request, messages.Save):
                     self._save(request, channel, fds[0])
+                elif isinstance(request, messages.Report):
+                    status = self._status(request)
+                    channel.send(status)
+                    return bool(status.files)  # the standby would name them again
                 elif request is not None:
                     channel.send(self._answer(request, fds))
         except Exception as e:  # noqa: BLE001  a cell may have changed any module
@@ -134,6 +142,7 @@ class _Kernel:
             return False
         self._limit_cpu(self._cpu_seconds)
         self._standby.duck_threads.restart()
+        self._folder.forget(request.untold_files)
         ended = self._cells.run(request, channel)
         ended.notes += self._folder.end_uploads()
         channel.send(ended)
@@ -153,8 +162,6 @@ class _Kernel:
                 self._folder.clear()
             case messages.ListVariables():
                 return messages.Variables(self._workspace.listing())
-            case messages.Report():
-                return self._status()
             case messages.Read():
                 self._arrival = checkpoints.read(request, fds[0], self._folder.path)
                 self._folder.changes()
@@ -163,7 +170,8 @@ class _Kernel:
                 return self._unpack(gives_up=gives_up)
         return messages.Done()
 
-    def _status(self) -> messages.Status:
+    def _status(self, request: messages.Report) -> messages.Status:
+        self._folder.forget(request.untold_files)
         origin, takeover = self._standby.origin, self._standby.takeover
         return messages.Status(
             self._workspace.cells,

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
+from snakepit._calls import threadlimit
 from snakepit._interpreter.confined import paths
 
 if TYPE_CHECKING:
@@ -56,7 +57,7 @@ _OF_NUMBERS: Final[dict[int | None, str]] = {
     errno.EMFILE: "Cells may have no more open files than the knob limit_open_files allows.",
     errno.EXDEV: "In this sandbox the temporary folder is a mount of its own. Use shutil.move.",
 }
-_NO_THREAD: Final = "The knobs limit_processes and limit_memory bound the threads of cells."
+_NO_THREAD: Final = "The knobs limit_processes and limit_memory bound threads and programs."
 _OF_PATHS: Final = (errno.EACCES, errno.EROFS, errno.ENOENT)
 _MAX_CAUSES: Final = 16
 
@@ -146,7 +147,7 @@ def _with_causes(failure: BaseException | None) -> Iterator[BaseException]:
 
 
 def _explain(failure: BaseException) -> str | None:
-    if type(failure) is RuntimeError and failure.args == ("can't start new thread",):
+    if threadlimit.is_cause_of(failure):
         return _NO_THREAD
     if type(failure).__module__ in ("sqlite3", "duckdb", "_duckdb"):
         return _SHARED_DATABASE if _CANT_WRITE.search(str(failure)) else None
