@@ -12,6 +12,7 @@ import (
 func (p interpreter) hints(dir string) []driver.Hint {
 	missing := p.missing(dir)
 	again := "`" + venv.Uninstall(p.path, "snakepit") + "`, then `" + installCommand(p.environment()) + "`"
+	const needsThreads = "raise limit_processes or limit_memory: a worker needs about 20 threads of its own"
 	return []driver.Hint{
 		{Match: "is too old: 3.11 or newer is needed", Hint: "point the knob python at a newer interpreter: --set python=/path/to/python3"},
 		{Match: "hides the Python SDK", Hint: "if the file is yours, rename it. If pip has installed it, it's another project of the same name: run " + again},
@@ -21,6 +22,10 @@ func (p interpreter) hints(dir string) []driver.Hint {
 		{Match: "No module named snakepit", Hint: missing},
 		{Match: "the host speaks", Hint: p.unfit()},
 		{Match: "of the lane, this one", Hint: p.unfit()},
+		{Match: "can't start new thread", Hint: needsThreads},
+		// gRPC aborts after one of these.
+		{Match: "pthread_create failed", Hint: needsThreads},
+		{Match: "Failed to start lifeguard thread", Hint: needsThreads},
 	}
 }
 

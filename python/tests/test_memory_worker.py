@@ -358,6 +358,36 @@ def test_memory_is_saved_and_dropped_after_tools_have_taken_all_threads(own_host
     assert own_host.run("result = m") == {"a": 1}
 
 
+def test_first_uses_at_once_keep_one_thread_for_saves(tmp_path):
+    source = """
+    import threading
+    from snakepit import Adapter, Context, tool
+
+    class Tools(Adapter):
+        slots = 4
+        together = threading.Barrier(4)
+
+        @tool
+        def use(self, ctx: Context) -> None:
+            self.together.wait()
+            ctx.session.memory
+
+        @tool
+        def count(self) -> int:
+            return sum(thread.name == "memory-save" for thread in threading.enumerate())
+    """
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        WorkerProcess(tmp_path, source) as worker,
+        worker.lane() as lane,
+    ):
+        host = Host(worker, lane, folder)
+        with host.listener:
+            for number in [host.start("use") for _ in range(4)]:
+                host.end(number)
+            assert host.result(host.start("count")) == 1
+
+
 def test_save_without_a_thread_names_the_limits(own_host):
     own_host.plain("threading.stack_size(1 << 47)")
     own_host.run("m['a'] = 1")

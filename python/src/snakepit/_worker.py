@@ -210,14 +210,11 @@ class _Worker:
         dispatcher = Dispatcher(toolbox, pool or self._runner, loop=self._loop)
         if pool is not None:
             pool.dispatcher = dispatcher
-            pool.reserve_thread()
-        if any(tool.signature.is_async for tool in toolbox.tools.values()):
-            self._loop.reserve_thread()
-        is_confined = self._lane_socket is not None
-        dispatcher.keep_memory_threads(at_once=is_confined)
         self._runner.open_fast_path(dispatcher, self._loop, pool)
         dispatcher.on_change = self._runner.wake_standby
         self._runner.dispatcher = self._dispatcher = dispatcher
+        self._runner.start_standby()
+        self._reserve_threads(dispatcher, pool)
         loop = self._running.loop
         listener = LaneListener(self._service.host, dispatcher, self._runner)
         lane_socket = self._lane_socket or bind_beside(self._running.address)
@@ -230,6 +227,18 @@ class _Worker:
         if hasattr(os, "register_at_fork"):
             os.register_at_fork(after_in_child=self._release_in_child)
         self._service.set_ready(loop, dispatcher)
+
+    def _reserve_threads(self, dispatcher: Dispatcher, pool: ThreadRunner | None) -> None:
+        """Starts threads that a sandbox's tools could leave no room for.
+
+        Other workers start them on demand, since each counts for limits that users have fitted.
+        """
+        is_confined = self._lane_socket is not None
+        if is_confined:
+            if pool is not None:
+                pool.reserve_thread()
+            self._loop.reserve_thread()
+        dispatcher.keep_memory_threads(at_once=is_confined)
 
     def _release_in_child(self) -> None:
         """Releases, in a forked child, the descriptors that the worker's threads use."""

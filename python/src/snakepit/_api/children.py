@@ -220,7 +220,8 @@ def _end(processes: list[Process]) -> None:
         thread.start()
     except RuntimeError:  # these processes may be why there is no room for a thread
         _ends.discard(thread)
-        _finish(processes)
+        for process in processes:  # a wait for the grace would hold up the worker's other calls
+            process.reap()
 
 
 def _finish(processes: list[Process]) -> None:

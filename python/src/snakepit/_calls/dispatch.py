@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import threading
 import time
 from collections import deque
@@ -11,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from snakepit import errors
 from snakepit._api.tool import NAME
-from snakepit._calls import batchoptions, inspection, interrupt
+from snakepit._calls import batchoptions, inspection, interrupt, threadlimit
 from snakepit._calls.batch import Batch
 from snakepit._calls.call import Call, Link, stopped
 from snakepit._calls.execution import run_tool
@@ -97,6 +96,7 @@ class Dispatcher:
         self.kept = KeptCalls(self.stays)
         self._departures = Departures()
         self._memories: Memories | None = None
+        self._requests: MemoryRequests | None = None
         self._keeps_memory_threads = False
         self._inspection = inspection.Inspection()
         self._runner = runner
@@ -140,19 +140,23 @@ class Dispatcher:
         """
         self._keeps_memory_threads = True
         if at_once:
-            _ = self._memory_requests
+            self._memory_requests()
 
     def _find_stay(self, call: Call) -> Stay:
-        if self._memories is None:
+        if self._requests is None and not call.in_child():
             with call.mask_interrupt():  # an interrupt could leave an import half done
-                _ = self._memory_requests  # the first checkpoint would wait for these imports
+                self._memory_requests()  # the first checkpoint would wait for these imports
         return self.memories().find(call)
 
-    @functools.cached_property
     def _memory_requests(self) -> MemoryRequests:
+        made = self._requests
+        if made is not None:
+            return made
         from snakepit._calls.memoryrequests import MemoryRequests  # noqa: PLC0415  as above
 
-        requests = MemoryRequests(self.memories(), self.toolbox.resources.awaits_end)
+        made = MemoryRequests(self.memories(), self.toolbox.resources.awaits_end)
+        with self._lock:  # several threads may be the first
+            requests = self._requests = self._requests or made
         if self._keeps_memory_threads and self.memories().keeper is None:
             requests.reserve_threads()  # a keeper's code runs in other processes
         return requests
@@ -176,7 +180,7 @@ class Dispatcher:
             link.end(request.codec.encode(numbers, strict=True), None)
             return None
         if request.tool in (memorytools.SAVE, memorytools.CONFIRM, memorytools.DROP):
-            return self._memory_requests.open(request, link)
+            return self._memory_requests().open(request, link)
         return self._open_tool(request, link)
 
     def _find_unlisted(self, name: str) -> Tool | None:
@@ -250,6 +254,8 @@ class Dispatcher:
         self._inspection.remember(call)
         if waiting:
             self._end_unstarted(call)
+        elif self._runner.withdraw(call):
+            self.finish(call, None, errors.Cancelled(reason))
         else:
             self.on_change()
 
@@ -419,9 +425,18 @@ class Dispatcher:
             room[group] -= 1
         return None
 
-    def _start(self, call: Call) -> None:
-        runner = self.loop_runner if call.tool.signature.is_async else self._runner
-        runner.start(call)
+    def _start(self, call: Call | None) -> None:
+        """Takes a call that has a slot, or None. Without a thread it passes the slot on."""
+        while call is not None:
+            runner = self.loop_runner if call.tool.signature.is_async else self._runner
+            try:
+                runner.start(call)
+            except RuntimeError:
+                call.ended = True
+                call.link.end(b"", threadlimit.refusal(call.tool.name))
+                call = self._free_slot(call)
+            else:
+                return
 
     def _end_unstarted(self, call: Call) -> None:
         call.ended = True
@@ -437,6 +452,10 @@ class Dispatcher:
             self._pass_slot(call)
 
     def _pass_slot(self, call: Call) -> None:
+        self._start(self._free_slot(call))
+
+    def _free_slot(self, call: Call) -> Call | None:
+        """Gives the waiting call that has got the slot, if there is one."""
         with self._lock:
             self._gathered.add(call)  # a batch's first call may have ended before it gathered
             following = self._take_next() if self._waiting else None
@@ -444,11 +463,10 @@ class Dispatcher:
                 self._running.add(following)
             self._gathered.discard(call)
             self._running.discard(call)  # last: free_slots reads without the lock
-        if following is not None:
-            self._start(following)
-        else:
+        if following is None:
             self.on_free_slot()
             self._report_idle()
+        return following
 
     def _report_idle(self) -> None:
         if not self.draining:

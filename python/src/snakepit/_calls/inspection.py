@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from google.protobuf.message import DecodeError
 
 from snakepit import errors
-from snakepit._calls import wire
+from snakepit._calls import threadlimit, wire
 from snakepit._calls.stacks import Frames, of_threads, of_tool, to_proto
 from snakepit.v1 import debug_pb2
 
@@ -63,9 +63,7 @@ class Inspection:
                 sampler.start()
             except RuntimeError:
                 self._sampling.release()
-                text = "the worker can't start a thread for the profile"
-                hint = "raise limit_processes or limit_memory"
-                link.end(b"", errors.make("worker_busy", text, hint=hint))
+                link.end(b"", threadlimit.refusal("the profile"))
         else:
             link.end(b"", errors.ConflictError("the worker is being profiled already"))
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from snakepit import errors
-from snakepit._calls import wire
+from snakepit._calls import threadlimit, wire
 from snakepit._calls.call import Call, stopped
 from snakepit._sessions import memorytools
 from snakepit._sessions.memory.save import save
@@ -134,7 +134,7 @@ def _answer(call: Call, work: Callable[[], None]) -> None:
 
 
 class _Queue:
-    """Runs jobs in order on a few threads, which end when no job waits."""
+    """Runs jobs in order on a few threads, which end when no job waits unless one is reserved."""
 
     def __init__(self, name: str, threads: int) -> None:
         self._name = name
@@ -164,10 +164,7 @@ class _Queue:
             elif self._threads < self._most:
                 self._add_thread()
             if not self._threads:
-                return (
-                    "it can't start a thread; end threads or child processes of its tools, "
-                    "or raise limit_processes or limit_memory"
-                )
+                return f"it can't start a thread; {threadlimit.HINT}"
             self._jobs.append(job)
             return None
 

@@ -44,7 +44,15 @@ class Runner(Protocol):
     """Runs tools, on threads or on an event loop."""
 
     def start(self, call: Call) -> None:
-        """Starts the call and returns without waiting for it."""
+        """Starts the call and returns without waiting for it.
+
+        Raises:
+            RuntimeError: the limits allow no thread for it.
+        """
+        ...
+
+    def withdraw(self, call: Call, /) -> bool:
+        """Takes back a call that waits for a thread; False if it doesn't."""
         ...
 
     def close(self) -> None:
@@ -64,6 +72,8 @@ class ThreadRunner:
         interrupt.prepare_threads()
         self._slots = slots
         self._jobs: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
+        # By id, so that the job of a withdrawn call doesn't hold its arguments.
+        self._threadless: dict[int, Call] = {}
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._threads = 0
@@ -73,27 +83,45 @@ class ThreadRunner:
 
     def start(self, call: Call) -> None:
         """Runs the call on one of its threads."""
-        self.submit(functools.partial(self._run, call))
+        if self._claim_thread():
+            self._jobs.put(functools.partial(self._run, call))
+            return
+        self._threadless[id(call)] = call
+        self._jobs.put(functools.partial(self._run_unless_withdrawn, id(call)))
+
+    def withdraw(self, call: Call) -> bool:
+        """Takes back a call that waits for a thread; False if it doesn't."""
+        return self._threadless.pop(id(call), None) is not None
+
+    def _run_unless_withdrawn(self, key: int) -> None:
+        call = self._threadless.pop(key, None)
+        if call is not None:
+            self._run(call)
 
     def _run(self, call: Call) -> None:
         assert self.dispatcher is not None  # noqa: S101  set before the first call
         self.dispatcher.run(call, interrupt.thread_token())
 
     def submit(self, job: Callable[[], None]) -> None:
-        """Gives a job to a free thread, or to a new one. Without either it waits for a busy one.
+        """Gives a job to a free thread, or to a new one. Without either it waits for a busy one."""
+        self._claim_thread()
+        self._jobs.put(job)
+
+    def _claim_thread(self) -> bool:
+        """Finds the thread for one more job; False if the limits allow none.
 
         Raises:
-            RuntimeError: it has no thread, and can't start one.
+            RuntimeError: it has no thread at all, and can't start one.
         """
         with self._lock:
-            if self._spare <= 0 and self._threads < self._slots:
-                try:
+            try:
+                while self._spare <= 0 and self._threads < self._slots:
                     self._add_thread()
-                except RuntimeError:
-                    if not self._threads:
-                        raise
+            except RuntimeError:
+                if not self._threads:
+                    raise
             self._spare -= 1
-        self._jobs.put(job)
+            return self._spare >= 0 or self._threads == self._slots
 
     def reserve_thread(self) -> None:
         """Starts its first thread, before tools can take all that the limits allow."""

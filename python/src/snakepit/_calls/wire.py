@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from google.protobuf import any_pb2, empty_pb2
 
 from snakepit import errors
-from snakepit._calls import pathhint, response
+from snakepit._calls import pathhint, response, threadlimit
 from snakepit._calls.errordetails import details_of
 from snakepit._calls.hiddenerror import HiddenError, hidden, is_hidden
 from snakepit._tools.faults import MAX_FAULTS
@@ -157,7 +157,9 @@ def as_error(raised: BaseException, *, tool: str = "", call: str = "") -> errors
         return raised
     described = describe(raised)
     message = f"{described.type}: {described.message}" if described.message else described.type
-    hint = pathhint.for_missing_file(raised)
+    hint = (
+        threadlimit.HINT if threadlimit.is_cause_of(raised) else pathhint.for_missing_file(raised)
+    )
     failed = errors.ToolFailedError(cut(message), where=where, exception=described, hint=hint)
     failed.__cause__ = raised
     response.adopt_http_exception(failed, raised)

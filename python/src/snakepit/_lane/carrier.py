@@ -46,7 +46,8 @@ class LocalCarrier:
 
     A thread calls step when the descriptor is readable. Writing never blocks: the thread
     lane-flush, started at the first need, writes what the socket doesn't take at once. So two sides
-    that both write much and read nothing can't block each other.
+    that both write much and read nothing can't block each other. Only if the limits allow no such
+    thread, the writer waits until the host has read.
     """
 
     def __init__(self, sock: socket.socket, max_frame: int) -> None:

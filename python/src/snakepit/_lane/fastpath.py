@@ -221,7 +221,10 @@ class FastPath:
             self._return_turn()
         else:
             self.place, self.thread = place, 0
-            self.invite[place]()
+            try:
+                self.invite[place]()
+            except RuntimeError:  # the place has no thread, and the dispatcher says so
+                self._give_way(now)
 
     def _return_turn(self) -> None:
         if self.place is not Place.MAIN:

@@ -109,6 +109,10 @@ class MainRunner:
         """Makes the standby reader look at the calls' deadlines again."""
         self._standby.wake()
 
+    def withdraw(self, _call: Call, /) -> bool:
+        """Takes nothing back: with one slot, no call that was started waits for another."""
+        return False
+
     def close(self) -> None:
         """Does nothing: the main thread ends with the process."""
 
@@ -138,9 +142,12 @@ class MainRunner:
             take_turn = functools.partial(take_pool_turn, path, self)
             path.invite[Place.POOL] = functools.partial(pool.submit, take_turn)
 
+    def start_standby(self) -> None:
+        """Starts the thread that reads the lane while a tool runs. It needs the dispatcher."""
+        self._standby.start()
+
     def run(self) -> None:
         """Runs calls until stop."""
-        self._standby.start()
         fast_path, token = self.fast_path, self.interrupt.token()
         assert fast_path is not None  # noqa: S101  opened first
         while not self._stopped:

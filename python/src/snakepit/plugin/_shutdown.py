@@ -174,8 +174,12 @@ class Shutdown:
         """Runs the steps; gives the reason, which the end of the host may change meanwhile."""
         began = time.monotonic()
         extra = self._grace if reason is Reason.STOPPED else 0.0
-        with contextlib.suppress(RuntimeError):  # no new thread can be started
+        try:
             reason = self._await_callbacks(reason)
+        except RuntimeError:  # no new thread can be started
+            self._end_without_threads()
+            return reason
+        with contextlib.suppress(RuntimeError):  # as above
             if reason is Reason.ORPHANED:
                 return reason
             end = min(began + self.callbacks_timeout, time.monotonic() + _CALLBACKS_TIMEOUT) + extra
@@ -183,6 +187,17 @@ class Shutdown:
                 _bounded(lambda: self._stop_server(self._grace), end + _STEP_TIMEOUT)
             _bounded(_flush, end + 2 * _STEP_TIMEOUT)
         return reason
+
+    def _end_without_threads(self) -> None:
+        """Nothing here can limit the time of the steps, so they run only under a guard."""
+        if self._watch.guarded:
+            self._run_callbacks()
+            _flush()
+            return
+        with contextlib.suppress(OSError):
+            os.write(
+                2, b"snakepit: no thread can be started, so the process ends without clean-up\n"
+            )
 
     def _await_callbacks(self, reason: Reason) -> Reason:
         thread = threading.Thread(target=self._run_callbacks, daemon=True)

@@ -50,11 +50,11 @@ class Reclaimer:
     def _schedule(self, due: float) -> None:
         if due >= self._due:
             return
-        self._cancel()
         timer = threading.Timer(due - time.monotonic(), self._collect)
         timer.name, timer.daemon = "memory-reclaim", True
-        with contextlib.suppress(RuntimeError):  # without a thread, the next drop collects
+        with contextlib.suppress(RuntimeError):  # without a thread, a later drop collects
             timer.start()
+            self._cancel()
             self._timer, self._due = timer, due
 
     def _cancel(self) -> None:
