@@ -174,7 +174,11 @@ func TestCancelledRequestGetsAResponseOnlyInOlderRevisions(t *testing.T) {
 	for _, c := range []struct {
 		opening, meta, id string
 		responses         int
-	}{{"", meta, `2`, 1}, {"", meta, `"two"`, 1}, {greeting, `{}`, `2`, 2}} {
+		isBatch           bool
+	}{
+		{"", meta, `2`, 1, false}, {"", meta, `"two"`, 1, false}, {"", meta, `9007199254740993`, 1, false},
+		{greeting, `{}`, `2`, 2, false}, {"", meta, `2`, 2, true},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			h := newHost()
 			requests, client := io.Pipe()
@@ -182,6 +186,9 @@ func TestCancelledRequestGetsAResponseOnlyInOlderRevisions(t *testing.T) {
 			var serving sync.WaitGroup
 			serving.Go(func() { _ = mcpserver.ServeStdio(t.Context(), mcpserver.Config{Host: h}, requests, &output) })
 			waiting, cancelling := fmt.Sprintf(call, c.id, "wait", c.meta), fmt.Sprintf(cancel, c.id)
+			if c.isBatch {
+				waiting = "[" + waiting + "]"
+			}
 			for _, line := range []string{c.opening, waiting, cancelling, cancelling, fmt.Sprintf(call, c.id, "echo", c.meta)} {
 				_, _ = fmt.Fprintln(client, line)
 				pass(time.Second)

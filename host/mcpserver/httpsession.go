@@ -176,9 +176,8 @@ func (s *server) intercept(ctx context.Context, own *session, text []byte) []byt
 	case *jsonrpc.Response:
 		s.changeEverywhere(ctx, own, answerChange(m))
 	case *jsonrpc.Request:
-		var cancelled mcp.CancelledParams
-		if m.Method == methodCancelled && json.Unmarshal(m.Params, &cancelled) == nil {
-			s.changeEverywhere(ctx, own, change{Request: requestKey(cancelled.RequestID)})
+		if m.Method == methodCancelled {
+			s.changeEverywhere(ctx, own, change{Request: requestKey(cancelledID(m).Raw())})
 		}
 		if markTask(m) {
 			return encode(extend(json.RawMessage(text), object{"params": m.Params}))

@@ -1,6 +1,7 @@
 package mcpserver
 
 import (
+	"bytes"
 	"encoding/json"
 	"sync"
 
@@ -9,7 +10,7 @@ import (
 )
 
 // openRequests are the requests on standard input that have no response yet. The stateless revisions forbid a response
-// to a cancelled request, which the SDK would send. Older ones allow it, and their batches can't do without it.
+// to a cancelled request, which the SDK would send. Older ones allow it.
 type openRequests struct {
 	mu   sync.Mutex
 	byID map[jsonrpc.ID]*openRequest
@@ -49,7 +50,9 @@ func (o *openRequests) end(id jsonrpc.ID) bool {
 // cancelledID returns the zero ID for a malformed cancel, which the SDK reports.
 func cancelledID(r *jsonrpc.Request) jsonrpc.ID {
 	var params mcp.CancelledParams
-	if json.Unmarshal(r.Params, &params) != nil {
+	decoder := json.NewDecoder(bytes.NewReader(r.Params))
+	decoder.UseNumber() // A float would round a large id.
+	if decoder.Decode(&params) != nil {
 		return jsonrpc.ID{}
 	}
 	id, _ := jsonrpc.MakeID(params.RequestID)

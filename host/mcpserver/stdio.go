@@ -1,6 +1,7 @@
 package mcpserver
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"io"
@@ -32,7 +33,7 @@ func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) er
 			n.jobs.Sweep(n.Knobs.ResultTTL)
 		})
 	})
-	return s.mcp.Run(ctx, &pipe{in: in, out: out, client: n.stdio})
+	return s.mcp.Run(ctx, &pipe{in: in, out: output{to: out}, client: n.stdio})
 }
 
 // pipe is the SDK's transport and connection for standard input and output. It shows each message to the
@@ -41,15 +42,17 @@ type pipe struct {
 	mcp.Connection
 
 	in     io.Reader
-	out    io.Writer
 	client *session
 	open   openRequests
+
+	writing sync.Mutex
+	out     output // guarded by writing
 }
 
 func (p *pipe) Connect(ctx context.Context) (_ mcp.Connection, err error) {
-	transport := &mcp.IOTransport{Reader: io.NopCloser(p.in), Writer: keptOpen{p.out}}
+	transport := &mcp.IOTransport{Reader: io.NopCloser(p.in), Writer: &p.out}
 	p.Connection, err = transport.Connect(ctx)
-	p.client.pipe = p.Connection
+	p.client.pipe = p
 	return p, err
 }
 
@@ -69,12 +72,25 @@ func (p *pipe) Read(ctx context.Context) (jsonrpc.Message, error) {
 }
 
 func (p *pipe) Write(ctx context.Context, message jsonrpc.Message) error {
-	if response, ok := message.(*jsonrpc.Response); ok && !p.open.end(response.ID) {
-		return nil
-	}
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	response, isResponse := message.(*jsonrpc.Response)
+	p.out.skipsSingle = isResponse && !p.open.end(response.ID)
 	return p.Connection.Write(ctx, message)
 }
 
-type keptOpen struct{ io.Writer }
+// output is standard output, which stays open. The SDK writes a whole message or batch at once.
+type output struct {
+	to io.Writer
+	// skipsSingle drops a message that is no batch. A batch waits for all of its responses, so it needs them all.
+	skipsSingle bool
+}
 
-func (keptOpen) Close() error { return nil }
+func (o *output) Write(data []byte) (int, error) {
+	if o.skipsSingle && !bytes.HasPrefix(data, []byte("[")) {
+		return len(data), nil
+	}
+	return o.to.Write(data)
+}
+
+func (*output) Close() error { return nil }
