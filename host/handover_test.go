@@ -186,6 +186,23 @@ func TestMoveThatIsRefusedLeavesTheSessionWhereItIs(t *testing.T) {
 	})
 }
 
+func TestSessionWithMemoryStaysIfItsSaveHookIsRefused(t *testing.T) {
+	for _, reason := range []errdefs.Reason{errdefs.Fenced, errdefs.Draining} {
+		t.Run(string(reason), func(t *testing.T) {
+			d := newDiaries(2)
+			bubbleOfOwners(t, 2, d.hooked(allHooks...), func(n *owners) {
+				r := n.rigs["n1"]
+				r.must(host.Request{Tool: noted, Session: noteds})
+				r.MarkMemory(noteds)
+				d["n1"].failing("save", errdefs.New(reason, "refused"))
+				r.wantReason(r.HandOverSession(n.Context(), noteds, n.owner("n2")), reason)
+				n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+				d.want(n, "n1", "open s", "noted s", "save s", "noted s")
+			})
+		})
+	}
+}
+
 func TestCallsWaitUntilItIsKnownWhetherTheirSessionHasMoved(t *testing.T) {
 	for name, made := range map[string]bool{"made": true, "not made": false} {
 		t.Run(name, func(t *testing.T) {
