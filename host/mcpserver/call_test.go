@@ -176,8 +176,11 @@ func TestCancelledRequestGetsAResponseOnlyInOlderRevisions(t *testing.T) {
 		responses         int
 		isBatch           bool
 	}{
-		{"", meta, `2`, 1, false}, {"", meta, `"two"`, 1, false}, {"", meta, `9007199254740993`, 1, false},
-		{greeting, `{}`, `2`, 2, false}, {"", meta, `2`, 2, true},
+		{"", meta, `2`, 1, false},
+		{"", meta, `"two"`, 1, false},
+		{"", meta, `9007199254740993`, 1, false},
+		{greeting, `{}`, `2`, 2, false},
+		{"", meta, `2`, 2, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			h := newHost()
@@ -200,6 +203,31 @@ func TestCancelledRequestGetsAResponseOnlyInOlderRevisions(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCancelStopsAToolWhileTheClientReadsNothing(t *testing.T) {
+	t.Parallel()
+	const meta = `"io.modelcontextprotocol/protocolVersion":"2026-07-28","io.modelcontextprotocol/clientCapabilities":{}`
+	const messages = `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"echo","arguments":{"value":1},"_meta":{` + meta + `}}}
+{"jsonrpc":"2.0","id":2,"method":"tools/call","params":{"name":"wait","_meta":{"progressToken":"p",` + meta + `}}}
+{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":2}}`
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
+		requests, client := io.Pipe()
+		unread, responses := io.Pipe()
+		var serving sync.WaitGroup
+		serving.Go(func() { _ = mcpserver.ServeStdio(t.Context(), mcpserver.Config{Host: h}, requests, responses) })
+		for line := range strings.SplitSeq(messages, "\n") {
+			_, _ = fmt.Fprintln(client, line)
+			pass(time.Second)
+		}
+		if len(h.stopped) != 1 {
+			t.Error("the tool runs on")
+		}
+		unread.Close()
+		client.Close()
+		serving.Wait()
+	})
 }
 
 func TestParallelCallsWaitForOneSlotBeyondTheQueuesTimeout(t *testing.T) {

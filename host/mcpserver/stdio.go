@@ -33,7 +33,7 @@ func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) er
 			n.jobs.Sweep(n.Knobs.ResultTTL)
 		})
 	})
-	return s.mcp.Run(ctx, &pipe{in: in, out: output{to: out}, client: n.stdio})
+	return s.mcp.Run(ctx, &pipe{in: in, out: output{to: out}, client: n.stdio, writing: make(chan struct{}, 1)})
 }
 
 // pipe is the SDK's transport and connection for standard input and output. It shows each message to the
@@ -45,8 +45,8 @@ type pipe struct {
 	client *session
 	open   openRequests
 
-	writing sync.Mutex
-	out     output // guarded by writing
+	writing chan struct{} // capacity 1
+	out     output        // guarded by writing
 }
 
 func (p *pipe) Connect(ctx context.Context) (_ mcp.Connection, err error) {
@@ -72,8 +72,12 @@ func (p *pipe) Read(ctx context.Context) (jsonrpc.Message, error) {
 }
 
 func (p *pipe) Write(ctx context.Context, message jsonrpc.Message) error {
-	p.writing.Lock()
-	defer p.writing.Unlock()
+	select {
+	case p.writing <- struct{}{}:
+		defer func() { <-p.writing }()
+	case <-ctx.Done(): // A cancelled call doesn't wait for a client that has stopped reading.
+		return ctx.Err()
+	}
 	response, isResponse := message.(*jsonrpc.Response)
 	p.out.skipsSingle = isResponse && !p.open.end(response.ID)
 	return p.Connection.Write(ctx, message)
