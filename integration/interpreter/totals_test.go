@@ -62,6 +62,37 @@ func TestCellThatExceedsATotalIsRolledBack(t *testing.T) {
 	}
 }
 
+func TestFilesThatNoResultNamesCountForTheFolder(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
+	h.run("ann", "import os, time; x = 1; steps = (n for n in range(99)); os.mkdir('__pycache__')")
+	h.wantTrue("ann", "paths = [os.path.join(top, 'large') for top in (os.environ['TMPDIR'], os.environ['HOME'], '__pycache__')]; x == 1")
+	h.wantRollback("for path in paths:\n with open(path, 'wb') as f: f.truncate(3 << 20)", "sandbox_folder_size")
+	if notes := strings.Join(h.run("ann", "x").Notes, " "); !strings.Contains(notes, "Delete some") {
+		t.Errorf("beside the full folder: %s", notes)
+	}
+	if notes := h.run("ann", "os.remove(paths[0])").Notes; len(notes) > 0 {
+		t.Errorf("after a file is deleted: %s", notes)
+	}
+	deep := h.crash("ann", "os.makedirs('a/' * 102); open('a/' * 102 + 'deep', 'w').close(); time.sleep(600)")
+	if len(deep.Files) > 0 || !strings.Contains(deep.Error.Message, "are removed") {
+		t.Errorf("a file that the host removes: %+v, %v", deep, deep.Error)
+	}
+}
+
+func TestSyncCallFailsIfItsCellIsUndoneBeforeItsCheckpoint(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "session_durability=sync")
+	h.run("ann", "import os; x = 1")
+	_, err := h.session("ann").Run(t.Context(), "x = 2; os.register_at_fork(before=lambda: os._exit(3))")
+	if err == nil || !strings.Contains(err.Error(), "the cell is undone") {
+		t.Fatalf("got %v", err)
+	}
+	if next, err := h.session("ann").Run(t.Context(), "x"); err != nil || next.Value != "1" {
+		t.Errorf("afterwards: %+v, %v", next, err)
+	}
+}
+
 func TestCellsInheritNoVariableOfTheHostInTheirMemory(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=")

@@ -151,7 +151,7 @@ def test_without_kernel_and_standby_the_checkpoint_goes_on(nb):
     nb.lost_calls = 1
     result = nb.run(KILL_STANDBY + SEGFAULT)
     assert (result.state, result.lost_calls, result.not_kept) == ("lost", 1, ["g"])
-    assert result.error["type"] == "Crash"
+    assert (result.error["type"], result.truncated) == ("Crash", True)  # files may lack names
     assert nb.value("import os; x, os.listdir()") == [[1], ["newer"]]
 
 

@@ -110,6 +110,21 @@ def test_files_of_a_death_between_cells_are_named_once_and_only_if_they_still_ex
     assert nb.run(SEGFAULT).files == []
 
 
+def test_file_from_between_two_cells_is_named_after_a_reset(nb):
+    nb.call("variables")
+    (nb.files / "late").write_text("new")
+    nb.call("reset")
+    result = nb.run("1")
+    assert (result.files, result.truncated) == ([{"name": "late", "size": 3}], False)
+
+
+def test_undone_cell_says_that_it_has_more_files_than_names(nb):
+    result = nb.run(f"for n in range(1001): open(f'many-{{n}}', 'w').close()\n{SEGFAULT}")
+    assert (len(result.files), result.truncated) == (1000, True)
+    assert notes.UNNAMED_FILES in result.notes
+    assert not nb.run("1").truncated
+
+
 def test_death_between_cells_is_told_also_if_it_has_cost_nothing(nb):
     pid = nb.value("import os; os.getpid()")
     nb.call("variables")

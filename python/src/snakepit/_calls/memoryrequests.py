@@ -39,6 +39,7 @@ class _Arguments(msgspec.Struct):
     is_last: bool = False
     is_unused: bool = False
     has_loss: bool = False
+    is_awaited: bool = False
 
 
 class MemoryRequests:
@@ -96,7 +97,7 @@ class MemoryRequests:
             if self._memories.keeper is None:
                 save(stay, store)
             else:
-                self._memories.keeper.save_memory(store)
+                self._memories.keeper.save_memory(store, is_awaited=arguments.is_awaited)
 
     def _confirm(self, arguments: _Arguments) -> None:
         stay = self._memories.stays.get(arguments.session)

@@ -107,6 +107,8 @@ class CellRun:
             texts = cut(error.type, 256), cut(error.message, limit), cut(error.traceback, limit)
             error = CellError(*texts)
         left_out = [*self._left_out, *self._ended.left_out]
+        if news.has_unnamed_files or self._ended.has_unnamed_files:
+            left_out.append(notes.UNNAMED_FILES)
         return Result(
             stdout=self._texts[0],
             stderr=self._texts[1],

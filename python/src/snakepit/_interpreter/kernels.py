@@ -50,7 +50,7 @@ class Change:
     def cause(self) -> str:
         """Says how the old kernel has ended."""
         if self.exit_code == messages.CUT_OFF:
-            return _CUT_OFF
+            return f"{_CUT_OFF} (exit status {self.exit_code})"
         if self.exit_code >= 0:
             return f"it has exited with status {self.exit_code}"
         if self.exit_code == -signal.SIGKILL:

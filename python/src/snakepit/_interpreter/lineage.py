@@ -25,6 +25,8 @@ PATIENCE: Final = 20.0
 """How many seconds a kernel may take for a request that runs none of the session's code."""
 # The same for a request that pickles, copies or unpickles all variables.
 _LONG_PATIENCE: Final = 600.0
+# The same before a reset, which must also end a kernel that hangs.
+_SHORT_PATIENCE: Final = 2.0
 # So many standbys in a row may die before they answer.
 _PROMOTIONS: Final = 3
 # Each attempt to unpickle that kills its kernel rules one more object out.
@@ -46,6 +48,8 @@ class Lineage:
         """How the kernel before the last rollback has ended."""
         self.files: list[FileEntry] = []
         """The files that had changed at rollbacks, and that no result has named."""
+        self.has_lost_answer = False
+        """A cell that has given its result is undone, and no result or checkpoint has said so."""
         self.folder_size = 0
         """As the last cell or rollback has found it."""
         self._has_lost_threads = False
@@ -53,7 +57,7 @@ class Lineage:
     def forget_news(self) -> None:
         """Notes that a result has told the news."""
         self.news = News(told_calls=self.news.told_calls + self.news.lost_calls)
-        self.files = []
+        self.files, self.has_lost_answer = [], False
 
     def untold_names(self) -> list[str]:
         """Names the files that no result has named."""
@@ -65,6 +69,18 @@ class Lineage:
         if 0 < self.kernels.folder_limit < self.folder_size:
             news.add(News(explanations=[notes.FOLDER_FULL.format(self.kernels.folder_limit)]))
         return news
+
+    def look_for_files(self, check: Callable[[], None]) -> None:
+        """Notes the files that have changed since the last cell, before a kernel is given up."""
+        try:
+            with self.kernels.open(messages.Report(self.untold_names())) as exchange:
+                self._note_files(exchange.expect(messages.Status, check, _SHORT_PATIENCE))
+        except (KernelGoneError, errors.Error):
+            self.news.has_unnamed_files = True
+
+    def _note_files(self, status: messages.Status) -> None:
+        self.files, self.folder_size = status.files, status.folder_size
+        self.news.has_unnamed_files |= status.has_unnamed_files
 
     def renew(self) -> None:
         """Goes on in a kernel without variables.
@@ -93,15 +109,16 @@ class Lineage:
         if occasion == "idle":
             self.news.idle_death = self.cause
         if status is None:
-            self.is_lost = True
+            self.is_lost = self.news.has_unnamed_files = True
             return
         self.news.has_lost_background |= occasion == "idle" and status.was_active
         self.news.add(News(explanations=status.file_notes))
-        self.folder_size = status.folder_size
+        self._note_files(status)
         self.news.has_ended_background |= status.had_background
         if status.cells < self.cells:  # the kernel had no standby yet for its last cell
             self.news.add(News(is_lost=True, lost_calls=self.cells - status.cells))
-        self.cells, self.files = status.cells, status.files
+            self.has_lost_answer = True
+        self.cells = status.cells
         self._has_lost_threads |= status.had_threads
         if is_suspect:
             self.news.add(News(explanations=[notes.MAY_HAVE_WAITED]))
@@ -134,9 +151,9 @@ class Lineage:
             try:
                 with self.kernels.open(messages.Unpack(attempt == _UNPACK_ATTEMPTS)) as exchange:
                     return exchange.expect(messages.Unpacked, check, _LONG_PATIENCE)
-            except KernelGoneError:
+            except KernelGoneError as e:
                 change = self.kernels.promote()
-                cause = change.cause()
+                cause = str(e) or change.cause()
                 if not change.has_kernel:
                     break
         raise KernelGoneError(cause)

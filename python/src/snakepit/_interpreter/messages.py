@@ -71,6 +71,8 @@ class News(msgspec.Struct):
     """The files that have changed since a result last named some. Only a checkpoint has them."""
     has_warned_reader: bool = False
     """A tool that only reads has failed once because of the loss."""
+    has_unnamed_files: bool = False
+    """Files may have changed that no result will name."""
 
     def add(self, other: "News") -> None:
         """Adds later news."""
@@ -87,6 +89,7 @@ class News(msgspec.Struct):
         self.new_folder = other.new_folder or self.new_folder
         self.has_ended_background |= other.has_ended_background
         self.has_lost_background |= other.has_lost_background
+        self.has_unnamed_files |= other.has_unnamed_files
         self.idle_death = other.idle_death or self.idle_death
         self.told_calls = max(self.told_calls, other.told_calls)
 
@@ -98,6 +101,7 @@ class News(msgspec.Struct):
             not_kept=[name for name in self.not_kept if name.startswith("./")],
             told_calls=self.told_calls,
             has_warned_reader=self.has_warned_reader,
+            has_unnamed_files=self.has_unnamed_files,
         )
 
     def discount(self, told_calls: int) -> None:
@@ -232,6 +236,7 @@ class Ended(_Message):
     notes: Annotated[list[Name], msgspec.Meta(max_length=8)] = []
     must_roll_back: bool = False
     folder_size: int = 0
+    has_unnamed_files: bool = False
 
 
 class Listing(_Message):
@@ -271,6 +276,7 @@ class Status(_Message):
     has_stale_connections: bool = False
     """A connection to a database file can't be used any more, and can't be closed."""
     folder_size: int = 0
+    has_unnamed_files: bool = False
 
 
 class Unpacked(_Message):

@@ -23,9 +23,11 @@ MAY_HAVE_WAITED: Final = (
     "rollback copies the variables into a new process."
 )
 FOLDER_FULL: Final = (
-    "The session's files have more than the {} bytes of sandbox_folder_size. Delete some before "
-    "you write more, or the session loses its worker. Checkpoints lack the largest ones until then."
+    "The session's files, with those in the temporary folder and in HOME, have more than the {} "
+    "bytes of sandbox_folder_size. Delete some before you write more, or the session loses its "
+    "worker. Checkpoints may lack the largest ones until then."
 )
+UNNAMED_FILES: Final = "The folder may have more new files than files names."
 REPLACED_PATH: Final = (
     "{} has been replaced or removed since this sandbox was made. Cells see its old content or "
     "can't read it, until the session has slept. Sessions that begin or wake get the new content."
@@ -55,10 +57,11 @@ def of_news(news: News) -> list[str]:
     if news.previous_rolled_back:
         notes.append("The previous cell was stopped, and its changes to variables are undone.")
     if news.idle_death:
-        notes.append(
-            f"The interpreter's process has ended between two cells: {cut(news.idle_death, 256)}. "
-            "What threads and signal handlers did after the last cell is undone."
+        text = (
+            f"The interpreter's process has ended between two cells: {cut(news.idle_death, 256)}."
         )
+        undone = " What threads and signal handlers did after the last cell is undone."
+        notes.append(text + undone if news.has_lost_background else text)
     if news.is_lost:
         notes.append(of_loss(news))
     elif news.has_lost_background:

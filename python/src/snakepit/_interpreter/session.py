@@ -89,6 +89,8 @@ class Session:
         """Goes on without variables. The caller removes the files, unless they are kept."""
 
         def renew() -> None:
+            if keeps_files:
+                self._lineage.look_for_files(call.raise_if_stopped)
             self._lineage.renew()
             news = self._lineage.news
             if keeps_files:  # the lost calls may have written some
@@ -129,13 +131,17 @@ class Session:
                 news.discount(delivery.read_told_calls(call))
             self._stay, self._lineage.is_lost = stay, False
 
-    def save(self, store: Connection) -> None:
+    def save(self, store: Connection, *, is_awaited: bool) -> None:
         """Lets a child of the kernel write a checkpoint. Calls go on once that child is forked."""
         with contextlib.ExitStack() as stack:
             with self._turn(store.check):
                 if self._lineage.is_lost:
                     self._give_up_stay()
                     raise errors.make("session_not_found", "the session's interpreter has died")
+                has_lost, self._lineage.has_lost_answer = self._lineage.has_lost_answer, False
+                if has_lost and is_awaited:  # the host mustn't release that cell's result
+                    text = f"the cell is undone, since its process has ended: {self._lineage.cause}"
+                    raise errors.InternalError(text, hint="run it again")
                 request = messages.Save(self._news_to_save(), holds_calls=self._holds_calls)
                 self._holds_calls = False
                 try:

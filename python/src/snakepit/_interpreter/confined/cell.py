@@ -161,8 +161,7 @@ class Cells:
         changed = self._folder.changes()
         ended.folder_size = self._folder.size()
         ended.files = changed[: messages.MAX_NAMES]
-        if len(changed) > messages.MAX_NAMES or not self._folder.is_fully_scanned:
-            ended.left_out.append("The folder has more new files than files names.")
+        ended.has_unnamed_files = self._folder.lacks_names(changed)
 
 
 def _awaits(code: CodeType) -> bool:

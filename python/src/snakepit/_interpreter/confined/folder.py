@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import itertools
 import os
 import re
 import shutil
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
 from snakepit._interpreter.confined import journals, openfiles
-from snakepit._interpreter.messages import MAX_LISTED
+from snakepit._interpreter.messages import MAX_LISTED, MAX_NAMES
 from snakepit._interpreter.results import FileEntry, file_entry
 from snakepit._sessions.memory import files
 from snakepit._sessions.memory.files import MIN_SIZE, OVERHEAD
@@ -25,6 +26,9 @@ if TYPE_CHECKING:
 # After each cell so many files and folders are looked at.
 _MAX_SCANNED: Final = 100_000
 _MAX_NOTES: Final = 4
+# The host removes deeper folders from a sandbox, in internal/workerdir.
+_MAX_DEPTH: Final = 99
+_CACHE: Final = "__pycache__"
 # How a listing shows a byte of a name that isn't UTF-8.
 _ESCAPED_BYTE: Final = re.compile(r"\\u(dc[89a-f][0-9a-f])")
 _STILL_OPEN: Final = (
@@ -50,13 +54,21 @@ class Folder:
         # The files that put has written since the last cell, and the notes on them.
         self._uploads: dict[Path, tuple[int, ...]] = {}
         self._notes: list[str] = []
+        # What the last scan has passed over: the count of folders and links, and the caches.
+        self._others = 0
+        self._caches: list[str] = []
         self._known = self.scan()
+        self._outside = [os.environ[name] for name in ("TMPDIR", "HOME") if files.folder_limit]
 
     def changes(self) -> list[FileEntry]:
         """Lists the files that are new or changed since the last call, or since put."""
         before, self._known = self._known, self.scan()
         changed = [name for name, stamp in self._known.items() if before.get(name) != stamp]
         return [file_entry(name, self._known[name][0]) for name in sorted(changed)]
+
+    def lacks_names(self, changed: list[FileEntry]) -> bool:
+        """Tells whether a message can't name all files that changes has just looked for."""
+        return len(changed) > MAX_NAMES or not self.is_fully_scanned
 
     def forget(self, names: list[str]) -> None:
         """Makes the next call of changes list these files."""
@@ -72,8 +84,17 @@ class Folder:
         return [file_entry(name, stamp[0]) for name, stamp in sorted(found.items())]
 
     def size(self) -> int:
-        """Adds up the files of the last scan, as the host counts them."""
-        return OVERHEAD + sum(max(stamp[0], MIN_SIZE) for stamp in self._known.values())
+        """Counts as the host does: what the last scan has found, and what no scan lists.
+
+        It's 0 if there is no limit.
+        """
+        if not files.folder_limit:
+            return 0
+        unlisted = (_walk(root, with_caches=True) for root in (*self._outside, *self._caches))
+        found = itertools.islice(itertools.chain.from_iterable(unlisted), _MAX_SCANNED)
+        sizes = [status.st_size for _, status in found]
+        sizes += (stamp[0] for stamp in self._known.values())
+        return OVERHEAD + self._others * MIN_SIZE + sum(max(size, MIN_SIZE) for size in sizes)
 
     def name_of(self, inode: int) -> str:
         """Gives the name that a file had at the last scan, or ""."""
@@ -147,13 +168,17 @@ class Folder:
     def scan(self) -> dict[str, tuple[int, ...]]:
         """Gives a stamp of each file, which begins with its size and changes with its content."""
         found = {}
-        self.is_fully_scanned = True
-        for count, (name, status) in enumerate(self._walk()):
+        self.is_fully_scanned, self._others, self._caches = True, 0, []
+        for count, (name, status) in enumerate(_walk(self.path)):
             if count == _MAX_SCANNED:
                 self.is_fully_scanned = False
                 break
             if stat.S_ISREG(status.st_mode):
                 found[name] = _stamp(status)
+                continue
+            self._others += 1
+            if stat.S_ISDIR(status.st_mode) and name.rpartition("/")[2] == _CACHE:
+                self._caches.append(f"{self.path}/{name}")
         return found
 
     def _remove_logs_of_old(self, database: Path, head: bytes) -> None:
@@ -177,17 +202,20 @@ class Folder:
             raise errors.InvalidArgumentsError(text, hint="use a path like data/sales.csv")
         return path
 
-    def _walk(self) -> Iterator[tuple[str, os.stat_result]]:
-        folders = [""]
-        while folders:
-            folder = folders.pop()
-            with contextlib.suppress(OSError), os.scandir(f"{self.path}/{folder}") as entries:
-                for entry in entries:
-                    with contextlib.suppress(FileNotFoundError):
-                        status = entry.stat(follow_symlinks=False)
-                        if stat.S_ISDIR(status.st_mode) and entry.name != "__pycache__":
-                            folders.append(f"{folder}{entry.name}/")
-                        yield folder + entry.name, status
+
+def _walk(root: Path | str, *, with_caches: bool = False) -> Iterator[tuple[str, os.stat_result]]:
+    folders = [""]
+    while folders:
+        folder = folders.pop()
+        if files.folder_limit and folder.count("/") > _MAX_DEPTH:
+            continue
+        with contextlib.suppress(OSError), os.scandir(f"{root}/{folder}") as entries:
+            for entry in entries:
+                with contextlib.suppress(FileNotFoundError):
+                    status = entry.stat(follow_symlinks=False)
+                    if stat.S_ISDIR(status.st_mode) and (with_caches or entry.name != _CACHE):
+                        folders.append(f"{folder}{entry.name}/")
+                    yield folder + entry.name, status
 
 
 def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:

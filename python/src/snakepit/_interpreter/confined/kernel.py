@@ -172,10 +172,11 @@ class _Kernel:
 
     def _status(self, request: messages.Report) -> messages.Status:
         self._folder.forget(request.untold_files)
+        changed = self._folder.changes()
         origin, takeover = self._standby.origin, self._standby.takeover
         return messages.Status(
             self._workspace.cells,
-            self._folder.changes()[: messages.MAX_NAMES],
+            changed[: messages.MAX_NAMES],
             misses_threads=origin.threads == background.NEEDED_THREADS,
             had_threads=origin.threads != background.NO_THREADS,
             was_active=origin.is_active(),
@@ -183,6 +184,7 @@ class _Kernel:
             file_notes=takeover.notes[: messages.MAX_EXPLANATIONS],
             has_stale_connections=takeover.needs_new_kernel,
             folder_size=self._folder.size(),
+            has_unnamed_files=self._folder.lacks_names(changed),
         )
 
     def _save(self, request: messages.Save, channel: Channel, fd: int) -> None:
@@ -194,8 +196,10 @@ class _Kernel:
         pid = processes.fork_group()
         if pid == 0:
             with contextlib.suppress(Exception):  # this child mustn't go on as the kernel
-                changed = [cut(file.name, 1024) for file in self._folder.changes()]
-                request.news.files = [*request.news.files, *changed][: messages.MAX_NAMES]
+                self._folder.forget(request.news.files)
+                changed = self._folder.changes()
+                request.news.files = [cut(f.name, 1024) for f in changed[: messages.MAX_NAMES]]
+                request.news.has_unnamed_files |= self._folder.lacks_names(changed)
                 request.news.add(self._news_of_open_files())
                 request.news.add(messages.News(explanations=self._folder.end_uploads()))
             checkpoints.write(request, channel, fd, self._workspace, self._standby)
