@@ -98,12 +98,28 @@ def test_call_that_waits_for_a_thread_ends_at_its_cancel_or_gets_a_later_thread(
         lane.call("take_all")
         lane.open("slow", {"n": 0, "seconds": 600})
         lane.wait_until_busy()
-        cancelled = lane.open("slow", {"n": 1})
+        cancelled = lane.open("slow", {"n": 1, "seconds": 600})
         lane.ping()
         lane.cancel(cancelled)
         assert lane.end(cancelled).error.reason == "cancelled"
-        lane.call("give_back")
-        assert lane.call("slow", n=2) == 2
+        waiting = lane.open("slow", {"n": 2})
+        lane.ping()
+        lane.open("give_back", {})
+        assert _values.decode(lane.end(waiting).payload) == 2
+
+
+def test_other_runtime_error_is_reported_whatever_it_holds(tmp_path):
+    source = """
+    import numpy
+    from snakepit import tool
+
+    @tool
+    def fail() -> None:
+        raise RuntimeError(numpy.zeros(2), "no convergence")
+    """
+    with WorkerProcess(tmp_path, source) as worker, worker.lane() as lane:
+        error = lane.error("fail")
+        assert (error.reason, error.hint) == ("python_exception", "")
 
 
 def test_close_runs_at_the_end(tmp_path):

@@ -231,7 +231,8 @@ class _Worker:
     def _reserve_threads(self, dispatcher: Dispatcher, pool: ThreadRunner | None) -> None:
         """Starts threads that a sandbox's tools could leave no room for.
 
-        Other workers start them on demand, since each counts for limits that users have fitted.
+        Each counts for limits that users have fitted. So other workers start them on demand, and
+        those for checkpoints at the first use of a memory.
         """
         is_confined = self._lane_socket is not None
         if is_confined:

@@ -42,6 +42,9 @@ MAX_WAITING: Final = 1024
 # How often a tool that doesn't stop is interrupted again, in seconds.
 _RESEND: Final = 0.005
 
+# How often the worker tries again to start a thread that a call waits for, in seconds.
+_THREAD_RETRY: Final = 0.05
+
 # How long the adapter's close waits for the clean-up of the calls that it ends, in seconds.
 _CLEAN_UP_TIMEOUT: Final = 0.5
 
@@ -306,7 +309,7 @@ class Dispatcher:
         """
         if not self._running:  # then none waits either
             return None
-        left: float | None = None
+        left = _THREAD_RETRY if self._runner.catch_up() else None
         with self._lock:
             calls = [*self._begun(), *self._waiting]
         for call in calls:
@@ -326,6 +329,8 @@ class Dispatcher:
             if left > 0:
                 return left
             self.stop(call, "deadline")
+        if call.reason is not None and self._runner.withdraw(call):  # it was stopped before start
+            self.finish(call, None, errors.Cancelled(call.reason))
         if call.reason is not None and token is not None and token.resend():
             return _RESEND
         return None
@@ -436,6 +441,8 @@ class Dispatcher:
                 call.link.end(b"", threadlimit.refusal(call.tool.name))
                 call = self._free_slot(call)
             else:
+                if self._runner.catch_up():
+                    self.on_change()
                 return
 
     def _end_unstarted(self, call: Call) -> None:

@@ -55,6 +55,10 @@ class Runner(Protocol):
         """Takes back a call that waits for a thread; False if it doesn't."""
         ...
 
+    def catch_up(self) -> bool:
+        """Tries again to start threads for such calls; True if some still wait."""
+        ...
+
     def close(self) -> None:
         """Ends its threads; nothing runs any more."""
         ...
@@ -93,6 +97,14 @@ class ThreadRunner:
         """Takes back a call that waits for a thread; False if it doesn't."""
         return self._threadless.pop(id(call), None) is not None
 
+    def catch_up(self) -> bool:
+        """Tries again to start threads for such calls; True if some still wait."""
+        if not self._threadless:
+            return False
+        with self._lock, contextlib.suppress(RuntimeError):
+            self._add_threads(until_spare=0)
+        return bool(self._threadless)
+
     def _run_unless_withdrawn(self, key: int) -> None:
         call = self._threadless.pop(key, None)
         if call is not None:
@@ -115,8 +127,7 @@ class ThreadRunner:
         """
         with self._lock:
             try:
-                while self._spare <= 0 and self._threads < self._slots:
-                    self._add_thread()
+                self._add_threads(until_spare=1)
             except RuntimeError:
                 if not self._threads:
                     raise
@@ -126,13 +137,14 @@ class ThreadRunner:
     def reserve_thread(self) -> None:
         """Starts its first thread, before tools can take all that the limits allow."""
         with self._lock, contextlib.suppress(RuntimeError):
-            self._add_thread()
+            self._add_threads(until_spare=1)
 
-    def _add_thread(self) -> None:
-        name = f"tool-{self._threads + 1}"
-        threading.Thread(target=self._work, name=name, daemon=True).start()
-        self._threads += 1
-        self._spare += 1
+    def _add_threads(self, *, until_spare: int) -> None:
+        while self._spare < until_spare and self._threads < self._slots:
+            name = f"tool-{self._threads + 1}"
+            threading.Thread(target=self._work, name=name, daemon=True).start()
+            self._threads += 1
+            self._spare += 1
 
     def close(self) -> None:
         """Ends its threads."""

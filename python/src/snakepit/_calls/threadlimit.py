@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import errno
 import traceback
 from typing import Final
 
@@ -23,8 +22,8 @@ def refusal(work: str) -> errors.Error:
 def is_cause_of(raised: BaseException) -> bool:
     """Tells whether an exception is that of a thread or a program that couldn't start."""
     if type(raised) is RuntimeError:
-        return raised.args == ("can't start new thread",)
-    if not isinstance(raised, BlockingIOError) or raised.errno != errno.EAGAIN:
+        return any(type(text) is str and text == "can't start new thread" for text in raised.args)
+    if type(raised) is not BlockingIOError:
         return False
     functions = [frame.f_code.co_name for frame, _ in traceback.walk_tb(raised.__traceback__)]
     return bool(functions) and functions[-1] in _FORKING

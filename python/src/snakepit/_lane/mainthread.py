@@ -113,6 +113,10 @@ class MainRunner:
         """Takes nothing back: with one slot, no call that was started waits for another."""
         return False
 
+    def catch_up(self) -> bool:
+        """Does nothing, for the same reason."""
+        return False
+
     def close(self) -> None:
         """Does nothing: the main thread ends with the process."""
 

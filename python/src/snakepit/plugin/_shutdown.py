@@ -49,7 +49,8 @@ class Shutdown:
     """Waits on its own thread for a reason to end, and ends the process.
 
     Each step runs on its own thread and is abandoned when its time is over. So Python code can't
-    delay the end, unless it never releases the interpreter's lock.
+    delay the end, unless it never releases the interpreter's lock. Where the limits allow no
+    thread, the steps run without a time limit in a guarded process, and not at all in another.
     """
 
     def __init__(
@@ -178,7 +179,8 @@ class Shutdown:
             reason = self._await_callbacks(reason)
         except RuntimeError:  # no new thread can be started
             self._end_without_threads()
-            return reason
+            is_orphaned = self._watch.guarded and self._watch.parent_has_ended()
+            return Reason.ORPHANED if is_orphaned else reason
         with contextlib.suppress(RuntimeError):  # as above
             if reason is Reason.ORPHANED:
                 return reason
@@ -192,7 +194,8 @@ class Shutdown:
         """Nothing here can limit the time of the steps, so they run only under a guard."""
         if self._watch.guarded:
             self._run_callbacks()
-            _flush()
+            with contextlib.suppress(Exception):  # the process must end
+                _flush()
             return
         with contextlib.suppress(OSError):
             os.write(
