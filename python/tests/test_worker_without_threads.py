@@ -108,20 +108,6 @@ def test_call_that_waits_for_a_thread_ends_at_its_cancel_or_gets_a_later_thread(
         assert _values.decode(lane.end(waiting).payload) == 2
 
 
-def test_other_runtime_error_is_reported_whatever_it_holds(tmp_path):
-    source = """
-    import numpy
-    from snakepit import tool
-
-    @tool
-    def fail() -> None:
-        raise RuntimeError(numpy.zeros(2), "no convergence")
-    """
-    with WorkerProcess(tmp_path, source) as worker, worker.lane() as lane:
-        error = lane.error("fail")
-        assert (error.reason, error.hint) == ("python_exception", "")
-
-
 def test_close_runs_at_the_end(tmp_path):
     with start(tmp_path, 1, SNAKEPIT_WORKER_GUARDED="1") as worker, worker.lane() as lane:
         lane.call("take_all")

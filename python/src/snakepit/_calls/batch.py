@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 import functools
 import inspect
 import threading
@@ -10,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from snakepit import _values, errors
 from snakepit._api.context import Context, running
-from snakepit._calls import batchoptions, batchresult, interrupt
+from snakepit._calls import batchoptions, batchresult, interrupt, wire
 from snakepit._calls.batchcontext import BatchContext
 from snakepit._calls.batchport import BatchPort
 from snakepit._calls.batchstream import BatchStream
@@ -140,8 +139,7 @@ class Batch:
         return outcome
 
     def _end(self, call: Call, item: Any) -> None:
-        # Call.end writes the call's id into an Error, so each call gets its own copy.
-        own = copy.copy(item) if isinstance(item, errors.Error) else item
+        own = wire.own_copy(item)
         raised = own if isinstance(own, BaseException) else None
         self._variables[call].run(call.end, own, raised)
 

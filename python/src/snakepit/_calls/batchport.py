@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import copy
 import threading
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from snakepit import errors
+from snakepit._calls import wire
 from snakepit._calls.call import in_loop
 from snakepit._calls.threads import Threads
 
@@ -83,8 +83,7 @@ class BatchPort:
             return False
         self.has_failed = True
         for call in self._calls():
-            # Call.end writes the call's id into an Error, so each call gets its own copy.
-            call.fail(copy.copy(failure) if isinstance(failure, errors.Error) else failure)
+            call.fail(wire.own_copy(failure))
         return True
 
     def check_running(self) -> None:

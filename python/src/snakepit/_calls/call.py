@@ -485,7 +485,7 @@ class Call:
 
     def _error(self, failure: BaseException) -> errors.Error:
         is_stopped = self.reason is not None and failure is not self._thread_failure
-        if is_stopped or isinstance(failure, errors.Cancelled):
+        if is_stopped or issubclass(type(failure), errors.Cancelled):
             reason = self.reason or "cancelled"
             timeout = None if self.deadline == self.request.deadline else self.tool.timeout
             ran = self.started > 0

@@ -226,7 +226,7 @@ def run(token: Token, body: Callable[[], Any]) -> tuple[Any, BaseException | Non
         token.disarm()
         if not ended and failure is None:
             failure = e
-    if isinstance(failure, Cancelled):
+    if issubclass(type(failure), Cancelled):
         token.raised = True
     return (None, failure) if failure is not None else (value, None)
 

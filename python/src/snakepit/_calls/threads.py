@@ -104,7 +104,7 @@ class Threads:
         """Runs in a thread as its last step."""
         with self._lock:
             self._own.discard(thread)
-            if failure is None or isinstance(failure, errors.Cancelled):
+            if failure is None or issubclass(type(failure), errors.Cancelled):
                 return
             fails_run = not self._ended and self._fail(failure)
         if not fails_run:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
+import copy
 import itertools
 import os
 import traceback
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from google.protobuf import any_pb2, empty_pb2
 
@@ -21,11 +23,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from types import TracebackType
 
+T = TypeVar("T")
+
 MAX_TEXT: Final = 16 * 1024
 MAX_LIST: Final = 32
 _MAX_RELATED: Final = 8
 _MAX_BRIEF: Final = 256
 _MAX_FAULT_TEXT: Final = 1024
+_TRACEBACK: Final = vars(BaseException)["__traceback__"]
 
 # The most bytes of an error's gRPC trailers, with the text percent-encoded and the details in
 # base64. Many clients refuse more than 8 KiB, and then have no error at all. On a lane errors have
@@ -73,6 +78,13 @@ def _cut_traceback(text: str, message: str, size: int) -> str:
 
 def describe(raised: BaseException) -> errors.RemoteException:
     """Describes an exception for another process, without the SDK's frames."""
+    try:
+        return _describe_fully(raised)
+    except BaseException:  # noqa: BLE001  the exception's own code may raise anything
+        return _outline(raised)
+
+
+def _describe_fully(raised: BaseException) -> errors.RemoteException:
     kind = type(raised)
     return errors.RemoteException(
         type=errors.qualified_name(kind),
@@ -116,7 +128,7 @@ def _briefly(related: Iterator[BaseException]) -> tuple[errors.RemoteException, 
 def _message(raised: BaseException) -> str:
     try:
         return str(raised)
-    except Exception:  # noqa: BLE001  the user's own __str__
+    except (Exception, SystemExit):  # noqa: BLE001  the user's own __str__
         return "<str() failed>"
 
 
@@ -146,6 +158,36 @@ def as_error(raised: BaseException, *, tool: str = "", call: str = "") -> errors
     may_have_run, because the tool has run and the host must not run it again.
     """
     where = errors.Where(tool=tool, call=call)
+    try:
+        return _converted(raised, where)
+    except BaseException:  # noqa: BLE001  the exception's own code may raise anything
+        described = _outline(raised)
+        message = f"{described.type}: {described.message}"
+        return errors.ToolFailedError(cut(message), where=where, exception=described)
+
+
+def own_copy(outcome: T) -> T:
+    """Copies an Error that ends several calls, since each writes its id into it."""
+    with contextlib.suppress(Exception):  # as_error replaces what can't be copied
+        if isinstance(outcome, errors.Error):
+            return copy.copy(outcome)
+    return outcome
+
+
+def _outline(raised: BaseException) -> errors.RemoteException:
+    """Describes an exception without asking it for any attribute."""
+    kind = type(raised)
+    frames = traceback.format_tb(_user_frames(_TRACEBACK.__get__(raised)))
+    name, message = errors.qualified_name(kind), _message(raised)
+    return errors.RemoteException(
+        type=name,
+        bases=tuple(errors.qualified_name(b) for b in kind.__mro__[1:-1]),
+        message=message,
+        traceback=f"Traceback (most recent call last):\n{''.join(frames)}{name}: {message}\n",
+    )
+
+
+def _converted(raised: BaseException, where: errors.Where) -> errors.Error:
     if isinstance(raised, errors.Error):
         vars(raised).pop(NOT_BEGUN, None)
         if raised.where == errors.Where():
