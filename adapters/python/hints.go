@@ -23,9 +23,7 @@ func (p interpreter) hints(dir string) []driver.Hint {
 		{Match: "the host speaks", Hint: p.unfit()},
 		{Match: "of the lane, this one", Hint: p.unfit()},
 		{Match: "can't start new thread", Hint: needsThreads},
-		// gRPC aborts after one of these.
-		{Match: "pthread_create failed", Hint: needsThreads},
-		{Match: "Failed to start lifeguard thread", Hint: needsThreads},
+		{Match: "pthread_create failed", Hint: needsThreads}, // from gRPC, which then aborts
 	}
 }
 

@@ -205,7 +205,7 @@ func TestCancelledRequestGetsAResponseOnlyInOlderRevisions(t *testing.T) {
 	}
 }
 
-func TestCancelStopsAToolWhileTheClientReadsNothing(t *testing.T) {
+func TestCancelStopsAToolWhileAnotherResponseIsUnread(t *testing.T) {
 	t.Parallel()
 	const meta = `"io.modelcontextprotocol/protocolVersion":"2026-07-28","io.modelcontextprotocol/clientCapabilities":{}`
 	const messages = `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"echo","arguments":{"value":1},"_meta":{` + meta + `}}}

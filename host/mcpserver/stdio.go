@@ -75,7 +75,7 @@ func (p *pipe) Write(ctx context.Context, message jsonrpc.Message) error {
 	select {
 	case p.writing <- struct{}{}:
 		defer func() { <-p.writing }()
-	case <-ctx.Done(): // A cancelled call doesn't wait for a client that has stopped reading.
+	case <-ctx.Done(): // A cancelled call doesn't wait for another one's write.
 		return ctx.Err()
 	}
 	response, isResponse := message.(*jsonrpc.Response)

@@ -42,7 +42,7 @@ MAX_WAITING: Final = 1024
 # How often a tool that doesn't stop is interrupted again, in seconds.
 _RESEND: Final = 0.005
 
-# How often the worker tries again to start a thread that a call waits for, in seconds.
+# How often the worker looks after calls that wait for a thread, at least, in seconds.
 _THREAD_RETRY: Final = 0.05
 
 # How long the adapter's close waits for the clean-up of the calls that it ends, in seconds.

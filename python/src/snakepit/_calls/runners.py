@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import contextvars
 import functools
 import threading
+import time
 from queue import SimpleQueue
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from snakepit import errors
 from snakepit._calls import interrupt, threadloop
@@ -22,6 +22,11 @@ if TYPE_CHECKING:
     from snakepit._calls.call import Call
     from snakepit._calls.interrupt import Token
     from snakepit._tools.toolloop import ToolLoop
+
+
+# The seconds between two attempts to start a thread, while the limits allow none.
+_FIRST_PAUSE: Final = 0.05
+_LONGEST_PAUSE: Final = 2.0
 
 
 class Scheduler(Protocol):
@@ -80,7 +85,8 @@ class ThreadRunner:
         self._threadless: dict[int, Call] = {}
         self._lock = threading.Lock()
         # Guarded by the lock.
-        self._threads = 0
+        self._own: list[int | None] = []  # the idents of its threads
+        self._pause = self._retry_at = 0.0
         self._spare = 0  # negative while jobs wait for a thread
         self.dispatcher: Scheduler | None = None
         """Set before the first call."""
@@ -101,7 +107,7 @@ class ThreadRunner:
         """Tries again to start threads for such calls; True if some still wait."""
         if not self._threadless:
             return False
-        with self._lock, contextlib.suppress(RuntimeError):
+        with self._lock:
             self._add_threads(until_spare=0)
         return bool(self._threadless)
 
@@ -126,30 +132,45 @@ class ThreadRunner:
             RuntimeError: it has no thread at all, and can't start one.
         """
         with self._lock:
-            try:
+            if self._spare <= 0:
                 self._add_threads(until_spare=1)
-            except RuntimeError:
-                if not self._threads:
-                    raise
+            if not self._own:
+                raise RuntimeError("can't start new thread")
             self._spare -= 1
-            return self._spare >= 0 or self._threads == self._slots
+            return self._spare >= 0 or len(self._own) == self._slots
 
     def reserve_thread(self) -> None:
         """Starts its first thread, before tools can take all that the limits allow."""
-        with self._lock, contextlib.suppress(RuntimeError):
+        with self._lock:
             self._add_threads(until_spare=1)
 
     def _add_threads(self, *, until_spare: int) -> None:
-        while self._spare < until_spare and self._threads < self._slots:
-            name = f"tool-{self._threads + 1}"
-            threading.Thread(target=self._work, name=name, daemon=True).start()
-            self._threads += 1
+        """Does so as far as the limits allow. The caller holds the lock.
+
+        In Python 3.11 each failed start leaks, and the thread that has tried it can't be
+        interrupted any more. So after one, attempts are rare, and none is made by a tool's thread.
+        """
+        if self._pause and (
+            time.monotonic() < self._retry_at or threading.get_ident() in self._own
+        ):
+            return
+        while self._spare < until_spare and len(self._own) < self._slots:
+            name = f"tool-{len(self._own) + 1}"
+            thread = threading.Thread(target=self._work, name=name, daemon=True)
+            try:
+                thread.start()
+            except RuntimeError:
+                self._pause = min(2 * self._pause or _FIRST_PAUSE, _LONGEST_PAUSE)
+                self._retry_at = time.monotonic() + self._pause
+                return
+            self._own.append(thread.ident)
             self._spare += 1
+            self._pause = 0.0
 
     def close(self) -> None:
         """Ends its threads."""
         with self._lock:
-            for _ in range(self._threads):
+            for _ in self._own:
                 self._jobs.put(None)
 
     @threadloop.on_demand()
