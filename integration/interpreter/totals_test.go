@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -80,17 +81,41 @@ func TestFilesThatNoResultNamesCountForTheFolder(t *testing.T) {
 	}
 }
 
-func TestSyncCallFailsIfItsCellIsUndoneBeforeItsCheckpoint(t *testing.T) {
+func TestSyncCellThatDiesBeforeItsStandbyIsRolledBack(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "session_durability=sync")
 	h.run("ann", "import os; x = 1")
-	_, err := h.session("ann").Run(t.Context(), "x = 2; os.register_at_fork(before=lambda: os._exit(3))")
-	if err == nil || !strings.Contains(err.Error(), "the cell is undone") {
-		t.Fatalf("got %v", err)
+	got := h.crash("ann", "x = 2; open('f', 'w').close(); os.register_at_fork(before=lambda: os._exit(3))")
+	if got.State != interpreter.RolledBack || len(got.Files) != 1 || !strings.Contains(got.Error.Message, "status 3") {
+		t.Errorf("got %+v, %v", got, got.Error)
 	}
-	if next, err := h.session("ann").Run(t.Context(), "x"); err != nil || next.Value != "1" {
-		t.Errorf("afterwards: %+v, %v", next, err)
+	if next := h.run("ann", "x"); next.Value != "1" || next.State != interpreter.Kept || len(next.Files) > 0 {
+		t.Errorf("afterwards: %+v", next)
 	}
+}
+
+func TestRemovedFilesThatAreOpenHaveRoomOfTheirOwn(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
+	h.run("ann", "import os, time; x = 1; steps = (n for n in range(99)); f = open('f', 'wb'); f.write(bytes(7 << 20))")
+	h.run("ann", "f.close(); os.remove('f'); f = open('f', 'wb'); f.write(bytes(7 << 20)); time.sleep(1)") // the standby has the old one
+	h.wantTrue("ann", "os.remove('f'); x == 1")
+	h.wantRollback("f.write(bytes(13 << 20))", "sandbox_folder_size")
+	if notes := strings.Join(h.run("ann", "x").Notes, " "); !strings.Contains(notes, "Delete some") {
+		t.Errorf("beside the removed file: %s", notes)
+	}
+	if err := h.session("ann").PutFile(t.Context(), "more", []byte("x")); errdefs.ReasonOf(err) != errdefs.DiskFull {
+		t.Errorf("an upload: %v", err)
+	}
+}
+
+func TestResetWithFilesMakesRoomForUploads(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
+	h.run("ann", "import os\nfor n in range(900): os.mkdir(str(n))\nopen(os.environ['TMPDIR'] + '/large', 'wb').truncate(4 << 20)")
+	_, err := snakepit.Call[any](t.Context(), h, "reset", map[string]any{"files": true}, snakepit.Session("ann"))
+	h.must(err)
+	h.must(h.session("ann").PutFile(t.Context(), "f", make([]byte, 7<<20)))
 }
 
 func TestCellsInheritNoVariableOfTheHostInTheirMemory(t *testing.T) {

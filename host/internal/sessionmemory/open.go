@@ -45,6 +45,7 @@ type opened struct {
 	Socket   string `msgpack:"socket"`
 	Ticket   []byte `msgpack:"ticket"`
 	Loss     *loss  `msgpack:"loss"`
+	IsSync   bool   `msgpack:"is_sync,omitempty"`
 }
 
 // loss is what a checkpoint may lack.
@@ -78,6 +79,7 @@ func (k *Keeper) Open(ctx context.Context, args []byte) ([]byte, error) {
 	if result.Stay != o.Stay {
 		k.noteOffer(offer{id: o.id, member: o.grant.Member(), stay: result.Stay})
 	}
+	result.IsSync = o.grant.Pool().Config().Memory.Sync
 	return msgpack.Marshal(result)
 }
 

@@ -39,16 +39,16 @@ func HasEnded(m *pool.Member) bool {
 
 // dictRequest is the argument of saveTool, confirmTool and dropTool.
 type dictRequest struct {
-	Session   driver.SessionID `msgpack:"session"`
-	Stay      uint64           `msgpack:"stay"`
-	Socket    string           `msgpack:"socket,omitempty"`
-	Ticket    []byte           `msgpack:"ticket,omitempty"`
-	Saved     []byte           `msgpack:"saved"`
-	Number    uint64           `msgpack:"number,omitempty"`
-	IsLast    bool             `msgpack:"is_last,omitempty"`
-	HasLoss   bool             `msgpack:"has_loss,omitempty"`
-	IsUnused  bool             `msgpack:"is_unused,omitempty"`
-	IsAwaited bool             `msgpack:"is_awaited,omitempty"`
+	Session  driver.SessionID `msgpack:"session"`
+	Stay     uint64           `msgpack:"stay"`
+	Socket   string           `msgpack:"socket,omitempty"`
+	Ticket   []byte           `msgpack:"ticket,omitempty"`
+	Saved    []byte           `msgpack:"saved"`
+	Number   uint64           `msgpack:"number,omitempty"`
+	IsLast   bool             `msgpack:"is_last,omitempty"`
+	HasLoss  bool             `msgpack:"has_loss,omitempty"`
+	IsUnused bool             `msgpack:"is_unused,omitempty"`
+	IsSync   bool             `msgpack:"is_sync,omitempty"`
 }
 
 // worker waits until the dict's worker takes requests.
@@ -74,7 +74,7 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 	}
 	r := dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved, Number: d.saves}
 	r.IsLast, r.IsUnused, r.HasLoss = d.isEnding.Load(), d.isUnused(), d.lacksHooks.Load()
-	r.IsAwaited = d.settings().Sync
+	r.IsSync = d.settings().Sync
 	_, err := ask(ctx, w, saveTool, r)
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
 		d.isMissing.Store(true)

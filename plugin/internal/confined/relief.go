@@ -2,6 +2,8 @@ package confined
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -76,7 +78,11 @@ func (w *Watchdog) relieveFiles(ctx context.Context, excess error) error {
 	if !w.cfg.Supervised || w.overdraft.count == maxOverdrafts {
 		return excess
 	}
-	killed := w.killCell(excess)
+	told := excess
+	if errors.Is(excess, workerdir.ErrTooDeep) {
+		told = fmt.Errorf("%w, so the deeper ones are removed", excess)
+	}
+	killed := w.killCell(told)
 	for end := time.Now().Add(grace); len(killed) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 		killed = slices.DeleteFunc(killed, proc.Gone)
 		sleep.For(ctx, shortPause) // the supervisor then ends their children
@@ -85,7 +91,7 @@ func (w *Watchdog) relieveFiles(ctx context.Context, excess error) error {
 	if err != nil || size > maxMeasured {
 		return excess
 	}
-	size += holdingsOf(w.cfg.Census.table().presentMembersOf(w.worker), w.cfg.Private).unlinked
+	size += w.cfg.Totals.countedOf(holdingsOf(w.cfg.Census.table().presentMembersOf(w.worker), w.cfg.Private).unlinked)
 	w.overdraft = overdraft{ceiling: size + overdraftSlack, count: w.overdraft.count + 1}
 	w.overdraft.shrinkTo(size, w.cfg.Totals.Files)
 	return nil

@@ -20,6 +20,8 @@ type Totals struct {
 	Tasks  int   // processes and threads
 	CPU    time.Duration
 	Files  int64 // bytes
+	// Removed is how many bytes of removed files that are open don't count for Files.
+	Removed int64
 }
 
 // TotalsOf returns the totals for a policy. arenaSize is that of each of the two arenas that the worker shares
@@ -29,6 +31,7 @@ func TotalsOf(p sandbox.Policy, arenaSize int64) Totals {
 	if p.Supervised {
 		t.Memory *= supervisedCopies
 		t.CPU *= 2
+		t.Removed = t.Files // the copy for a rollback keeps the files open that a cell has closed
 	}
 	if p.Supervised && t.Tasks > 0 {
 		t.Tasks += supervisorsTasks
@@ -38,3 +41,5 @@ func TotalsOf(p sandbox.Policy, arenaSize int64) Totals {
 	}
 	return t
 }
+
+func (t Totals) countedOf(removed int64) int64 { return max(removed-t.Removed, 0) }

@@ -203,13 +203,10 @@ func (w *Watchdog) checkFiles(ctx context.Context, held *holdings) error {
 	}
 	allowed := max(limit, w.overdraft.ceiling)
 	size, err := workerdir.Size(w.cfg.Private, allowed)
-	if errors.Is(err, workerdir.ErrTooDeep) {
-		err = fmt.Errorf("%w, so the deeper ones are removed", err)
-	}
 	if err != nil {
 		return w.relieveFiles(ctx, fmt.Errorf("its files can't be measured for sandbox_folder_size: %w", err))
 	}
-	size += held.unlinked
+	size += w.cfg.Totals.countedOf(held.unlinked)
 	if size > allowed {
 		return w.relieveFiles(ctx, fmt.Errorf("its files had more than the %d MiB that sandbox_folder_size allows", limit>>20))
 	}

@@ -62,6 +62,7 @@ class _Opened(msgspec.Struct):
     socket: str | None = None
     ticket: bytes | None = None
     loss: _Loss | None = None
+    is_sync: bool = False
 
 
 @dataclass(slots=True, eq=False)
@@ -194,6 +195,7 @@ class Memories:
             stay = self._load(call, opened)
             with self._lock:
                 self.stays[session] = stay
+        stay.is_sync = opened.is_sync
         call.ask(memorytools.HOLD, {"stay": opened.stay, "manifest": opened.manifest or b""})
         stay.epoch = stay.held_epoch = call.request.epoch
         return stay

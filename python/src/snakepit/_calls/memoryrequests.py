@@ -39,7 +39,7 @@ class _Arguments(msgspec.Struct):
     is_last: bool = False
     is_unused: bool = False
     has_loss: bool = False
-    is_awaited: bool = False
+    is_sync: bool = False
 
 
 class MemoryRequests:
@@ -84,6 +84,7 @@ class MemoryRequests:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
             raise errors.make("session_not_found", text)
         stay.last_save = arguments.number, time.monotonic()
+        stay.is_sync = arguments.is_sync
         if arguments.has_loss or (arguments.is_last and self._awaits_end(arguments.session)):
             stay.note_unknown_loss()
         if not arguments.is_unused:
@@ -97,7 +98,7 @@ class MemoryRequests:
             if self._memories.keeper is None:
                 save(stay, store)
             else:
-                self._memories.keeper.save_memory(store, is_awaited=arguments.is_awaited)
+                self._memories.keeper.save_memory(store)
 
     def _confirm(self, arguments: _Arguments) -> None:
         stay = self._memories.stays.get(arguments.session)

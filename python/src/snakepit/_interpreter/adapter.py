@@ -157,8 +157,8 @@ class Interpreter(Adapter, Keeper):
         self._session.load(self._call(), stay, store, check)
 
     @override
-    def save_memory(self, store: Connection, *, is_awaited: bool) -> None:
-        self._session.save(store, is_awaited=is_awaited)
+    def save_memory(self, store: Connection) -> None:
+        self._session.save(store)
 
     def _call(self) -> Call:
         """Gives the running call, and refuses it if this worker has served another caller."""

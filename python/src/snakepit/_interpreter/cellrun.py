@@ -42,6 +42,8 @@ class CellRun:
         self.lacks_standby = False
         self.is_rolled_back = False
         self.has_timed_out = False
+        self.has_died_late = False
+        """The kernel has died after the cell's end, and before its result has left."""
         self.error: CellError | None = None
         self.fault = ""
         """Why the worker has given the kernel up, if it has."""
@@ -83,6 +85,13 @@ class CellRun:
             self.error, self.files = self._ended.error, self._ended.files
             self.folder_size = self._ended.folder_size
             self.is_rolled_back = self._ended.must_roll_back
+
+    def note_undone(self, cause: str) -> None:
+        """Takes how the kernel has ended. That's the error, unless the cell has asked for it."""
+        if self.error is None or self.has_died_late:
+            text = f"the process that ran the cell has ended: {self.fault or cause}"
+            self.error = CellError("Crash", text)
+        self.is_rolled_back = True
 
     def end_output(self) -> list[dict[str, str]]:
         """Takes the rest of the output, and gives the chunks that aren't sent yet."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import socket
 from typing import TYPE_CHECKING, Final, Literal, TypeVar
 
@@ -25,8 +26,6 @@ PATIENCE: Final = 20.0
 """How many seconds a kernel may take for a request that runs none of the session's code."""
 # The same for a request that pickles, copies or unpickles all variables.
 _LONG_PATIENCE: Final = 600.0
-# The same before a reset, which must also end a kernel that hangs.
-_SHORT_PATIENCE: Final = 2.0
 # So many standbys in a row may die before they answer.
 _PROMOTIONS: Final = 3
 # Each attempt to unpickle that kills its kernel rules one more object out.
@@ -48,8 +47,6 @@ class Lineage:
         """How the kernel before the last rollback has ended."""
         self.files: list[FileEntry] = []
         """The files that had changed at rollbacks, and that no result has named."""
-        self.has_lost_answer = False
-        """A cell that has given its result is undone, and no result or checkpoint has said so."""
         self.folder_size = 0
         """As the last cell or rollback has found it."""
         self._has_lost_threads = False
@@ -57,7 +54,7 @@ class Lineage:
     def forget_news(self) -> None:
         """Notes that a result has told the news."""
         self.news = News(told_calls=self.news.told_calls + self.news.lost_calls)
-        self.files, self.has_lost_answer = [], False
+        self.files = []
 
     def untold_names(self) -> list[str]:
         """Names the files that no result has named."""
@@ -70,13 +67,16 @@ class Lineage:
             news.add(News(explanations=[notes.FOLDER_FULL.format(self.kernels.folder_limit)]))
         return news
 
-    def look_for_files(self, check: Callable[[], None]) -> None:
+    def look_for_files(self, check: Callable[[], None], patience: float) -> None:
         """Notes the files that have changed since the last cell, before a kernel is given up."""
-        try:
-            with self.kernels.open(messages.Report(self.untold_names())) as exchange:
-                self._note_files(exchange.expect(messages.Status, check, _SHORT_PATIENCE))
-        except (KernelGoneError, errors.Error):
-            self.news.has_unnamed_files = True
+        before, self.news.has_unnamed_files = self.news.has_unnamed_files, True
+        with (
+            contextlib.suppress(KernelGoneError, errors.Error),
+            self.kernels.open(messages.Report(self.untold_names())) as exchange,
+        ):
+            status = exchange.expect(messages.Status, check, patience)
+            self.news.has_unnamed_files = before
+            self._note_files(status)
 
     def _note_files(self, status: messages.Status) -> None:
         self.files, self.folder_size = status.files, status.folder_size
@@ -117,7 +117,6 @@ class Lineage:
         self.news.has_ended_background |= status.had_background
         if status.cells < self.cells:  # the kernel had no standby yet for its last cell
             self.news.add(News(is_lost=True, lost_calls=self.cells - status.cells))
-            self.has_lost_answer = True
         self.cells = status.cells
         self._has_lost_threads |= status.had_threads
         if is_suspect:

@@ -157,6 +157,10 @@ class ListVariables(_Message):
     """Is answered by Variables."""
 
 
+class Ping(_Message):
+    """Is answered by Done, and so only after the standby with the last cell is forked."""
+
+
 class Report(_Message):
     """Is answered by Status."""
 
@@ -299,6 +303,7 @@ class Refusal(_Message):
 
 Request = (
     Run
+    | Ping
     | PutFile
     | GetFile
     | ListFiles

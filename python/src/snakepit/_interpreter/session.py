@@ -18,7 +18,6 @@ from snakepit._interpreter.exchange import TICK, KernelGoneError
 from snakepit._interpreter.lineage import PATIENCE, Lineage
 from snakepit._interpreter.messages import News
 from snakepit._interpreter.output import await_output
-from snakepit._interpreter.results import CellError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -33,6 +32,8 @@ T = TypeVar("T")
 
 # So many kernels may die before they have begun a request.
 _ATTEMPTS: Final = 4
+# For so many seconds a reset waits for the names of files. It must also end a kernel that hangs.
+_RESET_PATIENCE: Final = 1.0
 
 
 class _LateError(Exception):
@@ -90,7 +91,9 @@ class Session:
 
         def renew() -> None:
             if keeps_files:
-                self._lineage.look_for_files(call.raise_if_stopped)
+                left = call.time_left(time.monotonic())
+                patience = _RESET_PATIENCE if left is None else min(_RESET_PATIENCE, left / 4)
+                self._lineage.look_for_files(call.raise_if_stopped, patience)
             self._lineage.renew()
             news = self._lineage.news
             if keeps_files:  # the lost calls may have written some
@@ -127,21 +130,18 @@ class Session:
             news, loss = self._lineage.news, stay.take_loss()
             if loss is not None and (loss.calls or not loss.is_exact):
                 news.add(News(is_lost=True, lost_calls=loss.calls))
+                news.previous_rolled_back &= not loss.calls  # it was of an earlier cell
             if news.is_lost:
                 news.discount(delivery.read_told_calls(call))
             self._stay, self._lineage.is_lost = stay, False
 
-    def save(self, store: Connection, *, is_awaited: bool) -> None:
+    def save(self, store: Connection) -> None:
         """Lets a child of the kernel write a checkpoint. Calls go on once that child is forked."""
         with contextlib.ExitStack() as stack:
             with self._turn(store.check):
                 if self._lineage.is_lost:
                     self._give_up_stay()
                     raise errors.make("session_not_found", "the session's interpreter has died")
-                has_lost, self._lineage.has_lost_answer = self._lineage.has_lost_answer, False
-                if has_lost and is_awaited:  # the host mustn't release that cell's result
-                    text = f"the cell is undone, since its process has ended: {self._lineage.cause}"
-                    raise errors.InternalError(text, hint="run it again")
                 request = messages.Save(self._news_to_save(), holds_calls=self._holds_calls)
                 self._holds_calls = False
                 try:
@@ -223,7 +223,7 @@ class Session:
                 cell.follow(exchange)
                 for chunk in cell.end_output():
                     call.deliver(chunk, None)
-                result = None if cell.is_rolled_back else self._tell(call, cell)
+                result = None if cell.is_rolled_back else self._result(call, cell)
             except BaseException:  # the caller gets no result
                 self._lineage.news.previous_rolled_back = True
                 self._begin_rollback("cell")
@@ -231,12 +231,26 @@ class Session:
             if result is None:
                 self._begin_rollback("timeout" if cell.has_timed_out else "cell")
                 return None
-            self._lineage.cells += 1
-            with contextlib.suppress(KernelGoneError):  # the next rollback counts the cell as lost
+            with contextlib.suppress(KernelGoneError):  # the next request finds the kernel gone
                 exchange.send(messages.Proceed())
+            if self._stay is not None and self._stay.is_sync and not self._await_standby(cell):
+                return None
+            self._lineage.forget_news()
+            self._lineage.cells += 1
             if call.request.session:
                 self._start_reader()
             return result
+
+    def _await_standby(self, cell: CellRun) -> bool:
+        """Waits until no death can undo the cell; False if one has begun a rollback."""
+        try:
+            with self._kernels.open(messages.Ping()) as exchange:
+                exchange.expect(messages.Done, lambda: None, PATIENCE)
+        except (KernelGoneError, errors.Error) as e:
+            cell.has_died_late = True
+            self._begin_rollback("cell", str(e))
+            return False
+        return True
 
     def _start_reader(self) -> None:
         if self._reader is None:
@@ -258,17 +272,23 @@ class Session:
 
     def _await_rollback(self, call: Call, cell: CellRun) -> Encoded:
         def conclude() -> Encoded:
-            cell.error = cell.error or _crash(cell.fault or self._lineage.cause)
-            return self._tell(call, cell)
+            lineage = self._lineage
+            if cell.has_died_late and lineage.cells == cell.number:  # the standby has the cell
+                lineage.news.idle_death = lineage.cause
+            else:
+                cell.note_undone(lineage.cause)
+            result = self._result(call, cell)
+            lineage.forget_news()
+            return result
 
         try:
             return self._serve(call, conclude, partial(_check, call, cell))
         except _LateError:  # the next result has the news
-            cell.error = cell.error or _crash(cell.fault or "it has died")
+            cell.note_undone("it has died")
             return delivery.encode(call, cell.result(News()))
 
-    def _tell(self, call: Call, cell: CellRun) -> Encoded:
-        """Makes a result with the news, and forgets those only when nothing can fail any more."""
+    def _result(self, call: Call, cell: CellRun) -> Encoded:
+        """Makes a result with the news. The caller forgets those when nothing can fail any more."""
         news = self._lineage.news
         if cell.is_rolled_back:
             cell.files = self._lineage.files
@@ -278,7 +298,6 @@ class Session:
         if news.lost_calls:
             delivery.record_told_calls(call, news.told_calls + news.lost_calls)
         delivery.check_caller(call)
-        self._lineage.forget_news()
         return result
 
     def _begin_rollback(self, occasion: Occasion, fault: str = "") -> None:
@@ -294,7 +313,7 @@ class Session:
             self._lineage.roll_back(occasion, fault)
         except Exception:  # as when the worker has no descriptor left
             logging.getLogger("snakepit").exception("the rollback of a cell has failed")
-            self._lineage.is_lost = True
+            self._lineage.is_lost = self._lineage.news.has_unnamed_files = True
         self._drop_output()  # what the stopped cell has still written
 
     def _drop_output(self) -> None:
@@ -338,7 +357,3 @@ def _check(call: Call, cell: CellRun) -> None:
     call.raise_if_stopped()
     if cell.is_late():
         raise _LateError
-
-
-def _crash(cause: str) -> CellError:
-    return CellError("Crash", f"the process that ran the cell has ended: {cause}")

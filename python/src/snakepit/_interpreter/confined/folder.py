@@ -10,6 +10,7 @@ import re
 import shutil
 import stat
 import tempfile
+import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -28,6 +29,9 @@ _MAX_SCANNED: Final = 100_000
 _MAX_NOTES: Final = 4
 # The host removes deeper folders from a sandbox, in internal/workerdir.
 _MAX_DEPTH: Final = 99
+# After a measuring that took longer than so many seconds, the next waits so many times as long.
+_QUICK: Final = 0.002
+_PAUSE: Final = 20
 _CACHE: Final = "__pycache__"
 # How a listing shows a byte of a name that isn't UTF-8.
 _ESCAPED_BYTE: Final = re.compile(r"\\u(dc[89a-f][0-9a-f])")
@@ -57,6 +61,8 @@ class Folder:
         # What the last scan has passed over: the count of folders and links, and the caches.
         self._others = 0
         self._caches: list[str] = []
+        self._unlisted_size = 0
+        self._measure_at = 0.0
         self._known = self.scan()
         self._outside = [os.environ[name] for name in ("TMPDIR", "HOME") if files.folder_limit]
 
@@ -83,18 +89,29 @@ class Folder:
             raise errors.PayloadTooLargeError(text, hint="list a part of them in a cell")
         return [file_entry(name, stamp[0]) for name, stamp in sorted(found.items())]
 
-    def size(self) -> int:
-        """Counts as the host does: what the last scan has found, and what no scan lists.
+    def size(self, *, is_exact: bool = False) -> int:
+        """Adds up the files of this process as the host counts them; 0 if there is no limit.
 
-        It's 0 if there is no limit.
+        What no scan lists takes a small share of the time. So its size may be some seconds old,
+        unless is_exact is set or the sum is over the limit.
         """
         if not files.folder_limit:
             return 0
-        unlisted = (_walk(root, with_caches=True) for root in (*self._outside, *self._caches))
-        found = itertools.islice(itertools.chain.from_iterable(unlisted), _MAX_SCANNED)
-        sizes = [status.st_size for _, status in found]
-        sizes += (stamp[0] for stamp in self._known.values())
-        return OVERHEAD + self._others * MIN_SIZE + sum(max(size, MIN_SIZE) for size in sizes)
+        listed = OVERHEAD + self._others * MIN_SIZE
+        listed += sum(max(stamp[0], MIN_SIZE) for stamp in self._known.values())
+        listed += max(openfiles.size_of_removed() - files.folder_limit, 0)
+        is_over = listed + self._unlisted_size > files.folder_limit
+        if is_exact or is_over or time.monotonic() >= self._measure_at:
+            self._measure_unlisted()
+        return listed + self._unlisted_size
+
+    def _measure_unlisted(self) -> None:
+        began = time.thread_time()
+        walks = (_walk(root, with_caches=True) for root in (*self._outside, *self._caches))
+        found = itertools.islice(itertools.chain.from_iterable(walks), _MAX_SCANNED)
+        self._unlisted_size = sum(max(status.st_size, MIN_SIZE) for _, status in found)
+        took = time.thread_time() - began
+        self._measure_at = 0.0 if took < _QUICK else time.monotonic() + _PAUSE * took
 
     def name_of(self, inode: int) -> str:
         """Gives the name that a file had at the last scan, or ""."""
@@ -110,9 +127,9 @@ class Folder:
             path = self._locate(name)
             old = self._known.get(str(path.relative_to(self.path)))
             growth = max(len(content), MIN_SIZE) - (0 if old is None else max(old[0], MIN_SIZE))
-            if growth > 0 and 0 < limit < self.size() + growth:
+            if growth > 0 and not self._has_room(growth):
                 text = f"with {name!r} the files would exceed the {limit} bytes of"
-                hint = "delete some in a cell, or raise that knob"
+                hint = "delete some in a cell, also in the temporary folder, or raise that knob"
                 raise errors.make("disk_full", f"{text} sandbox_folder_size", hint=hint)
             path.parent.mkdir(parents=True, exist_ok=True)
             fd, draft = tempfile.mkstemp(dir=path.parent)
@@ -127,6 +144,10 @@ class Folder:
                 self._note(_STILL_OPEN.format(name[:256]))
             self._remove_logs_of_old(path, content[: journals.HEAD])
             self._uploads[path] = stamp
+
+    def _has_room(self, growth: int) -> bool:
+        room = files.folder_limit - growth
+        return not files.folder_limit or self.size() <= room or self.size(is_exact=True) <= room
 
     def end_uploads(self) -> list[str]:
         """Gives the notes on what put has replaced since the last call, as after a cell."""
@@ -152,14 +173,15 @@ class Folder:
             return content
 
     def clear(self) -> None:
-        """Removes all files."""
+        """Removes all files, also those in the temporary folder and HOME that aren't hidden."""
+        for root in self._outside:
+            with contextlib.suppress(OSError):  # a cell may have closed it
+                for path in Path(root).glob("[!.]*"):
+                    _remove(path)
         for path in list(self.path.iterdir()):
             with _explained(path.name):
-                if path.is_dir() and not path.is_symlink():
-                    shutil.rmtree(path)
-                else:
-                    path.unlink()
-        self._known = {}
+                _remove(path)
+        self._known = self.scan()
 
     def known(self) -> dict[str, tuple[int, ...]]:
         """Gives the stamps with which changes will compare."""
@@ -226,6 +248,13 @@ def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:
             "Or run `checkpoint` for DuckDB, or `pragma wal_checkpoint(truncate)` for SQLite"
         )
         raise errors.ConflictError(text, hint=hint)
+
+
+def _remove(path: Path) -> None:
+    if path.is_dir() and not path.is_symlink():
+        shutil.rmtree(path)
+    else:
+        path.unlink()
 
 
 def _unescaped(name: str) -> str:

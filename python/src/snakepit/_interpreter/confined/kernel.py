@@ -125,7 +125,7 @@ class _Kernel:
                 elif isinstance(request, messages.Report):
                     status = self._status(request)
                     channel.send(status)
-                    return bool(status.files)  # the standby would name them again
+                    return bool(status.files or status.file_notes)  # the standby has these too
                 elif request is not None:
                     channel.send(self._answer(request, fds))
         except Exception as e:  # noqa: BLE001  a cell may have changed any module
@@ -181,9 +181,9 @@ class _Kernel:
             had_threads=origin.threads != background.NO_THREADS,
             was_active=origin.is_active(),
             had_background=origin.has_python_threads or origin.has_programs,
-            file_notes=takeover.notes[: messages.MAX_EXPLANATIONS],
+            file_notes=[*takeover.notes, *self._folder.end_uploads()][: messages.MAX_EXPLANATIONS],
             has_stale_connections=takeover.needs_new_kernel,
-            folder_size=self._folder.size(),
+            folder_size=self._folder.size(is_exact=True),
             has_unnamed_files=self._folder.lacks_names(changed),
         )
 

@@ -78,6 +78,12 @@ def inodes(*, only_writable: bool) -> set[int]:
     return {inode for fd, (_, inode) in found if not only_writable or access(fd) != os.O_RDONLY}
 
 
+def size_of_removed() -> int:
+    """Adds up the blocks of the open files that have no name any more."""
+    removed = (s for _, s in _descriptors() if stat.S_ISREG(s.st_mode) and not s.st_nlink)
+    return sum({(s.st_dev, s.st_ino): 512 * s.st_blocks for s in removed}.values())
+
+
 def unread() -> dict[tuple[int, int], int]:
     """Gives the bytes that wait in pipes and sockets, by descriptor and inode."""
     found = {}

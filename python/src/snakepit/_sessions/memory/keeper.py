@@ -26,5 +26,5 @@ class Keeper(abc.ABC):
         """
 
     @abc.abstractmethod
-    def save_memory(self, store: Connection, *, is_awaited: bool) -> None:
-        """Writes a checkpoint to an open connection. is_awaited: results wait for it."""
+    def save_memory(self, store: Connection) -> None:
+        """Writes a checkpoint to an open connection."""

@@ -41,6 +41,8 @@ class Stay:
     """The epoch of the last on_session_restore that has succeeded."""
     restored_with: Saved | None = None
     """What that hook has got. It stays true until a call or a save hook runs."""
+    is_sync: bool = False
+    """The host holds each result until a checkpoint has its call."""
     is_slow: bool = False
     """Its last pickle took too long for the worker's own process."""
     can_pickle_in_child: bool = True
