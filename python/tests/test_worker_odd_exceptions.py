@@ -32,6 +32,18 @@ class NoInit(errors.InvalidArgumentsError):
     def __init__(self):
         pass
 
+class Interrupts(Exception):
+    def __str__(self):
+        raise KeyboardInterrupt
+
+class BadField(errors.InvalidArgumentsError):
+    def __init__(self, *_, **__):
+        super().__init__("text", path=3)
+
+@tool
+def wraps() -> None:
+    raise errors.InvalidArgumentsError(ValueError("no number"), hint=None)
+
 def make(kind):
     return RuntimeError(numpy.zeros(2), "x") if kind == "RuntimeError" else globals()[kind]()
 
@@ -62,11 +74,27 @@ def lane(tmp_path_factory):
 
 @pytest.mark.parametrize("tool", ["plain", "in_loop", "stream", "batched"])
 @pytest.mark.parametrize(
-    "kind", ["Lookup", "Anything", "Closed", "BadNotes", "Exits", "NoInit", "RuntimeError"]
+    "kind",
+    [
+        "Lookup",
+        "Anything",
+        "Closed",
+        "BadNotes",
+        "Exits",
+        "Interrupts",
+        "NoInit",
+        "BadField",
+        "RuntimeError",
+    ],
 )
 def test_call_fails_with_the_type_and_the_frames(lane, tool, kind):
     error = lane.error(tool, kind=kind)
     assert (error.reason, error.hint) == ("python_exception", "")
     assert kind in error.message
-    is_copy = (tool, kind) == ("batched", "NoInit")  # a copy has no frames
+    is_copy = tool == "batched" and kind in ("NoInit", "BadField")  # a copy has no frames
     assert is_copy or f"in {tool}" in error.exception.traceback
+
+
+def test_error_whose_message_is_no_text_keeps_its_reason(lane):
+    error = lane.error("wraps")
+    assert (error.reason, error.message, error.hint) == ("invalid_arguments", "no number", "")

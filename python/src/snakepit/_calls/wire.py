@@ -127,8 +127,8 @@ def _briefly(related: Iterator[BaseException]) -> tuple[errors.RemoteException, 
 
 def _message(raised: BaseException) -> str:
     try:
-        return str(raised)
-    except (Exception, SystemExit):  # noqa: BLE001  the user's own __str__
+        return str.__str__(str(raised))  # no subclass
+    except BaseException:  # noqa: BLE001  the user's own __str__
         return "<str() failed>"
 
 
@@ -196,6 +196,7 @@ def _converted(raised: BaseException, where: errors.Where) -> errors.Error:
             if _is_raised_by_user(raised):
                 response.choose_by_class(raised)
             raised.may_have_run = True
+        _check_fields(raised)
         return raised
     described = describe(raised)
     message = f"{described.type}: {described.message}" if described.message else described.type
@@ -206,6 +207,15 @@ def _converted(raised: BaseException, where: errors.Where) -> errors.Error:
     failed.__cause__ = raised
     response.adopt_http_exception(failed, raised)
     return failed
+
+
+def _check_fields(error: errors.Error) -> None:
+    """Makes texts of its message and its hint, and raises if it can't be sent all the same."""
+    message: object = error.message  # such as the exception that it stands for
+    hint: object = error.hint
+    error.message = str(message)
+    error.hint = "" if hint is None else str(hint)
+    to_proto(error)
 
 
 def _is_raised_by_user(raised: BaseException) -> bool:
