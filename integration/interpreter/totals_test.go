@@ -3,9 +3,11 @@
 package interpreter_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
@@ -94,6 +96,20 @@ func TestSyncCellThatDiesBeforeItsStandbyIsRolledBack(t *testing.T) {
 	}
 }
 
+func TestSyncCellThatIsStoppedDuringASlowForkKeepsItsWorker(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "session_durability=sync")
+	h.run("ann", "import os, time; steps = (n for n in range(9)); pauses = []; os.register_at_fork(before=lambda: pauses and time.sleep(pauses.pop()))")
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	if _, err := h.session("ann").Run(ctx, "open('f', 'w').close(); pauses.append(5)"); errdefs.ReasonOf(err) != errdefs.Deadline {
+		t.Fatalf("got %v", err)
+	}
+	if next := h.run("ann", "next(steps)"); next.Value != "0" || next.Cell != 3 || len(next.Files) != 1 {
+		t.Errorf("afterwards: %+v", next)
+	}
+}
+
 func TestRemovedFilesThatAreOpenHaveRoomOfTheirOwn(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
@@ -112,7 +128,11 @@ func TestRemovedFilesThatAreOpenHaveRoomOfTheirOwn(t *testing.T) {
 func TestResetWithFilesMakesRoomForUploads(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
-	h.run("ann", "import os\nfor n in range(900): os.mkdir(str(n))\nopen(os.environ['TMPDIR'] + '/large', 'wb').truncate(4 << 20)")
+	h.run("ann", "import os\nfor n in range(900): os.mkdir(str(n))\nfor top in ('.', os.environ['TMPDIR'], os.environ['HOME']):\n"+
+		" os.mkdir(top + '/.d'); open(top + '/.d/large', 'wb').truncate(5 << 18); os.chmod(top + '/.d', 0o555)")
+	if hidden := h.run("ann", "os.mkdir('d'); open('d/f', 'w').close(); os.chmod('d', 0o644)"); len(hidden.Files) != 1 {
+		t.Errorf("a folder that can't be entered: %+v", hidden)
+	}
 	_, err := snakepit.Call[any](t.Context(), h, "reset", map[string]any{"files": true}, snakepit.Session("ann"))
 	h.must(err)
 	h.must(h.session("ann").PutFile(t.Context(), "f", make([]byte, 7<<20)))

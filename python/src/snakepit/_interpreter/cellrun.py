@@ -44,6 +44,8 @@ class CellRun:
         self.has_timed_out = False
         self.has_died_late = False
         """The kernel has died after the cell's end, and before its result has left."""
+        self.follows_stopped_cell = False
+        """What the news said of the previous cell at that death."""
         self.error: CellError | None = None
         self.fault = ""
         """Why the worker has given the kernel up, if it has."""
@@ -91,6 +93,7 @@ class CellRun:
         if self.error is None or self.has_died_late:
             text = f"the process that ran the cell has ended: {self.fault or cause}"
             self.error = CellError("Crash", text)
+        self._ended.value = self._ended.data = None
         self.is_rolled_back = True
 
     def end_output(self) -> list[dict[str, str]]:

@@ -158,7 +158,7 @@ class ListVariables(_Message):
 
 
 class Ping(_Message):
-    """Is answered by Done, and so only after the standby with the last cell is forked."""
+    """Is answered by Done, and so only after the fork of the standby with the last cell."""
 
 
 class Report(_Message):

@@ -70,7 +70,8 @@ class Session:
         try:
             return self._await_rollback(call, cell)
         except BaseException:  # the caller gets no result
-            self._lineage.news.previous_rolled_back = True
+            if cell.is_rolled_back:  # else the rollback finds out whether it is
+                self._lineage.news.previous_rolled_back = True
             raise
 
     def ask(self, call: Call, request: messages.Request, kind: type[T]) -> T:
@@ -233,7 +234,11 @@ class Session:
                 return None
             with contextlib.suppress(KernelGoneError):  # the next request finds the kernel gone
                 exchange.send(messages.Proceed())
-            if self._stay is not None and self._stay.is_sync and not self._await_standby(cell):
+            if (
+                self._stay is not None
+                and self._stay.is_sync
+                and not self._await_standby(call, cell)
+            ):
                 return None
             self._lineage.forget_news()
             self._lineage.cells += 1
@@ -241,14 +246,22 @@ class Session:
                 self._start_reader()
             return result
 
-    def _await_standby(self, cell: CellRun) -> bool:
-        """Waits until no death can undo the cell; False if one has begun a rollback."""
+    def _await_standby(self, call: Call, cell: CellRun) -> bool:
+        """Waits for the fork of the standby with the cell; False if a death has begun a rollback.
+
+        Raises:
+            Cancelled: it has come too late, so the cell is kept.
+        """
         try:
             with self._kernels.open(messages.Ping()) as exchange:
-                exchange.expect(messages.Done, lambda: None, PATIENCE)
+                exchange.expect(messages.Done, call.raise_if_stopped, PATIENCE)
+        except errors.Cancelled:
+            self._lineage.cells, self._lineage.files = cell.number, cell.files
+            raise
         except (KernelGoneError, errors.Error) as e:
             cell.has_died_late = True
-            self._begin_rollback("cell", str(e))
+            cell.follows_stopped_cell = self._lineage.news.previous_rolled_back
+            self._begin_rollback("cell", str(e), cell.number)
             return False
         return True
 
@@ -273,9 +286,9 @@ class Session:
     def _await_rollback(self, call: Call, cell: CellRun) -> Encoded:
         def conclude() -> Encoded:
             lineage = self._lineage
-            if cell.has_died_late and lineage.cells == cell.number:  # the standby has the cell
-                lineage.news.idle_death = lineage.cause
-            else:
+            if cell.has_died_late:
+                lineage.news.previous_rolled_back = cell.follows_stopped_cell
+            if not cell.has_died_late or lineage.cells != cell.number:
                 cell.note_undone(lineage.cause)
             result = self._result(call, cell)
             lineage.forget_news()
@@ -284,6 +297,10 @@ class Session:
         try:
             return self._serve(call, conclude, partial(_check, call, cell))
         except _LateError:  # the next result has the news
+            if cell.has_died_late:
+                text = "the cell's process has died just after the cell's end"
+                hint = "the next result has previous_rolled_back if the cell is undone"
+                raise errors.InternalError(text, hint=hint) from None
             cell.note_undone("it has died")
             return delivery.encode(call, cell.result(News()))
 
@@ -300,20 +317,25 @@ class Session:
         delivery.check_caller(call)
         return result
 
-    def _begin_rollback(self, occasion: Occasion, fault: str = "") -> None:
-        work = partial(self._roll_back, occasion, fault)
+    def _begin_rollback(self, occasion: Occasion, fault: str = "", ended_cell: int = 0) -> None:
+        """ended_cell is the number of a cell without a result that the standby may have."""
+        work = partial(self._roll_back, occasion, fault, ended_cell)
         self._rollback = threading.Thread(target=work, name="interpreter-rollback", daemon=True)
         try:
             self._rollback.start()
         except RuntimeError:  # the cell has taken all that the worker's cgroup allows
             work()
 
-    def _roll_back(self, occasion: Occasion, fault: str) -> None:
+    def _roll_back(self, occasion: Occasion, fault: str, ended_cell: int) -> None:
         try:
             self._lineage.roll_back(occasion, fault)
         except Exception:  # as when the worker has no descriptor left
             logging.getLogger("snakepit").exception("the rollback of a cell has failed")
             self._lineage.is_lost = self._lineage.news.has_unnamed_files = True
+        if ended_cell and ended_cell == self._lineage.cells and not self._lineage.is_lost:
+            self._lineage.news.idle_death = self._lineage.cause
+        elif ended_cell:
+            self._lineage.news.previous_rolled_back = True
         self._drop_output()  # what the stopped cell has still written
 
     def _drop_output(self) -> None:

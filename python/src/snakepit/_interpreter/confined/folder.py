@@ -62,6 +62,7 @@ class Folder:
         self._others = 0
         self._caches: list[str] = []
         self._unlisted_size = 0
+        self._removed_size = 0
         self._measure_at = 0.0
         self._known = self.scan()
         self._outside = [os.environ[name] for name in ("TMPDIR", "HOME") if files.folder_limit]
@@ -99,7 +100,9 @@ class Folder:
             return 0
         listed = OVERHEAD + self._others * MIN_SIZE
         listed += sum(max(stamp[0], MIN_SIZE) for stamp in self._known.values())
-        listed += max(openfiles.size_of_removed() - files.folder_limit, 0)
+        if is_exact or self._removed_size:  # the host kills a cell that makes so many
+            self._removed_size = max(openfiles.size_of_removed() - files.folder_limit, 0)
+        listed += self._removed_size
         is_over = listed + self._unlisted_size > files.folder_limit
         if is_exact or is_over or time.monotonic() >= self._measure_at:
             self._measure_unlisted()
@@ -129,7 +132,7 @@ class Folder:
             growth = max(len(content), MIN_SIZE) - (0 if old is None else max(old[0], MIN_SIZE))
             if growth > 0 and not self._has_room(growth):
                 text = f"with {name!r} the files would exceed the {limit} bytes of"
-                hint = "delete some in a cell, also in the temporary folder, or raise that knob"
+                hint = "delete some in a cell, also in TMPDIR and HOME, or raise that knob"
                 raise errors.make("disk_full", f"{text} sandbox_folder_size", hint=hint)
             path.parent.mkdir(parents=True, exist_ok=True)
             fd, draft = tempfile.mkstemp(dir=path.parent)
@@ -173,14 +176,15 @@ class Folder:
             return content
 
     def clear(self) -> None:
-        """Removes all files, also those in the temporary folder and HOME that aren't hidden."""
-        for root in self._outside:
-            with contextlib.suppress(OSError):  # a cell may have closed it
-                for path in Path(root).glob("[!.]*"):
+        """Removes all files, and in a sandbox also those in the temporary folder and in HOME."""
+        for root in (self.path, *map(Path, self._outside)):
+            with _explained(root.name):
+                for _ in _walk(root, with_caches=True, access=stat.S_IRWXU):
+                    pass
+                paths = list(root.iterdir())
+            for path in paths:
+                with _explained(path.name):
                     _remove(path)
-        for path in list(self.path.iterdir()):
-            with _explained(path.name):
-                _remove(path)
         self._known = self.scan()
 
     def known(self) -> dict[str, tuple[int, ...]]:
@@ -225,7 +229,10 @@ class Folder:
         return path
 
 
-def _walk(root: Path | str, *, with_caches: bool = False) -> Iterator[tuple[str, os.stat_result]]:
+def _walk(
+    root: Path | str, *, with_caches: bool = False, access: int = stat.S_IRUSR | stat.S_IXUSR
+) -> Iterator[tuple[str, os.stat_result]]:
+    """Gives the owner that access to each folder, as the host does, so that none hides files."""
     folders = [""]
     while folders:
         folder = folders.pop()
@@ -236,8 +243,15 @@ def _walk(root: Path | str, *, with_caches: bool = False) -> Iterator[tuple[str,
                 with contextlib.suppress(FileNotFoundError):
                     status = entry.stat(follow_symlinks=False)
                     if stat.S_ISDIR(status.st_mode) and (with_caches or entry.name != _CACHE):
+                        _grant(entry.path, stat.S_IMODE(status.st_mode), access)
                         folders.append(f"{folder}{entry.name}/")
                     yield folder + entry.name, status
+
+
+def _grant(folder: str, mode: int, access: int) -> None:
+    if mode & access != access:
+        with contextlib.suppress(OSError):
+            Path(folder).chmod(mode | access)
 
 
 def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:
