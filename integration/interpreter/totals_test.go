@@ -130,7 +130,7 @@ func TestResetWithFilesMakesRoomForUploads(t *testing.T) {
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
 	h.run("ann", "import os\nfor n in range(900): os.mkdir(str(n))\nfor top in ('.', os.environ['TMPDIR'], os.environ['HOME']):\n"+
 		" os.mkdir(top + '/.d'); open(top + '/.d/large', 'wb').truncate(5 << 18); os.chmod(top + '/.d', 0o555)")
-	if hidden := h.run("ann", "os.mkdir('d'); open('d/f', 'w').close(); os.chmod('d', 0o644)"); len(hidden.Files) != 1 {
+	if hidden := h.run("ann", "os.mkdir('d'); open('d/f', 'w').close(); os.chmod('d', 0o644); os.chmod('.', 0o444)"); len(hidden.Files) != 1 {
 		t.Errorf("a folder that can't be entered: %+v", hidden)
 	}
 	_, err := snakepit.Call[any](t.Context(), h, "reset", map[string]any{"files": true}, snakepit.Session("ann"))

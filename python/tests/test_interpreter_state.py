@@ -125,6 +125,18 @@ def test_undone_cell_says_that_it_has_more_files_than_names(nb):
     assert not nb.run("1").truncated
 
 
+def test_folder_that_cannot_be_listed_is_told(nb):
+    result = nb.run(
+        "import os; top = os.getcwd()\n"
+        "for _ in range(45): os.mkdir('x' * 100); os.chdir('x' * 100)\n"
+        "open('f', 'w').close(); os.chdir(top)"
+    )
+    assert (result.truncated, result.notes) == (True, [notes.UNNAMED_FILES])
+    assert "too long" in nb.refusal("list_files").message
+    nb.call("reset", files=True)
+    assert nb.call("list_files") == []
+
+
 def test_death_between_cells_is_told_also_if_it_has_cost_nothing(nb):
     pid = nb.value("import os; os.getpid()")
     nb.call("variables")

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
 from snakepit._interpreter.confined import journals, openfiles
+from snakepit._interpreter.confined.walk import CACHE, Walk
 from snakepit._interpreter.messages import MAX_LISTED, MAX_NAMES
 from snakepit._interpreter.results import FileEntry, file_entry
 from snakepit._sessions.memory import files
@@ -27,12 +28,9 @@ if TYPE_CHECKING:
 # After each cell so many files and folders are looked at.
 _MAX_SCANNED: Final = 100_000
 _MAX_NOTES: Final = 4
-# The host removes deeper folders from a sandbox, in internal/workerdir.
-_MAX_DEPTH: Final = 99
 # After a measuring that took longer than so many seconds, the next waits so many times as long.
 _QUICK: Final = 0.002
 _PAUSE: Final = 20
-_CACHE: Final = "__pycache__"
 # How a listing shows a byte of a name that isn't UTF-8.
 _ESCAPED_BYTE: Final = re.compile(r"\\u(dc[89a-f][0-9a-f])")
 _STILL_OPEN: Final = (
@@ -61,6 +59,7 @@ class Folder:
         # What the last scan has passed over: the count of folders and links, and the caches.
         self._others = 0
         self._caches: list[str] = []
+        self._unreadable: tuple[str, OSError] | None = None
         self._unlisted_size = 0
         self._removed_size = 0
         self._measure_at = 0.0
@@ -75,7 +74,7 @@ class Folder:
 
     def lacks_names(self, changed: list[FileEntry]) -> bool:
         """Tells whether a message can't name all files that changes has just looked for."""
-        return len(changed) > MAX_NAMES or not self.is_fully_scanned
+        return len(changed) > MAX_NAMES or not self.is_fully_scanned or bool(self._unreadable)
 
     def forget(self, names: list[str]) -> None:
         """Makes the next call of changes list these files."""
@@ -85,6 +84,10 @@ class Folder:
     def listing(self) -> list[FileEntry]:
         """Lists all files."""
         found = self.scan()
+        if self._unreadable is not None:
+            name, why = self._unreadable
+            text = f"the folder {name[:256]!r} can't be listed: {why.strerror}"
+            raise errors.ConflictError(text, hint="move or remove it in a cell")
         if len(found) > MAX_LISTED or not self.is_fully_scanned:
             text = f"the folder has more than {MAX_LISTED} files"
             raise errors.PayloadTooLargeError(text, hint="list a part of them in a cell")
@@ -110,7 +113,7 @@ class Folder:
 
     def _measure_unlisted(self) -> None:
         began = time.thread_time()
-        walks = (_walk(root, with_caches=True) for root in (*self._outside, *self._caches))
+        walks = (Walk(root, with_caches=True) for root in (*self._outside, *self._caches))
         found = itertools.islice(itertools.chain.from_iterable(walks), _MAX_SCANNED)
         self._unlisted_size = sum(max(status.st_size, MIN_SIZE) for _, status in found)
         took = time.thread_time() - began
@@ -179,7 +182,7 @@ class Folder:
         """Removes all files, and in a sandbox also those in the temporary folder and in HOME."""
         for root in (self.path, *map(Path, self._outside)):
             with _explained(root.name):
-                for _ in _walk(root, with_caches=True, access=stat.S_IRWXU):
+                for _ in Walk(root, with_caches=True, access=stat.S_IRWXU):
                     pass
                 paths = list(root.iterdir())
             for path in paths:
@@ -195,7 +198,8 @@ class Folder:
         """Gives a stamp of each file, which begins with its size and changes with its content."""
         found = {}
         self.is_fully_scanned, self._others, self._caches = True, 0, []
-        for count, (name, status) in enumerate(_walk(self.path)):
+        walk = Walk(self.path, with_caches=False)
+        for count, (name, status) in enumerate(walk):
             if count == _MAX_SCANNED:
                 self.is_fully_scanned = False
                 break
@@ -203,8 +207,9 @@ class Folder:
                 found[name] = _stamp(status)
                 continue
             self._others += 1
-            if stat.S_ISDIR(status.st_mode) and name.rpartition("/")[2] == _CACHE:
+            if stat.S_ISDIR(status.st_mode) and name.rpartition("/")[2] == CACHE:
                 self._caches.append(f"{self.path}/{name}")
+        self._unreadable = walk.unreadable
         return found
 
     def _remove_logs_of_old(self, database: Path, head: bytes) -> None:
@@ -227,31 +232,6 @@ class Folder:
             text = f"{name!r} doesn't lead to a file in the session's folder"
             raise errors.InvalidArgumentsError(text, hint="use a path like data/sales.csv")
         return path
-
-
-def _walk(
-    root: Path | str, *, with_caches: bool = False, access: int = stat.S_IRUSR | stat.S_IXUSR
-) -> Iterator[tuple[str, os.stat_result]]:
-    """Gives the owner that access to each folder, as the host does, so that none hides files."""
-    folders = [""]
-    while folders:
-        folder = folders.pop()
-        if files.folder_limit and folder.count("/") > _MAX_DEPTH:
-            continue
-        with contextlib.suppress(OSError), os.scandir(f"{root}/{folder}") as entries:
-            for entry in entries:
-                with contextlib.suppress(FileNotFoundError):
-                    status = entry.stat(follow_symlinks=False)
-                    if stat.S_ISDIR(status.st_mode) and (with_caches or entry.name != _CACHE):
-                        _grant(entry.path, stat.S_IMODE(status.st_mode), access)
-                        folders.append(f"{folder}{entry.name}/")
-                    yield folder + entry.name, status
-
-
-def _grant(folder: str, mode: int, access: int) -> None:
-    if mode & access != access:
-        with contextlib.suppress(OSError):
-            Path(folder).chmod(mode | access)
 
 
 def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:
