@@ -41,6 +41,14 @@ func TestScriptIsCutBetweenItsStatements(t *testing.T) {
 	}
 }
 
+func TestScriptGoesOnAfterABracketThatIsNeverClosed(t *testing.T) {
+	t.Parallel()
+	want := []string{"f(1,\nx)", "def f(:", "if x:\n    g([1,\n       2)", "print(1 2", "print('next')", "for x in y:\n    pass", "last"}
+	if got := allCells(t, (&script{in: bufio.NewReader(strings.NewReader(strings.Join(want, "\n")))}).cell); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestCellMagicTakesTheLinesUpToAnEmptyOne(t *testing.T) {
 	t.Parallel()
 	want := []string{"%%writefile m.py\nx=1\nif (it's:\ny=2", "x"}

@@ -4,13 +4,14 @@ import (
 	"bufio"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 )
 
 // script reads cells from a pipe or a file. Each statement that isn't indented is a cell.
 type script struct {
 	in    *bufio.Reader
-	ahead *string // a line that was read, and belongs to the next cell
+	ahead []string // lines that were read, and belong to later cells
 }
 
 // cell returns the next cell, or io.EOF.
@@ -19,13 +20,14 @@ func (s *script) cell() (string, error) {
 	for len(cell.lines) == 0 || !cell.isComplete() {
 		line, err := s.line()
 		if errors.Is(err, io.EOF) && len(cell.lines) > 0 {
+			s.ahead = cell.giveBack()
 			break
 		}
 		if err != nil {
 			return "", err
 		}
 		if len(cell.lines) > 0 && !cell.takes(line) {
-			s.ahead = &line
+			s.ahead = slices.Insert(s.ahead, 0, line)
 			break
 		}
 		cell.add(line)
@@ -34,9 +36,10 @@ func (s *script) cell() (string, error) {
 }
 
 func (s *script) line() (string, error) {
-	if line := s.ahead; line != nil {
-		s.ahead = nil
-		return *line, nil
+	if len(s.ahead) > 0 {
+		line := s.ahead[0]
+		s.ahead = s.ahead[1:]
+		return line, nil
 	}
 	line, err := s.in.ReadString('\n')
 	if line != "" && errors.Is(err, io.EOF) {

@@ -15,6 +15,7 @@ type source struct {
 	hasBlock    bool   // the statement has indented lines, or will have
 	isDecorated bool   // the last statement that isn't indented is a decorator
 	isMagic     bool   // the lines are the body of a cell magic, which an empty line ends
+	nextCell    int    // the first line in the open brackets that looks like a statement; 0: none does
 }
 
 func (s *source) text() string { return strings.Join(s.lines, "\n") }
@@ -37,6 +38,11 @@ func (s *source) add(line string) {
 		s.lines = append(s.lines, line)
 		return
 	}
+	if s.depth == 0 {
+		s.nextCell = 0
+	} else if s.nextCell == 0 && s.quote == "" && firstWord(line) != "" {
+		s.nextCell = len(s.lines)
+	}
 	if !s.isOpen() && beginsStatement(line) {
 		s.isDecorated = line[0] == '@'
 		isCompound := slices.Contains([]string{"if", "for", "while", "try"}, firstWord(line))
@@ -49,6 +55,14 @@ func (s *source) add(line string) {
 		s.quote, s.depth = "", 0
 	}
 	s.hasBlock = s.hasBlock || (!s.isOpen() && strings.HasSuffix(code, ":"))
+}
+
+// giveBack takes off the statements that follow a bracket which is never closed, and returns their lines.
+func (s *source) giveBack() (rest []string) {
+	if s.depth > 0 && s.nextCell > 0 {
+		s.lines, rest = s.lines[:s.nextCell], s.lines[s.nextCell:]
+	}
+	return rest
 }
 
 // scan follows the brackets and texts of a line, and returns the line without its comment.
