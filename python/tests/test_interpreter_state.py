@@ -216,6 +216,20 @@ def test_lost_calls_are_told_once(nb):
     assert [*told, nb.run("x").lost_calls] == [1, 2, 2, 1]
 
 
+def test_stopped_cell_is_not_told_again_after_a_loss(nb):
+    number = nb.start("run", {"stream": True}, code="print('in'); sum(range(10**15))")
+    nb.await_output("in\n")
+    nb.lane.cancel(number)
+    nb.end(number)
+    nb.save()
+    assert nb.run("x").previous_rolled_back
+    nb.state.clear()
+    nb.lost_calls = 1
+    nb.load()
+    result = nb.run("x")
+    assert (result.state, result.previous_rolled_back) == ("lost", False)
+
+
 def lose_a_call(nb):
     nb.state.clear()
     nb.call("put_file", name="f", text="old")

@@ -131,7 +131,7 @@ class Session:
             news, loss = self._lineage.news, stay.take_loss()
             if loss is not None and (loss.calls or not loss.is_exact):
                 news.add(News(is_lost=True, lost_calls=loss.calls))
-                news.previous_rolled_back &= not loss.calls  # it was of an earlier cell
+                news.previous_rolled_back = False  # a lost call may have told it
             if news.is_lost:
                 news.discount(delivery.read_told_calls(call))
             self._stay, self._lineage.is_lost = stay, False
