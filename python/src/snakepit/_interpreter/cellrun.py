@@ -93,7 +93,7 @@ class CellRun:
         if self.error is None or self.has_died_late:
             text = f"the process that ran the cell has ended: {self.fault or cause}"
             self.error = CellError("Crash", text)
-        self._ended.value = self._ended.data = None
+            self._ended.value = self._ended.data = None
         self.is_rolled_back = True
 
     def end_output(self) -> list[dict[str, str]]:
