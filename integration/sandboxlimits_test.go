@@ -91,43 +91,42 @@ func TestWorkerThatExceedsATotalIsEndedAndTheErrorNamesTheKnob(t *testing.T) {
 	})
 }
 
+// withNamespaces gives a place for the only level at which threads fail at limit_processes.
+func withNamespaces(t *testing.T) *place {
+	t.Helper()
+	u := newPlainUser(t)
+	p := u.newPlace(t)
+	u.needNamespaces(t, p)
+	return p
+}
+
 func TestCheckpointsAndCallsGoOnWhileToolsHaveAllProcesses(t *testing.T) {
 	t.Parallel()
-	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
-		t.Helper()
-		if level == "landlock" {
-			t.Skip("without namespaces no thread fails at limit_processes")
-		}
-		b := p.serveHostile(t, knob, "limit_processes=50", "slots=2", "session_durability=sync")
-		b.want(t, `
+	p := withNamespaces(t)
+	b := p.serveHostile(t, "sandbox.namespaces=required", "limit_processes=50", "slots=2", "session_durability=sync")
+	b.want(t, `
 try:
     for _ in range(60): threading.Thread(target=time.sleep, args=(600,), daemon=True).start()
 except RuntimeError: result = 'full'`, "full")
-		ann := snakepit.Session("ann")
-		b.want(t, "ctx.session.memory['large'] = bytearray(20 << 20); result = 1", "1", ann) // it would be saved by a child
-		b.want(t, "result = sum(t.name in ('tool-1', 'tool-loop') for t in threading.enumerate())", "2")
-		if got := b.eval(t, "result = 'x' * (8 << 20)"); len(got) != 8<<20 {
-			t.Errorf("the large result has %d bytes", len(got))
-		}
-		if _, err := b.try(t, "os._exit(3)"); errdefs.ReasonOf(err) != errdefs.WorkerCrashed {
-			t.Fatalf("got %v, want a crash", err)
-		}
-		b.want(t, "result = len(ctx.session.memory['large']) >> 20", "20", ann)
-	})
+	ann := snakepit.Session("ann")
+	b.want(t, "ctx.session.memory['large'] = bytearray(20 << 20); result = 1", "1", ann) // it would be saved by a child
+	b.want(t, "result = sum(t.name in ('tool-1', 'tool-loop') for t in threading.enumerate())", "2")
+	if got := b.eval(t, "result = 'x' * (8 << 20)"); len(got) != 8<<20 {
+		t.Errorf("the large result has %d bytes", len(got))
+	}
+	if _, err := b.try(t, "os._exit(3)"); errdefs.ReasonOf(err) != errdefs.WorkerCrashed {
+		t.Fatalf("got %v, want a crash", err)
+	}
+	b.want(t, "result = len(ctx.session.memory['large']) >> 20", "20", ann)
 }
 
 func TestStartWithTooFewProcessesNamesTheKnob(t *testing.T) {
 	t.Parallel()
-	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
-		t.Helper()
-		if level == "landlock" {
-			t.Skip("without namespaces no thread fails at limit_processes")
-		}
-		got := p.call(t, p.adapter(t, "hostile.py"), "--set", knob, "--set", "limit_processes=2", "evaluate", "code=pass")
-		if !strings.Contains(got.stderr, "raise limit_processes") {
-			t.Errorf("got %+v", got)
-		}
-	})
+	p := withNamespaces(t)
+	got := p.call(t, p.adapter(t, "hostile.py"), "--set", "sandbox.namespaces=required", "--set", "limit_processes=2", "evaluate", "code=pass")
+	if !strings.Contains(got.stderr, "raise limit_processes") {
+		t.Errorf("got %+v", got)
+	}
 }
 
 func TestWhatAProcessHidesCountsForTheTotals(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -96,7 +97,7 @@ func nodeConfig(t *testing.T, source string, knobs ...string) embed.Config {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	set := []string{"python=" + interpreter(t), "cluster_listen=127.0.0.1:0", "machine_id=" + dir[len(dir)-8:]}
+	set := []string{"python=" + interpreter(t), "cluster_listen=127.0.0.1:0", "machine_id=" + filepath.Base(dir)}
 	return embed.Config{Adapter: source + ":Tools", Workers: 1, DataDir: dir, Set: append(set, knobs...)}
 }
 
