@@ -138,6 +138,16 @@ func TestResetWithFilesMakesRoomForUploads(t *testing.T) {
 	h.must(h.session("ann").PutFile(t.Context(), "f", make([]byte, 7<<20)))
 }
 
+func TestResetWithFilesEmptiesASandboxWithoutALimit(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=unlimited")
+	const tops = "import os; tops = '.', os.environ['TMPDIR'], os.environ['HOME']\n"
+	h.run("ann", tops+"for top in tops: os.makedirs(top + '/a/b'); open(top + '/a/b/f', 'w').close(); os.chmod(top + '/a/b', 0); os.chmod(top, 0o555)")
+	_, err := snakepit.Call[any](t.Context(), h, "reset", map[string]any{"files": true}, snakepit.Session("ann"))
+	h.must(err)
+	h.wantTrue("ann", tops+"not any(map(os.listdir, tops))")
+}
+
 func TestCellsInheritNoVariableOfTheHostInTheirMemory(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=")

@@ -5,22 +5,18 @@ from __future__ import annotations
 import contextlib
 import logging
 import os
-import shutil
-import stat
 import tempfile
 import threading
 from pathlib import Path
 from typing import Final
 
 from snakepit import errors
+from snakepit._sessions import trees
 
 # Names a path in the worker's own folder. When the host removes that folder, it also removes what
 # a link at this path leads to, if its name has the prefix. The other end is internal/workerdir.
 _LINK_VARIABLE: Final = "SNAKEPIT_WORKER_SCRATCH"
 _PREFIX: Final = "snakepit-scratch-"
-_ATTEMPTS: Final = 3
-_DEPTH: Final = 8
-"""Deeper trees could exceed the length of a path, or the recursion of shutil.rmtree."""
 
 _logger: Final = logging.getLogger("snakepit")
 
@@ -119,27 +115,7 @@ def _linked_folder(link: Path) -> Path:
 
 
 def _remove_tree(folder: Path) -> None:
-    # A process that is being ended may still add files, and a folder may be read-only.
-    for _ in range(_ATTEMPTS):
-        with contextlib.suppress(RecursionError):
-            shutil.rmtree(folder, ignore_errors=True)
-        with contextlib.suppress(OSError):
-            folder.unlink()  # the tool has put a file or a link in its place
-        if not os.path.lexists(folder):
-            return
-        _make_removable(folder)
-    _logger.warning("the tempdir %s can't be removed at its call's end", folder)
-
-
-def _make_removable(top: Path) -> None:
-    """Opens all folders of a tree to their owner and moves deep ones up. It follows no link."""
-    left = [(top, 0)]
-    while left:
-        path, depth = left.pop()
-        with contextlib.suppress(OSError):
-            if not stat.S_ISDIR(path.lstat().st_mode):
-                continue
-            path.chmod(0o700)
-            if depth > _DEPTH:
-                path, depth = path.rename(top / os.urandom(8).hex()), 1
-            left += [(child, depth + 1) for child in path.iterdir()]
+    try:
+        trees.remove(folder)  # the tool may have put a file or a link in its place
+    except OSError:
+        _logger.warning("the tempdir %s can't be removed at its call's end", folder)

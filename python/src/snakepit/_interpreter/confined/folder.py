@@ -4,33 +4,27 @@ from __future__ import annotations
 
 import contextlib
 import errno
-import itertools
 import os
 import re
-import shutil
 import stat
 import tempfile
-import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
 from snakepit._interpreter.confined import journals, openfiles
-from snakepit._interpreter.confined.walk import CACHE, Walk
+from snakepit._interpreter.confined.usage import Usage
+from snakepit._interpreter.confined.walk import Scan, Stamp, stamp_of
 from snakepit._interpreter.messages import MAX_LISTED, MAX_NAMES
 from snakepit._interpreter.results import FileEntry, file_entry
+from snakepit._sessions import trees
 from snakepit._sessions.memory import files
-from snakepit._sessions.memory.files import MIN_SIZE, OVERHEAD
+from snakepit._sessions.memory.files import MIN_SIZE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-# After each cell so many files and folders are looked at.
-_MAX_SCANNED: Final = 100_000
 _MAX_NOTES: Final = 4
-# After a measuring that took longer than so many seconds, the next waits so many times as long.
-_QUICK: Final = 0.002
-_PAUSE: Final = 20
 # How a listing shows a byte of a name that isn't UTF-8.
 _ESCAPED_BYTE: Final = re.compile(r"\\u(dc[89a-f][0-9a-f])")
 _STILL_OPEN: Final = (
@@ -49,22 +43,17 @@ _REASONS: Final = {
 class Folder:
     """Reads, writes and lists files, and knows which ones have changed."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, *, is_confined: bool) -> None:
         """Takes the files that are there as known."""
         self.path = path.resolve()
-        self.is_fully_scanned = True
+        # Without a sandbox, the temporary folder and HOME aren't the session's.
+        self._outside = [Path(os.environ[name]) for name in ("TMPDIR", "HOME") if is_confined]
         # The files that put has written since the last cell, and the notes on them.
-        self._uploads: dict[Path, tuple[int, ...]] = {}
+        self._uploads: dict[Path, Stamp] = {}
         self._notes: list[str] = []
-        # What the last scan has passed over: the count of folders and links, and the caches.
-        self._others = 0
-        self._caches: list[str] = []
-        self._unreadable: tuple[str, OSError] | None = None
-        self._unlisted_size = 0
-        self._removed_size = 0
-        self._measure_at = 0.0
-        self._known = self.scan()
-        self._outside = [os.environ[name] for name in ("TMPDIR", "HOME") if files.folder_limit]
+        self._usage = Usage()
+        self._last = Scan(self.path)
+        self._known = self._last.stamps
 
     def changes(self) -> list[FileEntry]:
         """Lists the files that are new or changed since the last call, or since put."""
@@ -74,7 +63,7 @@ class Folder:
 
     def lacks_names(self, changed: list[FileEntry]) -> bool:
         """Tells whether a message can't name all files that changes has just looked for."""
-        return len(changed) > MAX_NAMES or not self.is_fully_scanned or bool(self._unreadable)
+        return len(changed) > MAX_NAMES or self._last.is_cut or bool(self._last.unreadable)
 
     def forget(self, names: list[str]) -> None:
         """Makes the next call of changes list these files."""
@@ -84,11 +73,11 @@ class Folder:
     def listing(self) -> list[FileEntry]:
         """Lists all files."""
         found = self.scan()
-        if self._unreadable is not None:
-            name, why = self._unreadable
+        if self._last.unreadable is not None:
+            name, why = self._last.unreadable
             text = f"the folder {name[:256]!r} can't be listed: {why.strerror}"
             raise errors.ConflictError(text, hint="move or remove it in a cell")
-        if len(found) > MAX_LISTED or not self.is_fully_scanned:
+        if len(found) > MAX_LISTED or self._last.is_cut:
             text = f"the folder has more than {MAX_LISTED} files"
             raise errors.PayloadTooLargeError(text, hint="list a part of them in a cell")
         return [file_entry(name, stamp[0]) for name, stamp in sorted(found.items())]
@@ -96,28 +85,17 @@ class Folder:
     def size(self, *, is_exact: bool = False) -> int:
         """Adds up the files of this process as the host counts them; 0 if there is no limit.
 
-        What no scan lists takes a small share of the time. So its size may be some seconds old,
-        unless is_exact is set or the sum is over the limit.
+        The sum may be some seconds old, unless is_exact is set or it's over the limit.
         """
         if not files.folder_limit:
             return 0
-        listed = OVERHEAD + self._others * MIN_SIZE
-        listed += sum(max(stamp[0], MIN_SIZE) for stamp in self._known.values())
-        if is_exact or self._removed_size:  # the host kills a cell that makes so many
-            self._removed_size = max(openfiles.size_of_removed() - files.folder_limit, 0)
-        listed += self._removed_size
-        is_over = listed + self._unlisted_size > files.folder_limit
-        if is_exact or is_over or time.monotonic() >= self._measure_at:
-            self._measure_unlisted()
-        return listed + self._unlisted_size
+        return self._total(exact_above=0 if is_exact else files.folder_limit)
 
-    def _measure_unlisted(self) -> None:
-        began = time.thread_time()
-        walks = (Walk(root, with_caches=True) for root in (*self._outside, *self._caches))
-        found = itertools.islice(itertools.chain.from_iterable(walks), _MAX_SCANNED)
-        self._unlisted_size = sum(max(status.st_size, MIN_SIZE) for _, status in found)
-        took = time.thread_time() - began
-        self._measure_at = 0.0 if took < _QUICK else time.monotonic() + _PAUSE * took
+    def _total(self, *, exact_above: int) -> int:
+        listed = self._last.others * MIN_SIZE
+        listed += sum(max(stamp[0], MIN_SIZE) for stamp in self._known.values())
+        unlisted = [*self._outside, *self._last.caches]
+        return self._usage.total(listed, unlisted, exact_above=exact_above)
 
     def name_of(self, inode: int) -> str:
         """Gives the name that a file had at the last scan, or ""."""
@@ -145,7 +123,7 @@ class Folder:
                 Path(draft).replace(path)
             finally:
                 Path(draft).unlink(missing_ok=True)
-            stamp = self._known[str(path.relative_to(self.path))] = _stamp(path.stat())
+            stamp = self._known[str(path.relative_to(self.path))] = stamp_of(path.stat())
             if old is not None and old[1] in openfiles.inodes(only_writable=False):
                 self._note(_STILL_OPEN.format(name[:256]))
             self._remove_logs_of_old(path, content[: journals.HEAD])
@@ -153,7 +131,7 @@ class Folder:
 
     def _has_room(self, growth: int) -> bool:
         room = files.folder_limit - growth
-        return not files.folder_limit or self.size() <= room or self.size(is_exact=True) <= room
+        return not files.folder_limit or self._total(exact_above=room) <= room
 
     def end_uploads(self) -> list[str]:
         """Gives the notes on what put has replaced since the last call, as after a cell."""
@@ -180,42 +158,28 @@ class Folder:
 
     def clear(self) -> None:
         """Removes all files, and in a sandbox also those in the temporary folder and in HOME."""
-        for root in (self.path, *map(Path, self._outside)):
-            with _explained(root.name):
-                for _ in Walk(root, with_caches=True, access=stat.S_IRWXU):
-                    pass
-                paths = list(root.iterdir())
-            for path in paths:
-                with _explained(path.name):
-                    _remove(path)
+        try:
+            for root in (self.path, *self._outside):
+                trees.empty(root)
+        except OSError as e:
+            text = f"{Path(e.filename or '').name[:256]!r} can't be removed: {e.strerror}"
+            hint = "other files may be gone; call reset again, or close the session"
+            raise errors.ConflictError(text, hint=hint) from None
         self._known = self.scan()
 
-    def known(self) -> dict[str, tuple[int, ...]]:
+    def known(self) -> dict[str, Stamp]:
         """Gives the stamps with which changes will compare."""
         return dict(self._known)
 
-    def scan(self) -> dict[str, tuple[int, ...]]:
-        """Gives a stamp of each file, which begins with its size and changes with its content."""
-        found = {}
-        self.is_fully_scanned, self._others, self._caches = True, 0, []
-        walk = Walk(self.path, with_caches=False)
-        for count, (name, status) in enumerate(walk):
-            if count == _MAX_SCANNED:
-                self.is_fully_scanned = False
-                break
-            if stat.S_ISREG(status.st_mode):
-                found[name] = _stamp(status)
-                continue
-            self._others += 1
-            if stat.S_ISDIR(status.st_mode) and name.rpartition("/")[2] == CACHE:
-                self._caches.append(f"{self.path}/{name}")
-        self._unreadable = walk.unreadable
-        return found
+    def scan(self) -> dict[str, Stamp]:
+        """Gives the stamp of each file."""
+        self._last = Scan(self.path)
+        return self._last.stamps
 
     def _remove_logs_of_old(self, database: Path, head: bytes) -> None:
         """The next connection would apply them to the new database."""
         for log in journals.beside(database, head):
-            if database not in self._uploads and self._uploads.get(log) == _stamp(log.stat()):
+            if database not in self._uploads and self._uploads.get(log) == stamp_of(log.stat()):
                 continue  # it has come with this database
             if journals.has_changes(log):
                 self._note(_LOG_REMOVED.format(log.name))
@@ -244,19 +208,8 @@ def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:
         raise errors.ConflictError(text, hint=hint)
 
 
-def _remove(path: Path) -> None:
-    if path.is_dir() and not path.is_symlink():
-        shutil.rmtree(path)
-    else:
-        path.unlink()
-
-
 def _unescaped(name: str) -> str:
     return _ESCAPED_BYTE.sub(lambda byte: chr(int(byte[1], 16)), name)
-
-
-def _stamp(status: os.stat_result) -> tuple[int, ...]:
-    return status.st_size, status.st_ino, status.st_ctime_ns
 
 
 @contextlib.contextmanager

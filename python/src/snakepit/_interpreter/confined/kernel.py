@@ -57,10 +57,11 @@ def run(
     processes.end_with_parent()
     signal.signal(signal.SIGINT, signal.default_int_handler)
     libraries.prepare_kernel()
-    files = Folder(folder)
+    is_confined = narrow is not None
+    files = Folder(folder, is_confined=is_confined)
     standby = Standby(control, line, files)
     try:
-        _Kernel(standby, files, cpu_seconds, is_confined=narrow is not None).serve()
+        _Kernel(standby, files, cpu_seconds, is_confined=is_confined).serve()
     except OSError as e:
         os._exit(messages.CUT_OFF if e.errno in (errno.EBADF, errno.ENOTSOCK) else 1)
 

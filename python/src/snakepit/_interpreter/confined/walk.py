@@ -13,8 +13,13 @@ from snakepit._sessions.memory import files
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-CACHE: Final = "__pycache__"
-# The host removes deeper folders from a sandbox, in internal/workerdir.
+Stamp = tuple[int, int, int]
+"""The size of a file, its inode, and a time that changes with its content."""
+
+_CACHE: Final = "__pycache__"
+MAX_WALKED: Final = 100_000
+"""After each cell so many files and folders are looked at."""
+# The host removes deeper folders from a sandbox with a folder_size, in internal/workerdir.
 _MAX_DEPTH: Final = 99
 _LISTABLE: Final = stat.S_IRUSR | stat.S_IXUSR
 
@@ -22,17 +27,16 @@ _LISTABLE: Final = stat.S_IRUSR | stat.S_IXUSR
 class Walk:
     """Gives the name and the status of each file, folder and link."""
 
-    def __init__(self, root: Path | str, *, with_caches: bool, access: int = _LISTABLE) -> None:
-        """The owner gets that access to each folder, as from the host, so that none hides files."""
+    def __init__(self, root: Path, *, with_caches: bool) -> None:
+        """It makes each folder listable, as the host does, so that none hides files."""
         self.unreadable: tuple[str, OSError] | None = None
         """A folder that was left out all the same, and why."""
         self._root = root
         self._with_caches = with_caches
-        self._access = access
 
     def __iter__(self) -> Iterator[tuple[str, os.stat_result]]:
         with contextlib.suppress(OSError):  # the listing fails too
-            self._grant(self._root, os.lstat(self._root))
+            _make_listable(self._root, os.lstat(self._root))
         folders = [""]
         while folders:
             folder = folders.pop()
@@ -50,12 +54,43 @@ class Walk:
             for entry in entries:
                 with contextlib.suppress(FileNotFoundError):
                     status = entry.stat(follow_symlinks=False)
-                    if stat.S_ISDIR(status.st_mode) and (self._with_caches or entry.name != CACHE):
-                        self._grant(entry.path, status)
+                    if stat.S_ISDIR(status.st_mode) and (self._with_caches or entry.name != _CACHE):
+                        _make_listable(entry.path, status)
                         later.append(f"{folder}{entry.name}/")
                     yield folder + entry.name, status
 
-    def _grant(self, folder: Path | str, status: os.stat_result) -> None:
-        if status.st_mode & self._access != self._access:
-            with contextlib.suppress(OSError):
-                Path(folder).chmod(stat.S_IMODE(status.st_mode) | self._access)
+
+class Scan:
+    """The files of a folder at one moment."""
+
+    def __init__(self, root: Path) -> None:
+        """Goes through the folder, but not through caches."""
+        self.stamps: dict[str, Stamp] = {}
+        self.others = 0
+        """The count of folders, links and other entries that are no regular files."""
+        self.caches: list[Path] = []
+        self.is_cut = False
+        """The folder has more than MAX_WALKED entries."""
+        walk = Walk(root, with_caches=False)
+        for count, (name, status) in enumerate(walk):
+            if count == MAX_WALKED:
+                self.is_cut = True
+                break
+            if stat.S_ISREG(status.st_mode):
+                self.stamps[name] = stamp_of(status)
+                continue
+            self.others += 1
+            if stat.S_ISDIR(status.st_mode) and name.rpartition("/")[2] == _CACHE:
+                self.caches.append(root / name)
+        self.unreadable = walk.unreadable
+
+
+def stamp_of(status: os.stat_result) -> Stamp:
+    """Gives the stamp of a file."""
+    return status.st_size, status.st_ino, status.st_ctime_ns
+
+
+def _make_listable(folder: Path | str, status: os.stat_result) -> None:
+    if status.st_mode & _LISTABLE != _LISTABLE:
+        with contextlib.suppress(OSError):
+            Path(folder).chmod(stat.S_IMODE(status.st_mode) | _LISTABLE)

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import os
-import shutil
 import stat
 from typing import TYPE_CHECKING
 
 import msgspec
 
 from snakepit import errors
+from snakepit._sessions import trees
 from snakepit._sessions.memory import filetimes
 from snakepit._sessions.memory.files import Entry
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
@@ -59,10 +59,8 @@ def _remove_others(folder: Path, entries: dict[Path, Entry]) -> None:
                 folders.append(path)
             elif stays and kind == stat.S_IFREG and os.access(path, os.W_OK):
                 continue
-            elif kind == stat.S_IFDIR:
-                shutil.rmtree(path)
             else:
-                path.unlink()
+                trees.remove(path)
 
 
 def _write_all(entries: dict[Path, Entry], fill: Callable[[memoryview], object]) -> None:
