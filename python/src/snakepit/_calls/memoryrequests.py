@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import threading
 import time
 from collections import deque
@@ -144,6 +143,7 @@ class _Queue:
         self._changed = threading.Condition()
         # Guarded by its lock.
         self._jobs: deque[Callable[[], None]] = deque()
+        self._starter = threadlimit.Starter()
         self._threads = 0
         self._keeps_one = False
         self._is_one_idle = False
@@ -171,8 +171,9 @@ class _Queue:
             return None
 
     def _add_thread(self) -> None:
-        with contextlib.suppress(RuntimeError):  # the process can't have another thread
-            threading.Thread(target=self._run, name=self._name, daemon=True).start()
+        if self._threads and self._starter.is_pausing():
+            return
+        if self._starter.start(self._run, self._name) is not None:
             self._threads += 1
 
     def _run(self) -> None:

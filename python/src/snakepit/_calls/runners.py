@@ -6,12 +6,11 @@ import asyncio
 import contextvars
 import functools
 import threading
-import time
 from queue import SimpleQueue
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from snakepit import errors
-from snakepit._calls import interrupt, threadloop
+from snakepit._calls import interrupt, threadlimit, threadloop
 from snakepit._calls.call import Encoded
 from snakepit._calls.execution import end_child, run_async_tool
 from snakepit._telemetry import tracing
@@ -22,11 +21,6 @@ if TYPE_CHECKING:
     from snakepit._calls.call import Call
     from snakepit._calls.interrupt import Token
     from snakepit._tools.toolloop import ToolLoop
-
-
-# The seconds between two attempts to start a thread, while the limits allow none.
-_FIRST_PAUSE: Final = 0.05
-_LONGEST_PAUSE: Final = 2.0
 
 
 class Scheduler(Protocol):
@@ -86,7 +80,7 @@ class ThreadRunner:
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._own: list[int | None] = []  # the idents of its threads
-        self._pause = self._retry_at = 0.0
+        self._starter = threadlimit.Starter()
         self._spare = 0  # negative while jobs wait for a thread
         self.dispatcher: Scheduler | None = None
         """Set before the first call."""
@@ -147,25 +141,18 @@ class ThreadRunner:
     def _add_threads(self, *, until_spare: int) -> None:
         """Does so as far as the limits allow. The caller holds the lock.
 
-        In Python 3.11 each failed start leaks, and the thread that has tried it can't be
-        interrupted any more. So after one, attempts are rare, and none is made by a tool's thread.
+        In Python 3.11 a thread whose attempt has failed can't be interrupted any more. So after a
+        failure, no attempt is made by a tool's thread.
         """
-        if self._pause and (
-            time.monotonic() < self._retry_at or threading.get_ident() in self._own
-        ):
+        is_tools_thread = threading.get_ident() in self._own
+        if self._starter.is_pausing() or (self._starter.has_failed() and is_tools_thread):
             return
         while self._spare < until_spare and len(self._own) < self._slots:
-            name = f"tool-{len(self._own) + 1}"
-            thread = threading.Thread(target=self._work, name=name, daemon=True)
-            try:
-                thread.start()
-            except RuntimeError:
-                self._pause = min(2 * self._pause or _FIRST_PAUSE, _LONGEST_PAUSE)
-                self._retry_at = time.monotonic() + self._pause
+            thread = self._starter.start(self._work, f"tool-{len(self._own) + 1}")
+            if thread is None:
                 return
             self._own.append(thread.ident)
             self._spare += 1
-            self._pause = 0.0
 
     def close(self) -> None:
         """Ends its threads."""
