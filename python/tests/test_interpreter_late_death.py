@@ -1,0 +1,76 @@
+"""With sync, a kernel of builtin:interpreter dies after a cell's end and before its result."""
+
+import sys
+
+import pytest
+
+from interpreter_host import SEGFAULT, notebook
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
+
+# The first fork after the file "slow" was made opens the pipe "in", and waits for the pipe "go".
+SLOW_FORK = """
+import os
+x = 1
+os.mkfifo('in'); os.mkfifo('go')
+def wait():
+    if os.path.exists('slow'):
+        os.remove('slow'); open('in', 'w').close(); open('go').close()
+os.register_at_fork(before=wait)
+"""
+DIES_LATE = "x = 2; open('slow', 'w').close(); os.register_at_fork(before=lambda: os._exit(3))"
+NO_THREADS = """
+import threading
+start = threading.Thread.start
+def refuse(thread):
+    if thread.name.startswith('interpreter-'):
+        raise RuntimeError("can't start new thread")
+    start(thread)
+threading.Thread.start = refuse
+"""
+
+
+def make_sync(nb):
+    opened = nb.open
+    nb.open = lambda stay: opened(stay) | {"is_sync": True}
+
+
+def assert_undone_and_told_once(nb):
+    (nb.files / "go").write_text("")
+    first, second = nb.run("x"), nb.run("x")
+    assert (first.data, first.state, first.cell) == (1, "kept", 2)
+    assert (first.previous_rolled_back, second.previous_rolled_back) == (True, False)
+
+
+@pytest.fixture
+def nb():
+    with notebook() as made:
+        make_sync(made)
+        made.value(SLOW_FORK)
+        yield made
+
+
+def test_cancel_does_not_wait_for_the_rollback(nb):
+    number = nb.start("run", code=DIES_LATE)
+    (nb.files / "in").read_text()
+    nb.lane.cancel(number)
+    assert nb.end(number).error.reason == "cancelled"
+    assert_undone_and_told_once(nb)
+
+
+def test_deadline_does_not_wait_for_the_rollback(nb):
+    number = nb.start("run", {"timeout_us": 3_000_000}, code=DIES_LATE)
+    assert nb.end(number).error.reason in ("internal", "deadline")
+    (nb.files / "in").read_text()
+    assert_undone_and_told_once(nb)
+
+
+def test_worker_without_threads_rolls_back(tmp_path):
+    (tmp_path / "sitecustomize.py").write_text(NO_THREADS)
+    with notebook(PYTHONPATH=str(tmp_path)) as nb:
+        make_sync(nb)
+        assert nb.value("import os, threading; x = 1; threading.Thread.start.__name__") == "refuse"
+        for code in (f"x = 2; {SEGFAULT}", DIES_LATE):
+            assert nb.run(code).state == "rolled_back"
+            result = nb.run("x")
+            assert (result.data, result.state, result.previous_rolled_back) == (1, "kept", False)
