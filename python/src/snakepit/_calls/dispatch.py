@@ -257,10 +257,15 @@ class Dispatcher:
         self._inspection.remember(call)
         if waiting:
             self._end_unstarted(call)
-        elif self._runner.withdraw(call):
-            self.finish(call, None, errors.Cancelled(reason))
-        else:
+        elif not self._end_threadless(call, reason):
             self.on_change()
+
+    def _end_threadless(self, call: Call, reason: str) -> bool:
+        """Ends a stopped call that waits for a thread; False if it doesn't wait for one."""
+        if not self._runner.withdraw(call):
+            return False
+        self.finish(call, None, errors.Cancelled(reason))
+        return True
 
     def stop_all(self, reason: str) -> None:
         """Asks every call to stop, and takes no new ones."""
@@ -329,11 +334,10 @@ class Dispatcher:
             if left > 0:
                 return left
             self.stop(call, "deadline")
-        if call.reason is not None and self._runner.withdraw(call):  # it was stopped before start
-            self.finish(call, None, errors.Cancelled(call.reason))
-        if call.reason is not None and token is not None and token.resend():
-            return _RESEND
-        return None
+        if call.reason is None:
+            return None
+        self._end_threadless(call, call.reason)  # the stop may have come before the runner had it
+        return _RESEND if token is not None and token.resend() else None
 
     def busy_for(self, now: float) -> float:
         """Says for how many seconds the oldest running call has been running; 0 when idle."""

@@ -88,7 +88,7 @@ def _describe_fully(raised: BaseException) -> errors.RemoteException:
     kind = type(raised)
     return errors.RemoteException(
         type=errors.qualified_name(kind),
-        bases=tuple(errors.qualified_name(b) for b in kind.__mro__[1:-1]),
+        bases=_bases(kind),
         message=_message(raised),
         traceback=_traceback(raised),
         notes=tuple(str(n) for n in getattr(raised, "__notes__", ())),
@@ -96,6 +96,10 @@ def _describe_fully(raised: BaseException) -> errors.RemoteException:
         causes=_briefly(_causes(raised)),
         members=_briefly(_members(raised)),
     )
+
+
+def _bases(kind: type[BaseException]) -> tuple[str, ...]:
+    return tuple(errors.qualified_name(base) for base in kind.__mro__[1:-1])
 
 
 def _causes(raised: BaseException) -> Iterator[BaseException]:
@@ -181,7 +185,7 @@ def _outline(raised: BaseException) -> errors.RemoteException:
     name, message = errors.qualified_name(kind), _message(raised)
     return errors.RemoteException(
         type=name,
-        bases=tuple(errors.qualified_name(b) for b in kind.__mro__[1:-1]),
+        bases=_bases(kind),
         message=message,
         traceback=f"Traceback (most recent call last):\n{''.join(frames)}{name}: {message}\n",
     )

@@ -50,7 +50,6 @@ class CellRun:
         self.fault = ""
         """Why the worker has given the kernel up, if it has."""
         self.files: list[FileEntry] = []
-        self.folder_size = 0
         self._call = call
         self._outputs = outputs
         self._timeout = timeout
@@ -61,6 +60,11 @@ class CellRun:
         self._texts = ["", ""]
         self._has_cut_text = False
         self._is_console = False
+
+    @property
+    def folder_size(self) -> int:
+        """What the kernel has measured at the cell's end."""
+        return self._ended.folder_size
 
     def request(self, code: str, *, console: bool) -> messages.Run:
         """Makes the request for the kernel."""
@@ -85,7 +89,6 @@ class CellRun:
             self.is_rolled_back = True
         else:
             self.error, self.files = self._ended.error, self._ended.files
-            self.folder_size = self._ended.folder_size
             self.is_rolled_back = self._ended.must_roll_back
 
     def note_undone(self, cause: str) -> None:
