@@ -49,6 +49,16 @@ func TestScriptGoesOnAfterABracketThatIsNeverClosed(t *testing.T) {
 	}
 }
 
+func TestStatementAfterAnOpenBracketMayBeginWithASign(t *testing.T) {
+	t.Parallel()
+	for _, next := range []string{"%%writefile m.py\nprint(2)", "@cache\ndef f(): pass", "!ls", "(a, b) = 1, 2", "[a] = b"} {
+		want := []string{"print(f(1,\n)", next}
+		if got := allCells(t, (&script{in: bufio.NewReader(strings.NewReader(strings.Join(want, "\n")))}).cell); !slices.Equal(got, want) {
+			t.Errorf("got %q", got)
+		}
+	}
+}
+
 func TestCellMagicTakesTheLinesUpToAnEmptyOne(t *testing.T) {
 	t.Parallel()
 	want := []string{"%%writefile m.py\nx=1\nif (it's:\ny=2", "x"}

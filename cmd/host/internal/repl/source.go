@@ -40,7 +40,7 @@ func (s *source) add(line string) {
 	}
 	if s.depth == 0 {
 		s.nextCell = 0
-	} else if s.nextCell == 0 && s.quote == "" && firstWord(line) != "" {
+	} else if s.nextCell == 0 && s.quote == "" && beginsStatement(line) && !strings.ContainsAny(line[:1], ")]}") {
 		s.nextCell = len(s.lines)
 	}
 	if !s.isOpen() && beginsStatement(line) {
