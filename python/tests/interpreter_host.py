@@ -25,6 +25,7 @@ class Notebook(Host):
         self.tools = {}  # a tool that gives None doesn't answer
         self.chunks_of_call = []
         self.lost_calls = 0
+        self.loss = None  # for a loss that is more than a count
         self.parts = {}
         self.state = {}
         self.tools["snakepit.state.get"] = lambda: self.state
@@ -94,8 +95,9 @@ class Notebook(Host):
 
     def open(self, stay):
         opened = super().open(stay)
-        if self.lost_calls and opened["stay"] != stay:
-            opened["loss"], self.lost_calls = {"calls": self.lost_calls}, 0
+        if (self.lost_calls or self.loss) and opened["stay"] != stay:
+            opened["loss"] = self.loss or {"calls": self.lost_calls}
+            self.lost_calls, self.loss = 0, None
         return opened
 
     def load(self):

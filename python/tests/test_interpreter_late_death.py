@@ -1,21 +1,23 @@
 """With sync, a kernel of builtin:interpreter dies after a cell's end and before its result."""
 
+import select
 import sys
 
 import pytest
 
 from interpreter_host import SEGFAULT, notebook
+from worker_host import PATIENCE
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
 
-# The first fork after the file "slow" was made opens the pipe "in", and waits for the pipe "go".
+# The first fork that finds the file "slow" writes to the pipe "in", and waits for the pipe "go".
 SLOW_FORK = """
 import os
 x = 1
 os.mkfifo('in'); os.mkfifo('go')
 def wait():
     if os.path.exists('slow'):
-        os.remove('slow'); open('in', 'w').close(); open('go').close()
+        os.remove('slow'); open('in', 'wb', 0).write(b'.'); open('go', 'rb', 0).read(1)
 os.register_at_fork(before=wait)
 """
 DIES_LATE = "x = 2; open('slow', 'w').close(); os.register_at_fork(before=lambda: os._exit(3))"
@@ -35,8 +37,12 @@ def make_sync(nb):
     nb.open = lambda stay: opened(stay) | {"is_sync": True}
 
 
+def await_slow_fork(nb):
+    assert select.select([nb.pipes["in"]], [], [], PATIENCE)[0]
+
+
 def assert_undone_and_told_once(nb):
-    (nb.files / "go").write_text("")
+    nb.pipes["go"].write(b".")
     first, second = nb.run("x"), nb.run("x")
     assert (first.data, first.state, first.cell) == (1, "kept", 2)
     assert (first.previous_rolled_back, second.previous_rolled_back) == (True, False)
@@ -47,12 +53,14 @@ def nb():
     with notebook() as made:
         make_sync(made)
         made.value(SLOW_FORK)
-        yield made
+        with (made.files / "in").open("r+b", 0) as into, (made.files / "go").open("r+b", 0) as go:
+            made.pipes = {"in": into, "go": go}
+            yield made
 
 
 def test_cancel_does_not_wait_for_the_rollback(nb):
     number = nb.start("run", code=DIES_LATE)
-    (nb.files / "in").read_text()
+    await_slow_fork(nb)
     nb.lane.cancel(number)
     assert nb.end(number).error.reason == "cancelled"
     assert_undone_and_told_once(nb)
@@ -61,7 +69,7 @@ def test_cancel_does_not_wait_for_the_rollback(nb):
 def test_deadline_does_not_wait_for_the_rollback(nb):
     number = nb.start("run", {"timeout_us": 3_000_000}, code=DIES_LATE)
     assert nb.end(number).error.reason in ("internal", "deadline")
-    (nb.files / "in").read_text()
+    await_slow_fork(nb)
     assert_undone_and_told_once(nb)
 
 

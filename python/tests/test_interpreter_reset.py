@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from interpreter_host import notebook
+from interpreter_host import LANDLOCK, notebook
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a sandbox")
 
@@ -35,10 +35,26 @@ def test_without_a_sandbox_the_machines_folders_stay(tmp_path):
     assert (tmp_path / "kept").exists()
 
 
+def test_folder_without_permissions_is_removed_where_modes_are_ignored():
+    with notebook(LANDLOCK) as nb:
+        nb.value("import os; os.mkdir('a', 0); os.mkdir('b'); os.mkdir('b/c', 0)")
+        nb.call("reset", files=True)
+        assert nb.value("import os; os.listdir()") == []
+
+
 def test_restore_removes_a_deep_folder_that_its_checkpoint_lacks():
     with notebook({}) as nb:
-        nb.run("import os; x = 1")
+        nb.run("import os; x = 1; tops = [os.getcwd()]")
         nb.save()
-        nb.value("tops = [os.getcwd()]" + FILL.replace("DEPTH", "1100"))
+        nb.value(FILL.replace("DEPTH", "1100"))
         nb.load()
         assert nb.value("x, os.listdir()") == [1, []]
+
+
+def test_restore_goes_on_beside_a_path_that_is_too_long():
+    with notebook({}) as nb:
+        nb.run("import os; x = 1; tops = [os.getcwd()]")
+        nb.value(FILL.replace("DEPTH", "50").replace("'d'", "'d' * 100"))
+        nb.sleep()
+        result = nb.run("x, sorted(os.listdir())")
+        assert (result.data, len(result.not_kept)) == ([1, ["d" * 100, "f"]], 1)

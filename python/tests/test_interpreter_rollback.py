@@ -115,6 +115,12 @@ def test_cell_that_fills_its_memory_with_small_objects_is_told_so(nb):
     assert nb.value("x") == [1]
 
 
+def test_value_stays_beside_a_later_memory_error(nb):
+    result = nb.run("class L(list):\n  def __iter__(self): raise MemoryError\nL([1])")
+    assert (result.state, result.error["type"]) == ("rolled_back", "MemoryError")
+    assert result.value == "[1]"
+
+
 def test_random_goes_on_as_before_the_cell(nb):
     nb.run("import random; random.seed(1)")
     nb.run("random.random()\n" + SEGFAULT)

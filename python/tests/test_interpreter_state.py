@@ -41,6 +41,7 @@ def shared():
 def nb(shared):
     shared.call("reset", files=True)
     shared.run("x = [1]")
+    shared.chunks_of_call.clear()
     return shared
 
 
@@ -216,7 +217,8 @@ def test_lost_calls_are_told_once(nb):
     assert [*told, nb.run("x").lost_calls] == [1, 2, 2, 1]
 
 
-def test_stopped_cell_is_not_told_again_after_a_loss(nb):
+@pytest.mark.parametrize("loss", [{"calls": 1}, {"calls": 0, "is_exact": False}])
+def test_stopped_cell_is_not_told_again_after_a_loss(nb, loss):
     number = nb.start("run", {"stream": True}, code="print('in'); sum(range(10**15))")
     nb.await_output("in\n")
     nb.lane.cancel(number)
@@ -224,7 +226,7 @@ def test_stopped_cell_is_not_told_again_after_a_loss(nb):
     nb.save()
     assert nb.run("x").previous_rolled_back
     nb.state.clear()
-    nb.lost_calls = 1
+    nb.loss = loss
     nb.load()
     result = nb.run("x")
     assert (result.state, result.previous_rolled_back) == ("lost", False)

@@ -52,5 +52,5 @@ def test_what_stays_is_an_error(tmp_path, monkeypatch):
     (tmp_path / "busy").mkdir()
     with monkeypatch.context() as patch:
         patch.setattr(os, "rmdir", refill_first)
-        with pytest.raises(OSError, match=r"can be removed.*busy"):
+        with pytest.raises(OSError, match=r"not empty.*busy"):
             trees.empty(tmp_path)

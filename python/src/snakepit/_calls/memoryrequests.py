@@ -171,7 +171,7 @@ class _Queue:
             return None
 
     def _add_thread(self) -> None:
-        if self._threads and self._starter.is_pausing():
+        if self._threads and self._starter.is_pausing():  # with no thread, the job would be refused
             return
         if self._starter.start(self._run, self._name) is not None:
             self._threads += 1

@@ -1,9 +1,8 @@
-"""Removes what users' code has left in a folder, of any depth and with any modes."""
+"""Removes what users' code has left in a folder, also if that is deep or read-only."""
 
 from __future__ import annotations
 
 import contextlib
-import errno
 import os
 import shutil
 import stat
@@ -23,7 +22,7 @@ def empty(folder: Path) -> None:
     Raises:
         OSError: something is left.
     """
-    _open_to_owner(folder)
+    open_to_owner(folder)
     for path in list(folder.iterdir()):
         remove(path)
 
@@ -44,7 +43,16 @@ def remove(path: Path) -> None:
         if not os.path.lexists(path):
             return
         _make_removable(path)
-    raise OSError(errno.ENOTEMPTY, "not all that it holds can be removed", str(path))
+    with contextlib.suppress(FileNotFoundError):
+        path.rmdir()
+
+
+def open_to_owner(folder: Path) -> None:
+    """Lets a folder's owner list and change it, unless a sandbox ignores or refuses chmod."""
+    mode = stat.S_IMODE(folder.lstat().st_mode)
+    if mode & stat.S_IRWXU != stat.S_IRWXU:
+        with contextlib.suppress(PermissionError):
+            folder.chmod(mode | stat.S_IRWXU)
 
 
 def _is_folder(path: Path) -> bool:
@@ -62,15 +70,11 @@ def _make_removable(top: Path) -> None:
         with contextlib.suppress(OSError):
             if not _is_folder(path):
                 continue
-            _open_to_owner(path)
+            open_to_owner(path)
+            if not os.access(path, os.R_OK):  # rmtree can't open it, and it may be empty
+                path.rmdir()
+                continue
             if depth > _DEPTH:
-                with contextlib.suppress(OSError):  # the first Landlock moves nothing
+                with contextlib.suppress(OSError):  # Landlock's ABI 1 refuses the move
                     path, depth = path.rename(top / os.urandom(8).hex()), 1
             left += [(child, depth + 1) for child in path.iterdir()]
-
-
-def _open_to_owner(folder: Path) -> None:
-    mode = stat.S_IMODE(folder.lstat().st_mode)
-    if mode & stat.S_IRWXU != stat.S_IRWXU:
-        with contextlib.suppress(PermissionError):  # a sandbox may forbid it
-            folder.chmod(mode | stat.S_IRWXU)

@@ -38,11 +38,11 @@ class Usage:
         Args:
             listed: the bytes of what a scan has found.
             unlisted: the folders that it has passed over.
-            exact_above: a total of more bytes has no old size in it.
+            exact_above: if the old sizes give more bytes, all is measured again.
         """
         listed += OVERHEAD
         must_be_exact = listed + self._unlisted + self._removed > exact_above
-        if must_be_exact or self._removed:  # the host kills a cell that makes so many
+        if must_be_exact or self._removed:  # the host may have killed their holder since
             self._removed = max(openfiles.size_of_removed() - files.folder_limit, 0)
         if must_be_exact or time.monotonic() >= self._measure_at:
             self._measure(unlisted)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import os
 import stat
 from typing import TYPE_CHECKING
@@ -42,25 +43,34 @@ def restore(folder: Path, index_size: int, fill: Callable[[memoryview], object])
         _write_all(entries, fill)
     except OSError as e:
         text = f"the files of the session can't be restored from its checkpoint: {e}"
-        hint = "the checkpoint is kept; make room in the host's TMPDIR, and call again"
+        hint = "the checkpoint is kept; call again, or close the session"
+        if e.errno in (errno.ENOSPC, errno.EDQUOT):
+            hint = "the checkpoint is kept; make room in the host's TMPDIR, and call again"
         raise errors.InternalError(text, hint=hint) from None
     return filetimes.put_in_order(entries)
 
 
 def _remove_others(folder: Path, entries: dict[Path, Entry]) -> None:
     """Removes what the checkpoint lacks or has as another kind, and all links."""
-    folders = [folder]
-    while folders:
-        for path in list(folders.pop().iterdir()):
-            kind = stat.S_IFMT(path.lstat().st_mode)
-            stays = path in entries and stat.S_IFMT(entries[path].mode) == kind
-            if stays and kind == stat.S_IFDIR:
-                _change_mode(path, 0o700)
-                folders.append(path)
-            elif stays and kind == stat.S_IFREG and os.access(path, os.W_OK):
-                continue
-            else:
-                trees.remove(path)
+    trees.open_to_owner(folder)
+    for path in list(folder.iterdir()):
+        try:
+            _prune(path, entries)
+        except OSError:  # as when a path in it is too long; the checkpoint has all that is to stay
+            trees.remove(path)
+
+
+def _prune(top: Path, entries: dict[Path, Entry]) -> None:
+    paths = [top]
+    while paths:
+        path = paths.pop()
+        kind = stat.S_IFMT(path.lstat().st_mode)
+        stays = path in entries and stat.S_IFMT(entries[path].mode) == kind
+        if stays and kind == stat.S_IFDIR:
+            trees.open_to_owner(path)
+            paths += path.iterdir()
+        elif not (stays and kind == stat.S_IFREG and os.access(path, os.W_OK)):
+            trees.remove(path)
 
 
 def _write_all(entries: dict[Path, Entry], fill: Callable[[memoryview], object]) -> None:
