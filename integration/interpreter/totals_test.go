@@ -5,6 +5,7 @@ package interpreter_test
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -146,6 +147,19 @@ func TestResetWithFilesEmptiesASandboxWithoutALimit(t *testing.T) {
 	_, err := snakepit.Call[any](t.Context(), h, "reset", map[string]any{"files": true}, snakepit.Session("ann"))
 	h.must(err)
 	h.wantTrue("ann", tops+"not any(map(os.listdir, tops))")
+}
+
+func TestLargestUploadThatIsTakenFitsTheHostsCount(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=1MiB")
+	size := 1 << 20
+	for errdefs.ReasonOf(h.session("ann").PutFile(t.Context(), "f", make([]byte, size))) == errdefs.DiskFull {
+		size -= 4 << 10
+	}
+	// The host measures the folder several times during this cell.
+	if got := h.run("ann", "import os, time; time.sleep(3); os.path.getsize('f')"); got.Value != strconv.Itoa(size) || len(got.Notes) > 0 {
+		t.Errorf("with %d bytes: %+v", size, got)
+	}
 }
 
 func TestCellsInheritNoVariableOfTheHostInTheirMemory(t *testing.T) {

@@ -89,7 +89,7 @@ def test_restore_of_files_is_no_ignored_change_of_a_cell(landlocked):
 
 
 def test_limits_of_files_are_named():
-    limits = {"file_size": 3000, "folder_size": 25_000, "open_files": 64}
+    limits = {"file_size": 3000, "folder_size": 29_000, "open_files": 64}
     with notebook(LANDLOCK | limits) as limited:
         assert "sandbox_file_size" in limited.refusal("put_file", name="a", text="x" * 4000).message
         for name in ("a", "a", "b"):

@@ -24,8 +24,8 @@ MAY_HAVE_WAITED: Final = (
 )
 FOLDER_FULL: Final = (
     "The session's files, with those in the temporary folder and in HOME, have more than the {} "
-    "bytes of sandbox_folder_size. Delete some before you write more, or the session loses its "
-    "worker. Checkpoints may lack the largest ones until then."
+    "bytes of sandbox_folder_size. Delete some, and close removed ones, before you write more, or "
+    "the session loses its worker. Checkpoints may lack the largest ones until then."
 )
 UNNAMED_FILES: Final = "The folder may have more new files than files names."
 REPLACED_PATH: Final = (

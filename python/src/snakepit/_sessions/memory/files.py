@@ -28,8 +28,8 @@ _MAX_COPY: Final = 8 << 20
 _TICK: Final = 10_000_000
 MIN_SIZE: Final = 4 << 10
 """The host counts each file and folder as so many bytes at least."""
-OVERHEAD: Final = 4 * MIN_SIZE
-"""It counts so much for the worker's own folders."""
+OVERHEAD: Final = 5 * MIN_SIZE
+"""It counts so much for the worker's own folders and its file of stacks."""
 
 folder_limit = 0
 """The bytes beyond which the host kills this process for its files; 0 for no limit."""
