@@ -144,6 +144,7 @@ func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended e
 	if m.Release != nil {
 		m.Release()
 	}
+	a.checkpoint.Withhold(a.call.id)
 	return driver.Message{}, a.call.locate(err)
 }
 

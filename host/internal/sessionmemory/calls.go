@@ -12,10 +12,15 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
+// withheldWait bounds how long a worker that doesn't read its lane can delay a caller's error.
+const withheldWait = 250 * time.Millisecond
+
 // Pending is a checkpoint that a call's answer waits for.
 type Pending struct {
-	done chan struct{}
-	err  error // set before done is closed
+	keeper *Keeper
+	dict   *dict
+	done   chan struct{}
+	err    error // set before done is closed
 }
 
 // Wait blocks until the checkpoint is stored. An error says that the tool has run. A nil Pending returns at once.
@@ -28,6 +33,27 @@ func (p *Pending) Wait(ctx context.Context) error {
 		return p.err
 	case <-ctx.Done():
 		return notStored(errdefs.Ended(ctx, "while the checkpoint was written"))
+	}
+}
+
+// Withhold takes a call whose caller gets the error of Wait in the place of its result. A session's own worker
+// is told so before the next call, since that result may have had news for the caller.
+func (p *Pending) Withhold(call string) {
+	k, d := p.keeper, p.dict
+	w := d.member.Worker()
+	if w == nil || !d.hasOwnWorker() {
+		return
+	}
+	sent := make(chan struct{})
+	send := func() {
+		defer close(sent)
+		ctx, cancel := context.WithTimeout(k.life, withheldWait)
+		defer cancel()
+		k.tell(ctx, w, withheldTool, dictRequest{Session: d.id, Stay: d.stay, Call: call})
+		d.noteChange(0, time.Now()) // The next checkpoint has that news.
+	}
+	if k.AsCall(send) {
+		<-sent
 	}
 }
 
@@ -95,7 +121,7 @@ func mayHaveChanged(run driver.Running) bool {
 
 // saveForAnswer begins a checkpoint that has made.
 func (k *Keeper) saveForAnswer(s *session.Entry, d *dict, made progress, deadline time.Time) *Pending {
-	p := &Pending{done: make(chan struct{})}
+	p := &Pending{keeper: k, dict: d, done: make(chan struct{})}
 	await := s.ReserveTurn()
 	finish := func(ctx context.Context) {
 		defer close(p.done)

@@ -20,10 +20,11 @@ const (
 	HoldTool = checkpoint.ToolPrefix + "hold"
 	LoadHook = checkpoint.ToolPrefix + "load"
 
-	saveTool    = checkpoint.ToolPrefix + "save"
-	confirmTool = checkpoint.ToolPrefix + "confirm"
-	dropTool    = checkpoint.ToolPrefix + "drop"
-	listTool    = checkpoint.ToolPrefix + "list"
+	saveTool     = checkpoint.ToolPrefix + "save"
+	confirmTool  = checkpoint.ToolPrefix + "confirm"
+	withheldTool = checkpoint.ToolPrefix + "withheld"
+	dropTool     = checkpoint.ToolPrefix + "drop"
+	listTool     = checkpoint.ToolPrefix + "list"
 )
 
 // dropWait bounds the wait for a worker to drop a dict. A tool that holds the interpreter's lock delays that.
@@ -37,7 +38,7 @@ func HasEnded(m *pool.Member) bool {
 	return !m.Pool().Alive(m) && m.Worker() == nil // It may have become ready, and begun to drain, meanwhile.
 }
 
-// dictRequest is the argument of saveTool, confirmTool and dropTool.
+// dictRequest is the argument of saveTool, confirmTool, withheldTool and dropTool.
 type dictRequest struct {
 	Session  driver.SessionID `msgpack:"session"`
 	Stay     uint64           `msgpack:"stay"`
@@ -49,6 +50,7 @@ type dictRequest struct {
 	HasLoss  bool             `msgpack:"has_loss,omitempty"`
 	IsUnused bool             `msgpack:"is_unused,omitempty"`
 	IsSync   bool             `msgpack:"is_sync,omitempty"`
+	Call     string           `msgpack:"call,omitempty"`
 }
 
 // worker waits until the dict's worker takes requests.
@@ -85,7 +87,12 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 // confirm tells the worker that the dict's last checkpoint is recorded, and doesn't wait for its answer. If
 // that fails, a later host only doubts more results than it must.
 func (k *Keeper) confirm(ctx context.Context, d *dict, w driver.Worker) {
-	run, err := start(ctx, w, confirmTool, dictRequest{Session: d.id, Stay: d.stay, Number: d.saves})
+	k.tell(ctx, w, confirmTool, dictRequest{Session: d.id, Stay: d.stay, Number: d.saves})
+}
+
+// tell is start for a request whose answer doesn't matter.
+func (k *Keeper) tell(ctx context.Context, w driver.Worker, tool string, r dictRequest) {
+	run, err := start(ctx, w, tool, r)
 	if err == nil {
 		k.Go(func() { _, _ = callread.Result(k.life, run, nil) })
 	}

@@ -182,7 +182,7 @@ class Dispatcher:
             numbers = {session: stay.number for session, stay in self.stays.copy().items()}
             link.end(request.codec.encode(numbers, strict=True), None)
             return None
-        if request.tool in (memorytools.SAVE, memorytools.CONFIRM, memorytools.DROP):
+        if request.tool in memorytools.ABOUT_ONE_DICT:
             return self._memory_requests().open(request, link)
         return self._open_tool(request, link)
 

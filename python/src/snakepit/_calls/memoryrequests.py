@@ -39,6 +39,7 @@ class _Arguments(msgspec.Struct):
     is_unused: bool = False
     has_loss: bool = False
     is_sync: bool = False
+    call: str = ""
 
 
 class MemoryRequests:
@@ -65,6 +66,10 @@ class MemoryRequests:
             return None
         if request.tool == memorytools.CONFIRM:  # at once, so that no drop overtakes it
             self._confirm(arguments)
+            link.end(b"", None)
+            return None
+        if request.tool == memorytools.WITHHELD:  # at once, so that no call overtakes it
+            self._note_withheld(arguments)
             link.end(b"", None)
             return None
         call = link.call = Call(request, self._memories.load_tool, link, strict=True)
@@ -105,6 +110,11 @@ class MemoryRequests:
             number, began = stay.last_save
             if number == arguments.number:
                 stay.stored_until = began
+
+    def _note_withheld(self, arguments: _Arguments) -> None:
+        stay = self._memories.stays.get(arguments.session)
+        if stay is not None and stay.number == arguments.stay:
+            stay.withheld_call = arguments.call
 
     def _drop(self, _call: Call, arguments: _Arguments) -> None:
         self._memories.drop(arguments.session, arguments.stay)

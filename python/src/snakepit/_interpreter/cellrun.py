@@ -66,6 +66,11 @@ class CellRun:
         """What the kernel has measured at the cell's end."""
         return self._ended.folder_size
 
+    @property
+    def has_unnamed_files(self) -> bool:
+        """Whether the cell may have changed more files than files names."""
+        return self._ended.has_unnamed_files
+
     def request(self, code: str, *, console: bool) -> messages.Run:
         """Makes the request for the kernel."""
         self._is_console = console

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import socket
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Literal, TypeVar
 
 import msgspec
@@ -32,6 +33,15 @@ _PROMOTIONS: Final = 3
 _UNPACK_ATTEMPTS: Final = 8
 
 
+@dataclass(frozen=True, slots=True)
+class Told:
+    """What the next result must tell if this one doesn't reach its caller."""
+
+    call: str
+    news: News
+    files: list[FileEntry]
+
+
 class Lineage:
     """Replaces kernels, and keeps the account of it. One thread uses it at a time."""
 
@@ -55,6 +65,13 @@ class Lineage:
         """Notes that a result has told the news."""
         self.news = News(told_calls=self.news.told_calls + self.news.lost_calls)
         self.files = []
+
+    def take_back(self, told: Told) -> None:
+        """Undoes forget_news."""
+        told.news.add(msgspec.structs.replace(self.news, told_calls=0))
+        files = {file.name: file for file in [*told.files, *self.files]}
+        told.news.has_unnamed_files |= len(files) > messages.MAX_NAMES
+        self.news, self.files = told.news, list(files.values())[: messages.MAX_NAMES]
 
     def untold_names(self) -> list[str]:
         """Names the files that no result has named."""

@@ -15,7 +15,7 @@ from snakepit import errors
 from snakepit._interpreter import delivery, messages, notes
 from snakepit._interpreter.cellrun import CellRun
 from snakepit._interpreter.exchange import TICK, KernelGoneError
-from snakepit._interpreter.lineage import PATIENCE, Lineage
+from snakepit._interpreter.lineage import PATIENCE, Lineage, Told
 from snakepit._interpreter.messages import News
 from snakepit._interpreter.output import await_output
 
@@ -55,6 +55,7 @@ class Session:
         self._lineage = Lineage(kernels)
         self._rollback: threading.Thread | None = None
         self._stay: Stay | None = None
+        self._told: Told | None = None  # by the last call, if that has run a cell
         self._is_used = False
         self._holds_calls = False
         self._reader: threading.Thread | None = None
@@ -177,7 +178,7 @@ class Session:
             if call.request.session:
                 call.stay()  # it calls load if that's needed
             with self._turn(check or call.raise_if_stopped):
-                self._is_used = True
+                self._is_used, self._told = True, None
                 if self._lineage.is_lost:
                     self._give_up_stay()
                     continue
@@ -200,9 +201,27 @@ class Session:
             while self._rollback is not None and self._rollback.is_alive():
                 check()
                 self._rollback.join(TICK)
+            self._take_back_withheld_news()
             yield
         finally:
             self._lock.release()
+
+    def _take_back_withheld_news(self) -> None:
+        stay, told = self._stay, self._told
+        if stay is None or stay.withheld_call is None:
+            return
+        call, stay.withheld_call = stay.withheld_call, None  # a later call may have its id
+        if told is not None and told.call == call:
+            self._lineage.take_back(told)
+            self._told = None
+
+    def _note_told(self, call: Call, cell: CellRun) -> None:
+        """Forgets the news of a result that leaves. The host may still withhold it."""
+        news = self._lineage.news
+        news.previous_rolled_back = cell.is_rolled_back
+        news.has_unnamed_files |= cell.has_unnamed_files
+        self._told = Told(call.request.id, news, cell.files)
+        self._lineage.forget_news()
 
     def _warn_of_loss(self) -> None:
         """Fails once after a loss, since only the result of a cell has a place for news."""
@@ -240,7 +259,7 @@ class Session:
                 and not self._await_standby(call, cell)
             ):
                 return None
-            self._lineage.forget_news()
+            self._note_told(call, cell)
             self._lineage.cells += 1
             if call.request.session:
                 self._start_reader()
@@ -291,7 +310,7 @@ class Session:
             if not cell.has_died_late or lineage.cells != cell.number:
                 cell.note_undone(lineage.cause)
             result = self._result(call, cell)
-            lineage.forget_news()
+            self._note_told(call, cell)
             return result
 
         try:

@@ -10,5 +10,8 @@ HOLD: Final = "snakepit.memory.hold"
 LOAD: Final = "snakepit.memory.load"
 SAVE: Final = "snakepit.memory.save"
 CONFIRM: Final = "snakepit.memory.confirm"
+WITHHELD: Final = "snakepit.memory.withheld"
 DROP: Final = "snakepit.memory.drop"
 LIST: Final = "snakepit.memory.list"
+
+ABOUT_ONE_DICT: Final = frozenset({SAVE, CONFIRM, WITHHELD, DROP})

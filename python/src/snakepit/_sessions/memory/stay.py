@@ -43,6 +43,8 @@ class Stay:
     """What that hook has got. It stays true until a call or a save hook runs."""
     is_sync: bool = False
     """The host holds each result until a checkpoint has its call."""
+    withheld_call: str | None = None
+    """The id of the last call whose result the host has replaced by a checkpoint's error."""
     is_slow: bool = False
     """Its last pickle took too long for the worker's own process."""
     can_pickle_in_child: bool = True
