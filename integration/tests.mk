@@ -2,7 +2,7 @@
 
 # The slices of `make test` and of `make test-full`. Each is a target; SLICES picks some.
 TEST_SLICES := prepare lint generate-check compat test-arch test-go test-python integration
-FULL_SLICES := prepare cross test-pythons test-slow test-norace test-tags failovers formations containers installs guides models sandbox faults releases
+FULL_SLICES := prepare cross test-pythons test-slow-python test-slow test-norace test-tags failovers formations containers installs guides models sandbox faults releases
 SLICES ?=
 
 # What property tests and the order of tests start from. `make chaos` takes new seeds.
@@ -21,18 +21,18 @@ GO_TEST = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/
 # The rules about the code's shape share no memory, and take minutes with the race detector.
 UNIT_PACKAGES = $$(go list ./... | grep -v /integration/arch$$)
 SLOW_PACKAGES := ./cluster ./cluster/fsm ./cluster/link ./cmd/host/cli ./examples/goworker ./examples/kv ./host/boltfile ./host/config \
-  ./host/embed ./host/internal/datadir ./host/results ./host/rpc ./host/telemetry ./plugin ./plugin/lane/... ./plugin/ledger ./plugin/shim
+  ./host/embed ./host/internal/datadir ./host/internal/mux ./host/results ./host/rpc ./host/telemetry ./plugin ./plugin/lane/... ./plugin/ledger ./plugin/shim
 # The packages with tests that need the build tag, but for those of the releases and the models.
 BLACK_BOX_PACKAGES = $$(git grep -l --untracked '^//go:build.*integration' -- '*_test.go' | xargs -n1 dirname | sort -u | grep -vx -e integration/releases -e integration/models | sed 's|^|./|')
 # Most of these tests wait for other processes, so more run at once than there are cores.
 BLACK_BOX = $(GO_TEST) -race -count=1 -tags integration -parallel 4
 
-# pytest ENVIRONMENT,SLICE runs Python's tests. Those of Arrow also run when others have failed.
+# pytest ENVIRONMENT,SLICE,MARKS runs Python's tests with those marks. Those of Arrow also run when others have failed.
 # pytest's own folder is too long for the sockets below it.
 TEST_RESULTS ?=
 junit = $(if $(TEST_RESULTS),--junitxml=$(TEST_RESULTS)/$(1).xml)
 pytest = cd python; status=0; tmp=$$(mktemp -d /tmp/sp-XXXXXX); trap 'rm -rf "$$tmp"' EXIT; $(1)/bin/python --version; \
-  $(1)/bin/python -m pytest --basetemp="$$tmp" -n 3 --dist worksteal -m 'not arrow' $(call junit,$(2)) || status=$$?; \
+  $(1)/bin/python -m pytest --basetemp="$$tmp" -n 3 --dist worksteal -m '$(3)' $(call junit,$(2)) || status=$$?; \
   PYTHONPATH=$(1)/arrow $(1)/bin/python -m pytest -m arrow $$(grep -l mark.arrow tests/*.py) $(call junit,$(2)+arrow) || status=$$?; \
   exit $$status
 
@@ -60,7 +60,7 @@ test-fast: need-go dev $(VENV)/.tested
 # Go repeats the tests that a change to its own files can affect. Python's are repeated unless only Go
 # files have changed. What a change to the SDK does to Go's tests shows in `make test`, which repeats all.
 $(VENV)/.tested: $(VENV)/arrow/.ready $(wildcard $(shell git ls-files --cached --others --exclude-standard -- ':!*.go' 2>/dev/null))
-	@$(call pytest,$(VENV),test-fast)
+	@$(call pytest,$(VENV),test-fast,not arrow and not slow)
 	@touch $@
 
 ## The slices of `make test`
@@ -75,7 +75,7 @@ test-arch: need-go ## The rules about the code's shape
 
 .PHONY: test-python
 test-python: $(VENV)/arrow/.ready ## Python tests
-	@$(call pytest,$(VENV),$@)
+	@$(call pytest,$(VENV),$@,not arrow and not slow)
 
 .PHONY: integration
 integration: need-go need-cc dev tools-proto clients ## Black-box tests: real Python workers, the built program
@@ -92,7 +92,11 @@ test-pythons: dev ## Python tests on those of 3.11, 3.12 and 3.13 that .venv doe
 	$(MAKE) --keep-going $$(printf 'test-python-%s ' $$others)
 
 test-python-%: $(abspath .)/.venv-%/arrow/.ready
-	@$(call pytest,$(abspath .venv-$*),test-pythons+$*)
+	@$(call pytest,$(abspath .venv-$*),test-pythons+$*,not arrow)
+
+.PHONY: test-slow-python
+test-slow-python: $(VENV)/arrow/.ready ## The Python tests that take long
+	@$(call pytest,$(VENV),$@,slow)
 
 .PHONY: test-slow
 test-slow: need-go need-cc dev ## The Go tests that take long, with the race detector

@@ -4,6 +4,8 @@ import pytest
 
 from test_memory_restores import worker_after
 
+pytestmark = pytest.mark.slow
+
 SOURCE = """
 import dataclasses, types, typing
 import attrs, msgspec, pydantic

@@ -435,6 +435,7 @@ def test_host_that_is_replaced_while_it_is_greeted_gets_no_lane() -> None:
 # Over and over.
 
 
+@pytest.mark.slow
 def test_nothing_is_left_of_two_hundred_hosts(start: Start) -> None:
     worker, hosts = start(SLOTS="2")
     pid = worker.process.pid
