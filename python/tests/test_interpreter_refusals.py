@@ -6,6 +6,7 @@ import sys
 import pytest
 
 from interpreter_host import LANDLOCK, notebook
+from snakepit._sessions.memory.files import MIN_SIZE, OVERHEAD
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a sandbox")
 
@@ -102,6 +103,14 @@ def test_limits_of_files_are_named():
         ):
             (note,) = limited.run(code).notes
             assert knob in note
+
+
+@pytest.mark.parametrize("names", [["d/e/f"], ["d/f", "g"]])
+def test_folders_that_put_file_makes_count_for_the_limit(names):
+    with notebook(LANDLOCK | {"folder_size": OVERHEAD + 2 * MIN_SIZE}) as limited:
+        for name in names[:-1]:
+            limited.call("put_file", name=name, text="")
+        assert limited.refusal("put_file", name=names[-1], text="").reason == "disk_full"
 
 
 def test_rename_from_the_temporary_folder_works_or_is_explained(nb):

@@ -92,7 +92,7 @@ class Folder:
         return self._total(exact_above=0 if is_exact else files.folder_limit)
 
     def _total(self, *, exact_above: int) -> int:
-        listed = self._last.others * MIN_SIZE
+        listed = self._last.size_of_others
         listed += sum(max(stamp[0], MIN_SIZE) for stamp in self._known.values())
         unlisted = [*self._outside, *self._last.caches]
         return self._usage.total(listed, unlisted, exact_above=exact_above)
@@ -111,18 +111,17 @@ class Folder:
             path = self._locate(name)
             old = self._known.get(str(path.relative_to(self.path)))
             growth = max(len(content), MIN_SIZE) - (0 if old is None else max(old[0], MIN_SIZE))
+            folders = [folder for folder in path.parents if folder.is_relative_to(self.path)]
+            growth += MIN_SIZE * sum(not folder.exists() for folder in folders)
             if growth > 0 and not self._has_room(growth):
                 text = f"with {name!r} the files would exceed the {limit} bytes of"
                 hint = "delete some in a cell, also in TMPDIR and HOME, or raise that knob"
                 raise errors.make("disk_full", f"{text} sandbox_folder_size", hint=hint)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            fd, draft = tempfile.mkstemp(dir=path.parent)
+            before = _size_of(folders)
             try:
-                with os.fdopen(fd, "wb") as file:
-                    file.write(content)
-                Path(draft).replace(path)
+                _write_whole(path, content)
             finally:
-                Path(draft).unlink(missing_ok=True)
+                self._last.size_of_others += _size_of(folders) - before
             stamp = self._known[str(path.relative_to(self.path))] = stamp_of(path.stat())
             if old is not None and old[1] in openfiles.inodes(only_writable=False):
                 self._note(_STILL_OPEN.format(name[:256]))
@@ -163,7 +162,7 @@ class Folder:
                 trees.empty(root)
         except OSError as e:
             text = f"{Path(e.filename or '').name[:256]!r} can't be removed: {e.strerror}"
-            hint = "other files may be gone; call reset again, or close the session"
+            hint = "the variables and some files are gone; call reset again, or close the session"
             raise errors.ConflictError(text, hint=hint) from None
         self._known = self.scan()
 
@@ -196,6 +195,21 @@ class Folder:
             text = f"{name!r} doesn't lead to a file in the session's folder"
             raise errors.InvalidArgumentsError(text, hint="use a path like data/sales.csv")
         return path
+
+
+def _write_whole(path: Path, content: bytes) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    fd, draft = tempfile.mkstemp(dir=path.parent)
+    try:
+        with os.fdopen(fd, "wb") as file:
+            file.write(content)
+        Path(draft).replace(path)
+    finally:
+        Path(draft).unlink(missing_ok=True)
+
+
+def _size_of(folders: list[Path]) -> int:
+    return sum(max(folder.lstat().st_size, MIN_SIZE) for folder in folders if folder.is_dir())
 
 
 def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:

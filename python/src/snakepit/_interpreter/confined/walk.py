@@ -66,8 +66,8 @@ class Scan:
     def __init__(self, root: Path) -> None:
         """Goes through the folder, but not through caches."""
         self.stamps: dict[str, Stamp] = {}
-        self.others = 0
-        """The count of folders, links and other entries that are no regular files."""
+        self.size_of_others = 0
+        """What the host counts for folders, links and other entries that are no regular files."""
         self.caches: list[Path] = []
         self.is_cut = False
         """The folder has more than MAX_WALKED entries."""
@@ -79,10 +79,12 @@ class Scan:
             if stat.S_ISREG(status.st_mode):
                 self.stamps[name] = stamp_of(status)
                 continue
-            self.others += 1
+            self.size_of_others += max(status.st_size, files.MIN_SIZE)
             if stat.S_ISDIR(status.st_mode) and name.rpartition("/")[2] == _CACHE:
                 self.caches.append(root / name)
         self.unreadable = walk.unreadable
+        with contextlib.suppress(OSError):  # a folder with many names outgrows files.OVERHEAD
+            self.size_of_others += max(root.lstat().st_size - files.MIN_SIZE, 0)
 
 
 def stamp_of(status: os.stat_result) -> Stamp:
