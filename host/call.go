@@ -142,6 +142,7 @@ func (c *Call) Recv(ctx context.Context) (driver.Message, error) {
 		}
 		if a.session().UsesMemory() {
 			m, err = a.awaitCheckpoint(ctx, m, err)
+			a.noteUnanswered(err)
 		}
 		c.countOutput(m)
 		c.end(err)
@@ -324,7 +325,9 @@ func (c *Call) leave(cause *errdefs.Error) {
 	}
 	cause = c.locate(cause)
 	c.count(cause)
-	c.attempt.Load().run.Cancel(cause)
+	a := c.attempt.Load()
+	a.run.Cancel(cause)
+	a.noteUnanswered(cause)
 	c.cancel()
 }
 

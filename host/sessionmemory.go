@@ -144,8 +144,17 @@ func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended e
 	if m.Release != nil {
 		m.Release()
 	}
-	a.checkpoint.Withhold(a.call.id)
 	return driver.Message{}, a.call.locate(err)
+}
+
+// noteUnanswered takes the error that a caller gets. A result that a stop has cut off may come from the next host.
+func (a *attempt) noteUnanswered(err error) {
+	if err == nil || a.grant == nil || isOfTool(err) || errdefs.ReasonOf(err) == errdefs.Draining {
+		return
+	}
+	if s := a.session(); s.UsesMemory() && !a.isHook {
+		a.call.host.memory.Unanswered(s, a.call.id)
+	}
 }
 
 // beginSleep is sessionmemory.Engine.BeginSleep.

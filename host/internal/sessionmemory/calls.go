@@ -17,10 +17,8 @@ const withheldWait = 250 * time.Millisecond
 
 // Pending is a checkpoint that a call's answer waits for.
 type Pending struct {
-	keeper *Keeper
-	dict   *dict
-	done   chan struct{}
-	err    error // set before done is closed
+	done chan struct{}
+	err  error // set before done is closed
 }
 
 // Wait blocks until the checkpoint is stored. An error says that the tool has run. A nil Pending returns at once.
@@ -36,12 +34,15 @@ func (p *Pending) Wait(ctx context.Context) error {
 	}
 }
 
-// Withhold takes a call whose caller gets the error of Wait in the place of its result. A session's own worker
-// is told so before the next call, since that result may have had news for the caller.
-func (p *Pending) Withhold(call string) {
-	k, d := p.keeper, p.dict
+// Unanswered takes a call whose caller gets no result, though the worker may have sent one. A session's own worker
+// is told so, since that result may have had news for the caller. It returns once that request is on its way.
+func (k *Keeper) Unanswered(s *session.Entry, call string) {
+	d := k.dictOf(s.ID())
+	if d == nil || !d.hasOwnWorker() {
+		return
+	}
 	w := d.member.Worker()
-	if w == nil || !d.hasOwnWorker() {
+	if w == nil {
 		return
 	}
 	sent := make(chan struct{})
@@ -50,7 +51,6 @@ func (p *Pending) Withhold(call string) {
 		ctx, cancel := context.WithTimeout(k.life, withheldWait)
 		defer cancel()
 		k.tell(ctx, w, withheldTool, dictRequest{Session: d.id, Stay: d.stay, Call: call})
-		d.noteChange(0, time.Now()) // The next checkpoint has that news.
 	}
 	if k.AsCall(send) {
 		<-sent
@@ -121,7 +121,7 @@ func mayHaveChanged(run driver.Running) bool {
 
 // saveForAnswer begins a checkpoint that has made.
 func (k *Keeper) saveForAnswer(s *session.Entry, d *dict, made progress, deadline time.Time) *Pending {
-	p := &Pending{keeper: k, dict: d, done: make(chan struct{})}
+	p := &Pending{done: make(chan struct{})}
 	await := s.ReserveTurn()
 	finish := func(ctx context.Context) {
 		defer close(p.done)

@@ -68,7 +68,7 @@ class MemoryRequests:
             self._confirm(arguments)
             link.end(b"", None)
             return None
-        if request.tool == memorytools.WITHHELD:  # at once, so that no call overtakes it
+        if request.tool == memorytools.WITHHELD:  # at once, so that no later call overtakes it
             self._note_withheld(arguments)
             link.end(b"", None)
             return None
@@ -114,7 +114,7 @@ class MemoryRequests:
     def _note_withheld(self, arguments: _Arguments) -> None:
         stay = self._memories.stays.get(arguments.session)
         if stay is not None and stay.number == arguments.stay:
-            stay.withheld_call = arguments.call
+            stay.note_withheld(arguments.call)
 
     def _drop(self, _call: Call, arguments: _Arguments) -> None:
         self._memories.drop(arguments.session, arguments.stay)

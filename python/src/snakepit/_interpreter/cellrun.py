@@ -66,10 +66,12 @@ class CellRun:
         """What the kernel has measured at the cell's end."""
         return self._ended.folder_size
 
-    @property
-    def has_unnamed_files(self) -> bool:
-        """Whether the cell may have changed more files than files names."""
-        return self._ended.has_unnamed_files
+    def news_of_files(self) -> messages.News:
+        """Gives what the kernel has said of the folder, beside the names of files."""
+        ended = self._ended
+        return messages.News(
+            explanations=ended.file_notes, has_unnamed_files=ended.has_unnamed_files
+        )
 
     def request(self, code: str, *, console: bool) -> messages.Run:
         """Makes the request for the kernel."""
@@ -143,7 +145,7 @@ class CellRun:
             lost_calls=news.lost_calls,
             previous_rolled_back=news.previous_rolled_back,
             truncated=bool(left_out) or self._has_cut_text,
-            notes=[*self._notes(news), *self._ended.notes, *left_out],
+            notes=[*self._notes(news), *self._ended.notes, *self._ended.file_notes, *left_out],
         )
 
     def _note_gaps(self, output: Output) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import socket
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Literal, TypeVar
 
 import msgspec
@@ -33,15 +32,6 @@ _PROMOTIONS: Final = 3
 _UNPACK_ATTEMPTS: Final = 8
 
 
-@dataclass(frozen=True, slots=True)
-class Told:
-    """What the next result must tell if this one doesn't reach its caller."""
-
-    call: str
-    news: News
-    files: list[FileEntry]
-
-
 class Lineage:
     """Replaces kernels, and keeps the account of it. One thread uses it at a time."""
 
@@ -66,12 +56,12 @@ class Lineage:
         self.news = News(told_calls=self.news.told_calls + self.news.lost_calls)
         self.files = []
 
-    def take_back(self, told: Told) -> None:
-        """Undoes forget_news."""
-        told.news.add(msgspec.structs.replace(self.news, told_calls=0))
-        files = {file.name: file for file in [*told.files, *self.files]}
-        told.news.has_unnamed_files |= len(files) > messages.MAX_NAMES
-        self.news, self.files = told.news, list(files.values())[: messages.MAX_NAMES]
+    def take_back(self, news: News, files: list[FileEntry]) -> None:
+        """Lets the next result tell what one has had that didn't reach its caller."""
+        self.news.add(news)
+        by_name = {file.name: file for file in [*files, *self.files]}
+        self.news.has_unnamed_files |= len(by_name) > messages.MAX_NAMES
+        self.files = list(by_name.values())[: messages.MAX_NAMES]
 
     def untold_names(self) -> list[str]:
         """Names the files that no result has named."""

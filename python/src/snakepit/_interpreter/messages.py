@@ -238,6 +238,8 @@ class Ended(_Message):
     left_out: Annotated[list[Name], msgspec.Meta(max_length=8)] = []
     """Sentences about what is too large for the result."""
     notes: Annotated[list[Name], msgspec.Meta(max_length=8)] = []
+    file_notes: Annotated[list[Name], msgspec.Meta(max_length=8)] = []
+    """Sentences about what put_file has done since the last cell."""
     must_roll_back: bool = False
     folder_size: int = 0
     has_unnamed_files: bool = False

@@ -27,6 +27,9 @@ FOLDER_FULL: Final = (
     "bytes of sandbox_folder_size. Delete some, and close removed ones, before you write more, or "
     "the session loses its worker. Checkpoints may lack the largest ones until then."
 )
+EARLIER_ROLLED_BACK: Final = (
+    "A cell before the previous one has given no result, and its changes to variables are undone."
+)
 UNNAMED_FILES: Final = "The folder may have more new files than files names."
 REPLACED_PATH: Final = (
     "{} has been replaced or removed since this sandbox was made. Cells see its old content or "

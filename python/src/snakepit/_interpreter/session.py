@@ -15,9 +15,10 @@ from snakepit import errors
 from snakepit._interpreter import delivery, messages, notes
 from snakepit._interpreter.cellrun import CellRun
 from snakepit._interpreter.exchange import TICK, KernelGoneError
-from snakepit._interpreter.lineage import PATIENCE, Lineage, Told
+from snakepit._interpreter.lineage import PATIENCE, Lineage
 from snakepit._interpreter.messages import News
 from snakepit._interpreter.output import await_output
+from snakepit._interpreter.sentresults import Sent, SentResults
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -55,7 +56,7 @@ class Session:
         self._lineage = Lineage(kernels)
         self._rollback: threading.Thread | None = None
         self._stay: Stay | None = None
-        self._told: Told | None = None  # by the last call, if that has run a cell
+        self._sent = SentResults()
         self._is_used = False
         self._holds_calls = False
         self._reader: threading.Thread | None = None
@@ -97,6 +98,7 @@ class Session:
                 patience = _RESET_PATIENCE if left is None else min(_RESET_PATIENCE, left / 4)
                 self._lineage.look_for_files(call.raise_if_stopped, patience)
             self._lineage.renew()
+            self._sent.clear()
             news = self._lineage.news
             if keeps_files:  # the lost calls may have written some
                 self._lineage.news = news.of_files()
@@ -178,7 +180,7 @@ class Session:
             if call.request.session:
                 call.stay()  # it calls load if that's needed
             with self._turn(check or call.raise_if_stopped):
-                self._is_used, self._told = True, None
+                self._is_used = True
                 if self._lineage.is_lost:
                     self._give_up_stay()
                     continue
@@ -207,21 +209,15 @@ class Session:
             self._lock.release()
 
     def _take_back_withheld_news(self) -> None:
-        stay, told = self._stay, self._told
-        if stay is None or stay.withheld_call is None:
-            return
-        call, stay.withheld_call = stay.withheld_call, None  # a later call may have its id
-        if told is not None and told.call == call:
-            self._lineage.take_back(told)
-            self._told = None
+        while self._stay is not None and self._stay.withheld_calls:
+            self._sent.take_back(self._stay.withheld_calls.pop(0), self._lineage)
 
     def _note_told(self, call: Call, cell: CellRun) -> None:
         """Forgets the news of a result that leaves. The host may still withhold it."""
         news = self._lineage.news
-        news.previous_rolled_back = cell.is_rolled_back
-        news.has_unnamed_files |= cell.has_unnamed_files
-        self._told = Told(call.request.id, news, cell.files)
         self._lineage.forget_news()
+        news.add(cell.news_of_files())
+        self._sent.add(Sent(call.request.id, news, cell.files, cell.is_rolled_back))
 
     def _warn_of_loss(self) -> None:
         """Fails once after a loss, since only the result of a cell has a place for news."""
@@ -321,6 +317,7 @@ class Session:
                 hint = "the next result has previous_rolled_back if the cell is undone"
                 raise errors.InternalError(text, hint=hint) from None
             cell.note_undone("it has died")
+            self._sent.add(Sent(call.request.id, News(), [], is_rolled_back=True))
             return delivery.encode(call, cell.result(News()))
 
     def _result(self, call: Call, cell: CellRun) -> Encoded:
@@ -376,6 +373,7 @@ class Session:
         # When only the variables are lost, the folder is newer than any checkpoint.
         keeps_files = self._lineage.is_lost and self._stay is not None
         was_used, self._is_used = self._is_used, True
+        self._sent.clear()
         if was_used:
             self._lineage.renew()
         news = self._lineage.news if keeps_files else News()

@@ -145,7 +145,7 @@ class _Kernel:
         self._standby.duck_threads.restart()
         self._folder.forget(request.untold_files)
         ended = self._cells.run(request, channel)
-        ended.notes += self._folder.end_uploads()
+        ended.file_notes = self._folder.end_uploads()
         channel.send(ended)
         if not isinstance(channel.receive(), messages.Proceed):
             os._exit(0)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.loss import MemoryLoss, combined
@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from snakepit._sessions.memory.files import Files
+
+_MAX_WITHHELD: Final = 64
 
 
 @dataclass(slots=True, eq=False)
@@ -43,8 +45,8 @@ class Stay:
     """What that hook has got. It stays true until a call or a save hook runs."""
     is_sync: bool = False
     """The host holds each result until a checkpoint has its call."""
-    withheld_call: str | None = None
-    """The id of the last call whose result the host has replaced by a checkpoint's error."""
+    withheld_calls: list[str] = field(default_factory=list[str])
+    """The ids of the calls of which the host says that their callers get no result."""
     is_slow: bool = False
     """Its last pickle took too long for the worker's own process."""
     can_pickle_in_child: bool = True
@@ -64,6 +66,11 @@ class Stay:
     def keep_saved(self, session: str, data: bytes) -> None:
         """Keeps what on_session_save has just returned, in the place of earlier bytes."""
         self.newly_saved = Saved(session, bytes(data))
+
+    def note_withheld(self, call: str) -> None:
+        """Adds to withheld_calls, which only a Keeper empties."""
+        if len(self.withheld_calls) < _MAX_WITHHELD:
+            self.withheld_calls.append(call)
 
     def note_unknown_loss(self) -> None:
         """Records that the dict may lack something that no call has done."""
