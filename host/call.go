@@ -304,7 +304,8 @@ func (c *Call) CloseSend() error {
 func (c *Call) hasTarget() bool { return c.target.pool != nil || c.target.host != nil }
 
 // Close cancels the call if it hasn't ended, and doesn't wait for it: the slot stays taken
-// until the tool has stopped. It may be called any number of times.
+// until the tool has stopped. It may be called any number of times. A session's own worker
+// that doesn't read its requests can delay it by a quarter of a second.
 func (c *Call) Close() {
 	if c.carried != nil {
 		c.carried.Close()
@@ -327,8 +328,8 @@ func (c *Call) leave(cause *errdefs.Error) {
 	c.count(cause)
 	a := c.attempt.Load()
 	a.run.Cancel(cause)
-	a.noteUnanswered(cause)
 	c.cancel()
+	a.noteUnanswered(cause)
 }
 
 func errNoInput() error {

@@ -147,9 +147,10 @@ func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended e
 	return driver.Message{}, a.call.locate(err)
 }
 
-// noteUnanswered takes the error that a caller gets. A result that a stop has cut off may come from the next host.
+// noteUnanswered tells the session's worker that the caller gets err, and no result. A tool's error has replaced none.
+// Once this host takes no more work it tells nothing, since the next host may deliver the result.
 func (a *attempt) noteUnanswered(err error) {
-	if err == nil || a.grant == nil || isOfTool(err) || errdefs.ReasonOf(err) == errdefs.Draining {
+	if err == nil || a.grant == nil || isOfTool(err) {
 		return
 	}
 	if s := a.session(); s.UsesMemory() && !a.isHook {

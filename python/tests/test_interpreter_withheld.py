@@ -74,15 +74,18 @@ def test_result_that_has_not_waited_for_its_rollback_is_told(nb):
     assert nb.run("os.remove('f')").previous_rolled_back
 
 
-def test_loss_is_told_once_also_after_a_sleep(nb):
+@pytest.mark.parametrize(("sleeps", "since_checkpoint", "untold"), [(True, 1, 1), (False, 4, 2)])
+def test_loss_is_told_once_also_after_a_sleep(nb, sleeps, since_checkpoint, untold):
     nb.save()
     nb.lost_calls = 2
     nb.load()
     withhold(nb, send(nb, "x"))
-    nb.sleep()
+    if sleeps:
+        nb.sleep()
     assert nb.run("x").lost_calls == 2
+    nb.lost_calls = since_checkpoint
     nb.load()
-    assert nb.run("x").lost_calls == 0
+    assert nb.run("x").lost_calls == untold
 
 
 def test_note_on_an_upload_is_told(nb):
@@ -91,6 +94,13 @@ def test_note_on_an_upload_is_told(nb):
     withhold(nb, send(nb, "x"))
     (note,) = told(nb)[2]
     assert note.startswith("put_file has replaced 'f'")
+
+
+def test_earlier_call_with_the_same_id_is_told_once(nb):
+    send(nb, CRASH, call="again")
+    nb.result(nb.start("list_files", {"id": "again"}))
+    withhold(nb, "again")
+    assert told(nb) == (False, [], [])
 
 
 def test_later_call_with_the_same_id_is_told_once(nb):

@@ -57,8 +57,10 @@ class Lineage:
         self.files = []
 
     def take_back(self, news: News, files: list[FileEntry]) -> None:
-        """Lets the next result tell what one has had that didn't reach its caller."""
+        """Undoes forget_news for a result that hasn't reached its caller."""
+        told_calls = max(self.news.told_calls - news.lost_calls, 0)
         self.news.add(news)
+        self.news.told_calls = told_calls
         by_name = {file.name: file for file in [*files, *self.files]}
         self.news.has_unnamed_files |= len(by_name) > messages.MAX_NAMES
         self.files = list(by_name.values())[: messages.MAX_NAMES]

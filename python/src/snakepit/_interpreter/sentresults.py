@@ -29,7 +29,7 @@ class Sent:
 
 
 class SentResults:
-    """Remembers the last results. Only add may be called beside another method."""
+    """Remembers the last results. The session's lock guards it, but add needs none."""
 
     def __init__(self) -> None:
         """Has none yet."""
@@ -45,16 +45,25 @@ class SentResults:
         """Forgets all, as when the variables are replaced."""
         self._results.clear()
 
+    def forget(self, call: str) -> None:
+        """Forgets an earlier result with the id of a new call, since ids needn't be unique."""
+        self._take(call)
+
     def take_back(self, call: str, lineage: Lineage) -> None:
         """Gives the news of a call's result back to the lineage, if that call has had one."""
-        sent = next((sent for sent in reversed(self._results.copy()) if sent.call == call), None)
+        sent = self._take(call)
         if sent is None:
             return
-        with contextlib.suppress(ValueError):  # add has pushed it out
-            self._results.remove(sent)
         is_last = sent is self._last
         news = sent.news
         if news.previous_rolled_back or (sent.is_rolled_back and not is_last):
             news.add(News(explanations=[notes.EARLIER_ROLLED_BACK]))
         news.previous_rolled_back = sent.is_rolled_back and is_last
         lineage.take_back(news, sent.files)
+
+    def _take(self, call: str) -> Sent | None:
+        found = next((sent for sent in self._results.copy() if sent.call == call), None)
+        if found is not None:
+            with contextlib.suppress(ValueError):  # add has pushed it out
+                self._results.remove(found)
+        return found

@@ -135,7 +135,6 @@ class Session:
             if loss is not None and (loss.calls or not loss.is_exact):
                 news.add(News(is_lost=True, lost_calls=loss.calls))
                 news.previous_rolled_back = False  # a lost call may have told it
-            if news.is_lost:
                 news.discount(delivery.read_told_calls(call))
             self._stay, self._lineage.is_lost = stay, False
 
@@ -181,6 +180,7 @@ class Session:
                 call.stay()  # it calls load if that's needed
             with self._turn(check or call.raise_if_stopped):
                 self._is_used = True
+                self._sent.forget(call.request.id)
                 if self._lineage.is_lost:
                     self._give_up_stay()
                     continue
