@@ -113,6 +113,13 @@ def test_folders_that_put_file_makes_count_for_the_limit(names):
         assert limited.refusal("put_file", name=names[-1], text="").reason == "disk_full"
 
 
+def test_put_file_makes_no_folder_that_the_host_would_remove():
+    with notebook(LANDLOCK | {"folder_size": 1 << 20}) as limited:
+        limited.call("put_file", name="d/" * 99 + "f", text="")
+        assert "deep" in limited.refusal("put_file", name="d/" * 100 + "f", text="").message
+        assert len(limited.call("list_files")) == 1
+
+
 def test_rename_from_the_temporary_folder_works_or_is_explained(nb):
     result = nb.run("import os, tempfile; os.replace(tempfile.mkstemp()[1], 'moved')")
     assert result.error is None or "shutil.move" in result.notes[0]

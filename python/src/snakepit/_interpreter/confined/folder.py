@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 from snakepit import errors
 from snakepit._interpreter.confined import journals, openfiles
 from snakepit._interpreter.confined.usage import Usage
-from snakepit._interpreter.confined.walk import Scan, Stamp, stamp_of
+from snakepit._interpreter.confined.walk import MAX_DEPTH, Scan, Stamp, stamp_of
 from snakepit._interpreter.messages import MAX_LISTED, MAX_NAMES
 from snakepit._interpreter.results import FileEntry, file_entry
 from snakepit._sessions import trees
@@ -112,6 +112,9 @@ class Folder:
             old = self._known.get(str(path.relative_to(self.path)))
             growth = max(len(content), MIN_SIZE) - (0 if old is None else max(old[0], MIN_SIZE))
             folders = [folder for folder in path.parents if folder.is_relative_to(self.path)]
+            if limit and len(folders) - 1 > MAX_DEPTH:
+                text = f"{name[:256]!r} lies more than {MAX_DEPTH} folders deep"
+                raise errors.InvalidArgumentsError(text, hint="use a shorter path")
             growth += MIN_SIZE * sum(not folder.exists() for folder in folders)
             if growth > 0 and not self._has_room(growth):
                 text = f"with {name!r} the files would exceed the {limit} bytes of"

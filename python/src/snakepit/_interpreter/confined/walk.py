@@ -20,7 +20,7 @@ _CACHE: Final = "__pycache__"
 MAX_WALKED: Final = 100_000
 """After each cell so many files and folders are looked at."""
 # The host removes deeper folders from a sandbox with a folder_size, in internal/workerdir.
-_MAX_DEPTH: Final = 99
+MAX_DEPTH: Final = 99
 _LISTABLE: Final = stat.S_IRUSR | stat.S_IXUSR
 
 
@@ -40,7 +40,7 @@ class Walk:
         folders = [""]
         while folders:
             folder = folders.pop()
-            if files.folder_limit and folder.count("/") > _MAX_DEPTH:
+            if files.folder_limit and folder.count("/") > MAX_DEPTH:
                 continue
             try:
                 yield from self._list(folder, folders)
