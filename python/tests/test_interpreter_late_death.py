@@ -1,4 +1,4 @@
-"""With sync, a kernel of builtin:interpreter dies after a cell's end and before its result."""
+"""With sync, what happens to builtin:interpreter after a cell's end and before its result."""
 
 import select
 import sys
@@ -6,6 +6,7 @@ import sys
 import pytest
 
 from interpreter_host import SEGFAULT, notebook
+from snakepit._interpreter import notes
 from worker_host import PATIENCE
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
@@ -71,6 +72,41 @@ def test_deadline_does_not_wait_for_the_rollback(nb):
     assert nb.end(number).error.reason in ("internal", "deadline")
     await_slow_fork(nb)
     assert_undone_and_told_once(nb)
+
+
+def cancel_a_cell(nb):
+    nb.chunks_of_call.clear()
+    number = nb.start("run", {"stream": True}, code="x = 3; print('in'); sum(range(10**15))")
+    nb.await_output("in\n")
+    nb.lane.cancel(number)
+    nb.end(number)
+
+
+def test_kept_cell_without_a_result_does_not_pass_for_the_undone_one_before_it(nb):
+    cancel_a_cell(nb)
+    number = nb.start("run", code="x = 2; open('slow', 'w').close()")
+    await_slow_fork(nb)
+    nb.lane.cancel(number)
+    assert nb.end(number).error.reason == "cancelled"
+    nb.pipes["go"].write(b".")
+    result = nb.run("x")
+    assert (result.data, result.previous_rolled_back) == (2, False)
+    assert result.notes == [notes.EARLIER_ROLLED_BACK]
+
+
+def test_two_undone_cells_are_told_as_two(nb):
+    cancel_a_cell(nb)
+    cancel_a_cell(nb)
+    result = nb.run("x")
+    assert (result.previous_rolled_back, notes.EARLIER_ROLLED_BACK in result.notes) == (True, True)
+
+
+def test_result_of_a_late_death_tells_of_the_cell_before_it(nb):
+    cancel_a_cell(nb)
+    nb.pipes["go"].write(b".")
+    first, second = nb.run(DIES_LATE), nb.run("x")
+    assert (first.state, first.previous_rolled_back) == ("rolled_back", True)
+    assert (second.data, second.previous_rolled_back, second.notes) == (1, False, [])
 
 
 def test_worker_without_threads_rolls_back(tmp_path):

@@ -44,8 +44,6 @@ class CellRun:
         self.has_timed_out = False
         self.has_died_late = False
         """The kernel has died after the cell's end, and before its result has left."""
-        self.follows_stopped_cell = False
-        """What the news said of the previous cell at that death."""
         self.error: CellError | None = None
         self.fault = ""
         """Why the worker has given the kernel up, if it has."""

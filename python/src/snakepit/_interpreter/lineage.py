@@ -56,6 +56,12 @@ class Lineage:
         self.news = News(told_calls=self.news.told_calls + self.news.lost_calls)
         self.files = []
 
+    def note_unanswered(self, *, is_undone: bool) -> None:
+        """Takes a cell that has given no result. It's the previous cell from now on."""
+        if self.news.previous_rolled_back:
+            self.news.add(News(explanations=[notes.EARLIER_ROLLED_BACK]))
+        self.news.previous_rolled_back = is_undone
+
     def take_back(self, news: News, files: list[FileEntry]) -> None:
         """Undoes forget_news for a result that hasn't reached its caller."""
         told_calls = max(self.news.told_calls - news.lost_calls, 0)

@@ -41,6 +41,10 @@ class SentResults:
         self._results.append(sent)
         self._last = sent
 
+    def note_later_cell(self) -> None:
+        """Takes a cell that has followed these results, and has given none."""
+        self._last = None
+
     def clear(self) -> None:
         """Forgets all, as when the variables are replaced."""
         self._results.clear()

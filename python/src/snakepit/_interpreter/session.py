@@ -57,6 +57,9 @@ class Session:
         self._rollback: threading.Thread | None = None
         self._stay: Stay | None = None
         self._sent = SentResults()
+        # The number of a cell that has ended without a result. Once no rollback runs, the next
+        # turn finds out whether that cell is undone. Its call sets this without the lock.
+        self._unanswered = 0
         self._is_used = False
         self._holds_calls = False
         self._reader: threading.Thread | None = None
@@ -66,14 +69,12 @@ class Session:
         """Runs a cell, and gives its result. A cell that gives none is undone."""
         cell = CellRun(call, self._kernels.outputs, timeout)
         request = cell.request(code, console=console)
-        result = self._serve(call, partial(self._run_cell, call, cell, request))
-        if result is not None:
-            return result
         try:
-            return self._await_rollback(call, cell)
-        except BaseException:  # the caller gets no result
-            if cell.is_rolled_back:  # else the rollback finds out whether it is
-                self._lineage.news.previous_rolled_back = True
+            result = self._serve(call, partial(self._run_cell, call, cell, request))
+            return self._await_rollback(call, cell) if result is None else result
+        except BaseException:
+            if cell.number:  # it has begun
+                self._unanswered = cell.number
             raise
 
     def ask(self, call: Call, request: messages.Request, kind: type[T]) -> T:
@@ -203,12 +204,16 @@ class Session:
             while self._rollback is not None and self._rollback.is_alive():
                 check()
                 self._rollback.join(TICK)
-            self._take_back_withheld_news()
+            self._note_missing_results()
             yield
         finally:
             self._lock.release()
 
-    def _take_back_withheld_news(self) -> None:
+    def _note_missing_results(self) -> None:
+        if self._unanswered:
+            self._lineage.note_unanswered(is_undone=self._lineage.cells != self._unanswered)
+            self._sent.note_later_cell()
+            self._unanswered = 0
         while self._stay is not None and self._stay.withheld_calls:
             self._sent.take_back(self._stay.withheld_calls.pop(0), self._lineage)
 
@@ -241,7 +246,6 @@ class Session:
                     call.deliver(chunk, None)
                 result = None if cell.is_rolled_back else self._result(call, cell)
             except BaseException:  # the caller gets no result
-                self._lineage.news.previous_rolled_back = True
                 self._begin_rollback("cell")
                 raise
             if result is None:
@@ -272,10 +276,10 @@ class Session:
                 exchange.expect(messages.Done, call.raise_if_stopped, PATIENCE)
         except errors.Cancelled:
             self._lineage.cells, self._lineage.files = cell.number, cell.files
+            self._lineage.news.add(cell.news_of_files())
             raise
         except (KernelGoneError, errors.Error) as e:
             cell.has_died_late = True
-            cell.follows_stopped_cell = self._lineage.news.previous_rolled_back
             self._begin_rollback("cell", str(e), cell.number)
             return False
         return True
@@ -301,8 +305,6 @@ class Session:
     def _await_rollback(self, call: Call, cell: CellRun) -> Encoded:
         def conclude() -> Encoded:
             lineage = self._lineage
-            if cell.has_died_late:
-                lineage.news.previous_rolled_back = cell.follows_stopped_cell
             if not cell.has_died_late or lineage.cells != cell.number:
                 cell.note_undone(lineage.cause)
             result = self._result(call, cell)
@@ -350,8 +352,6 @@ class Session:
             self._lineage.is_lost = self._lineage.news.has_unnamed_files = True
         if ended_cell and ended_cell == self._lineage.cells and not self._lineage.is_lost:
             self._lineage.news.idle_death = self._lineage.cause
-        elif ended_cell:
-            self._lineage.news.previous_rolled_back = True
         self._drop_output()  # what the stopped cell has still written
 
     def _drop_output(self) -> None:
