@@ -113,11 +113,15 @@ def test_folders_that_put_file_makes_count_for_the_limit(names):
         assert limited.refusal("put_file", name=names[-1], text="").reason == "disk_full"
 
 
-def test_put_file_makes_no_folder_that_the_host_would_remove():
-    with notebook(LANDLOCK | {"folder_size": 1 << 20}) as limited:
-        limited.call("put_file", name="d/" * 99 + "f", text="")
-        assert "deep" in limited.refusal("put_file", name="d/" * 100 + "f", text="").message
-        assert len(limited.call("list_files")) == 1
+@pytest.mark.parametrize("policy", [None, LANDLOCK | {"folder_size": 1 << 20}])
+def test_put_file_leaves_no_folder_of_a_path_that_is_too_deep_or_long(policy):
+    with notebook(policy) as own:
+        own.call("put_file", name="d/" * 99 + "f", text="")
+        for depth in (100, 1200):
+            assert "deep" in own.refusal("put_file", name="e/" * depth + "f", text="").message
+        assert "too long" in own.refusal("put_file", name="a/b/" + "n" * 300, text="").message
+        assert len(own.call("list_files")) == 1
+        assert own.value("import os; os.listdir()") == ["d"]
 
 
 def test_rename_from_the_temporary_folder_works_or_is_explained(nb):

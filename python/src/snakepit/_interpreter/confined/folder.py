@@ -22,7 +22,7 @@ from snakepit._sessions.memory import files
 from snakepit._sessions.memory.files import MIN_SIZE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
 _MAX_NOTES: Final = 4
 # How a listing shows a byte of a name that isn't UTF-8.
@@ -103,37 +103,35 @@ class Folder:
 
     def put(self, name: str, content: bytes) -> None:
         """Writes a file, whole or not at all, if all files then fit into the folder's limit."""
-        limit = files.folder_limit
         if name.endswith("/"):
             text = f"{name!r} is the name of a folder"
             raise errors.InvalidArgumentsError(text, hint="name a file; its folders are made")
         with _explained(name):
             path = self._locate(name)
-            old = self._known.get(str(path.relative_to(self.path)))
-            growth = max(len(content), MIN_SIZE) - (0 if old is None else max(old[0], MIN_SIZE))
-            folders = [folder for folder in path.parents if folder.is_relative_to(self.path)]
-            if limit and len(folders) - 1 > MAX_DEPTH:
+            key = str(path.relative_to(self.path))
+            if key.count("/") > MAX_DEPTH:
                 text = f"{name[:256]!r} lies more than {MAX_DEPTH} folders deep"
                 raise errors.InvalidArgumentsError(text, hint="use a shorter path")
-            growth += MIN_SIZE * sum(not folder.exists() for folder in folders)
-            if growth > 0 and not self._has_room(growth):
-                text = f"with {name!r} the files would exceed the {limit} bytes of"
-                hint = "delete some in a cell, also in TMPDIR and HOME, or raise that knob"
-                raise errors.make("disk_full", f"{text} sandbox_folder_size", hint=hint)
+            old = self._known.get(key)
+            growth = max(len(content), MIN_SIZE) - (0 if old is None else max(old[0], MIN_SIZE))
+            folders = path.parents[: key.count("/") + 1]
+            missing = [folder for folder in folders if not folder.exists()]
+            self._check_room(name, growth + MIN_SIZE * len(missing))
             before = _size_of(folders)
-            try:
-                _write_whole(path, content)
-            finally:
-                self._last.size_of_others += _size_of(folders) - before
-            stamp = self._known[str(path.relative_to(self.path))] = stamp_of(path.stat())
+            _write_whole(path, content, missing)
+            self._last.size_of_others += _size_of(folders) - before
+            stamp = self._known[key] = stamp_of(path.stat())
             if old is not None and old[1] in openfiles.inodes(only_writable=False):
                 self._note(_STILL_OPEN.format(name[:256]))
             self._remove_logs_of_old(path, content[: journals.HEAD])
             self._uploads[path] = stamp
 
-    def _has_room(self, growth: int) -> bool:
-        room = files.folder_limit - growth
-        return not files.folder_limit or self._total(exact_above=room) <= room
+    def _check_room(self, name: str, growth: int) -> None:
+        limit = files.folder_limit
+        if limit and growth > 0 and self._total(exact_above=limit - growth) > limit - growth:
+            text = f"with {name!r} the files would exceed the {limit} bytes of sandbox_folder_size"
+            hint = "delete some in a cell, also in TMPDIR and HOME, or raise that knob"
+            raise errors.make("disk_full", text, hint=hint)
 
     def end_uploads(self) -> list[str]:
         """Gives the notes on what put has replaced since the last call, as after a cell."""
@@ -200,18 +198,21 @@ class Folder:
         return path
 
 
-def _write_whole(path: Path, content: bytes) -> None:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    fd, draft = tempfile.mkstemp(dir=path.parent)
-    try:
+def _write_whole(path: Path, content: bytes, missing: list[Path]) -> None:
+    """Leaves nothing if it fails. missing has the folders to make, the deepest first."""
+    with contextlib.ExitStack() as undo:
+        for folder in reversed(missing):
+            folder.mkdir(exist_ok=True)
+            undo.callback(folder.rmdir)
+        fd, draft = tempfile.mkstemp(dir=path.parent)
+        undo.callback(Path(draft).unlink, missing_ok=True)
         with os.fdopen(fd, "wb") as file:
             file.write(content)
         Path(draft).replace(path)
-    finally:
-        Path(draft).unlink(missing_ok=True)
+        undo.pop_all()
 
 
-def _size_of(folders: list[Path]) -> int:
+def _size_of(folders: Iterable[Path]) -> int:
     return sum(max(folder.lstat().st_size, MIN_SIZE) for folder in folders if folder.is_dir())
 
 
