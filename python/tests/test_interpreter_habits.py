@@ -142,7 +142,8 @@ display(Chart(), Widget())""")
 def test_each_listed_name_gives_its_file_and_no_folder_becomes_a_file(nb):
     (listed,) = nb.run("open(b'caf\\xe9', 'w').write('latin');").files
     assert nb.call("get_file", name=listed["name"])["content"] == b"latin"
-    assert nb.refusal("put_file", name="folder/", text="").reason == "invalid_arguments"
+    for name in ("folder/", "folder/."):
+        assert nb.refusal("put_file", name=name, text="").reason == "invalid_arguments"
 
 
 def test_console_that_streams_is_told_what_its_chunks_lack(nb):

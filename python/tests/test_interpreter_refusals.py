@@ -124,6 +124,12 @@ def test_put_file_leaves_no_folder_of_a_path_that_is_too_deep_or_long(policy):
         assert own.value("import os; os.listdir()") == ["d"]
 
 
+def test_script_that_put_file_replaces_still_runs(nb):
+    nb.value("import os, subprocess; os.close(os.open('script', os.O_CREAT, 0o755))")
+    nb.call("put_file", name="script", text="#!/bin/sh\nexit 7")
+    assert nb.value("subprocess.call('./script')") == 7
+
+
 def test_rename_from_the_temporary_folder_works_or_is_explained(nb):
     result = nb.run("import os, tempfile; os.replace(tempfile.mkstemp()[1], 'moved')")
     assert result.error is None or "shutil.move" in result.notes[0]

@@ -6,6 +6,7 @@ import sys
 import pytest
 
 from interpreter_host import notebook
+from snakepit import _values
 from snakepit._interpreter import notes
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
@@ -69,7 +70,8 @@ def test_rollback_before_the_previous_cell_gets_a_note(nb, is_overtaken):
 
 def test_result_that_has_not_waited_for_its_rollback_is_told(nb):
     nb.run("os.register_at_fork(before=lambda: os.path.exists('f') and time.sleep(2))")
-    nb.end(nb.start("run", {"id": "late", "timeout_us": 2_000_000}, code=CRASH))
+    end = nb.end(nb.start("run", {"id": "late", "timeout_us": 2_000_000}, code=CRASH))
+    assert end.error.reason == "deadline" or _values.decode(end.payload)["truncated"]
     withhold(nb, "late")
     assert nb.run("os.remove('f')").previous_rolled_back
 

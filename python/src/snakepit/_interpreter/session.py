@@ -320,7 +320,7 @@ class Session:
                 raise errors.InternalError(text, hint=hint) from None
             cell.note_undone("it has died")
             self._sent.add(Sent(call.request.id, News(), [], is_rolled_back=True))
-            return delivery.encode(call, cell.result(News()))
+            return delivery.encode(call, cell.result(News(has_unnamed_files=True)))
 
     def _result(self, call: Call, cell: CellRun) -> Encoded:
         """Makes a result with the news. The caller forgets those when nothing can fail any more."""

@@ -7,7 +7,6 @@ import errno
 import os
 import re
 import stat
-import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -103,7 +102,7 @@ class Folder:
 
     def put(self, name: str, content: bytes) -> None:
         """Writes a file, whole or not at all, if all files then fit into the folder's limit."""
-        if name.endswith("/"):
+        if name.endswith(("/", "/.")):
             text = f"{name!r} is the name of a folder"
             raise errors.InvalidArgumentsError(text, hint="name a file; its folders are made")
         with _explained(name):
@@ -204,11 +203,14 @@ def _write_whole(path: Path, content: bytes, missing: list[Path]) -> None:
         for folder in reversed(missing):
             folder.mkdir(exist_ok=True)
             undo.callback(folder.rmdir)
-        fd, draft = tempfile.mkstemp(dir=path.parent)
-        undo.callback(Path(draft).unlink, missing_ok=True)
+        # A replaced script stays executable. A sandbox may ignore a later chmod.
+        mode = 0o600 | (path.stat().st_mode & 0o777 if path.is_file() else 0)
+        draft = path.with_name(f"tmp{os.urandom(4).hex()}")
+        fd = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
+        undo.callback(draft.unlink, missing_ok=True)
         with os.fdopen(fd, "wb") as file:
             file.write(content)
-        Path(draft).replace(path)
+        draft.replace(path)
         undo.pop_all()
 
 
