@@ -12,9 +12,6 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// withheldWait bounds how long a worker that doesn't read its lane can delay a caller's error.
-const withheldWait = 250 * time.Millisecond
-
 // Pending is a checkpoint that a call's answer waits for.
 type Pending struct {
 	done chan struct{}
@@ -48,9 +45,7 @@ func (k *Keeper) Unanswered(s *session.Entry, call string) {
 	sent := make(chan struct{})
 	send := func() {
 		defer close(sent)
-		ctx, cancel := context.WithTimeout(k.life, withheldWait)
-		defer cancel()
-		k.tell(ctx, w, withheldTool, dictRequest{Session: d.id, Stay: d.stay, Call: call})
+		k.tellWithheld(k.life, d, w, call)
 	}
 	if k.AsCall(send) {
 		<-sent

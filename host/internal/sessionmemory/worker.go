@@ -90,6 +90,14 @@ func (k *Keeper) confirm(ctx context.Context, d *dict, w driver.Worker) {
 	k.tell(ctx, w, confirmTool, dictRequest{Session: d.id, Stay: d.stay, Number: d.saves})
 }
 
+// tellWithheld tells the worker that a call's result reaches no caller.
+func (k *Keeper) tellWithheld(ctx context.Context, d *dict, w driver.Worker, call string) {
+	const wait = 250 * time.Millisecond // A worker that doesn't read its lane delays the caller's error so long.
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	k.tell(ctx, w, withheldTool, dictRequest{Session: d.id, Stay: d.stay, Call: call})
+}
+
 // tell is start for a request whose answer doesn't matter.
 func (k *Keeper) tell(ctx context.Context, w driver.Worker, tool string, r dictRequest) {
 	run, err := start(ctx, w, tool, r)
