@@ -21,9 +21,9 @@ func inChildren(count int, work string) string {
 }
 
 // growing makes a file grow until the cell is killed. One step could come before the host has measured what the
-// last cell has left.
+// last cell has left. Each step computes a little, so that the host measures soon.
 func growing(name string) string {
-	return fmt.Sprintf("for _ in range(60):\n with open(%q, 'ab') as f: f.truncate(f.tell() + (4 << 20))\n time.sleep(0.25)", name)
+	return fmt.Sprintf("for _ in range(60):\n with open(%q, 'ab') as f: f.truncate(f.tell() + (4 << 20))\n sum(range(300_000)); time.sleep(0.25)", name)
 }
 
 // wantRollback runs a cell of the session ann that changes x and then waits until it's killed.
@@ -191,4 +191,12 @@ func TestWorkerEndsIfItsFolderKeepsGrowingOverItsLimit(t *testing.T) {
 	if errdefs.ReasonOf(err) != errdefs.WorkerCrashed {
 		t.Errorf("got %v", err)
 	}
+}
+
+// A sparse file takes some microseconds, which the clock ticks in /proc don't show.
+func TestFileThatTakesNoTimeCountsForTheFolder(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
+	h.run("ann", "import os, time; x = 1; steps = (n for n in range(99))")
+	h.wantRollback("f = os.open('f', os.O_CREAT | os.O_WRONLY); time.sleep(3); os.ftruncate(f, 240 << 20)", "sandbox_folder_size")
 }

@@ -21,7 +21,7 @@ type process struct {
 	own, reaped              time.Duration // CPU time of its threads, and of the children that it has waited for
 }
 
-// readProcess reports false for a process that is gone. It takes three system calls, half of what os.ReadFile takes.
+// readProcess reports false for a process that is gone. It takes four system calls, fewer than os.ReadFile takes.
 func readProcess(pid int) (process, bool) {
 	fd, err := syscall.Open(pathOf(pid, "stat"), syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 	if err != nil {
@@ -30,7 +30,9 @@ func readProcess(pid int) (process, bool) {
 	defer func() { _ = syscall.Close(fd) }() // only read
 	var line [1024]byte
 	n, _ := syscall.Read(fd, line[:]) // parseProcess refuses an empty line
-	return parseProcess(pid, line[:max(n, 0)])
+	p, ok := parseProcess(pid, line[:max(n, 0)])
+	p.own = max(p.own, exactCPUTime(pid)) // whole ticks would hide that it has run
+	return p, ok
 }
 
 func parseProcess(pid int, line []byte) (process, bool) {

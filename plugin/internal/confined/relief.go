@@ -120,6 +120,6 @@ func (w *Watchdog) killCell(excess error) (killed []proc.ID) {
 	for _, child := range children {
 		proc.Kill(child) // it may have ended by itself
 	}
-	w.isBusy, w.hasChanged = true, true
+	w.isBusy, w.wasBusy = true, true
 	return children
 }

@@ -23,6 +23,9 @@ const (
 	// namespaces a loop of forks takes the room of other sandboxes until it's ended.
 	burst      = 16
 	shortPause = 20 * time.Millisecond
+	// A sandbox that has run for less than a tick can have taken little, but it can have made a sparse file. It's
+	// measured only after faintPause, since an ordinary worker runs that much for each probe.
+	faintPause = 10 * time.Second
 )
 
 // Config says what a watchdog watches.
@@ -40,7 +43,7 @@ type Config struct {
 
 // Watchdog holds the processes of one worker to their totals. Without root the kernel limits only each process by
 // itself, so the watchdog looks several times a second, and a total can be exceeded between two looks.
-// It reads the processes of a busy worker itself. For an idle worker it reads nothing beyond the shared census.
+// It reads the processes of a busy worker itself. While no confined code runs, it reads nothing beyond the shared census.
 type Watchdog struct {
 	cfg        Config
 	hasNewCall atomic.Bool
@@ -56,13 +59,14 @@ type Watchdog struct {
 	spent      time.Duration // since the last call began
 	hasSpent   bool          // a cell was killed for its CPU time since then
 	measureAt  time.Time     // the earliest time for the next look at memory and files
-	hasChanged bool          // confined code has run since that look
+	wasBusy    bool          // since the last such look
+	unmeasured time.Duration // the CPU time of confined code since then
 	overdraft  overdraft
 }
 
 // NewWatchdog returns a watchdog for a worker that may be yet to start.
 func NewWatchdog(cfg Config) *Watchdog {
-	return &Watchdog{cfg: cfg, wake: make(chan struct{}, 1), isBusy: true, hasChanged: true}
+	return &Watchdog{cfg: cfg, wake: make(chan struct{}, 1), isBusy: true, wasBusy: true}
 }
 
 // NoteCall says that a call begins, which gets the whole of Totals.CPU.
@@ -142,16 +146,24 @@ func (w *Watchdog) look(ctx context.Context, members []process) error {
 		return w.relieveCPU(fmt.Errorf("its sandbox has used %s of CPU time since its last call began, more than sandbox_cpu_time allows", w.spent.Round(minPause)))
 	}
 	began := time.Now()
-	if !w.hasChanged || began.Before(w.measureAt) {
+	if !w.mustMeasure(began) {
 		return nil
 	}
-	w.hasChanged = false
+	w.wasBusy, w.unmeasured = false, 0
 	defer func() { w.measureAt = time.Now().Add(pauseAfter(time.Since(began)) - minPause) }()
 	held := holdingsOf(members, w.cfg.Private)
 	if err := w.checkMemory(ctx, held); err != nil {
 		return err
 	}
 	return w.checkFiles(ctx, held)
+}
+
+// mustMeasure is false for ever if no confined code runs, since nothing can grow then.
+func (w *Watchdog) mustMeasure(now time.Time) bool {
+	if w.wasBusy || w.unmeasured >= tick {
+		return !now.Before(w.measureAt)
+	}
+	return w.unmeasured > 0 && now.Sub(w.measureAt) >= faintPause
 }
 
 // noteUse counts the tasks and the CPU time, and decides whether the worker is busy.
@@ -169,7 +181,8 @@ func (w *Watchdog) noteUse(members []process) {
 		used -= w.meter.last[w.worker].own - workerBefore
 	}
 	w.isBusy = hasNewCall || !w.hasServed || used > max(free, tick) || tasks != w.tasks
-	w.hasChanged = w.hasChanged || w.isBusy || used > 0
+	w.wasBusy = w.wasBusy || w.isBusy
+	w.unmeasured += used
 	w.tasks, w.lookedAt = tasks, now
 }
 
