@@ -56,21 +56,25 @@ def _remove_others(folder: Path, entries: dict[Path, Entry]) -> None:
     for path in list(folder.iterdir()):
         try:
             _prune(path, entries)
-        except OSError:  # as when a path in it is too long; the checkpoint has all that is to stay
-            trees.remove(path)
+        except OSError as e:
+            if e.errno != errno.ENAMETOOLONG:
+                raise
+            trees.remove(path)  # only so can that path go; the checkpoint has all that is to stay
 
 
 def _prune(top: Path, entries: dict[Path, Entry]) -> None:
     paths = [top]
     while paths:
         path = paths.pop()
-        kind = stat.S_IFMT(path.lstat().st_mode)
-        stays = path in entries and stat.S_IFMT(entries[path].mode) == kind
-        if stays and kind == stat.S_IFDIR:
-            trees.open_to_owner(path)
-            paths += path.iterdir()
-        elif not (stays and kind == stat.S_IFREG and os.access(path, os.W_OK)):
-            trees.remove(path)
+        with contextlib.suppress(FileNotFoundError):  # a thread or a child process has removed it
+            kind = stat.S_IFMT(path.lstat().st_mode)
+            stays = path in entries and stat.S_IFMT(entries[path].mode) == kind
+            if stays and kind == stat.S_IFDIR:
+                trees.open_to_owner(path)
+            if stays and kind == stat.S_IFDIR and os.access(path, os.R_OK | os.X_OK):
+                paths += path.iterdir()
+            elif not (stays and kind == stat.S_IFREG and os.access(path, os.W_OK)):
+                trees.remove(path)
 
 
 def _write_all(entries: dict[Path, Entry], fill: Callable[[memoryview], object]) -> None:
