@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from snakepit._calls.call import Link
     from snakepit._calls.memories import Memories
     from snakepit._calls.request import Request
+    from snakepit._sessions.memory.stay import Stay
 
 _SAVE_THREADS: Final = 16
 _MAX_WAITING: Final = 1024  # as many as a lane may have open
@@ -82,9 +83,13 @@ class MemoryRequests:
             return None
         return call
 
-    def _save(self, call: Call, arguments: _Arguments) -> None:
+    def _stay_of(self, arguments: _Arguments) -> Stay | None:
         stay = self._memories.stays.get(arguments.session)
-        if stay is None or stay.number != arguments.stay:
+        return stay if stay is not None and stay.number == arguments.stay else None
+
+    def _save(self, call: Call, arguments: _Arguments) -> None:
+        stay = self._stay_of(arguments)
+        if stay is None:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
             raise errors.make("session_not_found", text)
         stay.last_save = arguments.number, time.monotonic()
@@ -105,15 +110,15 @@ class MemoryRequests:
                 self._memories.keeper.save_memory(store)
 
     def _confirm(self, arguments: _Arguments) -> None:
-        stay = self._memories.stays.get(arguments.session)
-        if stay is not None and stay.number == arguments.stay:
+        stay = self._stay_of(arguments)
+        if stay is not None:
             number, began = stay.last_save
             if number == arguments.number:
                 stay.stored_until = began
 
     def _note_withheld(self, arguments: _Arguments) -> None:
-        stay = self._memories.stays.get(arguments.session)
-        if stay is not None and stay.number == arguments.stay:
+        stay = self._stay_of(arguments)
+        if stay is not None:
             stay.note_withheld(arguments.call)
 
     def _drop(self, _call: Call, arguments: _Arguments) -> None:

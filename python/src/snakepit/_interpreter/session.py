@@ -66,7 +66,7 @@ class Session:
         self._is_closed = False
 
     def run(self, call: Call, code: str, timeout: float | None, *, console: bool) -> Encoded:
-        """Runs a cell, and gives its result. A cell that gives none is undone."""
+        """Runs a cell, and gives its result. Without one, the next says whether it's undone."""
         cell = CellRun(call, self._kernels.outputs, timeout)
         request = cell.request(code, console=console)
         try:

@@ -18,7 +18,7 @@ from snakepit._interpreter.messages import MAX_LISTED, MAX_NAMES
 from snakepit._interpreter.results import FileEntry, file_entry
 from snakepit._sessions import trees
 from snakepit._sessions.memory import files
-from snakepit._sessions.memory.files import MIN_SIZE
+from snakepit._sessions.memory.files import MIN_SIZE, counted
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -92,7 +92,7 @@ class Folder:
 
     def _total(self, *, exact_above: int) -> int:
         listed = self._last.size_of_others
-        listed += sum(max(stamp[0], MIN_SIZE) for stamp in self._known.values())
+        listed += sum(counted(stamp[0]) for stamp in self._known.values())
         unlisted = [*self._outside, *self._last.caches]
         return self._usage.total(listed, unlisted, exact_above=exact_above)
 
@@ -112,7 +112,7 @@ class Folder:
                 text = f"{name[:256]!r} lies more than {MAX_DEPTH} folders deep"
                 raise errors.InvalidArgumentsError(text, hint="use a shorter path")
             old = self._known.get(key)
-            growth = max(len(content), MIN_SIZE) - (0 if old is None else max(old[0], MIN_SIZE))
+            growth = counted(len(content)) - (0 if old is None else counted(old[0]))
             folders = path.parents[: key.count("/") + 1]
             missing = [folder for folder in folders if not folder.exists()]
             self._check_room(name, growth + MIN_SIZE * len(missing))
@@ -215,7 +215,7 @@ def _write_whole(path: Path, content: bytes, missing: list[Path]) -> None:
 
 
 def _size_of(folders: Iterable[Path]) -> int:
-    return sum(max(folder.lstat().st_size, MIN_SIZE) for folder in folders if folder.is_dir())
+    return sum(counted(folder.lstat().st_size) for folder in folders if folder.is_dir())
 
 
 def _refuse_partial_database(name: str, path: Path, head: bytes) -> None:

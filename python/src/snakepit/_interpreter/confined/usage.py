@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from snakepit._interpreter.confined import openfiles
 from snakepit._interpreter.confined.walk import MAX_WALKED, Walk
 from snakepit._sessions.memory import files
-from snakepit._sessions.memory.files import MIN_SIZE, OVERHEAD
+from snakepit._sessions.memory.files import OVERHEAD, counted
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -52,6 +52,6 @@ class Usage:
         began = time.thread_time()
         walks = (Walk(folder, with_caches=True) for folder in folders)
         found = itertools.islice(itertools.chain.from_iterable(walks), MAX_WALKED)
-        self._unlisted = sum(max(status.st_size, MIN_SIZE) for _, status in found)
+        self._unlisted = sum(counted(status.st_size) for _, status in found)
         took = time.thread_time() - began
         self._measure_at = 0.0 if took < _QUICK else time.monotonic() + _PAUSE * took

@@ -79,12 +79,12 @@ class Scan:
             if stat.S_ISREG(status.st_mode):
                 self.stamps[name] = stamp_of(status)
                 continue
-            self.size_of_others += max(status.st_size, files.MIN_SIZE)
+            self.size_of_others += files.counted(status.st_size)
             if stat.S_ISDIR(status.st_mode) and name.rpartition("/")[2] == _CACHE:
                 self.caches.append(root / name)
         self.unreadable = walk.unreadable
         with contextlib.suppress(OSError):  # a folder with many names outgrows files.OVERHEAD
-            self.size_of_others += max(root.lstat().st_size - files.MIN_SIZE, 0)
+            self.size_of_others += files.counted(root.lstat().st_size) - files.MIN_SIZE
 
 
 def stamp_of(status: os.stat_result) -> Stamp:

@@ -35,6 +35,11 @@ folder_limit = 0
 """The bytes beyond which the host kills this process for its files; 0 for no limit."""
 
 
+def counted(size: int) -> int:
+    """Gives the bytes that the host counts for a file or folder of that size."""
+    return max(size, MIN_SIZE)
+
+
 class Entry(msgspec.Struct, array_like=True):
     """A file, a folder or a symbolic link."""
 
@@ -148,7 +153,7 @@ class Files:
         """Leaves out the largest files beyond the limit. The host would kill their restore."""
         if not folder_limit:
             return
-        excess = sum(max(entry.size, MIN_SIZE) for entry in self._entries) + OVERHEAD - folder_limit
+        excess = sum(counted(entry.size) for entry in self._entries) + OVERHEAD - folder_limit
         if excess <= 0:
             return
         excess += OVERHEAD  # for what a new worker writes
@@ -156,7 +161,7 @@ class Files:
         for source in sorted(self._sources, key=lambda source: -source.size):
             if excess <= 0:
                 break
-            excess -= max(source.size, MIN_SIZE)
+            excess -= counted(source.size)
             names.add(source.path.removeprefix(self._top + b"/"))
         for name in sorted(names):
             self._leave_out(name)
