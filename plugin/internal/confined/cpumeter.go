@@ -14,6 +14,9 @@ type cpuMeter struct {
 	counted time.Duration
 }
 
+// exactSince returns how long one process has run since the last reading, also if that is less than a tick.
+func (m *cpuMeter) exactSince(p process) time.Duration { return max(p.exact-m.last[p.ID].exact, 0) }
+
 // advance returns the time that the processes have used since the last reading.
 func (m *cpuMeter) advance(members []process) time.Duration {
 	var own, reaped, vanished time.Duration

@@ -49,13 +49,27 @@ func TestSandboxThatHardlyRunsIsMeasuredLater(t *testing.T) {
 
 func TestProbesAloneCauseFewMeasurings(t *testing.T) {
 	t.Parallel()
-	w := &Watchdog{hasServed: true, tasks: 1, measureAt: time.Now()}
-	var own time.Duration
-	for probe := 1; probe <= 5; probe++ {
-		own += tick / 5
-		w.noteUse([]process{{threads: 1, own: own}})
-		if got := w.mustMeasure(w.measureAt); got != (probe == 5) {
-			t.Errorf("after probe %d: got %t", probe, got)
+	const interval = 2 * time.Second
+	for _, c := range []struct {
+		probe        time.Duration
+		isSupervised bool
+		want         int // the first probe after which the sandbox is measured
+	}{
+		{tick / 100, false, int(faintPause / interval)},
+		{tick / 2, false, 2},
+		{tick / 2, true, 0},
+	} {
+		w := &Watchdog{cfg: Config{Supervised: c.isSupervised}, hasServed: true, tasks: 1, measureAt: time.Now()}
+		var got int
+		for probe := 1; probe <= 100 && got == 0; probe++ {
+			ran := time.Duration(probe) * c.probe
+			w.noteUse([]process{{threads: 1, own: ran.Truncate(tick), exact: ran}})
+			if w.mustMeasure(w.measureAt.Add(time.Duration(probe) * interval)) {
+				got = probe
+			}
+		}
+		if got != c.want {
+			t.Errorf("%+v: got %d", c, got)
 		}
 	}
 }

@@ -19,6 +19,7 @@ type process struct {
 
 	parent, session, threads int
 	own, reaped              time.Duration // CPU time of its threads, and of the children that it has waited for
+	exact                    time.Duration // own, without being cut to whole ticks
 }
 
 // readProcess reports false for a process that is gone. It takes four system calls, fewer than os.ReadFile takes.
@@ -31,7 +32,7 @@ func readProcess(pid int) (process, bool) {
 	var line [1024]byte
 	n, _ := syscall.Read(fd, line[:]) // parseProcess refuses an empty line
 	p, ok := parseProcess(pid, line[:max(n, 0)])
-	p.own = max(p.own, exactCPUTime(pid)) // whole ticks would hide that it has run
+	p.exact = max(p.own, exactCPUTime(pid))
 	return p, ok
 }
 

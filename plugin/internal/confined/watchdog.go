@@ -169,6 +169,11 @@ func (w *Watchdog) mustMeasure(now time.Time) bool {
 // noteUse counts the tasks and the CPU time, and decides whether the worker is busy.
 func (w *Watchdog) noteUse(members []process) {
 	now, tasks := time.Now(), tasksOf(members)
+	for _, p := range members {
+		if !w.cfg.Supervised || !w.isWorker(p) {
+			w.unmeasured += w.meter.exactSince(p)
+		}
+	}
 	workerBefore := w.meter.last[w.worker].own
 	used := w.meter.advance(members)
 	free := time.Duration(idleShare * float64(now.Sub(w.lookedAt)))
@@ -182,7 +187,6 @@ func (w *Watchdog) noteUse(members []process) {
 	}
 	w.isBusy = hasNewCall || !w.hasServed || used > max(free, tick) || tasks != w.tasks
 	w.wasBusy = w.wasBusy || w.isBusy
-	w.unmeasured += used
 	w.tasks, w.lookedAt = tasks, now
 }
 
