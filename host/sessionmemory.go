@@ -147,10 +147,11 @@ func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended e
 	return driver.Message{}, a.call.locate(err)
 }
 
-// noteUnanswered tells the session's worker that the caller gets err, and no result. A tool's error has replaced none.
+// noteUnanswered tells the session's worker that the caller gets err, and no result. A tool's error or refusal has
+// replaced none, and the worker might take the notice for that of an earlier call with the same id.
 // Once this host takes no more work it tells nothing, since the next host may deliver the result.
 func (a *attempt) noteUnanswered(err error) {
-	if err == nil || a.grant == nil || isOfTool(err) {
+	if err == nil || a.grant == nil || isOfTool(err) || errdefs.ReasonOf(err) == errdefs.InvalidArguments {
 		return
 	}
 	if s := a.session(); s.UsesMemory() && !a.isHook {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -57,6 +58,22 @@ func TestCrashWhoseCheckpointOutlastsTheDeadlineIsToldAfterASleep(t *testing.T) 
 		return details.GetStatus().GetMemory().GetAsleep()
 	})
 	if got := h.run("ann", "os.remove('f'); x"); got.Value != "1" || !got.PreviousRolledBack {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestRefusedCallWithAnOldIDRepeatsNoNews(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "result_ttl=1s")
+	run := func(args map[string]any) error {
+		_, err := snakepit.Call[any](t.Context(), h, "run", args, snakepit.Session("ann"), snakepit.CallID("again"))
+		return err
+	}
+	h.must(run(map[string]any{"code": "open('f', 'w').close()\n" + segfault}))
+	h.await("the end of the kept result", func() bool {
+		return errdefs.ReasonOf(run(map[string]any{"code": "1", "timeout": "soon"})) == errdefs.InvalidArguments
+	})
+	if got := h.run("ann", "1"); got.PreviousRolledBack || len(got.Files) > 0 {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -76,6 +76,15 @@ def test_result_that_has_not_waited_for_its_rollback_is_told(nb):
     assert nb.run("os.remove('f')").previous_rolled_back
 
 
+def test_result_that_has_not_waited_leaves_an_earlier_rollback_to_a_note(nb):
+    nb.run("os.register_at_fork(before=lambda: os.path.exists('f') and time.sleep(2))")
+    withhold(nb, send(nb, "os._exit(1)"))
+    end = nb.end(nb.start("run", {"timeout_us": 2_000_000}, code=CRASH))
+    result = nb.run("os.remove('f')")
+    assert notes.EARLIER_ROLLED_BACK in result.notes
+    assert result.previous_rolled_back == (end.error.reason == "deadline")
+
+
 @pytest.mark.parametrize(("sleeps", "since_checkpoint", "untold"), [(True, 1, 1), (False, 4, 2)])
 def test_loss_is_told_once_also_after_a_sleep(nb, sleeps, since_checkpoint, untold):
     nb.save()

@@ -58,9 +58,14 @@ class Lineage:
 
     def note_unanswered(self, *, is_undone: bool) -> None:
         """Takes a cell that has given no result. It's the previous cell from now on."""
+        self.note_later_cell()
+        self.news.previous_rolled_back = is_undone
+
+    def note_later_cell(self) -> None:
+        """Takes a cell that hasn't told the news, and that now is the previous one."""
         if self.news.previous_rolled_back:
             self.news.add(News(explanations=[notes.EARLIER_ROLLED_BACK]))
-        self.news.previous_rolled_back = is_undone
+        self.news.previous_rolled_back = False
 
     def take_back(self, news: News, files: list[FileEntry]) -> None:
         """Undoes forget_news for a result that hasn't reached its caller."""

@@ -60,6 +60,8 @@ class Session:
         # The number of a cell that has ended without a result. Once no rollback runs, the next
         # turn finds out whether that cell is undone. Its call sets this without the lock.
         self._unanswered = 0
+        # A result has left without the news, so the cell that those call the previous one isn't.
+        self._has_answered_early = False
         self._is_used = False
         self._holds_calls = False
         self._reader: threading.Thread | None = None
@@ -210,6 +212,9 @@ class Session:
             self._lock.release()
 
     def _note_missing_results(self) -> None:
+        if self._has_answered_early:
+            self._lineage.note_later_cell()
+            self._has_answered_early = False
         if self._unanswered:
             self._lineage.note_unanswered(is_undone=self._lineage.cells != self._unanswered)
             self._sent.note_later_cell()
@@ -319,6 +324,7 @@ class Session:
                 hint = "the next result has previous_rolled_back if the cell is undone"
                 raise errors.InternalError(text, hint=hint) from None
             cell.note_undone("it has died")
+            self._has_answered_early = True
             self._sent.add(Sent(call.request.id, News(), [], is_rolled_back=True))
             return delivery.encode(call, cell.result(News(has_unnamed_files=True)))
 
