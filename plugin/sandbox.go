@@ -8,6 +8,8 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
@@ -15,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/internal/confined"
@@ -212,10 +215,33 @@ func (w *worker) guard(ctx context.Context) error {
 }
 
 // beginConfinedCall renews the limits that hold for one call.
-func (w *worker) beginConfinedCall(req *lane.Request) {
+func (w *worker) beginConfinedCall(ctx context.Context, req *lane.Request) {
 	w.watchdog.NoteCall()
+	if req.Tool == checkpoint.SaveTool || req.Tool == checkpoint.LoadTool {
+		w.excuseCheckpoint(ctx, req)
+	}
 	w.proc.log.allowance.renew()
 	if w.proc.isUntrusted() {
 		req.InPlace = false // the worker could change the result while the host decodes it, or afterwards
+	}
+}
+
+// excuseCheckpoint lets a request use the CPU until it's over, or until the host gives it up. What a checkpoint
+// takes depends on all earlier calls, and a worker that is ended for it would lose them.
+func (w *worker) excuseCheckpoint(ctx context.Context, req *lane.Request) {
+	end := sync.OnceFunc(w.watchdog.Excuse())
+	var stop func() bool
+	if req.Deadline.IsZero() {
+		stop = context.AfterFunc(ctx, end)
+	} else { // a load outlasts the call that has needed it
+		stop = time.AfterFunc(time.Until(req.Deadline), end).Stop
+	}
+	over := req.Over
+	req.Over = func() {
+		stop()
+		end()
+		if over != nil {
+			over()
+		}
 	}
 }

@@ -141,14 +141,14 @@ func (w *worker) Err() error {
 func (w *worker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
 	req := invocation.Request(inv, time.Now())
 	w.noteTool(inv.Tool)
-	if w.watchdog != nil {
-		w.beginConfinedCall(&req)
-	}
 	if inv.Session != "" && !inv.Local && w.mark != nil {
 		if !w.mark.Enter() {
 			return nil, errFenced(w.id)
 		}
 		req.Over = w.unmark
+	}
+	if w.watchdog != nil {
+		w.beginConfinedCall(ctx, &req)
 	}
 	call, err := w.lane.Open(ctx, req)
 	if err != nil {

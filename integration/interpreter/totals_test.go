@@ -200,3 +200,28 @@ func TestFileThatTakesNoTimeCountsForTheFolder(t *testing.T) {
 	h.run("ann", "import os, time; x = 1; steps = (n for n in range(99))")
 	h.wantRollback("f = os.open('f', os.O_CREAT | os.O_WRONLY); time.sleep(3); os.ftruncate(f, 240 << 20)", "sandbox_folder_size")
 }
+
+func TestCheckpointAndRestoreDoNotCountForTheCPUTime(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "sandbox_cpu_time=1s", "sleep_after=1s")
+	h.run("ann", `
+import time
+def compute():
+    end = time.process_time() + 3
+    while time.process_time() < end: pass
+class Costly:
+    def __getstate__(self): compute(); return {'x': 1}
+    def __setstate__(self, state): compute(); vars(self).update(state)
+costly = Costly()`)
+	h.await("the session's sleep", func() bool {
+		details, err := h.SessionDetails(t.Context(), "ann")
+		h.must(err)
+		return details.GetStatus().GetMemory().GetAsleep()
+	})
+	if got := h.run("ann", "import signal; vars().pop('costly').x"); got.Value != "1" || got.State != interpreter.Restored {
+		t.Errorf("got %+v", got)
+	}
+	if got := h.crash("ann", "signal.setitimer(signal.ITIMER_PROF, 0)\nwhile True: pass"); !strings.Contains(got.Error.Message, "sandbox_cpu_time") {
+		t.Errorf("a cell afterwards: %v", got.Error)
+	}
+}

@@ -8,6 +8,12 @@ import (
 // ToolPrefix begins the name of each tool of proto/MEMORY.md, the host's and the worker's.
 const ToolPrefix = "snakepit.memory."
 
+// The worker's tools that write and read a checkpoint.
+const (
+	SaveTool = ToolPrefix + "save"
+	LoadTool = ToolPrefix + "load"
+)
+
 // Settings are a pool's knobs for the memory of its sessions.
 type Settings struct {
 	Sync       bool          // a call is answered only when its checkpoint is stored

@@ -18,9 +18,9 @@ import (
 const (
 	OpenTool = checkpoint.ToolPrefix + "open"
 	HoldTool = checkpoint.ToolPrefix + "hold"
-	LoadHook = checkpoint.ToolPrefix + "load"
+	LoadHook = checkpoint.LoadTool
 
-	saveTool     = checkpoint.ToolPrefix + "save"
+	saveTool     = checkpoint.SaveTool
 	confirmTool  = checkpoint.ToolPrefix + "confirm"
 	withheldTool = checkpoint.ToolPrefix + "withheld"
 	dropTool     = checkpoint.ToolPrefix + "drop"

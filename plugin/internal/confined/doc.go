@@ -3,5 +3,5 @@
 //
 // # Concurrency
 //
-// All watchdogs of a launcher share one [Census]. [Watchdog.NoteCall] may be called from any goroutine.
+// All watchdogs of a launcher share one [Census]. [Watchdog.NoteCall] and [Watchdog.Excuse] may be called from any goroutine.
 package confined

@@ -47,6 +47,7 @@ type Config struct {
 type Watchdog struct {
 	cfg        Config
 	hasNewCall atomic.Bool
+	excuses    atomic.Int32  // those that haven't ended
 	wake       chan struct{} // capacity 1
 
 	// Only Run uses the fields below.
@@ -77,6 +78,15 @@ func (w *Watchdog) NoteCall() {
 	select {
 	case w.wake <- struct{}{}:
 	default:
+	}
+}
+
+// Excuse keeps CPU time from counting until end is called, which must happen once. The count then starts anew.
+func (w *Watchdog) Excuse() (end func()) {
+	w.excuses.Add(1)
+	return func() {
+		w.NoteCall() // first, so that no look counts the time since the one before it
+		w.excuses.Add(-1)
 	}
 }
 
@@ -178,6 +188,9 @@ func (w *Watchdog) noteUse(members []process) {
 	used := w.meter.advance(members)
 	free := time.Duration(idleShare * float64(now.Sub(w.lookedAt)))
 	w.spent = max(w.spent+used-free, 0)
+	if w.excuses.Load() > 0 {
+		w.spent = 0
+	}
 	hasNewCall := w.hasNewCall.Swap(false)
 	if hasNewCall {
 		w.spent, w.hasServed, w.hasSpent = 0, true, false
