@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -117,6 +118,33 @@ func TestSessionSleepsWithoutAWorkerAndKeepsItsFiles(t *testing.T) {
 		if after := inOwnWorker[surveyed](t, c, session, "survey", nil); len(after.Found) != 610 || !maps.Equal(before.Found, after.Found) {
 			t.Errorf("%s has %d entries after the sleep, and not the %d from before", session, len(after.Found), len(before.Found))
 		}
+	}
+}
+
+func TestSessionDoesNotWakeBeneathADatabaseThatSetupHasLocked(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	serve := func(opensIn string) (*server, *client.Client) {
+		args := append(knobs("worker_per_session=true", "env=OPENS_IN="+opensIn), "--data-dir", filepath.Join(p.dir, "data"))
+		s := p.serve(t, p.adapter(t, "settler.py"), args...)
+		return s, dial(t, s)
+	}
+	s, c := serve("setup")
+	inOwnWorker[any](t, c, "ann", "add", map[string]any{"x": 1})
+	s.stop(t, syscall.SIGTERM)
+
+	s, c = serve("setup")
+	for range 2 {
+		_, err := snakepit.Call[any](t.Context(), c, "add", map[string]any{"x": 2}, snakepit.Session("ann"))
+		if err == nil || !strings.Contains(err.Error(), "'app.db'") {
+			t.Errorf("got %v", err)
+		}
+	}
+	s.stop(t, syscall.SIGTERM)
+
+	_, c = serve("tool")
+	if got := inOwnWorker[[]int](t, c, "ann", "add", map[string]any{"x": 3}); !slices.Equal(got, []int{1, 3}) {
+		t.Errorf("with a corrected adapter: %v", got)
 	}
 }
 

@@ -23,6 +23,7 @@ from snakepit._sessions.folder import own_folder
 from snakepit._sessions.memory.keeper import Keeper
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.reclaimer import Reclaimer
+from snakepit._sessions.memory.setupfiles import SetupFiles
 from snakepit._sessions.memory.stay import Stay
 from snakepit._sessions.memory.store import Connection
 from snakepit._tools import hooks
@@ -90,6 +91,7 @@ class Memories:
         self._migration = Migration(adapter, loop)
         self._has_restore_hook = hooks.own_method(adapter, hooks.RESTORE, Adapter) is not None
         self._reclaimer = Reclaimer()
+        self._setup_files = SetupFiles()
         self._lock = threading.Lock()  # for changes of stays
         self._turns: dict[str, _Turn] = {}
 
@@ -205,8 +207,11 @@ class Memories:
         if self.keeper is not None:
             return _load_by(self.keeper, Stay(opened.stay, loss=loss), opened, call)
         if not opened.ticket:
+            self._setup_files.forget()
             return Stay(opened.stay, loss=loss, folder=self.folder_of(call.request.session))
+        self._setup_files.note(own_folder())
         image = self.read(opened.socket or "", opened.ticket, call.check_running)
+        self._setup_files.check()
         variables = contextvars.copy_context()
         variables.run(_loading.set, call.request.session)
         memory = variables.run(self._migration.unpickle, image, call)

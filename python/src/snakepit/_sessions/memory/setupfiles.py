@@ -1,0 +1,182 @@
+"""The files that an adapter's setup has made in a session's folder, before a restore writes there.
+
+A library that has such a file open may not notice its new content, and write the old one over it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import hashlib
+import logging
+import os
+import stat
+import struct
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from snakepit import errors
+from snakepit._sessions.memory import mappings
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+_SQLITE: Final = b"SQLite format 3\0"
+_COUNTERS: Final = slice(24, 40)  # in SQLite's header
+_LOGS_OF_SQLITE: Final = ("-wal", "-journal")
+_FLOCK: Final = struct.Struct("hhqqi4x")
+_MAX_NAMED: Final = 5
+_ADVICE: Final = (
+    "setup runs before a session's files arrive, so open them in a tool, "
+    "and keep the worker's own files in TMPDIR"
+)
+
+
+@dataclass(slots=True)
+class _File:
+    """How the worker uses a file, and what that holds."""
+
+    digest: bytes | None = None
+    head: bytes = b""
+    follows_changes: bool = False
+    """It's appended to, or mapped."""
+    writers: list[int] = field(default_factory=list[int])
+    """The descriptors that only write, each at its own position."""
+    is_updated: bool = False
+    """It's open for reading and writing at any place."""
+    is_locked: bool = False
+
+
+class SetupFiles:
+    """Compares the folder before and after a worker's first restore."""
+
+    def __init__(self) -> None:
+        """Knows no file yet."""
+        self._files: dict[Path, _File] | None = None
+
+    def note(self, folder: Path | None) -> None:
+        """Looks at the folder before a restore, unless it has been looked at or forgotten."""
+        if self._files is None and folder is not None:
+            self._files = _survey(folder)
+
+    def forget(self) -> None:
+        """Takes all files for the session's own from now on."""
+        self._files = {}
+
+    def check(self) -> None:
+        """Warns of the files that a restore has changed, since setup may have read them.
+
+        Raises:
+            InternalError: the worker would write over one. Each later check raises it too.
+        """
+        endangered, stale = [], []
+        before = self._files or {}
+        for path, file in before.items():
+            if _digest(path) in (file.digest, None) or _is_noticed_by_sqlite(path, before):
+                continue
+            for fd in file.writers:
+                _seek_to_end(fd, path)
+            if file.is_updated:
+                endangered.append(path)
+            elif file.writers or not file.follows_changes:
+                stale.append(path)
+        if endangered:
+            text = (
+                f"the adapter's setup has opened {_named(endangered)} for updates, "
+                "and would write over what the session's checkpoint has there"
+            )
+            raise errors.InternalError(text, hint=f"the checkpoint is kept; {_ADVICE}")
+        if stale:
+            logging.getLogger("snakepit").warning(
+                "a restore has changed %s after the adapter's setup has used it; %s",
+                _named(stale),
+                _ADVICE,
+            )
+        self.forget()
+
+
+def _survey(folder: Path) -> dict[Path, _File]:
+    files: dict[Path, _File] = {}
+    by_inode: dict[tuple[int, int], _File] = {}
+    for parent, _, names in os.walk(folder):
+        for path in (Path(parent, name) for name in names):
+            with contextlib.suppress(OSError):  # it has vanished
+                status = path.lstat()
+                if stat.S_ISREG(status.st_mode):
+                    files[path] = by_inode.setdefault((status.st_dev, status.st_ino), _File())
+    if not files:
+        return files
+    mapped = mappings.mapped_inodes()
+    for fd, status, flags in _writable_descriptors():
+        if (file := by_inode.get((status.st_dev, status.st_ino))) is not None:
+            if flags & os.O_APPEND or status.st_ino in mapped:
+                file.follows_changes = True
+            elif flags & os.O_ACCMODE == os.O_WRONLY:
+                file.writers.append(fd)
+            else:
+                file.is_updated = True
+            file.is_locked |= _has_write_lock(fd)
+    for path, file in files.items():  # last, since closing a file ends the process's locks on it
+        file.digest, file.head = _digest(path), _head(path)
+    return files
+
+
+def _writable_descriptors() -> Iterator[tuple[int, os.stat_result, int]]:
+    listing = Path("/proc/self/fd" if Path("/proc/self").exists() else "/dev/fd")
+    for fd in [int(entry.name) for entry in listing.iterdir()]:
+        try:
+            status, flags = os.fstat(fd), fcntl.fcntl(fd, fcntl.F_GETFL)
+        except OSError:  # that of the listing, or a thread has closed it
+            continue
+        if flags & os.O_ACCMODE != os.O_RDONLY:
+            yield fd, status, flags
+
+
+def _has_write_lock(fd: int) -> bool:
+    """Only Linux tells a process of its own locks."""
+    with contextlib.suppress(OSError):
+        if (command := getattr(fcntl, "F_OFD_GETLK", None)) is not None:
+            found = fcntl.fcntl(fd, command, _FLOCK.pack(fcntl.F_RDLCK, os.SEEK_SET, 0, 0, 0))
+            return bool(_FLOCK.unpack(found)[0] != fcntl.F_UNLCK)
+    return False
+
+
+def _seek_to_end(fd: int, path: Path) -> None:
+    with contextlib.suppress(OSError):  # a thread has closed it
+        if os.path.samestat(os.fstat(fd), path.lstat()):
+            os.lseek(fd, 0, os.SEEK_END)
+
+
+def _is_noticed_by_sqlite(path: Path, before: dict[Path, _File]) -> bool:
+    """Unless it keeps a lock, SQLite drops its cache when a counter or its log's index changes."""
+    name = next((path.name.removesuffix(e) for e in _LOGS_OF_SQLITE if path.name.endswith(e)), "")
+    database = path.with_name(name or path.name)
+    head, index = _head(database), Path(f"{database}-shm")
+    if not head.startswith(_SQLITE) or database not in before or before[database].is_locked:
+        return False
+    if index in before:
+        return _digest(index) not in (before[index].digest, None)
+    return head[_COUNTERS] != before[database].head[_COUNTERS]
+
+
+def _head(path: Path) -> bytes:
+    with contextlib.suppress(OSError):
+        if stat.S_ISREG(path.lstat().st_mode):
+            with path.open("rb") as file:
+                return file.read(_COUNTERS.stop)
+    return b""
+
+
+def _digest(path: Path) -> bytes | None:
+    """Gives None for what is no readable file."""
+    with contextlib.suppress(OSError):
+        if stat.S_ISREG(path.lstat().st_mode):
+            with path.open("rb") as file:
+                return hashlib.file_digest(file, "sha256").digest()
+    return None
+
+
+def _named(paths: list[Path]) -> str:
+    names = sorted(repr(path.name) for path in paths)
+    return ", ".join(names[:_MAX_NAMED]) + (" and more" if len(names) > _MAX_NAMED else "")
