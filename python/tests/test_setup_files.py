@@ -51,6 +51,16 @@ def test_sqlite_that_keeps_its_lock_is_refused(tmp_path):
         restore(tmp_path / "new", saved)
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells a process of its own locks")
+def test_sqlite_that_keeps_a_lock_for_reading_is_refused(tmp_path):
+    saved = saved_database(tmp_path / "old", "locking_mode=normal")
+    with database(tmp_path / "new", "locking_mode=normal") as db:
+        db.execute("pragma locking_mode=exclusive")
+        db.execute("select x from t").fetchall()
+        with pytest.raises(errors.InternalError, match="'db'"):
+            restore(tmp_path / "new", saved)
+
+
 def test_sqlite_whose_counters_stay_the_same_is_refused(tmp_path):
     saved = saved_database(tmp_path / "old", "locking_mode=exclusive")  # it counts only one change
     with (
@@ -109,6 +119,17 @@ def test_mapping_shows_the_restored_bytes(tmp_path, caplog):
     with (tmp_path / "f").open("r+b") as file, mmap.mmap(file.fileno(), 0) as mapped:
         restore(tmp_path, {"f": b"new"})
         assert (mapped[:], caplog.text) == (b"new", "")
+
+
+def test_open_file_that_the_checkpoint_lacks_gets_a_warning(tmp_path, caplog):
+    files = SetupFiles()
+    (tmp_path / "closed").touch()
+    with (tmp_path / "log").open("a"):
+        files.note(tmp_path)
+        for path in tmp_path.iterdir():
+            path.unlink()
+        files.check()
+    assert ("'log'" in caplog.text, "'closed'" in caplog.text) == (True, False)
 
 
 def test_file_that_setup_may_have_read_gets_one_warning(tmp_path, caplog):

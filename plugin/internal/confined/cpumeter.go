@@ -15,7 +15,11 @@ type cpuMeter struct {
 }
 
 // exactSince returns how long one process has run since the last reading, also if that is less than a tick.
-func (m *cpuMeter) exactSince(p process) time.Duration { return max(p.exact-m.last[p.ID].exact, 0) }
+// It adds the children that it has reaped meanwhile, although a part of their time may have been counted.
+func (m *cpuMeter) exactSince(p process) time.Duration {
+	last := m.last[p.ID]
+	return max(p.exact-last.exact, 0) + max(p.reaped-last.reaped, 0)
+}
 
 // advance returns the time that the processes have used since the last reading.
 func (m *cpuMeter) advance(members []process) time.Duration {

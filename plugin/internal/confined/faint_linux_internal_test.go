@@ -73,3 +73,12 @@ func TestProbesAloneCauseFewMeasurings(t *testing.T) {
 		}
 	}
 }
+
+func TestChildThatLivesBetweenTwoLooksCausesAMeasuring(t *testing.T) {
+	t.Parallel()
+	w := &Watchdog{hasServed: true, tasks: 1, measureAt: time.Now()}
+	w.noteUse([]process{{threads: 1, reaped: tick}})
+	if !w.mustMeasure(w.measureAt) {
+		t.Error("the sandbox isn't measured")
+	}
+}

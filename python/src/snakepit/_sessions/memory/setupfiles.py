@@ -45,7 +45,12 @@ class _File:
     """The descriptors that only write, each at its own position."""
     is_updated: bool = False
     """It's open for reading and writing at any place."""
-    is_locked: bool = False
+    has_lock: bool = False
+    has_write_lock: bool = False
+
+    def is_written(self) -> bool:
+        """Tells whether it's open for writing in any way."""
+        return self.follows_changes or self.is_updated or bool(self.writers)
 
 
 class SetupFiles:
@@ -73,6 +78,8 @@ class SetupFiles:
         endangered, stale = [], []
         before = self._files or {}
         for path, file in before.items():
+            if not os.path.lexists(path) and file.is_written():
+                stale.append(path)  # the checkpoint lacks it, and later writes go nowhere
             if _digest(path) in (file.digest, None) or _is_noticed_by_sqlite(path, before):
                 continue
             for fd in file.writers:
@@ -89,7 +96,7 @@ class SetupFiles:
             raise errors.InternalError(text, hint=f"the checkpoint is kept; {_ADVICE}")
         if stale:
             logging.getLogger("snakepit").warning(
-                "a restore has changed %s after the adapter's setup has used it; %s",
+                "a restore has changed or removed %s, which the adapter's setup has used; %s",
                 _named(stale),
                 _ADVICE,
             )
@@ -116,7 +123,8 @@ def _survey(folder: Path) -> dict[Path, _File]:
                 file.writers.append(fd)
             else:
                 file.is_updated = True
-            file.is_locked |= _has_write_lock(fd)
+            file.has_lock |= _would_block(fd, fcntl.F_WRLCK)
+            file.has_write_lock |= _would_block(fd, fcntl.F_RDLCK)
     for path, file in files.items():  # last, since closing a file ends the process's locks on it
         file.digest, file.head = _digest(path), _head(path)
     return files
@@ -133,11 +141,11 @@ def _writable_descriptors() -> Iterator[tuple[int, os.stat_result, int]]:
             yield fd, status, flags
 
 
-def _has_write_lock(fd: int) -> bool:
-    """Only Linux tells a process of its own locks."""
+def _would_block(fd: int, lock: int) -> bool:
+    """Tells whether a lock on the file is in the way. Only Linux counts the process's own."""
     with contextlib.suppress(OSError):
         if (command := getattr(fcntl, "F_OFD_GETLK", None)) is not None:
-            found = fcntl.fcntl(fd, command, _FLOCK.pack(fcntl.F_RDLCK, os.SEEK_SET, 0, 0, 0))
+            found = fcntl.fcntl(fd, command, _FLOCK.pack(lock, os.SEEK_SET, 0, 0, 0))
             return bool(_FLOCK.unpack(found)[0] != fcntl.F_UNLCK)
     return False
 
@@ -153,11 +161,12 @@ def _is_noticed_by_sqlite(path: Path, before: dict[Path, _File]) -> bool:
     name = next((path.name.removesuffix(e) for e in _LOGS_OF_SQLITE if path.name.endswith(e)), "")
     database = path.with_name(name or path.name)
     head, index = _head(database), Path(f"{database}-shm")
-    if not head.startswith(_SQLITE) or database not in before or before[database].is_locked:
+    if not head.startswith(_SQLITE) or database not in before:
         return False
-    if index in before:
-        return _digest(index) not in (before[index].digest, None)
-    return head[_COUNTERS] != before[database].head[_COUNTERS]
+    old = before[database]
+    if index in before:  # with a log, each connection has a lock for reading
+        return not old.has_write_lock and _digest(index) not in (before[index].digest, None)
+    return not old.has_lock and head[_COUNTERS] != old.head[_COUNTERS]
 
 
 def _head(path: Path) -> bytes:
