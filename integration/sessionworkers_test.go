@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // lodging is what the tool note of lodger.py gives.
@@ -30,6 +31,13 @@ type lodging struct {
 type surveyed struct {
 	PID   int               `json:"pid"`
 	Found map[string]string `json:"found"`
+}
+
+// settled is what the tool add of settler.py gives.
+type settled struct {
+	PID     int   `json:"pid"`
+	Rows    []int `json:"rows"`
+	HasLoss bool  `json:"has_loss"`
 }
 
 func (p *place) lodgerHost(t *testing.T, more ...string) (*server, *client.Client) {
@@ -124,27 +132,29 @@ func TestSessionSleepsWithoutAWorkerAndKeepsItsFiles(t *testing.T) {
 func TestSessionDoesNotWakeBeneathADatabaseThatSetupHasLocked(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	serve := func(opensIn string) (*server, *client.Client) {
-		args := append(knobs("worker_per_session=true", "env=OPENS_IN="+opensIn), "--data-dir", filepath.Join(p.dir, "data"))
-		s := p.serve(t, p.adapter(t, "settler.py"), args...)
-		return s, dial(t, s)
-	}
-	s, c := serve("setup")
-	inOwnWorker[any](t, c, "ann", "add", map[string]any{"x": 1})
-	s.stop(t, syscall.SIGTERM)
-
-	s, c = serve("setup")
-	for range 2 {
+	adapter := p.adapter(t, "settler.py")
+	s := p.serve(t, adapter, knobs("worker_per_session=true", "sleep_after=200ms")...)
+	c := dial(t, s)
+	first := inOwnWorker[settled](t, c, "ann", "add", map[string]any{"x": 1})
+	eventually(t, "the session stays awake", func() bool { return syscall.Kill(first.PID, 0) != nil })
+	for range 3 {
 		_, err := snakepit.Call[any](t.Context(), c, "add", map[string]any{"x": 2}, snakepit.Session("ann"))
 		if err == nil || !strings.Contains(err.Error(), "'app.db'") {
 			t.Errorf("got %v", err)
 		}
 	}
-	s.stop(t, syscall.SIGTERM)
-
-	_, c = serve("tool")
-	if got := inOwnWorker[[]int](t, c, "ann", "add", map[string]any{"x": 3}); !slices.Equal(got, []int{1, 3}) {
-		t.Errorf("with a corrected adapter: %v", got)
+	source, err := os.ReadFile(adapter)
+	if err == nil {
+		err = os.WriteFile(adapter, []byte(strings.Replace(string(source), "self.db = connect()", "self.db = None", 1)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Reload(t.Context(), "", func(*snakepitv1.ReloadResponse) {}); err != nil {
+		t.Fatal(err)
+	}
+	if got := inOwnWorker[settled](t, c, "ann", "add", map[string]any{"x": 3}); !slices.Equal(got.Rows, []int{1, 3}) || got.HasLoss {
+		t.Errorf("with a corrected adapter: %+v", got)
 	}
 }
 

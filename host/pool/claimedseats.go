@@ -52,7 +52,7 @@ func (p *Pool) awaitsStops() bool {
 	return ending >= sessionStopsAtOnce && claimed-sessionStopsAtOnce >= p.Config().SessionWorkers.Max
 }
 
-// endClaimed ends the claimed workers that are unused, above MaxMemory, or of another configuration.
+// endClaimed ends the claimed workers that are unused, spoilt, above MaxMemory, or of another configuration.
 func (rec *reconciler) endClaimed(now time.Time, next *alarm) {
 	if len(rec.claimed) == 0 {
 		return
@@ -83,7 +83,7 @@ func (rec *reconciler) unusedClaimed(now time.Time, next *alarm) (unused []*seat
 	for _, s := range rec.claimed {
 		m := s.member
 		switch {
-		case s.vacant:
+		case s.vacant || m.claim.isSpoilt:
 			unused = append(unused, s)
 		case m.isInUse():
 		case m.reattached && lacksLease: // The node doesn't know its sessions yet.

@@ -1,4 +1,4 @@
-"""An adapter that may open a database in its session's folder before the session is there."""
+"""An adapter that opens a database in its session's folder before the session is there."""
 
 import os
 import sqlite3
@@ -15,11 +15,12 @@ def connect() -> sqlite3.Connection:
 
 class Settler(Adapter):
     def setup(self) -> None:
-        self.db = connect() if os.environ["OPENS_IN"] == "setup" else None
+        self.db = connect()
 
     @tool
-    def add(self, ctx: Context, x: int) -> list[int]:
+    def add(self, ctx: Context, x: int) -> dict:
         ctx.session.memory["last"] = x
         self.db = self.db or connect()
         self.db.execute("insert into t values (?)", [x])
-        return [found for (found,) in self.db.execute("select x from t")]
+        rows = [found for (found,) in self.db.execute("select x from t")]
+        return {"pid": os.getpid(), "rows": rows, "has_loss": ctx.session.take_loss() is not None}

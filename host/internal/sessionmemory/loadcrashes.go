@@ -41,6 +41,9 @@ func (k *Keeper) LoadEnded(s *session.Entry, g *pool.Grant, err error) error {
 	}
 	hasDiedOfIt := errdefs.ReasonOf(err) == errdefs.WorkerCrashed && errdefs.MayHaveRun(err) && pool.IsDone(g.Worker().Done())
 	if !hasDiedOfIt {
+		if errdefs.ReasonOf(err) != errdefs.ToolNotFound { // Without that hook the call goes on.
+			g.NoteFailedLoad()
+		}
 		return err
 	}
 	next := &loadCrashes{reloads: s.Pool().Reloads(), count: 1, last: errdefs.Of(err).Message}
