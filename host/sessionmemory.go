@@ -58,7 +58,11 @@ func (h *Host) doubt(kept pool.Kept, call driver.KeptCall) callids.Doubt {
 // The load outlasts its call. A cancel could leave an import half done or get the worker killed, and a caller
 // with a short deadline would never wake a large session.
 func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant) (*attempt, error) {
+	if turn == nil {
+		return nil, nil
+	}
 	if !turn.MemoryDue() {
+		g.NoteLoad(true)
 		return nil, nil
 	}
 	if err := c.host.memory.CheckLoad(turn.Entry()); err != nil {

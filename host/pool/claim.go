@@ -23,8 +23,6 @@ type claim struct {
 	caller    string           // whose bound it counts against; empty: nobody's, or no call has said that since a restart
 	hasServed bool             // a tool of the adapter has had a slot, so the worker may have variables of the session
 	keptUntil time.Time        // it isn't ended before, although it's unused
-	grants    int              // how many it has had; an inherited worker begins with one
-	isSpoilt  bool             // it has failed to load its session's memory, and has nothing else of the session
 }
 
 // countsAgainst reports whether the claim is a caller's. The sessions of a token have its name in front.
@@ -49,7 +47,6 @@ func (m *Member) claimFor(t *Ticket) {
 		m.claim = &claim{session: t.session}
 		m.pool.wakeReconciler()
 	}
-	m.claim.grants++
 	m.claim.hasServed = m.claim.hasServed || !t.isReserved
 	if m.claim.caller == "" {
 		m.claim.caller = t.caller
@@ -60,19 +57,20 @@ func (m *Member) claimFor(t *Ticket) {
 // has adoptedWait to name the worker as its home.
 func (m *Member) claimInherited() {
 	if m.pool.Config().Settings.PerSession {
-		m.claim = &claim{hasServed: true, grants: 1, keptUntil: time.Now().Add(adoptedWait)}
+		m.claim = &claim{hasServed: true, keptUntil: time.Now().Add(adoptedWait)}
+		m.hasLoaded.Store(true)
 	}
 }
 
-// NoteFailedLoad takes the failure of the grant's worker to load its session's memory. A session's own worker is
-// then ended in order, unless a call has run there. It would keep its code through a reload that mends the cause.
-func (g *Grant) NoteFailedLoad() {
-	m := g.member
-	m.pool.mu.Lock()
-	defer m.pool.mu.Unlock()
-	if m.claim != nil && m.claim.grants == m.busy {
-		m.claim.isSpoilt = true
-		m.pool.wakeReconciler()
+// NoteLoad says whether the grant's worker has its session's memory, so that a call may go on. That holds too if
+// there is nothing to load.
+func (g *Grant) NoteLoad(isLoaded bool) {
+	switch m := g.member; {
+	case m.hasLoaded.Load():
+	case isLoaded:
+		m.hasLoaded.Store(true)
+	default:
+		m.hasFailedLoad.Store(true)
 	}
 }
 

@@ -52,7 +52,7 @@ func (p *Pool) awaitsStops() bool {
 	return ending >= sessionStopsAtOnce && claimed-sessionStopsAtOnce >= p.Config().SessionWorkers.Max
 }
 
-// endClaimed ends the claimed workers that are unused, spoilt, above MaxMemory, or of another configuration.
+// endClaimed ends the claimed workers that are unused, above MaxMemory, or of another configuration.
 func (rec *reconciler) endClaimed(now time.Time, next *alarm) {
 	if len(rec.claimed) == 0 {
 		return
@@ -83,7 +83,7 @@ func (rec *reconciler) unusedClaimed(now time.Time, next *alarm) (unused []*seat
 	for _, s := range rec.claimed {
 		m := s.member
 		switch {
-		case s.vacant || m.claim.isSpoilt:
+		case s.vacant:
 			unused = append(unused, s)
 		case m.isInUse():
 		case m.reattached && lacksLease: // The node doesn't know its sessions yet.
@@ -96,6 +96,18 @@ func (rec *reconciler) unusedClaimed(now time.Time, next *alarm) (unused []*seat
 		}
 	}
 	return unused
+}
+
+// endUnloaded ends the claimed workers whose loads of their session's memory have all failed, after a reload. They
+// have nothing of the session, and the new code may be able to load it. Ending them at once could go on for ever,
+// since a session with saved bytes gets a new home without a call.
+func (rec *reconciler) endUnloaded() {
+	rec.takeClaimed()
+	for _, s := range slices.Clone(rec.claimed) {
+		if m := rec.workerIn(s); m != nil && m.hasFailedLoad.Load() && !m.hasLoaded.Load() {
+			rec.endSeat(s, drainBound)
+		}
+	}
 }
 
 func (rec *reconciler) heavyClaimed() []*seat {

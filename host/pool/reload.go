@@ -101,6 +101,9 @@ func (rec *reconciler) advance(ctx context.Context) {
 	if isReconfigured := r.isUndone && r.err == nil; isReconfigured {
 		rec.pool.breaker.Reset()
 	}
+	if r.err == nil {
+		rec.endUnloaded()
+	}
 	rec.report(r)
 	close(r.steps)
 }

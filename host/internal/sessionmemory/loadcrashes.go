@@ -35,15 +35,13 @@ func (k *Keeper) CheckLoad(s *session.Entry) error {
 
 // LoadEnded takes the end of a session's load hook, and returns the error for the call that has waited for it.
 func (k *Keeper) LoadEnded(s *session.Entry, g *pool.Grant, err error) error {
+	g.NoteLoad(err == nil || errdefs.ReasonOf(err) == errdefs.ToolNotFound) // Without that hook the call goes on.
 	if err == nil {
 		k.loadCrashes.Delete(s)
 		return nil
 	}
 	hasDiedOfIt := errdefs.ReasonOf(err) == errdefs.WorkerCrashed && errdefs.MayHaveRun(err) && pool.IsDone(g.Worker().Done())
 	if !hasDiedOfIt {
-		if errdefs.ReasonOf(err) != errdefs.ToolNotFound { // Without that hook the call goes on.
-			g.NoteFailedLoad()
-		}
 		return err
 	}
 	next := &loadCrashes{reloads: s.Pool().Reloads(), count: 1, last: errdefs.Of(err).Message}
