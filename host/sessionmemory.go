@@ -62,7 +62,7 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 		return nil, nil
 	}
 	if !turn.MemoryDue() {
-		g.NoteLoad(true)
+		g.NoteLoad(nil)
 		return nil, nil
 	}
 	if err := c.host.memory.CheckLoad(turn.Entry()); err != nil {

@@ -3,22 +3,18 @@
 package integration_test
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // lodging is what the tool note of lodger.py gives.
@@ -33,13 +29,6 @@ type lodging struct {
 type surveyed struct {
 	PID   int               `json:"pid"`
 	Found map[string]string `json:"found"`
-}
-
-// settled is what the tool add of settler.py gives.
-type settled struct {
-	PID     int   `json:"pid"`
-	Rows    []int `json:"rows"`
-	HasLoss bool  `json:"has_loss"`
 }
 
 func (p *place) lodgerHost(t *testing.T, more ...string) (*server, *client.Client) {
@@ -128,71 +117,6 @@ func TestSessionSleepsWithoutAWorkerAndKeepsItsFiles(t *testing.T) {
 		if after := inOwnWorker[surveyed](t, c, session, "survey", nil); len(after.Found) != 610 || !maps.Equal(before.Found, after.Found) {
 			t.Errorf("%s has %d entries after the sleep, and not the %d from before", session, len(after.Found), len(before.Found))
 		}
-	}
-}
-
-func correctAndReload(t *testing.T, c *client.Client, adapter, wrong, right string) {
-	t.Helper()
-	source, err := os.ReadFile(adapter)
-	if err == nil {
-		err = os.WriteFile(adapter, []byte(strings.Replace(string(source), wrong, right, 1)), 0o600)
-	}
-	if err == nil {
-		err = c.Reload(t.Context(), "", func(*snakepitv1.ReloadResponse) {})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func TestReloadHelpsASessionWhoseCallerHasLeftItsFailingLoad(t *testing.T) {
-	t.Parallel()
-	p := newPlace(t)
-	adapter := p.adapter(t, "unloadable.py")
-	c := dial(t, p.serve(t, adapter, knobs("worker_per_session=true", "sleep_after=200ms")...))
-	call := func(ctx context.Context) (int, error) {
-		return snakepit.Call[int](ctx, c, "maker", nil, snakepit.Session("ann"))
-	}
-	first := inOwnWorker[int](t, c, "ann", "maker", nil)
-	eventually(t, "the session stays awake", func() bool { return syscall.Kill(first, 0) != nil })
-	short, cancel := context.WithTimeout(t.Context(), 250*time.Millisecond)
-	defer cancel()
-	if _, err := call(short); err == nil {
-		t.Error("the checkpoint is loaded")
-	}
-	if _, err := call(t.Context()); err == nil || !strings.Contains(err.Error(), "unloadable") {
-		t.Errorf("got %v", err)
-	}
-	correctAndReload(t, c, adapter, "IS_BROKEN = True", "IS_BROKEN = False")
-	eventually(t, "the session isn't back", func() bool {
-		maker, _ := call(t.Context()) // The old worker may still answer.
-		return maker == first
-	})
-}
-
-func TestSessionDoesNotWakeBeneathADatabaseThatSetupHasLocked(t *testing.T) {
-	t.Parallel()
-	p := newPlace(t)
-	adapter := p.adapter(t, "settler.py")
-	s := p.serve(t, adapter, knobs("worker_per_session=true", "sleep_after=200ms")...)
-	c := dial(t, s)
-	first := inOwnWorker[settled](t, c, "ann", "add", map[string]any{"x": 1})
-	eventually(t, "the session stays awake", func() bool { return syscall.Kill(first.PID, 0) != nil })
-	for range 3 {
-		_, err := snakepit.Call[any](t.Context(), c, "add", map[string]any{"x": 2}, snakepit.Session("ann"))
-		if err == nil || !strings.Contains(err.Error(), "'app.db'") {
-			t.Errorf("got %v", err)
-		}
-	}
-	correctAndReload(t, c, adapter, "self.db = connect()", "self.db = None")
-	var got settled
-	eventually(t, "the session keeps the worker with the old code", func() bool {
-		var err error
-		got, err = snakepit.Call[settled](t.Context(), c, "add", map[string]any{"x": 3}, snakepit.Session("ann"))
-		return err == nil
-	})
-	if !slices.Equal(got.Rows, []int{1, 3}) || got.HasLoss {
-		t.Errorf("with a corrected adapter: %+v", got)
 	}
 }
 

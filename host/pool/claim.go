@@ -19,10 +19,11 @@ const closeHookLinger = time.Second
 // A claimed worker is in no list of free workers, so only calls that name it as their home find it.
 // The claim lasts until the worker's end. The pool's mutex guards it.
 type claim struct {
-	session   driver.SessionID // empty: a call without one, or it isn't known yet
-	caller    string           // whose bound it counts against; empty: nobody's, or no call has said that since a restart
-	hasServed bool             // a tool of the adapter has had a slot, so the worker may have variables of the session
-	keptUntil time.Time        // it isn't ended before, although it's unused
+	session    driver.SessionID // empty: a call without one, or it isn't known yet
+	caller     string           // whose bound it counts against; empty: nobody's, or no call has said that since a restart
+	hasServed  bool             // a tool of the adapter has had a slot, so the worker may have variables of the session
+	keptUntil  time.Time        // it isn't ended before, although it's unused
+	hasOldCode bool             // a reload has passed it over
 }
 
 // countsAgainst reports whether the claim is a caller's. The sessions of a token have its name in front.
@@ -62,15 +63,15 @@ func (m *Member) claimInherited() {
 	}
 }
 
-// NoteLoad says whether the grant's worker has its session's memory, so that a call may go on. That holds too if
-// there is nothing to load.
-func (g *Grant) NoteLoad(isLoaded bool) {
+// NoteLoad takes the end of a load of a session's memory by the grant's worker; nil if there was nothing to load.
+func (g *Grant) NoteLoad(err error) {
 	switch m := g.member; {
 	case m.hasLoaded.Load():
-	case isLoaded:
+	case err == nil, errdefs.ReasonOf(err) == errdefs.ToolNotFound: // Without that hook the call goes on.
 		m.hasLoaded.Store(true)
 	default:
 		m.hasFailedLoad.Store(true)
+		m.pool.wakeReconciler()
 	}
 }
 

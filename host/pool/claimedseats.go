@@ -52,7 +52,7 @@ func (p *Pool) awaitsStops() bool {
 	return ending >= sessionStopsAtOnce && claimed-sessionStopsAtOnce >= p.Config().SessionWorkers.Max
 }
 
-// endClaimed ends the claimed workers that are unused, above MaxMemory, or of another configuration.
+// endClaimed ends the claimed workers that are unused, unloaded, above MaxMemory, or of another configuration.
 func (rec *reconciler) endClaimed(now time.Time, next *alarm) {
 	if len(rec.claimed) == 0 {
 		return
@@ -61,6 +61,7 @@ func (rec *reconciler) endClaimed(now time.Time, next *alarm) {
 	for _, s := range rec.unusedClaimed(now, next) {
 		rec.endSeat(s, drainBound)
 	}
+	rec.endUnloaded()
 	for _, s := range rec.heavyClaimed() {
 		rec.endSeat(s, p.Config().Recycle.MemoryGrace)
 		p.recycled.Add(RecycleMemory)
@@ -98,15 +99,32 @@ func (rec *reconciler) unusedClaimed(now time.Time, next *alarm) (unused []*seat
 	return unused
 }
 
-// endUnloaded ends the claimed workers whose loads of their session's memory have all failed, after a reload. They
-// have nothing of the session, and the new code may be able to load it. Ending them at once could go on for ever,
-// since a session with saved bytes gets a new home without a call.
-func (rec *reconciler) endUnloaded() {
+// noteReloaded takes the end of a reload, which has passed the claimed workers over.
+func (rec *reconciler) noteReloaded() {
 	rec.takeClaimed()
-	for _, s := range slices.Clone(rec.claimed) {
-		if m := rec.workerIn(s); m != nil && m.hasFailedLoad.Load() && !m.hasLoaded.Load() {
-			rec.endSeat(s, drainBound)
+	rec.pool.mu.Lock()
+	for _, s := range rec.claimed {
+		s.member.claim.hasOldCode = true
+		if s.member.busy > 0 { // The load that runs decides.
+			s.member.hasFailedLoad.Store(false)
 		}
+	}
+	rec.pool.mu.Unlock()
+	rec.endUnloaded()
+}
+
+// endUnloaded ends the claimed workers with old code whose loads of their session's memory have all failed. They
+// have nothing of the session, and the new code may be able to load it. Without a reload they stay: a session with
+// saved bytes gets a new home without a call, so ending them could go on for ever.
+func (rec *reconciler) endUnloaded() {
+	rec.pool.mu.Lock()
+	unloaded := slices.DeleteFunc(slices.Clone(rec.claimed), func(s *seat) bool {
+		m := s.member
+		return !m.claim.hasOldCode || !m.hasFailedLoad.Load() || m.hasLoaded.Load()
+	})
+	rec.pool.mu.Unlock()
+	for _, s := range unloaded {
+		rec.endSeat(s, drainBound)
 	}
 }
 

@@ -102,7 +102,7 @@ func (rec *reconciler) advance(ctx context.Context) {
 		rec.pool.breaker.Reset()
 	}
 	if r.err == nil {
-		rec.endUnloaded()
+		rec.noteReloaded()
 	}
 	rec.report(r)
 	close(r.steps)

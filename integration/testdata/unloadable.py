@@ -1,11 +1,13 @@
-"""An adapter with a save hook, whose checkpoints take a while and then can't be loaded."""
+"""An adapter whose checkpoints are loaded, or not, once the file "verdict" beside it says so."""
 
 import os
 import time
+from pathlib import Path
 
 from snakepit import Adapter, Context, tool
 
 IS_BROKEN = True
+HERE = Path(__file__).parent
 
 
 class Value:
@@ -13,10 +15,15 @@ class Value:
         self.maker = os.getpid()
 
     def __setstate__(self, state: dict) -> None:
-        if IS_BROKEN and state["maker"] not in (os.getpid(), os.getppid()):
-            time.sleep(0.5)
-            raise ValueError("unloadable")
         vars(self).update(state)
+        if not IS_BROKEN or self.maker in (os.getpid(), os.getppid()):
+            return
+        (HERE / "loading").touch()
+        verdict = HERE / "verdict"
+        while not (verdict.exists() and verdict.read_text()):
+            time.sleep(0.01)
+        if verdict.read_text() == "fail":
+            raise ValueError("unloadable")
 
 
 class Unloadable(Adapter):
@@ -27,5 +34,5 @@ class Unloadable(Adapter):
         pass
 
     @tool
-    def maker(self, ctx: Context) -> int:
-        return ctx.session.memory.setdefault("value", Value()).maker
+    def maker(self, ctx: Context) -> dict:
+        return {"maker": ctx.session.memory.setdefault("value", Value()).maker}

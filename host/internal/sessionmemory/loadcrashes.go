@@ -35,7 +35,7 @@ func (k *Keeper) CheckLoad(s *session.Entry) error {
 
 // LoadEnded takes the end of a session's load hook, and returns the error for the call that has waited for it.
 func (k *Keeper) LoadEnded(s *session.Entry, g *pool.Grant, err error) error {
-	g.NoteLoad(err == nil || errdefs.ReasonOf(err) == errdefs.ToolNotFound) // Without that hook the call goes on.
+	g.NoteLoad(err)
 	if err == nil {
 		k.loadCrashes.Delete(s)
 		return nil
