@@ -70,8 +70,7 @@ func (v View) Look(policy string) View {
 	parsed, _ := Parse(policy) // Workers refuse a policy that can't be read.
 	now := View{IsLocal: true}
 	for _, name := range parsed.Read {
-		found, err := targetOf(name)
-		way := routeOf(name)
+		found, way, err := resolve(name)
 		path := Path{Name: name, target: found, route: way}
 		if err != nil {
 			path, now.Missing = v.path(name), err
@@ -88,6 +87,21 @@ func (v View) Look(policy string) View {
 		}
 	}
 	return now
+}
+
+// resolve reads a path until two readings agree. A link that is renamed during one gives the target of one moment
+// with the route of another, which would pass for a replacement.
+func resolve(name string) (found target, way route, err error) {
+	const readings = 5
+	for range readings {
+		lastFound, lastWay := found, way
+		found, err = targetOf(name)
+		way = routeOf(name)
+		if found == lastFound && slices.Equal(way, lastWay) {
+			break
+		}
+	}
+	return found, way, err
 }
 
 func (p Path) passesThrough(folder Path) bool {
