@@ -31,7 +31,8 @@ class Unloadable(Adapter):
         return b"saved"
 
     def on_session_restore(self, session, saved) -> None:
-        pass
+        if saved != b"saved":
+            raise ValueError(f"the saved bytes are {saved!r}")
 
     @tool
     def maker(self, ctx: Context) -> dict:
