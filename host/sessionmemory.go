@@ -2,14 +2,12 @@ package host
 
 import (
 	"context"
-	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
-	"github.com/snakepit-go/snakepit/internal/callread"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -51,79 +49,6 @@ func (h *Host) doubt(kept pool.Kept, call driver.KeptCall) callids.Doubt {
 		return d
 	}
 	return nil
-}
-
-// loadMemory has the call's worker load the session's memory if that is due, as runOpenHook runs a hook.
-//
-// The load outlasts its call. A cancel could leave an import half done or get the worker killed, and a caller
-// with a short deadline would never wake a large session.
-func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant) (*attempt, error) {
-	if turn == nil {
-		return nil, nil
-	}
-	if !turn.MemoryDue() {
-		g.NoteLoad(nil)
-		return nil, nil
-	}
-	if err := c.host.memory.CheckLoad(turn.Entry()); err != nil {
-		return nil, err
-	}
-	if err := c.host.memory.AwaitMove(ctx, turn.Entry(), g); err != nil {
-		return nil, err
-	}
-	hook := turn.LoadHook(sessionmemory.LoadHook)
-	inv := hook.Call(ctx, c.id)
-	inv.Deadline = time.Now().Add(g.Pool().Config().StartTimeout)
-	run, err := g.Worker().Start(ctx, inv)
-	if err != nil {
-		return nil, c.notStarted(ctx, g, err)
-	}
-	goesOn := &attempt{call: c, run: run, grant: g, turn: turn, began: c.host.clock(), isHook: true, goesOnUntil: inv.Deadline}
-	select { // A read that meets the caller's deadline would cancel the run.
-	case <-run.Done():
-	case <-ctx.Done():
-		c.host.watchLoad(ctx, turn.Entry(), g, run)
-		err = hookFailed(hook.Name, g.Pool(), g.Member(), errdefs.Ended(ctx, "while its session's memory was loaded, which goes on"))
-		return goesOn, err
-	case <-time.After(time.Until(inv.Deadline)):
-	}
-	last, err := callread.Result(context.WithoutCancel(ctx), run, nil)
-	if err == nil {
-		turn.NoteLoaded(g, last.Payload)
-	}
-	g.NoteCrash(err)
-	err = c.host.memory.LoadEnded(turn.Entry(), g, err)
-	if err == nil || errdefs.ReasonOf(err) == errdefs.ToolNotFound { // That worker's SDK has no memory, so its tools use none.
-		return nil, nil
-	}
-	err = hookFailed(hook.Name, g.Pool(), g.Member(), err)
-	if pool.IsDone(run.Done()) {
-		return nil, c.followMemory(ctx, turn, g, err)
-	}
-	return goesOn, err
-}
-
-// watchLoad tells the keeper how a load ends that its call has left.
-func (h *Host) watchLoad(ctx context.Context, s *session.Entry, g *pool.Grant, run driver.Running) {
-	h.work.Go(func() {
-		ctx, cancel := h.untilStopping(context.WithoutCancel(ctx))
-		defer cancel()
-		last, err := callread.Result(ctx, run, nil)
-		if err == nil {
-			s.NoteLoaded(g.Member(), last.Payload)
-		}
-		_ = h.memory.LoadEnded(s, g, err) // No call waits for the error.
-	})
-}
-
-// followMemory gives a session whose load has failed with err the worker that has its dict as its home, if the
-// dict can't leave that worker. The session's calls can then run, and make the memory smaller.
-func (c *Call) followMemory(ctx context.Context, turn *session.Turn, g *pool.Grant, err error) error {
-	m := c.host.memory.StuckAt(turn.Entry(), g)
-	if m == nil || g.IsAway() || turn.MoveHome(ctx, m) != nil {
-		return err
-	}
-	return session.ErrHomeChanged
 }
 
 // session is the attempt's session on this node, or nil.

@@ -4,6 +4,7 @@ package integration_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func (p *place) awaitFile(t *testing.T, name string) {
@@ -122,6 +124,50 @@ func TestCheckpointThatKillsWorkersIsNamedAndLeavesThePoolAlone(t *testing.T) {
 	change("__setstate__ = ", "unused = ")
 	ann.want(1)
 	bob.want(2)
+}
+
+func TestWorkersThatDieOfALoadDuringAReloadDoNotPauseTheSessionAfterIt(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "hooked.py")
+	c := dial(t, p.serve(t, adapter, knobs("pool_size=1", "queue_timeout=1m")...))
+	ann := diarist{t: t, client: c, session: "ann"}
+	ann.add(1)
+	const deadly = "    __setstate__ = lambda self, state: vars(self).update(state) if Path(__file__).with_name('end').exists() else os._exit(7)\n"
+	correctAndReload(t, c, adapter, "class Entry:\n", "class Entry:\n"+deadly)
+	beside := func(name string) string { return filepath.Join(filepath.Dir(adapter), name) }
+	go func() { _, _ = snakepit.Call[any](t.Context(), c, "block", nil) }() // It only holds the reload up.
+	eventually(t, "the call doesn't begin", func() bool { return os.Remove(beside("begun")) == nil })
+	var hasReplaced atomic.Bool
+	reloaded := make(chan error, 1)
+	go func() {
+		reloaded <- c.Reload(t.Context(), "", func(step *snakepitv1.ReloadResponse) { hasReplaced.Store(step.GetReplaced() > 0) })
+	}()
+	eventually(t, "no new worker starts", hasReplaced.Load)
+	if err := ann.try("read", nil); !strings.Contains(fmt.Sprint(err), "in a row have died") {
+		t.Errorf("during the reload: %v", err)
+	}
+	if err := errors.Join(os.WriteFile(beside("end"), nil, 0o600), <-reloaded); err != nil {
+		t.Fatal(err)
+	}
+	ann.want(1)
+}
+
+func TestLoadThatHangsEndsWithStartTimeout(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "hooked.py")
+	c := dial(t, p.serve(t, adapter, knobs("pool_size=1", "start_timeout=10s", "cancel_grace=200ms", "queue_timeout=1m")...))
+	ann := diarist{t: t, client: c, session: "ann"}
+	ann.add(1)
+	const hang = "    __setstate__ = lambda *_: sum(range(1 << 60))\n"
+	correctAndReload(t, c, adapter, "class Entry:\n", "class Entry:\n"+hang)
+	err := ann.try("read", nil)
+	if e := errdefs.Of(err); err == nil || !strings.Contains(e.Message, "hasn't loaded the session's memory within 10s") || e.MayHaveRun {
+		t.Errorf("the call gives %v", err)
+	}
+	correctAndReload(t, c, adapter, hang, "")
+	ann.want(1)
 }
 
 func TestSessionsSleepBeforeTheirWorkerReachesMaxMemory(t *testing.T) {

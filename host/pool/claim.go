@@ -19,11 +19,11 @@ const closeHookLinger = time.Second
 // A claimed worker is in no list of free workers, so only calls that name it as their home find it.
 // The claim lasts until the worker's end. The pool's mutex guards it.
 type claim struct {
-	session    driver.SessionID // empty: a call without one, or it isn't known yet
-	caller     string           // whose bound it counts against; empty: nobody's, or no call has said that since a restart
-	hasServed  bool             // a tool of the adapter has had a slot, so the worker may have variables of the session
-	keptUntil  time.Time        // it isn't ended before, although it's unused
-	hasOldCode bool             // a reload has passed it over
+	session   driver.SessionID // empty: a call without one, or it isn't known yet
+	caller    string           // whose bound it counts against; empty: nobody's, or no call has said that since a restart
+	hasServed bool             // a tool of the adapter has had a slot, so the worker may have variables of the session
+	keptUntil time.Time        // it isn't ended before, although it's unused
+	loads     loads
 }
 
 // countsAgainst reports whether the claim is a caller's. The sessions of a token have its name in front.
@@ -60,18 +60,6 @@ func (m *Member) claimInherited() {
 	if m.pool.Config().Settings.PerSession {
 		m.claim = &claim{hasServed: true, keptUntil: time.Now().Add(adoptedWait)}
 		m.hasLoaded.Store(true)
-	}
-}
-
-// NoteLoad takes the end of a load of a session's memory by the grant's worker; nil if there was nothing to load.
-func (g *Grant) NoteLoad(err error) {
-	switch m := g.member; {
-	case m.hasLoaded.Load():
-	case err == nil, errdefs.ReasonOf(err) == errdefs.ToolNotFound: // Without that hook the call goes on.
-		m.hasLoaded.Store(true)
-	default:
-		m.hasFailedLoad.Store(true)
-		m.pool.wakeReconciler()
 	}
 }
 

@@ -99,35 +99,6 @@ func (rec *reconciler) unusedClaimed(now time.Time, next *alarm) (unused []*seat
 	return unused
 }
 
-// noteReloaded takes the end of a reload, which has passed the claimed workers over.
-func (rec *reconciler) noteReloaded() {
-	rec.takeClaimed()
-	rec.pool.mu.Lock()
-	for _, s := range rec.claimed {
-		s.member.claim.hasOldCode = true
-		if s.member.busy > 0 { // The load that runs decides.
-			s.member.hasFailedLoad.Store(false)
-		}
-	}
-	rec.pool.mu.Unlock()
-	rec.endUnloaded()
-}
-
-// endUnloaded ends the claimed workers with old code whose loads of their session's memory have all failed. They
-// have nothing of the session, and the new code may be able to load it. Without a reload they stay: a session with
-// saved bytes gets a new home without a call, so ending them could go on for ever.
-func (rec *reconciler) endUnloaded() {
-	rec.pool.mu.Lock()
-	unloaded := slices.DeleteFunc(slices.Clone(rec.claimed), func(s *seat) bool {
-		m := s.member
-		return !m.claim.hasOldCode || !m.hasFailedLoad.Load() || m.hasLoaded.Load()
-	})
-	rec.pool.mu.Unlock()
-	for _, s := range unloaded {
-		rec.endSeat(s, drainBound)
-	}
-}
-
 func (rec *reconciler) heavyClaimed() []*seat {
 	rec.pool.mu.Lock()
 	defer rec.pool.mu.Unlock()

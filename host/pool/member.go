@@ -74,7 +74,6 @@ type Member struct {
 	seat            int // for a spare worker, it's set when a seat takes the worker
 	launched        time.Time
 	hasLoaded       atomic.Bool             // a call of a session has got past the load of its memory
-	hasFailedLoad   atomic.Bool             // a load had failed before that
 	conf            atomic.Pointer[Config]  // with which it was started; nil: it wasn't yet
 	pathsVersion    atomic.Uint64           // readPaths.version at its start
 	arrivedBefore   atomic.Uint64           // Pool.arrived at its start

@@ -22,7 +22,8 @@ type sizing struct {
 	launchLine *throttle.Line
 	reloading  chan struct{} // holds one token while a reload is under way
 
-	generation *atomic.Uint64 // the number of reloads that have begun
+	generation  *atomic.Uint64 // the number of reloads that have begun
+	codeVersion *atomic.Uint64 // see CodeVersion
 }
 
 // request is a change that another goroutine wants. The reconciler runs it in its own goroutine.
@@ -37,7 +38,8 @@ func newSizing() sizing {
 		launchLine: throttle.NewLine(),
 		reloading:  make(chan struct{}, 1),
 
-		generation: new(atomic.Uint64),
+		generation:  new(atomic.Uint64),
+		codeVersion: new(atomic.Uint64),
 	}
 }
 

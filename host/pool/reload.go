@@ -72,6 +72,7 @@ func (p *Pool) runReload(ctx context.Context, stopped <-chan struct{}, r *reload
 // beginReload lists the workers to replace.
 func (rec *reconciler) beginReload(r *reload) {
 	rec.pool.generation.Add(1)
+	rec.pool.codeVersion.Add(1)
 	rec.takeClaimed()
 	rec.retireAdopted()
 	r.todo = slices.Clone(rec.seats)
@@ -98,6 +99,7 @@ func (rec *reconciler) advance(ctx context.Context) {
 		return
 	}
 	rec.reload = nil
+	rec.pool.codeVersion.Add(1)
 	if isReconfigured := r.isUndone && r.err == nil; isReconfigured {
 		rec.pool.breaker.Reset()
 	}
@@ -188,5 +190,5 @@ func (r *reload) stop(err error) {
 	}
 }
 
-// Reloads counts the reloads that have begun.
-func (p *Pool) Reloads() uint64 { return p.generation.Load() }
+// CodeVersion changes when a reload begins, and again when it ends, since old workers serve until then.
+func (p *Pool) CodeVersion() uint64 { return p.codeVersion.Load() }

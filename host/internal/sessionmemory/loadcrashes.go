@@ -18,11 +18,11 @@ const (
 
 // loadCrashes are the deaths of workers in a row while they loaded one session's memory. A value never changes.
 type loadCrashes struct {
-	reloads uint64 // of the session's pool; new code may be able to load the checkpoint
-	count   int
-	last    string
-	pause   time.Duration // zero after the first death, which may have had another cause
-	until   time.Time
+	codeVersion uint64 // of the session's pool; new code may be able to load the checkpoint
+	count       int
+	last        string
+	pause       time.Duration // zero after the first death, which may have had another cause
+	until       time.Time
 }
 
 // CheckLoad fails for a session whose checkpoint has just killed workers, which other sessions share.
@@ -35,7 +35,6 @@ func (k *Keeper) CheckLoad(s *session.Entry) error {
 
 // LoadEnded takes the end of a session's load hook, and returns the error for the call that has waited for it.
 func (k *Keeper) LoadEnded(s *session.Entry, g *pool.Grant, err error) error {
-	g.NoteLoad(err)
 	if err == nil {
 		k.loadCrashes.Delete(s)
 		return nil
@@ -44,7 +43,7 @@ func (k *Keeper) LoadEnded(s *session.Entry, g *pool.Grant, err error) error {
 	if !hasDiedOfIt {
 		return err
 	}
-	next := &loadCrashes{reloads: s.Pool().Reloads(), count: 1, last: errdefs.Of(err).Message}
+	next := &loadCrashes{codeVersion: s.Pool().CodeVersion(), count: 1, last: errdefs.Of(err).Message}
 	if c := k.loadCrashesOf(s); c != nil {
 		next.count, next.pause = c.count+1, min(max(3*c.pause, firstLoadPause), maxLoadPause)
 	}
@@ -60,7 +59,7 @@ func (k *Keeper) LoadEnded(s *session.Entry, g *pool.Grant, err error) error {
 
 func (k *Keeper) loadCrashesOf(s *session.Entry) *loadCrashes {
 	found, _ := k.loadCrashes.Load(s)
-	if c, ok := found.(*loadCrashes); ok && c.reloads == s.Pool().Reloads() {
+	if c, ok := found.(*loadCrashes); ok && c.codeVersion == s.Pool().CodeVersion() {
 		return c
 	}
 	return nil
