@@ -16,7 +16,7 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// settled is what the tool add of settler.py gives.
+// settled is what the tool add of settler.py and indexer.py gives.
 type settled struct {
 	PID     int   `json:"pid"`
 	Rows    []int `json:"rows"`
@@ -44,19 +44,29 @@ func correctAndReload(t *testing.T, c *client.Client, adapter, wrong, right stri
 
 func TestSessionDoesNotWakeBeneathADatabaseThatSetupHasLocked(t *testing.T) {
 	t.Parallel()
+	wantRefusalUntilCorrected(t, "settler.py", "'app.db'", "self.db = connect()")
+}
+
+func TestSessionDoesNotWakeWithAFileThatSetupHasFoundMissing(t *testing.T) {
+	t.Parallel()
+	wantRefusalUntilCorrected(t, "indexer.py", "'index.json'", "self.db = read()")
+}
+
+func wantRefusalUntilCorrected(t *testing.T, name, file, wrongLine string) {
+	t.Helper()
 	p := newPlace(t)
-	adapter := p.adapter(t, "settler.py")
+	adapter := p.adapter(t, name)
 	s := p.serve(t, adapter, knobs("worker_per_session=true", "sleep_after=200ms")...)
 	c := dial(t, s)
 	first := inOwnWorker[settled](t, c, "ann", "add", map[string]any{"x": 1})
 	eventually(t, "the session stays awake", func() bool { return syscall.Kill(first.PID, 0) != nil })
 	for range 3 {
 		_, err := snakepit.Call[any](t.Context(), c, "add", map[string]any{"x": 2}, snakepit.Session("ann"))
-		if err == nil || !strings.Contains(err.Error(), "'app.db'") {
+		if err == nil || !strings.Contains(err.Error(), file) {
 			t.Errorf("got %v", err)
 		}
 	}
-	correctAndReload(t, c, adapter, "self.db = connect()", "self.db = None")
+	correctAndReload(t, c, adapter, wrongLine, "self.db = None")
 	var got settled
 	eventually(t, "the session keeps the worker with the old code", func() bool {
 		var err error

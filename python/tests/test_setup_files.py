@@ -1,18 +1,25 @@
 """A restore changes files that the adapter's setup has made."""
 
 import contextlib
+import dbm.dumb
+import io
 import mmap
+import os
+import pickle
+import shutil
 import sqlite3
 import sys
+from pathlib import Path
 
 import pytest
 
 from snakepit import errors
 from snakepit._sessions.memory.setupfiles import SetupFiles
+from snakepit._sessions.memory.setupreads import SetupReads
 
 
 def restore(folder, contents, files=None):
-    files = files or SetupFiles()
+    files = files or SetupFiles(SetupReads())
     files.note(folder)
     for name, content in contents.items():
         (folder / name).write_bytes(content)
@@ -72,7 +79,7 @@ def test_sqlite_whose_counters_stay_the_same_is_refused(tmp_path):
 
 def test_sqlite_whose_log_is_not_in_the_checkpoint_is_refused(tmp_path):
     saved_database(tmp_path / "old", "journal_mode=wal")
-    files = SetupFiles()
+    files = SetupFiles(SetupReads())
     with database(tmp_path / "new", "journal_mode=wal"):
         files.note(tmp_path / "new")
         for log in (tmp_path / "new").glob("db-*"):
@@ -82,7 +89,7 @@ def test_sqlite_whose_log_is_not_in_the_checkpoint_is_refused(tmp_path):
 
 
 def test_file_that_is_open_for_updates_is_refused_each_time(tmp_path):
-    files = SetupFiles()
+    files = SetupFiles(SetupReads())
     with (tmp_path / "f").open("w+b"):
         for _ in range(2):
             with pytest.raises(errors.InternalError, match="'f'"):
@@ -96,7 +103,7 @@ def test_file_that_stays_as_it_is_is_no_trouble(tmp_path, caplog):
 
 
 def test_files_of_a_session_that_began_here_are_not_looked_at(tmp_path, caplog):
-    files = SetupFiles()
+    files = SetupFiles(SetupReads())
     files.forget()
     with (tmp_path / "f").open("w+b"):
         restore(tmp_path, {"f": b"saved"}, files)
@@ -122,7 +129,7 @@ def test_mapping_shows_the_restored_bytes(tmp_path, caplog):
 
 
 def test_open_file_that_the_checkpoint_lacks_gets_a_warning(tmp_path, caplog):
-    files = SetupFiles()
+    files = SetupFiles(SetupReads())
     (tmp_path / "closed").touch()
     with (tmp_path / "log").open("a"):
         files.note(tmp_path)
@@ -132,9 +139,104 @@ def test_open_file_that_the_checkpoint_lacks_gets_a_warning(tmp_path, caplog):
     assert ("'log'" in caplog.text, "'closed'" in caplog.text) == (True, False)
 
 
-def test_file_that_setup_may_have_read_gets_one_warning(tmp_path, caplog):
-    files = SetupFiles()
+def test_file_that_setup_has_only_written_gets_one_warning(tmp_path, caplog):
+    files = SetupFiles(SetupReads())
     (tmp_path / "index").write_text("empty")
     restore(tmp_path, {"index": b"full"}, files)
     restore(tmp_path, {"index": b"fuller"}, files)
     assert caplog.text.count("'index'") == 1
+
+
+@pytest.fixture
+def set_up(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def run(setup):
+        reads = SetupReads()
+        with reads.watch(tmp_path), contextlib.suppress(FileNotFoundError):
+            setup()
+        return SetupFiles(reads)
+
+    return run
+
+
+def write_and_read():
+    Path("f.dir").write_text("{}")
+    Path("f.dir").read_text()
+
+
+READERS = {
+    "shelf": lambda: dbm.dumb.open("f").close(),
+    "write and read": write_and_read,
+    "missing": lambda: Path("f.dir").read_text(),
+    "by name": lambda: open(file=b"sub/../f.dir", mode="rb"),  # noqa: PTH123, SIM115
+    "journal": lambda: Path("f.dir").open("a+").close(),
+    "os.open": lambda: os.close(os.open("f.dir", os.O_RDWR | os.O_CREAT)),
+    "exists": lambda: Path("f.dir").exists(),
+    "absolute": lambda: Path("f.dir").absolute().is_file(),
+    "os.path": lambda: os.path.isfile("f.dir"),  # noqa: PTH113
+    "lexists": lambda: os.path.lexists("f.dir"),
+    "access": lambda: os.access("f.dir", os.R_OK),
+}
+
+
+@pytest.mark.parametrize("name", READERS)
+def test_file_that_setup_has_asked_for_is_refused_each_time(tmp_path, set_up, name):
+    files = set_up(READERS[name])
+    for _ in range(2):
+        with pytest.raises(errors.InternalError, match=r"'f\.dir'"):
+            restore(tmp_path, {"f.dir": b"saved"}, files)
+
+
+@pytest.mark.parametrize("name", READERS)
+def test_file_that_setup_has_asked_for_may_stay_as_it_is(tmp_path, set_up, caplog, name):
+    restore(tmp_path, {"other": b"saved"}, set_up(READERS[name]))
+    assert caplog.text == ""
+
+
+@pytest.mark.parametrize(
+    "setup",
+    [
+        lambda: Path("f").write_text("template"),
+        lambda: Path("f").exists() or Path("f").touch(),
+        lambda: Path("f").open("w+").close(),
+        lambda: shutil.copy2(__file__, "f"),
+        lambda: Path("f").resolve(),
+        lambda: os.path.realpath("f"),
+    ],
+)
+def test_file_that_setup_has_only_made_or_named_is_restored(tmp_path, set_up, setup):
+    restore(tmp_path, {"f": b"saved"}, set_up(setup))
+    assert (tmp_path / "f").read_bytes() == b"saved"
+
+
+def test_sqlite_goes_on_although_setup_has_tried_to_read_it(tmp_path, set_up):
+    saved = saved_database(tmp_path / "old", "journal_mode=wal")
+    files = set_up(lambda: Path("new/db").read_bytes())
+    with database(tmp_path / "new", "journal_mode=wal") as db:
+        restore(tmp_path / "new", saved, files)
+        assert db.execute("select x from t").fetchall() == [(1,)]
+
+
+def test_database_that_setup_has_found_missing_is_refused(tmp_path, set_up):
+    saved = saved_database(tmp_path / "old", "journal_mode=delete")
+    files = set_up(lambda: Path("db").exists())
+    with pytest.raises(errors.InternalError, match="'db'"):
+        restore(tmp_path, saved, files)
+
+
+def test_functions_that_a_module_keeps_from_the_setup_are_like_the_real_ones(tmp_path):
+    real, reads = (open, io.open, os.stat), SetupReads()
+    with reads.watch(tmp_path):
+
+        class Kept:
+            stat = os.stat
+
+        assert {os.open, os.stat} <= os.supports_dir_fd
+        assert (os.stat(0), os.stat.__name__) == (os.fstat(0), "stat")
+        with pytest.raises(TypeError, match="NoneType"):
+            os.lstat(None)
+    assert all(now is was for now, was in zip((open, io.open, os.stat), real, strict=True))
+    assert Kept().stat(tmp_path / ".") == tmp_path.stat()
+    assert pickle.loads(pickle.dumps(Kept.stat)) is os.stat  # noqa: S301
+    assert not reads.looked_for

@@ -34,6 +34,8 @@ from snakepit._process import exitfunctions, openfiles, stackdump
 from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
 from snakepit._sessions import ownmodules
+from snakepit._sessions.folder import own_folder
+from snakepit._sessions.memory import setupreads
 from snakepit._telemetry import log
 from snakepit._tools.toolloop import ToolLoop
 from snakepit.plugin import Handshake, Plugin, PluginError
@@ -149,6 +151,13 @@ def _register(service: WorkerService, server: grpc.aio.Server) -> None:
     generated.add_WorkerServicer_to_server(service, server)
 
 
+def _watching_reads(target: str) -> contextlib.AbstractContextManager[None]:
+    folder = own_folder()
+    if folder is None or target == _target.INTERPRETER:
+        return contextlib.nullcontext()
+    return setupreads.of_worker.watch(folder)
+
+
 class _Worker:
     def __init__(
         self,
@@ -179,8 +188,9 @@ class _Worker:
         self._running.on_shutdown(self._shut_down)
         self._service.host.on_attach = self._set_stop_timeout
         try:
-            toolbox = load()
-            _adapter.setup(toolbox, self._loop)
+            with _watching_reads(target):
+                toolbox = load()
+                _adapter.setup(toolbox, self._loop)
             ownmodules.record_names()
         except BaseException as e:  # noqa: BLE001  sys.exit in an adapter too
             self._fail_start(target, e)

@@ -20,6 +20,7 @@ from snakepit._calls.call import IN_CHILD, Call
 from snakepit._calls.migration import Migration
 from snakepit._sessions import memorytools
 from snakepit._sessions.folder import own_folder
+from snakepit._sessions.memory import setupreads
 from snakepit._sessions.memory.keeper import Keeper
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.reclaimer import Reclaimer
@@ -91,7 +92,7 @@ class Memories:
         self._migration = Migration(adapter, loop)
         self._has_restore_hook = hooks.own_method(adapter, hooks.RESTORE, Adapter) is not None
         self._reclaimer = Reclaimer()
-        self._setup_files = SetupFiles()
+        self._setup_files = SetupFiles(setupreads.of_worker)
         self._lock = threading.Lock()  # for changes of stays
         self._turns: dict[str, _Turn] = {}
 

@@ -15,8 +15,9 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._interpreter.confined import journals, openfiles
+from snakepit._interpreter.confined import openfiles
 from snakepit._interpreter.fileids import identity_of
+from snakepit._sessions import journals
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
-from snakepit._interpreter.confined import journals, openfiles
+from snakepit._interpreter.confined import openfiles
 from snakepit._interpreter.confined.usage import Usage
 from snakepit._interpreter.confined.walk import MAX_DEPTH, Scan, Stamp, stamp_of
 from snakepit._interpreter.messages import MAX_LISTED, MAX_NAMES
 from snakepit._interpreter.results import FileEntry, file_entry
-from snakepit._sessions import trees
+from snakepit._sessions import journals, trees
 from snakepit._sessions.memory import files
 from snakepit._sessions.memory.files import MIN_SIZE, counted
 

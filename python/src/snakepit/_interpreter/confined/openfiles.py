@@ -7,7 +7,6 @@ import fcntl
 import gc
 import io
 import os
-import resource
 import select
 import stat
 import sys
@@ -15,15 +14,14 @@ import termios
 import weakref
 from typing import TYPE_CHECKING, Final
 
+from snakepit._sessions import descriptors
 from snakepit._sessions.memory import mappings
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable
 
     from snakepit._interpreter.fileids import Identity
 
-# Where descriptors can't be listed, those below this number are tried at most.
-_MAX_TRIED: Final = 1 << 16
 _BUFFERED: Final = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)
 
 
@@ -68,7 +66,7 @@ def files_and_folders(standard: Iterable[int] = ()) -> dict[int, Identity]:
         standard: those of the descriptors 0 to 2 that count too.
     """
     kinds = stat.S_IFREG, stat.S_IFDIR
-    found = _descriptors(standard)
+    found = descriptors.opened(standard)
     return {fd: (s.st_dev, s.st_ino) for fd, s in found if stat.S_IFMT(s.st_mode) in kinds}
 
 
@@ -80,14 +78,14 @@ def inodes(*, only_writable: bool) -> set[int]:
 
 def size_of_removed() -> int:
     """Adds up the blocks of the open files that have no name any more."""
-    removed = (s for _, s in _descriptors() if stat.S_ISREG(s.st_mode) and not s.st_nlink)
+    removed = (s for _, s in descriptors.opened() if stat.S_ISREG(s.st_mode) and not s.st_nlink)
     return sum({(s.st_dev, s.st_ino): 512 * s.st_blocks for s in removed}.values())
 
 
 def unread() -> dict[tuple[int, int], int]:
     """Gives the bytes that wait in pipes and sockets, by descriptor and inode."""
     found = {}
-    for fd, status in _descriptors():
+    for fd, status in descriptors.opened():
         if stat.S_IFMT(status.st_mode) in (stat.S_IFIFO, stat.S_IFSOCK):
             with contextlib.suppress(OSError):
                 count = fcntl.ioctl(fd, termios.FIONREAD, bytes(4))
@@ -135,14 +133,14 @@ def drop_pipes_to_children() -> None:
     writer has ended stays, with what is still unread.
     """
     ends: dict[int, list[int]] = {}
-    for fd, status in _descriptors():
+    for fd, status in descriptors.opened():
         if stat.S_ISFIFO(status.st_mode):
             ends.setdefault(status.st_ino, []).append(fd)
     for number in (1, 2):  # copies of them stay too
         with contextlib.suppress(OSError):
             ends.pop(os.fstat(number).st_ino, None)
     single = [fds[0] for fds in ends.values() if len(fds) == 1]
-    events = _events_of(single)
+    events = descriptors.events_of(single)
     for fd in (fd for fd in single if events.get(fd) != select.POLLHUP):
         null = os.open(os.devnull, os.O_RDWR)
         os.dup2(null, fd, inheritable=False)
@@ -155,32 +153,6 @@ def access(fd: int) -> int:
         return fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE
     except OSError:  # a thread has closed it
         return os.O_RDONLY
-
-
-def _descriptors(standard: Iterable[int] = ()) -> Iterator[tuple[int, os.stat_result]]:
-    for fd in (*standard, *_numbers()):
-        try:
-            status = os.fstat(fd)
-        except OSError:  # that of the listing, or a thread has closed it
-            continue
-        yield fd, status
-
-
-def _numbers() -> list[int]:
-    """Gives the open descriptors but for the standard streams."""
-    with contextlib.suppress(OSError):  # Landlock hides it from a kernel
-        return [fd for fd in map(int, os.listdir("/dev/fd")) if fd > 2]  # noqa: PTH208  it's quicker
-    tried = range(3, min(resource.getrlimit(resource.RLIMIT_NOFILE)[0], _MAX_TRIED))
-    events = _events_of(tried)
-    return [fd for fd in tried if events.get(fd) != select.POLLNVAL]
-
-
-def _events_of(fds: Iterable[int]) -> dict[int, int]:
-    """Tells which descriptors are closed, or have lost their other end."""
-    poll = select.poll()
-    for fd in fds:
-        poll.register(fd, 0)
-    return dict(poll.poll(0))
 
 
 def _descriptor(file: io.IOBase | None) -> int | None:

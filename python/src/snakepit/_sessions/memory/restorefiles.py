@@ -69,12 +69,18 @@ def _prune(top: Path, entries: dict[Path, Entry]) -> None:
         with contextlib.suppress(FileNotFoundError):  # a thread or a child process has removed it
             kind = stat.S_IFMT(path.lstat().st_mode)
             stays = path in entries and stat.S_IFMT(entries[path].mode) == kind
-            if stays and kind == stat.S_IFDIR:
-                trees.open_to_owner(path)
-            if stays and kind == stat.S_IFDIR and os.access(path, os.R_OK | os.X_OK):
-                paths += path.iterdir()
-            elif not (stays and kind == stat.S_IFREG and os.access(path, os.W_OK)):
+            if not (stays and _make_usable(path, kind)):
                 trees.remove(path)
+            elif kind == stat.S_IFDIR:
+                paths += path.iterdir()
+
+
+def _make_usable(path: Path, kind: int) -> bool:
+    """Tells whether a folder can be listed, or a file be written."""
+    if kind == stat.S_IFDIR:
+        trees.open_to_owner(path)
+        return os.access(path, os.R_OK | os.X_OK)
+    return kind == stat.S_IFREG and os.access(path, os.W_OK)
 
 
 def _write_all(entries: dict[Path, Entry], fill: Callable[[memoryview], object]) -> None:

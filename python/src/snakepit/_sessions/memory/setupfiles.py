@@ -1,6 +1,6 @@
-"""The files that an adapter's setup has made in a session's folder, before a restore writes there.
+"""The files that an adapter's setup has used in a session's folder, before a restore writes there.
 
-A library that has such a file open may not notice its new content, and write the old one over it.
+Code that has read such a file or has it open may miss its new content, and write the old over it.
 """
 
 from __future__ import annotations
@@ -17,18 +17,17 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
+from snakepit._sessions import descriptors, journals
 from snakepit._sessions.memory import mappings
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from snakepit._sessions.memory.setupreads import SetupReads
 
-_SQLITE: Final = b"SQLite format 3\0"
 _COUNTERS: Final = slice(24, 40)  # in SQLite's header
-_LOGS_OF_SQLITE: Final = ("-wal", "-journal")
 _FLOCK: Final = struct.Struct("hhqqi4x")
 _MAX_NAMED: Final = 5
 _ADVICE: Final = (
-    "setup runs before a session's files arrive, so open them in a tool, "
+    "setup runs before a session's files arrive, so open and read them in a tool, "
     "and keep the worker's own files in TMPDIR"
 )
 
@@ -39,8 +38,10 @@ class _File:
 
     digest: bytes | None = None
     head: bytes = b""
-    follows_changes: bool = False
-    """It's appended to, or mapped."""
+    was_read: bool = False
+    """Setup has read it, or has found it missing and left it so."""
+    is_mapped: bool = False
+    is_appended: bool = False
     writers: list[int] = field(default_factory=list[int])
     """The descriptors that only write, each at its own position."""
     is_updated: bool = False
@@ -50,48 +51,55 @@ class _File:
 
     def is_written(self) -> bool:
         """Tells whether it's open for writing in any way."""
-        return self.follows_changes or self.is_updated or bool(self.writers)
+        return self.is_mapped or self.is_appended or self.is_updated or bool(self.writers)
 
 
 class SetupFiles:
     """Compares the folder before and after a worker's first restore."""
 
-    def __init__(self) -> None:
-        """Knows no file yet."""
+    def __init__(self, reads: SetupReads) -> None:
+        """Takes what the adapter's setup has asked for."""
+        self._reads = reads
         self._files: dict[Path, _File] | None = None
 
     def note(self, folder: Path | None) -> None:
         """Looks at the folder before a restore, unless it has been looked at or forgotten."""
-        if self._files is None and folder is not None:
-            self._files = _survey(folder)
+        if self._files is not None or folder is None:
+            return
+        files = _survey(folder)
+        for path in self._reads.read | (self._reads.looked_for - files.keys()):
+            files.setdefault(path, _File()).was_read = True
+        self._files = files
 
     def forget(self) -> None:
         """Takes all files for the session's own from now on."""
         self._files = {}
 
     def check(self) -> None:
-        """Warns of the files that a restore has changed, since setup may have read them.
+        """Warns of the files of setup that a restore has changed.
 
         Raises:
-            InternalError: the worker would write over one. Each later check raises it too.
+            InternalError: the worker would go on with the old content. Later checks raise it too.
         """
         endangered, stale = [], []
         before = self._files or {}
         for path, file in before.items():
             if not os.path.lexists(path) and file.is_written():
                 stale.append(path)  # the checkpoint lacks it, and later writes go nowhere
-            if _digest(path) in (file.digest, None) or _is_noticed_by_sqlite(path, before):
+            if _digest(path) in (file.digest, None):
+                continue
+            if (file.is_written() or not file.was_read) and _is_noticed_by_sqlite(path, before):
                 continue
             for fd in file.writers:
                 _seek_to_end(fd, path)
-            if file.is_updated:
+            if file.is_updated or (file.was_read and not file.is_mapped):
                 endangered.append(path)
-            elif file.writers or not file.follows_changes:
+            elif file.writers or not file.is_written():
                 stale.append(path)
         if endangered:
             text = (
-                f"the adapter's setup has opened {_named(endangered)} for updates, "
-                "and would write over what the session's checkpoint has there"
+                f"the adapter's setup has read, looked for or opened {_named(endangered)}, "
+                "so the worker would miss or overwrite what the session's checkpoint has there"
             )
             raise errors.InternalError(text, hint=f"the checkpoint is kept; {_ADVICE}")
         if stale:
@@ -115,30 +123,29 @@ def _survey(folder: Path) -> dict[Path, _File]:
     if not files:
         return files
     mapped = mappings.mapped_inodes()
-    for fd, status, flags in _writable_descriptors():
+    for fd, status in descriptors.opened(standard=(1, 2)):
         if (file := by_inode.get((status.st_dev, status.st_ino))) is not None:
-            if flags & os.O_APPEND or status.st_ino in mapped:
-                file.follows_changes = True
-            elif flags & os.O_ACCMODE == os.O_WRONLY:
-                file.writers.append(fd)
-            else:
-                file.is_updated = True
-            file.has_lock |= _would_block(fd, fcntl.F_WRLCK)
-            file.has_write_lock |= _would_block(fd, fcntl.F_RDLCK)
+            with contextlib.suppress(OSError):  # a thread has closed it
+                _note_descriptor(file, fd, is_mapped=status.st_ino in mapped)
     for path, file in files.items():  # last, since closing a file ends the process's locks on it
         file.digest, file.head = _digest(path), _head(path)
     return files
 
 
-def _writable_descriptors() -> Iterator[tuple[int, os.stat_result, int]]:
-    listing = Path("/proc/self/fd" if Path("/proc/self").exists() else "/dev/fd")
-    for fd in [int(entry.name) for entry in listing.iterdir()]:
-        try:
-            status, flags = os.fstat(fd), fcntl.fcntl(fd, fcntl.F_GETFL)
-        except OSError:  # that of the listing, or a thread has closed it
-            continue
-        if flags & os.O_ACCMODE != os.O_RDONLY:
-            yield fd, status, flags
+def _note_descriptor(file: _File, fd: int, *, is_mapped: bool) -> None:
+    flags = fcntl.fcntl(fd, fcntl.F_GETFL)
+    if flags & os.O_ACCMODE == os.O_RDONLY:
+        return
+    if is_mapped:
+        file.is_mapped = True
+    elif flags & os.O_APPEND:
+        file.is_appended = True
+    elif flags & os.O_ACCMODE == os.O_WRONLY:
+        file.writers.append(fd)
+    else:
+        file.is_updated = True
+    file.has_lock |= _would_block(fd, fcntl.F_WRLCK)
+    file.has_write_lock |= _would_block(fd, fcntl.F_RDLCK)
 
 
 def _would_block(fd: int, lock: int) -> bool:
@@ -158,10 +165,10 @@ def _seek_to_end(fd: int, path: Path) -> None:
 
 def _is_noticed_by_sqlite(path: Path, before: dict[Path, _File]) -> bool:
     """Unless it keeps a lock, SQLite drops its cache when a counter or its log's index changes."""
-    name = next((path.name.removesuffix(e) for e in _LOGS_OF_SQLITE if path.name.endswith(e)), "")
-    database = path.with_name(name or path.name)
+    end = next((end for end in journals.OF_SQLITE if path.name.endswith(end)), "")
+    database = path.with_name(path.name.removesuffix(end) or path.name)
     head, index = _head(database), Path(f"{database}-shm")
-    if not head.startswith(_SQLITE) or database not in before:
+    if not journals.is_sqlite(head) or database not in before:
         return False
     old = before[database]
     if index in before:  # with a log, each connection has a lock for reading

@@ -14,6 +14,11 @@ OF_SQLITE: Final = ("-wal", "-journal")
 """What the names of its logs add to the database's."""
 
 
+def is_sqlite(head: bytes) -> bool:
+    """Tells whether a file that begins with head is a database of SQLite."""
+    return head.startswith(b"SQLite format 3\0")
+
+
 def is_duckdb(head: bytes) -> bool:
     """Tells whether a file that begins with head is a database of DuckDB."""
     return head[8:12] == b"DUCK"
@@ -22,7 +27,7 @@ def is_duckdb(head: bytes) -> bool:
 def beside(path: Path, head: bytes) -> list[Path]:
     """Gives the logs of a file that begins with head; none if it's no database."""
     ends: tuple[str, ...] = ()
-    if head.startswith(b"SQLite format 3\0"):
+    if is_sqlite(head):
         ends = OF_SQLITE
     elif is_duckdb(head):
         ends = (".wal",)
