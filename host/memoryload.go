@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -18,7 +19,6 @@ type load struct {
 	session  *session.Entry
 	grant    *pool.Grant
 	run      driver.Running
-	began    time.Time
 	limit    time.Duration
 	tellPool func(error)
 }
@@ -43,13 +43,13 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 	}
 	hook := turn.LoadHook(sessionmemory.LoadHook)
 	inv := hook.Call(ctx, c.id)
-	began, limit := time.Now(), g.Pool().Config().StartTimeout
-	inv.Deadline = began.Add(limit)
+	limit := g.Pool().Config().StartTimeout
+	inv.Deadline = time.Now().Add(limit)
 	run, err := g.Worker().Start(ctx, inv)
 	if err != nil {
 		return nil, c.notStarted(ctx, g, err)
 	}
-	l := &load{host: c.host, session: turn.Entry(), grant: g, run: run, began: began, limit: limit, tellPool: g.BeginLoad()}
+	l := &load{host: c.host, session: turn.Entry(), grant: g, run: run, limit: limit, tellPool: g.BeginLoad()}
 	goesOn := &attempt{call: c, run: run, grant: g, turn: turn, began: c.host.clock(), isHook: true, goesOnUntil: inv.Deadline}
 	select { // A read that meets the caller's deadline would cancel the run.
 	case <-run.Done():
@@ -87,23 +87,25 @@ func (l *load) watch(ctx context.Context) {
 
 // end tells the pool and the keeper how the load has ended, and returns the error for the call that has waited for it.
 func (l *load) end(err error) error {
-	switch reason := errdefs.ReasonOf(err); {
-	case reason == errdefs.ToolNotFound: // That worker's SDK has no memory, so its tools use none.
+	reason := errdefs.ReasonOf(err)
+	if reason == errdefs.ToolNotFound { // That worker's SDK has no memory, so its tools use none.
 		err = nil
-	case reason == errdefs.Deadline && time.Since(l.began) >= l.limit:
-		err = l.overdue()
+	}
+	if reason == errdefs.Deadline { // The caller's deadline doesn't hold for a load.
+		err = l.overdue(err)
 	}
 	l.tellPool(err)
 	return l.host.memory.LoadEnded(l.session, l.grant, err)
 }
 
-// overdue logs the error too, since most callers have left by then.
-func (l *load) overdue() error {
+// overdue makes err name the load and its limit. It logs that too, since most callers have left by then.
+func (l *load) overdue(err error) error {
 	worker := l.grant.Member().ID()
 	l.host.log.Error("a worker hasn't loaded a session's memory within start_timeout", "session", l.session.ID(), "worker", worker, "limit", l.limit)
-	e := errdefs.New(errdefs.Deadline, "worker %s hasn't loaded the session's memory within %s", worker, l.limit)
+	e := *errdefs.Of(err)
+	e.Message = fmt.Sprintf("worker %s hasn't loaded the session's memory within %s", worker, l.limit)
 	e.Hint = "the checkpoint is kept; raise start_timeout, or look for a wait in a __setstate__ or in on_memory_migrate"
-	return e
+	return &e
 }
 
 // followMemory gives a session whose load has failed with err the worker that has its dict as its home, if the

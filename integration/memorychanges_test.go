@@ -155,19 +155,24 @@ func TestWorkersThatDieOfALoadDuringAReloadDoNotPauseTheSessionAfterIt(t *testin
 
 func TestLoadThatHangsEndsWithStartTimeout(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
-	adapter := p.adapter(t, "hooked.py")
-	c := dial(t, p.serve(t, adapter, knobs("pool_size=1", "start_timeout=10s", "cancel_grace=200ms", "queue_timeout=1m")...))
-	ann := diarist{t: t, client: c, session: "ann"}
-	ann.add(1)
-	const hang = "    __setstate__ = lambda *_: sum(range(1 << 60))\n"
-	correctAndReload(t, c, adapter, "class Entry:\n", "class Entry:\n"+hang)
-	err := ann.try("read", nil)
-	if e := errdefs.Of(err); err == nil || !strings.Contains(e.Message, "hasn't loaded the session's memory within 10s") || e.MayHaveRun {
-		t.Errorf("the call gives %v", err)
+	for language, code := range map[string]string{"C": "sum(range(1 << 60))", "Python": "wait_for_end()"} {
+		t.Run(language, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			adapter := p.adapter(t, "hooked.py")
+			c := dial(t, p.serve(t, adapter, knobs("pool_size=1", "start_timeout=10s", "cancel_grace=200ms", "queue_timeout=1m")...))
+			ann := diarist{t: t, client: c, session: "ann"}
+			ann.add(1)
+			hang := "    __setstate__ = lambda *_: " + code + "\n"
+			correctAndReload(t, c, adapter, "class Entry:\n", "class Entry:\n"+hang)
+			err := ann.try("read", nil)
+			if !strings.Contains(fmt.Sprint(err), "hasn't loaded the session's memory within 10s") || errdefs.MayHaveRun(err) {
+				t.Errorf("the call gives %v", err)
+			}
+			correctAndReload(t, c, adapter, hang, "")
+			ann.want(1)
+		})
 	}
-	correctAndReload(t, c, adapter, hang, "")
-	ann.want(1)
 }
 
 func TestSessionsSleepBeforeTheirWorkerReachesMaxMemory(t *testing.T) {

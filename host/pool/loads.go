@@ -14,7 +14,7 @@ type loads struct {
 
 // SkipLoad notes that the grant's call of a session needs no load of the memory.
 func (g *Grant) SkipLoad() {
-	if !g.member.hasLoaded.Load() {
+	if !g.member.hasLoaded.Load() { // Each call of a session comes here, and a store would cost other cores their cache line.
 		g.member.hasLoaded.Store(true)
 	}
 }

@@ -1,8 +1,10 @@
 """A restore changes files that the adapter's setup has made."""
 
+import bz2
 import contextlib
 import dbm.dumb
 import io
+import logging.handlers
 import mmap
 import os
 import pickle
@@ -170,9 +172,11 @@ READERS = {
     "write and read": write_and_read,
     "missing": lambda: Path("f.dir").read_text(),
     "by name": lambda: open(file=b"sub/../f.dir", mode="rb"),  # noqa: PTH123, SIM115
+    "bz2": lambda: bz2.open("f.dir"),  # noqa: SIM115
     "journal": lambda: Path("f.dir").open("a+").close(),
     "os.open": lambda: os.close(os.open("f.dir", os.O_RDWR | os.O_CREAT)),
     "exists": lambda: Path("f.dir").exists(),
+    "load or make": lambda: Path("f.dir").exists() or Path("f.dir").touch(),
     "absolute": lambda: Path("f.dir").absolute().is_file(),
     "os.path": lambda: os.path.isfile("f.dir"),  # noqa: PTH113
     "lexists": lambda: os.path.lexists("f.dir"),
@@ -198,10 +202,12 @@ def test_file_that_setup_has_asked_for_may_stay_as_it_is(tmp_path, set_up, caplo
     "setup",
     [
         lambda: Path("f").write_text("template"),
-        lambda: Path("f").exists() or Path("f").touch(),
+        lambda: Path("f").touch() or Path("f").stat(),
         lambda: Path("f").open("w+").close(),
         lambda: shutil.copy2(__file__, "f"),
         lambda: Path("f").resolve(),
+        lambda: shutil.rmtree("f", ignore_errors=True),
+        lambda: logging.handlers.TimedRotatingFileHandler("f", delay=True).close(),
         lambda: os.path.realpath("f"),
     ],
 )
@@ -210,12 +216,43 @@ def test_file_that_setup_has_only_made_or_named_is_restored(tmp_path, set_up, se
     assert (tmp_path / "f").read_bytes() == b"saved"
 
 
+@pytest.mark.parametrize("bring", [Path.mkdir, lambda path: path.symlink_to("v3")])
+def test_folder_or_link_that_setup_has_found_missing_is_refused(tmp_path, set_up, bring):
+    files = set_up(lambda: Path("index").exists())
+    files.note(tmp_path)
+    bring(tmp_path / "index")
+    with pytest.raises(errors.InternalError, match="'index'"):
+        files.check()
+
+
+def test_folder_that_setup_has_made_is_filled(tmp_path, set_up):
+    files = set_up(lambda: Path("out").exists() or Path("out").mkdir())
+    restore(tmp_path, {"out/f": b"saved"}, files)
+    assert (tmp_path / "out/f").read_bytes() == b"saved"
+
+
 def test_sqlite_goes_on_although_setup_has_tried_to_read_it(tmp_path, set_up):
     saved = saved_database(tmp_path / "old", "journal_mode=wal")
     files = set_up(lambda: Path("new/db").read_bytes())
     with database(tmp_path / "new", "journal_mode=wal") as db:
         restore(tmp_path / "new", saved, files)
         assert db.execute("select x from t").fetchall() == [(1,)]
+
+
+def test_database_that_setup_has_made_and_closed_is_restored(tmp_path, set_up):
+    saved_database(tmp_path / "old", "journal_mode=wal")
+    files = set_up(lambda: Path("new/db").exists())
+    with database(tmp_path / "new", "journal_mode=wal"):
+        pass
+    restore(tmp_path / "new", {"db": (tmp_path / "old/db").read_bytes()}, files)
+    with contextlib.closing(sqlite3.connect("new/db")) as db:
+        assert db.execute("select x from t").fetchall() == [(1,)]
+
+
+def test_error_of_a_watched_function_has_no_frame_of_the_watch(tmp_path):
+    with SetupReads().watch(tmp_path), pytest.raises(FileNotFoundError) as raised:
+        os.lstat(tmp_path / "f")
+    assert len(raised.traceback) == 1
 
 
 def test_database_that_setup_has_found_missing_is_refused(tmp_path, set_up):
@@ -234,9 +271,11 @@ def test_functions_that_a_module_keeps_from_the_setup_are_like_the_real_ones(tmp
 
         assert {os.open, os.stat} <= os.supports_dir_fd
         assert (os.stat(0), os.stat.__name__) == (os.fstat(0), "stat")
+        pickled = pickle.dumps((open, os.stat))
         with pytest.raises(TypeError, match="NoneType"):
             os.lstat(None)
     assert all(now is was for now, was in zip((open, io.open, os.stat), real, strict=True))
     assert Kept().stat(tmp_path / ".") == tmp_path.stat()
     assert pickle.loads(pickle.dumps(Kept.stat)) is os.stat  # noqa: S301
-    assert not reads.looked_for
+    assert pickle.loads(pickled) == (open, os.stat)  # noqa: S301
+    assert not reads.paths

@@ -27,7 +27,7 @@ _COUNTERS: Final = slice(24, 40)  # in SQLite's header
 _FLOCK: Final = struct.Struct("hhqqi4x")
 _MAX_NAMED: Final = 5
 _ADVICE: Final = (
-    "setup runs before a session's files arrive, so open and read them in a tool, "
+    "setup runs before a session's files arrive, so look for them and open them in a tool, "
     "and keep the worker's own files in TMPDIR"
 )
 
@@ -39,7 +39,8 @@ class _File:
     digest: bytes | None = None
     head: bytes = b""
     was_read: bool = False
-    """Setup has read it, or has found it missing and left it so."""
+    """Setup has read it, or has found it missing. A database of SQLite doesn't count."""
+    is_missing: bool = False
     is_mapped: bool = False
     is_appended: bool = False
     writers: list[int] = field(default_factory=list[int])
@@ -48,6 +49,12 @@ class _File:
     """It's open for reading and writing at any place."""
     has_lock: bool = False
     has_write_lock: bool = False
+
+    def has_changed(self, path: Path) -> bool:
+        """Tells whether it has other content now, or has come as a file, a folder or a link."""
+        if self.is_missing:
+            return os.path.lexists(path)
+        return _digest(path) not in (self.digest, None)
 
     def is_written(self) -> bool:
         """Tells whether it's open for writing in any way."""
@@ -67,8 +74,9 @@ class SetupFiles:
         if self._files is not None or folder is None:
             return
         files = _survey(folder)
-        for path in self._reads.read | (self._reads.looked_for - files.keys()):
-            files.setdefault(path, _File()).was_read = True
+        for path in self._reads.paths:
+            file = files.setdefault(path, _File(is_missing=not os.path.lexists(path)))
+            file.was_read = not journals.is_sqlite(file.head)
         self._files = files
 
     def forget(self) -> None:
@@ -86,7 +94,7 @@ class SetupFiles:
         for path, file in before.items():
             if not os.path.lexists(path) and file.is_written():
                 stale.append(path)  # the checkpoint lacks it, and later writes go nowhere
-            if _digest(path) in (file.digest, None):
+            if not file.has_changed(path):
                 continue
             if (file.is_written() or not file.was_read) and _is_noticed_by_sqlite(path, before):
                 continue

@@ -13,17 +13,24 @@ import contextlib
 import inspect
 import io
 import itertools
-import operator
 import os
+import pkgutil
+import sys
 import traceback
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from typing_extensions import override
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-_RESOLVERS: Final = ("Path.resolve", "realpath", "_joinrealpath")
-_RESOLVING_DEPTH: Final = 5  # three frames of this module, and two of pathlib
+_LSTAT: Final = os.lstat  # the real one
+_HIDING_FUNCTIONS: Final = ("Path.resolve", "realpath", "_joinrealpath")
+_HIDING_MODULES: Final = ("logging.handlers", "shutil")
+_LOOKUP_DEPTH: Final = 5  # three frames of this module, and two as of Path.stat and Path.resolve
+# These modules keep open under a name of their own from their import.
+_KEPT_OPENS: Final = {"bz2": "_builtin_open", "tarfile": "bltn_open", "tokenize": "_builtin_open"}
 
 
 class SetupReads:
@@ -31,17 +38,18 @@ class SetupReads:
 
     def __init__(self) -> None:
         """Knows no file yet."""
-        self.read: set[Path] = set()
-        """The files that were opened for reading, with or without success."""
-        self.looked_for: set[Path] = set()
+        self.paths: set[Path] = set()
+        """What was opened for reading, with or without success, and what was found missing."""
         self._folder = Path()
-        self._prefixes: tuple[str, ...] = ()  # empty while nothing is watched
+        self._prefixes: tuple[str, ...] = ()
+        self._watched_pid: int | None = None
 
     @contextlib.contextmanager
     def watch(self, folder: Path) -> Iterator[None]:
         """Notes what any thread asks for in the folder."""
         self._folder = folder
         self._prefixes = (f"{folder}/", f"{folder.resolve()}/")
+        self._watched_pid = os.getpid()
         notes: list[tuple[object, str, Callable[..., None]]] = [
             (builtins, "open", self._note_open),
             (io, "open", self._note_open),
@@ -50,38 +58,50 @@ class SetupReads:
             (os, "lstat", self._note_lookup),
             (os, "access", self._note_lookup),
         ]
+        for keeper, name in _KEPT_OPENS.items():
+            if hasattr(sys.modules.get(keeper), name):
+                notes.append((sys.modules[keeper], name, self._note_open))
         with contextlib.ExitStack() as replaced:
             for module, name, note in notes:
                 replaced.enter_context(_replacing(module, name, note))
             try:
                 yield
             finally:
-                self._prefixes = ()
+                self._watched_pid = None
 
     def _note_open(self, file: Any, mode: str = "r", *_more: Any, **_options: Any) -> None:
         if "r" in mode or {"a", "+"} <= set(mode):
-            self._add(file, self.read)
+            self.paths.update(self._in_folder(file))
 
     def _note_os_open(self, path: Any, flags: int, *_more: Any, **options: Any) -> None:
         reads = flags & os.O_ACCMODE != os.O_WRONLY and not flags & (os.O_TRUNC | os.O_EXCL)
         if reads and options.get("dir_fd") is None:
-            self._add(path, self.read)
+            self.paths.update(self._in_folder(path))
 
     def _note_lookup(self, path: Any, *_more: Any, **options: Any) -> None:
-        if self._prefixes and options.get("dir_fd") is None and not _is_resolving():
-            self._add(path, self.looked_for)
+        found = self._in_folder(path)
+        if found and options.get("dir_fd") is None and not _is_lookup_hidden():
+            try:
+                _LSTAT(path)
+            except FileNotFoundError:
+                self.paths.update(found)
 
-    def _add(self, path: Any, paths: set[Path]) -> None:
-        for prefix in self._prefixes:
-            name = os.path.abspath(os.fsdecode(path))  # noqa: PTH100  it removes ".." too
-            if name.startswith(prefix):
-                paths.add(self._folder / name.removeprefix(prefix))
+    def _in_folder(self, path: Any) -> list[Path]:
+        """Gives the path, or nothing if it's elsewhere or this process isn't watched."""
+        if self._watched_pid != os.getpid():
+            return []
+        name = os.path.abspath(os.fsdecode(path))  # noqa: PTH100  it removes ".." too
+        return [self._folder / name.removeprefix(p) for p in self._prefixes if name.startswith(p)]
 
 
-def _is_resolving() -> bool:
-    """Path.resolve and os.path.realpath look for a file, but don't tell whether it's there."""
-    frames = itertools.islice(traceback.walk_stack(inspect.currentframe()), _RESOLVING_DEPTH)
-    return any(frame.f_code.co_qualname in _RESOLVERS for frame, _ in frames)
+def _is_lookup_hidden() -> bool:
+    """Tells whether the adapter doesn't learn the result of the lookup that is being noted."""
+    frames = itertools.islice(traceback.walk_stack(inspect.currentframe()), _LOOKUP_DEPTH)
+    return any(
+        frame.f_code.co_qualname in _HIDING_FUNCTIONS
+        or frame.f_globals.get("__name__") in _HIDING_MODULES
+        for frame, _ in frames
+    )
 
 
 @contextlib.contextmanager
@@ -110,19 +130,26 @@ class _Noting:
         # The path is a descriptor, or the function refuses the arguments too.
         with contextlib.suppress(TypeError, ValueError, OSError):
             self._note(*arguments, **options)
-        return self.__wrapped__(*arguments, **options)
+        try:
+            return self.__wrapped__(*arguments, **options)
+        except OSError as e:
+            e.__traceback__ = e.__traceback__ and e.__traceback__.tb_next  # without this frame
+            raise
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.__wrapped__, name)
 
+    @override
     def __eq__(self, other: object) -> bool:
         return self.__wrapped__ == other
 
+    @override
     def __hash__(self) -> int:
         return hash(self.__wrapped__)
 
+    @override
     def __reduce__(self) -> tuple[Any, ...]:
-        return operator.getitem, ((self.__wrapped__,), 0)
+        return pkgutil.resolve_name, (f"{self.__module__}:{self.__name__}",)
 
 
 of_worker: Final = SetupReads()
