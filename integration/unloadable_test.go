@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -125,6 +126,9 @@ func TestReloadHelpsASessionWhoseLoadFailsAfterIt(t *testing.T) {
 	t.Parallel()
 	u := newUnloadable(t)
 	u.reloadDuringALoad()
+	if _, err := u.call(t.Context()); err == nil || !strings.Contains(errdefs.Of(err).Hint, "still be loading") {
+		t.Errorf("a call behind the load gives %v", err)
+	}
 	u.decide("fail")
 	eventually(t, "the session isn't back", func() bool {
 		got, _ := u.call(t.Context()) // The old worker may still answer.

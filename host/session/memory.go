@@ -64,6 +64,13 @@ func (s *Entry) Grants() []*pool.Grant {
 // UsesMemory reports whether the session has used its memory. It's false for a nil Entry.
 func (s *Entry) UsesMemory() bool { return s != nil && s.usesMemory.Load() }
 
+// awaitsLoad reports whether the session has a memory that isn't at its home.
+func (s *Entry) awaitsLoad() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.UsesMemory() && s.home != nil && s.memoryAt != s.home
+}
+
 // Entry is the turn's session; nil for a nil Turn.
 func (t *Turn) Entry() *Entry {
 	if t == nil {

@@ -69,6 +69,9 @@ func (s *Entry) waitedTooLong(t *pool.Ticket) error {
 	if s.UsesMemory() && s.concurrent() {
 		e.Hint = "a checkpoint of the session's memory holds new calls back until the running ones have ended, with session_durability sync after each call; run long calls in another session"
 	}
+	if s.awaitsLoad() {
+		e.Hint = "a worker may still be loading the session's memory, for start_timeout at most; call again"
+	}
 	return e
 }
 

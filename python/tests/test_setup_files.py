@@ -14,6 +14,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from PIL import Image
 
 from snakepit import errors
 from snakepit._sessions.memory.setupfiles import SetupFiles
@@ -205,6 +206,7 @@ def test_file_that_setup_has_asked_for_may_stay_as_it_is(tmp_path, set_up, caplo
         lambda: Path("f").touch() or Path("f").stat(),
         lambda: Path("f").open("w+").close(),
         lambda: shutil.copy2(__file__, "f"),
+        lambda: Image.new("L", (1, 1)).save("f", "PNG"),
         lambda: Path("f").resolve(),
         lambda: shutil.rmtree("f", ignore_errors=True),
         lambda: logging.handlers.TimedRotatingFileHandler("f", delay=True).close(),
@@ -223,6 +225,13 @@ def test_folder_or_link_that_setup_has_found_missing_is_refused(tmp_path, set_up
     bring(tmp_path / "index")
     with pytest.raises(errors.InternalError, match="'index'"):
         files.check()
+
+
+def test_file_that_a_library_has_found_missing_and_left_so_is_refused(tmp_path, set_up):
+    library = compile("os.path.exists('f')", "/lib/site-packages/store.py", "eval")
+    files = set_up(lambda: eval(library))  # noqa: S307
+    with pytest.raises(errors.InternalError, match="'f'"):
+        restore(tmp_path, {"f": b"saved"}, files)
 
 
 def test_folder_that_setup_has_made_is_filled(tmp_path, set_up):

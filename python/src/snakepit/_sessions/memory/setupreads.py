@@ -12,7 +12,6 @@ import builtins
 import contextlib
 import inspect
 import io
-import itertools
 import os
 import pkgutil
 import sys
@@ -28,7 +27,7 @@ if TYPE_CHECKING:
 _LSTAT: Final = os.lstat  # the real one
 _HIDING_FUNCTIONS: Final = ("Path.resolve", "realpath", "_joinrealpath")
 _HIDING_MODULES: Final = ("logging.handlers", "shutil")
-_LOOKUP_DEPTH: Final = 5  # three frames of this module, and two as of Path.stat and Path.resolve
+_PATH_MODULES: Final = ("genericpath", "posixpath", "pathlib", "pathlib._abc", "pathlib._local")
 # These modules keep open under a name of their own from their import.
 _KEPT_OPENS: Final = {"bz2": "_builtin_open", "tarfile": "bltn_open", "tokenize": "_builtin_open"}
 
@@ -40,6 +39,8 @@ class SetupReads:
         """Knows no file yet."""
         self.paths: set[Path] = set()
         """What was opened for reading, with or without success, and what was found missing."""
+        self.missed_by_libraries: set[Path] = set()
+        """These stand apart, since a library often looks for a file before it writes that."""
         self._folder = Path()
         self._prefixes: tuple[str, ...] = ()
         self._watched_pid: int | None = None
@@ -80,11 +81,12 @@ class SetupReads:
 
     def _note_lookup(self, path: Any, *_more: Any, **options: Any) -> None:
         found = self._in_folder(path)
-        if found and options.get("dir_fd") is None and not _is_lookup_hidden():
-            try:
-                _LSTAT(path)
-            except FileNotFoundError:
-                self.paths.update(found)
+        if not found or options.get("dir_fd") is not None or (asker := _asking_file()) is None:
+            return
+        try:
+            _LSTAT(path)
+        except FileNotFoundError:
+            (self.missed_by_libraries if "-packages/" in asker else self.paths).update(found)
 
     def _in_folder(self, path: Any) -> list[Path]:
         """Gives the path, or nothing if it's elsewhere or this process isn't watched."""
@@ -94,14 +96,15 @@ class SetupReads:
         return [self._folder / name.removeprefix(p) for p in self._prefixes if name.startswith(p)]
 
 
-def _is_lookup_hidden() -> bool:
-    """Tells whether the adapter doesn't learn the result of the lookup that is being noted."""
-    frames = itertools.islice(traceback.walk_stack(inspect.currentframe()), _LOOKUP_DEPTH)
-    return any(
-        frame.f_code.co_qualname in _HIDING_FUNCTIONS
-        or frame.f_globals.get("__name__") in _HIDING_MODULES
-        for frame, _ in frames
-    )
+def _asking_file() -> str | None:
+    """Gives the source file that makes the lookup; None if the adapter can't learn the result."""
+    for frame, _ in traceback.walk_stack(inspect.currentframe()):
+        module = frame.f_globals.get("__name__")
+        if module in _HIDING_MODULES or frame.f_code.co_qualname in _HIDING_FUNCTIONS:
+            return None
+        if module != __name__ and module not in _PATH_MODULES:
+            return frame.f_code.co_filename
+    return None
 
 
 @contextlib.contextmanager
