@@ -35,7 +35,6 @@ from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
 from snakepit._sessions import ownmodules
 from snakepit._sessions.folder import own_folder
-from snakepit._sessions.memory import setupreads
 from snakepit._telemetry import log
 from snakepit._tools.toolloop import ToolLoop
 from snakepit.plugin import Handshake, Plugin, PluginError
@@ -155,6 +154,8 @@ def _watching_reads(target: str) -> contextlib.AbstractContextManager[None]:
     folder = own_folder()
     if folder is None or target == _target.INTERPRETER:
         return contextlib.nullcontext()
+    from snakepit._sessions import setupreads  # noqa: PLC0415  other workers start without it
+
     return setupreads.of_worker.watch(folder)
 
 

@@ -18,9 +18,8 @@ from snakepit._api.context import Context, running
 from snakepit._calls.batchport import BatchPort
 from snakepit._calls.call import IN_CHILD, Call
 from snakepit._calls.migration import Migration
-from snakepit._sessions import memorytools
+from snakepit._sessions import memorytools, setupreads
 from snakepit._sessions.folder import own_folder
-from snakepit._sessions.memory import setupreads
 from snakepit._sessions.memory.keeper import Keeper
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.reclaimer import Reclaimer

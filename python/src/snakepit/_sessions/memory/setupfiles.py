@@ -21,7 +21,7 @@ from snakepit._sessions import descriptors, journals
 from snakepit._sessions.memory import mappings
 
 if TYPE_CHECKING:
-    from snakepit._sessions.memory.setupreads import SetupReads
+    from snakepit._sessions.setupreads import SetupReads
 
 _COUNTERS: Final = slice(24, 40)  # in SQLite's header
 _FLOCK: Final = struct.Struct("hhqqi4x")
