@@ -228,6 +228,12 @@ func (c client) wantTools(want ...string) {
 // overStdio connects a client to a server of its own.
 func overStdio(t *testing.T, cfg mcpserver.Config, revision string) client {
 	t.Helper()
+	return connect(t, serveStdio(t, cfg), revision)
+}
+
+// serveStdio starts a server, and returns the client's ends of its input and output.
+func serveStdio(t *testing.T, cfg mcpserver.Config) *mcp.IOTransport {
+	t.Helper()
 	requests, clientOut := io.Pipe()
 	clientIn, answers := io.Pipe()
 	var serving sync.WaitGroup
@@ -237,7 +243,7 @@ func overStdio(t *testing.T, cfg mcpserver.Config, revision string) client {
 		defer requests.Close()
 		_ = mcpserver.ServeStdio(t.Context(), cfg, requests, answers) // the test's end cancels it
 	})
-	return connect(t, &mcp.IOTransport{Reader: clientIn, Writer: clientOut}, revision)
+	return &mcp.IOTransport{Reader: clientIn, Writer: clientOut}
 }
 
 // endpoint is an Endpoint whose clients reach it through memory.

@@ -1,13 +1,16 @@
 package mcpserver_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/mcpserver"
 )
 
 func TestListsAndCallsWaitForAPoolThatStarts(t *testing.T) {
@@ -42,6 +45,31 @@ func TestPoolThatStartsForLongKeepsNoOtherPoolFromItsClients(t *testing.T) {
 		}
 		c.wantTools("echo")
 	})
+}
+
+func TestClientThatGaveUpOnDiscoverGetsAnOlderRevision(t *testing.T) {
+	t.Parallel()
+	const probe = `{"jsonrpc":"2.0","id":"probe","method":"server/discover","params":{"_meta":{` +
+		`"io.modelcontextprotocol/protocolVersion":"` + stateless + `","io.modelcontextprotocol/clientCapabilities":{}}}}`
+	for name, pause := range map[string]time.Duration{"the probe still waits": 0, "its answer is on the way": time.Second} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				h := newHost()
+				h.offer(offered("ml", "echo"))
+				transport := serveStdio(t, mcpserver.Config{Host: h})
+				if _, err := fmt.Fprintln(transport.Writer, probe); err != nil {
+					t.Fatal(err)
+				}
+				pass(pause)
+				c := connect(t, transport, withSessions)
+				c.wantTools("echo")
+				// Only a client of an older revision is told without a subscription.
+				h.offer(offered("ml", "other"))
+				<-c.changes
+			})
+		})
+	}
 }
 
 func TestToolWithItsOwnSessionParameterGetsItsValue(t *testing.T) {

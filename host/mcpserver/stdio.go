@@ -11,6 +11,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/internal/toolhints"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // ServeStdio serves one client until its input or ctx ends.
@@ -19,6 +20,7 @@ func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) er
 	n.stdio = newSession(rand.Text(), nil)
 	n.offerRelay(ctx, toolhints.RelayPrefix+rand.Text())
 	s := newServer(n, nil)
+	s.mcp.AddReceivingMiddleware(s.withOpenRevision)
 	s.offer(ctx)
 	defer n.closeHostSessions(ctx, n.stdio)
 	defer n.jobs.Close()
@@ -34,6 +36,26 @@ func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) er
 		})
 	})
 	return s.mcp.Run(ctx, &pipe{in: in, out: output{to: out}, client: n.stdio, writing: make(chan struct{}, 1)})
+}
+
+// withOpenRevision keeps server/discover from settling the connection's revision. A client waits only seconds
+// for that answer, and then sends initialize. A host that has installed packages first finds both in its input.
+// The SDK would refuse the second, so it gets the first in a session that nobody uses.
+func (s *server) withOpenRevision(next mcp.MethodHandler) mcp.MethodHandler {
+	return func(ctx context.Context, method string, r mcp.Request) (mcp.Result, error) {
+		probe, isProbe := r.(*mcp.ServerRequest[*mcp.DiscoverParams])
+		if !isProbe {
+			return next(ctx, method, r)
+		}
+		nowhere := &mcp.IOTransport{Reader: io.NopCloser(&bytes.Buffer{}), Writer: &output{to: io.Discard}}
+		unused, err := s.mcp.Connect(ctx, nowhere, nil)
+		if err != nil {
+			return nil, errdefs.Wrap(errdefs.Internal, err, "answer server/discover")
+		}
+		defer unused.Close()
+		probe.Session = unused
+		return next(ctx, method, probe)
+	}
 }
 
 // pipe is the SDK's transport and connection for standard input and output. It shows each message to the
