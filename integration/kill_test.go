@@ -71,15 +71,40 @@ func killings() []killing {
 	return all
 }
 
-// TestNothingOutlivesAnyDeath kills each process that can be killed, while the workers do what
-// is hardest to end, and waits for the end of every process that was there.
+// mainKillings have each set of victims, and each setup at least once.
+func mainKillings() []killing {
+	return []killing{
+		{victims: "host", cgroups: "off", isolation: "none"},
+		{victims: "host", grace: 3 * time.Second, cgroups: "auto", isolation: "none", crowd: true},
+		{victims: "shim", cgroups: "auto", isolation: "none"},
+		{victims: "guard", cgroups: "off", isolation: "none", crowd: true},
+		{victims: "shim guard", cgroups: "off", isolation: "none", crowd: true},
+		{victims: "host shim", cgroups: "off", isolation: "none"},
+		{victims: "host guard", cgroups: "auto", isolation: "none", crowd: true},
+		{victims: "host shim guard", cgroups: "off", isolation: "none"},
+		{victims: "host shim guard", cgroups: "off", isolation: "pidns", crowd: true},
+	}
+}
+
 func TestNothingOutlivesAnyDeath(t *testing.T) {
 	t.Parallel()
+	playKillings(t, mainKillings())
+}
+
+func TestNothingOutlivesADeathInAnySetup(t *testing.T) {
+	t.Parallel()
+	playKillings(t, killings())
+}
+
+// playKillings kills each row's victims, while the workers do what is hardest to end, and waits
+// for the end of every process that was there.
+func playKillings(t *testing.T, rows []killing) {
+	t.Helper()
 	var times killTimes
 	t.Cleanup(func() {
 		t.Logf("milliseconds from the kill, grace left out, until the last process of each worker was gone:\n%s", times.table())
 	})
-	for _, k := range killings() {
+	for _, k := range rows {
 		t.Run(k.title(), func(t *testing.T) {
 			t.Parallel()
 			if k.isolation == "pidns" && os.Getuid() != 0 {

@@ -2,7 +2,7 @@
 
 # The slices of `make test` and of `make test-full`. Each is a target; SLICES picks some.
 TEST_SLICES := prepare lint generate-check compat test-arch test-go test-python integration
-FULL_SLICES := prepare cross test-pythons test-slow-python test-slow test-norace test-tags failovers formations containers installs guides models sandbox faults releases
+FULL_SLICES := prepare cross test-pythons test-slow-python test-slow test-norace test-tags failovers formations containers installs guides models sandbox corners faults releases
 SLICES ?=
 
 # What property tests and the order of tests start from. `make chaos` takes new seeds.
@@ -20,8 +20,9 @@ ONLY ?=
 GO_TEST = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun go $@ -vet=off -timeout 30m
 # The rules about the code's shape share no memory, and take minutes with the race detector.
 UNIT_PACKAGES = $$(go list ./... | grep -v /integration/arch$$)
-SLOW_PACKAGES := ./cluster ./cluster/fsm ./cluster/link ./cmd/host/cli ./examples/goworker ./examples/kv ./host/boltfile ./host/config \
-  ./host/embed ./host/internal/datadir ./host/internal/mux ./host/results ./host/rpc ./host/telemetry ./plugin ./plugin/lane/... ./plugin/ledger ./plugin/shim
+SLOW_PACKAGES := ./cluster ./cluster/fsm ./cluster/link ./cmd/host/cli ./examples/goworker ./examples/kv ./host ./host/boltfile ./host/config \
+  ./host/embed ./host/internal/datadir ./host/internal/mux ./host/results ./host/rpc ./host/telemetry ./plugin ./plugin/lane/... ./plugin/ledger ./plugin/shim \
+  ./proto/values
 # The packages with tests that need the build tag, but for those of the releases and the models.
 BLACK_BOX_PACKAGES = $$(git grep -l --untracked '^//go:build.*integration' -- '*_test.go' | xargs -n1 dirname | sort -u | grep -vx -e integration/releases -e integration/models | sed 's|^|./|')
 # Most of these tests wait for other processes, so more run at once than there are cores.
@@ -132,6 +133,10 @@ $(BIN)/containers/.ready:
 	  kubernetes-helm=4.2 kubernetes-server=1.34 kubernetes-client=1.34 etcd=3.4 docker-compose=5 bubblewrap; \
 	.ci/step "installing the image's Python" $(CONDA_CREATE) $(@D)/python python=3.13 pip; \
 	touch $@
+
+.PHONY: corners
+corners: need-go need-cc dev clients ## The rarer cases of what the slice integration tests
+	$(BLACK_BOX) ./integration ./integration/gengo ./integration/values
 
 .PHONY: faults
 faults: need-go need-cc dev system-packages ## Chaos, systemd, more clusters, and long runs with kills

@@ -141,11 +141,13 @@ def test_pools_children_are_told_that_they_cannot_reach_the_host(start: Start, s
 
 
 @pytest.mark.parametrize("slots", ["1", "4"])
+@pytest.mark.slow
 def test_children_that_are_forked_during_a_grpc_call_do_not_crash(start: Start, slots: str) -> None:
     assert set(start(SLOTS=slots).call("many", n=60)) == {0}
 
 
 @pytest.mark.parametrize("slots", ["1", "4"])
+@pytest.mark.slow
 def test_joblib_works_in_a_tool(start: Start, slots: str) -> None:
     pytest.importorskip("joblib")
     worker = start(SLOTS=slots, by="setsid")

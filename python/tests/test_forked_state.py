@@ -147,6 +147,7 @@ os.remove("words")"""
         ("import polars as pl; pl.select(pl.int_range(9).sum())", "after its first query"),
     ],
 )
+@pytest.mark.slow
 def test_what_cannot_be_separated_is_named_with_its_cure(tmp_path, source, cause):
     reason = reason_of(tmp_path, source)
     assert cause in reason
@@ -193,6 +194,7 @@ def test_what_the_import_has_buffered_is_written_once(tmp_path):
     assert (tmp_path / "table").read_text() == "head row row "
 
 
+@pytest.mark.slow
 def test_a_seed_from_a_file_holds_and_a_drawn_one_does_not(tmp_path):
     (tmp_path / "model.json").write_text('{"seed": 2718}')
     source = f"""{IMPORTS}import json, pathlib, scipy.stats

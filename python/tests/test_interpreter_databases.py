@@ -46,6 +46,7 @@ def test_log_that_is_uploaded_before_its_database_stays(tmp_path):
 
 
 @pytest.mark.parametrize("between", ["database", "crash", "sleep"])
+@pytest.mark.slow
 def test_log_that_is_not_uploaded_for_its_database_is_removed_with_a_note(tmp_path, between):
     with notebook(LANDLOCK) as nb:
         nb.call("put_file", name="u.db-wal", text="a log")
@@ -93,6 +94,7 @@ def test_shared_database_that_needs_writing_is_explained(tmp_path):
         assert nb.value(opened + ROWS.removeprefix("sqlite3.connect('u.db')")) == [[1]]
 
 
+@pytest.mark.slow
 def test_mapped_temporary_file_is_not_taken_for_that_of_a_database():
     with notebook(LANDLOCK) as nb:
         nb.value("""import sqlite3, tempfile, numpy as np

@@ -113,6 +113,7 @@ def test_pandas_shows_the_columns_that_it_shows_in_a_notebook(nb):
     assert all(f"column_{i}" in shown for i in range(20))
 
 
+@pytest.mark.slow
 def test_displayed_figure_stays_open_and_is_shown_again_only_if_it_changes(nb):
     start = "import matplotlib.pyplot as plt; plt.plot([1, 2]); display(plt.gcf())\n"
     changed = nb.run(start + "plt.title('t'); len(plt.gca().lines)")
@@ -229,6 +230,7 @@ def test_put_file_decodes_only_what_is_called_base64(nb):
     assert nb.refusal("put_file", name="t", text="a", content="b").reason == "invalid_arguments"
 
 
+@pytest.mark.slow
 def test_matplotlib_without_a_home_leaves_nothing_and_says_nothing(tmp_path):
     code = """
 import os

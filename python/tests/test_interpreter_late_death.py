@@ -67,6 +67,7 @@ def test_cancel_does_not_wait_for_the_rollback(nb):
     assert_undone_and_told_once(nb)
 
 
+@pytest.mark.slow
 def test_deadline_does_not_wait_for_the_rollback(nb):
     number = nb.start("run", {"timeout_us": 3_000_000}, code=DIES_LATE)
     assert nb.end(number).error.reason in ("internal", "deadline")

@@ -45,6 +45,7 @@ def tells(result, *words):
 @pytest.mark.parametrize(
     "mode", ["delete", "truncate", "wal", "wal; pragma locking_mode=exclusive"]
 )
+@pytest.mark.slow
 def test_rollback_leaves_no_half_statement_in_a_database(nb, mode, commit):
     nb.value(DATABASE.format("pragma journal_mode=" + mode))
     nb.value("rows = db.execute('select * from t'); db.execute('insert into t values(0, 0)');")
@@ -130,6 +131,7 @@ def test_handler_that_raises_between_cells_asks_for_no_cell_again(nb):
 
 
 @pytest.mark.parametrize("policy", [None, {"namespaces": "off", "open_files": 1024}])
+@pytest.mark.slow
 def test_reader_with_a_high_descriptor_goes_on_where_it_was(policy):
     with notebook(policy) as nb:
         nb.value("import os; open('f', 'w').write('line\\n' * 9999)")

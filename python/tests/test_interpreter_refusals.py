@@ -106,6 +106,7 @@ def test_limits_of_files_are_named():
 
 
 @pytest.mark.parametrize("names", [["d/e/f"], ["d/f", "g"]])
+@pytest.mark.slow
 def test_folders_that_put_file_makes_count_for_the_limit(names):
     with notebook(LANDLOCK | {"folder_size": OVERHEAD + 2 * MIN_SIZE}) as limited:
         for name in names[:-1]:
@@ -114,6 +115,7 @@ def test_folders_that_put_file_makes_count_for_the_limit(names):
 
 
 @pytest.mark.parametrize("policy", [None, LANDLOCK | {"folder_size": 1 << 20}])
+@pytest.mark.slow
 def test_put_file_leaves_no_folder_of_a_path_that_is_too_deep_or_long(policy):
     with notebook(policy) as own:
         own.call("put_file", name="d/" * 99 + "f", text="")

@@ -19,6 +19,7 @@ os.chdir(tops[0])
 
 @pytest.mark.parametrize("namespaces", ["auto", "off"])
 @pytest.mark.parametrize(("folder_size", "depth"), [(0, 1100), (1 << 30, 20)])
+@pytest.mark.slow
 def test_sandbox_is_emptied_with_and_without_a_limit(namespaces, folder_size, depth):
     with notebook({"namespaces": namespaces, "folder_size": folder_size}) as nb:
         nb.value(TOPS + FILL.replace("DEPTH", str(depth)))
@@ -42,6 +43,7 @@ def test_folder_without_permissions_is_removed_where_modes_are_ignored():
         assert nb.value("import os; os.listdir()") == []
 
 
+@pytest.mark.slow
 def test_restore_removes_a_deep_folder_that_its_checkpoint_lacks():
     with notebook({}) as nb:
         nb.run("import os; x = 1; tops = [os.getcwd()]")

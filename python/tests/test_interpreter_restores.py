@@ -7,7 +7,10 @@ import pytest
 from copied_code import BUILT, ENUMS, TRUE_OF_BUILT, TRUE_OF_ENUMS
 from interpreter_host import LANDLOCK, notebook
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
+pytestmark = [
+    pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys"),
+    pytest.mark.slow,
+]
 
 # A cell before the checkpoint, and an expression that is true after it.
 CASES = {

@@ -76,6 +76,7 @@ def test_result_that_has_not_waited_for_its_rollback_is_told(nb):
     assert nb.run("os.remove('f')").previous_rolled_back
 
 
+@pytest.mark.slow
 def test_result_that_has_not_waited_leaves_an_earlier_rollback_to_a_note(nb):
     nb.run("os.register_at_fork(before=lambda: os.path.exists('f') and time.sleep(2))")
     withhold(nb, send(nb, "os._exit(1)"))

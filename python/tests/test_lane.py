@@ -156,6 +156,7 @@ def test_calls_beyond_the_slots_wait_their_turn(host: LaneHost) -> None:
     assert [seen[n] for n in numbers] == list(range(200))
 
 
+@pytest.mark.slow
 def test_message_of_64_mib_is_cut_into_frames_both_ways(host: LaneHost) -> None:
     size = 64 << 20
     assert len(host.call("blob", size=size)) == size
@@ -270,6 +271,7 @@ def test_waiting_call_can_be_cancelled(start: Start) -> None:
         host.end(running)
 
 
+@pytest.mark.slow
 def test_cancel_at_the_moment_of_return_leaves_the_worker_whole(host: LaneHost) -> None:
     """Races cancels with ends a few thousand times; each call gets exactly one end."""
     ends = {"done": 0, "cancelled": 0}
@@ -339,6 +341,7 @@ def test_call_with_too_much_about_it_is_refused(host: LaneHost) -> None:
     assert not host.end(host.open("echo", **most)).HasField("error")
 
 
+@pytest.mark.slow
 def test_cancel_cuts_a_huge_result_short(host: LaneHost) -> None:
     number = host.open("blob", {"size": 64 << 20})
     while not host.receive().HasField("end"):

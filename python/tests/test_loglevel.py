@@ -92,6 +92,7 @@ def test_level_that_the_adapter_sets_for_a_library_counts(tmp_path: Path) -> Non
     ],
     ids=["basicConfig", "dictConfig"],
 )
+@pytest.mark.slow
 def test_debug_level_that_the_adapter_sets_counts_for_libraries_too(
     tmp_path: Path, configure: str, before: str
 ) -> None:
@@ -131,6 +132,7 @@ def test_level_changes_while_the_worker_runs(tmp_path: Path) -> None:
     ],
     ids=["basicConfig", "basicConfig to stdout", "dictConfig", "dictConfig of one logger"],
 )
+@pytest.mark.slow
 def test_adapters_own_configuration_keeps_levels_and_doubles_nothing(
     tmp_path: Path, set_up: str
 ) -> None:

@@ -212,6 +212,7 @@ assert size_with_a_label_at(1000) == (1280, 480)
 """
 
 
+@pytest.mark.slow
 def test_a_figure_is_sent_once_and_closed_at_the_end_of_its_call():
     subprocess.run([sys.executable, "-c", PLOT], check=True, env=os.environ | {"MPLBACKEND": "agg"})  # noqa: S603  its own script
 

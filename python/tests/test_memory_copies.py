@@ -136,6 +136,7 @@ def test_restore_leaves_the_classes_of_its_worker_alone(tmp_path):
 
 
 @pytest.mark.parametrize("first_key", ["space", "price", "point"])
+@pytest.mark.slow
 def test_functions_stay_in_their_namespace(tmp_path, first_key):
     with worker_after(None, tmp_path, SOURCE) as first:
         first.run(f"m.update({first_key}=None) or exec({NOTEBOOK!r}, m.setdefault('made', {{}}))")
@@ -163,6 +164,7 @@ def test_functions_stay_in_their_namespace(tmp_path, first_key):
         "fileless({!r}, True)",
     ],
 )
+@pytest.mark.slow
 def test_object_of_a_module_that_a_call_has_loaded_keeps_its_class(tmp_path, load):
     with worker_after(None, tmp_path, SOURCE) as host:
         host.run(f"m.update(player={load.format('ann')}.Player())")

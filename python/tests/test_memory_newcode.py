@@ -98,6 +98,7 @@ def test_fields_and_members_keep_their_meaning(tmp_path):
         assert host.run(f"m['v'] == [{records}, {members}, Size.LITTLE]") is True
 
 
+@pytest.mark.slow
 def test_records_with_hooks_of_their_own_come_back_through_them(tmp_path):
     with after(tmp_path, "Hooked(), Symbol('a'), Money(12.5), One((1,))", SOURCE) as host:
         assert host.run("m['v'] == [Hooked(True), Symbol('a'), (1250,), (1,)]") is True
@@ -111,12 +112,14 @@ def test_records_with_hooks_of_their_own_come_back_through_them(tmp_path):
         ("__setstate__ = lambda self, old: self.__init__(sum(old), 0)", "m['v'] == [Slim(3, 0)]"),
     ],
 )
+@pytest.mark.slow
 def test_frozen_dataclass_takes_a_new_default_or_a_new_hook(tmp_path, added, claim):
     source = SOURCE.replace("class Pair(", f"    {added}\nclass Pair(")
     with after(tmp_path, "Slim(1, 2)", source) as host:
         assert host.run(claim) is True
 
 
+@pytest.mark.slow
 def test_caches_of_the_module_come_back_as_themselves(tmp_path):
     with after(tmp_path, "Unit, Users.find", SOURCE) as host:
         assert host.run("m['v'] == [Unit, Users.find]") is True
@@ -127,6 +130,7 @@ def test_marker_that_is_gone_is_an_error(tmp_path):
         assert "MISSING; an alias can keep that name" in host.run("m")
 
 
+@pytest.mark.slow
 def test_mapped_array_of_a_subclass_comes_back_as_a_copy(tmp_path):
     with after(tmp_path, f"Mapped({str(tmp_path / 'f')!r}, mode='w+', shape=2)", SOURCE) as host:
         assert host.run("[m['v'][0].filename, m['v'][0].tolist()]") == [None, [0, 0]]
@@ -148,6 +152,7 @@ def test_each_harness_restores_a_reference_to_its_own_adapter():
             two.sleep()
 
 
+@pytest.mark.slow
 def test_member_that_is_gone_is_an_error(tmp_path):
     without_red = SOURCE.replace("RED = enum.auto(); ", "")
     with after(tmp_path, "Colour.RED", without_red) as host:
@@ -173,6 +178,7 @@ def test_class_whose_module_is_not_imported_comes_back_as_itself(tmp_path):
         assert host.run("type(m['v'][0]) is numpy.recarray") is True
 
 
+@pytest.mark.slow
 def test_dicts_of_subclasses_keep_their_attributes(tmp_path):
     values = "(w := Widths('s'))['a'].append(1) or w, setattr(v := Votes('aa'), 'poll', 2) or v"
     with after(tmp_path, values, SOURCE) as host:
@@ -202,6 +208,7 @@ def test_mask_stays_hard(tmp_path):
         assert host.run("m['v'][1] is numpy.ma.masked") is True
 
 
+@pytest.mark.slow
 def test_function_of_sympy_is_made_in_its_own_way(tmp_path):
     pytest.importorskip("sympy")
     value = "__import__('sympy').Function('f')(1)"

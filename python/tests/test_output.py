@@ -95,6 +95,7 @@ os.execv(sys.argv[1], sys.argv[1:])
 @pytest.mark.parametrize(
     "code", [CLOSED_PIPE, FULL_DISK, NONE], ids=["closed pipe", "full disk", "none"]
 )
+@pytest.mark.slow
 def test_printing_to_nobody_breaks_no_tool(start: Start, code: str, slots: str) -> None:
     worker = start(
         by=shlex.join((sys.executable, "-c", code)),

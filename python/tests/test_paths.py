@@ -38,6 +38,7 @@ def squares(method: str) -> list[int]:
 
 
 @pytest.mark.parametrize("name", ["tools.v2.py", "k=3.v2.py", "plain.py"])
+@pytest.mark.slow
 def test_functions_of_any_file_run_in_other_processes(tmp_path: Path, name: str) -> None:
     file = tmp_path / name
     file.write_text(POOLS)

@@ -230,6 +230,7 @@ STOPPED: dict[str, tuple[str, dict[str, bool], str]] = {
 
 @pytest.mark.parametrize("slots", ["1", "4"])
 @pytest.mark.parametrize("carrier", ["local", "grpc"])
+@pytest.mark.slow
 def test_tools_are_stopped_when_their_host_dies(start: Start, carrier: str, slots: str) -> None:
     worker, hosts = start(SLOTS=slots)
     for number, (tool, (until, fields, ended)) in enumerate(STOPPED.items(), start=1):
@@ -261,6 +262,7 @@ def ends(host: LaneHost, *numbers: int) -> list[lane_pb2.End]:
 
 
 @pytest.mark.parametrize("slots", [1, 3])
+@pytest.mark.slow
 def test_calls_of_the_next_host_wait_for_a_deaf_tool(
     start: Start, tmp_path: Path, slots: int
 ) -> None:
@@ -347,6 +349,7 @@ def test_next_host_is_served_after_a_drain(start: Start) -> None:
         assert host.call("add") == 1
 
 
+@pytest.mark.slow
 def test_lane_that_opens_while_the_one_before_ends_is_served(start: Start) -> None:
     worker, _ = start(SLOTS="2")
     before: LaneHost = worker.lane(1)

@@ -40,6 +40,7 @@ def run(root, adapter, homes, path=("lib",)):
         ("link/tools.py", ["svc"], "svc", False),
     ],
 )
+@pytest.mark.slow
 def test_only_a_real_clash_is_reported(tmp_path, adapter, homes, taken, is_reported):
     assert run(tmp_path, adapter, homes) == (taken, is_reported)
 

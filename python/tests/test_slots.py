@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 HALF_IMPORTED = """
 import dataclasses, importlib.util, sys, threading
 from snakepit import tool
@@ -70,5 +72,6 @@ def test_a_library_that_another_thread_is_importing_fails_no_call() -> None:
     assert run(HALF_IMPORTED).stdout == "{'n': 1} no encoding\n"
 
 
+@pytest.mark.slow
 def test_a_setting_that_tools_do_not_get_is_reported() -> None:
     assert run(THREADS_OWN).stderr.count("sklearn.get_config() gives tools another value") == 1

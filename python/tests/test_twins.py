@@ -89,6 +89,7 @@ def answers_and_runs(seed, **options):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.slow
 def test_cached_tool_answers_as_an_uncached_one(seed):
     plain, all_runs = answers_and_runs(seed)
     cached, runs = answers_and_runs(seed, cache=1000 if seed % 2 else 16)
@@ -97,6 +98,7 @@ def test_cached_tool_answers_as_an_uncached_one(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.slow
 def test_four_slots_answer_as_one(seed):
     assert answers_and_runs(seed, slots=4) == answers_and_runs(seed)
 

@@ -99,6 +99,7 @@ WRAPPERS = [in_list, in_pair, in_map, in_union, in_annotated, in_root, in_record
 
 
 @pytest.mark.parametrize("seed", range(4))
+@pytest.mark.slow
 def test_result_has_the_declared_fields_at_any_depth(seed):
     dice = random.Random(seed)  # noqa: S311
     for _ in range(150):

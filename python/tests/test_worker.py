@@ -258,6 +258,7 @@ BROKEN = {
 
 
 @pytest.mark.parametrize("what", list(BROKEN))
+@pytest.mark.slow
 def test_adapter_that_cannot_start_says_so_and_ends(
     start: Start, tmp_path: Path, what: str
 ) -> None:
