@@ -31,14 +31,8 @@ type loaded struct {
 
 func correctAndReload(t *testing.T, c *client.Client, adapter, wrong, right string) {
 	t.Helper()
-	source, err := os.ReadFile(adapter)
-	if err == nil {
-		err = os.WriteFile(adapter, []byte(strings.Replace(string(source), wrong, right, 1)), 0o600)
-	}
-	if err == nil {
-		err = c.Reload(t.Context(), "", func(*snakepitv1.ReloadResponse) {})
-	}
-	if err != nil {
+	rewrite(t, adapter, wrong, right)
+	if err := c.Reload(t.Context(), "", func(*snakepitv1.ReloadResponse) {}); err != nil {
 		t.Fatal(err)
 	}
 }

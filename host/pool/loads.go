@@ -9,7 +9,7 @@ type loads struct {
 	running    int
 	hasFailed  bool
 	hasOldCode bool // a reload has passed the worker over
-	isGivenUp  bool // the worker is to end, unless a load succeeds first
+	mustEnd    bool // the worker is to end, unless a load succeeds first
 }
 
 // SkipLoad notes that the grant's call of a session needs no load of the memory.
@@ -40,7 +40,7 @@ func (g *Grant) BeginLoad() (end func(err error)) {
 		}
 		l.hasFailed = true
 		if l.hasOldCode {
-			l.isGivenUp = true
+			l.mustEnd = true
 			p.wakeReconciler()
 		}
 	}
@@ -55,7 +55,7 @@ func (rec *reconciler) noteReloaded() {
 		l := &s.member.claim.loads
 		l.hasOldCode = true
 		if l.hasFailed && l.running == 0 {
-			l.isGivenUp = true
+			l.mustEnd = true
 		}
 	}
 	rec.pool.mu.Unlock()
@@ -72,7 +72,7 @@ func (rec *reconciler) unloadedClaimed() (unloaded []*seat) {
 	rec.pool.mu.Lock()
 	defer rec.pool.mu.Unlock()
 	for _, s := range rec.claimed {
-		if m := s.member; m.claim.loads.isGivenUp && !m.hasLoaded.Load() {
+		if m := s.member; m.claim.loads.mustEnd && !m.hasLoaded.Load() {
 			unloaded = append(unloaded, s)
 		}
 	}

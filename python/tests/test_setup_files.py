@@ -234,6 +234,14 @@ def test_file_that_a_library_has_found_missing_and_left_so_is_refused(tmp_path, 
         restore(tmp_path, {"f": b"saved"}, files)
 
 
+def test_adapter_in_a_folder_named_like_packages_is_no_library(tmp_path, set_up):
+    source = "os.path.exists('f') or Path('f').write_text('default')"
+    adapter = compile(source, "/srv/my-packages/store.py", "eval")
+    files = set_up(lambda: eval(adapter))  # noqa: S307
+    with pytest.raises(errors.InternalError, match="'f'"):
+        restore(tmp_path, {"f": b"saved"}, files)
+
+
 def test_folder_that_setup_has_made_is_filled(tmp_path, set_up):
     files = set_up(lambda: Path("out").exists() or Path("out").mkdir())
     restore(tmp_path, {"out/f": b"saved"}, files)

@@ -9,6 +9,8 @@ import sys
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._sessions.ownmodules import is_installed
+
 if TYPE_CHECKING:
     from snakepit._fork.entropy import Entropy
     from snakepit._fork.patches import Patches
@@ -45,7 +47,7 @@ class Twisters:
     def _note(self, seed: int, *_: object) -> None:
         caller = sys._getframe(2).f_code.co_filename  # noqa: SLF001  documented
         # A library may use many seeds, as a forest does for its trees.
-        is_wanted = "-packages/" not in caller or self._entropy.varies(seed)
+        is_wanted = not is_installed(caller) or self._entropy.varies(seed)
         if is_wanted and len(self._seeds) < _MAX_SEEDS and 0 <= seed < 2**32:
             self._seeds.add(seed)
 

@@ -54,8 +54,12 @@ def is_own(name: str, module: object) -> bool:
     file = file_of(module)
     if top in ("snakepit", "__main__", "__mp_main__") or file is None:
         return False
-    is_installed = "site-packages" in file or "dist-packages" in file
-    return top in _packages or not (is_installed or file.startswith(_STANDARD_LIBRARY))
+    return top in _packages or not (is_installed(file) or file.startswith(_STANDARD_LIBRARY))
+
+
+def is_installed(file: str) -> bool:
+    """Tells whether a file is in a folder into which pip or the system installs packages."""
+    return "site-packages" in file or "dist-packages" in file
 
 
 def file_of(module: object) -> str | None:

@@ -21,6 +21,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
+from snakepit._sessions.ownmodules import is_installed
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
@@ -86,7 +88,7 @@ class SetupReads:
         try:
             _LSTAT(path)
         except FileNotFoundError:
-            (self.missed_by_libraries if "-packages/" in asker else self.paths).update(found)
+            (self.missed_by_libraries if is_installed(asker) else self.paths).update(found)
 
     def _in_folder(self, path: Any) -> list[Path]:
         """Gives the path, or nothing if it's elsewhere or this process isn't watched."""

@@ -15,6 +15,8 @@ from pathlib import Path
 from types import CodeType, FrameType
 from typing import TYPE_CHECKING, Any
 
+from snakepit._sessions.ownmodules import is_installed
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -26,8 +28,8 @@ def own_code(package: str) -> Iterator[CodeType]:
     for name, module in list(sys.modules.items()):
         with contextlib.suppress(Exception):  # it has no source
             spec = object.__getattribute__(module, "__spec__")  # a lazy module stays unloaded
-            is_installed = "-packages/" in spec.origin or spec.origin.startswith(foreign)
-            if spec.has_location and (name.partition(".")[0] == package or not is_installed):
+            is_foreign = is_installed(spec.origin) or spec.origin.startswith(foreign)
+            if spec.has_location and (name.partition(".")[0] == package or not is_foreign):
                 left.append(_code_of(spec))
     while left:
         code = left.pop()
