@@ -1,6 +1,7 @@
 package mcpserver_test
 
 import (
+	"bufio"
 	"fmt"
 	"strings"
 	"testing"
@@ -47,10 +48,31 @@ func TestPoolThatStartsForLongKeepsNoOtherPoolFromItsClients(t *testing.T) {
 	})
 }
 
+const probe = `{"jsonrpc":"2.0","id":"probe","method":"server/discover","params":{"_meta":{` +
+	`"io.modelcontextprotocol/protocolVersion":"` + stateless + `","io.modelcontextprotocol/clientCapabilities":{}}}}`
+
+func TestClientThatHasOnlyProbedGetsNoNotification(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
+		transport := serveStdio(t, mcpserver.Config{Host: h})
+		answers := bufio.NewScanner(transport.Reader)
+		for range 2 {
+			if _, err := fmt.Fprintln(transport.Writer, probe); err != nil {
+				t.Fatal(err)
+			}
+			if !answers.Scan() || !strings.Contains(answers.Text(), "supportedVersions") {
+				t.Errorf("the client reads %s", answers.Text())
+			}
+			h.offer(offered("ml", "echo"))
+			pass(2 * time.Second)
+		}
+		_ = transport.Reader.Close() // a pipe's Close has no error
+	})
+}
+
 func TestClientThatGaveUpOnDiscoverGetsAnOlderRevision(t *testing.T) {
 	t.Parallel()
-	const probe = `{"jsonrpc":"2.0","id":"probe","method":"server/discover","params":{"_meta":{` +
-		`"io.modelcontextprotocol/protocolVersion":"` + stateless + `","io.modelcontextprotocol/clientCapabilities":{}}}}`
 	for name, pause := range map[string]time.Duration{"the probe still waits": 0, "its answer is on the way": time.Second} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

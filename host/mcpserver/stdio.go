@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -66,6 +67,9 @@ type pipe struct {
 	in     io.Reader
 	client *session
 	open   openRequests
+	// hasBegun is set by the first request beyond server/discover. Until then the SDK would notify the
+	// client as one of an older revision.
+	hasBegun atomic.Bool
 
 	writing chan struct{} // capacity 1
 	out     output        // guarded by writing
@@ -88,19 +92,25 @@ func (p *pipe) Read(ctx context.Context) (jsonrpc.Message, error) {
 		if request, ok := message.(*jsonrpc.Request); ok {
 			markTask(request)
 			p.open.note(request)
+			if request.IsCall() && request.Method != "server/discover" {
+				p.hasBegun.Store(true)
+			}
 		}
 		return message, err
 	}
 }
 
 func (p *pipe) Write(ctx context.Context, message jsonrpc.Message) error {
+	response, isResponse := message.(*jsonrpc.Response)
+	if !isResponse && !p.hasBegun.Load() {
+		return nil
+	}
 	select {
 	case p.writing <- struct{}{}:
 		defer func() { <-p.writing }()
 	case <-ctx.Done(): // A cancelled call doesn't wait for another one's write.
 		return ctx.Err()
 	}
-	response, isResponse := message.(*jsonrpc.Response)
 	p.out.skipsSingle = isResponse && !p.open.end(response.ID)
 	return p.Connection.Write(ctx, message)
 }
