@@ -13,6 +13,7 @@ import sqlite3
 import sys
 from pathlib import Path
 
+import pandas as pd
 import pytest
 from PIL import Image
 
@@ -156,7 +157,7 @@ def set_up(tmp_path, monkeypatch):
 
     def run(setup):
         reads = SetupReads()
-        with reads.watch(tmp_path), contextlib.suppress(FileNotFoundError):
+        with reads.watch(tmp_path, "shop"), contextlib.suppress(FileNotFoundError):
             setup()
         return SetupFiles(reads)
 
@@ -227,17 +228,59 @@ def test_folder_or_link_that_setup_has_found_missing_is_refused(tmp_path, set_up
         files.check()
 
 
-def test_file_that_a_library_has_found_missing_and_left_so_is_refused(tmp_path, set_up):
-    library = compile("os.path.exists('f')", "/lib/site-packages/store.py", "eval")
-    files = set_up(lambda: eval(library))  # noqa: S307
+@pytest.mark.parametrize(
+    "body",
+    [
+        "def save(): os.path.exists('f')",
+        "def start(): os.path.exists('f') or open('f', 'w').close()",
+    ],
+)
+def test_file_that_a_library_has_found_missing_is_refused(tmp_path, set_up, body):
+    library = {"os": os}
+    exec(compile(body, "/lib/site-packages/store.py", "exec"), library)  # noqa: S102
+    files = set_up(library.get("save") or library["start"])
     with pytest.raises(errors.InternalError, match="'f'"):
         restore(tmp_path, {"f": b"saved"}, files)
 
 
-def test_adapter_in_a_folder_named_like_packages_is_no_library(tmp_path, set_up):
+def write_parquet():
+    pd.DataFrame({"v": [0]}).to_parquet("f")
+
+
+def load_or_write_parquet():
+    try:
+        pd.read_parquet("f")
+    except FileNotFoundError:
+        write_parquet()
+
+
+@pytest.mark.arrow
+@pytest.mark.parametrize(
+    "setup", [load_or_write_parquet, lambda: write_parquet() or pd.read_parquet("f")]
+)
+def test_parquet_that_setup_has_read_is_refused(tmp_path, set_up, setup):
+    with pytest.raises(errors.InternalError, match="'f'"):
+        restore(tmp_path, {"f": b"saved"}, set_up(setup))
+
+
+@pytest.mark.arrow
+def test_parquet_that_setup_has_only_written_is_restored(tmp_path, set_up):
+    restore(tmp_path, {"f": b"saved"}, set_up(write_parquet))
+    assert (tmp_path / "f").read_bytes() == b"saved"
+
+
+@pytest.mark.parametrize(
+    ("file", "module"),
+    [
+        ("/srv/my-packages/store.py", "store"),
+        ("/srv/website-packages/store.py", "store"),
+        ("/lib/site-packages/shop/store.py", "shop.store"),
+    ],
+)
+def test_adapters_own_code_is_no_library(tmp_path, set_up, file, module):
     source = "os.path.exists('f') or Path('f').write_text('default')"
-    adapter = compile(source, "/srv/my-packages/store.py", "eval")
-    files = set_up(lambda: eval(adapter))  # noqa: S307
+    adapter = compile(source, file, "eval")
+    files = set_up(lambda: eval(adapter, {"__name__": module, "os": os, "Path": Path}))  # noqa: S307
     with pytest.raises(errors.InternalError, match="'f'"):
         restore(tmp_path, {"f": b"saved"}, files)
 

@@ -156,7 +156,7 @@ def _watching_reads(target: str) -> contextlib.AbstractContextManager[None]:
         return contextlib.nullcontext()
     from snakepit._sessions import setupreads  # noqa: PLC0415  other workers start without it
 
-    return setupreads.of_worker.watch(folder)
+    return setupreads.of_worker.watch(folder, _target.package(target))
 
 
 class _Worker:

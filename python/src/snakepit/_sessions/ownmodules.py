@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 _STANDARD_LIBRARY: Final = os.path.dirname(os.__file__) + os.sep  # noqa: PTH120  it's a prefix
+_INSTALLED: Final = frozenset({"site-packages", "dist-packages"})
 
 _packages: Final[set[str]] = set()  # of the targets
 _own_modules: Final[dict[str, ModuleType]] = {}
@@ -59,7 +60,7 @@ def is_own(name: str, module: object) -> bool:
 
 def is_installed(file: str) -> bool:
     """Tells whether a file is in a folder into which pip or the system installs packages."""
-    return "site-packages" in file or "dist-packages" in file
+    return not _INSTALLED.isdisjoint(file.split(os.sep))  # noqa: PTH206  it's quicker
 
 
 def file_of(module: object) -> str | None:

@@ -14,6 +14,7 @@ import inspect
 import io
 import os
 import pkgutil
+import re
 import sys
 import traceback
 from pathlib import Path
@@ -25,6 +26,7 @@ from snakepit._sessions.ownmodules import is_installed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+    from types import FrameType
 
 _LSTAT: Final = os.lstat  # the real one
 _HIDING_FUNCTIONS: Final = ("Path.resolve", "realpath", "_joinrealpath")
@@ -32,6 +34,9 @@ _HIDING_MODULES: Final = ("logging.handlers", "shutil")
 _PATH_MODULES: Final = ("genericpath", "posixpath", "pathlib", "pathlib._abc", "pathlib._local")
 # These modules keep open under a name of their own from their import.
 _KEPT_OPENS: Final = {"bz2": "_builtin_open", "tarfile": "bltn_open", "tokenize": "_builtin_open"}
+# Only the names of its functions tell why a library looks for a file.
+_READING: Final = re.compile(r"(?<![a-z])(read|load|scan)")
+_WRITING: Final = re.compile(r"save|[Ww]rit|dump|\bto_")
 
 
 class SetupReads:
@@ -41,16 +46,22 @@ class SetupReads:
         """Knows no file yet."""
         self.paths: set[Path] = set()
         """What was opened for reading, with or without success, and what was found missing."""
-        self.missed_by_libraries: set[Path] = set()
-        """These stand apart, since a library often looks for a file before it writes that."""
+        self.missed_by_writers: set[Path] = set()
+        """What a library's function for writing has found missing. Such a function looks first."""
         self._folder = Path()
+        self._package = ""
         self._prefixes: tuple[str, ...] = ()
         self._watched_pid: int | None = None
 
     @contextlib.contextmanager
-    def watch(self, folder: Path) -> Iterator[None]:
-        """Notes what any thread asks for in the folder."""
-        self._folder = folder
+    def watch(self, folder: Path, package: str = "") -> Iterator[None]:
+        """Notes what any thread asks for in the folder.
+
+        Args:
+            folder: the session's.
+            package: the adapter's, which is no library even if it's installed.
+        """
+        self._folder, self._package = folder, package
         self._prefixes = (f"{folder}/", f"{folder.resolve()}/")
         self._watched_pid = os.getpid()
         notes: list[tuple[object, str, Callable[..., None]]] = [
@@ -83,12 +94,24 @@ class SetupReads:
 
     def _note_lookup(self, path: Any, *_more: Any, **options: Any) -> None:
         found = self._in_folder(path)
-        if not found or options.get("dir_fd") is not None or (asker := _asking_file()) is None:
+        if not found or options.get("dir_fd") is not None or (asker := _asking_frame()) is None:
+            return
+        calls = " ".join(self._library_calls(asker))
+        if _READING.search(calls):  # C code may do the read, as for Parquet
+            self.paths.update(found)
             return
         try:
             _LSTAT(path)
         except FileNotFoundError:
-            (self.missed_by_libraries if is_installed(asker) else self.paths).update(found)
+            (self.missed_by_writers if _WRITING.search(calls) else self.paths).update(found)
+
+    def _library_calls(self, asker: FrameType) -> Iterator[str]:
+        """Names the functions of libraries that stand between the adapter and a lookup."""
+        for frame, _ in traceback.walk_stack(asker):
+            package = str(frame.f_globals.get("__name__")).partition(".")[0]
+            if package == self._package or not is_installed(frame.f_code.co_filename):
+                return
+            yield frame.f_code.co_qualname
 
     def _in_folder(self, path: Any) -> list[Path]:
         """Gives the path, or nothing if it's elsewhere or this process isn't watched."""
@@ -98,14 +121,14 @@ class SetupReads:
         return [self._folder / name.removeprefix(p) for p in self._prefixes if name.startswith(p)]
 
 
-def _asking_file() -> str | None:
-    """Gives the source file that makes the lookup; None if the adapter can't learn the result."""
+def _asking_frame() -> FrameType | None:
+    """Gives the frame that makes the lookup; None if the adapter can't learn the result."""
     for frame, _ in traceback.walk_stack(inspect.currentframe()):
         module = frame.f_globals.get("__name__")
         if module in _HIDING_MODULES or frame.f_code.co_qualname in _HIDING_FUNCTIONS:
             return None
         if module != __name__ and module not in _PATH_MODULES:
-            return frame.f_code.co_filename
+            return frame
     return None
 
 

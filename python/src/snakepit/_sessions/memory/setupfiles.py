@@ -74,7 +74,7 @@ class SetupFiles:
         if self._files is not None or folder is None:
             return
         files = _survey(folder)
-        for path in self._reads.paths | (self._reads.missed_by_libraries - files.keys()):
+        for path in self._reads.paths | (self._reads.missed_by_writers - files.keys()):
             file = files.setdefault(path, _File(is_missing=not os.path.lexists(path)))
             file.was_read = not journals.is_sqlite(file.head)
         self._files = files
