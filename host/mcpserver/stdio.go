@@ -53,7 +53,7 @@ func (s *server) withOpenRevision(next mcp.MethodHandler) mcp.MethodHandler {
 		if err != nil {
 			return nil, errdefs.Wrap(errdefs.Internal, err, "answer server/discover")
 		}
-		defer unused.Close()
+		defer func() { _ = unused.Close() }() // it has carried nothing
 		probe.Session = unused
 		return next(ctx, method, probe)
 	}
