@@ -8,6 +8,7 @@ import logging.handlers
 import mmap
 import os
 import pickle
+import shelve
 import shutil
 import sqlite3
 import sys
@@ -283,6 +284,30 @@ def test_adapters_own_code_is_no_library(tmp_path, set_up, file, module):
     files = set_up(lambda: eval(adapter, {"__name__": module, "os": os, "Path": Path}))  # noqa: S307
     with pytest.raises(errors.InternalError, match="'f'"):
         restore(tmp_path, {"f": b"saved"}, files)
+
+
+@pytest.mark.parametrize("stays_open", [True, False])
+def test_shelf_of_this_pythons_own_kind_is_refused(tmp_path, tmp_path_factory, set_up, stays_open):
+    old = tmp_path_factory.mktemp("old")
+    with shelve.open(old / "shelf") as shelf:  # noqa: S301
+        shelf["n"] = 3
+        shelf.sync()
+        if not stays_open:
+            shelf.close()
+        saved = {path.name: path.read_bytes() for path in old.iterdir()}
+    with contextlib.ExitStack() as opened:
+        files = set_up(lambda: opened.enter_context(shelve.open("shelf")))  # noqa: S301
+        if not stays_open:
+            opened.close()
+        with pytest.raises(errors.InternalError, match="'shelf"):
+            restore(tmp_path, saved, files)
+
+
+def test_refusal_names_a_file_by_its_path_in_the_folder(tmp_path, set_up):
+    (tmp_path / "b").mkdir()
+    files = set_up(lambda: Path("a/f").exists() or Path("b/f").exists())
+    with pytest.raises(errors.InternalError, match="opened 'b/f', so"):
+        restore(tmp_path, {"b/f": b"saved"}, files)
 
 
 def test_folder_that_setup_has_made_is_filled(tmp_path, set_up):

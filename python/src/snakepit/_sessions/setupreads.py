@@ -48,6 +48,8 @@ class SetupReads:
         """What was opened for reading, with or without success, and what was found missing."""
         self.missed_by_writers: set[Path] = set()
         """What a library's function for writing has found missing. Such a function looks first."""
+        self.shelves: set[Path] = set()
+        """What dbm has tried to open. From Python 3.13 on, a shelf is a database of SQLite."""
         self._folder = Path()
         self._package = ""
         self._prefixes: tuple[str, ...] = ()
@@ -85,7 +87,10 @@ class SetupReads:
 
     def _note_open(self, file: Any, mode: str = "r", *_more: Any, **_options: Any) -> None:
         if "r" in mode or {"a", "+"} <= set(mode):
-            self.paths.update(self._in_folder(file))
+            found = self._in_folder(file)
+            self.paths.update(found)
+            if found and (asker := _asking_frame()) and asker.f_globals.get("__name__") == "dbm":
+                self.shelves.update(found)
 
     def _note_os_open(self, path: Any, flags: int, *_more: Any, **options: Any) -> None:
         reads = flags & os.O_ACCMODE != os.O_WRONLY and not flags & (os.O_TRUNC | os.O_EXCL)

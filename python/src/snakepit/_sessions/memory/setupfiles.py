@@ -40,6 +40,7 @@ class _File:
     head: bytes = b""
     was_read: bool = False
     """Setup has read it, or has found it missing. A database of SQLite doesn't count."""
+    is_shelf: bool = False
     is_missing: bool = False
     is_mapped: bool = False
     is_appended: bool = False
@@ -67,6 +68,7 @@ class SetupFiles:
     def __init__(self, reads: SetupReads) -> None:
         """Takes what the adapter's setup has asked for."""
         self._reads = reads
+        self._folder = Path()
         self._files: dict[Path, _File] | None = None
 
     def note(self, folder: Path | None) -> None:
@@ -77,7 +79,11 @@ class SetupFiles:
         for path in self._reads.paths | (self._reads.missed_by_writers - files.keys()):
             file = files.setdefault(path, _File(is_missing=not os.path.lexists(path)))
             file.was_read = not journals.is_sqlite(file.head)
-        self._files = files
+        for shelf in self._reads.shelves:
+            for end in ("", *journals.OF_SQLITE):
+                path = Path(f"{shelf}{end}")
+                files.setdefault(path, _File(is_missing=not os.path.lexists(path))).is_shelf = True
+        self._folder, self._files = folder, files
 
     def forget(self) -> None:
         """Takes all files for the session's own from now on."""
@@ -96,6 +102,9 @@ class SetupFiles:
                 stale.append(path)  # the checkpoint lacks it, and later writes go nowhere
             if not file.has_changed(path):
                 continue
+            if file.is_shelf:
+                endangered.append(path)
+                continue
             if (file.is_written() or not file.was_read) and _is_noticed_by_sqlite(path, before):
                 continue
             for fd in file.writers:
@@ -106,17 +115,21 @@ class SetupFiles:
                 stale.append(path)
         if endangered:
             text = (
-                f"the adapter's setup has read, looked for or opened {_named(endangered)}, "
+                f"the adapter's setup has read, looked for or opened {self._named(endangered)}, "
                 "so the worker would miss or overwrite what the session's checkpoint has there"
             )
             raise errors.InternalError(text, hint=f"the checkpoint is kept; {_ADVICE}")
         if stale:
             logging.getLogger("snakepit").warning(
                 "a restore has changed or removed %s, which the adapter's setup has used; %s",
-                _named(stale),
+                self._named(stale),
                 _ADVICE,
             )
         self.forget()
+
+    def _named(self, paths: list[Path]) -> str:
+        names = sorted(repr(os.path.relpath(path, self._folder)) for path in paths)
+        return ", ".join(names[:_MAX_NAMED]) + (" and more" if len(names) > _MAX_NAMED else "")
 
 
 def _survey(folder: Path) -> dict[Path, _File]:
@@ -199,8 +212,3 @@ def _digest(path: Path) -> bytes | None:
             with path.open("rb") as file:
                 return hashlib.file_digest(file, "sha256").digest()
     return None
-
-
-def _named(paths: list[Path]) -> str:
-    names = sorted(repr(path.name) for path in paths)
-    return ", ".join(names[:_MAX_NAMED]) + (" and more" if len(names) > _MAX_NAMED else "")
