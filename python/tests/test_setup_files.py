@@ -12,6 +12,7 @@ import shelve
 import shutil
 import sqlite3
 import sys
+import types
 from pathlib import Path
 
 import pandas as pd
@@ -178,6 +179,8 @@ READERS = {
     "bz2": lambda: bz2.open("f.dir"),  # noqa: SIM115
     "journal": lambda: Path("f.dir").open("a+").close(),
     "os.open": lambda: os.close(os.open("f.dir", os.O_RDWR | os.O_CREAT)),
+    "first run": lambda: Path("f.dir").open("x").close(),
+    "first touch": lambda: Path("f.dir").touch(exist_ok=False),
     "exists": lambda: Path("f.dir").exists(),
     "load or make": lambda: Path("f.dir").exists() or Path("f.dir").touch(),
     "absolute": lambda: Path("f.dir").absolute().is_file(),
@@ -308,6 +311,25 @@ def test_refusal_names_a_file_by_its_path_in_the_folder(tmp_path, set_up):
     files = set_up(lambda: Path("a/f").exists() or Path("b/f").exists())
     with pytest.raises(errors.InternalError, match="opened 'b/f', so"):
         restore(tmp_path, {"b/f": b"saved"}, files)
+
+
+def test_function_that_the_adapter_has_imported_before_the_watch_is_seen(
+    tmp_path, set_up, monkeypatch
+):
+    adapter = types.ModuleType("early")
+    adapter.__file__, adapter.look = "/srv/early.py", os.stat
+    monkeypatch.setitem(sys.modules, "early", adapter)
+    files = set_up(lambda: adapter.look("f"))
+    assert adapter.look is os.stat
+    with pytest.raises(errors.InternalError, match="'f'"):
+        restore(tmp_path, {"f": b"saved"}, files)
+
+
+@pytest.mark.parametrize("mode", ["a", "ab"])
+def test_file_that_is_open_for_appending_tells_its_restored_end(tmp_path, mode):
+    with (tmp_path / "f").open(mode) as log:
+        restore(tmp_path, {"f": b"saved"})
+        assert log.tell() == 5
 
 
 def test_folder_that_setup_has_made_is_filled(tmp_path, set_up):

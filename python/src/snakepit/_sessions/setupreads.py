@@ -22,11 +22,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
-from snakepit._sessions.ownmodules import is_installed
+from snakepit._sessions.ownmodules import is_installed, own_modules
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import FrameType
+
+    # A module, its name for a function, and what notes that function's calls.
+    _Note = tuple[object, str, Callable[..., None]]
 
 _LSTAT: Final = os.lstat  # the real one
 _HIDING_FUNCTIONS: Final = ("Path.resolve", "realpath", "_joinrealpath")
@@ -66,7 +69,7 @@ class SetupReads:
         self._folder, self._package = folder, package
         self._prefixes = (f"{folder}/", f"{folder.resolve()}/")
         self._watched_pid = os.getpid()
-        notes: list[tuple[object, str, Callable[..., None]]] = [
+        notes: list[_Note] = [
             (builtins, "open", self._note_open),
             (io, "open", self._note_open),
             (os, "open", self._note_os_open),
@@ -74,6 +77,7 @@ class SetupReads:
             (os, "lstat", self._note_lookup),
             (os, "access", self._note_lookup),
         ]
+        notes += _imported_by_name(notes)
         for keeper, name in _KEPT_OPENS.items():
             if hasattr(sys.modules.get(keeper), name):
                 notes.append((sys.modules[keeper], name, self._note_open))
@@ -86,15 +90,15 @@ class SetupReads:
                 self._watched_pid = None
 
     def _note_open(self, file: Any, mode: str = "r", *_more: Any, **_options: Any) -> None:
-        if "r" in mode or {"a", "+"} <= set(mode):
+        if "r" in mode or "x" in mode or {"a", "+"} <= set(mode):
             found = self._in_folder(file)
             self.paths.update(found)
             if found and (asker := _asking_frame()) and asker.f_globals.get("__name__") == "dbm":
                 self.shelves.update(found)
 
     def _note_os_open(self, path: Any, flags: int, *_more: Any, **options: Any) -> None:
-        reads = flags & os.O_ACCMODE != os.O_WRONLY and not flags & (os.O_TRUNC | os.O_EXCL)
-        if reads and options.get("dir_fd") is None:
+        reads = flags & os.O_ACCMODE != os.O_WRONLY and not flags & os.O_TRUNC
+        if (reads or flags & os.O_EXCL) and options.get("dir_fd") is None:
             self.paths.update(self._in_folder(path))
 
     def _note_lookup(self, path: Any, *_more: Any, **options: Any) -> None:
@@ -124,6 +128,17 @@ class SetupReads:
             return []
         name = os.path.abspath(os.fsdecode(path))  # noqa: PTH100  it removes ".." too
         return [self._folder / name.removeprefix(p) for p in self._prefixes if name.startswith(p)]
+
+
+def _imported_by_name(notes: list[_Note]) -> list[_Note]:
+    """Finds the functions in the adapter's modules, which a forkserver has imported before."""
+    by_function = {id(getattr(module, name)): note for module, name, note in notes}
+    return [
+        (module, name, by_function[id(value)])
+        for module in own_modules().values()
+        for name, value in object.__getattribute__(module, "__dict__").copy().items()
+        if id(value) in by_function
+    ]
 
 
 def _asking_frame() -> FrameType | None:

@@ -43,7 +43,7 @@ class _File:
     is_shelf: bool = False
     is_missing: bool = False
     is_mapped: bool = False
-    is_appended: bool = False
+    appenders: list[int] = field(default_factory=list[int])
     writers: list[int] = field(default_factory=list[int])
     """The descriptors that only write, each at its own position."""
     is_updated: bool = False
@@ -59,7 +59,7 @@ class _File:
 
     def is_written(self) -> bool:
         """Tells whether it's open for writing in any way."""
-        return self.is_mapped or self.is_appended or self.is_updated or bool(self.writers)
+        return self.is_mapped or self.is_updated or bool(self.appenders or self.writers)
 
 
 class SetupFiles:
@@ -107,7 +107,7 @@ class SetupFiles:
                 continue
             if (file.is_written() or not file.was_read) and _is_noticed_by_sqlite(path, before):
                 continue
-            for fd in file.writers:
+            for fd in file.appenders + file.writers:
                 _seek_to_end(fd, path)
             if file.is_updated or (file.was_read and not file.is_mapped):
                 endangered.append(path)
@@ -160,7 +160,7 @@ def _note_descriptor(file: _File, fd: int, *, is_mapped: bool) -> None:
     if is_mapped:
         file.is_mapped = True
     elif flags & os.O_APPEND:
-        file.is_appended = True
+        file.appenders.append(fd)
     elif flags & os.O_ACCMODE == os.O_WRONLY:
         file.writers.append(fd)
     else:
