@@ -185,6 +185,7 @@ READERS = {
     "load or make": lambda: Path("f.dir").exists() or Path("f.dir").touch(),
     "absolute": lambda: Path("f.dir").absolute().is_file(),
     "os.path": lambda: os.path.isfile("f.dir"),  # noqa: PTH113
+    "readlink": lambda: Path("f.dir").readlink(),
     "lexists": lambda: os.path.lexists("f.dir"),
     "access": lambda: os.access("f.dir", os.R_OK),
 }

@@ -76,6 +76,7 @@ class SetupReads:
             (os, "stat", self._note_lookup),  # Path.exists and its like call one of these three
             (os, "lstat", self._note_lookup),
             (os, "access", self._note_lookup),
+            (os, "readlink", self._note_lookup),
         ]
         notes += _imported_by_name(notes)
         for keeper, name in _KEPT_OPENS.items():
