@@ -70,6 +70,7 @@ func (p *program) bench(load loadgen.Load, warmup int64) toolRun {
 		if err != nil {
 			return err
 		}
+		inv.Timeout = f.timeout // in full, also after a wait for the tool's pool
 		call := func(ctx context.Context, _ int) error {
 			_, err := e.Call(ctx, inv)
 			return asDeadline(err, inv)

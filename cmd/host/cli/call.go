@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/cmd/host/arguments"
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
@@ -256,11 +255,10 @@ func (p *program) connectLive(ctx context.Context, f callFlags) (backend.Host, s
 // invocation reads the tool's arguments by its schema. hidden names the arguments that a flag of the
 // command shadows: see shadowed.
 func (p *program) invocation(ctx context.Context, e backend.Host, f callFlags, name string, words []string) (inv backend.Invocation, hidden []string, err error) {
-	tools, err := e.Tools(ctx)
+	tool, timeout, err := findTool(ctx, e, f, name, words)
 	if err != nil {
 		return inv, nil, err
 	}
-	tool := chooseTool(tools, name, f.pool)
 	schema := arguments.NewSchema(tool.InputSchema)
 	text, given, err := f.readWords(words, schema)
 	if err != nil {
@@ -270,7 +268,7 @@ func (p *program) invocation(ctx context.Context, e backend.Host, f callFlags, n
 		return arguments.Build(text, given, schema, arguments.NewInputs(p.stdin, p.file))
 	})
 	inv = backend.Invocation{
-		Tool: name, Pool: f.pool, Session: f.session, Args: args, Timeout: f.timeout, ID: f.id,
+		Tool: name, Pool: f.pool, Session: f.session, Args: args, Timeout: timeout, ID: f.id,
 		Caller: f.caller, Priority: int(f.priority), Affinity: string(f.affinity), Availability: string(f.availability),
 	}
 	return inv, shadowed(f.given, schema.Properties(), args), err
@@ -325,17 +323,6 @@ func printStream(ctx context.Context, e backend.Host, inv backend.Invocation, ou
 		}
 	}
 	return nil
-}
-
-// chooseTool finds what the host would run. A tool that isn't listed has no schema; the host then
-// reports that the tool is missing, and suggests another tool.
-func chooseTool(tools []snakepit.Tool, name, pool string) snakepit.Tool {
-	for _, t := range tools {
-		if t.Name == name && (pool == "" || t.Pool == pool) {
-			return t
-		}
-	}
-	return snakepit.Tool{Name: name}
 }
 
 // asDeadline rewords the error of a deadline that ran out on this side, before the host reported it.
