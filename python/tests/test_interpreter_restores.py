@@ -6,6 +6,7 @@ import pytest
 
 from copied_code import BUILT, ENUMS, TRUE_OF_BUILT, TRUE_OF_ENUMS
 from interpreter_host import LANDLOCK, notebook
+from worker_host import PATIENCE
 
 pytestmark = [
     pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys"),
@@ -405,6 +406,7 @@ def woken(request):
             first.value(code)
         first.save()
         second.chunks, second.checkpoint = first.chunks, first.checkpoint
+        second.lane.socket.settimeout(5 * PATIENCE)  # this one call imports all the libraries
         second.news, second.is_damaged = second.run("1"), bool(request.param)
         yield second
 
