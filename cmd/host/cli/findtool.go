@@ -33,7 +33,8 @@ func findTool(ctx context.Context, e backend.Host, f callFlags, name string, wor
 			return tool, left, err
 		}
 		// A pool may have got ready since the list was made, so one more list follows in any case.
-		if mayCome = isStarting(ctx, e, f.pool); !mayCome {
+		mayCome = isStarting(ctx, e, f.pool)
+		if !mayCome {
 			continue
 		}
 		if !sleep.For(ctx, schemaPoll) {
