@@ -1,9 +1,23 @@
 """Tools that count, inside the worker, how many calls run at once."""
 
+import sys
 import threading
 import time
+import traceback
 
 from snakepit import Adapter, tool
+
+
+def running() -> int:
+    """Count the threads in a tool. A cancel could keep a counter from going down."""
+    counted = ("work", "spin")
+    return sum(
+        any(
+            f.f_code.co_name in counted and f.f_globals is globals()
+            for f, _ in traceback.walk_stack(top)
+        )
+        for top in sys._current_frames().values()  # noqa: SLF001  documented
+    )
 
 
 class Slots(Adapter):
@@ -13,43 +27,31 @@ class Slots(Adapter):
 
     def setup(self) -> None:
         self.lock = threading.Lock()
-        self.running = 0
         self.most = 0
         self.runs = 0
 
     def _enter(self) -> None:
         with self.lock:
             self.runs += 1
-            self.running += 1
-            self.most = max(self.most, self.running)
-
-    def _leave(self) -> None:
-        with self.lock:
-            self.running -= 1
+            self.most = max(self.most, running())
 
     @tool
     def work(self, seconds: float) -> int:
         """Take a while; a cancel cuts it short."""
         self._enter()
-        try:
-            end = time.monotonic() + seconds
-            while time.monotonic() < end:
-                time.sleep(0.001)
-            return self.runs
-        finally:
-            self._leave()
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            time.sleep(0.001)
+        return self.runs
 
     @tool
     def spin(self, seconds: float) -> int:
         """Keep a processor busy."""
         self._enter()
-        try:
-            end, n = time.monotonic() + seconds, 0
-            while time.monotonic() < end:
-                n += 1
-            return n
-        finally:
-            self._leave()
+        end, n = time.monotonic() + seconds, 0
+        while time.monotonic() < end:
+            n += 1
+        return n
 
     @tool
     def counted(self, seconds: float = 0) -> dict[str, int]:
@@ -59,7 +61,7 @@ class Slots(Adapter):
         """
         time.sleep(seconds)
         with self.lock:
-            return {"most": self.most, "runs": self.runs, "running": self.running}
+            return {"most": self.most, "runs": self.runs, "running": running()}
 
 
 class Single(Slots):
