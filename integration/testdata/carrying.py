@@ -13,8 +13,8 @@ def step(name, session):
         steps.write(f"{name} ")
     if not (HERE / f"hold-{name}").exists():
         return
-    (HERE / f"begun-{name}").touch()
     try:
+        (HERE / f"begun-{name}").touch()  # the interrupt may come before this returns
         while (HERE / f"hold-{name}").exists():
             time.sleep(0.005)
     finally:

@@ -31,8 +31,8 @@ def count(runs: str, name: str, seconds: float, n: int) -> Iterator[dict[str, ob
 @tool
 def gated(ctx: Context, runs: str, name: str, size: int = 0) -> str:
     """Waits for a file, and then uses its session's state."""
-    begin(runs, name)
     try:
+        begin(runs, name)  # the interrupt may come before this returns
         while not Path(runs + ".open").exists():
             ctx.progress(time.time(), 0, "waiting")
             time.sleep(0.01)

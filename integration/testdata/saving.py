@@ -12,8 +12,8 @@ def wait_while_held(step):
     here = Path(__file__).parent
     if not (here / f"hold-{step}").exists():
         return
-    (here / f"begun-{step}").touch()
     try:
+        (here / f"begun-{step}").touch()  # the interrupt may come before this returns
         while (here / f"hold-{step}").exists():
             time.sleep(0.005)
     finally:

@@ -25,8 +25,8 @@ def hold(ctx: Context, name: str, state: bool = False) -> str:
     """Makes the file NAME, which fails in a second run, and waits for the file `go`."""
     if state:
         ctx.session.state["name"] = name
-    (HERE / name).touch(exist_ok=False)
     try:
+        (HERE / name).touch(exist_ok=False)  # the interrupt may come before this returns
         while not (HERE / "go").exists():
             time.sleep(0.01)
     finally:

@@ -113,8 +113,8 @@ class Connected(Adapter):
 
     @tool
     def block(self) -> None:
-        self.begun.release()
         try:
+            self.begun.release()  # the interrupt may come before this returns
             while True:
                 time.sleep(0.001)
         finally:

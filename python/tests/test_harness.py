@@ -157,8 +157,8 @@ class Kinds(Adapter):
 
     @tool
     def spin(self) -> None:
-        self.began.set()
         try:
+            self.began.set()  # the interrupt may come before this returns
             while True:
                 pass
         finally:
