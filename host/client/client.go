@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/internal/putbuffer"
+	"github.com/snakepit-go/snakepit/internal/callrequest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -323,12 +324,27 @@ func (c *Client) OfferedTools(ctx context.Context, pool string) ([]*snakepitv1.O
 
 // Tools implements snakepit.Caller.
 func (c *Client) Tools(ctx context.Context) ([]snakepit.Tool, error) {
-	offered, err := c.OfferedTools(ctx, "")
+	return c.listTools(ctx, &snakepitv1.ListToolsRequest{})
+}
+
+// ToolsFor is Tools for a program that needs a tool's schema to make its call or stream. If the list would
+// lack the tool, it waits for a pool that starts, as the call with these options would, and fails like it.
+// An unknown tool is no error. A host of an earlier version doesn't wait.
+func (c *Client) ToolsFor(ctx context.Context, tool string, isStream bool, opts ...snakepit.CallOption) ([]snakepit.Tool, error) {
+	o := snakepit.Apply(opts)
+	request, cancel := bound(ctx, o)
+	defer cancel()
+	call := withTimeout(request, callrequest.ToWire(callrequest.FromOptions(tool, o)))
+	return c.listTools(request, &snakepitv1.ListToolsRequest{ForCall: call, ForStream: isStream})
+}
+
+func (c *Client) listTools(ctx context.Context, req *snakepitv1.ListToolsRequest) ([]snakepit.Tool, error) {
+	list, err := c.api.ListTools(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	tools := make([]snakepit.Tool, 0, len(offered))
-	for _, o := range offered {
+	tools := make([]snakepit.Tool, 0, len(list.GetTools()))
+	for _, o := range list.GetTools() {
 		tools = append(tools, toolOf(o))
 	}
 	return tools, nil

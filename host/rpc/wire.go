@@ -53,15 +53,3 @@ func protoTool(t driver.Tool) *snakepitv1.Tool {
 		Stream: t.Stream, InputStream: t.InputStream, Idempotent: t.Idempotent, Cancel: t.Cancel, TimeoutUs: uint64(max(t.Timeout, 0) / time.Microsecond),
 	}
 }
-
-// ListTools implements snakepitv1.HostServer.
-func (a *api) ListTools(ctx context.Context, req *snakepitv1.ListToolsRequest) (*snakepitv1.ListToolsResponse, error) {
-	resp := &snakepitv1.ListToolsResponse{}
-	for _, t := range a.engine.Tools(req.GetPool()) {
-		if !access.Of(ctx).Sees(t) {
-			continue
-		}
-		resp.Tools = append(resp.Tools, &snakepitv1.OfferedTool{Tool: protoTool(t.Tool), Pool: t.Pool, Exposed: t.Exposed, Override: t.Override})
-	}
-	return resp, nil
-}

@@ -67,6 +67,11 @@ func DialURL(ctx context.Context, target, token string) (Host, error) {
 	return remote{c}, nil
 }
 
+// ToolsFor is Tools once the pool of a call's tool has started. A host in this process has started its pools.
+func (h remote) ToolsFor(ctx context.Context, inv Invocation, isStream bool) ([]snakepit.Tool, error) {
+	return h.Client.ToolsFor(ctx, inv.Tool, isStream, inv.options()...)
+}
+
 // Call implements Host.
 func (h remote) Call(ctx context.Context, inv Invocation) ([]byte, error) {
 	payload, err := snakepit.EncodeArgs(inv.Args)

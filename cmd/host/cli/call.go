@@ -255,23 +255,26 @@ func (p *program) connectLive(ctx context.Context, f callFlags) (backend.Host, s
 // invocation reads the tool's arguments by its schema. hidden names the arguments that a flag of the
 // command shadows: see shadowed.
 func (p *program) invocation(ctx context.Context, e backend.Host, f callFlags, name string, words []string) (inv backend.Invocation, hidden []string, err error) {
-	tool, timeout, err := findTool(ctx, e, f, name, words)
+	inv = backend.Invocation{
+		Tool: name, Pool: f.pool, Session: f.session, Timeout: f.timeout, ID: f.id,
+		Caller: f.caller, Priority: int(f.priority), Affinity: string(f.affinity), Availability: string(f.availability),
+	}
+	tool, waited, err := findTool(ctx, e, inv, f.stream, words)
 	if err != nil {
 		return inv, nil, err
+	}
+	if inv.Timeout > 0 {
+		inv.Timeout = max(inv.Timeout-waited, time.Nanosecond) // zero would be the host's default
 	}
 	schema := arguments.NewSchema(tool.InputSchema)
 	text, given, err := f.readWords(words, schema)
 	if err != nil {
 		return inv, nil, err
 	}
-	args, err := input.Read(ctx, func() (map[string]any, error) {
+	inv.Args, err = input.Read(ctx, func() (map[string]any, error) {
 		return arguments.Build(text, given, schema, arguments.NewInputs(p.stdin, p.file))
 	})
-	inv = backend.Invocation{
-		Tool: name, Pool: f.pool, Session: f.session, Args: args, Timeout: timeout, ID: f.id,
-		Caller: f.caller, Priority: int(f.priority), Affinity: string(f.affinity), Availability: string(f.availability),
-	}
-	return inv, shadowed(f.given, schema.Properties(), args), err
+	return inv, shadowed(f.given, schema.Properties(), inv.Args), err
 }
 
 // callOn runs the call and prints what it gives.

@@ -441,8 +441,8 @@ func TestToolChosenIsTheOneInThePool(t *testing.T) {
 	t.Parallel()
 	tools := []snakepit.Tool{{Name: "f", Pool: "a"}, {Name: "f", Pool: "b"}}
 	for pool, want := range map[string]string{"": "a", "b": "b", "c": ""} {
-		if got := chooseTool(tools, "f", pool).Pool; got != want {
-			t.Errorf("pool %q: got %q, want %q", pool, got, want)
+		if got, _ := chooseTool(tools, "f", pool); got.Pool != want {
+			t.Errorf("pool %q: got %q, want %q", pool, got.Pool, want)
 		}
 	}
 }

@@ -2155,7 +2155,12 @@ func (x *Event) GetDetail() string {
 type ListToolsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Only this pool's; empty for all.
-	Pool          string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// A call that the client is about to make. If the list would lack its tool, the request waits for a pool
+	// that starts, as that call would, and fails like it. An unknown tool or pool is no error here.
+	ForCall *Invocation `protobuf:"bytes,2,opt,name=for_call,json=forCall,proto3" json:"for_call,omitempty"`
+	// That call will be a stream, whose default timeout is stream_timeout.
+	ForStream     bool `protobuf:"varint,3,opt,name=for_stream,json=forStream,proto3" json:"for_stream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2195,6 +2200,20 @@ func (x *ListToolsRequest) GetPool() string {
 		return x.Pool
 	}
 	return ""
+}
+
+func (x *ListToolsRequest) GetForCall() *Invocation {
+	if x != nil {
+		return x.ForCall
+	}
+	return nil
+}
+
+func (x *ListToolsRequest) GetForStream() bool {
+	if x != nil {
+		return x.ForStream
+	}
+	return false
 }
 
 // ListToolsResponse lists tools.
@@ -4625,9 +4644,12 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x16\n" +
 	"\x06worker\x18\x03 \x01(\tR\x06worker\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x16\n" +
-	"\x06detail\x18\x05 \x01(\tR\x06detail\"&\n" +
+	"\x06detail\x18\x05 \x01(\tR\x06detail\"y\n" +
 	"\x10ListToolsRequest\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\"C\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x122\n" +
+	"\bfor_call\x18\x02 \x01(\v2\x17.snakepit.v1.InvocationR\aforCall\x12\x1d\n" +
+	"\n" +
+	"for_stream\x18\x03 \x01(\bR\tforStream\"C\n" +
 	"\x11ListToolsResponse\x12.\n" +
 	"\x05tools\x18\x01 \x03(\v2\x18.snakepit.v1.OfferedToolR\x05tools\"~\n" +
 	"\vOfferedTool\x12%\n" +
@@ -4926,68 +4948,69 @@ var file_snakepit_v1_host_proto_depIdxs = []int32{
 	18, // 24: snakepit.v1.Histogram.buckets:type_name -> snakepit.v1.HistogramBucket
 	68, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
 	68, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
-	23, // 27: snakepit.v1.ListToolsResponse.tools:type_name -> snakepit.v1.OfferedTool
-	66, // 28: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
-	26, // 29: snakepit.v1.ListWorkersResponse.workers:type_name -> snakepit.v1.WorkerStatus
-	68, // 30: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
-	29, // 31: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
-	68, // 32: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
-	68, // 33: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
-	30, // 34: snakepit.v1.SessionStatus.memory:type_name -> snakepit.v1.SessionMemoryStatus
-	68, // 35: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
-	29, // 36: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
-	33, // 37: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
-	34, // 38: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
-	68, // 39: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
-	68, // 40: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
-	49, // 41: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
-	67, // 42: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
-	63, // 43: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	64, // 44: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	56, // 45: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
-	1,  // 46: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
-	3,  // 47: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
-	6,  // 48: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
-	12, // 49: snakepit.v1.Host.Ping:input_type -> snakepit.v1.HostPingRequest
-	14, // 50: snakepit.v1.Host.Status:input_type -> snakepit.v1.StatusRequest
-	21, // 51: snakepit.v1.Host.ListTools:input_type -> snakepit.v1.ListToolsRequest
-	24, // 52: snakepit.v1.Host.ListWorkers:input_type -> snakepit.v1.ListWorkersRequest
-	27, // 53: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
-	31, // 54: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
-	35, // 55: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
-	37, // 56: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
-	39, // 57: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
-	47, // 58: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
-	50, // 59: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
-	52, // 60: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
-	54, // 61: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
-	41, // 62: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
-	43, // 63: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
-	45, // 64: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
-	2,  // 65: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
-	5,  // 66: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
-	9,  // 67: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
-	13, // 68: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
-	15, // 69: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
-	22, // 70: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
-	25, // 71: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
-	28, // 72: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
-	32, // 73: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
-	36, // 74: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
-	38, // 75: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
-	40, // 76: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
-	48, // 77: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
-	51, // 78: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
-	53, // 79: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
-	55, // 80: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
-	42, // 81: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
-	44, // 82: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
-	46, // 83: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
-	65, // [65:84] is the sub-list for method output_type
-	46, // [46:65] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	0,  // 27: snakepit.v1.ListToolsRequest.for_call:type_name -> snakepit.v1.Invocation
+	23, // 28: snakepit.v1.ListToolsResponse.tools:type_name -> snakepit.v1.OfferedTool
+	66, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
+	26, // 30: snakepit.v1.ListWorkersResponse.workers:type_name -> snakepit.v1.WorkerStatus
+	68, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
+	29, // 32: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
+	68, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
+	68, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
+	30, // 35: snakepit.v1.SessionStatus.memory:type_name -> snakepit.v1.SessionMemoryStatus
+	68, // 36: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
+	29, // 37: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
+	33, // 38: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
+	34, // 39: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
+	68, // 40: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
+	68, // 41: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
+	49, // 42: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
+	67, // 43: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
+	63, // 44: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	64, // 45: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	56, // 46: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
+	1,  // 47: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
+	3,  // 48: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
+	6,  // 49: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
+	12, // 50: snakepit.v1.Host.Ping:input_type -> snakepit.v1.HostPingRequest
+	14, // 51: snakepit.v1.Host.Status:input_type -> snakepit.v1.StatusRequest
+	21, // 52: snakepit.v1.Host.ListTools:input_type -> snakepit.v1.ListToolsRequest
+	24, // 53: snakepit.v1.Host.ListWorkers:input_type -> snakepit.v1.ListWorkersRequest
+	27, // 54: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
+	31, // 55: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
+	35, // 56: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
+	37, // 57: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
+	39, // 58: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
+	47, // 59: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
+	50, // 60: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
+	52, // 61: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
+	54, // 62: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
+	41, // 63: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
+	43, // 64: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
+	45, // 65: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
+	2,  // 66: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
+	5,  // 67: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
+	9,  // 68: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
+	13, // 69: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
+	15, // 70: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
+	22, // 71: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
+	25, // 72: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
+	28, // 73: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
+	32, // 74: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
+	36, // 75: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
+	38, // 76: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
+	40, // 77: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
+	48, // 78: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
+	51, // 79: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
+	53, // 80: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
+	55, // 81: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
+	42, // 82: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
+	44, // 83: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
+	46, // 84: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
+	66, // [66:85] is the sub-list for method output_type
+	47, // [47:66] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_host_proto_init() }

@@ -398,10 +398,14 @@ class Event(_message.Message):
     def __init__(self, kind: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker: _Optional[str] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ...) -> None: ...
 
 class ListToolsRequest(_message.Message):
-    __slots__ = ("pool",)
+    __slots__ = ("pool", "for_call", "for_stream")
     POOL_FIELD_NUMBER: _ClassVar[int]
+    FOR_CALL_FIELD_NUMBER: _ClassVar[int]
+    FOR_STREAM_FIELD_NUMBER: _ClassVar[int]
     pool: str
-    def __init__(self, pool: _Optional[str] = ...) -> None: ...
+    for_call: Invocation
+    for_stream: bool
+    def __init__(self, pool: _Optional[str] = ..., for_call: _Optional[_Union[Invocation, _Mapping]] = ..., for_stream: _Optional[bool] = ...) -> None: ...
 
 class ListToolsResponse(_message.Message):
     __slots__ = ("tools",)
