@@ -15,12 +15,13 @@ from importlib.machinery import SourceFileLoader
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._sessions.ownmodules import is_installed
+
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 # A host reads no more entries than this.
 _MAX_ENTRIES: Final = 10_000
-_INSTALLED: Final = frozenset({"site-packages", "dist-packages"})
 
 
 def report_to(folder: str) -> None:
@@ -74,7 +75,7 @@ class ImportList:
             return known
         real = folder.resolve()  # some editable installs are links in site-packages
         is_foreign = any(real.is_relative_to(top) for top in self._foreign)
-        is_own = not is_foreign and _INSTALLED.isdisjoint(real.parts) and real.suffix != ".zip"
+        is_own = not is_foreign and not is_installed(str(real)) and real.suffix != ".zip"
         if len(self._is_own) < _MAX_ENTRIES:
             self._is_own[str(folder)] = is_own
         return is_own

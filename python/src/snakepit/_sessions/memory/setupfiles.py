@@ -77,12 +77,11 @@ class SetupFiles:
             return
         files = _survey(folder)
         for path in self._reads.paths | (self._reads.missed_by_writers - files.keys()):
-            file = files.setdefault(path, _File(is_missing=not os.path.lexists(path)))
+            file = _entry(files, path)
             file.was_read = not journals.is_sqlite(file.head)
         for shelf in self._reads.shelves:
             for end in ("", *journals.OF_SQLITE):
-                path = Path(f"{shelf}{end}")
-                files.setdefault(path, _File(is_missing=not os.path.lexists(path))).is_shelf = True
+                _entry(files, Path(f"{shelf}{end}")).is_shelf = True
         self._folder, self._files = folder, files
 
     def forget(self) -> None:
@@ -130,6 +129,11 @@ class SetupFiles:
     def _named(self, paths: list[Path]) -> str:
         names = sorted(repr(os.path.relpath(path, self._folder)) for path in paths)
         return ", ".join(names[:_MAX_NAMED]) + (" and more" if len(names) > _MAX_NAMED else "")
+
+
+def _entry(files: dict[Path, _File], path: Path) -> _File:
+    """Gives a survey's entry of a path, and adds one if the survey has none."""
+    return files.setdefault(path, _File(is_missing=not os.path.lexists(path)))
 
 
 def _survey(folder: Path) -> dict[Path, _File]:
