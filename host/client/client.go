@@ -16,8 +16,8 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
-	"github.com/snakepit-go/snakepit/internal/putbuffer"
 	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/putbuffer"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -329,7 +329,7 @@ func (c *Client) Tools(ctx context.Context) ([]snakepit.Tool, error) {
 
 // ToolsFor is Tools for a program that needs a tool's schema to make its call or stream. If the list would
 // lack the tool, it waits for a pool that starts, as the call with these options would, and fails like it.
-// An unknown tool is no error. A host of an earlier version doesn't wait.
+// An unknown tool is no error. A node waits only for its own pools, and a host of an earlier version for none.
 func (c *Client) ToolsFor(ctx context.Context, tool string, isStream bool, opts ...snakepit.CallOption) ([]snakepit.Tool, error) {
 	o := snakepit.Apply(opts)
 	request, cancel := bound(ctx, o)

@@ -103,6 +103,10 @@ func TestAFullHostRefusesFurtherCallsButNoOperator(t *testing.T) {
 	if errdefs.ReasonOf(errdefs.FromStatus(err)) != errdefs.RateLimited {
 		t.Errorf("a call of the seventh client: %v, want rate_limited", err)
 	}
+	_, err = snakepitv1.NewHostClient(late).ListTools(t.Context(), &snakepitv1.ListToolsRequest{ForCall: &snakepitv1.Invocation{Tool: "echo"}})
+	if errdefs.ReasonOf(errdefs.FromStatus(err)) != errdefs.RateLimited {
+		t.Errorf("a list that may wait: %v, want rate_limited", err)
+	}
 	for range 5 {
 		ping(t, connect())
 	}

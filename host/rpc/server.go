@@ -277,7 +277,7 @@ func (a *api) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, ne
 	a.calls.begin()
 	defer a.calls.end()
 	defer func() { err = a.outcome(ctx, info.FullMethod, recover(), err) }()
-	end, err := a.admit(ctx, info.FullMethod)
+	end, err := a.admit(ctx, admittedAs(info.FullMethod, req))
 	if err != nil {
 		return nil, err
 	}

@@ -29,20 +29,30 @@ func (a *api) ListTools(ctx context.Context, req *snakepitv1.ListToolsRequest) (
 	return resp, nil
 }
 
+// admittedAs is the method whose rules let a request in. A list that may wait holds its place as a call does.
+func admittedAs(method string, req any) string {
+	if list, ok := req.(*snakepitv1.ListToolsRequest); ok && list.GetForCall() != nil {
+		return snakepitv1.Host_Call_FullMethodName
+	}
+	return method
+}
+
 // awaitTool waits for the pool of the call that a list is for. It returns only what has gone wrong with
 // that pool's start. The call itself reports the rest.
 func (a *api) awaitTool(ctx context.Context, req *snakepitv1.ListToolsRequest) error {
 	r := callrequest.FromWire(req.GetForCall(), nil)
 	r.Stream = req.GetForStream()
 	mayCall := access.Of(ctx).AdmitFrom(ctx, &r, a.engine.Tools) == nil && r.Validate() == nil
-	if !mayCall || slices.ContainsFunc(a.engine.Tools(r.Pool), func(t driver.OfferedTool) bool { return t.Name == r.Tool }) {
+	isNamed := func(t driver.OfferedTool) bool { return t.Name == r.Tool }
+	// Every token may ask for results, which are in no pool.
+	if !mayCall || r.Tool == driver.Result || slices.ContainsFunc(a.engine.Tools(r.Pool), isNamed) {
 		return nil
 	}
 	ctx, cancel := bounded(ctx, req.GetForCall())
 	defer cancel()
 	_, err := a.engine.FindTool(ctx, r)
 	reason := errdefs.ReasonOf(err)
-	mayHaveResult := r.CallID != "" && reason != errdefs.PoolStarting // a stored one needs no pool
+	mayHaveResult := r.CallID != "" && reason == errdefs.StartFailed // a stored one needs no pool
 	if err == nil || reason == errdefs.ToolNotFound || reason == errdefs.PoolNotFound || mayHaveResult {
 		return nil
 	}

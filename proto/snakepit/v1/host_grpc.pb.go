@@ -59,7 +59,7 @@ type HostClient interface {
 	Ping(ctx context.Context, in *HostPingRequest, opts ...grpc.CallOption) (*HostPingResponse, error)
 	// Status tells how the host is.
 	Status(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*StatusResponse, error)
-	// ListTools lists what can be called.
+	// ListTools lists what can be called. It waits only if the request has for_call.
 	ListTools(ctx context.Context, in *ListToolsRequest, opts ...grpc.CallOption) (*ListToolsResponse, error)
 	// ListWorkers lists the workers.
 	ListWorkers(ctx context.Context, in *ListWorkersRequest, opts ...grpc.CallOption) (*ListWorkersResponse, error)
@@ -336,7 +336,7 @@ type HostServer interface {
 	Ping(context.Context, *HostPingRequest) (*HostPingResponse, error)
 	// Status tells how the host is.
 	Status(context.Context, *StatusRequest) (*StatusResponse, error)
-	// ListTools lists what can be called.
+	// ListTools lists what can be called. It waits only if the request has for_call.
 	ListTools(context.Context, *ListToolsRequest) (*ListToolsResponse, error)
 	// ListWorkers lists the workers.
 	ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error)

@@ -176,7 +176,7 @@ class HostServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListTools(self, request, context):
-        """ListTools lists what can be called.
+        """ListTools lists what can be called. It waits only if the request has for_call.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
