@@ -248,6 +248,16 @@ def test_file_that_a_library_has_found_missing_is_refused(tmp_path, set_up, body
         restore(tmp_path, {"f": b"saved"}, files)
 
 
+def test_installed_sdk_is_no_reader(tmp_path, set_up):
+    library = {"os": os}
+    save = "def save(): os.path.exists('f'); open('f', 'w').close()"
+    exec(compile(save, "/lib/site-packages/store.py", "exec"), library)  # noqa: S102
+    sdk = {"__name__": "snakepit._target", "save": library["save"]}
+    exec(compile("def load(): save()", "/lib/site-packages/snakepit/_target.py", "exec"), sdk)  # noqa: S102
+    restore(tmp_path, {"f": b"saved"}, set_up(sdk["load"]))
+    assert (tmp_path / "f").read_bytes() == b"saved"
+
+
 def write_parquet():
     pd.DataFrame({"v": [0]}).to_parquet("f")
 

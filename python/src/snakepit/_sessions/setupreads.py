@@ -48,7 +48,7 @@ class SetupReads:
     def __init__(self) -> None:
         """Knows no file yet."""
         self.paths: set[Path] = set()
-        """What was opened for reading, with or without success, and what was found missing."""
+        """What was opened to be read or made anew, looked for by a reader, or found missing."""
         self.missed_by_writers: set[Path] = set()
         """What a library's function for writing has found missing. Such a function looks first."""
         self.shelves: set[Path] = set()
@@ -119,7 +119,7 @@ class SetupReads:
         """Names the functions of libraries that stand between the adapter and a lookup."""
         for frame, _ in traceback.walk_stack(asker):
             package = str(frame.f_globals.get("__name__")).partition(".")[0]
-            if package == self._package or not is_installed(frame.f_code.co_filename):
+            if package in (self._package, "snakepit") or not is_installed(frame.f_code.co_filename):
                 return
             yield frame.f_code.co_qualname
 
