@@ -2,7 +2,7 @@
 
 # The slices of `make test` and of `make test-full`. Each is a target; SLICES picks some.
 TEST_SLICES := prepare lint generate-check compat test-arch test-go test-python integration
-FULL_SLICES := prepare cross test-pythons test-slow-python test-slow test-norace test-tags failovers formations containers installs guides models sandbox corners faults releases
+FULL_SLICES := prepare cross test-pythons test-slow-python test-slow test-properties test-norace test-tags failovers formations containers installs guides models sandbox corners faults releases
 SLICES ?=
 
 # What property tests and the order of tests start from. `make chaos` takes new seeds.
@@ -20,7 +20,8 @@ ONLY ?=
 GO_TEST = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun go $@ -vet=off -timeout 30m
 # The rules about the code's shape share no memory, and take minutes with the race detector.
 UNIT_PACKAGES = $$(go list ./... | grep -v /integration/arch$$)
-SLOW_PACKAGES := ./cluster ./cluster/fsm ./cluster/link ./cmd/host/cli ./examples/goworker ./examples/kv ./host ./host/boltfile ./host/config \
+PROPERTY_PACKAGES = $$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u)
+SLOW_PACKAGES := ./cluster ./cluster/fsm ./cluster/link ./cmd/host/cli ./examples/goworker ./examples/kv ./host ./host/boltfile ./host/client ./host/config \
   ./host/embed ./host/internal/datadir ./host/internal/mux ./host/results ./host/rpc ./host/telemetry ./plugin ./plugin/lane/... ./plugin/ledger ./plugin/shim \
   ./proto/values
 # The packages with tests that need the build tag, but for those of the releases and the models.
@@ -66,9 +67,10 @@ $(VENV)/.tested: $(VENV)/arrow/.ready $(wildcard $(shell git ls-files --cached -
 
 ## The slices of `make test`
 
+# Some packages mostly wait for Python, so more run at once than there are cores.
 .PHONY: test-go
-test-go: need-go need-cc dev ## Go tests, with the race detector
-	$(GO_TEST) -race -shuffle=$(TEST_SEED) $(UNIT_PACKAGES)
+test-go: need-go need-cc dev ## Go tests, with the race detector; property tests try their first 30 cases
+	RAPID_CHECKS=30 $(GO_TEST) -race -p 3 -shuffle=$(TEST_SEED) $(UNIT_PACKAGES)
 
 .PHONY: test-arch
 test-arch: need-go ## The rules about the code's shape
@@ -102,6 +104,10 @@ test-slow-python: $(VENV)/arrow/.ready ## The Python tests that take long
 .PHONY: test-slow
 test-slow: need-go need-cc dev ## The Go tests that take long, with the race detector
 	$(GO_TEST) -race -shuffle=$(TEST_SEED) $(SLOW_PACKAGES)
+
+.PHONY: test-properties
+test-properties: need-go need-cc dev ## The packages with property tests, which try 100 cases
+	$(GO_TEST) -race -shuffle=$(TEST_SEED) $(PROPERTY_PACKAGES)
 
 .PHONY: test-norace
 test-norace: need-go ## The Go tests that can't have the race detector
@@ -183,7 +189,7 @@ releases: need-go dev tools-proto clients ## Each release's own tests, and the d
 
 .PHONY: chaos
 chaos: need-go setup chaos-memory ## With new seeds: chaos-memory, property tests, 1,000 clusters, 50 restarts in a row, all failovers, FAULTS faults from SEED
-	go test -shuffle=on $$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u)
+	go test -shuffle=on $(PROPERTY_PACKAGES)
 	SNAKEPIT_TEST_RESTARTS=50 go test -v -count=1 -tags integration -timeout 15m -run '^TestAHostKilledInARow' ./integration
 	SNAKEPIT_TEST_SEEDS=1000 SNAKEPIT_TEST_SEED=$$((RANDOM * 1000)) go test -count=1 -timeout 60m -run '^TestClusterKeepsItsPromisesUnderFaults$$' ./cluster
 	SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m -skip '^TestMemoryKeeps' ./integration/failover

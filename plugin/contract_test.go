@@ -9,14 +9,21 @@ import (
 )
 
 func TestLauncherKeepsTheContract(t *testing.T) {
-	for name, fork := range map[string]bool{"executed": false, "forked": true} {
-		t.Run(name, func(t *testing.T) {
-			hosttest.TestLauncher(t, func(t *testing.T) hosttest.Contract {
-				t.Helper()
-				s := specFor(t, "../host/hosttest/testdata", "contract.py")
-				s.Settings.Fork = fork
-				return hosttest.Contract{Launcher: launcher(t), Spec: s}
-			})
-		})
-	}
+	hosttest.TestLauncher(t, func(t *testing.T) hosttest.Contract {
+		t.Helper()
+		c := contractOf(t)
+		c.Spec.Settings.Fork = true
+		return c
+	})
+}
+
+func TestLauncherOfExecutedWorkersKeepsTheContract(t *testing.T) {
+	hosttest.TestLauncher(t, contractOf)
+}
+
+func contractOf(t *testing.T) hosttest.Contract {
+	t.Helper()
+	s := specFor(t, "../host/hosttest/testdata", "contract.py")
+	s.Settings.Fork = false
+	return hosttest.Contract{Launcher: launcher(t), Spec: s}
 }

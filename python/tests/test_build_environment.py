@@ -606,6 +606,7 @@ def test_an_added_package_stays_for_the_pool_that_had_it_with_a_warning(
         *((f"PIP_{name}", False) for name in ("NO_CACHE_DIR", "DISABLE_PIP_VERSION_CHECK", "USER")),
     ],
 )
+@pytest.mark.slow
 def test_a_variable_counts_unless_it_is_known_not_to(ask, monkeypatch, variable, counts):
     monkeypatch.setenv(variable, "1")
     ask(packages=["a"])

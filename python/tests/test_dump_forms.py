@@ -122,6 +122,7 @@ def assert_all_forms_alike(base, hint, raw):
     "base", [BaseModel, Computed, Validated, Excluding, Serializing, Overriding]
 )
 @pytest.mark.parametrize(("hint", "raw"), FIELDS)
+@pytest.mark.slow
 def test_each_form_gives_the_json_of_the_instance(base, hint, raw) -> None:
     assert_all_forms_alike(base, hint, raw)
 

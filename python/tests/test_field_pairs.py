@@ -63,6 +63,7 @@ BASES = [BaseModel, Computed, Excluding, WithInit]
 
 
 @pytest.mark.parametrize(("base", "name"), list(itertools.product(BASES, REPEATABLE)))
+@pytest.mark.slow
 def test_every_form_of_a_value_gives_pydantics_json(base, name) -> None:
     hint, value = REPEATABLE[name]
     kind = create_model("Model", __base__=base, x=hint)

@@ -205,6 +205,7 @@ def test_forked_children_do_not_hide_the_workers_death(start: Start, slots: str)
         ("leave_later", {}, 1),
     ],
 )
+@pytest.mark.slow
 def test_child_that_comes_out_of_its_tool_ends_there(
     start: Start, tool: str, arguments: dict[str, str], status: int
 ) -> None:

@@ -344,6 +344,7 @@ TITLED = """
     ("source", "why"),
     [(CONNECTED, "opened a connection"), (LOOP, "an event loop"), (TITLED, "wrote over")],
 )
+@pytest.mark.slow
 def test_an_import_that_does_what_workers_cant_share_makes_it_unfit(
     tmp_path: Path, source: str, why: str
 ) -> None:

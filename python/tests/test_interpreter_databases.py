@@ -22,6 +22,7 @@ def database(folder, number):
 
 
 @pytest.mark.parametrize("is_removed", [False, True])
+@pytest.mark.slow
 def test_upload_over_a_database_gets_none_of_its_changes(tmp_path, is_removed):
     with notebook(LANDLOCK) as nb:
         nb.call("put_file", name="u.db", content=database(tmp_path, 1))

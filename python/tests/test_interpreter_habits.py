@@ -276,6 +276,7 @@ def test_data_has_missing_values_and_dates_or_a_note(nb):
 
 
 @pytest.mark.parametrize("console", [False, True])
+@pytest.mark.slow
 def test_figure_outlives_its_cell_only_in_a_console(nb, console):
     lines = "import matplotlib.pyplot as plt", "plt.figure()", "plt.plot([1])", "plt.savefig('o')"
     results = [nb.run(line, console=console) for line in lines]

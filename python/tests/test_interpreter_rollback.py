@@ -170,6 +170,7 @@ def test_variables_move_to_a_new_kernel_if_threads_are_gone(nb):
     assert nb.value("P().submit(len, x).result()") == 1
 
 
+@pytest.mark.slow
 def test_polars_works_after_a_rollback_and_a_sleep(nb):
     make = """
 import datetime as d, decimal, polars as pl

@@ -313,6 +313,7 @@ def test_buffered_write_of_an_earlier_cell_reaches_its_file_once(nb):
         ("import os; os.system('true')", False),
     ],
 )
+@pytest.mark.slow
 def test_restore_tells_of_ended_threads_and_programs(nb, start, is_told):
     nb.value(start)
     nb.save()

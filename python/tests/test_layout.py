@@ -1,6 +1,7 @@
 """The SDK has few entries in its folder, and no ring of imports between modules or folders."""
 
 import ast
+import functools
 from collections.abc import Callable, Iterator
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
@@ -38,6 +39,7 @@ def named(path: Path, package: str) -> Iterator[str]:
                     yield name
 
 
+@functools.cache
 def imports(root: Path) -> dict[str, set[str]]:
     """Gives for each module of a folder the modules of that folder that it imports."""
     known = modules(root)

@@ -61,6 +61,7 @@ WARNINGS = ["warn tools careful", "warn asyncio.events careful", "warn snakepit.
         ),
     ],
 )  # fmt: skip
+@pytest.mark.slow
 def test_records_arrive_that_the_host_shows(tmp_path: Path, level: str, more: list[str]) -> None:
     with start(tmp_path, level) as worker:
         worker.call("work")

@@ -206,6 +206,7 @@ def test_views_private_methods_and_local_records_come_back(tmp_path):
 @pytest.mark.parametrize(
     ("code", "claims"), [(ENUMS, TRUE_OF_ENUMS), (BUILT, TRUE_OF_BUILT)], ids=["enums", "built"]
 )
+@pytest.mark.slow
 def test_namespace_comes_back_whole(tmp_path, code, claims):
     with worker_after(None, tmp_path, SOURCE) as first:
         first.run(f"exec({code!r}, m.setdefault('space', {{'__name__': 'made'}}))")

@@ -167,6 +167,7 @@ def test_adapter_and_markers_are_those_of_the_next_worker(tmp_path):
         assert host.run("m['v'][3] is not MISSING") is True
 
 
+@pytest.mark.slow
 def test_array_of_a_subclass_keeps_its_attributes(tmp_path):
     value = "setattr(a := numpy.arange(3).view(Metres), 'unit', 'm') or a"
     with after(tmp_path, value, SOURCE) as host:

@@ -162,6 +162,7 @@ def check_values(host, errors):
     assert host.run("m['late'].b") == 2
 
 
+@pytest.mark.slow
 def test_values_stay_as_they_were_from_worker_to_worker(tmp_path):
     (tmp_path / "helper.py").write_text(IMPORTED_BY_A_CALL)
     with worker_after(None, tmp_path) as first:
@@ -276,6 +277,7 @@ def run(ctx: Context, code: str):
 """
 
 
+@pytest.mark.slow
 def test_functions_of_a_module_come_back_with_its_new_code(tmp_path):
     functions = "[Order.new, Rush.new, Order.wrapped, Order().price, Order.Line.new, step, named]"
     with worker_after(None, tmp_path, PRICES) as first:

@@ -185,6 +185,7 @@ def test_worker_outlives_its_host_and_keeps_its_memory(start: Start, carrier: st
         assert host.call("add", n=4) == 9
 
 
+@pytest.mark.slow
 def test_only_a_guarded_worker_outlives_its_host(start: Start, tmp_path: Path) -> None:
     guarded, hosts = start()
     folder = tmp_path / "other"
@@ -325,6 +326,7 @@ def test_other_host_of_the_same_incarnation_is_fenced(start: Start) -> None:
 
 
 @pytest.mark.parametrize("carrier", ["local", "grpc"])
+@pytest.mark.slow
 def test_host_that_was_replaced_cannot_come_back(start: Start, carrier: str) -> None:
     worker, _ = start()
     before = worker.attach(1)
@@ -512,6 +514,7 @@ def has_namespaces() -> bool:
 
 
 @pytest.mark.skipif(not has_namespaces(), reason="may make no PID namespaces")
+@pytest.mark.slow
 def test_parent_may_be_the_init_of_a_namespace(tmp_path: Path) -> None:
     unshare = ("unshare", "--pid", "--fork", "--kill-child")
     init = shlex.join((*unshare, sys.executable, "-c", INIT))

@@ -103,6 +103,7 @@ def test_the_manual_lists_exactly_the_actions_that_are_tried():
 
 @LEVELS
 @pytest.mark.parametrize("abi", [0, 1])
+@pytest.mark.slow
 def test_ordinary_work_is_possible(user, namespaces, abi):
     code = f"""
         def work():

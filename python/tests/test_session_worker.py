@@ -89,6 +89,7 @@ def answer(lane: LaneHost, number: int, result: object) -> None:
     lane.send(lane_pb2.Frame(call_id=number, end=end))
 
 
+@pytest.mark.slow
 def test_worker_says_which_hooks_its_adapter_has(worker: WorkerProcess, tmp_path: Path) -> None:
     described = worker.describe()
     assert [c for c in described.capabilities if c.startswith("session")] == [

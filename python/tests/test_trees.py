@@ -17,6 +17,7 @@ def nest(top, name, depth):
     os.close(fd)
 
 
+@pytest.mark.slow
 def test_folder_of_any_depth_is_emptied(tmp_path):
     nest(tmp_path, "d" * 20, 1500)
     trees.empty(tmp_path)

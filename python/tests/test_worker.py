@@ -163,6 +163,7 @@ def test_started_by_hand_it_explains_itself() -> None:
     assert "snakepit call --adapter digits.py" in done.stderr
 
 
+@pytest.mark.slow
 def test_help_and_version_and_misuse() -> None:
     assert "FILE.py:Class" in run_by_hand("--help").stdout
     assert "snakepit-sdk 0.1.0" in run_by_hand("--version").stdout
@@ -277,6 +278,7 @@ def test_adapter_that_cannot_start_says_so_and_ends(
     assert not [p for p in tmp_path.iterdir() if p.is_socket()]
 
 
+@pytest.mark.slow
 def test_adapter_that_cannot_start_ends_unasked(start: Start) -> None:
     assert start("raise ValueError").process.wait(PATIENCE) == 1
 
@@ -326,6 +328,7 @@ def test_stream_gives_chunks_and_of_other_tools_the_result(start: Start) -> None
         ("ask", {"name": "nobody"}, "ABORTED", "host_unreachable"),
     ],
 )
+@pytest.mark.slow
 def test_failure_is_a_status_with_our_error_in_it(
     start: Start, tool: str, arguments: dict[str, Any], code: str, reason: str
 ) -> None:
