@@ -16,7 +16,6 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
-	"github.com/snakepit-go/snakepit/internal/callrequest"
 	"github.com/snakepit-go/snakepit/internal/putbuffer"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -325,17 +324,6 @@ func (c *Client) OfferedTools(ctx context.Context, pool string) ([]*snakepitv1.O
 // Tools implements snakepit.Caller.
 func (c *Client) Tools(ctx context.Context) ([]snakepit.Tool, error) {
 	return c.listTools(ctx, &snakepitv1.ListToolsRequest{})
-}
-
-// ToolsFor is Tools for a program that needs a tool's schema to make its call or stream. If the list would
-// lack the tool, it waits for a pool that starts, as the call with these options would, and fails like it.
-// An unknown tool is no error. A node waits only for its own pools, and a host of an earlier version for none.
-func (c *Client) ToolsFor(ctx context.Context, tool string, isStream bool, opts ...snakepit.CallOption) ([]snakepit.Tool, error) {
-	o := snakepit.Apply(opts)
-	request, cancel := bound(ctx, o)
-	defer cancel()
-	call := withTimeout(request, callrequest.ToWire(callrequest.FromOptions(tool, o)))
-	return c.listTools(request, &snakepitv1.ListToolsRequest{ForCall: call, ForStream: isStream})
 }
 
 func (c *Client) listTools(ctx context.Context, req *snakepitv1.ListToolsRequest) ([]snakepit.Tool, error) {

@@ -52,8 +52,7 @@ func (a *api) awaitTool(ctx context.Context, req *snakepitv1.ListToolsRequest) e
 	defer cancel()
 	_, err := a.engine.FindTool(ctx, r)
 	reason := errdefs.ReasonOf(err)
-	mayHaveResult := r.CallID != "" && reason == errdefs.StartFailed // a stored one needs no pool
-	if err == nil || reason == errdefs.ToolNotFound || reason == errdefs.PoolNotFound || mayHaveResult {
+	if err == nil || reason == errdefs.ToolNotFound || reason == errdefs.PoolNotFound {
 		return nil
 	}
 	return errdefs.Locate(err, errdefs.Where{Pool: r.Pool, Session: string(r.Session), Tool: names.Cut(r.Tool)})

@@ -65,7 +65,7 @@ Text is printed as it is, and other results as JSON. Bytes are printed unless st
 terminal, a data frame is a table of up to 60 rows. Chunks are printed as one list, or with --stream as they
 arrive. With -o json, results and errors are JSON (docs/json.md#errors). Progress goes to stderr. So does what
 the tool prints, if this command has started the host.
-When you call a running host, --set takes only call_timeout and stream_timeout.`,
+With a running host, --set takes only call_timeout and stream_timeout. A pool's start counts for --timeout.`,
 		Example: `  snakepit call add a=1 b=2
   snakepit call tools.py:Digits predict pixels=@pixels.json --top 3
   snakepit call train epochs=5 --stream --session user-1`,
