@@ -41,7 +41,6 @@ func TestDoctorFindsEachFault(t *testing.T) {
 	for name, tt := range map[string]struct{ before, args, check, found string }{
 		"an unknown knob":      {"", "--set pool_sise=1", "configuration", "pool_size"},
 		"an open folder":       {"mkdir -m 777 snakepit", "--fix", "sockets", "snakepit"},
-		"a long folder":        {"mkdir " + long + "; export XDG_RUNTIME_DIR=$PWD/" + long, "", "sockets", "too long"},
 		"a long socket":        {"", "--set socket=$PWD/" + long, "sockets", "too long"},
 		"a file as data":       {"touch file", "--data-dir file/data", "data directory", "no folder"},
 		"few files":            {"ulimit -n 128", "--set pool_size=100", "limits", "open files"},

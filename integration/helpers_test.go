@@ -41,7 +41,7 @@ type place struct {
 
 func newPlace(t *testing.T) *place {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // t.TempDir is too long for the sockets below it
+	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // t.TempDir is too long for the sockets below it
 	if err != nil {
 		t.Fatal(err)
 	}

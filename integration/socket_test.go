@@ -18,7 +18,7 @@ import (
 // openFolder is a folder that every user can pass, with a copy of the program.
 func openFolder(t *testing.T) (dir, program string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sps-") //nolint:usetesting // t.TempDir is closed to other users
+	dir, err := os.MkdirTemp("/tmp", "sps-") //nolint:usetesting // t.TempDir is closed to other users
 	if err != nil {
 		t.Fatal(err)
 	}

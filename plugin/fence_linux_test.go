@@ -18,7 +18,7 @@ func TestFencesOfAWorkerOutliveItsHost(t *testing.T) {
 	for name, fork := range map[string]bool{"executed": false, "forked": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir, err := os.MkdirTemp("", "sp") //nolint:usetesting // t.TempDir is too long for a socket
+			dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir is too long for a socket
 			if err != nil {
 				t.Fatal(err)
 			}

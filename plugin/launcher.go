@@ -334,18 +334,24 @@ func isWorkerDir(name string) bool {
 // gRPC binds over a live socket without an error.
 func (l *Launcher) workerDir() (string, error) {
 	if n := LongestSocketIn(l.cfg.Dir); n > MaxSocketPath {
-		return "", fmt.Errorf("sockets under %s would have paths of %d bytes, and the system takes %d; choose a shorter data directory or XDG_RUNTIME_DIR", l.cfg.Dir, n, MaxSocketPath)
+		return "", fmt.Errorf("sockets under %s would have paths of %d bytes, and the system takes %d; set XDG_RUNTIME_DIR to a shorter folder, or make /tmp writable", l.cfg.Dir, n, MaxSocketPath)
 	}
 	dir := filepath.Join(l.cfg.Dir, randomHex(workerDirDigits/2))
 	return dir, os.Mkdir(dir, 0o700)
 }
+
+// socketsFolder is in a worker's folder. It stands in for the folder that go-plugin makes there, whose
+// name would take up to 20 bytes of each socket's path.
+const socketsFolder = "s"
 
 // MaxSocketPath is how many bytes the path of a Unix socket may have on this system.
 const MaxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
 // LongestSocketIn is the length of the longest path that a worker's socket has with dir as Config.Dir.
 func LongestSocketIn(dir string) int {
-	const below = len("/plugin-dir1234567890/12345678.sock") // what go-plugin and the SDK add
+	// The longest name, Python's, takes 25 of these bytes with socketsFolder. The figure also decides where a
+	// host has its run folder, and an upgrade needs the same folder as before.
+	const below = 35
 	return len(filepath.Clean(dir)) + len("/") + workerDirDigits + below
 }
 
@@ -358,9 +364,10 @@ func (s *startup) client() *goplugin.Client {
 		VersionedPlugins: map[int]goplugin.PluginSet{protocolVersion: {pluginName: workerPlugin{}}},
 		AllowedProtocols: []goplugin.Protocol{goplugin.ProtocolGRPC},
 		RunnerFunc: func(_ hclog.Logger, spec *exec.Cmd, _ string) (runner.Runner, error) {
-			env := s.proc.environ(s.spec, spec.Env...)
+			sockets := filepath.Join(s.dir, socketsFolder)
+			env := s.proc.environ(s.spec, append(spec.Env, goplugin.EnvUnixSocketDir+"="+sockets)...)
 			s.proc.cmd.Env = replaceVariables(env, gpuEnviron(s.devices))
-			return s.proc, nil
+			return s.proc, os.Mkdir(sockets, 0o700)
 		},
 		SkipHostEnv:      true,
 		SyncStdout:       stdioWriter{s.proc},

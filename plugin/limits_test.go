@@ -71,7 +71,7 @@ func (l *logged) String() string {
 // starved starts workers under limits, by rlimits alone, and gives what was logged.
 func starved(t *testing.T, limits driver.Limits, workers ...host.WorkerID) ([]driver.Worker, *logged) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sp") //nolint:usetesting // t.TempDir is too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

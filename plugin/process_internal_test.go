@@ -39,7 +39,7 @@ func onEachSpawner(t *testing.T, test func(t *testing.T, l *Launcher)) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir, err := os.MkdirTemp("", "sp") //nolint:usetesting // t.TempDir is too long for a socket
+			dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir is too long for a socket
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -34,7 +34,7 @@ func launcher(t *testing.T) *plugin.Launcher {
 
 func launcherWithLog(t *testing.T, logger hclog.Logger) *plugin.Launcher {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sp") //nolint:usetesting // t.TempDir is too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 func TestLauncherKeepsTheReattachersContract(t *testing.T) {
 	hosttest.TestReattacher(t, func(t *testing.T) hosttest.Handover {
 		t.Helper()
-		dir, err := os.MkdirTemp("", "sp") //nolint:usetesting // t.TempDir is too long for a socket
+		dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir is too long for a socket
 		if err != nil {
 			t.Fatal(err)
 		}

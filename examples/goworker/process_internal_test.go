@@ -87,7 +87,7 @@ func executable(t *testing.T) string {
 // socketDir is a folder with a short name: a socket's path is at most 107 bytes.
 func socketDir(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "gow") //nolint:usetesting // t.TempDir has the test's name in it
+	dir, err := os.MkdirTemp("/tmp", "gow") //nolint:usetesting // t.TempDir has the test's name in it
 	if err != nil {
 		t.Fatal(err)
 	}

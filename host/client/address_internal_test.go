@@ -41,7 +41,7 @@ func TestAddressesAreWhatGRPCReadsAsThePathsThatWereMeant(t *testing.T) {
 
 func TestASocketWithACommaInItsPathIsOneAddress(t *testing.T) {
 	t.Parallel()
-	dir, err := os.MkdirTemp("", "sp,") //nolint:usetesting // t.TempDir is too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp,") //nolint:usetesting // t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

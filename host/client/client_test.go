@@ -44,7 +44,7 @@ func start(t *testing.T, tools ...hosttest.Tool) *testHost {
 func startWith(t *testing.T, cfg rpc.Config, tools ...hosttest.Tool) *testHost {
 	t.Helper()
 	t.Cleanup(func() { goleak.VerifyNone(t) })
-	dir, err := os.MkdirTemp("", "sp") //nolint:usetesting // t.TempDir may be too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir may be too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

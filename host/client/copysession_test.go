@@ -37,7 +37,7 @@ func (lostHost) CopySession(context.Context, *snakepitv1.CopySessionRequest) (*s
 
 func copyOn(t *testing.T, h snakepitv1.HostServer) *errdefs.Error {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sp") //nolint:usetesting // t.TempDir may be too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir may be too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

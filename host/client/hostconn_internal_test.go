@@ -63,7 +63,7 @@ func ping(t *testing.T, c grpc.ClientConnInterface) error {
 
 func TestRequestFindsAHostThatIsBack(t *testing.T) {
 	defer goleak.VerifyNone(t)
-	dir, err := os.MkdirTemp("", "sp") //nolint:usetesting // t.TempDir may be too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir may be too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

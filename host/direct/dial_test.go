@@ -29,7 +29,7 @@ func ticket(b byte) []byte { return bytes.Repeat([]byte{b}, direct.TicketSize) }
 // listen serves each connection to a new socket, once it has read the ticket.
 func listen(t *testing.T, serve func(socket net.Conn, ticket []byte)) (path string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // t.TempDir is too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

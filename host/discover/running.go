@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/socketdir"
 )
 
 // Host is a running host on this machine.
@@ -35,14 +37,17 @@ func (h Host) String() string {
 }
 
 // Running lists the hosts with a socket that this user runs on this machine, by data directory. Where a user
-// has no runtime directory, the run folder is in the data directory, and only the host of the default data
-// directory is found.
+// has no runtime directory, the run folder is in the data directory unless that has too long a path. Such a host
+// isn't listed.
 func Running(getenv func(string) string) []Host {
 	var all []Host
+	var seen []fs.FileInfo // TMPDIR may lead to a short parent
 	for _, base := range runBases(getenv) {
-		if st, err := os.Lstat(base); err != nil || !IsPrivate(st) {
+		st, err := os.Lstat(base)
+		if err != nil || !IsPrivate(st) || slices.ContainsFunc(seen, func(s fs.FileInfo) bool { return os.SameFile(s, st) }) {
 			continue
 		}
+		seen = append(seen, st)
 		entries, _ := os.ReadDir(base) // a folder that can't be read lists no hosts
 		for _, e := range entries {
 			if h, ok := hostIn(filepath.Join(base, e.Name())); ok {
@@ -56,14 +61,15 @@ func Running(getenv func(string) string) []Host {
 
 // runBases are the parents of run folders. A service has no login session, so its folder isn't
 // always the one that a shell of the same user would make. If XDG_RUNTIME_DIR names another
-// folder than the session's, only the hosts in that folder are found.
+// folder than the session's, only the hosts of that folder are found.
 func runBases(getenv func(string) string) []string {
 	uid := strconv.Itoa(os.Getuid())
 	session := filepath.Join("/run/user", uid)
 	if xdg := getenv("XDG_RUNTIME_DIR"); xdg != "" && filepath.Clean(xdg) != session {
-		return []string{filepath.Join(xdg, "snakepit")}
+		return append(socketdir.BasesFor(xdg), filepath.Join(xdg, "snakepit"))
 	}
 	all := []string{filepath.Join(session, "snakepit"), filepath.Join(os.TempDir(), "snakepit-"+uid)}
+	all = append(all, socketdir.Bases()...)
 	if uid == "0" {
 		all = append(all, "/run/snakepit")
 	}

@@ -92,7 +92,7 @@ func newToken(t *testing.T, member *embed.Host) string {
 
 func nodeConfig(t *testing.T, source string, knobs ...string) embed.Config {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sp") //nolint:usetesting // t.TempDir is too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -237,7 +237,7 @@ func TestTooManyOffersAreRefused(t *testing.T) {
 }
 
 func TestWhoConnectsWhileAServerStopsIsServedOrLeftForTheNext(t *testing.T) {
-	dir, err := os.MkdirTemp("", "sp-rpc-") //nolint:usetesting // t.TempDir is too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp-rpc-") //nolint:usetesting // t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

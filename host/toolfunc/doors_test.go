@@ -117,7 +117,7 @@ func embedded(name string, engine *host.Host, log *text) door {
 // serve opens a node's API and returns its address.
 func serve(t *testing.T, engine *host.Host) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sp") //nolint:usetesting // t.TempDir may be too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir may be too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

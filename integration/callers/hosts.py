@@ -40,7 +40,7 @@ class Log(str):
 
 class Host:
     def __init__(self, *flags, program=PROGRAM, **knobs):
-        self._folder = tempfile.TemporaryDirectory(prefix="sp-")
+        self._folder = tempfile.TemporaryDirectory(prefix="sp-", dir="/tmp")
         self._program = program
         self.data_dir = self._folder.name
         self.http = free_address()

@@ -39,7 +39,7 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "spd-") //nolint:usetesting // t.TempDir is too long for the sockets below it
+	dir, err := os.MkdirTemp("/tmp", "spd-") //nolint:usetesting // t.TempDir is too long for the sockets below it
 	if err != nil {
 		t.Fatal(err)
 	}

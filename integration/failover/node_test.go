@@ -69,7 +69,7 @@ const orphansEnd = 30 * time.Second
 // newSite makes three nodes; none runs yet.
 func newSite(tb testing.TB) *site {
 	tb.Helper()
-	dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // tb.TempDir is too long for the sockets below it
+	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // tb.TempDir is too long for the sockets below it
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -34,7 +34,7 @@ type user struct {
 
 func newUser(t *testing.T) *user {
 	t.Helper()
-	base, err := os.MkdirTemp("", "sp-") //nolint:usetesting // t.TempDir is too long for the sockets below it
+	base, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // t.TempDir is too long for the sockets below it
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -69,7 +69,7 @@ type host struct {
 
 func newHost(tb testing.TB, knobs ...string) *host {
 	tb.Helper()
-	dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // tb.TempDir is too long for the sockets below it
+	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // tb.TempDir is too long for the sockets below it
 	h := &host{tb: tb, dir: dir}
 	h.must(err)
 	tb.Cleanup(func() { _ = os.RemoveAll(dir) })

@@ -143,7 +143,7 @@ func TestReplacedReadPathReachesNewSessionsAndIsToldToOldOnes(t *testing.T) {
 
 func readableFolder(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // the host's user can't enter t.TempDir
+	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // the host's user can't enter t.TempDir
 	if err != nil {
 		t.Fatal(err)
 	}

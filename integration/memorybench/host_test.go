@@ -36,7 +36,7 @@ type host struct {
 // newHost starts a host, if the disk has room for so many bytes of checkpoints and plain pickles.
 func newHost(b *testing.B, room int, knobs ...string) *host {
 	b.Helper()
-	dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // b.TempDir is too long for the sockets below it
+	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // b.TempDir is too long for the sockets below it
 	if err != nil {
 		b.Fatal(err)
 	}

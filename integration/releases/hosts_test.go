@@ -49,7 +49,7 @@ func versions(t *testing.T, r release.Release) (old, today version) {
 // inNewFolder gives both versions one empty folder, with the adapter.
 func inNewFolder(t *testing.T, old, today version) (version, version) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // t.TempDir is too long for the sockets below it
+	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // t.TempDir is too long for the sockets below it
 	if err != nil {
 		t.Fatal(err)
 	}

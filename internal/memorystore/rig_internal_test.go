@@ -127,7 +127,7 @@ func newRig(tb testing.TB, change ...func(*Config)) *rig {
 
 func makeRig(tb testing.TB, reg *registry, dir string, change ...func(*Config)) *rig {
 	tb.Helper()
-	run, err := os.MkdirTemp("", "ms") //nolint:usetesting // a socket needs a short path
+	run, err := os.MkdirTemp("/tmp", "ms") //nolint:usetesting // a socket needs a short path
 	must(tb, err)
 	tb.Cleanup(func() { must(tb, os.RemoveAll(run)) })
 	cfg := Config{Dir: dir, Socket: filepath.Join(run, "memory.sock"), NoSync: true, Registry: reg}

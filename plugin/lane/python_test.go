@@ -99,7 +99,7 @@ func startAdapter(t *testing.T, adapter string, slots int) *pythonWorker {
 // socketDir is a folder with a short name: a socket's path is at most 107 bytes.
 func socketDir(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "lane") //nolint:usetesting // t.TempDir has the test's name in it
+	dir, err := os.MkdirTemp("/tmp", "lane") //nolint:usetesting // t.TempDir has the test's name in it
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,7 +36,7 @@ type pair struct {
 
 func config(t *testing.T) shim.Config {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sp-shim-") //nolint:usetesting // t.TempDir is too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp-shim-") //nolint:usetesting // t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

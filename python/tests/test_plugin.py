@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import contextlib
 import os
+import shutil
 import signal
 import socket
 import stat
@@ -163,6 +164,16 @@ class TestSockets:
         host.shutdown()
         assert process.wait() == 0
         assert not folder.exists()
+
+    def test_temporary_folder_that_is_too_long_is_passed_over(
+        self, launch: Callable[..., Process], tmp_path: Path
+    ) -> None:
+        folder = tmp_path / ("x" * 100)
+        folder.mkdir()
+        socket = Path(launch(env={"TMPDIR": str(folder)}).handshake().split("|")[3])
+        assert socket.is_socket()
+        assert stat.S_IMODE(socket.parent.stat().st_mode) == 0o700
+        shutil.rmtree(socket.parent)
 
     def test_path_that_is_too_long_is_refused_up_front(
         self, launch: Callable[..., Process], tmp_path: Path

@@ -23,7 +23,7 @@ import (
 
 func TestAServiceManagerIsToldAtItsPathOrItsAbstractName(t *testing.T) {
 	t.Parallel()
-	dir, err := os.MkdirTemp("", "sp-notify-") //nolint:usetesting // t.TempDir is too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "sp-notify-") //nolint:usetesting // t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}

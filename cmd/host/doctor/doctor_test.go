@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 		serveAsWorker(os.Args[2])
 		return
 	}
-	dir, err := os.MkdirTemp("", "sp-")
+	dir, err := os.MkdirTemp("/tmp", "sp-")
 	if err == nil {
 		err = os.Setenv("XDG_RUNTIME_DIR", dir)
 	}

@@ -37,7 +37,7 @@ func Cleanup(ctx context.Context, cfg CleanupConfig) (Report, error) {
 		errs = append(errs, c.dataDir(ctx, dir))
 	}
 	if cfg.RunFolders {
-		for _, base := range uniq(runBaseOf(""), runBaseOf(cfg.DataDir)) {
+		for _, base := range uniq(append(sharedRunBases(), runBaseOf(cfg.DataDir))...) {
 			errs = append(errs, c.runFolders(ctx, base))
 		}
 	}

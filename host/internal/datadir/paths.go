@@ -12,7 +12,7 @@ func (d *Dirs) Run() string { return d.run }
 func (d *Dirs) Instance() string { return d.instance }
 
 // RunBases returns the folders in which other hosts of this user have their run folders.
-func (d *Dirs) RunBases() []string { return uniq(filepath.Dir(d.run), runBaseOf("")) }
+func (d *Dirs) RunBases() []string { return uniq(append(sharedRunBases(), filepath.Dir(d.run))...) }
 
 // LogDir is the folder of a data directory with the workers' logs: WORKER.log, and
 // WORKER.log.1 for the one before.

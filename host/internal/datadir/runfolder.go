@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/filelock"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/shim"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // runFolderOf is the path of a data directory's run folder. It may not exist.
@@ -113,62 +111,4 @@ func randomName() string {
 	var b [4]byte
 	_, _ = rand.Read(b[:]) // never fails
 	return hex.EncodeToString(b[:])
-}
-
-// runBase makes the parent of all run folders: short, private to the user, in memory if
-// it can.
-func runBase(data string) (string, error) {
-	base := runBaseOf(data)
-	if err := os.MkdirAll(base, 0o700); err != nil {
-		return "", runError(base, err)
-	}
-	return base, checkPrivate(base)
-}
-
-// runBaseOf is the path of the parent of all run folders. It may not exist.
-func runBaseOf(data string) string {
-	xdg := os.Getenv("XDG_RUNTIME_DIR")
-	switch {
-	case xdg != "" && writable(xdg):
-		return filepath.Join(xdg, "snakepit")
-	case os.Getuid() == 0 && writable("/run"):
-		return "/run/snakepit"
-	case data != "":
-		return filepath.Join(data, "run")
-	default:
-		return filepath.Join(os.TempDir(), fmt.Sprintf("snakepit-%d", os.Getuid()))
-	}
-}
-
-// checkPrivate fails unless the folder belongs to this user, and no other user can open
-// it.
-func checkPrivate(base string) error {
-	st, err := os.Lstat(base)
-	if err != nil {
-		return runError(base, err)
-	}
-	if !discover.IsPrivate(st) {
-		return runError(base, errors.New("it isn't a folder that only this user can open"))
-	}
-	return nil
-}
-
-func writable(dir string) bool {
-	f, err := os.CreateTemp(dir, ".snakepit-*")
-	if err != nil {
-		return false
-	}
-	_ = f.Close()
-	return os.Remove(f.Name()) == nil
-}
-
-// runError is the error for a run folder or its parent.
-func runError(dir string, err error) error {
-	reason := errdefs.InvalidConfig
-	if isDiskFull(err) {
-		reason = errdefs.DiskFull
-	}
-	e := errdefs.Wrap(reason, err, "folder %s, for the host's sockets", dir)
-	e.Hint = "set XDG_RUNTIME_DIR, or --data-dir without it, to a folder that only this user can write and that has room"
-	return e
 }

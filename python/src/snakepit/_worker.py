@@ -30,7 +30,7 @@ from snakepit._calls.runners import ThreadRunner
 from snakepit._lane.attachment import Attachment
 from snakepit._lane.listener import LaneListener, bind_beside
 from snakepit._lane.mainthread import MainRunner
-from snakepit._process import exitfunctions, openfiles, stackdump
+from snakepit._process import childsockets, exitfunctions, openfiles, stackdump
 from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
 from snakepit._sessions import ownmodules
@@ -90,6 +90,7 @@ def serve(target: str, load: Callable[[], Toolbox] | None = None) -> NoReturn:
     """
     if load is None:  # the forkserver has done it for a forked process
         raise_oom_score()
+    childsockets.keep_short()
     if target == _target.INTERPRETER:
         import_module("snakepit._interpreter.launch").fork_supervisor()
     sandbox = own_sandbox()

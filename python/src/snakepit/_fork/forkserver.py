@@ -41,7 +41,7 @@ from snakepit import _adapter, _target, _worker
 from snakepit._fork import threads
 from snakepit._fork.clone import Cloner
 from snakepit._fork.imported import Import
-from snakepit._process import stackdump
+from snakepit._process import childsockets, stackdump
 from snakepit._telemetry import log
 from snakepit._tools import adapterargs
 from snakepit.plugin import _stdout
@@ -89,6 +89,7 @@ def serve(target: str) -> NoReturn:
         raise SystemExit(1)
     _worker.raise_oom_score()
     _worker.import_ahead()
+    childsockets.keep_short()
     faulthandler.enable()
     stackdump.print_during_start()
     ignore_interrupts()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import re
@@ -14,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from snakepit import errors
+from snakepit import _socketdir, errors
 
 _START_ONE: Final = (
     "start one with `snakepit serve FILE.py`, or say where it is: "
@@ -108,7 +109,8 @@ def _only_host(default: Path) -> Found:
 
 
 def _running() -> list[Found]:
-    bases = filter(_is_private, _run_bases())
+    # TMPDIR may lead to a short parent.
+    bases = {base.resolve(): base for base in _run_bases() if _is_private(base)}.values()
     sockets = sorted(path for base in bases for path in base.glob("*/api.sock"))
     return [Found(str(path), _owner(path.parent)) for path in sockets if _answers(str(path))]
 
@@ -118,10 +120,15 @@ def _run_bases() -> list[Path]:
     session = Path(f"/run/user/{uid}")
     named = os.getenv("XDG_RUNTIME_DIR")
     if named and Path(named) != session:
-        return [Path(named) / "snakepit"]
+        digest = hashlib.sha256(os.fsencode(os.path.normpath(named))).hexdigest()[:8]
+        return [Path(named) / "snakepit", *_short_bases(f"snakepit-{uid}-{digest}")]
     temporary = Path(os.getenv("TMPDIR") or "/tmp")  # noqa: S108  as Go finds it
-    bases = [session / "snakepit", temporary / f"snakepit-{uid}"]
+    bases = [session / "snakepit", temporary / f"snakepit-{uid}", *_short_bases(f"snakepit-{uid}")]
     return [*bases, Path("/run/snakepit")] if uid == 0 else bases
+
+
+def _short_bases(name: str) -> list[Path]:
+    return [Path(parent, name) for parent in _socketdir.SHORT_PARENTS]
 
 
 def _is_private(folder: Path) -> bool:

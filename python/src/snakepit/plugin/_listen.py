@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
+from snakepit import _socketdir
 from snakepit.plugin._errors import PluginError
 
 if TYPE_CHECKING:
@@ -22,8 +23,8 @@ if TYPE_CHECKING:
     import grpc
     import grpc.aio
 
-# sockaddr_un holds 108 bytes on Linux, the last of them a zero.
-_LONGEST_PATH = 107
+# The longest path of a socket below the temporary folder.
+_BELOW_TEMP = len("plugin12345678/plugin1234567-12345678")
 
 # go-plugin's own defaults, for a host that states none.
 _MIN_PORT, _MAX_PORT = 10000, 25000
@@ -124,12 +125,12 @@ class Sockets:
         # Each server gets a new name, because gRPC silently binds over a live socket.
         path = self._folder() / f"plugin{os.getpid()}-{secrets.token_hex(4)}"
         length = len(os.fsencode(path))
-        if length > _LONGEST_PATH:
+        if length > _socketdir.LONGEST_PATH:
             self.remove()
             msg = (
                 f"the socket's path has {length} bytes, and a Unix socket takes at most "
-                f"{_LONGEST_PATH}: {path} (set TMPDIR, or the host's PLUGIN_UNIX_SOCKET_DIR, "
-                "to a shorter folder)"
+                f"{_socketdir.LONGEST_PATH}: {path} (set TMPDIR, or the host's "
+                "PLUGIN_UNIX_SOCKET_DIR, to a shorter folder)"
             )
             raise PluginError(msg)
         address = Address("unix", str(path))
@@ -146,7 +147,8 @@ class Sockets:
         if self._folder_given:
             return Path(self._folder_given)
         if self._own_folder is None:
-            folder = Path(tempfile.mkdtemp(prefix="plugin"))
+            parent = _socketdir.temp_parent(_BELOW_TEMP)
+            folder = Path(tempfile.mkdtemp(prefix="plugin", dir=parent))
             self._own_folder = folder
             if self._group:
                 with contextlib.suppress(OSError, LookupError):  # grant_to_group reports it

@@ -12,6 +12,7 @@ import tempfile
 from pathlib import Path
 from typing import Final, Self
 
+from snakepit import _socketdir
 from snakepit._sandbox import syscalls
 
 SECRET: Final = b"secret"
@@ -29,7 +30,9 @@ class Targets:
     def __init__(self) -> None:
         with contextlib.ExitStack() as stack:
             self._stack = stack
-            self.top = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="sp-")))
+            parent = _socketdir.temp_parent(len("sp-12345678/readable/datagram"))
+            top = tempfile.TemporaryDirectory(prefix="sp-", dir=parent)
+            self.top = Path(stack.enter_context(top))
             self.closed = self._folder("closed")
             """Is out of the sandbox's reach."""
             self.readable = self._folder("readable")

@@ -1,0 +1,48 @@
+//go:build linux
+
+package datadir
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/socketdir"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Clients of earlier versions look only in the usual folder, where their hosts could serve up to 50 bytes.
+func TestRunFolderStaysWhereItsSocketsFit(t *testing.T) {
+	t.Parallel()
+	short := []string{"/nowhere/snakepit", filepath.Join(t.TempDir(), "snakepit")}
+	fitting := "/" + strings.Repeat("x", 49)
+	for usual, want := range map[string]string{fitting: fitting, fitting + "x": short[1]} {
+		if got := shortEnough(usual, short); got != want {
+			t.Errorf("the base for %d bytes is %s, want %s", len(usual), got, want)
+		}
+	}
+}
+
+func TestShortFolderThatIsNotPrivateIsRefused(t *testing.T) {
+	for name, plant := range map[string]func(t *testing.T, base string) error{
+		"open": func(_ *testing.T, base string) error { return os.Mkdir(base, 0o755) },
+		"link": func(t *testing.T, base string) error { t.Helper(); return os.Symlink(t.TempDir(), base) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			long := filepath.Join(t.TempDir(), strings.Repeat("x", 60))
+			if err := os.Mkdir(long, 0o700); err != nil {
+				t.Fatal(err)
+			}
+			t.Setenv("XDG_RUNTIME_DIR", long)
+			base := socketdir.BasesFor(long)[0]
+			if err := plant(t, base); err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = os.Remove(base) })
+			if _, err := Open(""); errdefs.ReasonOf(err) != errdefs.InvalidConfig || !strings.Contains(err.Error(), base) {
+				t.Errorf("got %v, want a refusal of %s", err, base)
+			}
+		})
+	}
+}
