@@ -7,6 +7,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
+from snakepit._annotations import read_signature
 from snakepit._tools.elixir.defaults import with_defaults
 from snakepit._tools.elixir.metadata import MARK
 from snakepit._tools.elixir.metadata import ToolMetadata as ToolMetadata  # noqa: PLC0414  public
@@ -94,7 +95,7 @@ class BaseAdapter:
             msg += ": without @tool, only the public methods that its class has added are tools"
             raise AttributeError(msg)
         if hasattr(method, MARK):
-            kwargs = with_defaults(inspect.signature(method), kwargs)
+            kwargs = with_defaults(read_signature(method), kwargs)
         return method(**kwargs)
 
     def register_with_session(self, session_id: str, stub: object) -> list[str]:  # noqa: ARG002

@@ -10,6 +10,8 @@ import itertools
 from types import FunctionType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._annotations import read_signature
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -97,7 +99,7 @@ def own_signature(layer: Any) -> inspect.Signature:
     function = layer if inspect.isfunction(layer) else _call_method(layer)
     if function is None:
         return _ANYTHING
-    return inspect.signature(function, follow_wrapped=False)
+    return read_signature(function, follow=False)
 
 
 def own_function(layer: Any) -> Any:
@@ -118,4 +120,4 @@ def _call_method(layer: object) -> MethodType | None:
     return MethodType(call, layer) if inspect.isfunction(call) else None
 
 
-_ANYTHING: Final = inspect.signature(lambda *args, **_named: args)
+_ANYTHING: Final = read_signature(lambda *args, **_named: args)

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
 import inspect
 import logging
 import re
 import weakref
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._annotations import read_annotations
 from snakepit._api import layers
 
 if TYPE_CHECKING:
@@ -25,7 +25,11 @@ def origin_of(decorated: object, frame: FrameType, *, needs_name: bool) -> Any:
         frame: where ``@tool`` stands.
         needs_name: the tool is named after the function.
     """
-    innermost = layers.layers_of(decorated)[-1]
+    chain = layers.layers_of(decorated)
+    for function in filter(inspect.isfunction, chain):
+        # Python 3.14 evaluates hints at their first reading, and their names may be rebound later.
+        read_annotations(function)
+    innermost = chain[-1]
     if hasattr(innermost, "__wrapped__") or inspect.isbuiltin(innermost):
         return innermost  # it wraps a class, or isn't written in Python
     parameters = layers.own_signature(innermost).parameters.values()
@@ -49,14 +53,15 @@ def _report_hidden(wrapper: object, frame: FrameType, *, needs_name: bool) -> No
         hidden = way[-1]
         if not inspect.isfunction(hidden):
             continue
+        hints = read_annotations(hidden)
         is_copied = hidden.__name__ == getattr(wrapper, "__name__", "")
-        is_copied = is_copied and hidden.__annotations__ == getattr(wrapper, "__annotations__", {})
+        is_copied = is_copied and hints == read_annotations(wrapper)
         if is_copied or hidden.__name__ == "<lambda>":
             continue
         # The name of a def is bound only after its last decorator has run.
         is_below = any(c is hidden.__code__ for c in frame.f_code.co_consts)
         is_below = is_below and frame.f_locals.get(hidden.__name__) is not hidden
-        if is_below and (needs_name or hidden.__annotations__):
+        if is_below and (needs_name or hints):
             text = "the name and the hints of %s don't count: its decorator needs functools.wraps"
             logging.getLogger("snakepit").error(text, hidden.__qualname__)
 
@@ -70,10 +75,8 @@ def keep_local_names(function: Any, frame: FrameType | None) -> None:
     """Keeps the local names that a function's postponed hints may use, while they exist."""
     if not inspect.isfunction(function) or "<locals>" not in function.__qualname__:
         return
-    named: set[str] = set()
-    with contextlib.suppress(NameError):  # from Python 3.14 on, reading the hints evaluates them
-        for hint in function.__annotations__.values():
-            named.update(_quoted_names(hint))
+    hints = read_annotations(function).values()
+    named = {name for hint in hints for name in _quoted_names(hint)}
     found: dict[str, Any] = {}
     while frame is not None:
         scope = f"{frame.f_code.co_qualname}.<locals>."

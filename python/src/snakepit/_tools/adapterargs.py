@@ -9,6 +9,7 @@ from types import MethodType
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
+from snakepit._annotations import read_signature
 from snakepit._api.tool import DefinitionError
 from snakepit._tools.reading import read
 
@@ -74,7 +75,7 @@ def has_constructor(kind: type) -> bool:
 
 def takes(kind: type, name: str) -> bool:
     """Reports whether a class's constructor has a parameter of this name."""
-    return name in inspect.signature(inspect.getattr_static(kind, "__init__")).parameters
+    return name in read_signature(inspect.getattr_static(kind, "__init__")).parameters
 
 
 def _make_without(kind: type) -> Any:
@@ -109,7 +110,7 @@ def refuse(given: Mapping[str, object], name: str) -> None:
 def _required(kind: type) -> list[str]:
     """Gives the names of the arguments without which a class can't be called."""
     try:
-        parameters = inspect.signature(kind).parameters.values()
+        parameters = read_signature(kind).parameters.values()
     except (TypeError, ValueError):  # of a class that isn't written in Python
         return []
     variable = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)

@@ -17,6 +17,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
+from snakepit._annotations import read_signature
 from snakepit._api.context import Context
 from snakepit._api.tool import RESERVED, DefinitionError, definition_of
 from snakepit._sessions import memorytools
@@ -140,7 +141,7 @@ def _check(hook: Hook, method: Any, kind: type) -> None:
         msg = f"{where} yields, and a hook returns: {wanted}"
         raise DefinitionError(msg)
     try:
-        inspect.signature(method).bind(None, *hook.more)
+        read_signature(method).bind(None, *hook.more)
     except TypeError as e:
         msg = f"{where} can't be called with {', '.join(('session', *hook.more))} ({e}): {wanted}"
         raise DefinitionError(msg) from None

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
+from snakepit._annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -33,7 +34,7 @@ _TYPES: Final[dict[str, dict[str, str]]] = {
     "none": {"type": "null"},
     "nonetype": {"type": "null"},
 }
-_ANYTHING: Final = inspect.signature(lambda *args, **_named: args)
+_ANYTHING: Final = read_signature(lambda *args, **_named: args)
 
 
 def signature_of(function: Callable[..., Any], name: str, module: ModuleType) -> Signature:
@@ -41,7 +42,7 @@ def signature_of(function: Callable[..., Any], name: str, module: ModuleType) ->
     own = sys.modules.get(getattr(function, "__module__", None) or "", module)
     stub = _stubs(own).get(name) or _stubs(module).get(name) or _ANYTHING
     try:
-        found = inspect.signature(function)
+        found = read_signature(function)
     except (ValueError, TypeError):
         return stub
     return found.replace(parameters=[_annotated(p, stub) for p in found.parameters.values()])

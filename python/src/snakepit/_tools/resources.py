@@ -19,6 +19,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, Literal, get_args, get_origin, overload
 
 from snakepit import errors
+from snakepit._annotations import read_signature
 from snakepit._api.context import current, running
 from snakepit._api.tool import DefinitionError, F
 from snakepit._sessions.session import Session
@@ -190,7 +191,7 @@ class Resources:
             if _SCOPES.index(p.scope) <= _SCOPES.index(scope)
         }
         needs |= {n: None for n, hint in hints.items() if hint is Session and scope == "session"}
-        others = {n: p for n, p in inspect.signature(function).parameters.items() if n not in needs}
+        others = {n: p for n, p in read_signature(function).parameters.items() if n not in needs}
         awaited = [
             n for n in others if n in hints and (hints[n] in kinds or unaliased(hints[n]) in kinds)
         ]

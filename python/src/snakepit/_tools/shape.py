@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
 
 import typing_extensions
 
+from snakepit._annotations import read_annotations, read_signature
 from snakepit._api import layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
@@ -152,7 +153,7 @@ def shape_of(
     parameters = walk.parameters(chain, bound)
     described = _described(chain)
     unresolved: list[tuple[str, str]] = []
-    own = getattr(described, "__annotations__", {})
+    own = read_annotations(described)
     written = walk.hints | {n: hint for n, hint in own.items() if n not in walk.dropped}
     functions = [f for f in map(layers.own_function, chain) if f is not None]
     validates = any("raw_function" in getattr(layer, "__dict__", ()) for layer in chain)
@@ -257,7 +258,7 @@ class _Walk:
 
 def _innermost_signature(layer: Any) -> inspect.Signature:
     try:
-        return inspect.signature(layer)
+        return read_signature(layer)
     except (TypeError, ValueError):  # a built-in may have none
         return layers.own_signature(layer)
 

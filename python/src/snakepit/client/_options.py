@@ -7,6 +7,7 @@ import numbers
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal, TypedDict
 
+from snakepit._annotations import read_annotations
 from snakepit.v1 import host_pb2
 
 if TYPE_CHECKING:
@@ -55,7 +56,8 @@ def invocation_of(options: Options) -> host_pb2.Invocation:
         ValueError: an option has a wrong value.
     """
     for name in options.keys() - Options.__optional_keys__:
-        msg = f"there is no option {name!r}; there are {', '.join(Options.__annotations__)}"
+        known = ", ".join(read_annotations(Options))
+        msg = f"there is no option {name!r}; there are {known}"
         raise TypeError(msg)
     for name in ("session", "call_id"):
         if options.get(name) == "":

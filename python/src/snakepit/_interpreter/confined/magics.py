@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from typing_extensions import override
 
+from snakepit._annotations import read_signature
 from snakepit._interpreter.confined.expansion import expanded
 from snakepit._interpreter.confined.source import UsageError
 
@@ -163,7 +164,7 @@ def describe(value: Any, *, with_source: bool) -> None:
     """Runs ``value?`` or ``value??``."""
     lines = [f"Type: {type(value).__name__}"]
     with contextlib.suppress(TypeError, ValueError):
-        lines.append(f"Signature: {getattr(value, '__name__', '')}{inspect.signature(value)}")
+        lines.append(f"Signature: {getattr(value, '__name__', '')}{read_signature(value)}")
     text = inspect.getdoc(value) or "It has no docstring."
     if with_source:
         with contextlib.suppress(TypeError, OSError):

@@ -14,11 +14,13 @@ import math
 import pickle
 import sys
 import types
+import typing
 from pathlib import Path
 from typing import Any, Final
 
 from typing_extensions import override
 
+from snakepit._annotations import make_readable
 from snakepit._interpreter.confined import (
     attributes,
     classes,
@@ -61,6 +63,8 @@ def pickler_class() -> Any:
             return _reduce_function(self, value)
         if kind is types.CodeType:
             return load_code, (marshal.dumps(value), importlib.util.MAGIC_NUMBER)
+        if kind is typing.ForwardRef:
+            return copies.reduce_reference(value)
         if wrappers.is_function(value) and not _is_of_module(value):
             return wrappers.reduce_function(value)
         if "polars" in sys.modules:
@@ -70,6 +74,7 @@ def pickler_class() -> Any:
         if issubclass(kind, type):
             return _reduce_class(self, value, inherited(self, value))
         if kind is types.FunctionType:
+            make_readable(value)
             return _reduce_other_function(self, value, inherited(self, value))
         if kind is types.ModuleType:
             _refuse_unnamed(value)

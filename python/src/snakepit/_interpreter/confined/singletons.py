@@ -5,11 +5,12 @@ from __future__ import annotations
 import contextlib
 import functools
 import gc
-import inspect
 import sys
 from itertools import pairwise
 from typing import Any
 from weakref import WeakValueDictionary
+
+from snakepit._annotations import read_signature
 
 
 def is_of_module(value: object, base: type, arguments: tuple[Any, ...]) -> bool:
@@ -58,7 +59,7 @@ def _has_maker_in_module(kind: Any, base: Any) -> bool:
 @functools.cache
 def _can_take(kind: Any, count: int) -> bool:
     try:
-        inspect.signature(kind.__new__).bind(kind, *range(count))
+        read_signature(kind.__new__).bind(kind, *range(count))
     except (TypeError, ValueError):
         return False
     return True
@@ -67,4 +68,4 @@ def _can_take(kind: Any, count: int) -> bool:
 @functools.cache
 def _defaults_of_maker(kind: Any) -> tuple[Any, ...]:
     """Gives one item for each parameter of ``__new__`` after the class."""
-    return tuple(p.default for p in inspect.signature(kind.__new__).parameters.values())[1:]
+    return tuple(p.default for p in read_signature(kind.__new__).parameters.values())[1:]

@@ -15,10 +15,12 @@ import functools
 import gc
 import pickle
 import sys
+import typing
 from collections import OrderedDict
 from types import CellType, CodeType, FunctionType, MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._annotations import read_annotations
 from snakepit._sessions import ownmodules
 from snakepit._sessions.memory import enums, methods, names
 
@@ -27,7 +29,7 @@ if TYPE_CHECKING:
 
 _ATTRIBUTES: Final = (
     "__name__", "__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__",
-    "__annotations__", "__dict__",
+    "__dict__",
 )  # fmt: skip
 _HOOKS_OF_METACLASS: Final = ("__prepare__", "__new__", "__init__")
 # The metaclasses of these packages can make an empty class that is filled afterwards.
@@ -47,6 +49,7 @@ def reducers() -> dict[type, Callable[[Any], Any]]:
     found: dict[type, Callable[[Any], Any]] = {
         MappingProxyType: _view_reducer(MappingProxyType),
         type(dataclasses.MISSING): lambda _: "MISSING",
+        typing.ForwardRef: reduce_reference,
     }
     for kind in dict, OrderedDict:
         for method in kind.keys, kind.values, kind.items:
@@ -57,6 +60,12 @@ def reducers() -> dict[type, Callable[[Any], Any]]:
 def _view_reducer(make: Callable[[Any], object]) -> Callable[[Any], Any]:
     """Pickles a view with its mapping, so that it goes on showing that mapping's changes."""
     return lambda view: (make, (gc.get_referents(view)[0],))
+
+
+def reduce_reference(reference: typing.ForwardRef) -> tuple[Any, ...]:
+    """Pickles a quoted or unresolved hint as its text, without its bytecode and its globals."""
+    make = functools.partial(typing.ForwardRef, module=reference.__forward_module__)
+    return make, (reference.__forward_arg__,)
 
 
 def is_copy(reduced: Any) -> bool:
@@ -82,10 +91,19 @@ def correct_class(pickler: object, kind: type, reduced: Any, spaces: list[method
         # The one before the last is an id, by which a load would find a class of the worker.
         make, (*first, _, _), *rest = reduced
         arguments = *_with_layout(kind, first), None, None
+        _add_annotations(kind, attributes=rest[0][0])
     # The namespaces go first, or the methods would lead to the class's objects.
     made = make_class, ([stand_in for _, stand_in in spaces], make, arguments), *rest
     unfinished = vars(pickler).setdefault("unfinished", set())
     return methods.put_first(kind, made, unfinished, [*methods.bindings(kind, spaces), *early])
+
+
+def _add_annotations(kind: type, attributes: dict[str, Any]) -> None:
+    """From Python 3.14 on, a class has a function in their place, which cloudpickle leaves out."""
+    attributes.pop("__annotations_cache__", None)
+    annotations = read_annotations(kind)
+    if annotations:
+        attributes.setdefault("__annotations__", annotations)
 
 
 def _with_layout(kind: type, arguments: list[Any]) -> list[Any]:
@@ -184,7 +202,9 @@ def state_of(function: FunctionType) -> tuple[dict[str, Any], dict[int, Any]]:
     for index, cell in enumerate(function.__closure__ or ()):
         with contextlib.suppress(ValueError):  # it's empty
             values[index] = cell.cell_contents
-    return {name: getattr(function, name) for name in _ATTRIBUTES}, values
+    attributes = {name: getattr(function, name) for name in _ATTRIBUTES}
+    attributes["__annotations__"] = read_annotations(function)
+    return attributes, values
 
 
 def make_function(

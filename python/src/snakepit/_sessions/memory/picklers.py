@@ -16,6 +16,7 @@ from importlib import import_module
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, Final, NoReturn, Protocol
 
+from snakepit._annotations import make_readable
 from snakepit._sessions.memory import (
     copies,
     dicts,
@@ -128,6 +129,8 @@ def pickler_class() -> Any:
         reduced = None
         if self.unfinished:
             methods.check_finished(value, self.unfinished)
+        if type(value) is FunctionType:
+            make_readable(value)
         if type(value) is ModuleType and inherited is not None:
             return modules.reduce(value)
         if inherited is not None and _is_wrapper_to_copy(value):

@@ -9,6 +9,8 @@ import functools
 from types import FunctionType
 from typing import Any, Final
 
+from snakepit._annotations import read_annotations
+
 _CACHED: Final = type(functools.cache(len))
 _DISPATCHER: Final[Any] = functools.singledispatch(len)
 DESCRIPTORS: Final = (functools.cached_property, functools.singledispatchmethod)
@@ -29,8 +31,9 @@ def reduce_function(value: Any) -> tuple[Any, ...]:
     """Reduces a value for which is_function holds. A cache comes back empty."""
     if type(value) is _CACHED:
         return make_cache, (value.__wrapped__, value.cache_parameters()), _attributes(value)
-    names = ("__name__", "__qualname__", "__module__", "__doc__", "__annotations__")
+    names = ("__name__", "__qualname__", "__module__", "__doc__")
     attributes = {name: getattr(value, name) for name in names} | _attributes(value)
+    attributes["__annotations__"] = read_annotations(value)
     return make_dispatcher, (), (attributes, dict(value.registry)), None, None, fill_dispatcher
 
 

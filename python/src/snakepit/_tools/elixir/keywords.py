@@ -11,6 +11,8 @@ import inspect
 from types import FunctionType, MethodType
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._annotations import read_signature
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -31,7 +33,7 @@ def _method_needs_keywords(function: FunctionType) -> bool:
 
 def _needs_keywords(execute_tool: Callable[..., Any]) -> bool:
     try:
-        signature = inspect.signature(execute_tool)
+        signature = read_signature(execute_tool)
         signature.bind(**dict.fromkeys(NAMES))
     except (TypeError, ValueError):
         return False

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from types import MethodType
 from typing import Any, Final
 
+from snakepit._annotations import read_signature
 from snakepit._api import layers
 
 MARK: Final = "_tool_metadata"
@@ -50,5 +51,5 @@ def tools_of(kind: type) -> dict[str, tuple[ToolMetadata, inspect.Signature]]:
             is_method = inspect.isfunction(member) or hasattr(member, "cache_info")  # of lru_cache
             is_method = is_method and not isinstance(member, staticmethod | classmethod)
             bound = MethodType(member, kind) if is_method else getattr(kind, name)
-            found[name] = about, inspect.signature(bound)
+            found[name] = about, read_signature(bound)
     return found

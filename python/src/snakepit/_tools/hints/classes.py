@@ -16,6 +16,7 @@ import msgspec
 from typing_extensions import override
 
 from snakepit import _values
+from snakepit._annotations import read_signature
 from snakepit._tools.hints.node import (
     Definitions,
     HintError,
@@ -216,7 +217,7 @@ def _takes_text(kind: Any) -> bool:
     if kind.__eq__ is object.__eq__ or inspect.isabstract(kind):
         return False
     try:
-        parameters = list(inspect.signature(kind).parameters.values())
+        parameters = list(read_signature(kind).parameters.values())
         hints = typing.get_type_hints(kind.__init__) | typing.get_type_hints(kind.__new__)
     except (TypeError, ValueError, NameError, AttributeError):
         return False

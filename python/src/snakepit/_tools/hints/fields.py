@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
 import msgspec
 import typing_extensions
 
+from snakepit._annotations import read_annotations
 from snakepit._tools.hints import initializers, names
 from snakepit._tools.hints.declarations import MISSING, Declaration, declared, is_declaration
 from snakepit._tools.hints.node import HintError, Node
@@ -235,7 +236,8 @@ def inherited_keys(hint: Any, hints_of: Callable[[Any], dict[str, Any]]) -> dict
         if typing_extensions.is_typeddict(origin):
             given = substitute(base, values)
             hints = hints_of(given) | inherited_keys(given, hints_of)
-            same = (n for n, h in origin.__annotations__.items() if kind.__annotations__[n] is h)
+            own = read_annotations(kind)
+            same = (n for n, h in read_annotations(origin).items() if own[n] == h)
             found |= {name: hints[name] for name in same}
     return found
 
@@ -249,7 +251,7 @@ def _hints_with_more_names(
         variables = {t.__name__: t for t in vars(base).get("__type_params__", ())}
         others = {base.__name__: base, **local_names, **vars(base)}
         scopes: dict[str, names.Names] = {}
-        for name, written in vars(base).get("__annotations__", {}).items():
+        for name, written in read_annotations(base).items():
             # A TypedDict has the keys of its bases, which other modules may have written.
             home = getattr(written, "__forward_module__", None) or base.__module__
             module = getattr(sys.modules.get(home), "__dict__", {})
@@ -268,7 +270,7 @@ def _put_in(
         origin = get_origin(base) or base
         if isinstance(origin, type) and origin not in (object, typing.Generic):
             _put_in(origin, tuple(substitute(a, values) for a in get_args(base)), resolved, found)
-    for name in vars(kind).get("__annotations__", ()):
+    for name in read_annotations(kind):
         if name in resolved:
             found[name] = substitute(resolved[name], values)
 

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import base64
 import dataclasses
-import inspect
 from typing import TYPE_CHECKING, Any
+
+from snakepit._annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -32,7 +33,7 @@ def takes(kind: Any, fields: Iterable[str]) -> bool:
     """Reports whether __init__ takes these fields. One that the author wrote may take others."""
     names = parameter_names(kind)
     try:
-        inspect.signature(kind.__init__).bind(None, **{names.get(f, f): None for f in fields})
+        read_signature(kind.__init__).bind(None, **{names.get(f, f): None for f in fields})
     except (TypeError, ValueError):
         return False
     return kind.__init__ is not object.__init__

@@ -6,13 +6,13 @@ import contextlib
 import dataclasses
 import datetime as dt
 import functools
-import inspect
 import operator
 import sys
 from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
+from snakepit._annotations import read_signature
 from snakepit._tools.hints.clashes import Clashes
 from snakepit._tools.hints.coreschema import (
     Core,
@@ -107,7 +107,7 @@ class Validated(Node):
         self._validator = self._adapter
         if base is not None:
             self._validator = validator_of(self._adapter, base, raw=raw)
-        accepted = inspect.signature(self._adapter.validate_python).parameters
+        accepted = read_signature(self._adapter.validate_python).parameters
         # Results have the names of fields, also of those with an alias.
         self._options = dict.fromkeys({"by_name", "by_alias"} & accepted.keys(), True)
         self._fields: dict[str, Node] = {}

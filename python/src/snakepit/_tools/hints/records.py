@@ -289,6 +289,8 @@ _SHOWN: Final = (
 
 def own_docstring(kind: Any) -> str:
     """Gives a class's docstring, unless its base or dataclass wrote it."""
-    doc = vars(kind).get("__doc__") or ""
+    doc = vars(kind).get("__doc__")
+    if not isinstance(doc, str):  # Python 3.15 gives a dataclass a descriptor that writes one
+        return ""
     written = doc.startswith((f"{kind.__name__}(", "Alias for field number"))
     return "" if written else inspect.cleandoc(doc)[:_MAX_DEFAULT]

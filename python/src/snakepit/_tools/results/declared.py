@@ -23,6 +23,7 @@ import msgspec
 import typing_extensions
 from typing_extensions import override
 
+from snakepit._annotations import read_annotations
 from snakepit._tools.hints import MISSING, Definitions, Node, Reader, declared, fields, names
 from snakepit._tools.hints.classes import Impossible
 from snakepit._tools.hints.containers import Sequence
@@ -153,7 +154,7 @@ class ResultReader(Reader):
         try:
             hints = self._hints_of(hint) | fields.inherited_keys(hint, self._hints_of)
         except names.ERRORS:
-            hints = dict.fromkeys(kind.__annotations__, Any)
+            hints = dict.fromkeys(read_annotations(kind), Any)
         unfiltered.report_lost_types(kind, hints)
         listed = [*fields.listed(kind, hints), *_without_init(kind)]
         if dataclasses.is_dataclass(kind):

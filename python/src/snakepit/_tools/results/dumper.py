@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import inspect
 import sys
 from typing import Any, Final
 
 from snakepit import errors
+from snakepit._annotations import read_signature
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import has_own_dump, inside, is_root_model, with_result_names
 from snakepit._tools.hints.models import core_schema_of
@@ -101,7 +101,7 @@ class Dumper:
         names = traits_of(self._hint).sent
         lacking = [key for key in declared if key not in plain and names[key] not in vars(part)]
         rest = {key: declared.pop(key) for key in lacking}
-        if inspect.signature(part.model_dump).parameters:
+        if read_signature(part.model_dump).parameters:
             options["warnings"] = False
         try:
             own = part.model_dump(**options)

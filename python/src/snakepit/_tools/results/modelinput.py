@@ -6,7 +6,6 @@ import base64
 import contextlib
 import datetime as dt
 import functools
-import inspect
 import json
 import re
 import sys
@@ -15,6 +14,7 @@ from types import UnionType
 from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
 from uuid import UUID
 
+from snakepit._annotations import read_signature
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.models import config_of
 from snakepit._tools.results import doubts, dumping
@@ -132,6 +132,6 @@ def _for_own_init(data: Any, kind: Any) -> Any:
 def _aliases_for_init(kind: Any) -> dict[str, str]:
     if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
         return {}
-    taken = inspect.signature(kind.__init__).parameters
+    taken = read_signature(kind.__init__).parameters
     fields = {name: f for name, f in traits_of(kind).fields.items() if name not in taken}
     return {n: f.validation_alias for n, f in fields.items() if type(f.validation_alias) is str}

@@ -9,12 +9,12 @@ import contextlib
 import dataclasses
 import datetime as dt
 import functools
-import inspect
 import operator
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._annotations import read_signature
 from snakepit._tools.hints.coreschema import (
     Core,
     children,
@@ -73,7 +73,7 @@ def serializer_of(
     except TypeError:  # a version without the parameter, for which _class does the same
         made = make(rewritten, _CONFIG)
     options: dict[str, Any] = {"mode": "json", "by_alias": True, "warnings": False}
-    if "fallback" in inspect.signature(made.to_python).parameters:  # for values of a wrong type
+    if "fallback" in read_signature(made.to_python).parameters:  # for values of a wrong type
         options["fallback"] = functools.partial(_fallback, dump_model)
     return functools.partial(made.to_python, **options)
 

@@ -6,7 +6,6 @@ import contextlib
 import dataclasses
 import enum
 import functools
-import inspect
 import logging
 import math
 import sys
@@ -14,6 +13,7 @@ from collections.abc import Mapping
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._annotations import read_signature
 from snakepit._tools.hints import Misfit, declared
 from snakepit._tools.hints import fields as hint_fields
 from snakepit._tools.hints.containers import listed
@@ -220,7 +220,7 @@ def _drain_iterables(made: Any, source: Source, kind: Any) -> None:
 @functools.lru_cache(maxsize=MAX_CLASSES)
 def _validator(kind: Any) -> Any:
     validate = _adapter_of(kind).validate_python
-    options = {"from_attributes", "by_name"} & inspect.signature(validate).parameters.keys()
+    options = {"from_attributes", "by_name"} & read_signature(validate).parameters.keys()
     with_options = functools.partial(validate, **dict.fromkeys(options, True))
     return functools.partial(
         bigints.validated, functools.partial(nat.validated, with_options), kind
