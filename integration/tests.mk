@@ -87,7 +87,7 @@ integration: need-go need-cc dev tools-proto clients ## Black-box tests: real Py
 ## The slices of `make test-full`
 
 .PHONY: test-pythons
-test-pythons: dev ## Python tests on those of 3.11, 3.12 and 3.13 that .venv doesn't have, if the machine does
+test-pythons: dev ## Python tests on those of 3.11 to 3.15 that .venv doesn't have, if the machine does
 	@own=$$($(VENV)/bin/python -c 'import sys; print("%d.%d" % sys.version_info[:2])'); \
 	others=$$(.ci/python list | grep -vx "$$own" || true); \
 	[ -n "$$others" ] || { echo "this machine has no other version of Python than $$own"; [ -z "$${CI:-}" ]; exit; }; \
