@@ -19,8 +19,7 @@ func TestPythonCallers(t *testing.T) {
 
 func TestPythonCallersWithHostsOfTheirOwn(t *testing.T) {
 	t.Parallel()
-	all := release.All()
-	tree, err := all[len(all)-1].Tree(t.Context(), program.Root(t))
+	tree, err := release.All()[1].Tree(t.Context(), program.Root(t)) // e02d026, which came before the Python client
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,11 +20,10 @@ import (
 	"github.com/snakepit-go/snakepit/integration/program"
 )
 
-// releasedProgram builds the latest release.
+// releasedProgram builds e02d026, the last release without claims of call ids.
 func releasedProgram(tb testing.TB) string {
 	tb.Helper()
-	all := release.All()
-	tree, err := all[len(all)-1].Tree(tb.Context(), program.Root(tb))
+	tree, err := release.All()[1].Tree(tb.Context(), program.Root(tb))
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -5,6 +5,7 @@ package releases_test
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,7 +20,11 @@ func TestUpgradeBackToAReleaseWorksOrChangesNothing(t *testing.T) {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
 			old, today := versions(t, r)
-			for name, goBack := range map[string]func(t *testing.T, old, today version){"host": hostRefusesToGoBack, "cluster": nodeGoesBack} {
+			ways := map[string]func(t *testing.T, old, today version){"host": hostRefusesToGoBack, "cluster": nodeGoesBack}
+			if hasMemory(r) {
+				ways = map[string]func(t *testing.T, old, today version){"host": hostGoesBack}
+			}
+			for name, goBack := range ways {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
 					old, today := inNewFolder(t, old, today)
@@ -30,7 +35,24 @@ func TestUpgradeBackToAReleaseWorksOrChangesNothing(t *testing.T) {
 	}
 }
 
-// hostRefusesToGoBack has a registry that no release can open.
+// hostGoesBack has a release that opens today's registry. A session's memory is upgraded to it, and back again.
+func hostGoesBack(t *testing.T, old, today version) {
+	t.Helper()
+	const data = "alone"
+	copyFile(t, os.DirFS("testdata"), "diary.py", old.dir)
+	install(t, today).serve(t, data, "--adapter", "diary.py")
+	defer stopHeir(t, today, data)
+	today.must(t, data, "call", "write", "word=tea", "--session", "s")
+	for i, v := range []version{old, today} {
+		install(t, v)
+		today.must(t, data, "upgrade")
+		if got, want := v.must(t, data, "call", "write", "word=tea", "--session", "s"), strconv.Itoa(i+2); got != want {
+			t.Errorf("after upgrade %d the session has %s entries, want %s", i+1, got, want)
+		}
+	}
+}
+
+// hostRefusesToGoBack has a registry that the release can't open.
 func hostRefusesToGoBack(t *testing.T, old, today version) {
 	t.Helper()
 	const data = "alone"

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -28,6 +29,7 @@ var (
 	testFunction     = regexp.MustCompile(`(?m)^func (Test|Fuzz|Benchmark|Example)`)
 	goTest           = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(\w+ \*testing\.[TF]\)`)
 	goExample        = regexp.MustCompile(`(?m)^func (Example\w*)\(\) \{\n(?:(?:\t.*)?\n)*?\t// (?:Unordered o|O)utput:`)
+	slowTest         = regexp.MustCompile(`(?m)^[\w-]+ (Test\w+) # `)
 	pythonTest       = regexp.MustCompile(`(?m)^(?:    )?(?:async )?def (test_\w+)\(`)
 )
 
@@ -50,6 +52,20 @@ func ownTests(t *testing.T, files fs.FS) []ownTest {
 		}
 	}
 	return all
+}
+
+// withoutSlowTests leaves out the Go tests that the release itself lists as too slow for its `make test`.
+func withoutSlowTests(t *testing.T, files fs.FS, tests []ownTest) []ownTest {
+	t.Helper()
+	const list = "integration/slices.txt"
+	if _, err := fs.Stat(files, list); err != nil {
+		return tests
+	}
+	slow := map[string]bool{}
+	for _, match := range slowTest.FindAllSubmatch(readFile(t, files, list), -1) {
+		slow[string(match[1])] = true
+	}
+	return slices.DeleteFunc(slices.Clone(tests), func(test ownTest) bool { return slow[test.name] })
 }
 
 // isWhiteBox reports whether a file is a Go test that is compiled into a package of the product.

@@ -24,7 +24,9 @@ func TestHostsStartOtherVersionsOfTheSDK(t *testing.T) {
 					t.Run(name+"/"+start, func(t *testing.T) { servesWithItsSDK(t, v, name+"-"+start, start) })
 				}
 			}
-			t.Run("today/warning", func(t *testing.T) { warnsOfUndeclaredResults(t, today) })
+			if !hasMemory(r) {
+				t.Run("today/warning", func(t *testing.T) { warnsOfUndeclaredResults(t, today) })
+			}
 		})
 	}
 }

@@ -39,7 +39,7 @@ func TestOwnTestsPass(t *testing.T) {
 			})
 			tests := ownTests(t, files)
 			tr.removePrivateGoFiles(t, tests)
-			suites := tr.suites(t, tests)
+			suites := tr.suites(t, withoutSlowTests(t, files, tests))
 			for _, folder := range slices.Sorted(maps.Keys(suites)) {
 				t.Run(suiteName(folder), func(t *testing.T) {
 					t.Parallel()

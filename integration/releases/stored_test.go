@@ -18,7 +18,7 @@ func TestStoredDataOpensWhole(t *testing.T) {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
 			old, today := versions(t, r)
-			for name, opens := range map[string]func(t *testing.T, old, today version){"host": singleHostOpens, "cluster": clusterOpens} {
+			for name, opens := range storesOf(r) {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
 					old, today := inNewFolder(t, old, today)
@@ -27,6 +27,18 @@ func TestStoredDataOpensWhole(t *testing.T) {
 			}
 		})
 	}
+}
+
+// storesOf returns a subtest for each kind of data that a release stores.
+func storesOf(r release.Release) map[string]func(t *testing.T, old, today version) {
+	all := map[string]func(t *testing.T, old, today version){"host": singleHostOpens, "cluster": clusterOpens}
+	if hasMemory(r) {
+		all["deploy"] = deployOpens
+		for name, kept := range keptSessions() {
+			all[name] = kept.opens
+		}
+	}
+	return all
 }
 
 // singleHostOpens reads a data directory that has seen an orderly stop and a kill. So it has
