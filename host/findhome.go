@@ -30,6 +30,17 @@ func (h *Host) findHome(ctx context.Context, s *session.Entry) {
 	h.gate.leave()
 }
 
+// findHomesLater is findHome in the background, for one session after the other.
+func (h *Host) findHomesLater(ctx context.Context, sessions []*session.Entry) {
+	h.background(func() {
+		for _, s := range sessions {
+			if s.NeedsHome() {
+				h.findHome(context.WithoutCancel(ctx), s)
+			}
+		}
+	})
+}
+
 // bindSession binds the session to a worker and runs the hook that is due there. An attempt
 // along with an error is a hook that hasn't stopped yet.
 func (c *Call) bindSession(ctx context.Context, s *session.Entry) (a *attempt, err error) {

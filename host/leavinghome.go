@@ -23,6 +23,9 @@ type leavingHome struct {
 	member *pool.Member
 	all    sync.WaitGroup
 
+	// isSwapped says that the worker's successor starts only after its end, so no session can wait for a new home until then.
+	isSwapped bool
+
 	// mayStay is for one session whose home goes on. If its save hook fails, it stays, and saveErr says why.
 	mayStay bool
 	saveErr error
@@ -62,13 +65,18 @@ func (p places) leave() { <-p }
 func (h *Host) handOverHome(ctx context.Context, m *pool.Member) {
 	n := min(max(m.Pool().Slots(m), 1), handOverLimit)
 	l := &leavingHome{host: h, member: m, saving: make(places, n), awaiting: make(places, n), restoring: make(places, n)}
+	successor := m.Pool().Successor(m)
+	l.isSwapped = successor != nil && successor.Worker() == nil
+	sessions := h.sessions.AtHome(m)
 	defer func() {
 		l.all.Wait()
+		if l.isSwapped {
+			h.findHomesLater(ctx, sessions)
+		}
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			h.noteSkippedHooks(m)
 		}
 	}()
-	sessions := h.sessions.AtHome(m)
 	if hasWritingHooks(m) {
 		for _, s := range sessions {
 			h.memory.ExpectLastHooks(s)
@@ -115,7 +123,7 @@ func (l *leavingHome) handOver(ctx context.Context, s *session.Entry) {
 		}
 	}
 	restoresLater := l.host.isOutdated(l.member.Pool().Name()) // The next host does that.
-	if s.NeedsHome() && !restoresLater && l.restoring.enter(ctx) {
+	if s.NeedsHome() && !restoresLater && !l.isSwapped && l.restoring.enter(ctx) {
 		defer l.restoring.leave()
 		l.host.findHome(ctx, s)
 	}

@@ -15,7 +15,8 @@ type ReloadOptions struct {
 
 // Reload replaces every worker of a pool, or of all pools with an empty name, by a new one,
 // which runs the adapter as it is now. It replaces a few at a time. Each new worker starts
-// first, then the old one is drained and stopped, so that no call fails. Reload blocks
+// first, then the old one is drained and stopped, so that no call fails. If the new worker
+// needs the old one's GPUs, the old one ends first, and calls wait. Reload blocks
 // until the last old worker is gone. When a new worker can't start, the reload ends there
 // with its error, and the remaining workers go on. A session whose home is replaced gets a
 // new one, as after a crash.

@@ -15,13 +15,13 @@ func TestAWorkerOfAnEarlierVersionIsKept(t *testing.T) {
 	former := driver.Command{Path: "/usr/bin/python3", Args: []string{"-c", "run()", "/srv/tools.py"}, Env: []string{"PYTHONPATH=/srv"}}
 	now := former
 	now.Dir, now.Args, now.Former = "/srv", []string{"-c", "begin();run()", "/srv/tools.py"}, &former
-	if !startedBy(driver.Spec{Command: now}, old) {
+	if !specdigest.Matches(driver.Spec{Command: now}, old) {
 		t.Errorf("it's replaced; its former command is %s", specdigest.Of(driver.Spec{Command: former}))
 	}
 	elsewhere := now
 	elsewhere.Dir, elsewhere.Former = "/data", nil
 	for _, recorded := range []string{old, specdigest.Of(driver.Spec{Command: now})} {
-		if startedBy(driver.Spec{Command: elsewhere}, recorded) {
+		if specdigest.Matches(driver.Spec{Command: elsewhere}, recorded) {
 			t.Errorf("%s is kept, though it runs in another folder than the one that was chosen", recorded)
 		}
 	}
@@ -30,7 +30,7 @@ func TestAWorkerOfAnEarlierVersionIsKept(t *testing.T) {
 func TestAWorkerWithTheDefaultOfThreadsIsKeptInBothDirections(t *testing.T) {
 	t.Parallel()
 	released := specdigest.AsReleased(driver.Spec{Settings: driver.WorkerSettings{Threads: 1}})
-	if !startedBy(driver.Spec{}, released) || specdigest.Of(driver.Spec{}) != released {
+	if !specdigest.Matches(driver.Spec{}, released) || specdigest.Of(driver.Spec{}) != released {
 		t.Error("an upgrade or a rollback would replace it")
 	}
 }

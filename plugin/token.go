@@ -4,9 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"strings"
-
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/specdigest"
 )
 
 // tokenVariable holds a worker's token in its environment, and in that of its descendants. A scan of
@@ -34,18 +31,4 @@ func randomHex(bytes int) string {
 	b := make([]byte, bytes)
 	_, _ = rand.Read(b) // never fails
 	return hex.EncodeToString(b)
-}
-
-// startedBy reports whether spec would start a process with the recorded fingerprint, or an earlier
-// version would have started such a process for spec.
-func startedBy(spec driver.Spec, recorded string) bool {
-	if recorded == specdigest.Of(spec) || recorded == specdigest.AsReleased(spec) {
-		return true
-	}
-	former := spec.Command.Former
-	if former == nil {
-		return false
-	}
-	spec.Command = *former
-	return recorded == specdigest.Of(spec) || recorded == specdigest.AsReleased(spec)
 }

@@ -3,7 +3,7 @@ package embed
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
 	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/internal/codetrial"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
@@ -67,7 +68,15 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 			continue
 		}
 		step("trying a worker of pool " + p.Name)
-		tools, err := d.try(ctx, p)
+		spec := codetrial.SpecOf(driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout})
+		tools, err := d.try(ctx, spec)
+		if _, isShort := errors.AsType[codetrial.Shortage](err); isShort {
+			tools, err = d.try(ctx, codetrial.WithoutDevices(spec))
+			if err != nil && ctx.Err() == nil && !codetrial.IsBroken(err) {
+				warnings = append(warnings, fmt.Sprintf("no GPU is free, and without one a worker of pool %s doesn't start: %v", p.Name, err))
+				continue
+			}
+		}
 		if err != nil {
 			return warnings, err
 		}
@@ -77,9 +86,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 }
 
 // try starts a worker that belongs to no pool, and stops it. It returns the worker's tools.
-func (d *deployedPools) try(ctx context.Context, p host.PoolConfig) ([]driver.Tool, error) {
-	id := driver.WorkerID(p.Name + "-trial-" + strings.ToLower(rand.Text()[:8]))
-	spec := driver.Spec{Pool: p.Name, Worker: id, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout, Trial: true}
+func (d *deployedPools) try(ctx context.Context, spec driver.Spec) ([]driver.Tool, error) {
 	w, err := d.h.launcher.Launch(ctx, spec, d.h.engine)
 	if err != nil {
 		return nil, err

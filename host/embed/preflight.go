@@ -53,24 +53,35 @@ func Examine(cfg Config) (Preflight, error) {
 }
 
 // Try starts one worker in an environment, and stops it.
-func (p PoolPreflight) Try(ctx context.Context, env environment.Environment) (driver.Description, error) {
+func (p PoolPreflight) Try(ctx context.Context, env environment.Environment) (described driver.Description, err error) {
+	runIn(&p.spec.Command, env)
+	err = withOwnLauncher(ctx, plugin.Config{}, p.closed, func(l *plugin.Launcher) error {
+		w, err := l.Launch(ctx, p.spec, noHostTools{})
+		if err != nil {
+			return err
+		}
+		described = w.Description()
+		return w.Stop(ctx)
+	})
+	return described, err
+}
+
+// withOwnLauncher calls use with a launcher that has folders of its own. Its workers end with it. closed are the
+// paths that no sandbox may read.
+func withOwnLauncher(ctx context.Context, cfg plugin.Config, closed []string, use func(*plugin.Launcher) error) error {
 	d, err := datadir.Open("")
 	if err != nil {
-		return driver.Description{}, err
+		return err
 	}
 	defer func() { _ = d.Close() }() // the next host sweeps what is left
-	launcher := plugin.NewLauncher(plugin.Config{Dir: d.Run(), Instance: d.Instance(), Closed: new(append(d.RunBases(), p.closed...))})
+	cfg.Dir, cfg.Instance, cfg.Closed = d.Run(), d.Instance(), new(append(d.RunBases(), closed...))
+	launcher := plugin.NewLauncher(cfg)
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	running.Go(func() { _ = launcher.Run(ctx) }) // it ends only with its context
-	runIn(&p.spec.Command, env)
-	w, err := launcher.Launch(ctx, p.spec, noHostTools{})
-	if err != nil {
-		return driver.Description{}, err
-	}
-	return w.Description(), w.Stop(ctx)
+	return use(launcher)
 }
 
 type noHostTools struct{}

@@ -18,8 +18,8 @@ const successorGrace = 30 * time.Second
 
 // Upgrade starts a new process with Config.Successor. It takes over this host's data
 // directory, listener, workers and sessions. Upgrade blocks until the new process has
-// checked its configuration and built its environments, and returns its pid; ctx bounds
-// that, and this host serves meanwhile. From then on this
+// checked its configuration, built its environments and tried a worker of each changed pool,
+// and returns its pid; ctx bounds that, and this host serves meanwhile. From then on this
 // host accepts no calls, and new calls wait for the new process. This host ends by
 // itself after its running calls, or after upgrade_wait. Its HTTP port serves without a gap, and
 // this host ends only when its own HTTP connections have.

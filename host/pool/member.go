@@ -105,6 +105,7 @@ type Member struct {
 	servesPinned    bool          // while it drains, it still serves pins
 	handsOver       bool          // while it drains, it still serves the sessions whose home it is
 	successor       *Member       // the worker that replaces it; nil: none does
+	isSwapped       bool          // it starts after the end of the worker that it replaces
 	probe           *sharedProbe  // the latest probe on behalf of cancelled calls; nil: there has been none
 
 	age      age    // when it's due for recycling

@@ -217,7 +217,7 @@ func (rec *reconciler) endSeat(s *seat, grace time.Duration) {
 // off.
 func (rec *reconciler) retire(s *seat) {
 	for _, r := range rec.replacements {
-		if r.old == s && !r.tookOver {
+		if (r.old == s || r.fresh == s) && !r.tookOver {
 			rec.retireSeat(r.fresh, drainBound)
 			r.tookOver = true
 		}

@@ -9,11 +9,12 @@ import (
 // replacement replaces a worker that is in service. A second seat is opened; once its
 // worker is ready, the old seat is retired. So a fresh worker that can't start leaves
 // everything as it was, the old worker may die meanwhile, and the pool never has fewer
-// workers than it wants.
+// workers than it wants. The exception is a swap, see swap.go.
 type replacement struct {
 	old, fresh *seat
 	grace      time.Duration // how long the old worker's calls may go on
 	tookOver   bool          // the fresh worker is ready, and the old seat is retired
+	isSwap     bool          // the old seat was retired before the fresh worker's start
 	abandoned  bool          // its reload has ended early, and the old worker still drains
 	onTakeover func()        // called then; may be nil
 	onEnd      func(error)   // called once, when the old worker is gone or the fresh one couldn't start; may be nil
@@ -28,7 +29,9 @@ func (r *replacement) finish(err error) {
 
 // replace begins a replacement.
 func (rec *reconciler) replace(ctx context.Context, r *replacement) {
-	r.fresh = rec.open(ctx, nil)
+	r.fresh = &seat{replaces: r.old, oldIsGone: make(chan struct{})}
+	rec.seats = append(rec.seats, r.fresh)
+	rec.begin(ctx, r.fresh)
 	rec.replacements = append(rec.replacements, r)
 }
 
@@ -50,6 +53,7 @@ func (rec *reconciler) updateReplacement(r *replacement) (over bool, err error) 
 	p.mu.Lock()
 	fresh := r.fresh.member
 	arrived := fresh != nil && (fresh.state == WorkerReady || fresh.claim != nil)
+	wantsSwap := fresh != nil && fresh.isSwapped
 	staysWithSession := r.old.isClaimed && !r.old.retired
 	fault, gone := r.fresh.fault, r.old.vacant || staysWithSession
 	p.mu.Unlock()
@@ -63,10 +67,14 @@ func (rec *reconciler) updateReplacement(r *replacement) (over bool, err error) 
 		if r.onTakeover != nil {
 			r.onTakeover()
 		}
-		return r.old.isClaimed, nil
+		return gone || r.old.isClaimed, nil
+	case fault != nil && r.isSwap && r.old.retired:
+		return true, swapFailed(fault)
 	case fault != nil:
 		rec.retireSeat(r.fresh, 0)
 		return true, fault
+	case wantsSwap:
+		rec.updateSwap(r, gone)
 	}
 	return false, nil
 }
@@ -81,10 +89,13 @@ func (rec *reconciler) nameSuccessor(r *replacement) {
 	}
 }
 
+// isBeside reports whether the fresh seat is one more than the pool wants.
+func (r *replacement) isBeside() bool { return !r.tookOver && !r.isSwap }
+
 // incoming counts the seats that are to replace others.
 func (rec *reconciler) incoming() (n int) {
 	for _, r := range rec.replacements {
-		if !r.tookOver {
+		if r.isBeside() {
 			n++
 		}
 	}
@@ -93,7 +104,7 @@ func (rec *reconciler) incoming() (n int) {
 
 // isIncoming reports whether a seat is to replace another one.
 func (rec *reconciler) isIncoming(s *seat) bool {
-	return slices.ContainsFunc(rec.replacements, func(r *replacement) bool { return r.fresh == s && !r.tookOver })
+	return slices.ContainsFunc(rec.replacements, func(r *replacement) bool { return r.fresh == s && r.isBeside() })
 }
 
 // isBeingReplaced reports whether a seat is the old or the fresh one of a replacement.
@@ -104,8 +115,11 @@ func (rec *reconciler) isBeingReplaced(s *seat) bool {
 }
 
 // replacementRoom is how many replacements may begin by themselves: at most a quarter of
-// the workers are replaced at once.
+// the workers are replaced at once. None begins during a swap, since it could take the GPUs that the swap frees.
 func (rec *reconciler) replacementRoom() int {
+	if slices.ContainsFunc(rec.replacements, func(r *replacement) bool { return r.isSwap && !r.tookOver }) {
+		return 0
+	}
 	return min(max(rec.pool.wanted()/4, 1)-rec.incoming(), rec.surgeRoom())
 }
 

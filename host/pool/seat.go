@@ -39,6 +39,8 @@ type seat struct {
 	adopted    bool               // no other worker follows the reattached worker
 	since      time.Time          // when an adopted worker was seated
 	isClaimed  bool               // it's in reconciler.claimed, or was; only the reconciler uses this field
+	replaces   *seat              // its first worker replaces that seat's; nil once that worker is launched
+	oldIsGone  chan struct{}      // closed in a swap, when the replaced worker has ended
 
 	// The pool's mutex guards these. The reconciler alone sets the first two, before it
 	// calls end.
@@ -105,13 +107,15 @@ func (p *Pool) isLastIn(s *seat, m *Member) bool {
 
 // nextWorker puts a spare worker into the seat. If there is none it starts one there.
 func (p *Pool) nextWorker(seatCtx context.Context, s *seat, rt *Runtime) (*Member, driver.Worker, error) {
+	old := s.replaces
+	s.replaces = nil
 	if sp := p.takeSpare(s.number); sp != nil {
 		p.occupy(s, sp.member)
 		return sp.member, sp.worker, nil
 	}
 	m := newMember(p, s.number, rt.NewID(p.name))
 	p.occupy(s, m)
-	worker, err := p.launch(seatCtx, m, rt)
+	worker, err := p.launchAfter(seatCtx, old, s, m, rt)
 	return m, worker, err
 }
 

@@ -140,8 +140,11 @@ func (t *Ticket) Expired() <-chan time.Time {
 func (t *Ticket) renew() { t.timer.Reset(t.Timeout()) }
 
 // RenewForSandboxes is called when the time has run out, and reports whether the call may go on waiting. While the pool
-// starts workers in place of old sandboxes, the time runs only from when the first is ready.
-func (t *Ticket) RenewForSandboxes() bool { return t.countOnly(t.pool.sinceRenewal()) }
+// starts workers in place of old sandboxes, or of a worker that has ended to free its GPUs, the time runs only from when
+// the first is ready.
+func (t *Ticket) RenewForSandboxes() bool {
+	return t.countOnly(min(t.pool.sinceRenewal(), t.pool.sinceSwap()))
+}
 
 // renewForHome is RenewForSandboxes for a call that waits for its session's home. Where a call may have waited for that
 // worker's start, the time runs only from when it got ready.

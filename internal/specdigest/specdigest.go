@@ -45,3 +45,17 @@ func AsReleased(spec driver.Spec) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:16])
 }
+
+// Matches reports whether spec would start a process with the recorded fingerprint, or an earlier
+// version would have started such a process for spec.
+func Matches(spec driver.Spec, recorded string) bool {
+	if recorded == Of(spec) || recorded == AsReleased(spec) {
+		return true
+	}
+	former := spec.Command.Former
+	if former == nil {
+		return false
+	}
+	spec.Command = *former
+	return recorded == Of(spec) || recorded == AsReleased(spec)
+}

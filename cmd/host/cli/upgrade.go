@@ -23,7 +23,7 @@ Workers keep their memory, and sessions keep their state. New calls of Go client
 for the new process, and their running calls are resumed by it. A call that can't be resumed may
 finish within the knob upgrade_wait. The HTTP port refuses no request, and the old process stays until
 its last HTTP connection has ended. If the new process can't take over, for example because its
-configuration is wrong, the command fails and nothing changes.
+configuration is wrong or a changed pool's code can't be imported, the command fails and nothing changes.
 
 If the new process has to build a Python environment, the command waits for that, and the running
 host goes on serving. Ctrl-C ends the build, and nothing changes.

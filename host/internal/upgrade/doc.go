@@ -16,6 +16,9 @@
 // line, so the new process sends these lines only if the old process has said in host.json that it
 // awaits builds.
 //
+// The new process then tries the workers of changed pools, see [Inheritance.KeepWaiting]. For broken code it sends
+// "refused" and the error in the place of "prepared".
+//
 // If host.json offers the HTTP port, a new process with such a port sends "prepared for the port". The
 // listeners of a [Parcel] then come with "go", and its state is the next line.
 //

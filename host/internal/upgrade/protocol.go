@@ -33,6 +33,14 @@ const (
 	// unknown line. The line is sent explainAhead before that predecessor would give up.
 	stillBuildingLine = "still building: run `snakepit setup`\n"
 	explainAhead      = time.Second
+	// keepWaitingEvery is how often a successor that tries a worker renews prepareTimeout.
+	keepWaitingEvery = 5 * time.Second
+	// refusedPrefix and a JSON object are what a successor sends in the place of preparedLine if a pool's code is
+	// broken. An older predecessor gives up at this line, as at any that it doesn't know.
+	refusedPrefix = "refused "
+	// maxRefusal is how many characters each text of that object has at most. The line then fits into maxLine.
+	maxRefusal = 2000
+	maxLine    = 32 << 10
 	// prepareTimeout bounds the wait for the successor's next line.
 	prepareTimeout = 30 * time.Second
 	// buildStopWait is how long a successor may take to end its build and remove the build's files.

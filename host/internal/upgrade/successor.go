@@ -107,7 +107,7 @@ func (s *Successor) CheckRules(level uint32) error {
 func (s *Successor) awaitPrepared(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { _ = s.control.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
-	lines := bufio.NewReader(s.control)
+	lines := bufio.NewReaderSize(s.control, maxLine)
 	for {
 		line, err := s.nextLine(ctx, lines)
 		if pool, ok := strings.CutPrefix(line, buildingPrefix); ok {
@@ -115,6 +115,9 @@ func (s *Successor) awaitPrepared(ctx context.Context) error {
 				return unfit(err)
 			}
 			continue
+		}
+		if refused := refusalIn(line); refused != nil {
+			return refused
 		}
 		s.takesPort = line == preparedForPortLine
 		if err == nil && line != preparedLine && !s.takesPort {

@@ -1,0 +1,76 @@
+package embed
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/internal/codetrial"
+	"github.com/snakepit-go/snakepit/internal/specdigest"
+	"github.com/snakepit-go/snakepit/plugin"
+	"github.com/snakepit-go/snakepit/plugin/ledger"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// tryChangedPools tries a worker of each pool for which the predecessor has none that this host would keep. It
+// fails for broken code, while the predecessor still serves.
+func (h *Host) tryChangedPools(ctx context.Context) error {
+	if !datadir.AwaitsBuilds(h.dirs.Data()) { // Such a predecessor waits for less time than a start may take.
+		return nil
+	}
+	running, err := peekAtLedger(h.dirs.Ledger())
+	if err != nil {
+		h.logger.Warn("the upgrade tries all pools, since it can't tell which have changed", "error", err)
+	}
+	for _, p := range h.set.pools {
+		spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
+		isKept := func(r ledger.Record) bool { return r.Pool == p.Name && specdigest.Matches(spec, r.Fingerprint) }
+		if slices.ContainsFunc(running, isKept) {
+			continue
+		}
+		if err := h.tryBeforeUpgrade(ctx, spec); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// peekAtLedger reads a copy of a ledger whose host still runs, and holds its lock.
+func peekAtLedger(path string) ([]ledger.Record, error) {
+	content, err := os.ReadFile(filepath.Clean(path))
+	if err != nil {
+		return nil, err
+	}
+	copied := path + ".copy"
+	defer func() { _ = os.Remove(copied) }()                     // the next upgrade overwrites what is left
+	if err := os.WriteFile(copied, content, 0o600); err != nil { //nolint:gosec // the path is the host's own
+		return nil, err
+	}
+	return ledger.Read(copied)
+}
+
+func (h *Host) tryBeforeUpgrade(ctx context.Context, spec driver.Spec) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stop := h.inherited.KeepWaiting(spec.Pool, func() { cancel(errors.New("the old process has given up the upgrade")) })
+	defer stop()
+	cfg := plugin.Config{Secret: h.set.host.JoinToken, NoCgroups: true}
+	err := withOwnLauncher(ctx, cfg, ownPaths(h.set.loaded, h.dirs.Data()), func(l *plugin.Launcher) error {
+		return codetrial.Run(ctx, l, spec, noHostTools{})
+	})
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case codetrial.IsBroken(err):
+		h.logger.Error("the upgrade ends, since a pool's workers can't start", "pool", spec.Pool, "error", err)
+		h.inherited.Refuse(spec.Pool, errdefs.Of(err))
+		return err
+	case err != nil:
+		h.logger.Error("a worker on trial hasn't started; the upgrade goes on, since the old workers may be the cause", "pool", spec.Pool, "error", err)
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+// Package codetrial tries an adapter's code in a worker that belongs to no pool, before a step ends the workers
+// that serve. Those workers may hold what the trial needs, such as a port or a GPU, so only a failure that they
+// can't have caused shows that the code is broken.
+//
+// This package is internal to Snakepit.
+package codetrial
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// SpecOf returns the spec of a worker on trial, which has an id of its own.
+func SpecOf(spec driver.Spec) driver.Spec {
+	spec.Worker = driver.WorkerID(spec.Pool + "-trial-" + strings.ToLower(rand.Text()[:8]))
+	spec.Trial = true
+	return spec
+}
+
+// WithoutDevices returns the spec of a worker that takes no GPUs of its pool, and sees none.
+func WithoutDevices(spec driver.Spec) driver.Spec {
+	if spec.Settings.GPUs == 0 {
+		return spec
+	}
+	spec.Settings.GPUs = 0
+	spec.Command.Env = slices.Clone(spec.Command.Env)
+	for _, name := range []string{"CUDA_VISIBLE_DEVICES=", "ROCR_VISIBLE_DEVICES=", "HIP_VISIBLE_DEVICES="} {
+		isFormer := func(variable string) bool { return strings.HasPrefix(variable, name) }
+		spec.Command.Env = append(slices.DeleteFunc(spec.Command.Env, isFormer), name+"-1")
+	}
+	return spec
+}
+
+// Run starts a worker without devices, and stops it. It returns why the worker couldn't start.
+func Run(ctx context.Context, launcher driver.Launcher, spec driver.Spec, serve driver.ToolServer) error {
+	w, err := launcher.Launch(ctx, WithoutDevices(SpecOf(spec)), serve)
+	if err != nil {
+		return err
+	}
+	return w.Stop(context.WithoutCancel(ctx)) // Stop ends with SIGKILL.
+}
+
+// IsBroken reports whether a start has failed for a syntax error, a missing module, or a missing or wrongly
+// defined adapter.
+func IsBroken(err error) bool {
+	e, ok := errors.AsType[*errdefs.Error](err)
+	switch {
+	case ok && e.Exception != nil:
+		return isOfCode(e.Exception.Type) || slices.ContainsFunc(e.Exception.Bases, isOfCode)
+	case ok && e.Exit != nil && len(e.Exit.Stderr) > 0:
+		return lacksSDK(e.Exit.Stderr[len(e.Exit.Stderr)-1])
+	}
+	return false
+}
+
+func isOfCode(exception string) bool {
+	isOfSDK := strings.HasPrefix(exception, "snakepit.") && strings.HasSuffix(exception, ".DefinitionError")
+	return isOfSDK || exception == "SyntaxError" || exception == "ImportError"
+}
+
+// lacksSDK reads the last line of a Python that has ended before the SDK could report an exception.
+func lacksSDK(line string) bool {
+	return strings.HasPrefix(line, "ModuleNotFoundError: ") || strings.HasPrefix(line, "snakepit: the Python SDK isn't installed")
+}
+
+// Shortage is the cause of a start that has failed because other workers have the GPUs.
+type Shortage struct {
+	Missing int // how many more devices the worker needs
+}
+
+func (Shortage) Error() string { return "too few GPUs are free" }
