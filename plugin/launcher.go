@@ -121,6 +121,7 @@ type Launcher struct {
 	undeclaring sync.Map // the pools that warnOfUndeclaredResults has warned of
 	gpus        gpus
 	census      confined.Census
+	room        *confined.RoomWatch
 	output      *sharedOutput // nil if the workers' output is logged
 	logLevel    *logLevel
 	step        func(string) // a hook for tests, called at each step of a start
@@ -147,6 +148,7 @@ func NewLauncher(cfg Config) *Launcher {
 	l.forkservers.l = l
 	l.forkservers.pool = map[string]*forkserver{}
 	l.gpus.detector = hardware.New()
+	l.room = confined.NewRoomWatch()
 	if cfg.Output != nil {
 		l.output = &sharedOutput{to: cfg.Output}
 	}
@@ -163,7 +165,10 @@ func (l *Launcher) Run(ctx context.Context) error {
 		cancel()
 	})
 	defer stop()
+	watching, endWatch := context.WithCancel(spawning)
+	l.wg.Go(func() { l.room.Run(watching) })
 	err := l.spawner.run(spawning)
+	endWatch()
 	l.forsakeForeign()
 	l.wg.Wait()
 	return err

@@ -167,7 +167,7 @@ func (s *startup) startWatchdog(ctx context.Context) (stop func()) {
 			id := p.identity()
 			return proc.ID{PID: id.PID, Start: id.StartTime}
 		},
-		Census: &p.l.census, Private: string(private), Sockets: s.dir,
+		Census: &p.l.census, Room: p.l.room, Private: string(private), Sockets: s.dir,
 		Totals: confined.TotalsOf(*p.sandbox, s.spec.Settings.SharedMemory), Supervised: p.sandbox.Supervised,
 		OnRollback: func(excess error) {
 			p.logAsync(hclog.Warn, "the processes of a cell are killed", "why", excess)
@@ -217,6 +217,9 @@ func (w *worker) guard(ctx context.Context) error {
 // beginConfinedCall renews the limits that hold for one call.
 func (w *worker) beginConfinedCall(ctx context.Context, req *lane.Request) {
 	w.watchdog.NoteCall()
+	if w.proc.sandbox.Supervised {
+		whenOver(req, w.watchdog.WatchRoom())
+	}
 	if req.Tool == checkpoint.SaveTool || req.Tool == checkpoint.LoadTool {
 		w.excuseCheckpoint(ctx, req)
 	}
@@ -236,10 +239,17 @@ func (w *worker) excuseCheckpoint(ctx context.Context, req *lane.Request) {
 	} else { // a load outlasts the call that has needed it
 		stop = time.AfterFunc(time.Until(req.Deadline), end).Stop
 	}
-	over := req.Over
-	req.Over = func() {
+	whenOver(req, func() {
 		stop()
 		end()
+	})
+}
+
+// whenOver has f called when a request is over. f must be brief.
+func whenOver(req *lane.Request, f func()) {
+	over := req.Over
+	req.Over = func() {
+		f()
 		if over != nil {
 			over()
 		}

@@ -46,6 +46,7 @@ func TestCellThatExceedsATotalIsRolledBack(t *testing.T) {
 				"sandbox_cpu_time=1s", "sandbox_folder_size=8MiB", "limit_memory=200MiB", "limit_processes=16")
 			h.run("ann", "import os, signal, socket, time; x = 1; steps = (n for n in range(99))") // no checkpoint keeps a generator
 			h.wantRollback("os.makedirs('a/' * 102)", "nested more than")
+			h.wantRollback("held = b'x' * (600 << 20)", "limit_memory allows this process 200 MiB")
 			h.wantRollback(inChildren(7, "held = b'x' * (100 << 20)"), "more than limit_memory allows")
 			h.wantRollback("signal.setitimer(signal.ITIMER_PROF, 0)\nwhile True: pass", "more than sandbox_cpu_time allows")
 			h.wantRollback("os.execvp('sleep', ['sleep', '600'])", "lost its connection")

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/container"
 	"github.com/snakepit-go/snakepit/internal/credentials"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -66,6 +68,7 @@ func (d Doctor) Run(ctx context.Context, wrong error) {
 	running := d.dataDirectory()
 	d.disk()
 	d.limits()
+	d.container(container.FindMemory(os.DirFS("/")).Limit())
 	d.sharedMemory()
 	d.clock()
 	d.gpus(ctx)

@@ -20,6 +20,9 @@ type process struct {
 	parent, session, threads int
 	own, reaped              time.Duration // CPU time of its threads, and of the children that it has waited for
 	exact                    time.Duration // own, without being cut to whole ticks
+	// isSetApart says that it's a fork that runs no other program, and that leads a process group. Such are
+	// the standby of an interpreter and the writer of a checkpoint, which outlive a rollback.
+	isSetApart bool
 }
 
 // readProcess reports false for a process that is gone. It takes four system calls, fewer than os.ReadFile takes.
@@ -37,7 +40,8 @@ func readProcess(pid int) (process, bool) {
 }
 
 func parseProcess(pid int, line []byte) (process, bool) {
-	const first = 3 // proc(5) numbers the fields, and this one follows the name, which may hold anything
+	const first = 3                // proc(5) numbers the fields, and this one follows the name, which may hold anything
+	const forkedWithoutExec = 0x40 // PF_FORKNOEXEC
 	var fields [23]int64
 	at := first
 	for field := range bytes.FieldsSeq(line[bytes.LastIndexByte(line, ')')+1:]) {
@@ -53,6 +57,7 @@ func parseProcess(pid int, line []byte) (process, bool) {
 		ID:     proc.ID{PID: pid, Start: uint64(fields[22])}, //nolint:gosec // it isn't negative
 		parent: int(fields[4]), session: int(fields[6]), threads: int(fields[20]),
 		own: time.Duration(fields[14]+fields[15]) * tick, reaped: time.Duration(fields[16]+fields[17]) * tick,
+		isSetApart: int(fields[5]) == pid && fields[9]&forkedWithoutExec != 0,
 	}, at == len(fields)
 }
 

@@ -32,6 +32,7 @@ const (
 type Config struct {
 	Worker  func() proc.ID // its PID isn't positive before it has started
 	Census  *Census
+	Room    *RoomWatch
 	Private string // the worker's private folder
 	Sockets string // the folder of its sockets, where it can add names for them
 	Totals  Totals
@@ -81,6 +82,15 @@ func (w *Watchdog) NoteCall() {
 	}
 }
 
+// WatchRoom has the container's memory watched for the cells of a supervised worker, until end is called. That must happen once.
+func (w *Watchdog) WatchRoom() (end func()) {
+	if !w.cfg.Supervised {
+		return func() {}
+	}
+	w.cfg.Room.add(w, 1)
+	return func() { w.cfg.Room.add(w, -1) }
+}
+
 // Excuse keeps CPU time from counting until end is called, which must happen once. The count then starts anew.
 func (w *Watchdog) Excuse() (end func()) {
 	w.excuses.Add(1)
@@ -103,14 +113,21 @@ func (w *Watchdog) Run(ctx context.Context) error {
 		switch {
 		case w.tasks >= tasksBefore+burst:
 			w.isBusy = true
-			sleep.For(ctx, shortPause)
+			w.pause(ctx, shortPause)
 		case w.isBusy:
-			sleep.For(ctx, pause)
+			w.pause(ctx, pause)
 		default:
 			w.rest(ctx, t.expires)
 		}
 	}
 	return nil
+}
+
+// pause waits beside a busy worker. The threads and programs of a cell can take memory after its call has ended.
+func (w *Watchdog) pause(ctx context.Context, d time.Duration) {
+	end := w.WatchRoom()
+	defer end()
+	sleep.For(ctx, d)
 }
 
 // rest waits for the next census, or until a call has had some time to run.

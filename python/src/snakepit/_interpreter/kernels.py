@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 _PATIENCE: Final = 60.0
 # A supervisor sends one notice before its answer, or none.
 _MAX_NOTICES: Final = 4
+# The host begins the reason for such a kill with these words.
+_CONTAINER_IS_FULL: Final = "the container's memory was nearly full"
 _CUT_OFF: Final = (
     "it has lost its connection to the worker, as happens when a cell calls os.exec or closes "
     "descriptors that it hasn't opened"
@@ -46,6 +48,10 @@ class Change:
     """The old kernel has lived until the supervisor killed it."""
     excess: str = ""
     """The limit for which the host has killed the old kernel, in the host's words."""
+
+    def was_for_room(self) -> bool:
+        """Tells whether the host has killed the old kernel because its container was full."""
+        return self.excess.startswith(_CONTAINER_IS_FULL)
 
     def cause(self) -> str:
         """Says how the old kernel has ended."""

@@ -173,7 +173,8 @@ class Lineage:
             except KernelGoneError as e:
                 change = self.kernels.promote()
                 cause = str(e) or change.cause()
-                if not change.has_kernel:
+                # A further attempt would give up a variable that fits once there is room.
+                if not change.has_kernel or change.was_for_room():
                     break
         raise KernelGoneError(cause)
 

@@ -19,7 +19,7 @@ from snakepit._interpreter import messages
 from snakepit._interpreter.confined import magics, moduleobjects, source, streams, tracebacks
 from snakepit._interpreter.confined.hostlink import Host, HostLink
 from snakepit._interpreter.confined.pictures import Pictures, text_of
-from snakepit._interpreter.confined.refusals import Refusals
+from snakepit._interpreter.confined.refusals import Refusals, lacks_memory, with_memory_limit
 from snakepit._interpreter.plain import NotPlainError, TooLargeError, cut, plain
 
 if TYPE_CHECKING:
@@ -77,6 +77,8 @@ class Cells:
             ended.error = tracebacks.describe(failure, request.max_value)
             ended.must_roll_back = isinstance(failure, MemoryError)
         if self._refusals is not None:
+            if ended.error is not None and lacks_memory(failure):
+                ended.error.message = with_memory_limit(ended.error.message)
             ended.notes += self._refusals.notes(failure)
         if "open" in request.code:
             self._buffers.expect_new_files()

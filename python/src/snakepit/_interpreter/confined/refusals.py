@@ -7,6 +7,7 @@ import errno
 import functools
 import os
 import re
+import resource
 import stat
 import sys
 import traceback
@@ -107,6 +108,21 @@ class Refusals:
                 abilities.add(watched)
         for module in (os, sys.modules["posix"]):  # pickle looks for it in the second
             setattr(module, name, watched)
+
+
+def lacks_memory(failure: BaseException | None) -> bool:
+    """Tells whether an exception says that the system has refused memory."""
+    is_refusal = isinstance(failure, OSError) and failure.errno == errno.ENOMEM
+    return is_refusal or isinstance(failure, MemoryError)
+
+
+def with_memory_limit(message: str) -> str:
+    """Adds limit_memory to the message of such an exception, unless there is no limit."""
+    _, limit = resource.getrlimit(resource.RLIMIT_DATA)
+    if limit == resource.RLIM_INFINITY:
+        return message
+    told = f"limit_memory allows this process {limit >> 20} MiB, with the session's variables"
+    return f"{message}; {told}" if message else told
 
 
 class _Watched:
