@@ -17,6 +17,7 @@ func TestWorkersInheritAllButWhatIsTheHostsOwn(t *testing.T) {
 		"DATABASE_URL=db://here", "HTTPS_PROXY=http://proxy", "AWS_SECRET_ACCESS_KEY=secret", "CONDA_PREFIX=/conda", "EMPTY=", "odd name=1",
 		"PATH=/bin", "CREDENTIALS_DIRECTORY=/run/credentials", "INVOCATION_ID=1", "LISTEN_ADDR=:80", "PYTHONHOME=/python", "BASH_FUNC_f%%=() { :; }",
 		"SNAKEPIT_DATA_DIR=/data", "SNAKEPIT_CONFIG=/etc/snakepit.yaml", "SNAKEPIT_INSTANCE=b", "SNAKEPIT_SERVICE_HOST=10.0.0.1",
+		"SNAKEPIT_TLS_SERVICE_HOST=10.0.0.2", "SNAKEPIT_TLS_PORT=tcp://10.0.0.2:443",
 	}
 	ours := []string{
 		"SNAKEPIT_JOIN_TOKEN=token", "SNAKEPIT_TLS_DIR=/tls", "SNAKEPIT_WORKER_TOKEN=of another", "SNAKEPIT_PLUGIN=cookie", "SNAKEPIT_HANDED_OVER=3",

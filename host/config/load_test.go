@@ -181,6 +181,26 @@ func TestReservedAndForeignVariablesAreIgnored(t *testing.T) {
 	}
 }
 
+func TestVariablesOfAKubernetesServiceAreNoKnobs(t *testing.T) {
+	t.Parallel()
+	for _, service := range []string{"SNAKEPIT", "SNAKEPIT_API", "SNAKEPIT_POOL", "SNAKEPIT_POOL_SIZE", "SNAKEPIT_2_PORT", "SNAKEPIT_A_SERVICE"} {
+		environ := []string{"SNAKEPIT_POOL_SIZE=7"}
+		for _, rest := range []string{
+			"SERVICE_HOST=10.0.0.1", "SERVICE_PORT=80", "SERVICE_PORT_HTTP_ALT=80", "PORT=tcp://10.0.0.1:80", "PORT_80_TCP=tcp://10.0.0.1:80", "PORT_53_UDP_ADDR=10.0.0.1",
+		} {
+			environ = append(environ, service+"_"+rest)
+		}
+		if c, err := file("adapter: x\n", environ...); err != nil || c.Pools[0].Settings.PoolSize != 7 {
+			t.Errorf("%s: %v", service, err)
+		}
+	}
+	for _, typo := range []string{"SNAKEPIT_HTTP_PORT=80", "SNAKEPIT_API_PORTS=80", "SNAKEPIT_API_KEY=1"} {
+		if _, err := file("adapter: x\n", "SNAKEPIT_API_SERVICE_HOST=10.0.0.1", typo); err == nil {
+			t.Errorf("%s is ignored", typo)
+		}
+	}
+}
+
 func TestVariablesStandInTheFile(t *testing.T) {
 	t.Parallel()
 	c, err := file("adapter: ${DIR:-tools}/${FILE}\npool_size: ${N:-3}\nqueue_timeout: ${MS:-250}ms\nenv: {A: $$x$y, B: \"${EMPTY:-e}\"}\n", "FILE=t.py", "N=4", "EMPTY=")

@@ -86,7 +86,7 @@ func intro() string {
 		"Before anything starts, the host reports all errors together: unknown names, values out of range, and values that contradict each other.\n" +
 		"\n" +
 		"Some variables begin with `SNAKEPIT_` but aren't knobs, and the configuration ignores them. A host sets `SNAKEPIT_WORKER_…`, `SNAKEPIT_PLUGIN…` and\n" +
-		"`SNAKEPIT_PYTHON_RUNTIME_…` for its workers. Kubernetes sets `SNAKEPIT_SERVICE_…` and `SNAKEPIT_PORT…` if a service is called snakepit. The variables of\n" +
+		"`SNAKEPIT_PYTHON_RUNTIME_…` for its workers. For a Service such as snakepit-api, Kubernetes sets `SNAKEPIT_API_SERVICE_HOST`, and beside it `SNAKEPIT_API_SERVICE_PORT…` and `SNAKEPIT_API_PORT…`. The variables of\n" +
 		"[snakepit_bridge](migrating.md#results) are passed on to the workers.\n" +
 		"\n" +
 		"## Values\n" +
