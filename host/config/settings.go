@@ -87,6 +87,8 @@ type Settings struct {
 	HTTPAddressMaxRequests int
 	JWTIssuer              string
 	JWTAudience            []string
+	JWTAudienceClaim       []string
+	JWTKeys                string
 	JWTRoleClaim           []string
 	JWTRoles               map[string]string
 	JWTDefaultRole         string

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
+	"github.com/snakepit-go/snakepit/host/userfile"
 )
 
 func proxyKnobs() []Knob {
@@ -51,6 +52,16 @@ func jwtKnobs() []Knob {
 			Name: "jwt_audience", Kind: Texts, Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "The audiences of which a JWT must name one. If it's empty, they are `http_public_url`, and that address with /mcp.",
 			slot: in(func(s *Settings) *[]string { return &s.JWTAudience }),
+		},
+		{
+			Name: "jwt_audience_claim", Kind: Texts, Default: "aud", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "The claims of which one must have a value of `jwt_audience`. The access tokens of Amazon Cognito need `client_id`.",
+			slot: in(func(s *Settings) *[]string { return &s.JWTAudienceClaim }),
+		},
+		{
+			Name: "jwt_keys", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart, home: userfile.Expand, check: checkKeys,
+			Text: "The URL or the file of the issuer's public keys, as a JWKS. The host reads it again every minute, and for a JWT with an unknown key. If it's empty, the host asks `jwt_issuer` where its keys are.",
+			slot: in(func(s *Settings) *string { return &s.JWTKeys }),
 		},
 		{
 			Name: "jwt_role_claim", Kind: Texts, Default: "roles", Scope: OfHost, Layer: layer, Effect: ByRestart,
@@ -113,6 +124,13 @@ func checkPublicURL(v any) error {
 
 func checkIssuer(v any) error {
 	if text, _ := v.(string); text != "" {
+		return arrival.CheckSecure(text)
+	}
+	return nil
+}
+
+func checkKeys(v any) error {
+	if text, _ := v.(string); strings.Contains(text, "://") {
 		return arrival.CheckSecure(text)
 	}
 	return nil

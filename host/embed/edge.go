@@ -1,6 +1,10 @@
 package embed
 
 import (
+	"path/filepath"
+	"strings"
+
+	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/internal/edge"
 	"github.com/snakepit-go/snakepit/host/internal/oidc"
@@ -17,6 +21,15 @@ func (h *Host) edgeConfig() edge.Config {
 	cfg.JWT = oidc.Config{
 		Issuer: k.JWTIssuer, Audiences: k.JWTAudience, RoleClaims: k.JWTRoleClaim, Roles: k.JWTRoles, DefaultRole: k.JWTDefaultRole,
 		Scopes: k.JWTScopes, Rate: k.JWTRate, MaxRequests: k.JWTMaxRequests, MaxBody: k.JWTMaxBody,
+		AudienceClaims: k.JWTAudienceClaim,
+	}
+	switch {
+	case k.JWTKeys == "" || strings.Contains(k.JWTKeys, "://"):
+		cfg.JWT.KeysURL = k.JWTKeys
+	case h.set.loaded.Origin("jwt_keys").Kind == config.FromFile && !filepath.IsAbs(k.JWTKeys):
+		cfg.JWT.KeysFile = filepath.Join(h.set.loaded.Folder(), k.JWTKeys)
+	default:
+		cfg.JWT.KeysFile = k.JWTKeys
 	}
 	if len(k.JWTAudience) == 0 {
 		public := cfg.Proxies.Origin + cfg.Proxies.Prefix

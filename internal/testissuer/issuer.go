@@ -68,6 +68,13 @@ func (i *Issuer) JWT(subject string, changes Claims) string {
 	return text
 }
 
+// JWKS returns the public key as a file has it.
+func (i *Issuer) JWKS() []byte {
+	text, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{i.key.Load().Public()}})
+	i.check(err)
+	return text
+}
+
 func (i *Issuer) serve(w http.ResponseWriter, r *http.Request) {
 	if i.Away.Load() {
 		w.WriteHeader(http.StatusServiceUnavailable)

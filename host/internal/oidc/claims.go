@@ -27,11 +27,17 @@ func (v *Verifier) checkClaims(payload []byte) (c jwt.Claims, err error) {
 	if !utf8.Valid(payload) || josejson.Unmarshal(payload, &c) != nil {
 		return c, v.refusal("has malformed claims%s", misfitAmong(payload))
 	}
+	var audiences jwt.Audience
+	for _, claim := range v.cfg.AudienceClaims {
+		audiences = append(audiences, valuesOf(claim, claimAt(payload, claim))...)
+	}
 	switch {
 	case c.Issuer != v.cfg.Issuer:
 		return c, v.refusal("is from the issuer %.200q", c.Issuer)
-	case !slices.ContainsFunc(v.cfg.Audiences, c.Audience.Contains):
-		return c, v.refusal("is for another audience, %.200q", strings.Join(c.Audience, " "))
+	case len(audiences) == 0:
+		return c, v.refusal(`is for another audience, "": it names none in %s, where the host looks by its knob jwt_audience_claim`, strings.Join(v.cfg.AudienceClaims, " or "))
+	case !slices.ContainsFunc(v.cfg.Audiences, audiences.Contains):
+		return c, v.refusal("is for another audience, %.200q", strings.Join(audiences, " "))
 	case c.Expiry == nil:
 		return c, v.refusal("has no expiry (exp)")
 	case time.Now().After(c.Expiry.Time()):

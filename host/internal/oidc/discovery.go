@@ -1,6 +1,7 @@
 package oidc
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
@@ -19,21 +21,41 @@ const (
 )
 
 // fetchKeys returns the entries of an issuer's JWKS.
-func fetchKeys(ctx context.Context, issuer string) ([]json.RawMessage, error) {
-	address, err := discover(ctx, issuer)
-	if err != nil {
-		return nil, err
+func fetchKeys(ctx context.Context, cfg Config) (_ []json.RawMessage, err error) {
+	source := cmp.Or(cfg.KeysFile, cfg.KeysURL)
+	if source == "" {
+		source, err = discover(ctx, cfg.Issuer)
+		if err != nil {
+			return nil, err
+		}
 	}
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
-	if err := fetch(ctx, address, &set); err != nil {
+	if cfg.KeysFile != "" {
+		err = readFile(source, &set)
+	} else {
+		err = fetch(ctx, source, &set)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if set.Keys == nil {
-		return nil, fmt.Errorf("%.200q has no list of keys", address)
+		return nil, fmt.Errorf("%.200q has no list of keys", source)
 	}
 	return set.Keys, nil
+}
+
+func readFile(path string, into any) error {
+	if st, err := os.Stat(path); err == nil && !st.Mode().IsRegular() { // Opening a pipe would block.
+		return fmt.Errorf("%.200q isn't a regular file", path)
+	}
+	file, err := os.Open(path) //nolint:gosec // the operator names it
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }() // It was only read.
+	return decode(path, file, into)
 }
 
 // discover returns the address of the JWKS, by OpenID Connect Discovery or else by RFC 8414.
@@ -76,8 +98,12 @@ func fetch(ctx context.Context, address string, into any) error {
 	if answer.StatusCode != http.StatusOK {
 		return fmt.Errorf("%.200q answers with the status %d", address, answer.StatusCode)
 	}
-	if err := json.NewDecoder(io.LimitReader(answer.Body, maxDocument)).Decode(into); err != nil {
-		return fmt.Errorf("read %.200q as JSON of at most 1 MiB: %w", address, err)
+	return decode(address, answer.Body, into)
+}
+
+func decode(source string, document io.Reader, into any) error {
+	if err := json.NewDecoder(io.LimitReader(document, maxDocument)).Decode(into); err != nil {
+		return fmt.Errorf("read %.200q as JSON of at most 1 MiB: %w", source, err)
 	}
 	return nil
 }

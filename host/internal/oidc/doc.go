@@ -3,7 +3,7 @@
 //
 // # Concurrency
 //
-// Only [Verifier.Run] talks to the issuer, at most once a second whatever callers send. Finding a
+// Only [Verifier.Run] talks to the issuer or reads the file of its keys, at most once a second whatever callers send. Finding a
 // known JWT takes no lock.
 //
 // # Errors

@@ -1,6 +1,7 @@
 package oidc
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"encoding/json"
@@ -26,6 +27,7 @@ const (
 // Published is an issuer's JWKS at one time.
 type Published struct {
 	Issuer string            `json:"issuer"`
+	Source string            `json:"source,omitempty"` // the knob jwt_keys
 	At     time.Time         `json:"at"`
 	Keys   []json.RawMessage `json:"keys"`
 }
@@ -67,19 +69,21 @@ func (v *Verifier) Run(ctx context.Context, warn func(error)) {
 // Published returns the keys in use, for the process that takes over.
 func (v *Verifier) Published() Published { return v.keys.Load().published }
 
-// Restore takes the keys of the last process, unless they are another issuer's. Call it before Run.
+// Restore takes the keys of the last process, unless they are from another issuer or source. Call it before Run.
 func (v *Verifier) Restore(p Published) {
-	if p.Issuer == v.cfg.Issuer {
+	if p.Issuer == v.cfg.Issuer && p.Source == v.source() {
 		v.replace(&keySet{published: p})
 	}
 }
+
+func (v *Verifier) source() string { return cmp.Or(v.cfg.KeysURL, v.cfg.KeysFile) }
 
 func (v *Verifier) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	asked := time.Now()
-	entries, err := v.fetchKeys(ctx, v.cfg.Issuer)
-	next := &keySet{published: Published{Issuer: v.cfg.Issuer, At: asked, Keys: entries}, asked: asked, err: err}
+	entries, err := v.fetchKeys(ctx, v.cfg)
+	next := &keySet{published: Published{Issuer: v.cfg.Issuer, Source: v.source(), At: asked, Keys: entries}, asked: asked, err: err}
 	if last := v.Published(); err != nil && time.Since(last.At) < keyLife {
 		next.published = last
 	}

@@ -32,13 +32,17 @@ type Config struct {
 	Rate        float64
 	MaxRequests int
 	MaxBody     int64
+
+	AudienceClaims []string // empty: aud
+	// KeysURL or KeysFile has the issuer's JWKS. Without both, the issuer is asked where it is.
+	KeysURL, KeysFile string
 }
 
 // Verifier checks the JWTs of one issuer.
 type Verifier struct {
 	cfg       Config
 	quota     *quota.Table
-	fetchKeys func(ctx context.Context, issuer string) ([]json.RawMessage, error)
+	fetchKeys func(ctx context.Context, cfg Config) ([]json.RawMessage, error)
 
 	keys    atomic.Pointer[keySet]
 	missed  chan struct{} // holds a value when a JWT has fitted no key
@@ -52,6 +56,9 @@ type Verifier struct {
 func New(cfg Config) *Verifier {
 	if len(cfg.Roles) == 0 { // An issuer's "admin" is rarely meant for this host, so wider roles must be mapped.
 		cfg.Roles = map[string]string{"read": "read", "call": "call"}
+	}
+	if len(cfg.AudienceClaims) == 0 {
+		cfg.AudienceClaims = []string{"aud"}
 	}
 	v := &Verifier{cfg: cfg, quota: quota.New(cfg.Rate, cfg.MaxRequests), fetchKeys: fetchKeys, missed: make(chan struct{}, 1)}
 	v.keys.Store(&keySet{replaced: make(chan struct{})})

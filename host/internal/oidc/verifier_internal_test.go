@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -66,6 +68,71 @@ func TestAWrongJWTIsRefusedWithItsFault(t *testing.T) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
+}
+
+func TestAudienceIsReadFromTheNamedClaimsAlone(t *testing.T) {
+	t.Parallel()
+	const ours = `"` + testissuer.Audience + `"`
+	v := New(Config{Issuer: "i", Audiences: []string{testissuer.Audience}, AudienceClaims: []string{"client_id", "app.ids"}})
+	for members, want := range map[string]string{
+		`"client_id": ` + ours:                       "<nil>",
+		`"aud": "account", "client_id": ` + ours:     "<nil>",
+		`"app": {"ids": ["other", ` + ours + `]}`:    "<nil>",
+		`"client_id": "other", "aud": ` + ours:       `another audience, "other"`,
+		`"client_id": "other ` + ours[1:]:            "another audience",
+		`"Client_ID": ` + ours:                       "jwt_audience_claim",
+		`"client_id": "other", "client_id": ` + ours: "malformed",
+	} {
+		if _, err := v.checkClaims([]byte(`{"iss": "i", "sub": "a", "exp": 4e9, ` + members + `}`)); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %s", members, err, want)
+		}
+	}
+}
+
+func TestKeysComeFromTheirURLWithoutDiscovery(t *testing.T) {
+	t.Parallel()
+	issuer, silent := testissuer.Start(t), testissuer.Start(t)
+	silent.Away.Store(true)
+	cfg := configOf(silent)
+	cfg.KeysURL = issuer.URL + "/keys"
+	v := running(t, New(cfg))
+	accepted(t, v, issuer.JWT("a", claims{"iss": silent.URL}))
+	next := New(configOf(silent))
+	next.Restore(v.Published())
+	if len(next.Published().Keys) > 0 {
+		t.Error("the next process takes keys from a source that it doesn't have")
+	}
+}
+
+func TestKeysFollowTheirFileAndOutlastABrokenOne(t *testing.T) {
+	t.Parallel()
+	issuer := testissuer.Start(t)
+	oldJWT, unused, oldKeys := issuer.JWT("a", nil), issuer.JWT("b", nil), issuer.JWKS()
+	issuer.Rotate()
+	newJWT := issuer.JWT("a", nil)
+	cfg := configOf(issuer)
+	cfg.KeysFile = filepath.Join(t.TempDir(), "jwks.json")
+	synctest.Test(t, func(t *testing.T) {
+		write := func(text []byte) {
+			if err := os.WriteFile(cfg.KeysFile, text, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write(oldKeys)
+		v := running(t, New(cfg))
+		old := accepted(t, v, oldJWT)
+		if _, err := v.Verify(t.Context(), newJWT); errdefs.ReasonOf(err) != errdefs.Unauthenticated {
+			t.Errorf("a key that only the issuer has: %v", err)
+		}
+		write(oldKeys[:9])
+		time.Sleep(2 * refreshEvery)
+		accepted(t, v, unused)
+		write(issuer.JWKS())
+		accepted(t, v, newJWT)
+		if old.Valid() == nil {
+			t.Error("the withdrawn key still counts")
+		}
+	})
 }
 
 func TestRolesAreReadAsIssuersWriteThem(t *testing.T) {
@@ -134,7 +201,7 @@ func TestASilentIssuerCostsBoundedTimeAndFewFetches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var fetches, waited atomic.Int64
 		v := New(configOf(issuer))
-		v.fetchKeys = func(ctx context.Context, _ string) ([]json.RawMessage, error) {
+		v.fetchKeys = func(ctx context.Context, _ Config) ([]json.RawMessage, error) {
 			fetches.Add(1)
 			<-ctx.Done()
 			return nil, ctx.Err()
