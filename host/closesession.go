@@ -20,7 +20,7 @@ type sessionEnd struct {
 // CloseSession ends a session once the calls that came before have ended; its id may be
 // used again. It's no error if there is no such session, or it has expired. It blocks for
 // at most queue_timeout. Among several nodes it also waits while the session has no owner,
-// for at most call_timeout.
+// until the deadline of ctx, or without one for call_timeout.
 //
 // A host tool that runs for one of the session's own calls can't wait for that call. Given such
 // a tool's ctx, CloseSession returns at once, and the session ends after the call.
@@ -135,7 +135,7 @@ func (h *Host) endForwarded(ctx context.Context, id driver.SessionID, end func(c
 	if err := driver.ValidateSessionID(id); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
+	ctx, cancel := h.withCallTimeout(ctx)
 	defer cancel()
 	err := h.sessions.Admits(ctx, id, 0)
 	if err == nil {
@@ -149,7 +149,7 @@ func (h *Host) endSession(ctx context.Context, id driver.SessionID, end sessionE
 	if err := driver.ValidateSessionID(id); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
+	ctx, cancel := h.withCallTimeout(ctx)
 	defer cancel()
 	if h.routes != nil {
 		return h.atSession(h.routes.endSession(ctx, id, end), id)

@@ -18,7 +18,7 @@ type sessionCopier interface {
 
 // CopySession opens the session to with the settings, the state and the memory of the session from. The owner
 // of from makes the copy, and owns it too. The calls of from that came before are in the copy: CopySession waits
-// for them for at most queue_timeout, and blocks for at most call_timeout in all.
+// for them for at most queue_timeout, and blocks until the deadline of ctx in all, or without one for call_timeout.
 //
 // Errors: session_not_found; session_expired; exists if to is open; conflict for equal ids; invalid_arguments; session_quota; call_cycle
 // for a host tool that runs for a call of from; unimplemented or version_mismatch while a node runs an earlier
@@ -27,7 +27,7 @@ func (h *Host) CopySession(ctx context.Context, from, to driver.SessionID) error
 	if err := checkCopy(ctx, from, to); err != nil {
 		return h.atSession(err, from)
 	}
-	ctx, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
+	ctx, cancel := h.withCallTimeout(ctx)
 	defer cancel()
 	if h.routes != nil {
 		return h.atSession(h.routes.copySession(ctx, from, to), from)
@@ -42,7 +42,7 @@ func (h *Host) CopyForwarded(ctx context.Context, from, to driver.SessionID) err
 	if err := checkCopy(ctx, from, to); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
+	ctx, cancel := h.withCallTimeout(ctx)
 	defer cancel()
 	err := h.sessions.Admits(ctx, from, 0)
 	if err == nil {

@@ -16,7 +16,7 @@ func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn, hurried <-
 		return nil, err
 	}
 	s := turn.Entry()
-	ctx, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
+	ctx, cancel := h.withCallTimeout(ctx)
 	defer cancel()
 	c := h.hookCall(ctx, s.Pool(), driver.Request{Tool: driver.HookRestore, Session: s.ID(), MustExist: true})
 	t := pool.NewTicket(s.Pool(), c.id, c.req, nil)

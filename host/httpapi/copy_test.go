@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"net/http"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/access"
@@ -45,4 +46,18 @@ func TestTokenOfOnePoolCopiesNoSessionOfAnother(t *testing.T) {
 	d.send("shop", "POST /v1/sessions/in-a/copy", `{"to": "x"}`).want(t, "{}\n")
 	d.send("shop", "POST /v1/sessions/in-b/copy", `{"to": "y"}`).wantProblem(t, http.StatusForbidden, errdefs.PermissionDenied)
 	d.wantSessions(t, "shop/in-a", "shop/in-b", "shop/x")
+}
+
+func TestTimeoutHeaderHoldsForCopyingAndClosing(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "ml")
+	d := openDoor(t, h, shop())
+	var holding sync.WaitGroup
+	holding.Go(func() { d.call("hold", "", "Snakepit-Session", "cart") })
+	<-h.started
+	d.send("shop", "POST /v1/sessions/cart/copy", `{"to": "x"}`, "Snakepit-Timeout", "20ms").wantProblem(t, http.StatusGatewayTimeout, errdefs.Deadline)
+	d.send("shop", "DELETE /v1/sessions/cart?snakepit_timeout=20ms", "").wantProblem(t, http.StatusGatewayTimeout, errdefs.Deadline)
+	close(h.release)
+	holding.Wait()
+	d.wantSessions(t, "shop/cart")
 }

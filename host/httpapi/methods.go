@@ -33,19 +33,29 @@ func (a API) methodRoutes() (routes []web.Route) {
 		"POST /v1/sessions/{session}/copy": snakepitv1.Host_CopySession_FullMethodName,
 		"POST /v1/sessions/{session}/move": snakepitv1.Cluster_MoveSession_FullMethodName,
 	} {
-		routes = append(routes, web.Route{Pattern: pattern, Role: rpc.RoleOf(method), Serve: func(w http.ResponseWriter, r *http.Request) error {
-			answer, err := a.RPC.Invoke(r.Context(), method, func(m proto.Message) error { return readMessage(r, m) })
-			if err != nil {
-				return err
-			}
-			text, err := protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal(answer)
-			if err != nil {
-				return err
-			}
-			return web.WriteJSON(w, json.RawMessage(text))
-		}})
+		serve := func(w http.ResponseWriter, r *http.Request) error { return a.invoke(w, r, method) }
+		routes = append(routes, web.Route{Pattern: pattern, Role: rpc.RoleOf(method), Serve: serve})
 	}
 	return append(routes, web.Route{Pattern: "GET /v1/forms", Role: access.Any, Serve: a.listForms})
+}
+
+// invoke answers a request by a method of the gRPC API, within the request's own timeout.
+func (a API) invoke(w http.ResponseWriter, r *http.Request, method string) error {
+	req := &request{query: r.URL.Query()}
+	if err := req.readTimeout(r.Header); err != nil {
+		return err
+	}
+	ctx, cancel := req.bound(r.Context())
+	defer cancel()
+	answer, err := a.RPC.Invoke(ctx, method, func(m proto.Message) error { return readMessage(r, m) })
+	if err != nil {
+		return err
+	}
+	text, err := protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal(answer)
+	if err != nil {
+		return err
+	}
+	return web.WriteJSON(w, json.RawMessage(text))
 }
 
 // readMessage fills a request from the body, and then from the path and the query.

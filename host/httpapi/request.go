@@ -73,16 +73,25 @@ func requestOf(r *http.Request) (_ *request, err error) {
 		return nil, web.Refusal(http.StatusBadRequest, "%s must be low, normal or high", headerPriority)
 	}
 	req.Priority = driver.PriorityLow + driver.Priority(n)
-	if text := req.option(h, headerTimeout, "snakepit_timeout"); text != "" {
-		req.timeout, err = config.ParseDuration(text)
-		if err != nil || req.timeout <= 0 {
-			return nil, web.Refusal(http.StatusBadRequest, "%s must be a time above 0, like 30s, 2m or 1.5", headerTimeout)
-		}
+	if err := req.readTimeout(h); err != nil {
+		return nil, err
 	}
 	if text := h.Get(headerGoOn); text != "" && text != "false" && (text != "true" || !req.Named) {
 		return nil, web.Refusal(http.StatusBadRequest, "%s must be true or false, and needs an %s", headerGoOn, headerKey)
 	}
 	return req, nil
+}
+
+func (req *request) readTimeout(h http.Header) (err error) {
+	text := req.option(h, headerTimeout, "snakepit_timeout")
+	if text == "" {
+		return nil
+	}
+	req.timeout, err = config.ParseDuration(text)
+	if err != nil || req.timeout <= 0 {
+		return web.Refusal(http.StatusBadRequest, "%s must be a time above 0, like 30s, 2m or 1.5", headerTimeout)
+	}
+	return nil
 }
 
 // metadataOf returns the trace, and the wish for images as files. A worker gives those to an MCP client, so

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/metadata"
@@ -16,8 +17,9 @@ import (
 
 func (p *program) sessionsCloseCommand() *cobra.Command {
 	var force bool
+	var timeout time.Duration
 	cmd := p.command(&cobra.Command{
-		Use:   "close SESSION... [--force]",
+		Use:   "close SESSION... [--force] [--timeout D]",
 		Short: "End sessions",
 		Long: `End sessions, on whichever node they are. A session's earlier calls finish first. If they take
 longer than the pool's queue_timeout, the session stays open, and the command fails.
@@ -29,9 +31,10 @@ cancel_grace, its worker is replaced.`,
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: p.completeSessions,
 	}, func(ctx context.Context, ids []string) error {
-		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.closeSessions(ctx, e, ids, force) })
+		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.closeSessions(ctx, e, ids, force, timeout) })
 	})
 	cmd.Flags().BoolVar(&force, "force", false, "cancel the sessions' calls instead of waiting for them")
+	addSessionTimeout(cmd, &timeout)
 	return cmd
 }
 
@@ -43,7 +46,7 @@ type closedSession struct {
 
 // closeSessions ends sessions one after the other. Nothing is closed when one of the names
 // is wrong.
-func (p *program) closeSessions(ctx context.Context, e backend.Host, ids []string, force bool) error {
+func (p *program) closeSessions(ctx context.Context, e backend.Host, ids []string, force bool, timeout time.Duration) error {
 	open, err := e.Sessions(ctx, "")
 	if err != nil {
 		return err
@@ -60,7 +63,10 @@ func (p *program) closeSessions(ctx context.Context, e backend.Host, ids []strin
 	}
 	closed := []closedSession{}
 	for _, id := range ids {
-		if err = end(ctx, id); err != nil {
+		bounded, cancel := withSessionTimeout(ctx, timeout)
+		err = end(bounded, id)
+		cancel()
+		if err != nil {
 			err = asCancelled(ctx, notClosed(err))
 			break
 		}

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/metadata"
@@ -14,8 +15,9 @@ import (
 )
 
 func (p *program) sessionsCopyCommand() *cobra.Command {
-	return p.command(&cobra.Command{
-		Use:   "copy FROM TO",
+	var timeout time.Duration
+	cmd := p.command(&cobra.Command{
+		Use:   "copy FROM TO [--timeout D]",
 		Short: "Open a session as a copy of another",
 		Long: `Open the session TO with the settings, the state and the memory of the session FROM. From then on the
 two are independent. The copy shares the stored chunks of FROM, so it takes no further room until it
@@ -27,8 +29,23 @@ queue_timeout, nothing is copied, and the command fails. It also fails if TO is 
 		Args:              cobra.ExactArgs(2),
 		ValidArgsFunction: p.completeSession,
 	}, func(ctx context.Context, ids []string) error {
-		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.copySession(ctx, e, ids[0], ids[1]) })
+		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.copySession(ctx, e, ids[0], ids[1], timeout) })
 	})
+	addSessionTimeout(cmd, &timeout)
+	return cmd
+}
+
+func addSessionTimeout(cmd *cobra.Command, timeout *time.Duration) {
+	cmd.Flags().Var(&seconds{timeout}, "timeout", "wait at most `D` for a session (default: the knob call_timeout)")
+	complete(cmd, "timeout", cobra.NoFileCompletions)
+}
+
+// withSessionTimeout leaves the deadline to the host if timeout is zero.
+func withSessionTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if timeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, timeout)
 }
 
 // copiedSession is what `sessions copy` has done.
@@ -37,12 +54,13 @@ type copiedSession struct {
 	To      string `json:"to" doc:"the copy's id"`
 }
 
-func (p *program) copySession(ctx context.Context, e backend.Host, from, to string) error {
+func (p *program) copySession(ctx context.Context, e backend.Host, from, to string, timeout time.Duration) error {
 	h, ok := e.(snakepit.SessionCopier)
 	if !ok {
 		return errdefs.New(errdefs.Unimplemented, "this host can't copy sessions")
 	}
-	audited := metadata.AppendToOutgoingContext(ctx, "snakepit-command", "sessions copy")
+	audited, cancel := withSessionTimeout(metadata.AppendToOutgoingContext(ctx, "snakepit-command", "sessions copy"), timeout)
+	defer cancel()
 	err := h.CopySession(audited, from, to)
 	switch {
 	case errdefs.ReasonOf(err) == errdefs.SessionNotFound:

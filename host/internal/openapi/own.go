@@ -4,13 +4,17 @@ func header(name, description string, schema object) object {
 	return object{"name": name, "in": "header", "description": description, "schema": schema}
 }
 
-func callHeaders() []object {
+func timeoutHeader() object {
 	timeout := object{"type": "string", "pattern": `^([1-9][0-9]{0,4}(\.[0-9]{1,3})?[smh]?|0\.[1-9][0-9]{0,2}s?|[1-9][0-9]{2,6}ms)?$`, "examples": []string{"30s"}}
+	return header("Snakepit-Timeout", "How long the call may take: 30s, 2m, or seconds.", timeout)
+}
+
+func callHeaders() []object {
 	priority := refTo("SnakepitPriority")
 	priority["type"] = "string"
 	return []object{
 		header("Snakepit-Session", "The call's session, which is opened if needed.", object{"type": "string"}),
-		header("Snakepit-Timeout", "How long the call may take: 30s, 2m, or seconds.", timeout),
+		timeoutHeader(),
 		header("Snakepit-Priority", "The call's priority in the queue.", priority),
 	}
 }
@@ -53,7 +57,7 @@ func copySession() object {
 	body := object{"type": "object", "title": "SnakepitCopy", "properties": object{"to": id}, "required": []string{"to"}, "additionalProperties": false}
 	return object{
 		"operationId": "snakepit.copy_session", "tags": []string{"sessions"}, "summary": "Opens the session `to` with the state and the memory of this one.",
-		"parameters":  []object{{"name": "session", "in": "path", "required": true, "schema": id}},
+		"parameters":  []object{{"name": "session", "in": "path", "required": true, "schema": id}, timeoutHeader()},
 		"requestBody": object{"required": true, "content": object{typeJSON: object{"schema": body}}},
 		"responses": object{
 			"200":     object{"description": "The copy is open.", "content": object{typeJSON: object{"schema": object{}}}},
