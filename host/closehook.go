@@ -94,7 +94,7 @@ func (h *Host) runCloseHook(ctx context.Context, n *session.CloseNotice, timeout
 	h.logNotTold(n, h.runHookWithLease(ctx, hookRun{Hook: hook, pool: n.Pool, home: n.Home, isLast: h.leavingSince.Load() != nil}))
 }
 
-// runHookWithLease is runHook that waits while a missing lease keeps the hook from its worker. A
+// runHookWithLease runs a hook in a slot of its own, and waits while a missing lease keeps the hook from its worker. A
 // fenced that comes from the worker is final, because the session has a newer epoch.
 func (h *Host) runHookWithLease(ctx context.Context, r hookRun) error {
 	a, err := h.beginHook(ctx, r)
@@ -128,15 +128,6 @@ type hookRun struct {
 
 	priority driver.Priority // the hook's priority among the calls that wait for the home
 	isLast   bool            // it gets a slot of a pool that is closed
-}
-
-// runHook runs a hook on a session's home, in a slot of its own, and returns its result.
-func (h *Host) runHook(ctx context.Context, r hookRun) ([]byte, error) {
-	a, err := h.beginHook(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	return h.awaitHook(ctx, a, r)
 }
 
 // beginHook waits for a slot of the session's home, and starts the hook in it.

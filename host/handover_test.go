@@ -2,7 +2,9 @@ package host_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -148,6 +150,71 @@ func TestSessionWhoseHookFailsToSaveMovesAllTheSame(t *testing.T) {
 				n.handOver("n1", "n2")
 				n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
 				d.want(n, "n2", "restore state=map[] saved=%!s(<nil>) s", "noted s")
+			})
+		})
+	}
+}
+
+func TestEveryPlannedMoveWaitsForABusyWorker(t *testing.T) {
+	for name, move := range map[string]func(context.Context, *owners) error{
+		"by hand": func(ctx context.Context, n *owners) error {
+			_, err := n.rigs["n2"].MoveSession(ctx, noteds, n.room("n2"))
+			return err
+		},
+		"at a stop": func(ctx context.Context, n *owners) error {
+			n.members["n1"].SetDraining(true)
+			_, _, err := n.rigs["n1"].HandOver(ctx)
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDiaries(2)
+			bubbleOfOwners(t, 2, func(id string, c *host.Config, l *hosttest.Launcher) {
+				d.hooked("save", "restore")(id, c, l)
+				c.Pools[0].Size = 1
+				l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "report"}, Run: takes(20 * time.Second)})
+			}, func(n *owners) {
+				n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+				busy := n.rigs["n1"].start(n.Context(), host.Request{Tool: "report"})
+				impatient, cancel := context.WithTimeout(n.Context(), 8*time.Second)
+				defer cancel()
+				n.rigs["n1"].wantReason(move(impatient, n), errdefs.Deadline)
+				if err := errors.Join(move(n.Context(), n), <-busy); err != nil {
+					n.Fatal(err)
+				}
+				n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+				d.want(n, "n2", "restore state=map[] saved=saved by s s", "noted s")
+			})
+		})
+	}
+}
+
+func TestMoveByHandIsRefusedIfALimitWouldDropWhatIsSaved(t *testing.T) {
+	for name, c := range map[string]struct {
+		node, knob string
+		change     func(*diary, *host.Config)
+	}{
+		"slow":            {"n1", "save_timeout", func(d *diary, c *host.Config) { c.SaveTimeout = time.Second; d.slow(2 * time.Second) }},
+		"large":           {"n1", "max_saved", func(_ *diary, c *host.Config) { c.MaxSaved = 3 }},
+		"large for there": {"n2", "max_saved", func(_ *diary, c *host.Config) { c.MaxSaved = 3 }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDiaries(2)
+			bubbleOfOwners(t, 2, func(id string, cfg *host.Config, l *hosttest.Launcher) {
+				d.hooked("save", "restore")(id, cfg, l)
+				if id == c.node {
+					c.change(d[id], cfg)
+				}
+			}, func(n *owners) {
+				n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+				for _, via := range n.rigs {
+					_, err := via.MoveSession(n.Context(), noteds, n.room("n2"))
+					if errdefs.ReasonOf(err) != errdefs.Conflict || !strings.Contains(err.Error(), c.knob) {
+						n.Errorf("got %v", err)
+					}
+				}
+				n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+				d.want(n, "n2")
 			})
 		})
 	}

@@ -130,6 +130,9 @@ func (m *move) prepare(ctx context.Context, s session.State) error {
 	m.savedSent = err == nil || errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err)
 	if errdefs.ReasonOf(err) == errdefs.PayloadTooLarge {
 		m.savedSent = false
+		if refusal := m.refuseLoss(ctx, err); refusal != nil {
+			return refusal
+		}
 		m.host.logStateLost(m.from.ID, s.Record.Home, err)
 		return nil
 	}

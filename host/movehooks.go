@@ -5,39 +5,26 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/lossless"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// runHooks returns what the home's save hook returns. When the hook fails, the session moves without
-// saved state, since a node that stops would lose that anyway. What an earlier home saved, and this
-// home hasn't restored yet, is passed on as it is. After an error the session stays.
+// runHooks returns what the home's save hook returns. It waits for a slot of the home for as long as its mover
+// does. What an earlier home saved, and this home hasn't restored yet, is passed on as it is. After an error
+// the session stays.
+//
+// It also ends the resources of a session with memory, since their last code may write to the memory. If the
+// session stays, its next call makes them anew.
 func (m *move) runHooks(ctx context.Context, s session.State) ([]byte, error) {
-	if m.session.UsesMemory() {
-		return m.runHooksWithMemory(ctx, s)
-	}
-	hook, home, kept := m.session.SaveHook(s)
-	if home == nil {
-		return kept, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, m.host.cfg.SaveTimeout)
-	defer cancel()
-	result, err := m.host.runHook(ctx, hookRun{Hook: hook, pool: m.session.Pool(), home: home, session: m.session})
-	return m.savedOf(result, err), nil
-}
-
-// runHooksWithMemory also ends the session's resources, since their last code may write to the memory. If the
-// session stays, its next call makes them anew. Such a session is to lose nothing by a move, so it waits for
-// a slot of its home for as long as its mover does.
-func (m *move) runHooksWithMemory(ctx context.Context, s session.State) ([]byte, error) {
 	save, saver, saved := m.session.SaveHook(s)
 	p, home := m.host.worker(s.Record.Home)
 	if home == nil || !s.IsAt(home) {
 		return saved, nil
 	}
-	hasResources := isCapable(home, capableStop) && !m.session.Busy()
+	hasResources := m.session.UsesMemory() && isCapable(home, capableStop) && !m.session.Busy()
 	if saver == nil && !hasResources {
 		return saved, nil
 	}
@@ -47,20 +34,57 @@ func (m *move) runHooksWithMemory(ctx context.Context, s session.State) ([]byte,
 	}
 	defer hooks.release()
 	if saver != nil {
-		result, err := hooks.run(ctx, save, m.host.cfg.SaveTimeout)
-		if outcome.EndedBy(ctx, err) {
-			return nil, errdefs.Wrap(errdefs.ReasonOf(err), err, "the move has ended while the session's save hook ran")
+		saved, err = m.save(ctx, hooks, save)
+		if err != nil {
+			return nil, err
 		}
-		reason := errdefs.ReasonOf(err)
-		if (reason == errdefs.Fenced || reason == errdefs.Draining) && !errdefs.MayHaveRun(err) {
-			return nil, errdefs.Wrap(reason, err, "the session stays, since its save hook couldn't run")
-		}
-		saved = m.savedOf(result, err)
 	}
 	if hasResources {
 		m.endResources(context.WithoutCancel(ctx), hooks, home) // The mover's deadline doesn't cut that code short.
 	}
 	return saved, nil
+}
+
+// save runs the save hook. If the hook itself fails, the session moves without saved bytes.
+func (m *move) save(ctx context.Context, hooks *slotHooks, hook session.Hook) (saved []byte, err error) {
+	result, err := hooks.run(ctx, hook, m.host.cfg.SaveTimeout)
+	if outcome.EndedBy(ctx, err) {
+		return nil, errdefs.Wrap(errdefs.ReasonOf(err), err, "the move has ended while the session's save hook ran")
+	}
+	reason := errdefs.ReasonOf(err)
+	if (reason == errdefs.Fenced || reason == errdefs.Draining) && !errdefs.MayHaveRun(err) {
+		return nil, errdefs.Wrap(reason, err, "the session stays, since its save hook couldn't run")
+	}
+	if err == nil {
+		saved, err = m.host.decodeSaved(result)
+	}
+	if err == nil {
+		return saved, nil
+	}
+	if refusal := m.refuseLoss(ctx, err); refusal != nil {
+		return nil, refusal
+	}
+	m.host.logStateLost(m.from.ID, m.from.Home, err)
+	m.host.memory.NoteMissedHook(m.session)
+	return nil, nil
+}
+
+// refuseLoss returns an error if the session must stay, because a limit of the host would drop what its save hook returns.
+func (m *move) refuseLoss(ctx context.Context, cause error) error {
+	var knob string
+	switch reason := errdefs.ReasonOf(cause); {
+	case !lossless.IsRequired(ctx), m.host.cfg.MaxSaved <= 0:
+		return nil
+	case reason == errdefs.Deadline:
+		knob = "save_timeout"
+	case reason == errdefs.PayloadTooLarge:
+		knob = "max_saved"
+	default:
+		return nil
+	}
+	e := errdefs.Wrap(errdefs.Conflict, cause, "the session stays, since its on_session_save exceeds %s", knob)
+	e.Hint = "raise " + knob + ", or close the session; a node that stops moves it without what the hook saves"
+	return e
 }
 
 // awaitSlot gives nil and no error if the home has died.
@@ -100,16 +124,4 @@ func (m *move) endResources(ctx context.Context, hooks *slotHooks, home *pool.Me
 		defer cancel()
 		m.host.runStopHook(ctx, home.Pool(), home, m.session)
 	}
-}
-
-// savedOf reads the end of a save hook, and logs its failure.
-func (m *move) savedOf(result []byte, err error) (saved []byte) {
-	if err == nil {
-		saved, err = m.host.decodeSaved(result)
-	}
-	if err != nil {
-		m.host.logStateLost(m.from.ID, m.from.Home, err)
-		m.host.memory.NoteMissedHook(m.session)
-	}
-	return saved
 }

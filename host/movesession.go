@@ -6,6 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/balance"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/lossless"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -18,9 +19,10 @@ const relocateWait = 2 * time.Second
 // MoveSession has the owner of a session, whichever node that is, hand it over to another
 // node, as HandOverSession does. It returns the former owner, which is the target node
 // if the session was there already. ctx bounds how long the session's running calls may
-// take to end.
+// take to end, and how long other calls may keep its worker busy.
 //
-// Errors: no_quorum; session_not_found; session_expired; conflict for a local session;
+// Errors: no_quorum; session_not_found; session_expired; conflict for a local session, and for one whose
+// save hook exceeds SaveTimeout or MaxSaved;
 // pool_not_found and session_quota when the other node can't take it; host_unreachable when
 // its owner or the other node isn't reached; unimplemented on a host without other nodes;
 // those of HandOverSession.
@@ -112,5 +114,5 @@ func (r *routes) tryRelocate(ctx context.Context, id driver.SessionID, to driver
 		err = r.peers.MoveSession(ctx, from.Node, id, to)
 		return from, located(err, from.Node)
 	}
-	return from, r.host.HandOverSession(ctx, id, to)
+	return from, r.host.HandOverSession(lossless.Require(ctx), id, to)
 }
