@@ -127,12 +127,16 @@ async def _in_thread(
     future: Future[subprocess.CompletedProcess[Any]] = Future()
     future.set_running_or_notify_cancel()  # the thread sets its result even after a cancel
 
-    def fulfil() -> None:
+    def fulfil(future: Future[subprocess.CompletedProcess[Any]]) -> None:
         try:
             future.set_result(work())
         except BaseException as e:  # noqa: BLE001  it's raised in the task
             future.set_exception(e)
+        del future  # its exception leads to this frame
 
     context = contextvars.copy_context()
-    threading.Thread(target=context.run, args=(fulfil,), name="program", daemon=True).start()
-    return await asyncio.wrap_future(future)
+    threading.Thread(target=context.run, args=(fulfil, future), name="program", daemon=True).start()
+    try:
+        return await asyncio.wrap_future(future)
+    finally:
+        del future  # as above

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from snakepit import _values, errors
 from snakepit._api.context import Context, running
-from snakepit._calls import batchoptions, batchresult, interrupt, wire
+from snakepit._calls import batchoptions, batchresult, failures, interrupt, wire
 from snakepit._calls.batchcontext import BatchContext
 from snakepit._calls.batchport import BatchPort
 from snakepit._calls.batchstream import BatchStream
@@ -60,7 +60,7 @@ class Batch:
             try:
                 found = _cancel_of(call) or refusal(call) or variables.run(self._prepare, call)
             except BaseException as e:  # noqa: BLE001  a hint's own code may raise anything
-                found = e
+                found = self._described(call, e)
             if isinstance(found, dict):
                 self._calls.get(call, {}).update(found)
             elif self._remove(call):
@@ -106,7 +106,9 @@ class Batch:
         with self._lock:
             owed, self._calls = self._calls, {}
         if failure is not None:
-            items = [failure] * len(rows)
+            failures.clear_own_frames(failure)
+            items = [self._described(call, failure) for call in rows]
+            del failure
         for call, item in zip(rows, items, strict=True):
             outcome = item if call.cached is None else self._kept(call, call.cached, item)
             if call in owed:
@@ -150,7 +152,10 @@ class Batch:
         try:
             return Encoded(_values.joined(self._variables[call].run(call.encode, item)))
         except Exception as e:  # noqa: BLE001  the item's own methods may raise
-            return e
+            return self._described(call, e)
+
+    def _described(self, call: Call, failure: BaseException) -> BaseException:
+        return self._variables[call].run(call.described, wire.own_copy(failure))
 
     def _stop(self, call: Call, reason: str) -> None:
         """Ends a call at once, or stops the tool for the run's last call."""

@@ -68,7 +68,7 @@ class _Reader:
                 sent_figures=call.sent_figures,
             )
         except Exception as e:  # noqa: BLE001  the item's own methods may raise
-            return e
+            return self.variables.run(call.described, e)
         return Encoded(_values.joined(parts))
 
     def send(self, data: bytes) -> None:

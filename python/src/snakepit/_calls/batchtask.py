@@ -25,7 +25,10 @@ class BatchTask:
     def run(self, work: Awaitable[Any], loop: ToolLoop) -> Any:
         """Awaits something on the loop, and returns only when that has ended."""
         with self._token:
-            return loop.run(self._cancellable(work))
+            try:
+                return loop.run(self._cancellable(work))
+            finally:
+                self._task = None  # its result may be an exception, whose frames lead back here
 
     def cancel(self) -> None:
         """Cancels the task once, if there is one; from any thread."""

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol, runtime_checkable
 from snakepit import _values, errors
 from snakepit._api.context import Context, Input, running
 from snakepit._api.watchedcontext import WatchedContext
-from snakepit._calls import stacks, wire
+from snakepit._calls import failures, stacks, wire
 from snakepit._calls.cachedrun import CachedRun
 from snakepit._calls.cachekey import CacheKeys, arguments_digest
 from snakepit._calls.interrupt import NO_TOOL
@@ -118,6 +118,8 @@ class Link(Protocol):
     """Set before the call begins."""
     closed: bool
     """The caller is gone, so a call that hasn't begun mustn't begin."""
+    takes_cause: bool = False
+    """The caller is in this process, and gets the tool's exception as the cause of its error."""
 
     @property
     def max_payload(self) -> int:
@@ -446,7 +448,7 @@ class Call:
             try:
                 payload = self._encode_result(value)
             except Exception as e:  # noqa: BLE001  the result's own methods may raise
-                payload, failure = b"", e
+                payload, failure = b"", self.described(e)
         self.ended = True
         if self.sent_figures:
             figures.close(self.sent_figures)
@@ -483,14 +485,25 @@ class Call:
         self._check_size(payload)
         return payload
 
+    def described(self, failure: BaseException) -> BaseException:
+        """Gives a failure that ends the call in the same way, but leads to no frame."""
+        if type(failure) is failures.Described:
+            return failure
+        failures.clear_own_frames(failure)
+        if self.reason is not None or issubclass(type(failure), errors.Cancelled):
+            return errors.Cancelled(self.reason or "cancelled")
+        error = wire.as_error(failure, tool=self.tool.name, call=self.request.id)
+        return failures.Described(error, with_cause=self.link.takes_cause)
+
     def _error(self, failure: BaseException) -> errors.Error:
         is_stopped = self.reason is not None and failure is not self._thread_failure
-        if is_stopped or issubclass(type(failure), errors.Cancelled):
+        found = None if is_stopped else self.described(failure)
+        if not isinstance(found, failures.Described):
             reason = self.reason or "cancelled"
             timeout = None if self.deadline == self.request.deadline else self.tool.timeout
             ran = self.started > 0
             return stopped(reason, self.tool.name, self.request.id, ran=ran, timeout=timeout)
-        error = wire.as_error(failure, tool=self.tool.name, call=self.request.id)
+        error = found.error
         error.ran = self.started > 0
         if not self.started:
             error.may_have_run = False  # the tool never began
@@ -603,7 +616,7 @@ class Call:
         """Stops the call because its thread has raised; False if it's being stopped already."""
         if self.reason is not None or self._thread_failure is not None:
             return False
-        self._thread_failure = failure
+        self._thread_failure = self.described(failure)
         self.stop("cancelled")
         if self.task is not None and self.interrupt is None:  # it may wait for that thread
             call_in_loop(self.task.get_loop(), self.task.cancel)

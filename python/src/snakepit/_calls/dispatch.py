@@ -523,6 +523,8 @@ class Dispatcher:
         call.interrupt_by(token)
         value, failure = interrupt.run(token, lambda: run_tool(call, positional, named))
         self.quick.note(call.tool.name, time.monotonic() - call.started)
+        if failure is not None:
+            failure = call.described(failure)
         self.finish(call, value, failure)
 
     def _run_batch(self, first: Call, batch: Batch) -> None:

@@ -338,6 +338,7 @@ def _interrupt_wait(thread: int) -> bool:
     # No bytecode runs between the steps, so the thread can't begin another wait there.
     frames, count = map(operator.call, steps)
     frame = frames.get(thread)
+    frames.clear()  # it has this frame too, and the cycle would keep the variables of all threads
     if frame is not None and frame.f_code is threading.Condition.wait.__code__:
         with contextlib.suppress(KeyError, RuntimeError):  # it isn't waiting yet, or any more
             frame.f_locals["waiter"].release()

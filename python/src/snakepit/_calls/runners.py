@@ -239,9 +239,11 @@ class LoopRunner:
         try:
             value = await run_async_tool(call, positional, named)
         except BaseException as e:  # noqa: BLE001  SystemExit too: a tool never ends its worker
-            failure = e
+            if call.in_child():
+                end_child(e)
+            failure = call.described(e)
         if call.in_child():
-            end_child(failure)
+            end_child(None)
         self.finish(call, value, failure)
 
     def finish(self, call: Call, value: Any, failure: BaseException | None) -> None:

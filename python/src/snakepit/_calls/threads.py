@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from typing_extensions import override
 
 from snakepit import errors
-from snakepit._calls import interrupt, strays
+from snakepit._calls import failures, interrupt, strays
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -141,6 +141,9 @@ class _Thread(threading.Thread):
         try:
             _, failure = self._variables.run(interrupt.run, self.token, self._work)
             self._variables.run(self._on_end, self, failure)
+            if failure is not None:
+                failures.clear_own_frames(failure)
+            del failure  # its frames lead back to this one
         finally:
             del self._work  # its arguments may be large
             self._done.set()

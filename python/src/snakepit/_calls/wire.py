@@ -21,7 +21,7 @@ from snakepit.v1 import error_pb2
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
-    from types import TracebackType
+    from types import FrameType, TracebackType
 
 T = TypeVar("T")
 
@@ -153,6 +153,11 @@ def _user_frames(tb: TracebackType | None) -> TracebackType | None:
     while found is not None and found.tb_frame.f_code.co_filename.startswith(_SDK_FRAMES):
         found = found.tb_next
     return found
+
+
+def is_of_sdk(frame: FrameType) -> bool:
+    """Tells whether a frame runs the SDK's code."""
+    return frame.f_code.co_filename.startswith(_SDK)
 
 
 def as_error(raised: BaseException, *, tool: str = "", call: str = "") -> errors.Error:

@@ -105,4 +105,4 @@ def _failed(plain: PlainCall, failure: BaseException, *, has_run: bool) -> Outco
         end_child(failure)
     if not has_run:
         plain.promoted().started = 0.0
-    return b"", failure
+    return b"", plain.promoted().described(failure)

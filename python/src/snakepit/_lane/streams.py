@@ -309,7 +309,8 @@ class Outbound(Stream):
     def result(self) -> bytes:
         """Gives the result of a call that is done."""
         if self.error is not None:
-            raise self.error
+            # A copy, since the error's traceback will lead to the tool's frames and back here.
+            raise wire.own_copy(self.error)
         return self.payload
 
     def begun(self) -> bool:

@@ -42,7 +42,7 @@ def run_waiting(path: FastPath, token: Token) -> bool:
         lock.acquire()
         if failure is not None or not path.end(plain, result):
             call = plain.promoted()
-            lock.release()  # describing a failure runs the adapter's code
+            lock.release()  # the end may wait for the tool's threads
             variables.run(dispatcher.finish, call, Encoded(result), failure)
             return False
     lock.release()

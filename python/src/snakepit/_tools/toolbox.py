@@ -307,9 +307,12 @@ def _logged_if_overtaken(failure: Exception | None) -> Iterator[None]:
 
 
 async def _raise_after(own_hook: Awaitable[Any], failure: Exception) -> None:
-    with _logged_if_overtaken(failure):
-        await own_hook
-    raise failure
+    try:
+        with _logged_if_overtaken(failure):
+            await own_hook
+        raise failure
+    finally:
+        del failure  # its traceback leads to this frame
 
 
 def unchecked_tool(

@@ -506,6 +506,7 @@ class RunningCall:
         self._link = link
         self._call = call
         self._dispatcher = dispatcher
+        self._cause: BaseException | None = None
 
     def cancel(self) -> None:
         """Cancels the call; does nothing after its end."""
@@ -537,8 +538,10 @@ class RunningCall:
     def _value(self) -> Any:
         link = self._link
         if link.error is not None:
+            if link.error.__cause__ is not None:  # the link lives until a garbage collection
+                self._cause, link.error.__cause__ = link.error.__cause__, None
             # The error as a caller receives it, with the original exception as its cause.
-            raise wire.from_proto(wire.to_proto(link.error)) from link.error.__cause__
+            raise wire.from_proto(wire.to_proto(link.error)) from self._cause
         return _values.decode(link.payload) if link.payload else None
 
     def _wait(self, ready: Callable[[], bool]) -> None:
@@ -551,6 +554,8 @@ class RunningCall:
 
 class _HarnessLink(Link):
     """The connection between a call and the test."""
+
+    takes_cause = True
 
     def __init__(
         self,
@@ -668,7 +673,7 @@ class _HostToolCall:
     def result(self) -> bytes:
         """Gives the result."""
         if self._error is not None:
-            raise self._error
+            raise wire.own_copy(self._error)
         return self._result
 
     def abandon(self) -> None:
