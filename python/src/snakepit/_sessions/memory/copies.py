@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._annotations import read_annotations
 from snakepit._sessions import ownmodules
-from snakepit._sessions.memory import enums, methods, names
+from snakepit._sessions.memory import bytecode, enums, methods, names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -31,6 +31,7 @@ _ATTRIBUTES: Final = (
     "__name__", "__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__",
     "__dict__",
 )  # fmt: skip
+_NO_FILE: Final = "<dynamic-code>"  # cloudpickle gives this name to the file of a copy
 _HOOKS_OF_METACLASS: Final = ("__prepare__", "__new__", "__init__")
 # The metaclasses of these packages can make an empty class that is filled afterwards.
 _WITH_FIT_METACLASSES: Final = (
@@ -50,6 +51,7 @@ def reducers() -> dict[type, Callable[[Any], Any]]:
         MappingProxyType: _view_reducer(MappingProxyType),
         type(dataclasses.MISSING): lambda _: "MISSING",
         typing.ForwardRef: reduce_reference,
+        CodeType: _reduce_code,
     }
     for kind in dict, OrderedDict:
         for method in kind.keys, kind.values, kind.items:
@@ -60,6 +62,12 @@ def reducers() -> dict[type, Callable[[Any], Any]]:
 def _view_reducer(make: Callable[[Any], object]) -> Callable[[Any], Any]:
     """Pickles a view with its mapping, so that it goes on showing that mapping's changes."""
     return lambda view: (make, (gc.get_referents(view)[0],))
+
+
+def _reduce_code(code: CodeType) -> tuple[Any, ...]:
+    """Names make_class, since an earlier SDK has that too and ignores its first argument."""
+    make, arguments = sys.modules["cloudpickle"].CloudPickler.dispatch_table[CodeType](code)
+    return make_class, (bytecode.origin_of(code), make, arguments)
 
 
 def reduce_reference(reference: typing.ForwardRef) -> tuple[Any, ...]:
@@ -125,9 +133,9 @@ def namespaces_of(kind: type) -> list[methods.Space]:
     return [(space, space) for space in spaces.values()]
 
 
-def make_class(_namespaces: object, make: Callable[..., type], arguments: Any) -> type:
-    """Makes an empty class."""
-    return make(*arguments)
+def make_class(first: Any, make: Callable[..., object], arguments: Any) -> object:
+    """Makes an empty class after its namespaces, or a code object with its origin."""
+    return bytecode.load(first, arguments) if make is CodeType else make(*arguments)
 
 
 def refuse_hooks(kind: type) -> None:
@@ -162,6 +170,8 @@ def correct_function(pickler: object, function: FunctionType, reduced: Any) -> A
     if type(reduced) is not tuple or not isinstance(reduced[1][0], CodeType):
         return reduced  # it has a name
     make, (*arguments, _), *rest = reduced
+    if function.__code__.co_filename == _NO_FILE:  # an earlier SDK may have stored it
+        bytecode.find_source(function.__code__, str(function.__globals__.get("__file__")))
     cells = empty_cells(pickler, function)
     if _is_of_namespace(function):
         return _reduce_with_namespace(function, cells)
