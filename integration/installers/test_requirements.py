@@ -16,6 +16,15 @@ explicit = true
 alpha = {index = "own"}"""
 
 
+@pytest.mark.parametrize("source", [{"packages": ["alpha"]}, {"script": "a.py"}])
+def test_an_environment_that_uv_builds_has_bytecode(with_uv, source):
+    with_uv.publish("alpha", "1.0")
+    with_uv.publish("alpha", "1.0", index="private")
+    with_uv.write({"a.py": script("alpha", more=EXPLICIT)})
+    folder = Path(with_uv.ask(**source)["dir"])
+    assert list(folder.glob("lib/*/site-packages/__pycache__/alpha.*.pyc"))
+
+
 def test_uv_is_fetched_once_and_only_for_what_pip_cannot_honour(bare):
     publish_uv(bare)
     bare.publish("alpha", "9.0")

@@ -8,7 +8,9 @@ from functools import cached_property
 from pathlib import Path
 
 from .formats import (
+    OF_PROJECT,
     Table,
+    check_types,
     extras_of,
     name_of,
     script_of,
@@ -196,6 +198,7 @@ def read_project(folder: Path) -> Document:
     """Reads a project, and checks its requires-python."""
     path = folder / "pyproject.toml"
     table = toml_of(text_of(path), path)
+    check_types(table, OF_PROJECT, path)
     check_python(table.get("project", {}), str(path))
     return project_of(path, table)
 

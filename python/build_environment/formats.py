@@ -3,12 +3,31 @@
 import codecs
 import hashlib
 import re
+import reprlib
 import tomllib
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args, get_origin
 
 Table = dict[str, Any]
+
+SHAPES: dict[object, str] = {
+    str: "a string",
+    list: "a list",
+    list[str]: "a list of strings",
+    list[Table]: "a list of tables",
+}
+# The values that this package reads itself. uv checks the others.
+UV_LISTS = ("dev", "constraint", "override", "build-constraint")
+OF_UV: Table = {f"{kind}-dependencies": list for kind in UV_LISTS}
+OF_UV |= {"index": list[Table], "sources": {}, "index-url": str}
+OF_UV |= {"extra-index-url": list[str], "find-links": list[str]}
+OF_SCRIPT: Table = {"dependencies": list[str], "requires-python": str, "tool": {"uv": OF_UV}}
+OF_PROJECT: Table = {
+    "project": OF_SCRIPT | {"optional-dependencies": {"*": list[str]}},
+    "dependency-groups": {"*": list},
+    "tool": {"uv": OF_UV},
+}
 
 
 def text_of(path: Path) -> str:
@@ -56,7 +75,29 @@ def script_of(path: Path) -> Table:
     if block is None:
         return {}
     uncommented = re.sub(r"(?m)^# ?", "", block[1])
-    return toml_of(uncommented, f"the metadata of {path}")
+    where = f"the metadata of {path}"
+    table = toml_of(uncommented, where)
+    check_types(table, OF_SCRIPT, where)
+    return table
+
+
+def check_types(table: Table, shapes: Table, where: object, prefix: str = "") -> None:
+    """Raises ValueError for a value that hasn't its shape. The shape of "*" is that of any key."""
+    for key, value in table.items():
+        shape = shapes.get(key, shapes.get("*"))
+        if isinstance(shape, dict) and isinstance(value, dict):
+            check_types(value, shape, where, f"{prefix}{key}.")
+        elif shape is not None and not has_shape(value, shape):
+            wanted = "a table" if isinstance(shape, dict) else SHAPES[shape]
+            msg = f"{where}: {prefix}{key} must be {wanted}, not {reprlib.repr(value)}"
+            raise ValueError(msg)
+
+
+def has_shape(value: object, shape: Any) -> bool:
+    """Tells whether a value has one of SHAPES."""
+    if isinstance(value, list) and get_args(shape):
+        return all(has_shape(item, *get_args(shape)) for item in value)
+    return type(value) is (get_origin(shape) or shape)
 
 
 def lines_of(path: Path, seen: set[Path]) -> Iterator[tuple[str, Path]]:

@@ -13,6 +13,8 @@ FOR_UV: Changes = {
     "UV_PYTHON_DOWNLOADS": "never",
     # A link would share its mode and any damage with uv's cache, which other users can't read.
     "UV_LINK_MODE": "copy",
+    # pip compiles by itself. A worker that can't write there would compile at each start.
+    "UV_COMPILE_BYTECODE": os.environ.get("UV_COMPILE_BYTECODE") or "1",
     "UV_NO_INSTALLER_METADATA": None,  # only direct_url.json tells a path from an index
 }
 # These would keep uv from resolving in the mirror, or from installing what it resolves.

@@ -273,6 +273,34 @@ def test_the_warning_for_another_python_names_the_knob_that_setup_needs(ask, wri
         ask(script=path, setup=True)
 
 
+@pytest.mark.parametrize(
+    ("line", "why"),
+    [
+        ('dependencies = "ab"', "dependencies must be a list of strings, not 'ab'"),
+        ("dependencies = [1]", "dependencies must be a list of strings"),
+        ('dependencies = {a = "1"}', "dependencies must be a list of strings"),
+        ("requires-python = 3.11", "requires-python must be a string, not 3.11"),
+        ('tool = "uv"', "tool must be a table"),
+        ('tool.uv.index = {url = "x"}', "tool.uv.index must be a list of tables"),
+        ("tool.uv.sources = []", "tool.uv.sources must be a table"),
+        ('tool.uv.override-dependencies = "ab"', "tool.uv.override-dependencies must be a list"),
+    ],
+)
+@pytest.mark.parametrize("setup", [False, True])
+def test_a_value_of_the_wrong_type_in_a_script_is_refused_by_name(ask, write, line, why, setup):
+    with pytest.raises(ValueError, match=f"the metadata of .*a.py: {why}"):
+        ask(script=write("a.py", script(line)), setup=setup)
+
+
+@pytest.mark.parametrize(
+    "key", ["project.dependencies", "project.optional-dependencies.x", "dependency-groups.dev"]
+)
+def test_a_value_of_the_wrong_type_in_a_project_is_refused_by_name(ask, write, key):
+    path = write("pyproject.toml", f'project.name = "mine"\n{key} = "ab"')
+    with pytest.raises(ValueError, match=f"pyproject.toml: {key} must be a list"):
+        ask(project=str(Path(path).parent))
+
+
 def test_a_script_with_a_lock_runs_in_its_environment(ask, write):
     path = write("a.py", script('dependencies = ["pytest"]').replace("\n", "\r\n"), "utf-8-sig")
     locked = ask(script=path, setup=True)
