@@ -76,12 +76,12 @@ func (d Doctor) python(ctx context.Context, spec environment.Spec) (env environm
 	if spec.Python == "" {
 		return env, true
 	}
-	version, err := probe(ctx, spec.Python, "import sys;print(sys.version.split()[0]);sys.exit(sys.version_info<(3,11))")
+	version, err := probe(ctx, spec.Python, versionProbe)
 	if err != nil {
 		d.report(Failed, "interpreter", strings.TrimSpace(spec.Python+" is no Python 3.11 or newer "+version), "name one with the knob python")
 		return env, false
 	}
-	d.okf("interpreter", "Python %s at %s", version, spec.Python)
+	d.pythonVersion(version, spec.Python)
 	env, err = spec.Find(ctx)
 	if env.Missing && d.Fix {
 		env, err = spec.Ensure(ctx, d.Progress)

@@ -72,6 +72,17 @@ func TestOldPythonEndsTheChecksOfItsPool(t *testing.T) {
 	all.wantNone(t, "adapter")
 }
 
+func TestUntestedPythonIsAWarning(t *testing.T) {
+	t.Parallel()
+	for _, version := range []string{"3.16.0a1", "4.0.0", "3.14.2t"} {
+		all := run(t, withPython(t, map[string]string{"version": version, "found": `{"missing": true}`}), nil)
+		all.want(t, "interpreter", doctor.Warning, "is untested")
+		all.want(t, "environment", doctor.Failed, "snakepit setup")
+	}
+	all := run(t, withPython(t, map[string]string{"version": "3.15.1", "found": `{"missing": true}`}), nil)
+	all.want(t, "interpreter", doctor.OK, "Python 3.15.1")
+}
+
 func TestOnlyFixBuildsAMissingEnvironment(t *testing.T) {
 	t.Parallel()
 	d := withPython(t, map[string]string{"found": `{"missing": true}`, "built": `{"dir": "env", "lock": "the.lock"}`})

@@ -35,7 +35,7 @@ func (t tools) maker(ctx context.Context) (path string, args []string, err error
 		return uv, []string{"venv", "--seed", "--python", ">=3.11"}, nil
 	}
 	partial := ""
-	for _, name := range []string{"python3", "python3.14", "python3.13", "python3.12", "python3.11", "python"} {
+	for _, name := range []string{"python3", "python3.15", "python3.14", "python3.13", "python3.12", "python3.11", "python"} {
 		path, ok := program.OnPath(name)
 		if !ok {
 			continue
