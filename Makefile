@@ -148,12 +148,21 @@ fmt: need-go tools dev ## Rewrite what a formatter can
 	cd python && $(VENV)/bin/ruff format && $(VENV)/bin/ruff check --fix
 	cd examples && $(VENV)/bin/ruff format && $(VENV)/bin/ruff check --fix
 
+# The generator is older than the packages in .venv, so it has an environment of its own.
+GENERATOR := $(BIN)/generator
+GENERATOR_PYTHONS := '3.11 3.12'
+
+$(GENERATOR)/.ready: python/requirements-generator.txt
+	@.ci/step "making the environment of the generator" .ci/python venv $(@D) $(GENERATOR_PYTHONS)
+	@.ci/step "installing it" .ci/python install $(@D) --no-compile -r $<
+	@touch $@
+
 .PHONY: generate
-generate: tools-proto dev ## Regenerate the wire code of both languages
+generate: tools-proto $(GENERATOR)/.ready ## Regenerate the wire code of both languages
 	cd proto && buf generate
-	$(VENV)/bin/python -m grpc_tools.protoc -I proto --python_out=python/src --pyi_out=python/src --grpc_python_out=python/src \
+	$(GENERATOR)/bin/python -m grpc_tools.protoc -I proto --python_out=python/src --pyi_out=python/src --grpc_python_out=python/src \
 	  proto/snakepit/v1/*.proto proto/snakepit/goplugin/*.proto
-	cd examples/kv && $(VENV)/bin/python -m grpc_tools.protoc -I . --python_out=. --pyi_out=. --grpc_python_out=. \
+	cd examples/kv && $(GENERATOR)/bin/python -m grpc_tools.protoc -I . --python_out=. --pyi_out=. --grpc_python_out=. \
 	  --go_out=kvpb --go_opt=paths=source_relative --go-grpc_out=kvpb --go-grpc_opt=paths=source_relative kv.proto
 
 # What the tree held before counts, not what is committed: it works on a tree with changes too.
@@ -161,7 +170,9 @@ GENERATED = git ls-files -z -- '*.pb.go' '*_pb2.py' '*_pb2.pyi' '*_pb2_grpc.py' 
 
 .PHONY: generate-check
 generate-check: ## Fail when generated code is stale
-	@before=$$($(GENERATED)); $(MAKE) generate; \
+	@if [ -z "$${CI:-}" ] && ! command -v uv >/dev/null && ! .ci/python find $(GENERATOR_PYTHONS) >/dev/null 2>&1; then \
+	  echo "skipped: the generator needs uv, or one of the Pythons $(GENERATOR_PYTHONS)"; exit; fi; \
+	before=$$($(GENERATED)); $(MAKE) generate; \
 	diff <(echo "$$before") <($(GENERATED)) || { echo "generated code was stale; it's regenerated now: commit it" >&2; exit 1; }
 
 .PHONY: compat

@@ -52,7 +52,7 @@ class Change(_message.Message):
     key: str
     value: bytes
     deleted: bool
-    def __init__(self, key: _Optional[str] = ..., value: _Optional[bytes] = ..., deleted: _Optional[bool] = ...) -> None: ...
+    def __init__(self, key: _Optional[str] = ..., value: _Optional[bytes] = ..., deleted: bool = ...) -> None: ...
 
 class MergeRequest(_message.Message):
     __slots__ = ("key", "value", "merger")

@@ -5,8 +5,10 @@ import warnings
 
 import kv_pb2 as kv__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.64.3'
 GRPC_VERSION = grpc.__version__
+EXPECTED_ERROR_RELEASE = '1.65.0'
+SCHEDULED_RELEASE_DATE = 'June 25, 2024'
 _version_not_supported = False
 
 try:
@@ -16,16 +18,19 @@ except ImportError:
     _version_not_supported = True
 
 if _version_not_supported:
-    raise RuntimeError(
+    warnings.warn(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + ' but the generated code in kv_pb2_grpc.py depends on'
+        + f' but the generated code in kv_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
+        + f' This warning will become an error in {EXPECTED_ERROR_RELEASE},'
+        + f' scheduled for release on {SCHEDULED_RELEASE_DATE}.',
+        RuntimeWarning
     )
 
 
-class KVStub:
+class KVStub(object):
     """KV stores values under keys. It is in protocol versions 1 and 2.
     """
 
@@ -57,7 +62,7 @@ class KVStub:
                 _registered_method=True)
 
 
-class KVServicer:
+class KVServicer(object):
     """KV stores values under keys. It is in protocol versions 1 and 2.
     """
 
@@ -120,7 +125,7 @@ def add_KVServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class KV:
+class KV(object):
     """KV stores values under keys. It is in protocol versions 1 and 2.
     """
 
@@ -233,7 +238,7 @@ class KV:
             _registered_method=True)
 
 
-class BrokeredStub:
+class BrokeredStub(object):
     """Brokered needs connections beyond the first. It is in protocol version 2.
     """
 
@@ -255,7 +260,7 @@ class BrokeredStub:
                 _registered_method=True)
 
 
-class BrokeredServicer:
+class BrokeredServicer(object):
     """Brokered needs connections beyond the first. It is in protocol version 2.
     """
 
@@ -295,7 +300,7 @@ def add_BrokeredServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class Brokered:
+class Brokered(object):
     """Brokered needs connections beyond the first. It is in protocol version 2.
     """
 
@@ -354,7 +359,7 @@ class Brokered:
             _registered_method=True)
 
 
-class MergerStub:
+class MergerStub(object):
     """Merger is served by the host.
     """
 
@@ -371,7 +376,7 @@ class MergerStub:
                 _registered_method=True)
 
 
-class MergerServicer:
+class MergerServicer(object):
     """Merger is served by the host.
     """
 
@@ -398,7 +403,7 @@ def add_MergerServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class Merger:
+class Merger(object):
     """Merger is served by the host.
     """
 

@@ -5,8 +5,10 @@ import warnings
 
 from snakepit.goplugin import controller_pb2 as snakepit_dot_goplugin_dot_controller__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.64.3'
 GRPC_VERSION = grpc.__version__
+EXPECTED_ERROR_RELEASE = '1.65.0'
+SCHEDULED_RELEASE_DATE = 'June 25, 2024'
 _version_not_supported = False
 
 try:
@@ -16,16 +18,19 @@ except ImportError:
     _version_not_supported = True
 
 if _version_not_supported:
-    raise RuntimeError(
+    warnings.warn(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + ' but the generated code in snakepit/goplugin/controller_pb2_grpc.py depends on'
+        + f' but the generated code in snakepit/goplugin/controller_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
+        + f' This warning will become an error in {EXPECTED_ERROR_RELEASE},'
+        + f' scheduled for release on {SCHEDULED_RELEASE_DATE}.',
+        RuntimeWarning
     )
 
 
-class GRPCControllerStub:
+class GRPCControllerStub(object):
     """GRPCController ends the plugin.
     """
 
@@ -42,7 +47,7 @@ class GRPCControllerStub:
                 _registered_method=True)
 
 
-class GRPCControllerServicer:
+class GRPCControllerServicer(object):
     """GRPCController ends the plugin.
     """
 
@@ -68,7 +73,7 @@ def add_GRPCControllerServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class GRPCController:
+class GRPCController(object):
     """GRPCController ends the plugin.
     """
 

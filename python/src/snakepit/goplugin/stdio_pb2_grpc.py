@@ -6,8 +6,10 @@ import warnings
 from google.protobuf import empty_pb2 as google_dot_protobuf_dot_empty__pb2
 from snakepit.goplugin import stdio_pb2 as snakepit_dot_goplugin_dot_stdio__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.64.3'
 GRPC_VERSION = grpc.__version__
+EXPECTED_ERROR_RELEASE = '1.65.0'
+SCHEDULED_RELEASE_DATE = 'June 25, 2024'
 _version_not_supported = False
 
 try:
@@ -17,16 +19,19 @@ except ImportError:
     _version_not_supported = True
 
 if _version_not_supported:
-    raise RuntimeError(
+    warnings.warn(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + ' but the generated code in snakepit/goplugin/stdio_pb2_grpc.py depends on'
+        + f' but the generated code in snakepit/goplugin/stdio_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
+        + f' This warning will become an error in {EXPECTED_ERROR_RELEASE},'
+        + f' scheduled for release on {SCHEDULED_RELEASE_DATE}.',
+        RuntimeWarning
     )
 
 
-class GRPCStdioStub:
+class GRPCStdioStub(object):
     """GRPCStdio forwards the plugin's output.
     """
 
@@ -43,7 +48,7 @@ class GRPCStdioStub:
                 _registered_method=True)
 
 
-class GRPCStdioServicer:
+class GRPCStdioServicer(object):
     """GRPCStdio forwards the plugin's output.
     """
 
@@ -69,7 +74,7 @@ def add_GRPCStdioServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class GRPCStdio:
+class GRPCStdio(object):
     """GRPCStdio forwards the plugin's output.
     """
 

@@ -1,8 +1,7 @@
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -30,7 +29,7 @@ class AccessToken(_message.Message):
     certificate: bool
     sha256: str
     shared: bool
-    def __init__(self, name: _Optional[str] = ..., role: _Optional[str] = ..., pools: _Optional[_Iterable[str]] = ..., tools: _Optional[_Iterable[str]] = ..., rate: _Optional[float] = ..., max_body: _Optional[int] = ..., max_requests: _Optional[int] = ..., expires: _Optional[str] = ..., certificate: _Optional[bool] = ..., sha256: _Optional[str] = ..., shared: _Optional[bool] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., role: _Optional[str] = ..., pools: _Optional[_Iterable[str]] = ..., tools: _Optional[_Iterable[str]] = ..., rate: _Optional[float] = ..., max_body: _Optional[int] = ..., max_requests: _Optional[int] = ..., expires: _Optional[str] = ..., certificate: bool = ..., sha256: _Optional[str] = ..., shared: bool = ...) -> None: ...
 
 class CreateAccessTokenRequest(_message.Message):
     __slots__ = ("token",)
@@ -46,7 +45,7 @@ class CreateAccessTokenResponse(_message.Message):
     secret: str
     shared: bool
     warning: str
-    def __init__(self, secret: _Optional[str] = ..., shared: _Optional[bool] = ..., warning: _Optional[str] = ...) -> None: ...
+    def __init__(self, secret: _Optional[str] = ..., shared: bool = ..., warning: _Optional[str] = ...) -> None: ...
 
 class RevokeAccessTokenRequest(_message.Message):
     __slots__ = ("name",)
@@ -60,7 +59,7 @@ class RevokeAccessTokenResponse(_message.Message):
     WARNING_FIELD_NUMBER: _ClassVar[int]
     shared: bool
     warning: str
-    def __init__(self, shared: _Optional[bool] = ..., warning: _Optional[str] = ...) -> None: ...
+    def __init__(self, shared: bool = ..., warning: _Optional[str] = ...) -> None: ...
 
 class ImportAccessTokensRequest(_message.Message):
     __slots__ = ("names",)

@@ -1,13 +1,10 @@
-import datetime
-
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from snakepit.v1 import debug_pb2 as _debug_pb2
 from snakepit.v1 import host_pb2 as _host_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -82,7 +79,7 @@ class ActivityEntry(_message.Message):
     level: str
     message: str
     detail: str
-    def __init__(self, number: _Optional[int] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., count: _Optional[int] = ..., node: _Optional[str] = ..., pool: _Optional[str] = ..., worker: _Optional[str] = ..., tool: _Optional[str] = ..., session: _Optional[str] = ..., call: _Optional[str] = ..., reason: _Optional[str] = ..., level: _Optional[str] = ..., message: _Optional[str] = ..., detail: _Optional[str] = ...) -> None: ...
+    def __init__(self, number: _Optional[int] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., count: _Optional[int] = ..., node: _Optional[str] = ..., pool: _Optional[str] = ..., worker: _Optional[str] = ..., tool: _Optional[str] = ..., session: _Optional[str] = ..., call: _Optional[str] = ..., reason: _Optional[str] = ..., level: _Optional[str] = ..., message: _Optional[str] = ..., detail: _Optional[str] = ...) -> None: ...
 
 class ActivityCommandRequest(_message.Message):
     __slots__ = ("command", "worker", "pools")

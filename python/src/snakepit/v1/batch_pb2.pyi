@@ -2,8 +2,7 @@ from snakepit.v1 import error_pb2 as _error_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -27,4 +26,4 @@ class CallsResponse(_message.Message):
     error: _error_pb2.Error
     draining: bool
     ticket: bytes
-    def __init__(self, call: _Optional[int] = ..., payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., draining: _Optional[bool] = ..., ticket: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, call: _Optional[int] = ..., payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., draining: bool = ..., ticket: _Optional[bytes] = ...) -> None: ...

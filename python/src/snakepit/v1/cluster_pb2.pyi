@@ -1,12 +1,9 @@
-import datetime
-
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from snakepit.v1 import error_pb2 as _error_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -14,7 +11,7 @@ class ClusterStatusRequest(_message.Message):
     __slots__ = ("here_only",)
     HERE_ONLY_FIELD_NUMBER: _ClassVar[int]
     here_only: bool
-    def __init__(self, here_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, here_only: bool = ...) -> None: ...
 
 class ClusterStatusResponse(_message.Message):
     __slots__ = ("cluster", "node", "leader", "term", "last", "commit", "applied", "level", "tokens", "lease", "nodes", "state", "summary", "warnings", "advice", "generation", "clients_without_role")
@@ -62,7 +59,7 @@ class ClusterLease(_message.Message):
     held: bool
     endless: bool
     left_us: int
-    def __init__(self, held: _Optional[bool] = ..., endless: _Optional[bool] = ..., left_us: _Optional[int] = ...) -> None: ...
+    def __init__(self, held: bool = ..., endless: bool = ..., left_us: _Optional[int] = ...) -> None: ...
 
 class ClusterNode(_message.Message):
     __slots__ = ("id", "name", "address", "api_address", "status", "member", "voter", "leader", "incarnation", "sessions", "answers", "applied", "renewed_us", "version", "rules", "machine", "unverified", "disk", "lease_held", "timing", "lease_length_us")
@@ -108,7 +105,7 @@ class ClusterNode(_message.Message):
     lease_held: bool
     timing: str
     lease_length_us: int
-    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., address: _Optional[str] = ..., api_address: _Optional[str] = ..., status: _Optional[str] = ..., member: _Optional[bool] = ..., voter: _Optional[bool] = ..., leader: _Optional[bool] = ..., incarnation: _Optional[int] = ..., sessions: _Optional[int] = ..., answers: _Optional[bool] = ..., applied: _Optional[int] = ..., renewed_us: _Optional[int] = ..., version: _Optional[str] = ..., rules: _Optional[int] = ..., machine: _Optional[str] = ..., unverified: _Optional[int] = ..., disk: _Optional[_Union[ClusterDisk, _Mapping]] = ..., lease_held: _Optional[bool] = ..., timing: _Optional[str] = ..., lease_length_us: _Optional[int] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., address: _Optional[str] = ..., api_address: _Optional[str] = ..., status: _Optional[str] = ..., member: bool = ..., voter: bool = ..., leader: bool = ..., incarnation: _Optional[int] = ..., sessions: _Optional[int] = ..., answers: bool = ..., applied: _Optional[int] = ..., renewed_us: _Optional[int] = ..., version: _Optional[str] = ..., rules: _Optional[int] = ..., machine: _Optional[str] = ..., unverified: _Optional[int] = ..., disk: _Optional[_Union[ClusterDisk, _Mapping]] = ..., lease_held: bool = ..., timing: _Optional[str] = ..., lease_length_us: _Optional[int] = ...) -> None: ...
 
 class ClusterDisk(_message.Message):
     __slots__ = ("free_bytes", "size_bytes", "write_us")
@@ -150,7 +147,7 @@ class ClusterLeaveRequest(_message.Message):
     __slots__ = ("force",)
     FORCE_FIELD_NUMBER: _ClassVar[int]
     force: bool
-    def __init__(self, force: _Optional[bool] = ...) -> None: ...
+    def __init__(self, force: bool = ...) -> None: ...
 
 class ClusterLeaveResponse(_message.Message):
     __slots__ = ("step", "sessions")
@@ -194,7 +191,7 @@ class ClusterBackupRequest(_message.Message):
     __slots__ = ("memory",)
     MEMORY_FIELD_NUMBER: _ClassVar[int]
     memory: bool
-    def __init__(self, memory: _Optional[bool] = ...) -> None: ...
+    def __init__(self, memory: bool = ...) -> None: ...
 
 class ClusterBackupResponse(_message.Message):
     __slots__ = ("data", "memory")
@@ -222,7 +219,7 @@ class ClusterRestoreRequest(_message.Message):
     data: bytes
     sessions: _containers.RepeatedScalarFieldContainer[str]
     replace: bool
-    def __init__(self, data: _Optional[bytes] = ..., sessions: _Optional[_Iterable[str]] = ..., replace: _Optional[bool] = ...) -> None: ...
+    def __init__(self, data: _Optional[bytes] = ..., sessions: _Optional[_Iterable[str]] = ..., replace: bool = ...) -> None: ...
 
 class ClusterRestoreResponse(_message.Message):
     __slots__ = ("total", "restored", "kept", "without_memory")
@@ -257,7 +254,7 @@ class ClusterRebalanceRequest(_message.Message):
     pool: str
     dry_run: bool
     wait_us: int
-    def __init__(self, pool: _Optional[str] = ..., dry_run: _Optional[bool] = ..., wait_us: _Optional[int] = ...) -> None: ...
+    def __init__(self, pool: _Optional[str] = ..., dry_run: bool = ..., wait_us: _Optional[int] = ...) -> None: ...
 
 class ClusterRebalanceResponse(_message.Message):
     __slots__ = ("plan", "shift")
@@ -287,7 +284,7 @@ class ClusterKept(_message.Message):
     node: str
     sessions: int
     no_room: bool
-    def __init__(self, pool: _Optional[str] = ..., node: _Optional[str] = ..., sessions: _Optional[int] = ..., no_room: _Optional[bool] = ...) -> None: ...
+    def __init__(self, pool: _Optional[str] = ..., node: _Optional[str] = ..., sessions: _Optional[int] = ..., no_room: bool = ...) -> None: ...
 
 class ClusterLeftOut(_message.Message):
     __slots__ = ("node", "why")
@@ -338,7 +335,7 @@ class ClusterEvent(_message.Message):
     to_id: str
     sessions: int
     homes: int
-    def __init__(self, at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., kind: _Optional[str] = ..., node: _Optional[str] = ..., node_id: _Optional[str] = ..., to: _Optional[str] = ..., to_id: _Optional[str] = ..., sessions: _Optional[int] = ..., homes: _Optional[int] = ...) -> None: ...
+    def __init__(self, at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., kind: _Optional[str] = ..., node: _Optional[str] = ..., node_id: _Optional[str] = ..., to: _Optional[str] = ..., to_id: _Optional[str] = ..., sessions: _Optional[int] = ..., homes: _Optional[int] = ...) -> None: ...
 
 class ClusterListTokensRequest(_message.Message):
     __slots__ = ()

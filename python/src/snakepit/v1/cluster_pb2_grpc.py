@@ -5,8 +5,10 @@ import warnings
 
 from snakepit.v1 import cluster_pb2 as snakepit_dot_v1_dot_cluster__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.64.3'
 GRPC_VERSION = grpc.__version__
+EXPECTED_ERROR_RELEASE = '1.65.0'
+SCHEDULED_RELEASE_DATE = 'June 25, 2024'
 _version_not_supported = False
 
 try:
@@ -16,16 +18,19 @@ except ImportError:
     _version_not_supported = True
 
 if _version_not_supported:
-    raise RuntimeError(
+    warnings.warn(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + ' but the generated code in snakepit/v1/cluster_pb2_grpc.py depends on'
+        + f' but the generated code in snakepit/v1/cluster_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
+        + f' This warning will become an error in {EXPECTED_ERROR_RELEASE},'
+        + f' scheduled for release on {SCHEDULED_RELEASE_DATE}.',
+        RuntimeWarning
     )
 
 
-class ClusterStub:
+class ClusterStub(object):
     """Cluster is for whoever looks after several hosts that keep sessions together. It's
     served beside snakepit.v1.Host, by every node; what only the leader can do is
     passed on to it. A host that is no node answers with conflict.
@@ -104,7 +109,7 @@ class ClusterStub:
                 _registered_method=True)
 
 
-class ClusterServicer:
+class ClusterServicer(object):
     """Cluster is for whoever looks after several hosts that keep sessions together. It's
     served beside snakepit.v1.Host, by every node; what only the leader can do is
     passed on to it. A host that is no node answers with conflict.
@@ -284,7 +289,7 @@ def add_ClusterServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class Cluster:
+class Cluster(object):
     """Cluster is for whoever looks after several hosts that keep sessions together. It's
     served beside snakepit.v1.Host, by every node; what only the leader can do is
     passed on to it. A host that is no node answers with conflict.

@@ -1,11 +1,8 @@
-import datetime
-
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -51,7 +48,7 @@ class ListDeploysRequest(_message.Message):
     __slots__ = ("consistent",)
     CONSISTENT_FIELD_NUMBER: _ClassVar[int]
     consistent: bool
-    def __init__(self, consistent: _Optional[bool] = ...) -> None: ...
+    def __init__(self, consistent: bool = ...) -> None: ...
 
 class ListDeploysResponse(_message.Message):
     __slots__ = ("state",)
@@ -93,7 +90,7 @@ class DeployVersion(_message.Message):
     outcome: str
     error: str
     warnings: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, number: _Optional[int] = ..., action: _Optional[str] = ..., bundle: _Optional[str] = ..., pools: _Optional[_Iterable[str]] = ..., previous: _Optional[int] = ..., by: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., outcome: _Optional[str] = ..., error: _Optional[str] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
+    def __init__(self, number: _Optional[int] = ..., action: _Optional[str] = ..., bundle: _Optional[str] = ..., pools: _Optional[_Iterable[str]] = ..., previous: _Optional[int] = ..., by: _Optional[str] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., outcome: _Optional[str] = ..., error: _Optional[str] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class DeployNode(_message.Message):
     __slots__ = ("id", "name", "down", "runs", "prepared", "step", "error")
@@ -111,7 +108,7 @@ class DeployNode(_message.Message):
     prepared: int
     step: str
     error: str
-    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., down: _Optional[bool] = ..., runs: _Optional[int] = ..., prepared: _Optional[int] = ..., step: _Optional[str] = ..., error: _Optional[str] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., down: bool = ..., runs: _Optional[int] = ..., prepared: _Optional[int] = ..., step: _Optional[str] = ..., error: _Optional[str] = ...) -> None: ...
 
 class FetchBundleRequest(_message.Message):
     __slots__ = ("bundle",)

@@ -5,8 +5,10 @@ import warnings
 
 from snakepit.v1 import deploy_pb2 as snakepit_dot_v1_dot_deploy__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.64.3'
 GRPC_VERSION = grpc.__version__
+EXPECTED_ERROR_RELEASE = '1.65.0'
+SCHEDULED_RELEASE_DATE = 'June 25, 2024'
 _version_not_supported = False
 
 try:
@@ -16,16 +18,19 @@ except ImportError:
     _version_not_supported = True
 
 if _version_not_supported:
-    raise RuntimeError(
+    warnings.warn(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + ' but the generated code in snakepit/v1/deploy_pb2_grpc.py depends on'
+        + f' but the generated code in snakepit/v1/deploy_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
+        + f' This warning will become an error in {EXPECTED_ERROR_RELEASE},'
+        + f' scheduled for release on {SCHEDULED_RELEASE_DATE}.',
+        RuntimeWarning
     )
 
 
-class DeploysStub:
+class DeploysStub(object):
     """Deploys is served beside Host, to admins. A change returns once its rollout is recorded. The nodes
     finish it without the client, and ListDeploys tells how far they are. Errors of each change: conflict
     while another rollout is under way; no_quorum; version_mismatch while a node runs an older program.
@@ -59,7 +64,7 @@ class DeploysStub:
                 _registered_method=True)
 
 
-class DeploysServicer:
+class DeploysServicer(object):
     """Deploys is served beside Host, to admins. A change returns once its rollout is recorded. The nodes
     finish it without the client, and ListDeploys tells how far they are. Errors of each change: conflict
     while another rollout is under way; no_quorum; version_mismatch while a node runs an older program.
@@ -124,7 +129,7 @@ def add_DeploysServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class Deploys:
+class Deploys(object):
     """Deploys is served beside Host, to admins. A change returns once its rollout is recorded. The nodes
     finish it without the client, and ListDeploys tells how far they are. Errors of each change: conflict
     while another rollout is under way; no_quorum; version_mismatch while a node runs an older program.
@@ -239,7 +244,7 @@ class Deploys:
             _registered_method=True)
 
 
-class BundlesStub:
+class BundlesStub(object):
     """Bundles is served to the other nodes of a cluster.
     """
 
@@ -256,7 +261,7 @@ class BundlesStub:
                 _registered_method=True)
 
 
-class BundlesServicer:
+class BundlesServicer(object):
     """Bundles is served to the other nodes of a cluster.
     """
 
@@ -283,7 +288,7 @@ def add_BundlesServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class Bundles:
+class Bundles(object):
     """Bundles is served to the other nodes of a cluster.
     """
 

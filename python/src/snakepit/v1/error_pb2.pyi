@@ -1,8 +1,7 @@
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -41,7 +40,7 @@ class Error(_message.Message):
     faults: _containers.RepeatedCompositeFieldContainer[Fault]
     more_faults: bool
     response: ErrorResponse
-    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ..., may_have_run: _Optional[bool] = ..., path: _Optional[str] = ..., hint: _Optional[str] = ..., where: _Optional[_Union[Where, _Mapping]] = ..., exception: _Optional[_Union[Exception, _Mapping]] = ..., exit: _Optional[_Union[Exit, _Mapping]] = ..., retry_after_us: _Optional[int] = ..., diagnosis: _Optional[_Union[Diagnosis, _Mapping]] = ..., horizon_us: _Optional[int] = ..., not_begun: _Optional[bool] = ..., ran: _Optional[bool] = ..., faults: _Optional[_Iterable[_Union[Fault, _Mapping]]] = ..., more_faults: _Optional[bool] = ..., response: _Optional[_Union[ErrorResponse, _Mapping]] = ..., **kwargs) -> None: ...
+    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ..., may_have_run: bool = ..., path: _Optional[str] = ..., hint: _Optional[str] = ..., where: _Optional[_Union[Where, _Mapping]] = ..., exception: _Optional[_Union[Exception, _Mapping]] = ..., exit: _Optional[_Union[Exit, _Mapping]] = ..., retry_after_us: _Optional[int] = ..., diagnosis: _Optional[_Union[Diagnosis, _Mapping]] = ..., horizon_us: _Optional[int] = ..., not_begun: bool = ..., ran: bool = ..., faults: _Optional[_Iterable[_Union[Fault, _Mapping]]] = ..., more_faults: bool = ..., response: _Optional[_Union[ErrorResponse, _Mapping]] = ..., **kwargs) -> None: ...
 
 class Fault(_message.Message):
     __slots__ = ("path", "detail")

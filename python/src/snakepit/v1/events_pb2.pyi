@@ -1,11 +1,8 @@
-import datetime
-
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -13,7 +10,7 @@ class EventsReadRequest(_message.Message):
     __slots__ = ("follow",)
     FOLLOW_FIELD_NUMBER: _ClassVar[int]
     follow: bool
-    def __init__(self, follow: _Optional[bool] = ...) -> None: ...
+    def __init__(self, follow: bool = ...) -> None: ...
 
 class EventsReadResponse(_message.Message):
     __slots__ = ("kind", "at", "pool", "worker", "reason", "detail", "fields")
@@ -38,4 +35,4 @@ class EventsReadResponse(_message.Message):
     reason: str
     detail: str
     fields: _containers.ScalarMap[str, str]
-    def __init__(self, kind: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pool: _Optional[str] = ..., worker: _Optional[str] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., fields: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    def __init__(self, kind: _Optional[str] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., pool: _Optional[str] = ..., worker: _Optional[str] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., fields: _Optional[_Mapping[str, str]] = ...) -> None: ...

@@ -1,8 +1,7 @@
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -30,7 +29,7 @@ class FormingNode(_message.Message):
     certified: bool
     signs: bool
     pledge: FoundingPledge
-    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., named: _Optional[bool] = ..., address: _Optional[str] = ..., expect: _Optional[int] = ..., member: _Optional[bool] = ..., cluster: _Optional[str] = ..., has_registry: _Optional[bool] = ..., certified: _Optional[bool] = ..., signs: _Optional[bool] = ..., pledge: _Optional[_Union[FoundingPledge, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., named: bool = ..., address: _Optional[str] = ..., expect: _Optional[int] = ..., member: bool = ..., cluster: _Optional[str] = ..., has_registry: bool = ..., certified: bool = ..., signs: bool = ..., pledge: _Optional[_Union[FoundingPledge, _Mapping]] = ...) -> None: ...
 
 class FoundingPledge(_message.Message):
     __slots__ = ("id", "name", "address", "ballot")

@@ -5,8 +5,10 @@ import warnings
 
 from snakepit.v1 import formation_pb2 as snakepit_dot_v1_dot_formation__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.64.3'
 GRPC_VERSION = grpc.__version__
+EXPECTED_ERROR_RELEASE = '1.65.0'
+SCHEDULED_RELEASE_DATE = 'June 25, 2024'
 _version_not_supported = False
 
 try:
@@ -16,16 +18,19 @@ except ImportError:
     _version_not_supported = True
 
 if _version_not_supported:
-    raise RuntimeError(
+    warnings.warn(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + ' but the generated code in snakepit/v1/formation_pb2_grpc.py depends on'
+        + f' but the generated code in snakepit/v1/formation_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
+        + f' This warning will become an error in {EXPECTED_ERROR_RELEASE},'
+        + f' scheduled for release on {SCHEDULED_RELEASE_DATE}.',
+        RuntimeWarning
     )
 
 
-class FormationStub:
+class FormationStub(object):
     """Formation is what nodes that share a cluster's secret serve each other. It's served beside Enrol, to
     peers without a certificate. Each message has a proof: an HMAC of the TLS connection's exported
     keying material under the secret. A node shows its proof only after it has checked the caller's.
@@ -49,7 +54,7 @@ class FormationStub:
                 _registered_method=True)
 
 
-class FormationServicer:
+class FormationServicer(object):
     """Formation is what nodes that share a cluster's secret serve each other. It's served beside Enrol, to
     peers without a certificate. Each message has a proof: an HMAC of the TLS connection's exported
     keying material under the secret. A node shows its proof only after it has checked the caller's.
@@ -90,7 +95,7 @@ def add_FormationServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class Formation:
+class Formation(object):
     """Formation is what nodes that share a cluster's secret serve each other. It's served beside Enrol, to
     peers without a certificate. Each message has a proof: an HMAC of the TLS connection's exported
     keying material under the secret. A node shows its proof only after it has checked the caller's.

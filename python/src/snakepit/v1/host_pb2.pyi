@@ -1,5 +1,3 @@
-import datetime
-
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from snakepit.v1 import deploy_pb2 as _deploy_pb2
 from snakepit.v1 import error_pb2 as _error_pb2
@@ -8,8 +6,7 @@ from snakepit.v1 import worker_pb2 as _worker_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -70,7 +67,7 @@ class Invocation(_message.Message):
     declared: bool
     resumed_named: bool
     requires_input: bool
-    def __init__(self, tool: _Optional[str] = ..., pool: _Optional[str] = ..., session: _Optional[str] = ..., must_exist: _Optional[bool] = ..., idempotent: _Optional[bool] = ..., content_type: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., caller: _Optional[str] = ..., priority: _Optional[int] = ..., affinity: _Optional[str] = ..., concurrent: _Optional[bool] = ..., availability: _Optional[str] = ..., tables: _Optional[bool] = ..., parent: _Optional[str] = ..., timeout_us: _Optional[int] = ..., other_nodes: _Optional[bool] = ..., call_id: _Optional[str] = ..., named: _Optional[bool] = ..., resumable: _Optional[bool] = ..., skip: _Optional[int] = ..., resumed_tool: _Optional[str] = ..., declared: _Optional[bool] = ..., resumed_named: _Optional[bool] = ..., requires_input: _Optional[bool] = ...) -> None: ...
+    def __init__(self, tool: _Optional[str] = ..., pool: _Optional[str] = ..., session: _Optional[str] = ..., must_exist: bool = ..., idempotent: bool = ..., content_type: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., caller: _Optional[str] = ..., priority: _Optional[int] = ..., affinity: _Optional[str] = ..., concurrent: bool = ..., availability: _Optional[str] = ..., tables: bool = ..., parent: _Optional[str] = ..., timeout_us: _Optional[int] = ..., other_nodes: bool = ..., call_id: _Optional[str] = ..., named: bool = ..., resumable: bool = ..., skip: _Optional[int] = ..., resumed_tool: _Optional[str] = ..., declared: bool = ..., resumed_named: bool = ..., requires_input: bool = ...) -> None: ...
 
 class HostCallRequest(_message.Message):
     __slots__ = ("invocation", "payload")
@@ -108,7 +105,7 @@ class HostStreamOpen(_message.Message):
     payload: bytes
     input: bool
     gather: bool
-    def __init__(self, invocation: _Optional[_Union[Invocation, _Mapping]] = ..., payload: _Optional[bytes] = ..., input: _Optional[bool] = ..., gather: _Optional[bool] = ...) -> None: ...
+    def __init__(self, invocation: _Optional[_Union[Invocation, _Mapping]] = ..., payload: _Optional[bytes] = ..., input: bool = ..., gather: bool = ...) -> None: ...
 
 class HostStreamResponse(_message.Message):
     __slots__ = ("chunk", "progress", "result", "run")
@@ -144,7 +141,7 @@ class HostTool(_message.Message):
     tables: bool
     override: bool
     returning: bool
-    def __init__(self, tool: _Optional[_Union[_worker_pb2.Tool, _Mapping]] = ..., exposed: _Optional[bool] = ..., tables: _Optional[bool] = ..., override: _Optional[bool] = ..., returning: _Optional[bool] = ...) -> None: ...
+    def __init__(self, tool: _Optional[_Union[_worker_pb2.Tool, _Mapping]] = ..., exposed: bool = ..., tables: bool = ..., override: bool = ..., returning: bool = ...) -> None: ...
 
 class ServeResult(_message.Message):
     __slots__ = ("id", "payload", "error")
@@ -170,7 +167,7 @@ class ServeResponse(_message.Message):
     refused: OfferRefused
     withdrawn: str
     withdraws: bool
-    def __init__(self, call: _Optional[_Union[ServeCall, _Mapping]] = ..., cancel: _Optional[int] = ..., offered: _Optional[str] = ..., refused: _Optional[_Union[OfferRefused, _Mapping]] = ..., withdrawn: _Optional[str] = ..., withdraws: _Optional[bool] = ...) -> None: ...
+    def __init__(self, call: _Optional[_Union[ServeCall, _Mapping]] = ..., cancel: _Optional[int] = ..., offered: _Optional[str] = ..., refused: _Optional[_Union[OfferRefused, _Mapping]] = ..., withdrawn: _Optional[str] = ..., withdraws: bool = ...) -> None: ...
 
 class OfferRefused(_message.Message):
     __slots__ = ("name", "error")
@@ -258,7 +255,7 @@ class StatusResponse(_message.Message):
     is_node: bool
     checks_input: bool
     deployed: _deploy_pb2.DeployState
-    def __init__(self, node: _Optional[str] = ..., pid: _Optional[int] = ..., version: _Optional[str] = ..., state: _Optional[str] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pools: _Optional[_Iterable[_Union[PoolStatus, _Mapping]]] = ..., session_count: _Optional[int] = ..., data_dir: _Optional[str] = ..., refused: _Optional[_Mapping[str, int]] = ..., other_nodes: _Optional[_Iterable[str]] = ..., warnings: _Optional[_Iterable[str]] = ..., call_ids: _Optional[bool] = ..., resume_wait_us: _Optional[int] = ..., is_node: _Optional[bool] = ..., checks_input: _Optional[bool] = ..., deployed: _Optional[_Union[_deploy_pb2.DeployState, _Mapping]] = ...) -> None: ...
+    def __init__(self, node: _Optional[str] = ..., pid: _Optional[int] = ..., version: _Optional[str] = ..., state: _Optional[str] = ..., started_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., pools: _Optional[_Iterable[_Union[PoolStatus, _Mapping]]] = ..., session_count: _Optional[int] = ..., data_dir: _Optional[str] = ..., refused: _Optional[_Mapping[str, int]] = ..., other_nodes: _Optional[_Iterable[str]] = ..., warnings: _Optional[_Iterable[str]] = ..., call_ids: bool = ..., resume_wait_us: _Optional[int] = ..., is_node: bool = ..., checks_input: bool = ..., deployed: _Optional[_Union[_deploy_pb2.DeployState, _Mapping]] = ...) -> None: ...
 
 class PoolStatus(_message.Message):
     __slots__ = ("name", "adapter", "size", "ready", "busy", "slots", "queued", "calls", "errors", "replaced", "last_start_error", "received", "ok", "open", "rejected", "retried", "queue_time", "run_time", "bytes_in", "bytes_out", "min_size", "max_size", "starting", "draining", "breaker", "recycled", "events", "overrides", "spare", "sandbox")
@@ -381,7 +378,7 @@ class Breaker(_message.Message):
     state: str
     failures: int
     retry_at: _timestamp_pb2.Timestamp
-    def __init__(self, state: _Optional[str] = ..., failures: _Optional[int] = ..., retry_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    def __init__(self, state: _Optional[str] = ..., failures: _Optional[int] = ..., retry_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class Event(_message.Message):
     __slots__ = ("kind", "at", "worker", "reason", "detail")
@@ -395,7 +392,7 @@ class Event(_message.Message):
     worker: str
     reason: str
     detail: str
-    def __init__(self, kind: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker: _Optional[str] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ...) -> None: ...
+    def __init__(self, kind: _Optional[str] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., worker: _Optional[str] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ...) -> None: ...
 
 class ListToolsRequest(_message.Message):
     __slots__ = ("pool", "for_call", "for_stream")
@@ -405,7 +402,7 @@ class ListToolsRequest(_message.Message):
     pool: str
     for_call: Invocation
     for_stream: bool
-    def __init__(self, pool: _Optional[str] = ..., for_call: _Optional[_Union[Invocation, _Mapping]] = ..., for_stream: _Optional[bool] = ...) -> None: ...
+    def __init__(self, pool: _Optional[str] = ..., for_call: _Optional[_Union[Invocation, _Mapping]] = ..., for_stream: bool = ...) -> None: ...
 
 class ListToolsResponse(_message.Message):
     __slots__ = ("tools",)
@@ -423,7 +420,7 @@ class OfferedTool(_message.Message):
     pool: str
     exposed: bool
     override: bool
-    def __init__(self, tool: _Optional[_Union[_worker_pb2.Tool, _Mapping]] = ..., pool: _Optional[str] = ..., exposed: _Optional[bool] = ..., override: _Optional[bool] = ...) -> None: ...
+    def __init__(self, tool: _Optional[_Union[_worker_pb2.Tool, _Mapping]] = ..., pool: _Optional[str] = ..., exposed: bool = ..., override: bool = ...) -> None: ...
 
 class ListWorkersRequest(_message.Message):
     __slots__ = ("pool",)
@@ -481,7 +478,7 @@ class WorkerStatus(_message.Message):
     not_forked: str
     buffer_scope: str
     sandbox: str
-    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., pid: _Optional[int] = ..., state: _Optional[str] = ..., slots: _Optional[int] = ..., busy: _Optional[int] = ..., calls: _Optional[int] = ..., session_count: _Optional[int] = ..., rss_bytes: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[int] = ..., last_error: _Optional[str] = ..., run_time_us: _Optional[int] = ..., devices: _Optional[_Iterable[str]] = ..., runtime: _Optional[str] = ..., sdk: _Optional[str] = ..., executable: _Optional[str] = ..., not_forked: _Optional[str] = ..., buffer_scope: _Optional[str] = ..., sandbox: _Optional[str] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., pid: _Optional[int] = ..., state: _Optional[str] = ..., slots: _Optional[int] = ..., busy: _Optional[int] = ..., calls: _Optional[int] = ..., session_count: _Optional[int] = ..., rss_bytes: _Optional[int] = ..., started_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[int] = ..., last_error: _Optional[str] = ..., run_time_us: _Optional[int] = ..., devices: _Optional[_Iterable[str]] = ..., runtime: _Optional[str] = ..., sdk: _Optional[str] = ..., executable: _Optional[str] = ..., not_forked: _Optional[str] = ..., buffer_scope: _Optional[str] = ..., sandbox: _Optional[str] = ...) -> None: ...
 
 class ListSessionsRequest(_message.Message):
     __slots__ = ("pool", "search", "after", "limit")
@@ -525,7 +522,7 @@ class SessionStatus(_message.Message):
     opened_at: _timestamp_pb2.Timestamp
     away: bool
     memory: SessionMemoryStatus
-    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., opened_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., away: _Optional[bool] = ..., memory: _Optional[_Union[SessionMemoryStatus, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., expires_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., opened_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., away: bool = ..., memory: _Optional[_Union[SessionMemoryStatus, _Mapping]] = ...) -> None: ...
 
 class SessionMemoryStatus(_message.Message):
     __slots__ = ("size", "checkpoint_at", "nodes", "asleep", "unpicklable_keys", "lost_calls", "may_have_lost_more", "checkpoints_fail")
@@ -545,7 +542,7 @@ class SessionMemoryStatus(_message.Message):
     lost_calls: int
     may_have_lost_more: bool
     checkpoints_fail: bool
-    def __init__(self, size: _Optional[int] = ..., checkpoint_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., asleep: _Optional[bool] = ..., unpicklable_keys: _Optional[int] = ..., lost_calls: _Optional[int] = ..., may_have_lost_more: _Optional[bool] = ..., checkpoints_fail: _Optional[bool] = ...) -> None: ...
+    def __init__(self, size: _Optional[int] = ..., checkpoint_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., asleep: bool = ..., unpicklable_keys: _Optional[int] = ..., lost_calls: _Optional[int] = ..., may_have_lost_more: bool = ..., checkpoints_fail: bool = ...) -> None: ...
 
 class GetSessionRequest(_message.Message):
     __slots__ = ("session",)
@@ -569,7 +566,7 @@ class GetSessionResponse(_message.Message):
     availability: str
     ttl_us: int
     state: _containers.RepeatedCompositeFieldContainer[SessionValue]
-    def __init__(self, status: _Optional[_Union[SessionStatus, _Mapping]] = ..., use: _Optional[_Union[SessionUse, _Mapping]] = ..., affinity: _Optional[str] = ..., concurrent: _Optional[bool] = ..., availability: _Optional[str] = ..., ttl_us: _Optional[int] = ..., state: _Optional[_Iterable[_Union[SessionValue, _Mapping]]] = ...) -> None: ...
+    def __init__(self, status: _Optional[_Union[SessionStatus, _Mapping]] = ..., use: _Optional[_Union[SessionUse, _Mapping]] = ..., affinity: _Optional[str] = ..., concurrent: bool = ..., availability: _Optional[str] = ..., ttl_us: _Optional[int] = ..., state: _Optional[_Iterable[_Union[SessionValue, _Mapping]]] = ...) -> None: ...
 
 class SessionUse(_message.Message):
     __slots__ = ("used_at", "expires_at", "running", "waiting")
@@ -581,7 +578,7 @@ class SessionUse(_message.Message):
     expires_at: _timestamp_pb2.Timestamp
     running: int
     waiting: int
-    def __init__(self, used_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., running: _Optional[int] = ..., waiting: _Optional[int] = ...) -> None: ...
+    def __init__(self, used_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., expires_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., running: _Optional[int] = ..., waiting: _Optional[int] = ...) -> None: ...
 
 class SessionValue(_message.Message):
     __slots__ = ("key", "value", "version")
@@ -601,7 +598,7 @@ class CloseSessionRequest(_message.Message):
     session: str
     terminate: bool
     parent: str
-    def __init__(self, session: _Optional[str] = ..., terminate: _Optional[bool] = ..., parent: _Optional[str] = ...) -> None: ...
+    def __init__(self, session: _Optional[str] = ..., terminate: bool = ..., parent: _Optional[str] = ...) -> None: ...
 
 class CloseSessionResponse(_message.Message):
     __slots__ = ()
@@ -767,4 +764,4 @@ class PoolOverride(_message.Message):
     own_from: str
     holds: bool
     note: str
-    def __init__(self, pool: _Optional[str] = ..., knob: _Optional[str] = ..., value: _Optional[str] = ..., own: _Optional[str] = ..., own_from: _Optional[str] = ..., holds: _Optional[bool] = ..., note: _Optional[str] = ...) -> None: ...
+    def __init__(self, pool: _Optional[str] = ..., knob: _Optional[str] = ..., value: _Optional[str] = ..., own: _Optional[str] = ..., own_from: _Optional[str] = ..., holds: bool = ..., note: _Optional[str] = ...) -> None: ...

@@ -3,8 +3,7 @@ from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -51,7 +50,7 @@ class Frame(_message.Message):
     progress: Progress
     log_level: LogLevel
     loan_return: LoanReturn
-    def __init__(self, call_id: _Optional[int] = ..., more: _Optional[bool] = ..., optional: _Optional[bool] = ..., hello: _Optional[_Union[Hello, _Mapping]] = ..., call: _Optional[_Union[Call, _Mapping]] = ..., data: _Optional[_Union[Data, _Mapping]] = ..., half_close: _Optional[_Union[HalfClose, _Mapping]] = ..., end: _Optional[_Union[End, _Mapping]] = ..., cancel: _Optional[_Union[Cancel, _Mapping]] = ..., credit: _Optional[_Union[Credit, _Mapping]] = ..., ping: _Optional[_Union[Ping, _Mapping]] = ..., pong: _Optional[_Union[Pong, _Mapping]] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ..., log_level: _Optional[_Union[LogLevel, _Mapping]] = ..., loan_return: _Optional[_Union[LoanReturn, _Mapping]] = ...) -> None: ...
+    def __init__(self, call_id: _Optional[int] = ..., more: bool = ..., optional: bool = ..., hello: _Optional[_Union[Hello, _Mapping]] = ..., call: _Optional[_Union[Call, _Mapping]] = ..., data: _Optional[_Union[Data, _Mapping]] = ..., half_close: _Optional[_Union[HalfClose, _Mapping]] = ..., end: _Optional[_Union[End, _Mapping]] = ..., cancel: _Optional[_Union[Cancel, _Mapping]] = ..., credit: _Optional[_Union[Credit, _Mapping]] = ..., ping: _Optional[_Union[Ping, _Mapping]] = ..., pong: _Optional[_Union[Pong, _Mapping]] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ..., log_level: _Optional[_Union[LogLevel, _Mapping]] = ..., loan_return: _Optional[_Union[LoanReturn, _Mapping]] = ...) -> None: ...
 
 class Hello(_message.Message):
     __slots__ = ("version_min", "version_max", "max_frame", "max_payload", "call_window", "lane_window", "max_calls", "features", "token", "agent", "loan_threshold")
@@ -130,7 +129,7 @@ class Call(_message.Message):
     run: int
     identity: str
     state: bytes
-    def __init__(self, tool: _Optional[str] = ..., payload: _Optional[bytes] = ..., session: _Optional[str] = ..., timeout_us: _Optional[int] = ..., stream: _Optional[bool] = ..., input: _Optional[bool] = ..., id: _Optional[str] = ..., parent: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., epoch: _Optional[int] = ..., away: _Optional[bool] = ..., tables: _Optional[bool] = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revocable: _Optional[bool] = ..., keep: _Optional[_Union[Keep, str]] = ..., resume: _Optional[bool] = ..., declared: _Optional[bool] = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., identity: _Optional[str] = ..., state: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, tool: _Optional[str] = ..., payload: _Optional[bytes] = ..., session: _Optional[str] = ..., timeout_us: _Optional[int] = ..., stream: bool = ..., input: bool = ..., id: _Optional[str] = ..., parent: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., epoch: _Optional[int] = ..., away: bool = ..., tables: bool = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revocable: bool = ..., keep: _Optional[_Union[Keep, str]] = ..., resume: bool = ..., declared: bool = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., identity: _Optional[str] = ..., state: _Optional[bytes] = ...) -> None: ...
 
 class Loan(_message.Message):
     __slots__ = ("offset", "length")
@@ -146,7 +145,7 @@ class LoanReturn(_message.Message):
     IDLE_FIELD_NUMBER: _ClassVar[int]
     offsets: _containers.RepeatedScalarFieldContainer[int]
     idle: bool
-    def __init__(self, offsets: _Optional[_Iterable[int]] = ..., idle: _Optional[bool] = ...) -> None: ...
+    def __init__(self, offsets: _Optional[_Iterable[int]] = ..., idle: bool = ...) -> None: ...
 
 class Data(_message.Message):
     __slots__ = ("payload",)
@@ -168,7 +167,7 @@ class End(_message.Message):
     error: _error_pb2.Error
     loan: Loan
     revoked: bool
-    def __init__(self, payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revoked: _Optional[bool] = ...) -> None: ...
+    def __init__(self, payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revoked: bool = ...) -> None: ...
 
 class Cancel(_message.Message):
     __slots__ = ("reason",)

@@ -60,7 +60,7 @@ class MemoryCheckResponse(_message.Message):
     __slots__ = ("complete",)
     COMPLETE_FIELD_NUMBER: _ClassVar[int]
     complete: bool
-    def __init__(self, complete: _Optional[bool] = ...) -> None: ...
+    def __init__(self, complete: bool = ...) -> None: ...
 
 class MemoryPinRequest(_message.Message):
     __slots__ = ("manifest",)

@@ -5,8 +5,10 @@ import warnings
 
 from snakepit.v1 import memory_pb2 as snakepit_dot_v1_dot_memory__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.64.3'
 GRPC_VERSION = grpc.__version__
+EXPECTED_ERROR_RELEASE = '1.65.0'
+SCHEDULED_RELEASE_DATE = 'June 25, 2024'
 _version_not_supported = False
 
 try:
@@ -16,16 +18,19 @@ except ImportError:
     _version_not_supported = True
 
 if _version_not_supported:
-    raise RuntimeError(
+    warnings.warn(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + ' but the generated code in snakepit/v1/memory_pb2_grpc.py depends on'
+        + f' but the generated code in snakepit/v1/memory_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
+        + f' This warning will become an error in {EXPECTED_ERROR_RELEASE},'
+        + f' scheduled for release on {SCHEDULED_RELEASE_DATE}.',
+        RuntimeWarning
     )
 
 
-class MemoryStub:
+class MemoryStub(object):
     """Memory passes the checkpoints of sessions between nodes. Manifests and chunks are named by their SHA-256.
     """
 
@@ -62,7 +67,7 @@ class MemoryStub:
                 _registered_method=True)
 
 
-class MemoryServicer:
+class MemoryServicer(object):
     """Memory passes the checkpoints of sessions between nodes. Manifests and chunks are named by their SHA-256.
     """
 
@@ -139,7 +144,7 @@ def add_MemoryServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class Memory:
+class Memory(object):
     """Memory passes the checkpoints of sessions between nodes. Manifests and chunks are named by their SHA-256.
     """
 

@@ -1,12 +1,9 @@
-import datetime
-
 from google.protobuf import duration_pb2 as _duration_pb2
 from snakepit.v1 import registry_pb2 as _registry_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -24,7 +21,7 @@ class IntroduceRequest(_message.Message):
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
     self: NodeAddress
     cluster: str
-    def __init__(self_, self: _Optional[_Union[NodeAddress, _Mapping]] = ..., cluster: _Optional[str] = ...) -> None: ...
+    def __init__(self, self_: _Optional[_Union[NodeAddress, _Mapping]] = ..., cluster: _Optional[str] = ...) -> None: ...
 
 class IntroduceResponse(_message.Message):
     __slots__ = ("known",)
@@ -44,7 +41,7 @@ class JoinRequest(_message.Message):
     cluster: str
     passed_on: bool
     succeeds: str
-    def __init__(self, node: _Optional[_Union[_registry_pb2.NodeRecord, _Mapping]] = ..., token: _Optional[str] = ..., cluster: _Optional[str] = ..., passed_on: _Optional[bool] = ..., succeeds: _Optional[str] = ...) -> None: ...
+    def __init__(self, node: _Optional[_Union[_registry_pb2.NodeRecord, _Mapping]] = ..., token: _Optional[str] = ..., cluster: _Optional[str] = ..., passed_on: bool = ..., succeeds: _Optional[str] = ...) -> None: ...
 
 class JoinResponse(_message.Message):
     __slots__ = ("cluster", "incarnation")
@@ -86,7 +83,7 @@ class RenewRequest(_message.Message):
     slow_disk: bool
     length: _duration_pb2.Duration
     disk_write: _duration_pb2.Duration
-    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., pools: _Optional[_Iterable[_Union[PoolRoom, _Mapping]]] = ..., applied: _Optional[int] = ..., release: _Optional[bool] = ..., draining: _Optional[bool] = ..., rehome_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., slow_disk: _Optional[bool] = ..., length: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., disk_write: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., pools: _Optional[_Iterable[_Union[PoolRoom, _Mapping]]] = ..., applied: _Optional[int] = ..., release: bool = ..., draining: bool = ..., rehome_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., slow_disk: bool = ..., length: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., disk_write: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class RenewResponse(_message.Message):
     __slots__ = ("alone", "length", "applied")
@@ -96,7 +93,7 @@ class RenewResponse(_message.Message):
     alone: bool
     length: _duration_pb2.Duration
     applied: int
-    def __init__(self, alone: _Optional[bool] = ..., length: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., applied: _Optional[int] = ...) -> None: ...
+    def __init__(self, alone: bool = ..., length: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., applied: _Optional[int] = ...) -> None: ...
 
 class ProposeRequest(_message.Message):
     __slots__ = ("entry",)
@@ -132,7 +129,7 @@ class RemoveRequest(_message.Message):
     PASSED_ON_FIELD_NUMBER: _ClassVar[int]
     id: str
     passed_on: bool
-    def __init__(self, id: _Optional[str] = ..., passed_on: _Optional[bool] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., passed_on: bool = ...) -> None: ...
 
 class RemoveResponse(_message.Message):
     __slots__ = ()
@@ -144,7 +141,7 @@ class TransferRequest(_message.Message):
     PASSED_ON_FIELD_NUMBER: _ClassVar[int]
     id: str
     passed_on: bool
-    def __init__(self, id: _Optional[str] = ..., passed_on: _Optional[bool] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., passed_on: bool = ...) -> None: ...
 
 class TransferResponse(_message.Message):
     __slots__ = ()

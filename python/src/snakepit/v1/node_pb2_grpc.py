@@ -5,8 +5,10 @@ import warnings
 
 from snakepit.v1 import node_pb2 as snakepit_dot_v1_dot_node__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.64.3'
 GRPC_VERSION = grpc.__version__
+EXPECTED_ERROR_RELEASE = '1.65.0'
+SCHEDULED_RELEASE_DATE = 'June 25, 2024'
 _version_not_supported = False
 
 try:
@@ -16,16 +18,19 @@ except ImportError:
     _version_not_supported = True
 
 if _version_not_supported:
-    raise RuntimeError(
+    warnings.warn(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + ' but the generated code in snakepit/v1/node_pb2_grpc.py depends on'
+        + f' but the generated code in snakepit/v1/node_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
+        + f' This warning will become an error in {EXPECTED_ERROR_RELEASE},'
+        + f' scheduled for release on {SCHEDULED_RELEASE_DATE}.',
+        RuntimeWarning
     )
 
 
-class NodeStub:
+class NodeStub(object):
     """Node is what the nodes of a cluster serve each other. What only the leader can
     do fails elsewhere with not_leader, unless it says that it's passed on.
     """
@@ -78,7 +83,7 @@ class NodeStub:
                 _registered_method=True)
 
 
-class NodeServicer:
+class NodeServicer(object):
     """Node is what the nodes of a cluster serve each other. What only the leader can
     do fails elsewhere with not_leader, unless it says that it's passed on.
     """
@@ -192,7 +197,7 @@ def add_NodeServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class Node:
+class Node(object):
     """Node is what the nodes of a cluster serve each other. What only the leader can
     do fails elsewhere with not_leader, unless it says that it's passed on.
     """

@@ -3,8 +3,7 @@ from snakepit.v1 import lane_pb2 as _lane_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -18,7 +17,7 @@ class PeerOpenRequest(_message.Message):
     payload: bytes
     more: bool
     cancel: bool
-    def __init__(self, call: _Optional[_Union[PeerCall, _Mapping]] = ..., payload: _Optional[bytes] = ..., more: _Optional[bool] = ..., cancel: _Optional[bool] = ...) -> None: ...
+    def __init__(self, call: _Optional[_Union[PeerCall, _Mapping]] = ..., payload: _Optional[bytes] = ..., more: bool = ..., cancel: bool = ...) -> None: ...
 
 class PeerCall(_message.Message):
     __slots__ = ("invocation", "stream", "input", "id", "epoch", "ancestors", "callers", "announces_cancel", "digest", "identity", "job", "max_jobs")
@@ -47,7 +46,7 @@ class PeerCall(_message.Message):
     identity: str
     job: str
     max_jobs: int
-    def __init__(self, invocation: _Optional[_Union[_host_pb2.Invocation, _Mapping]] = ..., stream: _Optional[bool] = ..., input: _Optional[bool] = ..., id: _Optional[str] = ..., epoch: _Optional[int] = ..., ancestors: _Optional[_Iterable[str]] = ..., callers: _Optional[_Iterable[_Union[PeerCaller, _Mapping]]] = ..., announces_cancel: _Optional[bool] = ..., digest: _Optional[int] = ..., identity: _Optional[str] = ..., job: _Optional[str] = ..., max_jobs: _Optional[int] = ..., **kwargs) -> None: ...
+    def __init__(self, invocation: _Optional[_Union[_host_pb2.Invocation, _Mapping]] = ..., stream: bool = ..., input: bool = ..., id: _Optional[str] = ..., epoch: _Optional[int] = ..., ancestors: _Optional[_Iterable[str]] = ..., callers: _Optional[_Iterable[_Union[PeerCaller, _Mapping]]] = ..., announces_cancel: bool = ..., digest: _Optional[int] = ..., identity: _Optional[str] = ..., job: _Optional[str] = ..., max_jobs: _Optional[int] = ..., **kwargs) -> None: ...
 
 class PeerCaller(_message.Message):
     __slots__ = ("worker", "call")
@@ -71,7 +70,7 @@ class PeerOpenResponse(_message.Message):
     result: PeerResult
     payload: bytes
     more: bool
-    def __init__(self, opened: _Optional[_Union[PeerPlace, _Mapping]] = ..., progress: _Optional[_Union[_lane_pb2.Progress, _Mapping]] = ..., chunk: _Optional[_Union[PeerChunk, _Mapping]] = ..., result: _Optional[_Union[PeerResult, _Mapping]] = ..., payload: _Optional[bytes] = ..., more: _Optional[bool] = ...) -> None: ...
+    def __init__(self, opened: _Optional[_Union[PeerPlace, _Mapping]] = ..., progress: _Optional[_Union[_lane_pb2.Progress, _Mapping]] = ..., chunk: _Optional[_Union[PeerChunk, _Mapping]] = ..., result: _Optional[_Union[PeerResult, _Mapping]] = ..., payload: _Optional[bytes] = ..., more: bool = ...) -> None: ...
 
 class PeerChunk(_message.Message):
     __slots__ = ()
@@ -93,7 +92,7 @@ class PeerPlace(_message.Message):
     epoch: int
     home: bool
     run: int
-    def __init__(self, node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., home: _Optional[bool] = ..., run: _Optional[int] = ...) -> None: ...
+    def __init__(self, node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., home: bool = ..., run: _Optional[int] = ...) -> None: ...
 
 class PeerServeToolRequest(_message.Message):
     __slots__ = ("invocation", "payload", "more")
@@ -103,7 +102,7 @@ class PeerServeToolRequest(_message.Message):
     invocation: PeerInvocation
     payload: bytes
     more: bool
-    def __init__(self, invocation: _Optional[_Union[PeerInvocation, _Mapping]] = ..., payload: _Optional[bytes] = ..., more: _Optional[bool] = ...) -> None: ...
+    def __init__(self, invocation: _Optional[_Union[PeerInvocation, _Mapping]] = ..., payload: _Optional[bytes] = ..., more: bool = ...) -> None: ...
 
 class PeerInvocation(_message.Message):
     __slots__ = ("id", "tool", "session", "epoch", "metadata", "ancestors", "callers")
@@ -136,7 +135,7 @@ class PeerServeToolResponse(_message.Message):
     MORE_FIELD_NUMBER: _ClassVar[int]
     payload: bytes
     more: bool
-    def __init__(self, payload: _Optional[bytes] = ..., more: _Optional[bool] = ...) -> None: ...
+    def __init__(self, payload: _Optional[bytes] = ..., more: bool = ...) -> None: ...
 
 class PeerCloseSessionRequest(_message.Message):
     __slots__ = ("session", "terminate")
@@ -144,7 +143,7 @@ class PeerCloseSessionRequest(_message.Message):
     TERMINATE_FIELD_NUMBER: _ClassVar[int]
     session: str
     terminate: bool
-    def __init__(self, session: _Optional[str] = ..., terminate: _Optional[bool] = ...) -> None: ...
+    def __init__(self, session: _Optional[str] = ..., terminate: bool = ...) -> None: ...
 
 class PeerCloseSessionResponse(_message.Message):
     __slots__ = ()
@@ -182,7 +181,7 @@ class PeerHandOverRequest(_message.Message):
     saved: PeerSaved
     payload: bytes
     more: bool
-    def __init__(self, saved: _Optional[_Union[PeerSaved, _Mapping]] = ..., payload: _Optional[bytes] = ..., more: _Optional[bool] = ...) -> None: ...
+    def __init__(self, saved: _Optional[_Union[PeerSaved, _Mapping]] = ..., payload: _Optional[bytes] = ..., more: bool = ...) -> None: ...
 
 class PeerSaved(_message.Message):
     __slots__ = ("session", "epoch")

@@ -5,8 +5,10 @@ import warnings
 
 from snakepit.v1 import peer_pb2 as snakepit_dot_v1_dot_peer__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.64.3'
 GRPC_VERSION = grpc.__version__
+EXPECTED_ERROR_RELEASE = '1.65.0'
+SCHEDULED_RELEASE_DATE = 'June 25, 2024'
 _version_not_supported = False
 
 try:
@@ -16,16 +18,19 @@ except ImportError:
     _version_not_supported = True
 
 if _version_not_supported:
-    raise RuntimeError(
+    warnings.warn(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + ' but the generated code in snakepit/v1/peer_pb2_grpc.py depends on'
+        + f' but the generated code in snakepit/v1/peer_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
+        + f' This warning will become an error in {EXPECTED_ERROR_RELEASE},'
+        + f' scheduled for release on {SCHEDULED_RELEASE_DATE}.',
+        RuntimeWarning
     )
 
 
-class PeerStub:
+class PeerStub(object):
     """Peer is what the nodes of a cluster ask of each other's engines. It's served beside
     Node, on the same connections, to nodes alone. Errors are gRPC statuses with
     snakepit.v1.Error as a detail; the call's deadline is gRPC's.
@@ -82,7 +87,7 @@ class PeerStub:
                 _registered_method=True)
 
 
-class PeerServicer:
+class PeerServicer(object):
     """Peer is what the nodes of a cluster ask of each other's engines. It's served beside
     Node, on the same connections, to nodes alone. Errors are gRPC statuses with
     snakepit.v1.Error as a detail; the call's deadline is gRPC's.
@@ -204,7 +209,7 @@ def add_PeerServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class Peer:
+class Peer(object):
     """Peer is what the nodes of a cluster ask of each other's engines. It's served beside
     Node, on the same connections, to nodes alone. Errors are gRPC statuses with
     snakepit.v1.Error as a detail; the call's deadline is gRPC's.

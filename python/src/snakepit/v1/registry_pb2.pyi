@@ -1,5 +1,3 @@
-import datetime
-
 from google.protobuf import duration_pb2 as _duration_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from snakepit.v1 import host_pb2 as _host_pb2
@@ -7,8 +5,7 @@ from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -109,7 +106,7 @@ class OpenSession(_message.Message):
     session: SessionRecord
     limit: int
     reopen: bool
-    def __init__(self, session: _Optional[_Union[SessionRecord, _Mapping]] = ..., limit: _Optional[int] = ..., reopen: _Optional[bool] = ...) -> None: ...
+    def __init__(self, session: _Optional[_Union[SessionRecord, _Mapping]] = ..., limit: _Optional[int] = ..., reopen: bool = ...) -> None: ...
 
 class BindSession(_message.Message):
     __slots__ = ("id", "home", "from_epoch")
@@ -129,7 +126,7 @@ class ForgetSession(_message.Message):
     id: str
     expired: bool
     from_epoch: int
-    def __init__(self, id: _Optional[str] = ..., expired: _Optional[bool] = ..., from_epoch: _Optional[int] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., expired: bool = ..., from_epoch: _Optional[int] = ...) -> None: ...
 
 class ClaimProcess(_message.Message):
     __slots__ = ("process",)
@@ -149,7 +146,7 @@ class RaiseGeneration(_message.Message):
     LOG_IS_WHOLE_FIELD_NUMBER: _ClassVar[int]
     generation: int
     log_is_whole: bool
-    def __init__(self, generation: _Optional[int] = ..., log_is_whole: _Optional[bool] = ...) -> None: ...
+    def __init__(self, generation: _Optional[int] = ..., log_is_whole: bool = ...) -> None: ...
 
 class RegisterNode(_message.Message):
     __slots__ = ("node", "term")
@@ -235,7 +232,7 @@ class PauseNode(_message.Message):
     id: str
     incarnation: int
     within: _duration_pb2.Duration
-    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., within: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., within: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class SetRehomeAfter(_message.Message):
     __slots__ = ("id", "incarnation", "after", "term")
@@ -247,7 +244,7 @@ class SetRehomeAfter(_message.Message):
     incarnation: int
     after: _duration_pb2.Duration
     term: int
-    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., term: _Optional[int] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., term: _Optional[int] = ...) -> None: ...
 
 class SetLeaseLength(_message.Message):
     __slots__ = ("id", "incarnation", "length", "term")
@@ -259,7 +256,7 @@ class SetLeaseLength(_message.Message):
     incarnation: int
     length: _duration_pb2.Duration
     term: int
-    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., length: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., term: _Optional[int] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., length: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., term: _Optional[int] = ...) -> None: ...
 
 class RestoreSession(_message.Message):
     __slots__ = ("session", "limit", "replace", "with_memory")
@@ -271,7 +268,7 @@ class RestoreSession(_message.Message):
     limit: int
     replace: bool
     with_memory: bool
-    def __init__(self, session: _Optional[_Union[SessionRecord, _Mapping]] = ..., limit: _Optional[int] = ..., replace: _Optional[bool] = ..., with_memory: _Optional[bool] = ...) -> None: ...
+    def __init__(self, session: _Optional[_Union[SessionRecord, _Mapping]] = ..., limit: _Optional[int] = ..., replace: bool = ..., with_memory: bool = ...) -> None: ...
 
 class StoreTools(_message.Message):
     __slots__ = ("id", "incarnation", "content")
@@ -351,7 +348,7 @@ class SetPoolOverride(_message.Message):
     knobs: _containers.ScalarMap[str, str]
     former: _containers.ScalarMap[str, str]
     compare: bool
-    def __init__(self, pool: _Optional[str] = ..., knobs: _Optional[_Mapping[str, str]] = ..., former: _Optional[_Mapping[str, str]] = ..., compare: _Optional[bool] = ...) -> None: ...
+    def __init__(self, pool: _Optional[str] = ..., knobs: _Optional[_Mapping[str, str]] = ..., former: _Optional[_Mapping[str, str]] = ..., compare: bool = ...) -> None: ...
 
 class StateEntry(_message.Message):
     __slots__ = ("key", "value", "version")
@@ -399,7 +396,7 @@ class NodeRecord(_message.Message):
     rehome_after: _duration_pb2.Duration
     pause: _duration_pb2.Duration
     lease_length: _duration_pb2.Duration
-    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., cluster_address: _Optional[str] = ..., api_address: _Optional[str] = ..., machine_id: _Optional[str] = ..., boot_id: _Optional[str] = ..., pid_namespace: _Optional[str] = ..., pid: _Optional[int] = ..., start_time: _Optional[int] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., min_version: _Optional[int] = ..., max_version: _Optional[int] = ..., status: _Optional[_Union[NodeStatus, str]] = ..., rehome_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., pause: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lease_length: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., cluster_address: _Optional[str] = ..., api_address: _Optional[str] = ..., machine_id: _Optional[str] = ..., boot_id: _Optional[str] = ..., pid_namespace: _Optional[str] = ..., pid: _Optional[int] = ..., start_time: _Optional[int] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., min_version: _Optional[int] = ..., max_version: _Optional[int] = ..., status: _Optional[_Union[NodeStatus, str]] = ..., rehome_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., pause: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., lease_length: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class SessionRecord(_message.Message):
     __slots__ = ("id", "pool", "home", "epoch", "ttl", "metadata", "opened_at", "affinity", "concurrent", "owner", "owner_incarnation", "state", "availability", "memory")
@@ -438,7 +435,7 @@ class SessionRecord(_message.Message):
     state: _containers.RepeatedCompositeFieldContainer[StateEntry]
     availability: str
     memory: MemoryRecord
-    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., home: _Optional[str] = ..., epoch: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., opened_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., affinity: _Optional[str] = ..., concurrent: _Optional[bool] = ..., owner: _Optional[str] = ..., owner_incarnation: _Optional[int] = ..., state: _Optional[_Iterable[_Union[StateEntry, _Mapping]]] = ..., availability: _Optional[str] = ..., memory: _Optional[_Union[MemoryRecord, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., home: _Optional[str] = ..., epoch: _Optional[int] = ..., ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., opened_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., affinity: _Optional[str] = ..., concurrent: bool = ..., owner: _Optional[str] = ..., owner_incarnation: _Optional[int] = ..., state: _Optional[_Iterable[_Union[StateEntry, _Mapping]]] = ..., availability: _Optional[str] = ..., memory: _Optional[_Union[MemoryRecord, _Mapping]] = ...) -> None: ...
 
 class WorkerProcess(_message.Message):
     __slots__ = ("worker", "pool", "node", "epoch", "pid", "start_time", "machine_id", "boot_id", "pid_namespace", "owner", "owner_incarnation")
@@ -594,7 +591,7 @@ class WriteRecord(_message.Message):
     value: bytes
     remove: bool
     expected: int
-    def __init__(self, table: _Optional[str] = ..., key: _Optional[str] = ..., value: _Optional[bytes] = ..., remove: _Optional[bool] = ..., expected: _Optional[int] = ...) -> None: ...
+    def __init__(self, table: _Optional[str] = ..., key: _Optional[str] = ..., value: _Optional[bytes] = ..., remove: bool = ..., expected: _Optional[int] = ...) -> None: ...
 
 class SnapshotRecord(_message.Message):
     __slots__ = ("table", "key", "value", "version")
@@ -699,7 +696,7 @@ class SnapshotClaimClock(_message.Message):
     writer: str
     written: int
     migrated: bool
-    def __init__(self, now: _Optional[int] = ..., writes: _Optional[int] = ..., writer: _Optional[str] = ..., written: _Optional[int] = ..., migrated: _Optional[bool] = ...) -> None: ...
+    def __init__(self, now: _Optional[int] = ..., writes: _Optional[int] = ..., writer: _Optional[str] = ..., written: _Optional[int] = ..., migrated: bool = ...) -> None: ...
 
 class SnapshotClaims(_message.Message):
     __slots__ = ("node", "start", "rows")
@@ -741,7 +738,7 @@ class MemoryRecord(_message.Message):
     lost: int
     lost_unknown: bool
     failing: bool
-    def __init__(self, number: _Optional[int] = ..., manifest: _Optional[bytes] = ..., size: _Optional[int] = ..., taken_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., state_digest: _Optional[int] = ..., left_out: _Optional[int] = ..., worker: _Optional[str] = ..., stay: _Optional[int] = ..., asleep: _Optional[bool] = ..., sync: _Optional[bool] = ..., lost: _Optional[int] = ..., lost_unknown: _Optional[bool] = ..., failing: _Optional[bool] = ...) -> None: ...
+    def __init__(self, number: _Optional[int] = ..., manifest: _Optional[bytes] = ..., size: _Optional[int] = ..., taken_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., state_digest: _Optional[int] = ..., left_out: _Optional[int] = ..., worker: _Optional[str] = ..., stay: _Optional[int] = ..., asleep: bool = ..., sync: bool = ..., lost: _Optional[int] = ..., lost_unknown: bool = ..., failing: bool = ...) -> None: ...
 
 class SetMemory(_message.Message):
     __slots__ = ("id", "epoch", "from_manifest", "memory")
@@ -777,4 +774,4 @@ class OpenCopy(_message.Message):
     id: str
     limit: int
     opened_at: _timestamp_pb2.Timestamp
-    def __init__(self, source: _Optional[str] = ..., source_epoch: _Optional[int] = ..., id: _Optional[str] = ..., limit: _Optional[int] = ..., opened_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    def __init__(self, source: _Optional[str] = ..., source_epoch: _Optional[int] = ..., id: _Optional[str] = ..., limit: _Optional[int] = ..., opened_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...

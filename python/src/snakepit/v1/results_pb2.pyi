@@ -2,8 +2,7 @@ from snakepit.v1 import error_pb2 as _error_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -45,4 +44,4 @@ class KeptResult(_message.Message):
     dropped: bool
     copy: bool
     run: int
-    def __init__(self, key: _Optional[bytes] = ..., keep_ms: _Optional[int] = ..., tool: _Optional[str] = ..., session: _Optional[int] = ..., digest: _Optional[int] = ..., stream: _Optional[bool] = ..., first_chunk: _Optional[int] = ..., chunks: _Optional[_Iterable[bytes]] = ..., result: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., dropped: _Optional[bool] = ..., copy: _Optional[bool] = ..., run: _Optional[int] = ...) -> None: ...
+    def __init__(self, key: _Optional[bytes] = ..., keep_ms: _Optional[int] = ..., tool: _Optional[str] = ..., session: _Optional[int] = ..., digest: _Optional[int] = ..., stream: bool = ..., first_chunk: _Optional[int] = ..., chunks: _Optional[_Iterable[bytes]] = ..., result: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., dropped: bool = ..., copy: bool = ..., run: _Optional[int] = ...) -> None: ...

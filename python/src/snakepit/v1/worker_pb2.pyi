@@ -1,12 +1,9 @@
-import datetime
-
 from google.protobuf import duration_pb2 as _duration_pb2
 from snakepit.v1 import lane_pb2 as _lane_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -14,7 +11,7 @@ class DescribeRequest(_message.Message):
     __slots__ = ("result_aliases",)
     RESULT_ALIASES_FIELD_NUMBER: _ClassVar[int]
     result_aliases: bool
-    def __init__(self, result_aliases: _Optional[bool] = ...) -> None: ...
+    def __init__(self, result_aliases: bool = ...) -> None: ...
 
 class DescribeResponse(_message.Message):
     __slots__ = ("adapter", "tools", "sdk_version", "runtime_version", "runtime", "slots", "capabilities", "pid", "batch_slots", "declares_results", "has_async_tools", "buffer_scope", "sandbox_targets")
@@ -51,7 +48,7 @@ class DescribeResponse(_message.Message):
     has_async_tools: bool
     buffer_scope: str
     sandbox_targets: _containers.ScalarMap[str, str]
-    def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: _Optional[bool] = ..., has_async_tools: _Optional[bool] = ..., buffer_scope: _Optional[str] = ..., sandbox_targets: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: bool = ..., has_async_tools: bool = ..., buffer_scope: _Optional[str] = ..., sandbox_targets: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class Tool(_message.Message):
     __slots__ = ("name", "description", "input_schema", "output_schema", "stream", "input_stream", "idempotent", "cancel", "timeout_us", "types")
@@ -75,7 +72,7 @@ class Tool(_message.Message):
     cancel: str
     timeout_us: int
     types: str
-    def __init__(self, name: _Optional[str] = ..., description: _Optional[str] = ..., input_schema: _Optional[str] = ..., output_schema: _Optional[str] = ..., stream: _Optional[bool] = ..., input_stream: _Optional[str] = ..., idempotent: _Optional[bool] = ..., cancel: _Optional[str] = ..., timeout_us: _Optional[int] = ..., types: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., description: _Optional[str] = ..., input_schema: _Optional[str] = ..., output_schema: _Optional[str] = ..., stream: bool = ..., input_stream: _Optional[str] = ..., idempotent: bool = ..., cancel: _Optional[str] = ..., timeout_us: _Optional[int] = ..., types: _Optional[str] = ...) -> None: ...
 
 class AttachRequest(_message.Message):
     __slots__ = ("host", "incarnation", "worker", "settings")
@@ -107,7 +104,7 @@ class WorkerSettings(_message.Message):
     result_aliases: bool
     check_results: bool
     tells_callers: bool
-    def __init__(self, strict_results: _Optional[bool] = ..., max_payload: _Optional[int] = ..., stop_timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., resume_calls: _Optional[bool] = ..., result_ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., result_aliases: _Optional[bool] = ..., check_results: _Optional[bool] = ..., tells_callers: _Optional[bool] = ...) -> None: ...
+    def __init__(self, strict_results: bool = ..., max_payload: _Optional[int] = ..., stop_timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., resume_calls: bool = ..., result_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., result_aliases: bool = ..., check_results: bool = ..., tells_callers: bool = ...) -> None: ...
 
 class AttachResponse(_message.Message):
     __slots__ = ("lane_token", "lane_address", "kept", "stacks")
@@ -119,7 +116,7 @@ class AttachResponse(_message.Message):
     lane_address: str
     kept: KeptCalls
     stacks: bool
-    def __init__(self, lane_token: _Optional[bytes] = ..., lane_address: _Optional[str] = ..., kept: _Optional[_Union[KeptCalls, _Mapping]] = ..., stacks: _Optional[bool] = ...) -> None: ...
+    def __init__(self, lane_token: _Optional[bytes] = ..., lane_address: _Optional[str] = ..., kept: _Optional[_Union[KeptCalls, _Mapping]] = ..., stacks: bool = ...) -> None: ...
 
 class KeptCalls(_message.Message):
     __slots__ = ("calls", "horizon")
@@ -127,7 +124,7 @@ class KeptCalls(_message.Message):
     HORIZON_FIELD_NUMBER: _ClassVar[int]
     calls: _containers.RepeatedCompositeFieldContainer[KeptCall]
     horizon: _duration_pb2.Duration
-    def __init__(self, calls: _Optional[_Iterable[_Union[KeptCall, _Mapping]]] = ..., horizon: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, calls: _Optional[_Iterable[_Union[KeptCall, _Mapping]]] = ..., horizon: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class KeptCall(_message.Message):
     __slots__ = ("id", "tool", "session", "stream", "keep", "running", "left", "first_chunk", "digest", "run", "stay")
@@ -153,7 +150,7 @@ class KeptCall(_message.Message):
     digest: int
     run: int
     stay: int
-    def __init__(self, id: _Optional[str] = ..., tool: _Optional[str] = ..., session: _Optional[str] = ..., stream: _Optional[bool] = ..., keep: _Optional[_Union[_lane_pb2.Keep, str]] = ..., running: _Optional[bool] = ..., left: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., first_chunk: _Optional[int] = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., stay: _Optional[int] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., tool: _Optional[str] = ..., session: _Optional[str] = ..., stream: bool = ..., keep: _Optional[_Union[_lane_pb2.Keep, str]] = ..., running: bool = ..., left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., first_chunk: _Optional[int] = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., stay: _Optional[int] = ...) -> None: ...
 
 class WorkerCallRequest(_message.Message):
     __slots__ = ("tool", "payload", "content_type", "session", "metadata")

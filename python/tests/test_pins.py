@@ -1,0 +1,71 @@
+"""The SDK works with the lowest and the highest protobuf and grpcio that it allows."""
+
+import os
+import re
+import subprocess
+import sys
+import tomllib
+from importlib import metadata
+from pathlib import Path
+
+import pytest
+from packaging.version import Version
+
+ROOT = Path(__file__).parents[1]
+DEPENDENCIES = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
+OF_WIRE = [line for line in DEPENDENCIES if line.startswith(("grpcio", "protobuf"))]
+FLOORS = dict(re.match(r"(.+)>=([\d.]+)", line).groups() for line in OF_WIRE)
+LOWEST = [f"{name}=={floor}" for name, floor in FLOORS.items()]
+OLD_GRPC = [line for line in LOWEST if line.startswith("grpcio")]
+# These tests speak gRPC with a worker, and read and write each kind of message.
+TESTS = ["test_plugin.py", "test_worker.py", "test_bridge_calls.py", "test_errors.py"]
+
+has_old_grpc = pytest.mark.skipif(
+    sys.version_info >= (3, 14), reason="the lowest grpcio has no build for this Python"
+)
+
+
+@pytest.mark.parametrize(
+    ("package", "files", "pattern"),
+    [
+        ("protobuf", "*_pb2.py", r"Protobuf Python Version: (\S+)"),
+        ("grpcio", "*_pb2_grpc.py", r"GRPC_GENERATED_VERSION = '(.+)'"),
+    ],
+)
+def test_generated_code_is_no_newer_than_the_floors(package, files, pattern):
+    paths = [*(ROOT / "src").rglob(files), *(ROOT.parent / "examples").rglob(files)]
+    assert paths
+    for path in paths:
+        assert Version(re.search(pattern, path.read_text())[1]) <= Version(FLOORS[package]), path
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("pins", "major"),
+    [
+        pytest.param(LOWEST, 5, id="lowest", marks=has_old_grpc),
+        pytest.param([*OLD_GRPC, "protobuf==6.*"], 6, id="protobuf 6", marks=has_old_grpc),
+        pytest.param(OF_WIRE, 7, id="highest"),
+    ],
+)
+def test_worker_passes_its_tests_with_these_versions(tmp_path, pins, major):
+    """Needs the package index."""
+    packages = tmp_path / "packages"
+    install = [ROOT.parent / ".ci/python", "install", sys.prefix, "--target", packages]
+    subprocess.run([*install, "--only-binary", ":all:", *pins], check=True)  # noqa: S603
+    (protobuf,) = metadata.distributions(name="protobuf", path=[str(packages)])
+    assert Version(protobuf.version).major == major
+
+    def run(*arguments):
+        env = os.environ | {"PYTHONPATH": f"{packages}{os.pathsep}{ROOT / 'src'}"}
+        command = [sys.executable, *arguments]
+        done = subprocess.run(  # noqa: S603
+            command, env=env, cwd=ROOT, capture_output=True, text=True, check=False
+        )
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    used = run("-c", "import grpc, google.protobuf as p; print(grpc.__file__); print(p.__file__)")
+    assert all(path.startswith(str(packages)) for path in used.splitlines())
+    tests = [f"tests/{name}" for name in TESTS]
+    run("-m", "pytest", "-m", "not slow", f"--basetemp={tmp_path.parent / f'pins{major}'}", *tests)
