@@ -45,13 +45,13 @@ func TestNoLengthOfAFolderKeepsAWorkerFromStarting(t *testing.T) {
 	}{
 		"as on a Mac":                    {52, "start=exec"},
 		"forked":                         {200, "start=fork"},
-		"with a TMPDIR of each worker's": {60, "worker_directory=private"},
+		"with a TMPDIR of each worker's": {60, "worker_per_session=true"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := u.placeWithoutRuntimeDir(t)
 			p.setFolder(t, "TMPDIR", c.temp)
-			o := p.call(t, p.adapter(t, "folders.py"), "managed", "--set", c.knob)
+			o := p.call(t, p.adapter(t, "folders.py"), "managed", "--session", "s", "--set", c.knob)
 			if o.code != 0 || o.stderr != "" || !slices.Equal(decode[[]int](t, o.stdout), []int{1, 2}) {
 				t.Errorf("got %+v", o)
 			}

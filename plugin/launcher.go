@@ -275,7 +275,7 @@ func workingFolder(chosen, own string) (string, error) {
 	if chosen != "" {
 		return chosen, nil
 	}
-	work := filepath.Join(own, "work")
+	work := filepath.Join(own, workFolder)
 	return work, os.Mkdir(work, 0o700)
 }
 

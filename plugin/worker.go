@@ -40,6 +40,7 @@ type worker struct {
 	desc        driver.Description
 	logger      hclog.Logger
 	dir         string
+	ownFolder   string // the temporary folder in which it runs; empty: it has none
 	proc        *process
 	plugin      *goplugin.Client
 	lane        *lane.Lane
@@ -89,7 +90,7 @@ var (
 // worker opens the lane and hands the process over to the worker's own goroutine.
 func (s *startup) worker(ctx context.Context, desc driver.Description, conn *connection, serve driver.ToolServer) (driver.Worker, error) {
 	w := &worker{
-		id: s.spec.Worker, pool: s.spec.Pool, desc: desc, dir: s.dir, gpus: s.l.gpus.of(s.spec.Worker),
+		id: s.spec.Worker, pool: s.spec.Pool, desc: desc, dir: s.dir, ownFolder: ownFolderOf(s.dir), gpus: s.l.gpus.of(s.spec.Worker),
 		proc: s.proc, plugin: s.plugin, conn: conn.conn, kept: conn.kept, stopTimeout: s.stopTimeout(),
 		logger: s.logger, logLevel: s.l.logLevel, observer: s.l.cfg.Observer, watchdog: s.watchdog,
 		hasStacks: conn.stacks, stackWait: diagnosisTime, crashDir: s.l.cfg.CrashDir, dumping: make(chan struct{}, 1),
@@ -262,6 +263,8 @@ func (w *worker) Devices() []string { return w.gpus }
 // run carries the worker from its first call to its reaped process: it ends when
 // the process ends, and makes the process end when the lane does, or on Stop.
 func (w *worker) run() {
+	release := workerdir.Hold(string(workerdir.PrivateOf(w.dir)))
+	defer release()
 	ctx, endLane := context.WithCancelCause(context.Background())
 	var parts sync.WaitGroup
 	parts.Go(func() { w.runLane(ctx) })

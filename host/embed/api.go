@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
 	"github.com/snakepit-go/snakepit/host/internal/socket"
 	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/internal/socketdir"
 )
 
 // openSharedSocket opens the socket of the knob socket; nil: the host has none.
@@ -35,7 +36,7 @@ func (h *Host) listen() error {
 	if err != nil {
 		return err
 	}
-	h.listener = l
+	h.listener = socketdir.NewListener(l)
 	if h.cfg.DataDir == "" {
 		return nil
 	}
@@ -60,11 +61,15 @@ func (h *Host) recordStopping() {
 }
 
 // bindSocket returns the inherited listener, or opens one.
-func (h *Host) bindSocket() (net.Listener, error) {
+func (h *Host) bindSocket() (*net.UnixListener, error) {
 	if h.inherited != nil {
-		return h.inherited.Listener, nil
+		l, ok := h.inherited.Listener.(*net.UnixListener)
+		if !ok {
+			return nil, fmt.Errorf("listen: the old process has handed over a %T", h.inherited.Listener)
+		}
+		return l, nil
 	}
-	l, err := net.Listen("unix", h.dirs.Socket()) //nolint:noctx // a Unix socket binds at once
+	l, err := net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: h.dirs.Socket()})
 	if err != nil {
 		return nil, fmt.Errorf("listen: %w", err)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -31,7 +30,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/buildwatch"
 	"github.com/snakepit-go/snakepit/internal/clustersecret"
 	"github.com/snakepit-go/snakepit/internal/putbuffer"
-	"github.com/snakepit-go/snakepit/plugin"
+	"github.com/snakepit-go/snakepit/internal/socketdir"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -48,9 +47,9 @@ type Host struct {
 	engine   *host.Host
 	record   Record
 
-	launcher *plugin.Launcher
-	listener net.Listener   // nil: no API
-	shared   *socket.Shared // the socket of the knob socket; nil: none
+	launcher *restoringLauncher
+	listener *socketdir.Listener // nil: no API
+	shared   *socket.Shared      // the socket of the knob socket; nil: none
 	watchers []watched
 	builds   runningBuilds
 	deploys  *deploy.Reconciler   // nil: the host takes no deploys

@@ -63,6 +63,8 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 
 	parts.Go(func() { _ = h.watch(engineCtx) }) // an error means that a watcher couldn't be closed
 	parts.Go(func() { h.pruneWorkerLogs(engineCtx) })
+	parts.Go(func() { h.keepRunFolder(engineCtx) })
+	parts.Go(func() { h.refreshRunFolder(engineCtx) })
 	parts.Go(func() { h.followOverrides(engineCtx) })
 	parts.Go(func() { h.checkReadLinks(engineCtx) })
 	var deploying sync.WaitGroup

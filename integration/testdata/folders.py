@@ -2,6 +2,7 @@
 
 import multiprocessing
 import os
+from pathlib import Path
 
 from snakepit import Context, tool
 
@@ -27,6 +28,13 @@ def managed() -> list[int]:
 def scratch(ctx: Context) -> str:
     (ctx.tempdir / "note").write_text("kept")
     return (ctx.tempdir / "note").read_text()
+
+
+@tool
+def keep(name: str) -> list[str]:
+    """Makes a file in the working folder, and lists that."""
+    Path(name).touch()
+    return sorted(path.name for path in Path().iterdir())
 
 
 @tool

@@ -15,7 +15,7 @@ type backlog struct {
 // open makes or opens the folder, once. After an error, the next call tries again.
 func (s *Store) open() error {
 	if isClosed(s.opened) {
-		return nil
+		return s.restoreFolders()
 	}
 	s.opening.Lock()
 	defer s.opening.Unlock()
@@ -26,6 +26,22 @@ func (s *Store) open() error {
 		return s.diskError(err)
 	}
 	close(s.opened)
+	return nil
+}
+
+// restoreFolders makes again what a cleaner of the temporary folder has removed. A folder whose checkpoints
+// must outlast the process isn't temporary, and its loss stays an error.
+func (s *Store) restoreFolders() error {
+	if s.cfg.Prepare == nil {
+		return nil
+	}
+	err := s.cfg.Prepare()
+	if err == nil && s.cfg.NoSync {
+		err = s.disk.create()
+	}
+	if err != nil {
+		return s.diskError(err)
+	}
 	return nil
 }
 

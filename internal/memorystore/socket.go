@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/sleep"
+	"github.com/snakepit-go/snakepit/internal/socketdir"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -30,38 +31,45 @@ type socket struct {
 	listening chan struct{} // closed when listener is set
 
 	mu       sync.Mutex // held while the socket is bound or closed; guards all below
-	listener net.Listener
+	listener *socketdir.Listener
 	isClosed bool
 }
 
 func newSocket(path string) *socket { return &socket{path: path, listening: make(chan struct{})} }
 
-// listen binds the socket, once.
+// listen binds the socket, unless that is bound and still has its file.
 func (s *socket) listen() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.isClosed {
 		return errdefs.New(errdefs.Draining, "this host has stopped keeping the memory of sessions")
 	}
-	if s.listener != nil {
-		return nil
-	}
-	listener, err := bind(s.path)
-	if err != nil {
+	if err := s.bind(); err != nil {
 		e := errdefs.Wrap(errdefs.Internal, err, "the socket for the memory of sessions")
 		if len(s.path) > maxSocketPath {
 			e.Hint = "its path is too long for a socket: set XDG_RUNTIME_DIR to a folder with a shorter one"
 		}
 		return e
 	}
-	s.listener = listener
+	return nil
+}
+
+func (s *socket) bind() error {
+	if s.listener != nil {
+		return s.listener.Restore()
+	}
+	listener, err := bind(s.path)
+	if err != nil {
+		return err
+	}
+	s.listener = socketdir.NewListener(listener)
 	close(s.listening)
 	return nil
 }
 
 // bind replaces the socket that a killed host may have left. No live host has it: this one has the
 // folder's lock, and in an upgrade the old process closes its socket before it hands over.
-func bind(path string) (net.Listener, error) {
+func bind(path string) (*net.UnixListener, error) {
 	if err := ignoreMissing(os.Remove(path)); err != nil {
 		return nil, err
 	}

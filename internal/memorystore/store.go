@@ -18,7 +18,7 @@ type Config struct {
 	Limit    int64  // bytes of all files; zero: only the disk limits them
 	NoSync   bool   // the checkpoints needn't outlast this process
 	Registry checkpoint.Registry
-	Prepare  func() error // runs before the folder is opened, and may make it; nil: none
+	Prepare  func() error // makes the parent of Socket, and may make Dir; it runs before each use, on any goroutine; nil: none
 	Cluster  Cluster      // nil: the host has no other nodes
 	Logger   hclog.Logger // nil: none
 }

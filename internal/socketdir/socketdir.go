@@ -1,9 +1,9 @@
 // Package socketdir names the short folders that take Unix sockets whose usual folder has too long a path.
-// Python's side is snakepit/_socketdir.py.
+// Python's side is snakepit/_socketdir.py. A [Listener] outlives the removal of its socket from such a folder.
 //
 // # Concurrency
 //
-// The package has no state.
+// Any goroutine may call the functions, and the methods of a Listener.
 package socketdir
 
 import (

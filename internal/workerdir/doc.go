@@ -1,4 +1,5 @@
-// Package workerdir removes a worker's folder, with the scratch folders of its calls.
+// Package workerdir removes a worker's folder, with the scratch folders of its calls, and keeps cleaners
+// of old files from doing so earlier.
 //
 // A worker's folder lies in its host's run folder, which is usually in memory and small. So a
 // worker makes the scratch folders of its calls in its TMPDIR, under one folder that a link in its

@@ -39,9 +39,17 @@ func removeScratch(dir string) error {
 }
 
 func removeLinked(link string) error {
+	if target := linkedBy(link); target != "" {
+		return removeTree(target)
+	}
+	return nil
+}
+
+// linkedBy returns the scratch or private folder to which a link leads; empty: there is none.
+func linkedBy(link string) string {
 	target, _ := os.Readlink(link) // most workers have none
 	if !filepath.IsAbs(target) || !strings.HasPrefix(filepath.Base(target), scratchPrefix) {
-		return nil
+		return ""
 	}
-	return removeTree(target)
+	return target
 }

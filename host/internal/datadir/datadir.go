@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/internal/filelock"
@@ -41,7 +42,11 @@ type Dirs struct {
 	run      string
 	memory   string // the folder of the checkpoints; it may not exist
 	instance string
-	locks    []*os.File
+
+	mu           sync.Mutex // held while folders are restored; guards the fields below once Open has returned
+	locks        []*os.File // of the data directory, the run folder and a private host's checkpoints, where there are such
+	releaseRun   func()     // ends the run folder's protection from cleaners; nil: it has none
+	restorations int
 }
 
 // Open makes and locks a host's folders. An empty data means a private host. Open first removes
@@ -68,6 +73,7 @@ func Open(data string) (*Dirs, error) {
 	if err := d.openRun(base); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
+	d.holdRun()
 	return d, nil
 }
 
@@ -163,6 +169,7 @@ func ignoreMissing(err error) error {
 
 // release unlocks the folders.
 func (d *Dirs) release() error {
+	d.dropHold()
 	var errs []error
 	for _, f := range d.locks {
 		errs = append(errs, filelock.Release(f))

@@ -11,7 +11,7 @@
 //
 // The package starts no goroutine. Any number of processes and goroutines may use the same folders
 // at once, because file locks order them. The paths of a Dirs never change, and may be read
-// concurrently. [Open] waits for up to 30 seconds while a Cleanup has its data directory.
+// concurrently. [Dirs.Close] must not overlap with another method. [Open] waits for up to 30 seconds while a Cleanup has its data directory.
 //
 // # Errors
 //

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -38,11 +39,16 @@ func (d *Dirs) inherit(locks []*os.File) error {
 			return errdefs.New(errdefs.InvalidConfig, "the lock that was handed over isn't that of %s", path)
 		}
 	}
+	d.holdRun()
 	return d.nameInstance()
 }
 
 // Locks returns the locked files for a successor: the data directory's, then the run folder's.
-func (d *Dirs) Locks() []*os.File { return d.locks }
+func (d *Dirs) Locks() []*os.File {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.locks)
+}
 
 // WritePID names this process in the lock files. A successor calls it once the old process has
 // handed over.
@@ -57,6 +63,7 @@ func (d *Dirs) WritePID() error {
 // CloseLocks closes the locks of folders that a successor has taken over. It doesn't
 // unlock them: both processes share the lock.
 func (d *Dirs) CloseLocks() error {
+	d.dropHold()
 	var errs []error
 	for _, f := range d.locks {
 		errs = append(errs, f.Close())

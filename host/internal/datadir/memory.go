@@ -69,9 +69,14 @@ func unlockedUnder(base string) (all []string) {
 }
 
 // PrepareMemory makes and locks a private host's folder of checkpoints, and links the run folder to it. Each
-// removal of the run folder then removes it too. Calls must not overlap with each other, or with Close.
+// removal of the run folder then removes it too. Like [Dirs.Restore], a later call makes again what is gone.
 func (d *Dirs) PrepareMemory() error {
-	if d.data != "" || existing(d.memory) != "" {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err := d.restore(); err != nil {
+		return err
+	}
+	if d.data != "" || len(d.locks) > 1 && isAt(d.locks[1], d.memory) {
 		return nil
 	}
 	if err := d.makePrivateMemory(); err != nil {
@@ -103,7 +108,10 @@ func (d *Dirs) makePrivateMemory() error {
 	if err != nil {
 		return err
 	}
-	d.locks = append(d.locks, f)
+	if len(d.locks) > 1 {
+		_ = d.locks[1].Close() // its folder is gone
+	}
+	d.locks = append(d.locks[:1], f)
 	return filelock.Try(f)
 }
 

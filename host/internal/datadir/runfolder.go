@@ -91,11 +91,7 @@ func (d *Dirs) fillRun(base, fresh, run string) error {
 	if err := filelock.Try(f); err != nil {
 		return runError(base, err)
 	}
-	if err := errors.Join(
-		writePID(f, ""),
-		os.WriteFile(filepath.Join(fresh, instanceFile), []byte(d.instance+"\n"), 0o600),
-		os.WriteFile(filepath.Join(fresh, discover.OwnerFile), []byte(d.data+"\n"), 0o600),
-	); err != nil {
+	if err := d.describeRun(fresh, f); err != nil {
 		return runError(base, err)
 	}
 	if err := workerdir.RemoveRun(run); err != nil { // The old folder's host is dead, since this host has the data directory's lock.
@@ -105,6 +101,28 @@ func (d *Dirs) fillRun(base, fresh, run string) error {
 		return runError(base, err)
 	}
 	return nil
+}
+
+// describeRun writes whose a run folder is.
+func (d *Dirs) describeRun(run string, lock *os.File) error {
+	return errors.Join(
+		writePID(lock, ""),
+		os.WriteFile(filepath.Join(run, instanceFile), []byte(d.instance+"\n"), 0o600),
+		os.WriteFile(filepath.Join(run, discover.OwnerFile), []byte(d.data+"\n"), 0o600),
+	)
+}
+
+// holdRun protects the run folder from cleaners of old files.
+func (d *Dirs) holdRun() {
+	d.dropHold()
+	d.releaseRun = workerdir.Hold(d.run)
+}
+
+func (d *Dirs) dropHold() {
+	if d.releaseRun != nil {
+		d.releaseRun()
+		d.releaseRun = nil
+	}
 }
 
 func randomName() string {

@@ -147,7 +147,7 @@ func claimLocked(dir string) (*folderLock, State) {
 	}
 	c := &folderLock{f}
 	switch {
-	case !stillNamed(f):
+	case !isAt(f, f.Name()):
 		_ = c.release() // it was removed meanwhile
 		return nil, ""
 	case shim.InUse(dir):
@@ -162,13 +162,13 @@ func claimLocked(dir string) (*folderLock, State) {
 // under the base's lock, so a caller that holds it sees only those of dead hosts.
 func isUnfinished(dir string) bool { return strings.HasPrefix(filepath.Base(dir), unfinishedPrefix) }
 
-// stillNamed reports whether an open file is still the one at its path.
-func stillNamed(f *os.File) bool {
+// isAt reports whether an open file is still the one at a path.
+func isAt(f *os.File, path string) bool {
 	ours, err := f.Stat()
 	if err != nil {
 		return false
 	}
-	named, err := os.Stat(f.Name())
+	named, err := os.Stat(path)
 	return err == nil && os.SameFile(ours, named)
 }
 

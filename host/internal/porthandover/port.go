@@ -173,10 +173,10 @@ func (p *Port) takeCopies() upgrade.Parcel {
 }
 
 func (p *Port) copySocket(ctx context.Context, inherited net.Listener, name string) error {
-	if inherited != nil {
+	path := filepath.Join(p.dir, name)
+	if _, err := os.Lstat(path); err == nil && inherited != nil { // A cleaner may have removed the file.
 		return p.copy(inherited)
 	}
-	path := filepath.Join(p.dir, name)
 	_ = os.Remove(path) // A host that has crashed leaves its socket behind.
 	l, err := new(net.ListenConfig).Listen(ctx, "unix", path)
 	if err != nil {

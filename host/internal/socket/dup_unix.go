@@ -19,7 +19,7 @@ func Dup(l net.Listener) (*os.File, error) {
 	if !ok {
 		return nil, fmt.Errorf("a %T can't be handed over", l)
 	}
-	if u, ok := l.(*net.UnixListener); ok {
+	if u, ok := l.(interface{ SetUnlinkOnClose(unlink bool) }); ok {
 		u.SetUnlinkOnClose(false)
 	}
 	raw, err := conn.SyscallConn()

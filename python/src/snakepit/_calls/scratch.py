@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import logging
 import os
 import tempfile
@@ -103,15 +104,26 @@ def _parent() -> Path | None:
 
 def _linked_folder(link: Path) -> Path:
     """Makes the folder of all calls. It's in TMPDIR, since the worker's own may be in memory."""
+    folder = _new_folder(link)
     # The link comes first, so that no moment of death leaves a folder that the host can't find.
-    with contextlib.suppress(FileExistsError):
-        link.symlink_to(Path(tempfile.gettempdir(), _PREFIX + os.urandom(8).hex()))
-    folder = link.readlink()
-    folder.mkdir(mode=0o700, exist_ok=True)  # also after a cleaner of old files has removed it
+    # A cleaner may have removed the worker's folder, and the host's too, which the host restores.
+    with contextlib.suppress(FileNotFoundError):
+        link.parent.mkdir(mode=0o700, exist_ok=True)
+        with contextlib.suppress(FileExistsError):
+            link.symlink_to(folder)
+        if link.lstat().st_uid == os.geteuid():
+            folder = link.readlink()  # a forked child may have been first
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     if folder.lstat().st_uid != os.geteuid():
         msg = f"the folder {folder} belongs to another user: set TMPDIR to a private folder"
         raise PermissionError(msg)
     return folder
+
+
+@functools.cache
+def _new_folder(_link: Path) -> Path:
+    """Names the folder of all calls, once for each worker."""
+    return Path(tempfile.gettempdir(), _PREFIX + os.urandom(8).hex())
 
 
 def _remove_tree(folder: Path) -> None:

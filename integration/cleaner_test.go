@@ -1,0 +1,141 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// cleanedHost is a host whose sockets and whose workers' temporary files are all in one folder.
+type cleanedHost struct {
+	*place
+
+	server *server
+	temp   string
+}
+
+func newCleanedHost(t *testing.T, knobs ...string) cleanedHost {
+	t.Helper()
+	p := newPlace(t)
+	temp := p.setFolder(t, "TMPDIR", 30)
+	p.env = append(p.env, "XDG_RUNTIME_DIR="+temp)
+	args := []string{"--workers", "1", "--set", "session_durability=sync"}
+	for _, knob := range knobs {
+		args = append(args, "--set", knob)
+	}
+	return cleanedHost{place: p, server: p.serve(t, p.adapter(t, "folders.py"), args...), temp: temp}
+}
+
+// clean empties the folder, and waits until clients can reach the host again.
+func (h cleanedHost) clean(t *testing.T) {
+	t.Helper()
+	aside := filepath.Join(h.dir, "removed") // after a rename, the host restores nothing that is then removed
+	entries, err := os.ReadDir(h.temp)
+	for _, e := range entries {
+		err = errors.Join(err, os.Rename(filepath.Join(h.temp, e.Name()), aside), os.RemoveAll(aside))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.awaitSocket(t)
+}
+
+func (h cleanedHost) awaitSocket(t *testing.T) {
+	t.Helper()
+	eventually(t, "the host has no socket", func() bool { return h.run(t, "status").code == 0 })
+}
+
+func (h cleanedHost) wantList(t *testing.T, want []string, args ...string) {
+	t.Helper()
+	if got := decode[[]string](t, h.must(t, append([]string{"call", "--session", "ann"}, args...)...)); !slices.Equal(got, want) {
+		t.Errorf("%v gives %q, want %q", args, got, want)
+	}
+}
+
+func TestHostGoesOnAfterACleanerHasEmptiedTheTemporaryFolder(t *testing.T) {
+	t.Parallel()
+	h := newCleanedHost(t, "start=fork")
+	h.wantList(t, []string{"a"}, "remember", "word=a")
+	h.must(t, "call", "scratch")
+	first := h.must(t, "call", "pid")
+
+	h.clean(t)
+	if h.must(t, "call", "scratch"); h.must(t, "call", "pid") != first {
+		t.Error("a worker that runs in the operator's folder was replaced")
+	}
+	h.wantList(t, []string{"a", "b"}, "remember", "word=b")
+	h.run(t, "call", "crash")
+	h.wantList(t, []string{"a", "b", "c"}, "remember", "word=c")
+	if report := h.must(t, "cleanup"); strings.Contains(report, "abandoned") {
+		t.Errorf("the restored folder isn't locked:\n%s", report)
+	}
+
+	if code := h.server.stop(t, syscall.SIGTERM); code != 0 {
+		t.Errorf("exit %d\n%s", code, h.server.stderr)
+	}
+	if left, _ := filepath.Glob(filepath.Join(h.temp, "snakepit[-/]*")); len(left) > 0 {
+		t.Errorf("left: %q", left)
+	}
+}
+
+func TestSessionGetsItsFilesBackAfterACleaner(t *testing.T) {
+	t.Parallel()
+	h := newCleanedHost(t, "worker_per_session=true")
+	h.wantList(t, []string{"a"}, "remember", "word=a")
+	h.wantList(t, []string{"f"}, "keep", "name=f")
+	first := h.must(t, "call", "--session", "ann", "pid")
+	if err := os.Remove(filepath.Join(h.server.runFolder(), "api.sock")); err != nil {
+		t.Fatal(err)
+	}
+	h.awaitSocket(t) // The host has then seen the file: it looks at the folders right after its socket.
+	h.clean(t)
+	h.wantReplaced(t, first)
+	h.wantList(t, []string{"f", "g"}, "keep", "name=g")
+	h.wantList(t, []string{"a", "b"}, "remember", "word=b")
+}
+
+func TestWorkerThatHasLostItsWorkingFolderIsReplaced(t *testing.T) {
+	t.Parallel()
+	h := newCleanedHost(t, "worker_directory=private")
+	first := h.must(t, "call", "pid")
+	h.clean(t)
+	h.wantReplaced(t, first)
+	h.wantList(t, []string{"f"}, "keep", "name=f")
+}
+
+func (h cleanedHost) wantReplaced(t *testing.T, pid string) {
+	t.Helper()
+	eventually(t, "the worker isn't replaced", func() bool {
+		_, isAlive := identify(decode[int](t, pid))
+		return !isAlive
+	})
+}
+
+// systemd-tmpfiles skips a folder that it can't lock.
+func TestFoldersInUseAreLockedAgainstCleaners(t *testing.T) {
+	t.Parallel()
+	h := newCleanedHost(t, "worker_per_session=true")
+	h.must(t, "call", "--session", "ann", "pid")
+	private, _ := filepath.Glob(filepath.Join(h.temp, "snakepit-scratch-*"))
+	if len(private) == 0 {
+		t.Fatal("no worker has a private folder")
+	}
+	for _, dir := range append(private, h.server.runFolder()) {
+		eventually(t, dir+" isn't locked", func() bool {
+			f, err := os.Open(dir)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer f.Close()
+			return errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK)
+		})
+	}
+}

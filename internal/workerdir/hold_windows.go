@@ -1,0 +1,4 @@
+package workerdir
+
+// Hold does nothing: no cleaner of Windows respects a lock.
+func Hold(string) (release func()) { return func() {} }
