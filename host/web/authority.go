@@ -9,6 +9,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net"
 	"os"
@@ -16,6 +17,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/snakepit-go/snakepit/host/internal/durablefile"
 )
 
 const (
@@ -42,8 +45,11 @@ func openAuthority(cfg Config) (*authority, error) {
 		}
 	}
 	pair, err := tls.LoadX509KeyPair(cert, key)
+	if err != nil {
+		return nil, fmt.Errorf("%s with %s: %w; restore both, or remove the first to get a new authority, which clients must then trust", cert, key, err)
+	}
 	hosts := slices.Concat(machineNames(), []string{hostOf(cfg.Address)}, cfg.Hosts)
-	return &authority{pair: pair, hosts: hosts}, err
+	return &authority{pair: pair, hosts: hosts}, nil
 }
 
 func createAuthority(certFile, keyFile string) error {
@@ -57,10 +63,11 @@ func createAuthority(certFile, keyFile string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), 0o600); err != nil {
+	if err := durablefile.Replace(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})); err != nil {
 		return err
 	}
-	return os.WriteFile(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]}), 0o600)
+	// The certificate comes last: a start that finds none makes both files anew.
+	return durablefile.Replace(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]}))
 }
 
 func machineNames() []string {

@@ -103,6 +103,28 @@ func TestClientCertificatesCountByTheirPresentAuthority(t *testing.T) {
 	}
 }
 
+func TestADamagedAuthorityIsNamed(t *testing.T) {
+	t.Parallel()
+	cfg := Config{Dir: t.TempDir()}
+	cert := cfg.Dir + "/http-ca.crt"
+	if err := os.Mkdir(cert+".new", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := openAuthority(cfg); err == nil || !strings.Contains(err.Error(), cert) {
+		t.Errorf("a write that fails gives %v", err)
+	}
+	if err := os.Remove(cert + ".new"); err != nil {
+		t.Fatal(err)
+	}
+	must(openAuthority(cfg)) // that write has left no part of a certificate
+	if err := os.Truncate(cert, 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := openAuthority(cfg); err == nil || !strings.Contains(err.Error(), cert) {
+		t.Errorf("an empty certificate gives %v", err)
+	}
+}
+
 func TestAWrongConfigurationIsRefused(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

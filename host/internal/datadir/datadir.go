@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/host/internal/durablefile"
 	"github.com/snakepit-go/snakepit/host/internal/filelock"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
@@ -105,7 +106,7 @@ func (d *Dirs) nameInstance() error {
 		d.instance = name
 		return nil
 	}
-	return replaceFile(filepath.Join(d.data, instanceFile), d.instance+"\n"+d.data+"\n")
+	return durablefile.Replace(filepath.Join(d.data, instanceFile), []byte(d.instance+"\n"+d.data+"\n"))
 }
 
 // instanceOfData reads a data directory's instance; empty: it has none, or is a copy.
@@ -116,19 +117,6 @@ func instanceOfData(data string) (string, error) {
 		name = ""
 	}
 	return name, ignoreMissing(err)
-}
-
-// replaceFile replaces a file in one step, durably.
-func replaceFile(path, text string) error {
-	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
 }
 
 func dirError(dir string, err error) error {
