@@ -3,10 +3,12 @@ package plugin
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
@@ -237,8 +239,12 @@ func (l *Launcher) tidyForeign(dead []ledger.Record) error {
 	}
 	var errs []error
 	for _, rec := range tokens {
-		if isWorkerDir(filepath.Base(rec.Dir)) {
-			errs = append(errs, workerdir.Remove(rec.Dir))
+		if !isWorkerDir(filepath.Base(rec.Dir)) {
+			continue
+		}
+		// The data directory may have been another user's, or may come from another machine.
+		if err := workerdir.Remove(rec.Dir); !errors.Is(err, os.ErrPermission) && !errors.Is(err, syscall.EROFS) {
+			errs = append(errs, err)
 		}
 	}
 	return errors.Join(errs...)

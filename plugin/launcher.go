@@ -245,6 +245,9 @@ func (l *Launcher) prepare(spec driver.Spec) (*startup, error) {
 	var private workerdir.Private
 	if hasPrivateFolder(spec) {
 		private, err = workerdir.MakePrivate(dir)
+		if err != nil {
+			err = fmt.Errorf("the worker's own folder in TMPDIR: %w", err)
+		}
 		cmd.Dir = private.Files()
 	} else {
 		cmd.Dir, err = workingFolder(spec.Command.Dir, dir)

@@ -46,7 +46,7 @@ func (r *limitReport) log(log hclog.Logger, pool string, all []shim.Limit) {
 		case l.By != "":
 			log.Debug("the worker is held to a limit", "limit", l.What, "by", l.By)
 		case r.isFirst(pool + " " + l.What + " " + l.Why):
-			log.Warn("the workers of a pool aren't held to a limit that it asks for", "pool", pool, "limit", l.What, "why", l.Why)
+			log.Warn("the workers of a pool aren't held to a limit that it asks for", "pool", pool, "limit", l.What, "why", l.Why, "knob", "limit_"+l.What)
 		}
 	}
 }

@@ -134,7 +134,7 @@ func (s *Schedule) report(err error) {
 	s.mu.Unlock()
 	switch {
 	case err != nil && before == nil:
-		s.Log.Error("no backup was written; the host goes on trying", "error", err)
+		s.Log.Error("no backup was written; the host goes on trying", "backup_dir", s.Dir, "error", err)
 	case err == nil && before != nil:
 		s.Log.Error("backups are written again")
 	}

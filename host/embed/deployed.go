@@ -86,7 +86,7 @@ func lastDeployment(cfg Config, src config.Sources) (d deployment, err error) {
 	if d.Release, err = d.store.Running(); err != nil {
 		e := errdefs.Wrap(errdefs.InvalidConfig, err, "the deployed version isn't known")
 		e.Hint = "remove that file, and the host takes the version from its registry"
-		return d, e
+		return d, own.nameMissingRight(cfg, e)
 	}
 	return d, nil
 }

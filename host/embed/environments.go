@@ -41,7 +41,7 @@ func Setup(ctx context.Context, cfg Config, upgrade bool) (all []PoolEnvironment
 		spec.Setup, spec.Upgrade = true, upgrade
 		env, err := spec.Ensure(ctx, cfg.progress())
 		if err != nil {
-			return all, withPool(err, p, s.loaded.Multi)
+			return all, s.nameMissingRight(cfg, withPool(err, p, s.loaded.Multi))
 		}
 		all = append(all, PoolEnvironment{p.Name, env})
 	}

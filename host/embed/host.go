@@ -100,13 +100,13 @@ func Start(ctx context.Context, cfg Config) (*Host, error) {
 	}
 	health, err := set.openProbes(ctx, &cfg)
 	if err != nil {
-		return nil, err
+		return nil, set.nameMissingRight(cfg, err)
 	}
 	h, err := start(ctx, cfg, set, health)
 	if err != nil {
 		health.Close()
 	}
-	return h, err
+	return h, set.nameMissingRight(cfg, err)
 }
 
 // start is the part of Start that may take long, and during which the host is live and not ready.

@@ -78,7 +78,7 @@ func listenWith(path string, a socketAccess) (net.Listener, error) {
 func (a socketAccess) apply(path string) error {
 	if a.group >= 0 {
 		if err := os.Lchown(path, -1, a.group); err != nil {
-			return fmt.Errorf("its group can't be %d, because the host's user isn't in it: %w", a.group, pathless(err))
+			return fmt.Errorf("its group can't be %d, because %w: %w", a.group, errForeignGroup, pathless(err))
 		}
 	}
 	return chmodSocket(path, a.mode)

@@ -61,6 +61,9 @@ func Open(cfg Config, inherited *Shared) (*Shared, error) {
 		return nil, err
 	}
 	l, err := listenWith(path, socketAccess)
+	if errors.Is(err, errForeignGroup) {
+		return nil, socketError(path, err, "add the host's user to that group, or set the knob socket_group to one that `id` lists")
+	}
 	if err != nil {
 		return nil, socketError(path, err, "the host's user must be able to write the folder; with systemd, RuntimeDirectory=NAME makes one in /run")
 	}
@@ -115,6 +118,8 @@ func (s *Shared) GiveBack(inherited *Shared) error {
 	}
 	return s.Remove()
 }
+
+var errForeignGroup = errors.New("the host's user isn't in it")
 
 // socketAccess says who can open a socket.
 type socketAccess struct {
