@@ -2,6 +2,7 @@ package plugin_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -75,6 +76,52 @@ func TestAStartThatTakesTooLongSaysWhatItWasDoing(t *testing.T) {
 				t.Errorf("Launch = %v, want start_failed with %q", err, want)
 			}
 		})
+	}
+}
+
+func TestEveryStartThatTakesTooLongShowsItsMainThread(t *testing.T) {
+	t.Parallel()
+	const (
+		head = "import os, threading, time\nfrom snakepit import tool\n@tool\ndef f() -> int: return 1\n" +
+			"def stuck(*_): open(os.environ['REACHED'], 'w').close(); time.sleep(600)\n"
+		deep   = "def down(n): down(n - 1) if n else stuck()\ndown(150)\n"
+		chatty = "def chat():\n    while True: os.write(1, b'chat\\n' * 50); time.sleep(0.01)\nthreading.Thread(target=chat).start()\nstuck()\n"
+		after  = "threading.Thread.start = stuck\n" // the SDK starts a thread after the adapter's setup
+	)
+	for name, source := range map[string]string{"deep down": deep, "beside a thread that prints": chatty, "after the setup": after} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, ctx := spec(t, head+source), newLate(t)
+			s.Command.Env = append(s.Command.Env, "REACHED="+ctx.file)
+			_, err := launcher(t).Launch(ctx, s, noTools{})
+			exit := errdefs.Of(err).Exit
+			if exit == nil {
+				t.Fatalf("Launch = %v, without the worker's lines", err)
+			}
+			_, stack, _ := strings.Cut(strings.Join(exit.Stderr, "\n"), "Stack of the main thread (most recent call first):\n")
+			if first, _, _ := strings.Cut(stack, "\n"); !strings.HasSuffix(first, "line 5 in stuck") {
+				t.Errorf("Launch = %v, with the lines %q", err, exit.Stderr)
+			}
+		})
+	}
+}
+
+func TestGeventsThreadsAreRefusedByName(t *testing.T) {
+	t.Parallel()
+	const source = "from gevent import monkey\nmonkey.patch_all(%s)\nfrom snakepit import tool\n@tool\ndef f() -> int: return 1\n"
+	for _, fork := range []bool{false, true} {
+		s := spec(t, fmt.Sprintf(source, ""))
+		s.Settings.Fork = fork
+		if _, err := launcher(t).Launch(t.Context(), s, noTools{}); err == nil || !strings.Contains(err.Error(), "gevent has replaced Python's threads") {
+			t.Errorf("forked: %v; Launch = %v", fork, err)
+		}
+	}
+	w, err := launcher(t).Launch(t.Context(), spec(t, fmt.Sprintf(source, "thread=False")), noTools{})
+	if err != nil {
+		t.Fatalf("with the advice of the refusal: %v", err)
+	}
+	if err := w.Stop(t.Context()); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -97,7 +97,7 @@ func (w *worker) dumpStacks(ctx context.Context) []driver.Stack {
 		<-look.C
 		// The main thread comes last, so the file is complete when it ends with that thread's outermost
 		// frame.
-		text := w.readStackFile()
+		text := readStackFile(w.dir)
 		complete := strings.HasSuffix(text, `"<string>", line 1 in <module>`+"\n") || strings.HasSuffix(text, " in _run_module_as_main\n")
 		if complete || ctx.Err() != nil {
 			return stacks.Parse(strings.Split(text, "\n"))
@@ -105,8 +105,8 @@ func (w *worker) dumpStacks(ctx context.Context) []driver.Stack {
 	}
 }
 
-func (w *worker) readStackFile() string {
-	f, err := os.Open(filepath.Join(w.dir, stackFile))
+func readStackFile(dir string) string {
+	f, err := os.Open(filepath.Join(dir, stackFile))
 	if err != nil {
 		return ""
 	}
@@ -117,7 +117,7 @@ func (w *worker) readStackFile() string {
 
 // finalStacks returns the stacks that the process has written at os._exit or at a fatal signal.
 func (w *worker) finalStacks() []driver.Stack {
-	if _, text, exited := strings.Cut(w.readStackFile(), "os._exit\n"); exited {
+	if _, text, exited := strings.Cut(readStackFile(w.dir), "os._exit\n"); exited {
 		return stacks.Parse(strings.Split(text, "\n"))
 	}
 	report, _ := w.fatalError()

@@ -25,12 +25,13 @@ const (
 // endStart ends a process whose start is over. A process that has used up its time prints its stack
 // first, so that the error can say what it was doing. The kernel may give the signal to a thread that
 // has no part in the start, and then that thread's stack is printed. So endStart repeats the signal
-// until a stack shows a step of the start.
+// until it has the whole stack of the main thread.
 func (p *process) endStart(ctx context.Context) {
 	defer p.Signal(sigKill)
 	if !errors.Is(ctx.Err(), context.DeadlineExceeded) || p.identity().PID <= 0 {
 		return
 	}
+	p.log.mainStack.begin(p.log.last())
 	enough := time.After(stackTime)
 	for askForStack(p.identity()) {
 		select {
@@ -40,15 +41,32 @@ func (p *process) endStart(ctx context.Context) {
 			return
 		case <-time.After(stackInterval):
 		}
-		if doing(p.log.last(), nil) != "" {
+		p.takeStackFile()
+		if len(p.log.mainStack.report()) > 0 {
 			return
 		}
 	}
 }
 
+// takeStackFile reads the stacks of a worker that has finished its setup, and so writes them to its file.
+func (p *process) takeStackFile() {
+	for line := range strings.Lines(readStackFile(p.base.Dir)) {
+		p.log.mainStack.take(clean(strings.TrimSuffix(line, "\n"), tailLineBytes))
+	}
+}
+
+// lastLinesOfStart returns what a process printed last. If its start has taken too long, the lines end with the
+// stack of its main thread.
+func (p *process) lastLinesOfStart() []string {
+	if report := p.log.mainStack.report(); len(report) > 0 {
+		return report
+	}
+	return p.log.last()
+}
+
 // doing says what the worker was doing when the time of its start was up.
 func (s *startup) doing() string {
-	if what := doing(s.proc.log.last(), s.spec.Command.Sources); what != "" {
+	if what := doing(s.proc.lastLinesOfStart(), s.spec.Command.Sources); what != "" {
 		return ": " + what
 	}
 	if err := s.proc.killError(); err != nil { // it was stopped

@@ -342,7 +342,7 @@ func lastStderrLine(exit errdefs.Exit) string {
 // more time would help.
 func (s *startup) timedOut(ctx context.Context) *errdefs.Error {
 	e := errdefs.Wrap(errdefs.StartFailed, context.Cause(ctx), "adapter %s", s.spec.Command.Adapter)
-	if tail := s.proc.log.last(); len(tail) > 0 {
+	if tail := s.proc.lastLinesOfStart(); len(tail) > 0 {
 		e.Exit = &errdefs.Exit{Code: -1, Signal: "SIGKILL", Stderr: tail}
 	}
 	if !s.isSurvivor && errors.Is(ctx.Err(), context.DeadlineExceeded) {

@@ -22,6 +22,8 @@ const (
 // workerLog keeps a worker's standard error: all of it in a bounded file, the last
 // lines in memory for errors, and each as an entry of the host's log.
 type workerLog struct {
+	mainStack mainStack // of a start that has taken too long
+
 	path    string // empty if there's no file
 	logger  hclog.Logger
 	notices hclog.Logger // see Config.Notices
@@ -131,6 +133,7 @@ func (l *workerLog) remember(text string) {
 	if len(text) > tailLineBytes {
 		text = text[:tailLineBytes] + "…"
 	}
+	l.mainStack.take(text)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lines++

@@ -17,6 +17,10 @@ def main() -> None:
     if len(arguments) == 1 and not arguments[0].startswith("-"):
         claim_stdout()  # before anything that might print is imported
 
+        from snakepit._process import stackdump  # noqa: PLC0415
+
+        stackdump.print_during_start()  # a slow machine may use up the time in the imports below
+
         from snakepit import _target  # noqa: PLC0415
         from snakepit._process import activation  # noqa: PLC0415
 

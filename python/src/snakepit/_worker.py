@@ -30,7 +30,7 @@ from snakepit._calls.runners import ThreadRunner
 from snakepit._lane.attachment import Attachment
 from snakepit._lane.listener import LaneListener, bind_beside
 from snakepit._lane.mainthread import MainRunner
-from snakepit._process import childsockets, exitfunctions, openfiles, stackdump
+from snakepit._process import childsockets, exitfunctions, greenthreads, openfiles, stackdump
 from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
 from snakepit._sessions import ownmodules
@@ -192,7 +192,9 @@ class _Worker:
         try:
             with _watching_reads(target):
                 toolbox = load()
+                greenthreads.refuse()  # an async setup would hang
                 _adapter.setup(toolbox, self._loop)
+                greenthreads.refuse()
             ownmodules.record_names()
         except BaseException as e:  # noqa: BLE001  sys.exit in an adapter too
             self._fail_start(target, e)

@@ -41,7 +41,7 @@ from snakepit import _adapter, _target, _worker
 from snakepit._fork import threads
 from snakepit._fork.clone import Cloner
 from snakepit._fork.imported import Import
-from snakepit._process import childsockets, stackdump
+from snakepit._process import childsockets, greenthreads, stackdump
 from snakepit._telemetry import log
 from snakepit._tools import adapterargs
 from snakepit.plugin import _stdout
@@ -99,7 +99,7 @@ def serve(target: str) -> NoReturn:
     found = _find(target, arguments)
     _warm_up(found)
     try:
-        reason = imported.finish(has_failed=isinstance(found, _Failure))
+        reason = greenthreads.refusal() or imported.finish(has_failed=isinstance(found, _Failure))
     except Exception as e:  # noqa: BLE001  it reads the objects of any library
         reason = f"what the import of the adapter has left can't be examined: {e!r}"
     if reason:
