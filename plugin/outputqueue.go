@@ -39,7 +39,7 @@ type outputQueue struct {
 	size    int // the room of all pieces
 	dropped int // bytes that were dropped after the last piece
 	closed  bool
-	taken   chan struct{} // closed when there is room again; nil if nobody waits for that
+	taken   chan struct{} // closed when the log has taken something; nil if nobody waits for that
 
 	logged  func(bytes int) // tells the shim what has been logged; nil before confirmTo, and without a shim
 	pending int             // bytes that the shim hasn't been told of
@@ -89,9 +89,8 @@ func (q *outputQueue) putOrWait(stream byte, data []byte) {
 	q.put(stream, data)
 }
 
-// awaitRoom waits until size bytes fit, or it's no use to wait, for at most outputPatience.
+// awaitRoom waits until size bytes fit, or it's no use to wait, or the log has taken nothing for outputPatience.
 func (q *outputQueue) awaitRoom(size int) {
-	timeout := time.After(outputPatience)
 	for {
 		taken := q.full(size)
 		if taken == nil {
@@ -99,14 +98,14 @@ func (q *outputQueue) awaitRoom(size int) {
 		}
 		select {
 		case <-taken:
-		case <-timeout:
+		case <-time.After(outputPatience):
 			return
 		}
 	}
 }
 
 // full returns nil if there is room, or if it's no use to wait for room. Otherwise it returns a channel
-// that is closed when there may be room again.
+// that is closed when the log has taken something.
 func (q *outputQueue) full(size int) <-chan struct{} {
 	q.changed.L.Lock()
 	defer q.changed.L.Unlock()
@@ -167,6 +166,7 @@ func (q *outputQueue) wakeWaiting() {
 // up, or immediately if last is set.
 func (q *outputQueue) confirm(size int, last bool) {
 	q.changed.L.Lock()
+	q.wakeWaiting()
 	q.pending += size
 	n := q.pending
 	due := last || n >= outputWindow/8

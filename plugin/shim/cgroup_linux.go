@@ -125,7 +125,7 @@ func (c *cgroup) freeze() error { return writeCgroup(c.dir, "cgroup.freeze", "1"
 func (c *cgroup) thaw() error { return writeCgroup(c.dir, "cgroup.freeze", "0") }
 
 func writeCgroup(dir, file, value string) error {
-	if err := os.WriteFile(filepath.Join(dir, file), []byte(value), 0); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, file), []byte(value), 0o600); err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -51,6 +52,8 @@ type child struct {
 	byCgroup    bool             // frozen by its cgroup
 	stoppedHere map[proc.ID]bool // the processes that the shim has sent SIGSTOP, where there is no cgroup
 	stopAfter   *time.Timer
+
+	logWritesBegun, logWritesEnded atomic.Int64 // the goroutines that read its pipes count them
 }
 
 // spawn forks a worker. It runs on the main thread: PDEATHSIG is tied to it.

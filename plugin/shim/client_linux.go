@@ -49,14 +49,14 @@ type pending struct {
 }
 
 // newClient says hello over a connection and reads the list of the shim's workers.
-func newClient(conn *net.UnixConn, socket string, h hello) (*Client, error) {
+func newClient(conn *net.UnixConn, socket string, h hello, patience time.Duration) (*Client, error) {
 	c := &Client{
 		socket: socket, conn: conn, rights: &rightsReader{conn: conn}, adopted: h.Adopt,
 		out: newOutbox(), done: make(chan struct{}),
 		children: map[string]*Child{}, replies: map[uint64]*pending{},
 	}
 	c.in = bufio.NewReaderSize(c.rights, 64<<10)
-	if err := c.shakeHands(h); err != nil {
+	if err := c.shakeHands(h, patience); err != nil {
 		c.rights.close()
 		for _, ch := range c.children {
 			ch.detach()
@@ -70,8 +70,7 @@ func newHello(instance string, s Settings) hello {
 	return hello{Version: Version, Instance: instance, PID: os.Getpid(), Settings: s}
 }
 
-func (c *Client) shakeHands(h hello) error {
-	patience := helloTime
+func (c *Client) shakeHands(h hello, patience time.Duration) error {
 	if h.Adopt {
 		patience = adoptTime
 	}

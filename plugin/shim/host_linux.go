@@ -22,8 +22,8 @@ type newConn struct {
 
 // awaitHello reads the hello of a new connection and has the loop attach it. It reports
 // whether a hello came.
-func (s *shim) awaitHello(g *newConn) bool {
-	h, p, err := identify(g.conn)
+func (s *shim) awaitHello(g *newConn, patience time.Duration) bool {
+	h, p, err := identify(g.conn, patience)
 	sentAway := g.decided.Swap(true)
 	switch {
 	case err != nil && !sentAway:
@@ -43,12 +43,12 @@ func (s *shim) awaitHello(g *newConn) bool {
 }
 
 // identify reads the hello of a peer and refuses other users.
-func identify(conn *net.UnixConn) (hello, *peer, error) {
+func identify(conn *net.UnixConn, patience time.Duration) (hello, *peer, error) {
 	p, err := peerOf(conn)
 	if err != nil {
 		return hello{}, nil, err
 	}
-	h, err := readHelloInTime(conn)
+	h, err := readHelloInTime(conn, patience)
 	if err != nil {
 		p.close()
 		return hello{}, nil, err
@@ -56,8 +56,8 @@ func identify(conn *net.UnixConn) (hello, *peer, error) {
 	return h, p, nil
 }
 
-func readHelloInTime(conn *net.UnixConn) (hello, error) {
-	if err := conn.SetReadDeadline(time.Now().Add(helloTime)); err != nil {
+func readHelloInTime(conn *net.UnixConn, patience time.Duration) (hello, error) {
+	if err := conn.SetReadDeadline(time.Now().Add(patience)); err != nil {
 		return hello{}, err
 	}
 	h, err := readHello(conn)

@@ -31,9 +31,11 @@ func (c *child) forwardOutput(stream byte, data []byte, log *LogFile) {
 	if len(data) == 0 {
 		return
 	}
+	c.logWritesBegun.Add(1)
 	if err := log.Write(data); err != nil {
 		_ = logError(err)
 	}
+	c.logWritesEnded.Add(1)
 	c.sendOutput(stream, data)
 }
 

@@ -9,6 +9,9 @@ import (
 // that logs nothing at all. After that, its output is dropped until the host goes on.
 const outputPatience = 2 * time.Second
 
+// restOfPipes is what two pipes of the usual size and their readers hold.
+const restOfPipes = 2 * (64<<10 + readSize)
+
 // outputFlow bounds the output of one worker that is on its way into the host's log. The
 // goroutines that read the worker's pipes wait in reserve, and so the worker waits once a pipe is
 // full.
@@ -31,6 +34,16 @@ func (f *outputFlow) reset(window int) {
 	f.wake()
 }
 
+// widen lets the rest of a dead worker's output go at once, so that the news of its end don't wait for the log.
+func (f *outputFlow) widen() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.window > 0 {
+		f.window += restOfPipes
+	}
+	f.wake()
+}
+
 // confirm notes that the host has logged some bytes.
 func (f *outputFlow) confirm(bytes int) {
 	f.mu.Lock()
@@ -50,18 +63,14 @@ func (f *outputFlow) wake() {
 
 // reserve waits until some bytes can be sent. It returns false if they have to be dropped.
 func (f *outputFlow) reserve(bytes int) bool {
-	var timeout <-chan time.Time
 	for {
 		changed, ok := f.tryReserve(bytes)
 		if changed == nil {
 			return ok
 		}
-		if timeout == nil {
-			timeout = time.After(outputPatience)
-		}
 		select {
 		case <-changed:
-		case <-timeout:
+		case <-time.After(outputPatience):
 			f.giveUp()
 			return false
 		}

@@ -167,7 +167,7 @@ func newExit(c *child, status unix.WaitStatus, left int, oom bool) *event {
 }
 
 // boundOutput sets how long a dead worker's pipes are still read, since a descendant may hold
-// them open. The exit is reported after diskTime even if the log can't be written.
+// them open. What the pipes hold by then is read however long that takes.
 func (c *child) boundOutput() {
 	if c.reading == 0 {
 		return
@@ -176,7 +176,25 @@ func (c *child) boundOutput() {
 	for _, pipe := range c.pipes {
 		_ = pipe.SetReadDeadline(deadline) // it may have ended, and be closed
 	}
-	time.AfterFunc(diskTime, func() { c.shim.tasks <- c.finish })
+	c.flow.widen()
+	c.finishIfDiskHangs()
+}
+
+// finishIfDiskHangs reports a dead worker's exit without the rest of its output once a write to its log has
+// taken diskTime. Readers that only wait for a CPU or for the host are waited for.
+func (c *child) finishIfDiskHangs() {
+	begun := c.logWritesBegun.Load()
+	time.AfterFunc(diskTime, func() {
+		c.shim.tasks <- func() {
+			switch {
+			case c.reading == 0:
+			case c.logWritesEnded.Load() < begun:
+				c.finish()
+			default:
+				c.finishIfDiskHangs()
+			}
+		}
+	})
 }
 
 func (c *child) pipeEnded() {

@@ -20,14 +20,16 @@ const (
 	// drainTime is how long the pipes of a dead worker are still read. A process
 	// that holds them open can't make it longer.
 	drainTime = 200 * time.Millisecond
-	// diskTime is how long the writing of a dead worker's log may delay the report of its
-	// exit.
+	// diskTime is how long one write to a dead worker's log may delay the report of its exit.
 	diskTime = time.Second
 	// endTime is how long the shim goes on killing at its end. A process that is still there
 	// then is in state D; the guard waits for it.
 	endTime = 5 * time.Second
 	// helloTime is how long a new connection has for its hello.
 	helloTime = 5 * time.Second
+	// firstHelloTime is how long a new pair and its host wait for each other. Two programs are loaded
+	// meanwhile, which takes long on a slow machine. The death of either side ends the wait at once.
+	firstHelloTime = 2 * time.Minute
 	// acceptPause is how long the shim waits after it couldn't take a connection.
 	acceptPause = time.Second
 )
@@ -202,9 +204,9 @@ func (s *shim) takeFirstHost() error {
 	if !ok {
 		return fmt.Errorf("the host's connection is a %T", c)
 	}
-	s.armGrace(helloTime)
+	s.armGrace(firstHelloTime)
 	s.goroutines.Go(func() {
-		if !s.awaitHello(&newConn{conn: conn}) {
+		if !s.awaitHello(&newConn{conn: conn}, firstHelloTime) {
 			s.tasks <- s.endIfUnused // it died before its hello
 		}
 	})
@@ -248,7 +250,7 @@ func (s *shim) receive(g *newConn) {
 		}
 	}
 	s.unheard <- g
-	s.goroutines.Go(func() { s.awaitHello(g) })
+	s.goroutines.Go(func() { s.awaitHello(g, helloTime) })
 }
 
 // armGrace ends everything after a while, unless a host comes before.

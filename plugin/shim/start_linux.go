@@ -46,7 +46,7 @@ func Start(cfg Config) (c *Client, wait func() error, err error) {
 	}
 	conn, err := p.takeConn()
 	if err == nil {
-		c, err = newClient(conn, socket, newHello(cfg.Instance, cfg.Settings))
+		c, err = newClient(conn, socket, newHello(cfg.Instance, cfg.Settings), firstHelloTime)
 	}
 	if err != nil { // it has no workers yet, and the shim follows the guard
 		_ = cmd.Process.Kill() // it may have ended
@@ -162,7 +162,7 @@ func attachOnce(socket string, h hello) (*Client, error) {
 		return nil, errors.Join(err, conn.Close())
 	}
 	p.close()
-	return newClient(conn, socket, h)
+	return newClient(conn, socket, h, helloTime)
 }
 
 // InUse reports whether a pair lives in a folder.
