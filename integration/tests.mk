@@ -30,12 +30,12 @@ BLACK_BOX_PACKAGES = $$(git grep -l --untracked '^//go:build.*integration' -- '*
 BLACK_BOX = $(GO_TEST) -race -count=1 -tags integration -parallel 4
 
 # pytest ENVIRONMENT,SLICE,MARKS runs Python's tests with those marks. Those of Arrow also run when others have failed.
-# pytest's own folder is too long for the sockets below it.
+# pytest's own folder is too long for the sockets below it. Some tests leave folders that their user can't write.
 TEST_RESULTS ?=
 junit = $(if $(TEST_RESULTS),--junitxml=$(TEST_RESULTS)/$(1).xml)
-pytest = cd python; status=0; tmp=$$(mktemp -d /tmp/sp-XXXXXX); trap 'rm -rf "$$tmp"' EXIT; $(1)/bin/python --version; \
+pytest = cd python; status=0; tmp=$$(mktemp -d /tmp/sp-XXXXXX); trap 'chmod -R u+rwX "$$tmp"; rm -rf "$$tmp"' EXIT; $(1)/bin/python --version; \
   $(1)/bin/python -m pytest --basetemp="$$tmp" -n 3 --dist worksteal -m '$(3)' $(call junit,$(2)) || status=$$?; \
-  PYTHONPATH=$(1)/arrow $(1)/bin/python -m pytest -m arrow $$(grep -l mark.arrow tests/*.py) $(call junit,$(2)+arrow) || status=$$?; \
+  PYTHONPATH=$(1)/arrow $(1)/bin/python -m pytest --basetemp="$$tmp/arrow" -m arrow $$(grep -l mark.arrow tests/*.py) $(call junit,$(2)+arrow) || status=$$?; \
   exit $$status
 
 .PHONY: check

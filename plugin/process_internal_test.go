@@ -74,6 +74,7 @@ func shell(t *testing.T, l *Launcher, script string) *process {
 	t.Helper()
 	cmd := exec.Command("/bin/sh", "-c", script)
 	p := newProcess(driver.WorkerID("test-"+randomHex(4)), cmd, &workerLog{logger: hclog.NewNullLogger()}, l)
+	cmd.Env = append(os.Environ(), tokenVariable+"="+p.token) // without a cgroup, only the token gives a descendant away
 	if err := p.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}

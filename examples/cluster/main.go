@@ -45,7 +45,7 @@ func main() {
 }
 
 func run(ctx context.Context, o options, w io.Writer) (err error) {
-	dir, err := os.MkdirTemp("", "spc-") // short: sockets are below it
+	dir, err := os.MkdirTemp("", "spc-")
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package rpc_test
 import (
 	"context"
 	"net"
-	"path/filepath"
 	"sync"
 	"testing"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/internal/socketdir/socketdirtest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -30,7 +30,7 @@ func fullHost(t *testing.T, most int, tools ...hosttest.Tool) (connect func() *g
 	if err != nil {
 		t.Fatal(err)
 	}
-	socket := filepath.Join(t.TempDir(), "api.sock")
+	socket := socketdirtest.Path(t)
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "unix", socket)
 	if err != nil {
 		t.Fatal(err)

@@ -3,17 +3,17 @@ package lane_test
 import (
 	"context"
 	"net"
-	"path/filepath"
 	"sync"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/internal/socketdir/socketdirtest"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 )
 
 // unixPair is a connected pair of real sockets.
 func unixPair(tb testing.TB) (net.Conn, net.Conn) {
 	tb.Helper()
-	at := filepath.Join(tb.TempDir(), "s")
+	at := socketdirtest.Path(tb)
 	var lc net.ListenConfig
 	lis, err := lc.Listen(tb.Context(), "unix", at)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"strconv"
+	"time"
 )
 
 // Getenv returns a variable of the environment that a process was started with. The result is empty
@@ -24,6 +25,7 @@ func environ(pid int) []byte {
 	if env, err := os.ReadFile(dir + "/environ"); err == nil && len(env) > 0 {
 		return env
 	}
+	awaitLoading(dir)
 	threads, err := os.ReadDir(dir + "/task")
 	if err != nil {
 		return nil
@@ -43,4 +45,23 @@ func CommandLine(pid int) string {
 		return ""
 	}
 	return string(bytes.ReplaceAll(bytes.TrimRight(line, "\x00"), []byte{0}, []byte{' '}))
+}
+
+// loadingTime bounds the wait for a process that is in the middle of an exec.
+const loadingTime = 100 * time.Millisecond
+
+// awaitLoading waits while the kernel loads a new program into a process. Its environment reads as empty meanwhile.
+func awaitLoading(dir string) {
+	for end := time.Now().Add(loadingTime); isLoading(dir) && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// isLoading reports whether a process has new memory, and no program in it yet.
+func isLoading(dir string) bool {
+	stat, _ := os.ReadFile(dir + "/stat") // a process that is gone has no fields
+	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
+	const vsize, startCode = 23 - 3, 26 - 3 // proc(5) counts from 1, and the name is field 2
+	// The kernel sets startcode after the environment. It shows 1 for a process that this user may not inspect.
+	return len(fields) > startCode && string(fields[vsize]) != "0" && string(fields[startCode]) == "0"
 }

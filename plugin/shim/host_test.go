@@ -129,6 +129,7 @@ type hostProcess struct {
 // startHost starts one. It's killed at the test's end if it's still there.
 func startHost(t *testing.T, cfg shim.Config) *hostProcess {
 	t.Helper()
+	needRights(t, cfg)
 	cfg.Errors = nil
 	cmd := exec.Command("/proc/self/exe")
 	cmd.Env = append(os.Environ(), hostVariable+"=1")

@@ -11,13 +11,14 @@ import (
 	"io"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
+
+	"github.com/snakepit-go/snakepit/internal/socketdir/socketdirtest"
 )
 
 func TestMemoryRanOutBetweenTwoLooks(t *testing.T) {
@@ -241,7 +242,7 @@ func TestHostThatCannotBeSeenIsNoProcessZero(t *testing.T) {
 // TestShimWithoutAdoptionIsLeftAgain: it takes an adopter for its own host.
 func TestShimWithoutAdoptionIsLeftAgain(t *testing.T) {
 	t.Parallel()
-	socket := filepath.Join(t.TempDir(), "s.sock")
+	socket := socketdirtest.Path(t)
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket, Net: "unix"})
 	if err != nil {
 		t.Fatal(err)
@@ -277,7 +278,7 @@ func TestShimWithoutAdoptionIsLeftAgain(t *testing.T) {
 // TestAdopterDoesNotWaitLongForAShimThatHangs: the sessions of a dead host wait for it.
 func TestAdopterDoesNotWaitLongForAShimThatHangs(t *testing.T) {
 	t.Parallel()
-	socket := filepath.Join(t.TempDir(), "s.sock")
+	socket := socketdirtest.Path(t)
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket, Net: "unix"})
 	if err != nil {
 		t.Fatal(err)

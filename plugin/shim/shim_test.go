@@ -59,9 +59,18 @@ func config(t *testing.T) shim.Config {
 	return shim.Config{Dir: dir, Instance: "test", Errors: errors, Settings: shim.Settings{StopAfter: patience}}
 }
 
+// needRights skips a test whose pair this user can't start.
+func needRights(t *testing.T, cfg shim.Config) {
+	t.Helper()
+	if cfg.Isolated && os.Getuid() != 0 {
+		t.Skip("only root can make a PID namespace")
+	}
+}
+
 // start starts a pair and ends it with the test.
 func start(t *testing.T, cfg shim.Config) *pair {
 	t.Helper()
+	needRights(t, cfg)
 	c, wait, err := shim.Start(cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 )
 
 func TestPrivateHostsCheckpointsAreRemovedAfterAKillOrAReboot(t *testing.T) {
-	t.Setenv("XDG_RUNTIME_DIR", t.TempDir())
+	runtimeDir(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	open := func(data string) *Dirs {
 		d, err := Open(data)

@@ -3,7 +3,6 @@ package lanetest_test
 import (
 	"context"
 	"net"
-	"path/filepath"
 	"sync"
 	"testing"
 
@@ -11,6 +10,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/snakepit-go/snakepit/internal/socketdir/socketdirtest"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/plugin/lane/lanetest"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -61,7 +61,7 @@ func TestGoWorkerConformsOverASocket(t *testing.T) {
 
 func sockets(t *testing.T) (net.Conn, net.Conn) {
 	t.Helper()
-	at := filepath.Join(t.TempDir(), "s")
+	at := socketdirtest.Path(t)
 	var lc net.ListenConfig
 	lis, err := lc.Listen(t.Context(), "unix", at)
 	if err != nil {
