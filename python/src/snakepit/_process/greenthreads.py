@@ -1,4 +1,4 @@
-"""Libraries that turn threads into greenlets. A worker's own threads would then block each other."""
+"""Libraries that turn threads into greenlets, in which a worker's threads block each other."""
 
 from __future__ import annotations
 
