@@ -29,7 +29,7 @@ func ToolResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 		return &mcp.CallToolResult{Content: []mcp.Content{picture}}, nil
 	}
 	if f, ok := fileOf(payload); ok && !mcpschema.IsStructured(t) {
-		return &mcp.CallToolResult{Content: []mcp.Content{f.block(uriOf(t.Name, f))}}, nil
+		return &mcp.CallToolResult{Content: []mcp.Content{withBlob(f.block(uriOf(t.Name, f)))}}, nil
 	}
 	structured, err := jsontool.Result(payload)
 	if err != nil {
@@ -38,6 +38,9 @@ func ToolResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 	b := builder{tool: t.Name}
 	if err := b.add(payload); err != nil {
 		return nil, err
+	}
+	if _, isFile := fileOf(payload); isFile {
+		b.blocks[0] = withBlob(b.blocks[0])
 	}
 	return &mcp.CallToolResult{Content: b.blocks, StructuredContent: map[string]json.RawMessage{"result": structured}}, nil
 }

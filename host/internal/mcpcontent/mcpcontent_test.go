@@ -41,6 +41,33 @@ func summary(blocks ...mcp.Content) string {
 	return strings.ReplaceAll(strings.Join(parts, " | "), "snakepit://result/t", "")
 }
 
+// asClientsRead returns the blocks of a result after its way through JSON.
+func asClientsRead(t *testing.T, result *mcp.CallToolResult) []mcp.Content {
+	t.Helper()
+	var read mcp.CallToolResult
+	text, err := json.Marshal(result)
+	if err == nil {
+		err = json.Unmarshal(text, &read)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return read.Content
+}
+
+func TestTextFileHasItsTextAndItsBlob(t *testing.T) {
+	t.Parallel()
+	for _, schema := range []string{"", `{"type":"object"}`} {
+		got, err := mcpcontent.ToolResult(driver.Tool{Name: "t", OutputSchema: schema}, encoded(t, values.File{Name: "r.csv", Content: []byte("a,b\n")}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if block, ok := asClientsRead(t, got)[0].(*mcp.EmbeddedResource); !ok || block.Resource.Text != "a,b\n" || string(block.Resource.Blob) != "a,b\n" {
+			t.Errorf("with the schema %q: %+v", schema, block)
+		}
+	}
+}
+
 func picture() []byte { return append([]byte("\x89PNG\r\n\x1a\n"), make([]byte, 9000)...) }
 
 func TestFilesAtAnyDepthBecomeBlocks(t *testing.T) {
@@ -59,8 +86,8 @@ func TestFilesAtAnyDepthBecomeBlocks(t *testing.T) {
 			t.Fatal(err)
 		}
 		structured, err := json.Marshal(got.StructuredContent)
-		if err != nil || summary(got.Content...) != want || bytes.Contains(structured, []byte("snakepit://")) {
-			t.Errorf("got %.300s beside %.300s, want %s", summary(got.Content...), structured, want)
+		if err != nil || summary(asClientsRead(t, got)...) != want || bytes.Contains(structured, []byte("snakepit://")) {
+			t.Errorf("got %.300s beside %.300s, want %s", summary(asClientsRead(t, got)...), structured, want)
 		}
 	}
 }
