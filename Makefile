@@ -159,6 +159,7 @@ $(GENERATOR)/.ready: python/requirements-generator.txt
 
 .PHONY: generate
 generate: tools-proto $(GENERATOR)/.ready ## Regenerate the wire code of both languages
+	packaging/version
 	cd proto && buf generate
 	$(GENERATOR)/bin/python -m grpc_tools.protoc -I proto --python_out=python/src --pyi_out=python/src --grpc_python_out=python/src \
 	  proto/snakepit/v1/*.proto proto/snakepit/goplugin/*.proto

@@ -66,6 +66,19 @@ func TestEnvironmentBuilderIsOneProgramForTheCommandLine(t *testing.T) {
 	}
 }
 
+func TestChartHasTheVersionOfTheSDK(t *testing.T) {
+	t.Parallel()
+	chart, err := os.ReadFile("../packaging/chart/Chart.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{"version", "appVersion"} {
+		if want := "\n" + key + ": " + python.Version() + "\n"; !strings.Contains(string(chart), want) {
+			t.Errorf("Chart.yaml lacks %q: run `make generate`", want)
+		}
+	}
+}
+
 func TestWrittenProjectIsComplete(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "sdk")

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/python"
 )
 
 const (
@@ -52,7 +53,7 @@ func TestGoModuleMakesAFirstCall(t *testing.T) {
 	snakepit := filepath.Join(u.home, "go", "bin", "snakepit")
 	u.run(t, snakepit, "install-sdk", env)
 	u.wantFirstCall(t, snakepit, env)
-	if got := u.run(t, snakepit, "version"); !strings.HasPrefix(got, "snakepit "+strings.TrimPrefix(tag, "v")+" ") {
+	if got := u.run(t, snakepit, "version"); !strings.HasPrefix(got, "snakepit "+python.Version()+" ") {
 		t.Errorf("the program of %s says %q", tag, got)
 	}
 

@@ -600,3 +600,10 @@ def test_uv_is_fetched_for_a_constraint_in_its_configuration(bare):
     bare.publish("alpha", "2.0")
     bare.write({"uv.toml": 'constraint-dependencies = ["alpha<2"]'})
     assert own(bare.ask(packages=["alpha"])) == ["alpha==1.0"]
+
+
+@pytest.mark.parametrize("pin", ["==0.1.0", "~=0.1", ">=0.1", ">=1"])
+def test_a_file_may_pin_the_sdk_of_an_earlier_release(either, pin):
+    either.write({"r.txt": f"snakepit-sdk{pin}\n"})
+    built = either.ask(requirements="r.txt")
+    either.run(f"{built['dir']}/bin/python", "-c", "import snakepit")

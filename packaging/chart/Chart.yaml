@@ -2,3 +2,4 @@ apiVersion: v2
 name: snakepit
 description: A Snakepit cluster that runs the Python tools of your image
 version: 1.0.0
+appVersion: 1.0.0

@@ -29,6 +29,7 @@ from .local import Locals, Origin, archives_in, content_of, leftovers_in, origin
 from .lock import Pins, moved
 from .passwords import anonymous, hosts_only
 from .request import CannotBuildError, InstallError, Request
+from .sdkversion import meet_former_pin
 from .uvlock import UvLock
 from .variables import is_on
 from .versions import fits, normal_pin
@@ -155,6 +156,7 @@ class Build:
         """Fills the folder. overruled is the result of `check_uv_locks`."""
         self.warnings += overruled.values()
         source, installer = Path(self.request.source), self.installer
+        meet_former_pin(source, self.needs.files)
         programs.run(sys.executable, source / "build_wheel.py", source, source)
         start = time.time()
         can_use_pip = not installer.uv and not self.beyond_pip()

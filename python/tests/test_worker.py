@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 import pytest
 
+from snakepit import __version__
 from snakepit.v1 import error_pb2, worker_pb2
 from worker_host import COOKIE, PATIENCE, LaneHost, WorkerProcess
 
@@ -166,7 +167,7 @@ def test_started_by_hand_it_explains_itself() -> None:
 @pytest.mark.slow
 def test_help_and_version_and_misuse() -> None:
     assert "FILE.py:Class" in run_by_hand("--help").stdout
-    assert "snakepit-sdk 0.1.0" in run_by_hand("--version").stdout
+    assert f"snakepit-sdk {__version__}" in run_by_hand("--version").stdout
     assert run_by_hand().returncode == 2
     assert run_by_hand("a", "b").returncode == 2
 
@@ -214,7 +215,7 @@ def test_prints_reach_standard_error_and_nothing_else(start: Start) -> None:
 
 def test_description_is_complete(start: Start) -> None:
     d = start().describe()
-    assert (d.adapter, d.sdk_version, d.runtime, d.slots) == ("Tools", "0.1.0", "cpython", 1)
+    assert (d.adapter, d.sdk_version, d.runtime, d.slots) == ("Tools", __version__, "cpython", 1)
     assert list(d.capabilities) == ["lane/local", "lane/grpc"]
     names = [t.name for t in d.tools]
     assert names == sorted(names)

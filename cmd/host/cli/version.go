@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/python"
 )
 
 // licence is the project's own, a copy of the file at the root.
@@ -31,22 +32,23 @@ var notice string
 //go:embed licences.txt
 var licences string
 
-// release is the version of the Python package that has the program in it. The linker
-// sets it there; it's empty in any other build.
-var release string //nolint:gochecknoglobals // the linker sets variables alone
-
-// version is the program's own, from its package, or from the tag or commit that it was
-// built from; "devel" where the build doesn't know.
-func version() string {
-	if release != "" {
-		return release
-	}
+// commit is the beginning of the hash of the commit that the program was built from; empty where the build doesn't know.
+func commit() string {
 	build, ok := debug.ReadBuildInfo()
-	if !ok || build.Main.Version == "" || build.Main.Version == "(devel)" {
-		return "devel"
+	if !ok {
+		return ""
 	}
-	return strings.TrimPrefix(build.Main.Version, "v")
+	for _, setting := range build.Settings {
+		if setting.Key == "vcs.revision" {
+			return fmt.Sprintf("%.12s", setting.Value)
+		}
+	}
+	return ""
 }
+
+// version is what a host tells of itself: the number that the program shares with its SDK, and the commit. So a
+// cluster's status shows nodes that run different builds.
+func version() string { return strings.TrimSuffix(python.Version()+"+"+commit(), "+") }
 
 func (p *program) versionCommand() *cobra.Command {
 	var showLicences bool
@@ -70,9 +72,10 @@ The flags --version, -v and -V of snakepit itself print the version too.`,
 // build is what `version` shows.
 type build struct {
 	Arch    string `json:"arch" doc:"processor architecture, as Go calls it"`
+	Commit  string `json:"commit,omitempty" doc:"commit that it was built from; absent if the build doesn't know"`
 	Go      string `json:"go" doc:"version of Go"`
 	OS      string `json:"os" doc:"operating system, as Go calls it"`
-	Version string `json:"version" doc:"version of the program"`
+	Version string `json:"version" doc:"version of the program, which its Python SDK has too"`
 }
 
 // licenceList is what `version --licenses` shows.
@@ -84,9 +87,13 @@ type licenceList struct {
 
 func (p *program) printVersion() error {
 	if p.json() {
-		return output.JSON(p.stdout, build{runtime.GOARCH, runtime.Version(), runtime.GOOS, version()})
+		return output.JSON(p.stdout, build{runtime.GOARCH, commit(), runtime.Version(), runtime.GOOS, python.Version()})
 	}
-	_, err := fmt.Fprintf(p.stdout, "snakepit %s (%s, %s/%s)\n", version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	about := runtime.Version() + ", " + runtime.GOOS + "/" + runtime.GOARCH
+	if commit() != "" {
+		about += ", commit " + commit()
+	}
+	_, err := fmt.Fprintf(p.stdout, "snakepit %s (%s)\n", python.Version(), about)
 	return err
 }
 

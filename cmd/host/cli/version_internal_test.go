@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/python"
 )
 
 func TestEveryLinkedModuleHasALicence(t *testing.T) {
@@ -42,7 +44,7 @@ func TestVersionIsPrinted(t *testing.T) {
 	t.Parallel()
 	o := runWith(t.Context(), t, &fakeHost{}, nil, "version", "-o", "json")
 	var v map[string]string
-	if err := json.Unmarshal([]byte(o.stdout), &v); err != nil || v["version"] == "" || v["go"] == "" || v["os"] == "" || v["arch"] == "" {
+	if err := json.Unmarshal([]byte(o.stdout), &v); err != nil || v["version"] != python.Version() || v["go"] == "" || v["os"] == "" || v["arch"] == "" {
 		t.Errorf("%q: %v", o.stdout, err)
 	}
 	if o := runWith(t.Context(), t, &fakeHost{}, nil, "version"); !strings.HasPrefix(o.stdout, "snakepit "+v["version"]+" (go") {

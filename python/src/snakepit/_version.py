@@ -1,3 +1,3 @@
-"""The SDK's version, as in pyproject.toml; a test compares them."""
+"""The version of the SDK and the program. `make generate` copies it from pyproject.toml."""
 
-__version__ = "0.1.0"
+__version__ = "1.0.0"
