@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
@@ -105,5 +106,32 @@ func TestResultKnobsHoldForEveryDoor(t *testing.T) {
 	}
 	if err := d.Call(t.Context(), "wrong", nil, nil); err == nil || errdefs.Of(err).Reason != errdefs.InvalidResult {
 		t.Errorf("got %v, want invalid_result", err)
+	}
+}
+
+func TestWithoutTheFilterHTTPAndMCPGiveAllFields(t *testing.T) {
+	t.Parallel()
+	d := accounts(t, "filter_results=false")
+	token := d.token(t, "shop")
+	for _, tool := range []string{"user", "row", "streamed", "cached"} {
+		d.want(t, token, "POST /v1/tools/"+tool, "", "200…SECRET")
+		d.wantOverMCP(t, token, tool, "{}", "200…SECRET")
+	}
+}
+
+func TestDefaultLogNamesADroppedFieldOnceForEachTool(t *testing.T) {
+	t.Parallel()
+	d := accounts(t)
+	for range 2 {
+		for _, tool := range []string{"user", "row"} {
+			if err := d.Call(t.Context(), tool, nil, nil, snakepit.Declared()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		d.must(t, "reload")
+	}
+	d.stop(t, syscall.SIGTERM)
+	if log := d.stderr.String(); strings.Count(log, "without its field 'password_hash'") != 2 || strings.Contains(log, "SECRET") {
+		t.Errorf("want the field's name once for each of two tools:\n%s", log)
 	}
 }

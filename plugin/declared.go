@@ -4,20 +4,36 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// warnOfUndeclaredResults says once for each pool that its workers send results as their tools
-// return them, where the operator would expect otherwise.
-func (s *startup) warnOfUndeclaredResults(r *snakepitv1.DescribeResponse) {
-	asked := s.spec.Settings.CheckResults || s.spec.Settings.ResultAliases
-	if r.GetDeclaresResults() || !asked && !isPythonWithRecords(r) {
+// outdatedSDK says how a worker's results differ from what the operator would expect; empty: they don't.
+func outdatedSDK(r *snakepitv1.DescribeResponse, settings driver.WorkerSettings) string {
+	const cure = "; for Python, install this version's SDK with `snakepit install-sdk`"
+	asked := settings.CheckResults || settings.ResultAliases
+	filters := !settings.WholeResults && isPythonWithRecords(r)
+	switch {
+	case !r.GetDeclaresResults() && (asked || filters):
+		return "the workers' SDK doesn't know declared results, so it's too old to filter: HTTP and MCP get all fields that a tool returns, " +
+			"and check_results and result_aliases have no effect" + cure
+	case r.GetDeclaresResults() && settings.WholeResults && !r.GetKnowsWholeResults() && isPythonWithRecords(r):
+		return "the workers' SDK is too old for filter_results=false: HTTP and MCP get only the declared fields" + cure
+	}
+	return ""
+}
+
+// reportOutdatedSDK logs the text of outdatedSDK once for each pool.
+func (s *startup) reportOutdatedSDK(text string) {
+	if text == "" {
 		return
 	}
-	_, warned := s.l.undeclaring.LoadOrStore(s.spec.Pool, struct{}{})
-	if !warned {
-		s.logger.Warn("the workers' SDK doesn't know declared results: HTTP and MCP get all fields that a tool returns, " +
-			"and check_results and result_aliases have no effect; for Python, install this version's SDK with `snakepit install-sdk`")
+	if _, reported := s.l.undeclaring.LoadOrStore(s.spec.Pool, struct{}{}); reported {
+		return
+	}
+	s.logger.Error(text)
+	if notices := s.proc.log.notices; notices != nil {
+		notices.Error("snakepit: " + text)
 	}
 }
 

@@ -118,7 +118,8 @@ type Launcher struct {
 	wg          sync.WaitGroup // every goroutine of every worker
 	forkservers forkservers
 	limits      limitReport
-	undeclaring sync.Map // the pools that warnOfUndeclaredResults has warned of
+	undeclaring sync.Map // the pools that reportOutdatedSDK has named
+	dropped     droppedLines
 	gpus        gpus
 	census      confined.Census
 	room        *confined.RoomWatch
@@ -298,7 +299,7 @@ func checkFolder(dir string) error {
 
 // newWorkerLog makes a worker's log that writes to no file.
 func (l *Launcher) newWorkerLog(id driver.WorkerID) *workerLog {
-	log := &workerLog{logger: l.log(id)}
+	log := &workerLog{logger: l.log(id), dropped: &l.dropped}
 	if l.cfg.Notices != nil {
 		log.notices = l.cfg.Notices.With("worker", id)
 	}

@@ -25,6 +25,8 @@ type logEntry struct {
 	message string
 	lines   string // the message with its line breaks
 	fields  []any  // key, value, key, value
+	module  string // the SDK's logger; empty for a line that is no record
+	tool    string // of the call that has written the record
 }
 
 // parseEntry reads a line that a worker wrote to standard error. hclog's JSON is
@@ -35,6 +37,8 @@ func parseEntry(line []byte) logEntry {
 	fields, message, isRecord := decodeRecord(line)
 	if isRecord {
 		e.level, e.fields = levelOf(fields), fieldsOf(fields)
+		e.module, _ = fields["@module"].(string)
+		e.tool, _ = fields["tool"].(string)
 	} else {
 		message = string(line)
 	}

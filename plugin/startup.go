@@ -195,7 +195,8 @@ func (s *startup) describe(ctx context.Context, d dispensed) (driver.Description
 	if err != nil {
 		return desc, fmt.Errorf("describe: %w", err)
 	}
-	s.warnOfUndeclaredResults(r)
+	desc.OutdatedSDK = outdatedSDK(r, s.spec.Settings)
+	s.reportOutdatedSDK(desc.OutdatedSDK)
 	desc.Process = s.proc.identity()
 	desc.Executable = s.spec.Command.Path
 	desc.StartedAt = time.Now()
@@ -214,6 +215,7 @@ func (s *startup) attach(ctx context.Context, d dispensed) (*connection, error) 
 			StrictResults: s.spec.Settings.StrictResults,
 			ResultAliases: s.spec.Settings.ResultAliases,
 			CheckResults:  s.spec.Settings.CheckResults,
+			WholeResults:  s.spec.Settings.WholeResults,
 			TellsCallers:  true,
 			MaxPayload:    uint64(max(s.spec.Settings.MaxPayload, 0)),
 			StopTimeout:   durationpb.New(s.stopTimeout()),

@@ -131,7 +131,7 @@ func (o *toolOutput) record(line []byte) bool {
 	if !ok {
 		e := o.log.entry(line)
 		e.logTo(o.log.logger)
-		o.log.notice(e, line)
+		o.log.notice(e)
 		return true
 	}
 	args := append([]any{"logger", clean(module, maxValue)}, o.log.entry(line).fields...)

@@ -26,8 +26,9 @@ type workerLog struct {
 
 	path    string // empty if there's no file
 	logger  hclog.Logger
-	notices hclog.Logger // see Config.Notices
-	output  *toolOutput  // gets what the worker prints, in place of logger; if it's nil, logger gets it
+	notices hclog.Logger  // see Config.Notices
+	output  *toolOutput   // gets what the worker prints, in place of logger; if it's nil, logger gets it
+	dropped *droppedLines // the launcher's; nil: every line is logged
 
 	isUntrusted bool       // the worker runs code in a sandbox
 	allowance   *allowance // nil if it may print without bound
@@ -51,9 +52,12 @@ func (l *workerLog) line(raw []byte, cut bool) {
 	}
 	l.remember(e.message)
 	l.write(raw)
+	if l.dropped != nil && l.dropped.isRepeat(e) {
+		return
+	}
 	if l.output == nil {
 		e.logTo(l.logger)
-		l.notice(e, raw)
+		l.notice(e)
 	} else if keeper, ok := l.logger.(lineKeeper); ok && l.bypassesLogger(raw) {
 		keeper.Keep(e.level, e.lines, e.fields...)
 	}
@@ -96,11 +100,8 @@ func (l *workerLog) bypassesLogger(raw []byte) bool {
 }
 
 // notice passes an entry on if it's an error of the SDK's own logger.
-func (l *workerLog) notice(e logEntry, raw []byte) {
-	if l.notices == nil || e.level != hclog.Error {
-		return
-	}
-	if fields, _, _ := decodeRecord(raw); fields["@module"] == "snakepit" {
+func (l *workerLog) notice(e logEntry) {
+	if l.notices != nil && e.level == hclog.Error && (e.module == "snakepit" || e.module == droppedModule) {
 		l.notices.Error("snakepit: "+e.message, e.fields...)
 	}
 }

@@ -123,6 +123,7 @@ type Settings struct {
 	SharedMemory          int64
 	SharedMemoryThreshold int64
 	StrictResults         bool
+	FilterResults         bool
 	CheckResults          bool
 	ResultAliases         bool
 	BLASThreads           int

@@ -264,6 +264,11 @@ func callKnobs() []Knob {
 			slot: in(func(s *Settings) *bool { return &s.StrictResults }),
 		},
 		{
+			Name: "filter_results", Kind: Bool, Default: "true", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text: "Whether a Python tool's results over HTTP and MCP have only the fields that its return hint declares. With false, they have all that the tool returns, as for a Go caller, so return nothing that those callers mustn't see.",
+			slot: in(func(s *Settings) *bool { return &s.FilterResults }),
+		},
+		{
 			Name: "check_results", Kind: Bool, Default: "false", Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "Whether a Python tool's results and chunks are checked against its return hint, for every caller. With true, a call whose result doesn't fit fails with invalid_result, and the error has the value's path.",
 			slot: in(func(s *Settings) *bool { return &s.CheckResults }),

@@ -78,6 +78,8 @@ type WorkerSettings struct {
 	PerSession bool
 	// Sandbox is what a worker's code may do, as a JSON object (proto/SANDBOX.md); empty: it isn't confined.
 	Sandbox string
+	// WholeResults says that a declared result has all that its tool returns.
+	WholeResults bool
 }
 
 // Limits are resource limits of a worker's process. Zero values: Snakepit sets none.
@@ -222,6 +224,8 @@ type Description struct {
 	BatchSlots int
 	// NotForked says why the worker was executed although its pool asks for forking, and what to do.
 	NotForked string
+	// OutdatedSDK says how the worker's results differ from what its pool's knobs ask for, and what to do; empty: they don't.
+	OutdatedSDK string
 	// BufferScope says from where the worker can fetch a buffer of Put (proto/VALUES.md); empty: from nowhere.
 	BufferScope string
 	// Sandbox is the level at which the launcher has found the worker's code confined: "landlock", "namespaces", or empty.

@@ -84,7 +84,7 @@ func workerSettings(p config.Pool) host.WorkerSettings {
 		carrier = ""
 	}
 	return host.WorkerSettings{
-		StrictResults: k.StrictResults, ResultAliases: k.ResultAliases, CheckResults: k.CheckResults,
+		StrictResults: k.StrictResults, ResultAliases: k.ResultAliases, CheckResults: k.CheckResults, WholeResults: !k.FilterResults,
 		MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
 		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
 		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs),

@@ -11,7 +11,7 @@ import (
 
 // Warnings lists what an operator should see to, one sentence each: a data disk that is full or
 // almost full, or refuses to write, tokens that may differ from the cluster's,
-// backups that fail, pools that can't fork or refuse calls, nodes that can't run the deployed version, and the build of an
+// backups that fail, pools that can't fork, have too old an SDK or refuse calls, nodes that can't run the deployed version, and the build of an
 // environment that a reload or an upgrade waits for. It reads no file.
 func (h *Host) Warnings() []string {
 	all := append(h.diskWarnings(), h.tokenWarnings()...)
@@ -27,6 +27,9 @@ func (h *Host) Warnings() []string {
 		}
 		if p.NotForked != "" {
 			all = append(all, fmt.Sprintf("pool %s has workers that aren't forked: %s", p.Name, p.NotForked))
+		}
+		if p.OutdatedSDK != "" {
+			all = append(all, "pool "+p.Name+": "+p.OutdatedSDK)
 		}
 	}
 	all = append(all, h.deploys.Warnings()...)

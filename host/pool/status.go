@@ -43,6 +43,7 @@ type Status struct {
 	LastStartError string  // why the newest worker couldn't start; empty when it could
 	Events         []Event // the latest 64, the oldest first
 	NotForked      string  // as in driver.Description, of one of its workers
+	OutdatedSDK    string  // likewise
 	Sandbox        string  // the weakest level among its ready workers; empty if one of them has none
 }
 
@@ -122,6 +123,7 @@ func (m *Member) addTo(s *Status) {
 		}
 		s.Slots += m.slots
 		s.NotForked = cmp.Or(s.NotForked, m.worker.Description().NotForked)
+		s.OutdatedSDK = cmp.Or(s.OutdatedSDK, m.worker.Description().OutdatedSDK)
 	case WorkerDraining, WorkerStopping:
 		s.Draining++
 	case WorkerDead:

@@ -42,7 +42,10 @@ func servesWithItsSDK(t *testing.T, v version, data, start string) {
 
 func warnsOfUndeclaredResults(t *testing.T, v version) {
 	t.Helper()
-	h := v.serve(t, "warning", "--set", "check_results=true", "--set", "log_level=warn", "--workers", "2")
+	h := v.serve(t, "warning", "--set", "check_results=true", "--workers", "2")
+	if status := v.must(t, "warning", "status"); !strings.Contains(status, "too old to filter") {
+		t.Errorf("the status doesn't tell of the SDK:\n%s", status)
+	}
 	h.stop(t)
 	if got := strings.Count(h.log.String(), "doesn't know declared results"); got != 1 {
 		t.Errorf("%d warnings that the SDK ignores check_results, want 1:\n%s", got, &h.log)

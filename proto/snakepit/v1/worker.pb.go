@@ -95,6 +95,8 @@ type DescribeResponse struct {
 	BatchSlots uint32 `protobuf:"varint,9,opt,name=batch_slots,json=batchSlots,proto3" json:"batch_slots,omitempty"`
 	// It honours a call's field declared, and the knobs check_results and result_aliases.
 	DeclaresResults bool `protobuf:"varint,10,opt,name=declares_results,json=declaresResults,proto3" json:"declares_results,omitempty"`
+	// It honours the setting whole_results.
+	KnowsWholeResults bool `protobuf:"varint,18,opt,name=knows_whole_results,json=knowsWholeResults,proto3" json:"knows_whole_results,omitempty"`
 	// It has tools that await, and that could share one thread if it had more slots.
 	HasAsyncTools bool `protobuf:"varint,15,opt,name=has_async_tools,json=hasAsyncTools,proto3" json:"has_async_tools,omitempty"`
 	// It can fetch the buffers of Put from processes with this boot and network namespace
@@ -202,6 +204,13 @@ func (x *DescribeResponse) GetBatchSlots() uint32 {
 func (x *DescribeResponse) GetDeclaresResults() bool {
 	if x != nil {
 		return x.DeclaresResults
+	}
+	return false
+}
+
+func (x *DescribeResponse) GetKnowsWholeResults() bool {
+	if x != nil {
+		return x.KnowsWholeResults
 	}
 	return false
 }
@@ -447,7 +456,9 @@ type WorkerSettings struct {
 	// A result that doesn't fit its tool's declared type is an error.
 	CheckResults bool `protobuf:"varint,7,opt,name=check_results,json=checkResults,proto3" json:"check_results,omitempty"`
 	// The host sets the identity of calls, so an empty one means its own program or user.
-	TellsCallers  bool `protobuf:"varint,8,opt,name=tells_callers,json=tellsCallers,proto3" json:"tells_callers,omitempty"`
+	TellsCallers bool `protobuf:"varint,8,opt,name=tells_callers,json=tellsCallers,proto3" json:"tells_callers,omitempty"`
+	// A declared result has all that its tool returns: the knob filter_results is off.
+	WholeResults  bool `protobuf:"varint,9,opt,name=whole_results,json=wholeResults,proto3" json:"whole_results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -534,6 +545,13 @@ func (x *WorkerSettings) GetCheckResults() bool {
 func (x *WorkerSettings) GetTellsCallers() bool {
 	if x != nil {
 		return x.TellsCallers
+	}
+	return false
+}
+
+func (x *WorkerSettings) GetWholeResults() bool {
+	if x != nil {
+		return x.WholeResults
 	}
 	return false
 }
@@ -1230,7 +1248,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"8\n" +
 	"\x0fDescribeRequest\x12%\n" +
-	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\xbb\x04\n" +
+	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\xeb\x04\n" +
 	"\x10DescribeResponse\x12\x18\n" +
 	"\aadapter\x18\x01 \x01(\tR\aadapter\x12'\n" +
 	"\x05tools\x18\x02 \x03(\v2\x11.snakepit.v1.ToolR\x05tools\x12\x1f\n" +
@@ -1244,7 +1262,8 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\vbatch_slots\x18\t \x01(\rR\n" +
 	"batchSlots\x12)\n" +
 	"\x10declares_results\x18\n" +
-	" \x01(\bR\x0fdeclaresResults\x12&\n" +
+	" \x01(\bR\x0fdeclaresResults\x12.\n" +
+	"\x13knows_whole_results\x18\x12 \x01(\bR\x11knowsWholeResults\x12&\n" +
 	"\x0fhas_async_tools\x18\x0f \x01(\bR\rhasAsyncTools\x12!\n" +
 	"\fbuffer_scope\x18\x10 \x01(\tR\vbufferScope\x12Z\n" +
 	"\x0fsandbox_targets\x18\x11 \x03(\v21.snakepit.v1.DescribeResponse.SandboxTargetsEntryR\x0esandboxTargets\x1aA\n" +
@@ -1270,7 +1289,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06worker\x18\x03 \x01(\tR\x06worker\x127\n" +
-	"\bsettings\x18\x04 \x01(\v2\x1b.snakepit.v1.WorkerSettingsR\bsettings\"\xe4\x02\n" +
+	"\bsettings\x18\x04 \x01(\v2\x1b.snakepit.v1.WorkerSettingsR\bsettings\"\x89\x03\n" +
 	"\x0eWorkerSettings\x12%\n" +
 	"\x0estrict_results\x18\x01 \x01(\bR\rstrictResults\x12\x1f\n" +
 	"\vmax_payload\x18\x02 \x01(\x04R\n" +
@@ -1281,7 +1300,8 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"result_ttl\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\tresultTtl\x12%\n" +
 	"\x0eresult_aliases\x18\x06 \x01(\bR\rresultAliases\x12#\n" +
 	"\rcheck_results\x18\a \x01(\bR\fcheckResults\x12#\n" +
-	"\rtells_callers\x18\b \x01(\bR\ftellsCallers\"\x96\x01\n" +
+	"\rtells_callers\x18\b \x01(\bR\ftellsCallers\x12#\n" +
+	"\rwhole_results\x18\t \x01(\bR\fwholeResults\"\x96\x01\n" +
 	"\x0eAttachResponse\x12\x1d\n" +
 	"\n" +
 	"lane_token\x18\x01 \x01(\fR\tlaneToken\x12!\n" +

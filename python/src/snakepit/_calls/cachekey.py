@@ -40,7 +40,7 @@ class CacheKeys:
         """
         codec = id(request.codec)  # codecs are constants
         form = request.declared, request.pictures
-        self._always = arguments, codec, form, strict, knobs.aliases, knobs.check
+        self._always = arguments, codec, form, strict, knobs.aliases, knobs.check, knobs.whole
         # The host gives a new epoch to a session that is opened under the id of one that has ended.
         self._session = request.session, request.epoch, request.away
         # The trace context and the way to an MCP client differ from call to call.

@@ -104,7 +104,11 @@ class WorkerService:
         settings = request.settings
         caller.attachment.host_tells_callers = settings.tells_callers
         dispatcher.strict = settings.strict_results
-        dispatcher.knobs = knobs_of(aliases=settings.result_aliases, check=settings.check_results)
+        dispatcher.knobs = knobs_of(
+            aliases=settings.result_aliases,
+            check=settings.check_results,
+            whole=settings.whole_results,
+        )
         return worker_pb2.AttachResponse(
             lane_token=self.host.token,
             lane_address=self.lane_address,
@@ -248,6 +252,7 @@ def describe(
         sandbox_targets=readtargets.bound,
         pid=os.getpid(),
         declares_results=True,
+        knows_whole_results=True,
         has_async_tools=any(t.signature.is_async and not t.batch for t in toolbox.tools.values()),
     )
 

@@ -104,6 +104,17 @@ def report_failed_start(text: str) -> None:
         _write(2, format_line(record))
 
 
+def report_dropped(text: str) -> None:
+    """Tells the host of a field that was dropped. By the logger's name it logs each line once.
+
+    Dropping may be what the author wants, so the line goes to none of the adapter's handlers, which
+    may alert on errors. Without a host it goes nowhere.
+    """
+    if _host_level is not None:
+        record = logging.LogRecord("snakepit.dropped", logging.ERROR, "", 0, text, None, None)
+        _write(2, format_line(record))
+
+
 def level_name(level: int) -> str:
     """Gives hclog's name of a level."""
     for bound, name in _LEVELS:

@@ -14,7 +14,7 @@ class DescribeRequest(_message.Message):
     def __init__(self, result_aliases: bool = ...) -> None: ...
 
 class DescribeResponse(_message.Message):
-    __slots__ = ("adapter", "tools", "sdk_version", "runtime_version", "runtime", "slots", "capabilities", "pid", "batch_slots", "declares_results", "has_async_tools", "buffer_scope", "sandbox_targets")
+    __slots__ = ("adapter", "tools", "sdk_version", "runtime_version", "runtime", "slots", "capabilities", "pid", "batch_slots", "declares_results", "knows_whole_results", "has_async_tools", "buffer_scope", "sandbox_targets")
     class SandboxTargetsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -32,6 +32,7 @@ class DescribeResponse(_message.Message):
     PID_FIELD_NUMBER: _ClassVar[int]
     BATCH_SLOTS_FIELD_NUMBER: _ClassVar[int]
     DECLARES_RESULTS_FIELD_NUMBER: _ClassVar[int]
+    KNOWS_WHOLE_RESULTS_FIELD_NUMBER: _ClassVar[int]
     HAS_ASYNC_TOOLS_FIELD_NUMBER: _ClassVar[int]
     BUFFER_SCOPE_FIELD_NUMBER: _ClassVar[int]
     SANDBOX_TARGETS_FIELD_NUMBER: _ClassVar[int]
@@ -45,10 +46,11 @@ class DescribeResponse(_message.Message):
     pid: int
     batch_slots: int
     declares_results: bool
+    knows_whole_results: bool
     has_async_tools: bool
     buffer_scope: str
     sandbox_targets: _containers.ScalarMap[str, str]
-    def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: bool = ..., has_async_tools: bool = ..., buffer_scope: _Optional[str] = ..., sandbox_targets: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: bool = ..., knows_whole_results: bool = ..., has_async_tools: bool = ..., buffer_scope: _Optional[str] = ..., sandbox_targets: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class Tool(_message.Message):
     __slots__ = ("name", "description", "input_schema", "output_schema", "stream", "input_stream", "idempotent", "cancel", "timeout_us", "types")
@@ -87,7 +89,7 @@ class AttachRequest(_message.Message):
     def __init__(self, host: _Optional[str] = ..., incarnation: _Optional[int] = ..., worker: _Optional[str] = ..., settings: _Optional[_Union[WorkerSettings, _Mapping]] = ...) -> None: ...
 
 class WorkerSettings(_message.Message):
-    __slots__ = ("strict_results", "max_payload", "stop_timeout", "resume_calls", "result_ttl", "result_aliases", "check_results", "tells_callers")
+    __slots__ = ("strict_results", "max_payload", "stop_timeout", "resume_calls", "result_ttl", "result_aliases", "check_results", "tells_callers", "whole_results")
     STRICT_RESULTS_FIELD_NUMBER: _ClassVar[int]
     MAX_PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     STOP_TIMEOUT_FIELD_NUMBER: _ClassVar[int]
@@ -96,6 +98,7 @@ class WorkerSettings(_message.Message):
     RESULT_ALIASES_FIELD_NUMBER: _ClassVar[int]
     CHECK_RESULTS_FIELD_NUMBER: _ClassVar[int]
     TELLS_CALLERS_FIELD_NUMBER: _ClassVar[int]
+    WHOLE_RESULTS_FIELD_NUMBER: _ClassVar[int]
     strict_results: bool
     max_payload: int
     stop_timeout: _duration_pb2.Duration
@@ -104,7 +107,8 @@ class WorkerSettings(_message.Message):
     result_aliases: bool
     check_results: bool
     tells_callers: bool
-    def __init__(self, strict_results: bool = ..., max_payload: _Optional[int] = ..., stop_timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., resume_calls: bool = ..., result_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., result_aliases: bool = ..., check_results: bool = ..., tells_callers: bool = ...) -> None: ...
+    whole_results: bool
+    def __init__(self, strict_results: bool = ..., max_payload: _Optional[int] = ..., stop_timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., resume_calls: bool = ..., result_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., result_aliases: bool = ..., check_results: bool = ..., tells_callers: bool = ..., whole_results: bool = ...) -> None: ...
 
 class AttachResponse(_message.Message):
     __slots__ = ("lane_token", "lane_address", "kept", "stacks")

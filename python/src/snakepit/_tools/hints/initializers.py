@@ -23,6 +23,13 @@ def does_more(kind: Any) -> bool:
     return any(not a.init or a.converter for a in getattr(kind, "__attrs_attrs__", ()))
 
 
+def without_init(kind: Any) -> list[str]:
+    """Names the fields that a dataclass or an attrs class sets itself."""
+    is_data = dataclasses.is_dataclass(kind)
+    every = dataclasses.fields(kind) if is_data else getattr(kind, "__attrs_attrs__", ())
+    return [f.name for f in every if not f.init]
+
+
 def parameter_names(kind: Any) -> dict[str, str]:
     """Gives the parameter for each field of attrs, which drops a leading underscore."""
     attributes = getattr(kind, "__attrs_attrs__", ())

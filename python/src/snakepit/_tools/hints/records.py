@@ -14,6 +14,7 @@ import typing_extensions
 from typing_extensions import override
 
 from snakepit import errors
+from snakepit._telemetry import log
 from snakepit._tools.hints import initializers
 from snakepit._tools.hints.docstrings import descriptions
 from snakepit._tools.hints.node import (
@@ -99,6 +100,8 @@ class Record(Node):
         if self._declared:
             value = self._by_keys(value)
         self._check_names(value)
+        if self.needs_init and not self._unnamed.isdisjoint(value):
+            self._name_dropped(value)
         made = {}
         for f in self.fields:
             if f.key in value:
@@ -111,6 +114,19 @@ class Record(Node):
                 checks = f.declaration.checks_default
                 made[f.key] = f.node.convert(default, tried) if checks else default
         return self._make(made)
+
+    @functools.cached_property
+    def _unnamed(self) -> set[str]:
+        """The fields that callers can't set, and that the log hasn't named yet."""
+        return set(initializers.without_init(self.kind))
+
+    def _name_dropped(self, value: dict[Any, Any]) -> None:
+        for name in self._unnamed.intersection(value):
+            self._unnamed.discard(name)
+            log.report_dropped(
+                f"the field {name!r} of an argument is dropped, since {self.kind.__name__} has it "
+                "with init=False; if callers are to set it, remove that option"
+            )
 
     def _by_keys(self, value: dict[Any, Any]) -> dict[Any, Any]:
         """Puts the keys of fields in the place of their aliases."""

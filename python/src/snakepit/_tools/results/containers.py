@@ -15,7 +15,7 @@ from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.containers import listed
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.node import got
-from snakepit._tools.results import held, sources
+from snakepit._tools.results import dropped, held, sources
 from snakepit._tools.results.traits import traits_of
 from snakepit._values.libraries import imported
 
@@ -166,12 +166,18 @@ def as_dict(value: Any) -> Any:
     return dict(value)
 
 
-def as_record(fields: dict[str, Core], value: Any) -> Any:
+def as_record(schema: Core, value: Any) -> Any:
     """Gives the dict for a TypedDict, with the names of its fields in the place of aliases."""
     if sources.has_no_fields(value):
         return value
+    fields, kind = schema["fields"], schema.get("cls", dict)
     if not isinstance(value, Mapping):
-        return sources.source_of(value, fields).given
+        given = sources.source_of(value, fields).given
+        dropped.note(value, kind, fields)
+        return given
     aliases = ((field.get("validation_alias"), name) for name, field in fields.items())
     names = {alias: name for alias, name in aliases if type(alias) is str and name not in value}
-    return {names.get(key, key): item for key, item in value.items()}
+    record = {names.get(key, key): item for key, item in value.items()}
+    if "extras_schema" not in schema:
+        dropped.note(record, kind, fields)
+    return record

@@ -28,6 +28,7 @@ from snakepit._tools.hints import MISSING, Definitions, Node, Reader, declared, 
 from snakepit._tools.hints.classes import Impossible
 from snakepit._tools.hints.containers import Sequence
 from snakepit._tools.hints.declarations import is_field
+from snakepit._tools.hints.initializers import without_init
 from snakepit._tools.hints.records import Record
 from snakepit._tools.hints.scalars import Anything
 from snakepit._tools.results import unfiltered
@@ -62,6 +63,12 @@ class Declared(Record):
         """The tests of Field's exclude_if, by the field's name."""
         self.defaults: dict[str, Callable[[], Any]] = _defaults_of(self.kind)
         """Makes the value of a field that a dict in its place lacks."""
+
+    @functools.cached_property
+    def known_keys(self) -> set[str]:
+        """Each name under which a value may have a field of this class, also an excluded one."""
+        names = (name for field in self.fields for name in (field.name, field.key))
+        return {*names, *self.aliases.values(), *self.excluded, *self.tag}
 
     def key_of(self, field: fields.Field, *, aliases: bool) -> str:
         """Gives the name of a field in a result."""
@@ -216,6 +223,4 @@ def _is_starred(hint: Any) -> bool:
 
 def _without_init(kind: Any) -> list[tuple[str, str, Any, bool]]:
     """Lists the fields that the class sets itself, as fields.listed does the others."""
-    is_data = dataclasses.is_dataclass(kind)
-    every = dataclasses.fields(kind) if is_data else getattr(kind, "__attrs_attrs__", ())
-    return [(f.name, f.name, MISSING, False) for f in every if not f.init]
+    return [(name, name, MISSING, False) for name in without_init(kind)]

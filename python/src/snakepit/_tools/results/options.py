@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints.node import got
-from snakepit._tools.results import held, sources, tags
+from snakepit._tools.results import dropped, held, sources, tags
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -119,9 +119,13 @@ class Box:
 def _dumps_by(options: list[Option], value: Any) -> list[Any]:
     """Serializes by each option that takes a value."""
     dumps = []
-    for option in options:
-        with contextlib.suppress(Exception):  # pydantic wraps what an option raises
-            dumps.append(option.dump(value))
+    noting = dropped.current.set(None)  # only one of the dumps is sent
+    try:
+        for option in options:
+            with contextlib.suppress(Exception):  # pydantic wraps what an option raises
+                dumps.append(option.dump(value))
+    finally:
+        dropped.current.reset(noting)
     # A dict with none of a TypedDict's keys comes out empty.
     return [dump for dump in dumps if dump != {} or value == {}]
 

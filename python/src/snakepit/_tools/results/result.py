@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_or
 
 from snakepit import errors
 from snakepit._tools.hints import Definitions, Misfit, has_items, unaliased
-from snakepit._tools.results import doubts, dumper, dumping
+from snakepit._tools.results import doubts, dropped, dumper, dumping
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
@@ -29,6 +29,8 @@ class Knobs:
 
     aliases: bool = False
     check: bool = False
+    whole: bool = False
+    """The knob filter_results is off."""
 
 
 DEFAULT_KNOBS: Final = Knobs()
@@ -37,9 +39,10 @@ DEFAULT_KNOBS: Final = Knobs()
 _FORMLESS: Final = frozenset({str, bytes, int, bool, type(None)})
 
 
-def knobs_of(*, aliases: bool, check: bool) -> Knobs:
+def knobs_of(*, aliases: bool, check: bool, whole: bool = False) -> Knobs:
     """Gives DEFAULT_KNOBS itself where it can, since the fast path compares by identity."""
-    return Knobs(aliases=aliases, check=check) if aliases or check else DEFAULT_KNOBS
+    knobs = Knobs(aliases=aliases, check=check, whole=whole)
+    return DEFAULT_KNOBS if knobs == DEFAULT_KNOBS else knobs
 
 
 class Result:
@@ -67,6 +70,7 @@ class Result:
         """The type that a resource declares, in which its pictures are written."""
         self._code = code
         self._tool = tool
+        self._dropped = dropped.DroppedFields(tool)
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
         self.node = ResultReader(local_names).read(hint)
         self._written = written
@@ -116,11 +120,12 @@ class Result:
         """
         if declared and not knobs.check and self._stays(value, aliases=knobs.aliases):
             return codec.encode_parts(value, strict=strict)
+        filters = declared and not knobs.whole
         dump_model = None
-        if declared:
+        if filters:
             self._refuse_response(value)
-        if declared or knobs.aliases:
-            dump = dumper.by_own_class if declared else dumper.as_python
+        if filters or knobs.aliases:
+            dump = dumper.by_own_class if filters else dumper.as_python
             dump_model = functools.partial(dump, aliases=knobs.aliases)
         sent = [] if sent_figures is None else sent_figures
         as_files = pictures is not None
@@ -129,9 +134,9 @@ class Result:
         try:
             if knobs.check:
                 self._check(value)
-            if declared and knobs.check:
+            if filters and knobs.check:
                 value = self._shaped_without_doubt(value, aliases=knobs.aliases, strict=strict)
-            elif declared:
+            elif filters:
                 value = self._shaped(value, aliases=knobs.aliases, strict=strict)
             return codec.encode_parts(value, strict=strict, dump_model=dump_model)
         except Misfit as e:
@@ -184,9 +189,11 @@ class Result:
         if not plan.declaring:
             return plan.forms.as_hinted(self.node, value)
         before = dumping.current.set(self._code)
+        dropped_before = dropped.current.set(self._dropped)
         try:
             return Shaping(plan, strict=strict).shape(self.node, value)
         finally:
+            dropped.current.reset(dropped_before)
             dumping.current.reset(before)
 
 

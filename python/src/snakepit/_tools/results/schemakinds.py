@@ -14,10 +14,10 @@ from snakepit._tools.hints.coreschema import (
     is_pydantics,
     is_root_model,
 )
-from snakepit._tools.results import masks, sources
+from snakepit._tools.results import dropped, masks, sources
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Collection
 
 CLASSES: Final = ("model", "dataclass")
 UNIONS: Final = ("union", "tagged-union")
@@ -47,6 +47,7 @@ def fitted(
         return value
     for base in type(value).__mro__:
         if base in kinds:
+            dropped.note_for_model(value, base, _extra_sent(value, base))
             return masks.masked_instance(value, base)
     if isinstance(value, (*kinds, *rivals)):
         return value
@@ -56,6 +57,11 @@ def fitted(
     if any(_is_for(option, value) for option in others):
         return value
     return stand_in(value, kinds)
+
+
+def _extra_sent(value: Any, declared: Any) -> Collection[str]:
+    allows_extra = getattr(declared, "model_config", {}).get("extra") == "allow"
+    return (value.model_extra or ()) if allows_extra else ()
 
 
 def literals_of(options: list[Core]) -> dict[str, list[Any]]:

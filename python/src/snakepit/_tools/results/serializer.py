@@ -24,6 +24,7 @@ from snakepit._tools.hints.coreschema import (
 from snakepit._tools.results import (
     containers,
     dicts,
+    dropped,
     expired,
     held,
     revalidation,
@@ -120,10 +121,16 @@ class _Rewriter:
 
     def _stand_in(self, value: Any, kinds: list[Any]) -> Any:
         """Gives an instance for a value of another class, or else the finished JSON."""
-        if not isinstance(value, Mapping):
-            return sources.as_model(value, kinds)
-        made = dicts.fitted(value, kinds, self._way)
-        return self._json_value(made) if type(made) is dict else made
+        if isinstance(value, Mapping):
+            made = dicts.fitted(value, kinds, self._way)
+        else:
+            made = sources.as_model(value, kinds)
+        if type(made) is not dict:
+            dropped.note_for_model(value, type(made), getattr(made, "model_extra", None) or ())
+            return made
+        if len(kinds) == 1:  # of several classes, nothing says whose dump it is
+            dropped.note_for_model(value, kinds[0], made)
+        return self._json_value(made)
 
     def _classes_in(self, schema: Core, seen: set[str]) -> Iterator[Any]:
         """Gives the outermost classes with fields inside a schema. A TypedDict counts as None."""
@@ -246,7 +253,7 @@ class _Rewriter:
             return self._list_of(schema["items_schema"][0])
         made = with_children(_with_untyped_parts(schema), self.rewrite)
         if kind == "typed-dict":
-            fit = functools.partial(containers.as_record, made["fields"])
+            fit = functools.partial(containers.as_record, made)
             return made if self._rivals else _through(fit, made)  # an object is for another option
         if not is_filtered:
             return made

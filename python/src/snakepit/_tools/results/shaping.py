@@ -16,7 +16,7 @@ from snakepit._tools.hints.coreschema import is_root_model
 from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.unions import OneOf
-from snakepit._tools.results import sources, tags, unfiltered
+from snakepit._tools.results import dropped, sources, tags, unfiltered
 from snakepit._tools.results.containers import items_of, records_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
@@ -196,6 +196,8 @@ class Shaping:
                     shaped[key] = self.shape(f.node, item)
                 except Misfit as e:
                     raise e.in_field(key) from None
+        if type(value) is not node.kind and not (node.is_open and isinstance(value, Mapping)):
+            dropped.note(value, node.kind, node.known_keys)
         return shaped
 
     def _entries(self, node: Map, value: Any) -> dict[Any, Any]:

@@ -1,0 +1,29 @@
+package plugin
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+func TestSDKIsOutdatedOnlyIfResultsDifferFromWhatTheKnobsAsk(t *testing.T) {
+	t.Parallel()
+	records := []*snakepitv1.Tool{{OutputSchema: `{"properties":{}}`}}
+	for name, tt := range map[string]struct {
+		declares, knowsWhole, whole bool
+		want                        string
+	}{
+		"it can't filter":                  {want: "too old to filter"},
+		"it can't filter, and needn't":     {whole: true},
+		"it filters":                       {declares: true},
+		"it filters, although it mustn't":  {declares: true, whole: true, want: "too old for filter_results=false"},
+		"it filters only where it's asked": {declares: true, knowsWhole: true, whole: true},
+	} {
+		r := &snakepitv1.DescribeResponse{Runtime: "cpython", Tools: records, DeclaresResults: tt.declares, KnowsWholeResults: tt.knowsWhole}
+		if got := outdatedSDK(r, driver.WorkerSettings{WholeResults: tt.whole}); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
