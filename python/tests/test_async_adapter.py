@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import signal
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -183,6 +184,7 @@ def test_worker_closes_its_adapter_after_the_clean_up_of_cancelled_calls(tmp_pat
         assert worker.stderr().splitlines() == ["cleaned up", "closed True"]
 
 
+@pytest.mark.skipif(sys.version_info >= (3, 14), reason="Python itself makes no such loop any more")
 @pytest.mark.parametrize("slots", [1, 4])
 def test_def_tool_gets_an_event_loop_with_any_number_of_slots(slots: int) -> None:
     class Legacy(Adapter):

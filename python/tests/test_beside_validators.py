@@ -194,6 +194,7 @@ def test_negated_test_holds_for_each_item_of_an_array(test):
         (Field(allow_inf_nan=False), "c16", 1j, complex(1, math.inf)),
     ],
 )
+@pytest.mark.filterwarnings("ignore:The 'generic' unit:DeprecationWarning")  # numpy's
 def test_array_is_compared_in_the_type_of_its_items(beside, bound, dtype, right, wrong):
     hint = Annotated[(np.ndarray, bound, *beside)]
     assert take(hint, np.array([right], dtype)) == np.array([right], dtype)

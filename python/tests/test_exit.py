@@ -13,6 +13,7 @@ import textwrap
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+import linux
 from worker_host import PATIENCE, WorkerProcess
 
 if TYPE_CHECKING:
@@ -148,7 +149,7 @@ def test_close_ends_with_the_parent_of_its_worker(tmp_path: Path) -> None:
         pid = worker.describe().pid
         worker.attach(stop_timeout=timedelta(hours=1))
         os.kill(pid, signal.SIGTERM)
-        watched = os.pidfd_open(pid)
+        watched = linux.pidfd_open(pid)
         while "closing" not in worker.stderr():
             assert not select.select([watched], [], [], 0.01)[0]
         worker.process.kill()

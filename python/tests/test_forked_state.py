@@ -176,7 +176,7 @@ def test_arrow_is_forked_after_it_has_read_a_file(tmp_path):
 
 def test_the_variables_for_libraries_stay_in_the_forkserver(tmp_path):
     source = "import os\nos.environ.setdefault('TOKENIZERS_PARALLELISM', 'false')\n"
-    source += "del os.pidfd_open  # as in conda's Python"
+    source += "vars(os).pop('pidfd_open', None)  # as in conda's Python"
     echo = "os.popen('echo $ORT_INTRA_OP_NUM_THREADS$_RJEM_MALLOC_CONF$TOKENIZERS_PARALLELISM')"
     assert seen_by_two(tmp_path, source, f"{echo}.read()")[0] == "false\n"
 

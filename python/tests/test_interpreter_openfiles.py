@@ -9,6 +9,7 @@ from contextlib import closing
 
 import pytest
 
+import linux
 from interpreter_host import notebook
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
@@ -120,9 +121,9 @@ def test_files_has_the_size_of_a_file_that_is_left_open(nb):
 def test_handler_that_raises_between_cells_asks_for_no_cell_again(nb):
     pid = nb.value("import signal; signal.signal(signal.SIGALRM, lambda *_: 1 / 0); os.getpid()")
     nb.call("variables")  # the standby is forked by now
-    pidfd = os.pidfd_open(pid)
+    pidfd = linux.pidfd_open(pid)
     while not select.select([pidfd], [], [], 0.05)[0]:  # one inside a request only fails that
-        signal.pidfd_send_signal(pidfd, signal.SIGALRM)
+        linux.pidfd_send_signal(pidfd, signal.SIGALRM)
     os.close(pidfd)
     result = nb.run("pid = os.getpid()")
     assert result.lost_calls == 0

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+import linux
 from interpreter_host import SEGFAULT, notebook
 from worker_host import PATIENCE
 
@@ -138,7 +139,7 @@ def test_kernel_or_standby_that_dies_between_cells_costs_nothing(nb):
     for victim in (1, 2):
         nb.call("variables")  # the standby is forked by now
         pid = nb.descendants()[victim]
-        pidfd = os.pidfd_open(pid)
+        pidfd = linux.pidfd_open(pid)
         os.kill(pid, signal.SIGKILL)
         await_end(pidfd)
         assert nb.run("x.clear()\n" + SEGFAULT).state == "rolled_back"
@@ -201,7 +202,7 @@ def test_all_processes_end_with_the_worker(how):
         code = "import subprocess as s; s.Popen(['sleep', '600'], start_new_session=True)\n"
         made.start("run", {"stream": True}, code=code + "print('in'); sum(range(10**15))")
         made.await_output("in\n")
-        pidfds = [os.pidfd_open(pid) for pid in made.descendants()]
+        pidfds = [linux.pidfd_open(pid) for pid in made.descendants()]
         assert len(pidfds) == 4
         made.worker.process.send_signal(how)
         for pidfd in pidfds:

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
+import linux
 from interpreter_host import SEGFAULT, notebook
 from snakepit import errors
 from snakepit._interpreter import delivery, messages, notes
@@ -59,7 +60,7 @@ def work_between_cells(nb, how):
 
 
 def kill(pid):
-    pidfd = os.pidfd_open(pid)
+    pidfd = linux.pidfd_open(pid)
     os.kill(pid, signal.SIGKILL)
     assert select.select([pidfd], [], [], PATIENCE)[0]
     os.close(pidfd)

@@ -238,4 +238,4 @@ def test_one_module_reads_annotations_and_signatures():
         r'|(get\(|getattr\(.*)"__annotations__"'
     )
     found = {path.name for path in SOURCE.rglob("*.py") if reads.search(path.read_text("utf-8"))}
-    assert found == {"_annotations.py"}
+    assert found == {"annotations.py"}

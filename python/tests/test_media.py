@@ -165,7 +165,10 @@ def test_fields_of_a_model_make_the_round_trip(declared):
 def test_schema_of_a_model_describes_such_fields():
     schema = json.loads(signature_of(Sample).input_schema)
     jsonschema.validate({"x": SAMPLE}, schema)
-    assert schema_of(Sample)["properties"]["vector"]["anyOf"][0]["x-dtype"] == "float32"
+    vector = schema_of(Sample)["properties"]["vector"]["anyOf"][0]
+    if "$ref" in vector:  # newer versions of numpy define NDArray by a type statement
+        vector = schema["$defs"][vector["$ref"].rpartition("/")[2]]
+    assert vector["x-dtype"] == "float32"
     for name in SAMPLE:
         with pytest.raises(jsonschema.ValidationError):
             jsonschema.validate({"x": {name: {"a": 1}}}, schema)

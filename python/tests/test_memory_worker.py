@@ -1,7 +1,6 @@
 """The memory of sessions in a real worker, with stand-ins for the host and its store."""
 
 import hashlib
-import os
 import selectors
 import socket
 import struct
@@ -16,6 +15,7 @@ import grpc
 import msgspec
 import pytest
 
+import linux
 from snakepit import _values
 from snakepit.v1 import lane_pb2, worker_pb2
 from worker_host import PATIENCE, WorkerProcess
@@ -460,7 +460,7 @@ def test_child_ends_with_the_lane_and_the_worker(own_host, how):
     own_host.run("m['slow'] = Slow('sum(iter(int, 1))')")
     upload = own_host.begin_save()
     (child,) = own_host.children()
-    with open(os.pidfd_open(child)) as ended, selectors.DefaultSelector() as selector:  # noqa: PTH123
+    with open(linux.pidfd_open(child)) as ended, selectors.DefaultSelector() as selector:  # noqa: PTH123
         selector.register(ended, selectors.EVENT_READ)
         if how == "lane":
             own_host.lane.socket.close()

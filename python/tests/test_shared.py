@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 import contextlib
-import fcntl
 import hashlib
 import os
 import socket
@@ -16,6 +15,7 @@ from pathlib import Path
 import pytest
 from msgspec.msgpack import Ext
 
+import linux
 from snakepit import _values
 from snakepit._values import shared
 
@@ -54,11 +54,11 @@ def program(name: str, *answers: Answer) -> Iterator[None]:
 
 def memfd(name: str, *, sealed: bool = True, size: int = 4, count: int = 1) -> Answer:
     def answer(conn: socket.socket) -> None:
-        fd = os.memfd_create(name, os.MFD_ALLOW_SEALING)
+        fd = linux.memfd_for_sealing(name)
         os.write(fd, b"data")
         os.ftruncate(fd, size)
         if sealed:
-            fcntl.fcntl(fd, fcntl.F_ADD_SEALS, fcntl.F_SEAL_WRITE | fcntl.F_SEAL_SHRINK)
+            linux.seal(fd)
         socket.send_fds(conn, [b"\0"], [fd] * count)
         os.close(fd)
 

@@ -7,12 +7,12 @@ from dataclasses import replace
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from snakepit._annotations import read_signature
 from snakepit._tools.elixir.defaults import with_defaults
 from snakepit._tools.elixir.metadata import MARK
 from snakepit._tools.elixir.metadata import ToolMetadata as ToolMetadata  # noqa: PLC0414  public
 from snakepit._tools.elixir.metadata import tools_of as tools_of  # noqa: PLC0414  public
 from snakepit._tools.parameters import schema_of
+from snakepit._values.annotations import read_signature
 from snakepit_bridge._missing import getattr_of
 
 if TYPE_CHECKING:

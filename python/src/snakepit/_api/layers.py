@@ -10,7 +10,7 @@ import itertools
 from types import FunctionType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._annotations import read_signature
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

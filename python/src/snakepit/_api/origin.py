@@ -8,8 +8,8 @@ import re
 import weakref
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._annotations import read_annotations
 from snakepit._api import layers
+from snakepit._values.annotations import read_annotations
 
 if TYPE_CHECKING:
     from types import FrameType, FunctionType

@@ -9,9 +9,9 @@ from types import MethodType
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
-from snakepit._annotations import read_signature
 from snakepit._api.tool import DefinitionError
 from snakepit._tools.reading import read
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

@@ -17,13 +17,13 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
-from snakepit._annotations import read_signature
 from snakepit._api.context import Context
 from snakepit._api.tool import RESERVED, DefinitionError, definition_of
 from snakepit._sessions import memorytools
 from snakepit._tools import reading
 from snakepit._tools.lastingsession import LastingSession
 from snakepit._tools.restoring import Restoring
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
-from snakepit._annotations import read_signature
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Callable

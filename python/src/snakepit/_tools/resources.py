@@ -19,7 +19,6 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, Literal, get_args, get_origin, overload
 
 from snakepit import errors
-from snakepit._annotations import read_signature
 from snakepit._api.context import current, running
 from snakepit._api.tool import DefinitionError, F
 from snakepit._sessions.session import Session
@@ -29,6 +28,7 @@ from snakepit._tools.lastingsession import LastingSession
 from snakepit._tools.reading import signature_of
 from snakepit._tools.shape import shape_of
 from snakepit._tools.tothread import to_thread
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
 
 import typing_extensions
 
-from snakepit._annotations import read_annotations, read_signature
 from snakepit._api import layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
@@ -20,6 +19,7 @@ from snakepit._tools import guards, memoizers
 from snakepit._tools.hints import MISSING, declared, fields, names
 from snakepit._tools.signature import LEFT_OUT
 from snakepit._tools.wrappercode import KeywordUse, runs_a_loop
+from snakepit._values.annotations import read_annotations, read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Container, Mapping

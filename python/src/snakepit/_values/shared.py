@@ -13,6 +13,9 @@ import time
 from pathlib import Path
 from typing import Final
 
+# Linux's F_GET_SEALS, and F_SEAL_WRITE with F_SEAL_SHRINK. conda's Python lacks these names.
+_GET_SEALS: Final = 1034
+_SEALS: Final = 0x8 | 0x2
 _NAME: Final = re.compile(r"snakepit-buffer-[A-Z2-7]{26,64}")
 _GONE: Final = "the buffer was released, or it was put where this worker can't reach it"
 _SILENT: Final = "the program that has put the buffer doesn't answer"
@@ -117,9 +120,8 @@ def _is_sealed_buffer(fd: int, name: str) -> bool:
     """Refuses a file that could change under the tool, or whose holes would take memory."""
     import fcntl  # noqa: PLC0415  clients import this module on Windows too
 
-    needed = fcntl.F_SEAL_WRITE | fcntl.F_SEAL_SHRINK
     try:
-        if not _has_name(fd, name) or fcntl.fcntl(fd, fcntl.F_GET_SEALS) & needed != needed:
+        if not _has_name(fd, name) or fcntl.fcntl(fd, _GET_SEALS) & _SEALS != _SEALS:
             return False
         status = os.fstat(fd)
     except OSError:

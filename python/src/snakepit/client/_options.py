@@ -7,7 +7,7 @@ import numbers
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal, TypedDict
 
-from snakepit._annotations import read_annotations
+from snakepit._values.annotations import read_annotations
 from snakepit.v1 import host_pb2
 
 if TYPE_CHECKING:

@@ -22,9 +22,9 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from typing_extensions import override
 
-from snakepit._annotations import read_signature
 from snakepit._interpreter.confined.expansion import expanded
 from snakepit._interpreter.confined.source import UsageError
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -20,7 +20,6 @@ from typing import Any, Final
 
 from typing_extensions import override
 
-from snakepit._annotations import make_readable
 from snakepit._interpreter.confined import (
     attributes,
     classes,
@@ -33,6 +32,7 @@ from snakepit._interpreter.confined import (
 )
 from snakepit._interpreter.confined.deferred import Call
 from snakepit._sessions.memory import copies, methods, names, wrappers
+from snakepit._values.annotations import make_readable
 
 
 class Namespace:

@@ -10,7 +10,7 @@ from itertools import pairwise
 from typing import Any
 from weakref import WeakValueDictionary
 
-from snakepit._annotations import read_signature
+from snakepit._values.annotations import read_signature
 
 
 def is_of_module(value: object, base: type, arguments: tuple[Any, ...]) -> bool:

@@ -13,6 +13,9 @@ from snakepit._interpreter.results import CellError
 
 _SDK: Final = f"{Path(__file__).parents[2]}/"
 
+# Python 3.15 imports a module for its first traceback, and a cell may leave no descriptor for that.
+traceback.format_exception(ValueError())
+
 
 def describe(failure: BaseException, limit: int) -> CellError:
     """Cuts the message and the traceback to limit."""

@@ -20,9 +20,9 @@ from collections import OrderedDict
 from types import CellType, CodeType, FunctionType, MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._annotations import read_annotations
 from snakepit._sessions import ownmodules
 from snakepit._sessions.memory import bytecode, enums, methods, names
+from snakepit._values.annotations import read_annotations
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

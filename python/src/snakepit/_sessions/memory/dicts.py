@@ -88,9 +88,14 @@ def fill_dict(mapping: Any, parts: tuple[list[tuple[Any, Any]], Any, Any]) -> No
 def rehash(mapping: Any) -> None:
     """Sets the items of a dict that was just unpickled again, under their keys' present hashes."""
     # An OrderedDict can't walk keys that it doesn't find. Its dict has the order of the pickle.
-    items = list(dict.items(mapping))
+    items = [(fresh_key(key), value) for key, value in dict.items(mapping)]
     _base_of(mapping).clear(mapping)
     _set_items(mapping, items)
+
+
+def fresh_key(key: Any) -> Any:
+    """Copies a tuple, since from Python 3.14 on a tuple remembers its first hash."""
+    return tuple(map(fresh_key, key)) if type(key) is tuple else key
 
 
 def _set_items(mapping: Any, items: list[tuple[Any, Any]]) -> None:

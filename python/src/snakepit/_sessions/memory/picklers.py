@@ -16,7 +16,6 @@ from importlib import import_module
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, Final, NoReturn, Protocol
 
-from snakepit._annotations import make_readable
 from snakepit._sessions.memory import (
     copies,
     dicts,
@@ -31,6 +30,7 @@ from snakepit._sessions.memory import (
     tables,
     wrappers,
 )
+from snakepit._values.annotations import make_readable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

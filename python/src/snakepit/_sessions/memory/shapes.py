@@ -116,10 +116,12 @@ def _rehash(found: Any) -> None:
         # A look-up proves nothing here, since a dict may find a key by its identity alone.
         if any(type(key) not in PLAIN_TYPES for key in dict.keys(found)):
             dicts.rehash(found)
-    elif issubclass(type(found), set | frozenset) and not all(key in found for key in found):
+    elif issubclass(type(found), set | frozenset):
+        members = list(map(dicts.fresh_key, found))
+        if all(key in found for key in members):
+            return
         if isinstance(found, frozenset):
             raise pickle.UnpicklingError("a frozenset has objects whose class has gained a field")
-        members = list(found)
         set.clear(found)
         set.update(found, members)
 

@@ -9,7 +9,7 @@ import functools
 from types import FunctionType
 from typing import Any, Final
 
-from snakepit._annotations import read_annotations
+from snakepit._values.annotations import read_annotations
 
 _CACHED: Final = type(functools.cache(len))
 _DISPATCHER: Final[Any] = functools.singledispatch(len)

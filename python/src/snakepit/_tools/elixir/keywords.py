@@ -11,7 +11,7 @@ import inspect
 from types import FunctionType, MethodType
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._annotations import read_signature
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Callable

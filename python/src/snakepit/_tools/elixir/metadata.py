@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from types import MethodType
 from typing import Any, Final
 
-from snakepit._annotations import read_signature
 from snakepit._api import layers
+from snakepit._values.annotations import read_signature
 
 MARK: Final = "_tool_metadata"
 """The attribute of a method that holds its ToolMetadata."""

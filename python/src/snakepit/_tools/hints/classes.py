@@ -16,7 +16,6 @@ import msgspec
 from typing_extensions import override
 
 from snakepit import _values
-from snakepit._annotations import read_signature
 from snakepit._tools.hints.node import (
     Definitions,
     HintError,
@@ -27,6 +26,7 @@ from snakepit._tools.hints.node import (
     got,
     type_name,
 )
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
 import msgspec
 import typing_extensions
 
-from snakepit._annotations import read_annotations
 from snakepit._tools.hints import initializers, names
 from snakepit._tools.hints.declarations import MISSING, Declaration, declared, is_declaration
 from snakepit._tools.hints.node import HintError, Node
+from snakepit._values.annotations import read_annotations
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping

@@ -10,7 +10,7 @@ import base64
 import dataclasses
 from typing import TYPE_CHECKING, Any
 
-from snakepit._annotations import read_signature
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
-from snakepit._annotations import read_signature
 from snakepit._tools.hints.clashes import Clashes
 from snakepit._tools.hints.coreschema import (
     Core,
@@ -43,6 +42,7 @@ from snakepit._tools.hints.preparation import Preparation
 from snakepit._tools.hints.scalars import KINDS, Scalar
 from snakepit._tools.hints.tensors import with_dtype
 from snakepit._tools.hints.unquoting import copied
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping

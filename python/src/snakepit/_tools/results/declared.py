@@ -23,7 +23,6 @@ import msgspec
 import typing_extensions
 from typing_extensions import override
 
-from snakepit._annotations import read_annotations
 from snakepit._tools.hints import MISSING, Definitions, Node, Reader, declared, fields, names
 from snakepit._tools.hints.classes import Impossible
 from snakepit._tools.hints.containers import Sequence
@@ -32,6 +31,7 @@ from snakepit._tools.hints.initializers import without_init
 from snakepit._tools.hints.records import Record
 from snakepit._tools.hints.scalars import Anything
 from snakepit._tools.results import unfiltered
+from snakepit._values.annotations import read_annotations
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

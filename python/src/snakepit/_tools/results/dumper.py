@@ -8,13 +8,13 @@ import sys
 from typing import Any, Final
 
 from snakepit import errors
-from snakepit._annotations import read_signature
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import has_own_dump, inside, is_root_model, with_result_names
 from snakepit._tools.hints.models import core_schema_of
 from snakepit._tools.results import dicts, doubts, held, owndump, sources
 from snakepit._tools.results.serializer import serializer_of
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of
+from snakepit._values.annotations import read_signature
 from snakepit._values.convert import simpler
 from snakepit._values.libraries import is_secret
 

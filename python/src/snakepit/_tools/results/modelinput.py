@@ -14,12 +14,12 @@ from types import UnionType
 from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
 from uuid import UUID
 
-from snakepit._annotations import read_signature
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.models import config_of
 from snakepit._tools.results import doubts, dumping
 from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import MAX_CLASSES, has_part, traits_of
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -14,7 +14,6 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._annotations import read_signature
 from snakepit._tools.hints.coreschema import (
     Core,
     children,
@@ -41,6 +40,7 @@ from snakepit._tools.results.schemakinds import (
     UNTYPED,
     WRAPPERS,
 )
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Callable

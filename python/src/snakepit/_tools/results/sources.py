@@ -13,7 +13,6 @@ from collections.abc import Mapping
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._annotations import read_signature
 from snakepit._tools.hints import Misfit, declared
 from snakepit._tools.hints import fields as hint_fields
 from snakepit._tools.hints.containers import listed
@@ -34,6 +33,7 @@ from snakepit._tools.results import (
     unfiltered,
 )
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of, validator_of
+from snakepit._values.annotations import read_signature
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
 from snakepit._values.libraries import imported
