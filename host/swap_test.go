@@ -35,7 +35,7 @@ func (m *fullMachine) change(c *host.Config, l *hosttest.Launcher) {
 			return m.failure("RuntimeError") // as an adapter that finds no GPU
 		}
 		if !m.take(l) {
-			return errdefs.Wrap(errdefs.StartFailed, codetrial.Shortage{Missing: 1}, "no GPU")
+			return errdefs.Wrap(errdefs.StartFailed, codetrial.ShortageError{Missing: 1}, "no GPU")
 		}
 		defer m.started()
 		if err := m.failure(""); err != nil {
@@ -73,6 +73,7 @@ func (m *fullMachine) started() {
 }
 
 func TestWithoutAFreeGPUTheOldWorkerEndsFirstAndCallsWait(t *testing.T) {
+	t.Parallel()
 	reload := func(r *rig) error { return r.Reload(r.Context(), "ml", host.ReloadOptions{}) }
 	wait := func(*rig) error { time.Sleep(time.Minute); return nil }
 	for name, tt := range map[string]struct {

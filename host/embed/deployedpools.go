@@ -70,7 +70,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 		step("trying a worker of pool " + p.Name)
 		spec := codetrial.SpecOf(driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout})
 		tools, err := d.try(ctx, spec)
-		if _, isShort := errors.AsType[codetrial.Shortage](err); isShort {
+		if _, isShort := errors.AsType[codetrial.ShortageError](err); isShort {
 			tools, err = d.try(ctx, codetrial.WithoutDevices(spec))
 			if err != nil && ctx.Err() == nil && !codetrial.IsBroken(err) {
 				warnings = append(warnings, fmt.Sprintf("no GPU is free, and without one a worker of pool %s doesn't start: %v", p.Name, err))

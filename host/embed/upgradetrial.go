@@ -46,8 +46,8 @@ func peekAtLedger(path string) ([]ledger.Record, error) {
 		return nil, err
 	}
 	copied := path + ".copy"
-	defer func() { _ = os.Remove(copied) }()                     // the next upgrade overwrites what is left
-	if err := os.WriteFile(copied, content, 0o600); err != nil { //nolint:gosec // the path is the host's own
+	defer func() { _ = os.Remove(copied) }() // the next upgrade overwrites what is left
+	if err := os.WriteFile(copied, content, 0o600); err != nil {
 		return nil, err
 	}
 	return ledger.Read(copied)

@@ -83,7 +83,7 @@ func (p *Pool) Run(ctx context.Context, group *errgroup.Group, rt *Runtime) {
 		if m.adopted {
 			rec.beginAdopted(ctx, m)
 		} else {
-			rec.open(ctx, m)
+			rec.open(ctx, &seat{reattached: m, member: m})
 		}
 	}
 	timer := time.NewTimer(0)
@@ -161,7 +161,7 @@ func (rec *reconciler) resizeToWanted(ctx context.Context) {
 	surplus := len(rec.seats) - rec.incoming() - rec.pool.wantedSeats()
 	if surplus < 0 && !rec.pool.awaitsStops() {
 		for range -surplus {
-			rec.open(ctx, nil)
+			rec.open(ctx, &seat{})
 		}
 	}
 	if surplus > 0 {
@@ -171,13 +171,10 @@ func (rec *reconciler) resizeToWanted(ctx context.Context) {
 	}
 }
 
-// open adds a seat. reattached is the worker of an earlier host that it begins with; nil:
-// it launches one.
-func (rec *reconciler) open(ctx context.Context, reattached *Member) *seat {
-	s := &seat{reattached: reattached, member: reattached}
+// open adds a seat.
+func (rec *reconciler) open(ctx context.Context, s *seat) {
 	rec.seats = append(rec.seats, s)
 	rec.begin(ctx, s)
-	return s
 }
 
 // begin gives a seat the next number, and starts the goroutine that keeps a worker in it.

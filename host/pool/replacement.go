@@ -30,8 +30,7 @@ func (r *replacement) finish(err error) {
 // replace begins a replacement.
 func (rec *reconciler) replace(ctx context.Context, r *replacement) {
 	r.fresh = &seat{replaces: r.old, oldIsGone: make(chan struct{})}
-	rec.seats = append(rec.seats, r.fresh)
-	rec.begin(ctx, r.fresh)
+	rec.open(ctx, r.fresh)
 	rec.replacements = append(rec.replacements, r)
 }
 

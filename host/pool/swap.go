@@ -17,7 +17,7 @@ import (
 // launchAfter launches the worker that replaces the one in the seat old; nil: it replaces none.
 func (p *Pool) launchAfter(ctx context.Context, old, s *seat, m *Member, rt *Runtime) (driver.Worker, error) {
 	worker, err := p.launch(ctx, m, rt)
-	shortage, isShort := errors.AsType[codetrial.Shortage](err)
+	shortage, isShort := errors.AsType[codetrial.ShortageError](err)
 	if !isShort || p.devicesIn(old) < shortage.Missing {
 		return worker, err
 	}

@@ -69,9 +69,9 @@ func lacksSDK(line string) bool {
 	return strings.HasPrefix(line, "ModuleNotFoundError: ") || strings.HasPrefix(line, "snakepit: the Python SDK isn't installed")
 }
 
-// Shortage is the cause of a start that has failed because other workers have the GPUs.
-type Shortage struct {
+// ShortageError is the cause of a start that has failed because other workers have the GPUs.
+type ShortageError struct {
 	Missing int // how many more devices the worker needs
 }
 
-func (Shortage) Error() string { return "too few GPUs are free" }
+func (ShortageError) Error() string { return "too few GPUs are free" }

@@ -38,8 +38,11 @@ func (in *Inheritance) Refuse(pool string, why *errdefs.Error) {
 func refusalIn(line string) error {
 	var r refusal
 	content, ok := strings.CutPrefix(line, refusedPrefix)
-	if !ok || json.Unmarshal([]byte(content), &r) != nil {
+	if !ok {
 		return nil
+	}
+	if err := json.Unmarshal([]byte(content), &r); err != nil {
+		return unfit(err)
 	}
 	e := errdefs.New(errdefs.StartFailed, "the new process can't start a worker, so this one goes on")
 	e.Message += ": " + r.Message
