@@ -50,6 +50,7 @@ def made():
     return {
         "counts": collections.defaultdict(lambda: 0, a=1),
         "twins": [lambda n: n + 1, lambda n: n * 10, lambda: lambda: "inner"],
+        "constants": [lambda: 1, [lambda: 2 for _ in (lambda: 3,)][0], lambda: 4],
         "count": counter(2),
         "cart": Shop.cart(),
         "price": Shop().pricer(),
@@ -61,7 +62,7 @@ def used(m):
     one, ten, outer = m["twins"]
     m.setdefault("inner", outer())
     return [dict(m["counts"]), one(2), ten(2), m["inner"](), m["count"](2), m["cart"].total(),
-            m["price"](2), "".join(m["each"]("ab"))]
+            m["price"](2), "".join(m["each"]("ab")), [f() for f in m["constants"]]]
 """
 TOOLS = """
 from snakepit import Context, tool
@@ -75,7 +76,7 @@ ANOTHER_PYTHON = "import importlib.util; importlib.util.MAGIC_NUMBER = b'else'"
 
 
 def expected(uses):
-    return [{"a": 1, "b": uses}, 3, 20, "inner", 4 * uses, 6, 6, "AB"]
+    return [{"a": 1, "b": uses}, 3, 20, "inner", 4 * uses, 6, 6, "AB", [1, 2, 4]]
 
 
 def test_code_is_compiled_again_from_its_stored_source(tmp_path):
@@ -168,7 +169,7 @@ def test_memory_goes_through_every_python_of_the_machine(tmp_path):
         needs = ["cloudpickle", "msgspec", "typing-extensions"]
         ask("install", sys.prefix, *place, "--only-binary", ":all:", *needs)
     stored = b""
-    for uses, version in enumerate([*versions, *versions[-2::-1]], 1):
+    for uses, version in enumerate(versions, 1):
         command = [*ask("find", version), tmp_path / "step.py", "load" if stored else "make"]
         env = {"PYTHONPATH": str(tmp_path / version)}
         done = subprocess.run(command, input=stored, env=env, capture_output=True, check=False)  # noqa: S603

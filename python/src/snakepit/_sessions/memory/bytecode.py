@@ -8,6 +8,7 @@ from __future__ import annotations
 import __future__
 
 import ast
+import dis
 import functools
 import importlib.util
 import linecache
@@ -103,7 +104,7 @@ def _statements(file: str) -> list[tuple[bytes, list[CodeType]]]:
     lines = linecache.getlines(file)
     try:
         tree = ast.parse("".join(lines), file)
-        _, *codes = _walk(compile(tree, file, "exec", dont_inherit=True))
+        module, *codes = _walk(compile(tree, file, "exec", dont_inherit=True))
     except (SyntaxError, ValueError, RecursionError):
         return []
     found = []
@@ -113,7 +114,7 @@ def _statements(file: str) -> list[tuple[bytes, list[CodeType]]]:
         own = [code for code in codes if first <= code.co_firstlineno <= last]
         if own:
             text = "\n" * (first - 1) + "".join(lines[first - 1 : last])  # with the same numbers
-            found.append((zlib.compress(text.encode()), own))
+            found.append((zlib.compress(text.encode()), [module, *own]))
     return found
 
 
@@ -130,17 +131,19 @@ def _note(code: CodeType, source: Source | None) -> None:
 
 def _namesakes(codes: list[CodeType], name: str, line: int) -> list[CodeType]:
     """Lists the code of one name on one line, such as two lambdas, from left to right."""
-    return sorted((c for c in codes if (c.co_name, c.co_firstlineno) == (name, line)), key=_start)
-
-
-def _start(code: CodeType) -> tuple[int, int]:
-    """Gives where the body begins. Instructions that stand for no source have no width."""
-    starts = (
-        (line or 0, column or 0)
-        for line, last_line, column, last_column in code.co_positions()
-        if (line, column) != (last_line, last_column)
-    )
-    return min(starts, default=(0, 0))
+    found = [code for code in codes if (code.co_name, code.co_firstlineno) == (name, line)]
+    if len(found) < 2:
+        return found
+    # The order of constants differs between versions, and `lambda: 0` has no columns of its own.
+    ids = set(map(id, found))
+    columns = {
+        id(step.argval): step.positions.col_offset
+        for outer in codes
+        if not ids.isdisjoint(map(id, outer.co_consts))
+        for step in dis.get_instructions(outer)
+        if step.positions is not None
+    }
+    return sorted(found, key=lambda code: columns.get(id(code)) or 0)
 
 
 def _walk(code: CodeType) -> Iterator[CodeType]:

@@ -13,6 +13,7 @@ import dataclasses
 import enum
 import functools
 import gc
+import operator
 import pickle
 import sys
 import typing
@@ -72,8 +73,9 @@ def _reduce_code(code: CodeType) -> tuple[Any, ...]:
 
 def reduce_reference(reference: typing.ForwardRef) -> tuple[Any, ...]:
     """Pickles a quoted or unresolved hint as its text, without its bytecode and its globals."""
-    make = functools.partial(typing.ForwardRef, module=reference.__forward_module__)
-    return make, (reference.__forward_arg__,)
+    text, module = reference.__forward_arg__, reference.__forward_module__
+    # From Python 3.14 on, the class names a module that earlier versions lack.
+    return operator.methodcaller("ForwardRef", text, module=module), (typing,)
 
 
 def is_copy(reduced: Any) -> bool:
