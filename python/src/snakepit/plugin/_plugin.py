@@ -246,6 +246,7 @@ class RunningPlugin:
         try:
             address.set_result(self.loop.run_until_complete(self._listen()))
         except BaseException as error:  # noqa: BLE001  start raises it
+            self.loop.close()  # Python 3.15 prints a traceback for a loop that is left to its exit
             address.set_exception(error)
             return
         self.loop.run_forever()
