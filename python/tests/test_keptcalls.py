@@ -1,7 +1,6 @@
 """The bounds of what a worker keeps for its next host. The integration tests resume real calls."""
 
 import time
-from datetime import timedelta
 
 import pytest
 
@@ -10,7 +9,7 @@ from snakepit._lane.compact import CompactCall
 from snakepit._sessions.memory.stay import Stay
 from snakepit.v1 import lane_pb2, worker_pb2
 
-RESUMING = worker_pb2.WorkerSettings(resume_calls=True, result_ttl=timedelta(minutes=10))
+RESUMING = worker_pb2.WorkerSettings(resume_calls=True, result_ttl={"seconds": 600})
 DAY = 24 * 3600
 
 

@@ -19,6 +19,7 @@ LOWEST = [f"{name}=={floor}" for name, floor in FLOORS.items()]
 OLD_GRPC = [line for line in LOWEST if line.startswith("grpcio")]
 # These tests speak gRPC with a worker, and read and write each kind of message.
 TESTS = ["test_plugin.py", "test_worker.py", "test_bridge_calls.py", "test_errors.py"]
+TESTS += ["test_keptcalls.py", "test_telemetry.py"]
 
 has_old_grpc = pytest.mark.skipif(
     sys.version_info >= (3, 14), reason="the lowest grpcio has no build for this Python"

@@ -12,6 +12,7 @@ from datetime import timedelta
 from time import monotonic
 from typing import TYPE_CHECKING, Final, Protocol, cast
 
+from google.protobuf.duration_pb2 import Duration
 from msgspec.structs import replace
 
 from snakepit import _values
@@ -188,7 +189,7 @@ class KeptCalls:
 
     def _list(self, running: list[KeptLink], now: float) -> worker_pb2.KeptCalls:
         dropped = max(self._sent.dropped, self._left.dropped, self._named.dropped)
-        kept = worker_pb2.KeptCalls(horizon=timedelta(seconds=now - dropped))
+        kept = worker_pb2.KeptCalls(horizon=_duration(now - dropped))
         for link in running:
             left = link.call.time_left(now)
             listed = self._listed(link.record, _YEAR if left is None else left)
@@ -209,7 +210,7 @@ class KeptCalls:
             session=record.session,
             stream=record.chunks is not None,
             keep=cast("lane_pb2.Keep", record.keep),
-            left=timedelta(seconds=min(left, _YEAR)),
+            left=_duration(min(left, _YEAR)),
             first_chunk=record.first_chunk,
             digest=record.digest,
             run=record.run,
@@ -255,3 +256,10 @@ def _keepable(result: _values.Parts) -> bytes | None:
     """Gives a sent result whole; None if it's too large to be kept."""
     parts = (result,) if isinstance(result, bytes) else result
     return _values.joined(result) if sum(map(len, parts)) <= _MAX_SENT else None
+
+
+def _duration(seconds: float) -> Duration:
+    """Makes the message, since older versions of protobuf take no timedelta in its place."""
+    made = Duration()
+    made.FromTimedelta(timedelta(seconds=seconds))
+    return made
