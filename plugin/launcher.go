@@ -221,6 +221,7 @@ func (l *Launcher) Launch(ctx context.Context, spec driver.Spec, serve driver.To
 	s.plugin = s.client()
 	w, err := s.start(ctx, serve)
 	if err != nil {
+		s.endIfLate(ctx)
 		byItself := s.discard()
 		s.discardForkserver(ctx)
 		s.releaseUnusedGPUs()

@@ -42,13 +42,16 @@ func (m *mainStack) take(line string) {
 	}
 }
 
-// begin drops the stacks that were printed so far. before are the last lines of the process, which the
-// repeated stacks will push out of its log.
-func (m *mainStack) begin(before []string) {
+// begin makes take heed stacks, and reports false if it does so already. before are the last lines of the
+// process, which the repeated stacks will push out of its log.
+func (m *mainStack) begin(before []string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.before, m.open, m.whole = before, nil, nil
-	m.hasBegun = true
+	if m.hasBegun {
+		return false
+	}
+	m.hasBegun, m.before = true, before
+	return true
 }
 
 // report returns the lines before the stack, a heading and the frames; empty: there is no whole stack.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -103,6 +104,26 @@ func TestEveryStartThatTakesTooLongShowsItsMainThread(t *testing.T) {
 				t.Errorf("Launch = %v, with the lines %q", err, exit.Stderr)
 			}
 		})
+	}
+}
+
+// lagging is a context whose timer fires late, as on a busy machine. The worker's own timer is then first.
+type lagging struct {
+	context.Context //nolint:containedctx // it is one
+}
+
+func (c lagging) Deadline() (time.Time, bool) {
+	deadline, ok := c.Context.Deadline()
+	return deadline.Add(-300 * time.Millisecond), ok
+}
+
+func TestAStartShowsItsStackAlsoIfTheWorkerNoticesTheDeadlineFirst(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+	defer cancel()
+	_, err := launcher(t).Launch(lagging{ctx}, spec(t, "import time; time.sleep(600)\n"), noTools{})
+	if exit := errdefs.Of(err).Exit; exit == nil || !slices.Contains(exit.Stderr, "Stack of the main thread (most recent call first):") {
+		t.Errorf("Launch = %v, with the exit %+v", err, exit)
 	}
 }
 

@@ -31,7 +31,9 @@ func (p *process) endStart(ctx context.Context) {
 	if !errors.Is(ctx.Err(), context.DeadlineExceeded) || p.identity().PID <= 0 {
 		return
 	}
-	p.log.mainStack.begin(p.log.last())
+	if !p.log.mainStack.begin(p.log.last()) {
+		return
+	}
 	enough := time.After(stackTime)
 	for askForStack(p.identity()) {
 		select {
@@ -45,6 +47,20 @@ func (p *process) endStart(ctx context.Context) {
 		if len(p.log.mainStack.report()) > 0 {
 			return
 		}
+	}
+}
+
+// endIfLate is endStart for a start that has failed at about its deadline. The worker and go-plugin have timers
+// of their own for that deadline, which may end the start a moment before ctx does.
+func (s *startup) endIfLate(ctx context.Context) {
+	s.watching.Wait()
+	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > ownExitTime {
+		return
+	}
+	select {
+	case <-ctx.Done():
+		s.proc.endStart(ctx)
+	case <-s.proc.exited:
 	}
 }
 
