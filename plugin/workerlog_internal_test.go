@@ -5,7 +5,9 @@ package plugin
 import (
 	"bytes"
 	"os/exec"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -47,12 +49,16 @@ func TestNoLineIsLostHoweverFastAWorkerPrints(t *testing.T) {
 	})
 }
 
-// slowLog takes its lines more slowly than every fixed wait for a dead worker's output allows.
-type slowLog struct{ lineCounter }
+// lateLog takes its first line only when a process's end has been told.
+type lateLog struct {
+	lineCounter
+
+	exited <-chan struct{}
+}
 
 // Write implements io.Writer.
-func (l *slowLog) Write(data []byte) (int, error) {
-	time.Sleep(outputPatience / 8)
+func (l *lateLog) Write(data []byte) (int, error) {
+	<-l.exited
 	return l.lineCounter.Write(data)
 }
 
@@ -61,17 +67,37 @@ func TestLastLinesOfADeadWorkerReachASlowLog(t *testing.T) {
 	onEachSpawner(t, func(t *testing.T, l *Launcher) {
 		t.Helper()
 		runLauncher(t, l)
-		const lines = 28
-		log := &slowLog{lineCounter{text: []byte("long")}}
-		script := "for i in $(seq 28); do echo long $(seq 10000 17000) >&2; done" // 42 KB each
-		p := newProcess(driver.WorkerID("test-"+randomHex(4)), exec.Command("/bin/sh", "-c", script),
+		const lines = 2500 // more than the shim's window, and less than the window and a pipe
+		log := &lateLog{lineCounter: lineCounter{text: []byte("a line")}}
+		p := newProcess(driver.WorkerID("test-"+randomHex(4)), exec.Command("/bin/sh", "-c", "seq -f 'a line %057g' 2500 >&2"),
 			&workerLog{logger: hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Debug})}, l)
+		log.exited = p.exited
 		if err := p.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		<-p.outputLogged
 		if log.lines != lines {
 			t.Errorf("%d of %d lines are in the log", log.lines, lines)
+		}
+	})
+}
+
+func TestOutputWaitsForALogAsLongAsThatTakesAnything(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		q := newOutputQueue()
+		q.put(stderrStream, make([]byte, maxOutput-outputPieceCost))
+		var printing sync.WaitGroup
+		printing.Go(func() { q.putOrWait(stderrStream, []byte("last")) })
+		for range 5 {
+			time.Sleep(outputPatience / 2)
+			q.confirm(1, false)
+		}
+		q.take()
+		printing.Wait()
+		q.close()
+		if rest := q.take(); len(rest) != 1 || string(rest[0].data) != "last" {
+			t.Errorf("the queue has %+v", rest)
 		}
 	})
 }
