@@ -139,3 +139,14 @@ func TestFoldersInUseAreLockedAgainstCleaners(t *testing.T) {
 		})
 	}
 }
+
+func TestUpgradeAfterACleanerKeepsWhatHasNoCheckpointYet(t *testing.T) {
+	t.Parallel()
+	h := newCleanedHost(t, "session_durability=async", "checkpoint_interval=1h")
+	h.wantList(t, []string{"a"}, "remember", "word=a")
+	h.clean(t)
+	h.wantList(t, []string{"a", "b"}, "remember", "word=b")
+	h.must(t, "upgrade")
+	defer h.run(t, "stop") // the successor is no child of the test
+	h.wantList(t, []string{"a", "b", "c"}, "remember", "word=c")
+}

@@ -61,10 +61,11 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	return next.PID(), nil
 }
 
-// outdatedPools returns the pools that the successor lacks, or starts in another way.
+// outdatedPools returns the pools that the successor lacks, or starts in another way. After a cleaner has removed
+// the shim's socket, the successor can take over no pool's workers.
 func (h *Host) outdatedPools(next *upgrade.Successor) (pools []string) {
 	for _, p := range h.applied.Load().pools {
-		if next.Lacks(digestOf(p)) {
+		if next.Lacks(digestOf(p)) || h.dirs.Restorations() > 0 {
 			pools = append(pools, p.Name)
 		}
 	}
