@@ -1,5 +1,5 @@
 // Package socketdir names the short folders that take Unix sockets whose usual folder has too long a path.
-// Python's side is snakepit/_socketdir.py. A [Listener] outlives the removal of its socket from such a folder.
+// Python's side is snakepit/_values/socketdir.py. A [Listener] outlives the removal of its socket from such a folder.
 //
 // # Concurrency
 //

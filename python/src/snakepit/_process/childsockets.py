@@ -7,7 +7,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Final
 
-from snakepit import _socketdir
+from snakepit._values import socketdir
 
 # What managers, the start method forkserver and shared descriptors make below TMPDIR.
 _BELOW_TEMP: Final = len("pymp-12345678/listener-12345678")
@@ -22,7 +22,7 @@ def keep_short() -> None:
     if not stacks or os.environ.get("SNAKEPIT_WORKER_SANDBOX"):  # a sandbox forbids connect
         return
     # gettempdir would fix its answer before the adapter can set TMPDIR.
-    if _socketdir.fits(os.environ.get("TMPDIR", ""), _BELOW_TEMP):
+    if socketdir.fits(os.environ.get("TMPDIR", ""), _BELOW_TEMP):
         return
     # multiprocessing.util.get_temp_dir reads it, and child processes inherit it.
     process = import_module("multiprocessing").current_process()

@@ -14,7 +14,8 @@ from urllib.parse import quote, unquote, urlsplit
 
 import grpc
 
-from snakepit import _socketdir, errors
+from snakepit import errors
+from snakepit._values import socketdir
 from snakepit.client import _discovery
 
 if TYPE_CHECKING:
@@ -149,9 +150,9 @@ def _of_url(text: str, access: Access) -> Address:
 
 def _without_comma(path: str, ending: contextlib.ExitStack) -> str:
     """Gives a socket another name, since gRPC splits a path even at an escaped comma."""
-    parent = _socketdir.temp_parent(len("snakepit-12345678/api.sock"))
+    parent = socketdir.temp_parent(len("snakepit-12345678/api.sock"))
     if "," in parent:
-        parent = _socketdir.SHORT_PARENTS[0]
+        parent = socketdir.SHORT_PARENTS[0]
     folder = ending.enter_context(tempfile.TemporaryDirectory(prefix="snakepit-", dir=parent))
     link = Path(folder, "api.sock")
     link.symlink_to(path)

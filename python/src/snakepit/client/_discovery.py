@@ -15,7 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from snakepit import _socketdir, errors
+from snakepit import errors
+from snakepit._values import socketdir
 
 _START_ONE: Final = (
     "start one with `snakepit serve FILE.py`, or say where it is: "
@@ -128,7 +129,7 @@ def _run_bases() -> list[Path]:
 
 
 def _short_bases(name: str) -> list[Path]:
-    return [Path(parent, name) for parent in _socketdir.SHORT_PARENTS]
+    return [Path(parent, name) for parent in socketdir.SHORT_PARENTS]
 
 
 def _is_private(folder: Path) -> bool:

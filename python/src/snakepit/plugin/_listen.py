@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
-from snakepit import _socketdir
+from snakepit._values import socketdir
 from snakepit.plugin._errors import PluginError
 
 if TYPE_CHECKING:
@@ -125,11 +125,11 @@ class Sockets:
         # Each server gets a new name, because gRPC silently binds over a live socket.
         path = self._folder() / f"plugin{os.getpid()}-{secrets.token_hex(4)}"
         length = len(os.fsencode(path))
-        if length > _socketdir.LONGEST_PATH:
+        if length > socketdir.LONGEST_PATH:
             self.remove()
             msg = (
                 f"the socket's path has {length} bytes, and a Unix socket takes at most "
-                f"{_socketdir.LONGEST_PATH}: {path} (set TMPDIR, or the host's "
+                f"{socketdir.LONGEST_PATH}: {path} (set TMPDIR, or the host's "
                 "PLUGIN_UNIX_SOCKET_DIR, to a shorter folder)"
             )
             raise PluginError(msg)
@@ -147,7 +147,7 @@ class Sockets:
         if self._folder_given:
             return Path(self._folder_given)
         if self._own_folder is None:
-            parent = _socketdir.temp_parent(_BELOW_TEMP)
+            parent = socketdir.temp_parent(_BELOW_TEMP)
             folder = Path(tempfile.mkdtemp(prefix="plugin", dir=parent))
             self._own_folder = folder
             if self._group:

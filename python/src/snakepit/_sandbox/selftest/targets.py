@@ -12,8 +12,8 @@ import tempfile
 from pathlib import Path
 from typing import Final, Self
 
-from snakepit import _socketdir
 from snakepit._sandbox import syscalls
+from snakepit._values import socketdir
 
 SECRET: Final = b"secret"
 FILE_LIMIT: Final = 1 << 20
@@ -30,7 +30,7 @@ class Targets:
     def __init__(self) -> None:
         with contextlib.ExitStack() as stack:
             self._stack = stack
-            parent = _socketdir.temp_parent(len("sp-12345678/readable/datagram"))
+            parent = socketdir.temp_parent(len("sp-12345678/readable/datagram"))
             top = tempfile.TemporaryDirectory(prefix="sp-", dir=parent)
             self.top = Path(stack.enter_context(top))
             self.closed = self._folder("closed")
