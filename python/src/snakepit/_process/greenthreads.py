@@ -7,17 +7,25 @@ from typing import Final
 
 from snakepit._api.tool import DefinitionError
 
-_REFUSAL: Final = "{} has replaced Python's threads, and a worker needs real ones; call {} instead"
+_GEVENT: Final = (
+    "gevent has replaced Python's threads, and a worker needs real ones; "
+    "call monkey.patch_all(thread=False) instead"
+)
+_EVENTLET: Final = (
+    "eventlet has replaced Python's threads or its select, and a worker needs the real ones; "
+    "name what to patch, as in monkey_patch(socket=True, time=True)"
+)
 
 
 def refusal() -> str:
     """Says which library has replaced threads, and what to do; empty if none has."""
     gevent = sys.modules.get("gevent.monkey")
     if gevent is not None and gevent.is_module_patched("threading"):
-        return _REFUSAL.format("gevent", "monkey.patch_all(thread=False)")
+        return _GEVENT
     eventlet = sys.modules.get("eventlet.patcher")
-    if eventlet is not None and eventlet.is_monkey_patched("thread"):
-        return _REFUSAL.format("eventlet", "monkey_patch(thread=False)")
+    # Its module select lacks poll.
+    if eventlet is not None and any(map(eventlet.is_monkey_patched, ("thread", "select"))):
+        return _EVENTLET
     return ""
 
 
