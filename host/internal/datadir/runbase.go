@@ -43,17 +43,17 @@ func runBaseOf(data string) string {
 }
 
 // shortEnough returns usual if the sockets of workers fit below it, and else the first of short that
-// can be made. Earlier versions look for hosts only in usual.
+// is private or can be made. Earlier versions look for hosts only in usual.
 func shortEnough(usual string, short []string) string {
 	if plugin.LongestSocketIn(filepath.Join(usual, randomName())) <= plugin.MaxSocketPath {
 		return usual
 	}
 	for _, base := range short {
-		if existing(base) != "" || writable(filepath.Dir(base)) {
+		if checkPrivate(base) == nil || (existing(base) == "" && writable(filepath.Dir(base))) {
 			return base
 		}
 	}
-	return usual
+	return short[0] // The caller's check says what is wrong with it.
 }
 
 // sharedRunBases returns the parents of run folders that belong to no single data directory.

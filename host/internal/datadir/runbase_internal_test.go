@@ -24,7 +24,7 @@ func TestRunFolderStaysWhereItsSocketsFit(t *testing.T) {
 	}
 }
 
-func TestShortFolderThatIsNotPrivateIsRefused(t *testing.T) {
+func TestShortFolderThatIsNotPrivateIsNeverUsed(t *testing.T) {
 	for name, plant := range map[string]func(t *testing.T, base string) error{
 		"open": func(_ *testing.T, base string) error { return os.Mkdir(base, 0o755) },
 		"link": func(t *testing.T, base string) error { t.Helper(); return os.Symlink(t.TempDir(), base) },
@@ -35,11 +35,17 @@ func TestShortFolderThatIsNotPrivateIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Setenv("XDG_RUNTIME_DIR", long)
-			base := socketdir.BasesFor(long)[0]
-			if err := plant(t, base); err != nil {
-				t.Fatal(err)
+			bases := socketdir.BasesFor(long)
+			base := bases[0]
+			for _, planted := range bases {
+				if got := runBaseOf(""); got != planted {
+					t.Errorf("the base is %s, want %s", got, planted)
+				}
+				if err := plant(t, planted); err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(func() { _ = os.Remove(planted) })
 			}
-			t.Cleanup(func() { _ = os.Remove(base) })
 			if _, err := Open(""); errdefs.ReasonOf(err) != errdefs.InvalidConfig || !strings.Contains(err.Error(), base) {
 				t.Errorf("got %v, want a refusal of %s", err, base)
 			}

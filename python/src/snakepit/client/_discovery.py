@@ -69,10 +69,22 @@ def _in(folder: Path) -> Found:
 
 
 def _recorded_socket(folder: Path) -> str:
+    record = folder / "host.json"
     try:
-        return str(json.loads((folder / "host.json").read_bytes())["socket"])
+        path = str(json.loads(record.read_bytes())["socket"])
     except (OSError, ValueError, KeyError, TypeError):
         return ""
+    return "" if _is_taken_over(Path(path).parent.parent, record) else path
+
+
+def _is_taken_over(base: Path, record: Path) -> bool:
+    """Tells whether another user has made the folder of a dead host's socket, in a shared place."""
+    if str(base.parent) not in socketdir.SHORT_PARENTS or not base.name.startswith("snakepit-"):
+        return False
+    try:
+        return base.lstat().st_uid != record.stat().st_uid
+    except OSError:
+        return False
 
 
 def _configured_dir(data_dir: str, instance: str) -> Path:
