@@ -183,3 +183,18 @@ def test_a_sent_field_that_callers_cannot_set_is_named_once(lines, kind):
         for _ in range(2):
             assert tools.call("count", carts=[{"owner": "ann", "goods": ["tea"]}]) == 0
     assert named(lines) == ["goods"]
+
+
+class Lookup:
+    """Raises KeyError for an attribute that it lacks."""
+
+    def __getattr__(self, name):
+        if name.startswith("__"):
+            raise AttributeError(name)
+        return ROW[name]
+
+
+@pytest.mark.parametrize("hint", [Event, EventModel])
+def test_an_object_whose_fields_cannot_be_listed_is_sent_all_the_same(hint):
+    with Harness(giving(hint, Lookup()), declared=True) as tools:
+        assert tools.call("give") == {"kind": "token"}

@@ -27,16 +27,17 @@ class DroppedFields:
         self._tool = tool
         self._named: set[str] = set()
 
-    def note(self, names: Iterable[object], kind: type) -> None:
-        """Logs the names that are new. kind is the class that doesn't declare them."""
-        for name in names:
-            if len(self._named) >= _MAX_NAMES:
-                return
-            short = str(name)[:_MAX_NAME]
-            if short not in self._named:
-                self._named.add(short)
+    def note(self, value: Any, kind: type, kept: Collection[str]) -> None:
+        """Logs the fields of a value that are neither kept nor named yet."""
+        if len(self._named) >= _MAX_NAMES:
+            return
+        names = value if type(value) is dict else _names_in(value)
+        new = set(names).difference(kept, self._named)
+        for name in sorted(str(name)[:_MAX_NAME] for name in new) if new else ():
+            if name not in self._named and len(self._named) < _MAX_NAMES:
+                self._named.add(name)
                 log.report_dropped(
-                    f"a result of {self._tool} is sent without its field {short!r}, which "
+                    f"a result of {self._tool} is sent without its field {name!r}, which "
                     f"{kind.__name__} doesn't declare; if callers need it, declare it, or set the "
                     "knob filter_results to false"
                 )
@@ -50,7 +51,10 @@ def note(value: Any, kind: type, kept: Collection[str]) -> None:
     """Notes the fields of a value, other than kept, that is sent as a kind."""
     fields = current.get()
     if fields is not None:
-        fields.note((name for name in _names_in(value) if name not in kept), kind)
+        try:
+            fields.note(value, kind, kept)
+        except Exception:  # noqa: BLE001  the author's objects raise anything, and the result is fine
+            return
 
 
 def note_for_model(value: Any, kind: Any, extra: Collection[str] = ()) -> None:
