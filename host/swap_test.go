@@ -137,7 +137,7 @@ func TestSessionGetsItsNewHomeAfterASwapWithoutACall(t *testing.T) {
 }
 
 func TestBrokenCodeLeavesTheWorkerWithTheOnlyGPU(t *testing.T) {
-	for _, exception := range []string{"SyntaxError", "ImportError"} {
+	for _, exception := range []string{"SyntaxError", "ModuleNotFoundError"} {
 		machine := &fullMachine{gpus: 1}
 		inBubbleNow(t, machine.change, func(r *rig) {
 			r.ready()

@@ -47,7 +47,9 @@ func TestUpgradeTriesChangedPoolsAndRefusesOnlyBrokenCode(t *testing.T) {
 
 	p.write(t, "two.py", fmt.Sprintf(exclusiveAdapter, 2))
 	p.write(t, "host.yaml", "adapter: two.py\npool_size: 1\n")
-	p.must(t, "upgrade")
+	if o := p.run(t, "upgrade"); o.code != 0 || !strings.Contains(o.stderr, "BlockingIOError") {
+		t.Fatalf("got %+v, want an upgrade with a warning", o)
+	}
 	if got := p.must(t, "call", "version"); got != "2\n" {
 		t.Errorf("after a trial that the old worker's lock has failed, the answer is %s", got)
 	}

@@ -3,6 +3,7 @@ package embed
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,16 +27,23 @@ func (h *Host) tryChangedPools(ctx context.Context) error {
 	if err != nil {
 		h.logger.Warn("the upgrade tries all pools, since it can't tell which have changed", "error", err)
 	}
+	var warnings []string
 	for _, p := range h.set.pools {
 		spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
 		isKept := func(r ledger.Record) bool { return r.Pool == p.Name && specdigest.Matches(spec, r.Fingerprint) }
 		if slices.ContainsFunc(running, isKept) {
 			continue
 		}
-		if err := h.tryBeforeUpgrade(ctx, spec); err != nil {
+		warning, err := h.tryBeforeUpgrade(ctx, spec)
+		if err != nil {
 			return err
 		}
+		if warning != "" {
+			h.logger.Error(warning)
+			warnings = append(warnings, warning)
+		}
 	}
+	codetrial.WriteWarnings(h.dirs.Data(), warnings)
 	return nil
 }
 
@@ -53,24 +61,26 @@ func peekAtLedger(path string) ([]ledger.Record, error) {
 	return ledger.Read(copied)
 }
 
-func (h *Host) tryBeforeUpgrade(ctx context.Context, spec driver.Spec) error {
+// tryBeforeUpgrade returns a warning for a failure that the old workers may have caused.
+func (h *Host) tryBeforeUpgrade(ctx context.Context, spec driver.Spec) (warning string, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stop := h.inherited.KeepWaiting(spec.Pool, func() { cancel(errors.New("the old process has given up the upgrade")) })
 	defer stop()
 	cfg := plugin.Config{Secret: h.set.host.JoinToken, NoCgroups: true}
-	err := withOwnLauncher(ctx, cfg, ownPaths(h.set.loaded, h.dirs.Data()), func(l *plugin.Launcher) error {
+	err = withOwnLauncher(ctx, cfg, ownPaths(h.set.loaded, h.dirs.Data()), func(l *plugin.Launcher) error {
 		return codetrial.Run(ctx, l, spec, noHostTools{})
 	})
 	switch {
 	case ctx.Err() != nil:
-		return context.Cause(ctx)
+		return "", context.Cause(ctx)
 	case codetrial.IsBroken(err):
 		h.logger.Error("the upgrade ends, since a pool's workers can't start", "pool", spec.Pool, "error", err)
 		h.inherited.Refuse(spec.Pool, errdefs.Of(err))
-		return err
+		return "", err
 	case err != nil:
-		h.logger.Error("a worker on trial hasn't started; the upgrade goes on, since the old workers may be the cause", "pool", spec.Pool, "error", err)
+		const text = "a worker of pool %s hasn't started on trial; the upgrade goes on, since the old workers may be the cause: %s"
+		return fmt.Sprintf(text, spec.Pool, errdefs.Of(err).Message), nil
 	}
-	return nil
+	return "", nil
 }

@@ -46,13 +46,13 @@ func Run(ctx context.Context, launcher driver.Launcher, spec driver.Spec, serve 
 	return w.Stop(context.WithoutCancel(ctx)) // Stop ends with SIGKILL.
 }
 
-// IsBroken reports whether a start has failed for a syntax error, a missing module, or a missing or wrongly
+// IsBroken reports whether a start has failed for a syntax error, a missing module or class, or a wrongly
 // defined adapter.
 func IsBroken(err error) bool {
 	e, ok := errors.AsType[*errdefs.Error](err)
 	switch {
 	case ok && e.Exception != nil:
-		return isOfCode(e.Exception.Type) || slices.ContainsFunc(e.Exception.Bases, isOfCode)
+		return lacksName(e.Exception) || isOfCode(e.Exception.Type) || slices.ContainsFunc(e.Exception.Bases, isOfCode)
 	case ok && e.Exit != nil && len(e.Exit.Stderr) > 0:
 		return lacksSDK(e.Exit.Stderr[len(e.Exit.Stderr)-1])
 	}
@@ -61,7 +61,13 @@ func IsBroken(err error) bool {
 
 func isOfCode(exception string) bool {
 	isOfSDK := strings.HasPrefix(exception, "snakepit.") && strings.HasSuffix(exception, ".DefinitionError")
-	return isOfSDK || exception == "SyntaxError" || exception == "ImportError"
+	return isOfSDK || exception == "SyntaxError" || exception == "ModuleNotFoundError"
+}
+
+// lacksName reports whether `from module import name` has failed, which has no class of its own. Libraries also
+// raise ImportError when they find no GPU.
+func lacksName(e *errdefs.Exception) bool {
+	return e.Type == "ImportError" && strings.HasPrefix(e.Message, "cannot import name ")
 }
 
 // lacksSDK reads the last line of a Python that has ended before the SDK could report an exception.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/internal/codetrial"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -23,7 +24,8 @@ Workers keep their memory, and sessions keep their state. New calls of Go client
 for the new process, and their running calls are resumed by it. A call that can't be resumed may
 finish within the knob upgrade_wait. The HTTP port refuses no request, and the old process stays until
 its last HTTP connection has ended. If the new process can't take over, for example because its
-configuration is wrong or a changed pool's code can't be imported, the command fails and nothing changes.
+configuration is wrong or a changed pool has a syntax error, a missing module or a missing class, the
+command fails and nothing changes.
 
 If the new process has to build a Python environment, the command waits for that, and the running
 host goes on serving. Ctrl-C ends the build, and nothing changes.
@@ -52,6 +54,9 @@ func (p *program) upgrade(ctx context.Context, e backend.Host) error {
 	stopShowing()
 	if err != nil {
 		return err
+	}
+	for _, warning := range codetrial.ReadWarnings(before.DataDir, pid) {
+		_, _ = fmt.Fprintln(p.stderr, "warning:", output.Clean(warning))
 	}
 	_, _ = fmt.Fprintf(p.stderr, "process %d takes over once the running calls have ended or can be handed over …\n", pid)
 	after, err := p.awaitUpgrade(ctx, e, before.PID)
