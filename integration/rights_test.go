@@ -4,9 +4,12 @@ package integration_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/integration/program"
 )
 
 func TestWhatAPlainUserMayNotDoIsRefusedByItsKnob(t *testing.T) {
@@ -59,5 +62,52 @@ func TestDataDirectoryOpensAlthoughItNamesAnotherUsersRunFolder(t *testing.T) {
 	p.serve(t, p.adapter(t, "node.py"), "--workers", "1", "--data-dir", data)
 	if got := p.must(t, "call", "--data-dir", data, "read", "--session", "b"); !strings.Contains(got, "other") {
 		t.Errorf("the session has %s", got)
+	}
+}
+
+func TestFaultInAReadOnlyFolderIsNoMissingRight(t *testing.T) {
+	t.Parallel()
+	u := newPlainUser(t)
+	p := u.newPlace(t)
+	certificates := filepath.Join(p.dir, "tls")
+	if err := os.Mkdir(certificates, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"ca.crt", "node.crt", "node.key"} {
+		if err := os.WriteFile(filepath.Join(certificates, name), []byte("damaged"), 0o444); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.Chmod(certificates, 0o555); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.Chmod(certificates, 0o755) })
+	o := p.run(t, "serve", p.adapter(t, "folders.py"), "--set", "python="+u.Python, "--cluster-listen", "127.0.0.1:0", "--tls-dir", certificates)
+	if o.code == 0 || !strings.Contains(o.stderr, certificates) || strings.Contains(o.stderr, "can't write") {
+		t.Errorf("got %+v, want the fault of the certificates", o)
+	}
+}
+
+func TestClientsDialNoSocketInAFolderThatAnotherUserHasTakenOver(t *testing.T) {
+	t.Parallel()
+	if os.Getuid() != 0 {
+		t.Skip("it needs root, to make a folder of another user")
+	}
+	p := newPlace(t)
+	base, err := os.MkdirTemp("/tmp", "snakepit-") //nolint:usetesting // only such a folder is shared
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(base) })
+	if err := os.Chown(base, 64998, 64998); err != nil {
+		t.Fatal(err)
+	}
+	p.write(t, "host.json", `{"pid": 1, "socket": "`+base+`/run/api.sock"}`)
+	if o := p.run(t, "status", "--data-dir", p.dir); o.code == 0 || !strings.Contains(o.stderr, "is now another user's") {
+		t.Errorf("the command gives %+v", o)
+	}
+	const find = "import sys; from snakepit.client import Client; Client(data_dir=sys.argv[1]).status()"
+	if out, _ := exec.CommandContext(t.Context(), program.Python(t), "-c", find, p.dir).CombinedOutput(); !strings.Contains(string(out), "no host is running in") {
+		t.Errorf("Python's client gives %s", out)
 	}
 }

@@ -173,7 +173,7 @@ func (s *shims) startPair() (*shim.Client, error) {
 
 func (s *shims) startError(err error) error {
 	e := errdefs.Wrap(errdefs.StartFailed, err, "the process that keeps the workers")
-	if s.cfg.Isolated { // the guard meets the refusal, and this process sees only its end
+	if s.cfg.Isolated && os.Geteuid() != 0 { // the guard meets the refusal, and this process sees only its end
 		e.Hint = "isolation: pidns needs root or CAP_SYS_ADMIN"
 	}
 	return e

@@ -27,7 +27,7 @@ type launched struct {
 
 	id           driver.WorkerID
 	isPerSession bool
-	hadFiles     bool // in its own folder, at the last look
+	hadFiles     bool // in its own folder, at any look
 }
 
 type folderedWorker interface {
@@ -78,7 +78,7 @@ func (l *restoringLauncher) takeFolderless() (lost []launched) {
 		case isLost:
 			lost = append(lost, w)
 		default:
-			w.hadFiles = hasFiles
+			w.hadFiles = w.hadFiles || hasFiles // A cleaner removes the files before their folder.
 			l.add(w)
 		}
 	}

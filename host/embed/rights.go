@@ -36,6 +36,12 @@ func (s *settings) nameMissingRight(cfg Config, err error) error {
 	return err
 }
 
+// tellsOfRefusal goes by the system's own words, since the errors of the builder of environments arrive as text.
+func tellsOfRefusal(err error) bool {
+	text := strings.ToLower(err.Error())
+	return strings.Contains(text, syscall.EACCES.Error()) || strings.Contains(text, syscall.EROFS.Error())
+}
+
 func refusal(err error, knob, hint string) error {
 	e := *errdefs.Of(err)
 	e.Reason, e.Path, e.Hint = errdefs.InvalidConfig, knob, hint
@@ -89,7 +95,7 @@ func (p knobPath) explain(err error) string {
 		flag = ", or --data-dir,"
 	}
 	switch {
-	case p.isWritten && isRefused(tryWriting(existing)):
+	case p.isWritten && tellsOfRefusal(err) && isRefused(tryWriting(existing)):
 		return "this user can't write " + existing + ": set the knob " + p.knob + flag + " to a folder that it can write"
 	case !p.isWritten && isRefused(tryReading(p.path)):
 		return "this user can't read " + p.path + ": give it that right, or change the knob " + p.knob
