@@ -102,7 +102,7 @@ func (h *Host) runHookWithLease(ctx context.Context, r hookRun) error {
 		a, err = h.beginHook(ctx, r)
 	}
 	if err == nil {
-		_, err = h.awaitHook(ctx, a, r)
+		err = h.awaitHook(ctx, a, r)
 	}
 	return err
 }
@@ -143,19 +143,19 @@ func (h *Host) beginHook(ctx context.Context, r hookRun) (*attempt, error) {
 	return a, err
 }
 
-// awaitHook returns the result of a hook that beginHook has started.
-func (h *Host) awaitHook(ctx context.Context, a *attempt, r hookRun) ([]byte, error) {
+// awaitHook waits for the end of a hook that beginHook has started.
+func (h *Host) awaitHook(ctx context.Context, a *attempt, r hookRun) error {
 	ended := h.watchHook(ctx, a)
-	result, err := lastOf(ctx, a.run)
+	_, err := lastOf(ctx, a.run)
 	a.grant.NoteCrash(err)
 	a.releaseIfDone()
 	if r.session != nil {
 		h.awaitEnd(r.pool, ended) // the result may come before the slot is free
 	}
 	if err != nil {
-		return nil, hookFailed(r.Name, r.pool, r.home, err)
+		return hookFailed(r.Name, r.pool, r.home, err)
 	}
-	return result, nil
+	return nil
 }
 
 // hookSlot waits for a slot of the session's home. It returns the call under whose id the hook

@@ -43,5 +43,5 @@ func (h *Host) withCallTimeout(ctx context.Context) (context.Context, context.Ca
 	if _, hasOwn := ctx.Deadline(); hasOwn {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeoutCause(ctx, h.deadlines.call.after, h.deadlines.call.cause)
+	return context.WithTimeoutCause(ctx, h.call.after, h.call.cause)
 }

@@ -72,7 +72,7 @@ func (s endSlot) Run(ctx context.Context, hook session.Hook) error {
 		return err
 	}
 	h.gate.leave() // The hook has a place of its own.
-	_, err = h.awaitHook(ctx, a, r)
+	err = h.awaitHook(ctx, a, r)
 	return err
 }
 

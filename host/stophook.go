@@ -72,7 +72,7 @@ func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member,
 	switch {
 	case err == nil:
 		h.memory.BeginLastHook(s)
-		_, err = h.awaitHook(ctx, a, run)
+		err = h.awaitHook(ctx, a, run)
 		h.noteFailedHook(s, err)
 	case errdefs.ReasonOf(err) == errdefs.WorkerCrashed || sessionmemory.HasEnded(home): // A live one knows which resources haven't ended.
 		h.memory.NoteMissedHook(s)

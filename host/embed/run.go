@@ -115,7 +115,8 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	if h.stopping() {
 		h.awaitStartingSuccessor()
 	}
-	deploying.Wait() // A worker on trial must be gone before the launcher leaves the others.
+	// A worker on trial must be gone before the launcher leaves the others.
+	deploying.Wait()
 	if h.handsOver() && h.dirs.Restorations() == 0 { // No successor finds a shim whose socket was removed.
 		err = errors.Join(err, h.launcher.Leave(max(h.set.host.OrphanGrace, successorGrace)))
 	}

@@ -36,7 +36,7 @@ queue_timeout, nothing is copied, and the command fails. It also fails if TO is 
 }
 
 func addSessionTimeout(cmd *cobra.Command, timeout *time.Duration) {
-	cmd.Flags().Var(&seconds{timeout}, "timeout", "wait at most `D` for a session (default: the knob call_timeout)")
+	cmd.Flags().Var(&seconds{timeout}, "timeout", "take at most `D` for a session, in place of the knob call_timeout")
 	complete(cmd, "timeout", cobra.NoFileCompletions)
 }
 

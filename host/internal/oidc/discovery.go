@@ -50,7 +50,7 @@ func readFile(path string, into any) error {
 	if st, err := os.Stat(path); err == nil && !st.Mode().IsRegular() { // Opening a pipe would block.
 		return fmt.Errorf("%.200q isn't a regular file", path)
 	}
-	file, err := os.Open(path) //nolint:gosec // the operator names it
+	file, err := os.Open(path)
 	if err != nil {
 		return err
 	}
