@@ -13,6 +13,8 @@ FORMER = "0.1.0"  # every SDK had this version until it shared one with the prog
 def meet_former_pin(source: Path, requirements: list[str]) -> None:
     """Gives the SDK's project a version such as 0.1.0+1.0.0, if only that meets a pin."""
     pins = [line for line in requirements if name_of(line) == SDK and "@" not in line]
+    if not pins:
+        return
     project = source / "pyproject.toml"
     text = project.read_text("utf-8")
     own = re.search(r'(?m)^version = "(.+)"$', text)
