@@ -224,7 +224,7 @@ func mayImport() map[string][]string {
 		"integration/deploys":   {},
 		"integration/census":    {"plugin/proc"},
 		"integration/gengo":     {},
-		"integration/compat":    {"integration/internal/release"},
+		"integration/compat":    {"integration/internal/release", "internal/socketdir"},
 		"integration/program":   {},
 		"integration/releases":  {},
 		"integration/values":    {},

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/snakepit-go/snakepit/internal/socketdir"
 )
 
 // description is each command, flag, knob, route and so on of the program, with what it means.
@@ -35,7 +37,8 @@ func compareProgram(ctx context.Context, root string, olds []baseline) (findings
 // describeProgram lets the program of a tree describe itself. The program also tries the values
 // of knobs in the earlier description.
 func describeProgram(ctx context.Context, root, tree string, earlier description) (description, error) {
-	scratch, err := os.MkdirTemp("", "compat-")
+	const belowRuntimeDir = 70 // bytes of a worker's socket, for which earlier releases find no shorter folder
+	scratch, err := socketdir.MkdirTemp("compat-", belowRuntimeDir)
 	if err != nil {
 		return nil, err
 	}
