@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/integration/internal/release"
 )
 
 var (
@@ -23,13 +25,17 @@ var (
 // movedNames has today's name for each private name of the SDK that has moved since a release.
 type movedNames map[string]string
 
-func readMovedNames(t *testing.T) movedNames {
+func readMovedNames(t *testing.T, since release.Release) movedNames {
 	t.Helper()
 	moved := movedNames{}
 	for line := range strings.Lines(string(readFile(t, os.DirFS("."), "movednames.txt"))) {
 		line, _, _ = strings.Cut(line, "#")
 		switch names := strings.Fields(line); len(names) {
 		case 0:
+		case 1:
+			if names[0] == since.String() {
+				clear(moved)
+			}
 		case 2:
 			moved[names[0]] = names[1]
 		default:

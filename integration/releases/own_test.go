@@ -31,7 +31,7 @@ func TestOwnTestsPass(t *testing.T) {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
 			files := filesOf(t, r)
-			tr := trial{release: r, exceptions: exceptions, tree: mixedTree(t, files)}
+			tr := trial{release: r, exceptions: exceptions, tree: mixedTree(t, files, readMovedNames(t, r))}
 			compiler := command(bounded(t), tr.tree, "go", "list", "-export", "./cmd/...", "./examples/...")
 			tr.compile = sync.OnceValue(func() error {
 				_, err := output(compiler)

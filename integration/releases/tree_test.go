@@ -24,7 +24,7 @@ func usesTheProduct(name string) bool {
 // mixedTree returns a new checkout with the working tree's product, and with a release's tests,
 // manual and examples in their usual places. So these find the product as they always did. In their
 // Python files, the SDK's private names are replaced by today's.
-func mixedTree(t *testing.T, released fs.FS) string {
+func mixedTree(t *testing.T, released fs.FS, moved movedNames) string {
 	t.Helper()
 	root, tree := program.Root(t), t.TempDir()
 	listed := mustRun(t, root, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
@@ -34,7 +34,6 @@ func mixedTree(t *testing.T, released fs.FS) string {
 			copyFile(t, os.DirFS(root), name, tree)
 		}
 	}
-	moved := readMovedNames(t)
 	for _, name := range fileNames(t, released) {
 		if usesTheProduct(name) && (!isWhiteBox(t, released, name) || lendsToBlackBox(t, released, name)) {
 			copyFile(t, released, name, tree)
