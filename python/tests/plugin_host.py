@@ -30,6 +30,7 @@ class Process:
 
     def __init__(self, *args: str, env: Mapping[str, str] | None = None, **options: Any) -> None:
         full = {k: v for k, v in os.environ.items() if not k.startswith(("PLUGIN_", "PYTHON"))}
+        full["PYTHONPATH"] = os.environ.get("PYTHONPATH", "")  # test_pins.py's packages
         full |= {"TEST_PLUGIN": "yes", "PLUGIN_PROTOCOL_VERSIONS": "3"}
         self.popen = subprocess.Popen(  # noqa: S603
             [sys.executable, str(CHILD), *args],

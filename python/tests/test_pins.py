@@ -51,11 +51,33 @@ def test_generated_code_is_no_newer_than_the_floors(package, files, pattern):
 )
 def test_worker_passes_its_tests_with_these_versions(tmp_path, pins, major):
     """Needs the package index."""
-    packages = tmp_path / "packages"
-    install = [ROOT.parent / ".ci/python", "install", sys.prefix, "--target", packages]
-    subprocess.run([*install, "--only-binary", ":all:", *pins], check=True)  # noqa: S603
+    protobuf = install(tmp_path / "packages", pins)
+    assert protobuf.major == major
+    run_tests(tmp_path / "packages", f"pins{major}", [f"tests/{name}" for name in TESTS])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("version", ["5.26.1", "5.27.5", "5.28.3", "6.30.2"])
+def test_plugin_serves_with_a_pin_of_protobuf_alone(tmp_path, version):
+    """Needs the package index.
+
+    For these pins the resolver takes a grpcio-health-checking that fails at its import.
+    """
+    protobuf = install(tmp_path / "packages", [*OF_WIRE, f"protobuf=={version}"])
+    assert protobuf == Version(version)
+    run_tests(tmp_path / "packages", f"pin{version}", ["tests/test_plugin.py::TestServices"])
+
+
+def install(packages, pins):
+    """Installs into a folder, and returns the version of protobuf there."""
+    command = [ROOT.parent / ".ci/python", "install", sys.prefix, "--target", packages]
+    subprocess.run([*command, "--only-binary", ":all:", *pins], check=True)  # noqa: S603
     (protobuf,) = metadata.distributions(name="protobuf", path=[str(packages)])
-    assert Version(protobuf.version).major == major
+    return Version(protobuf.version)
+
+
+def run_tests(packages, name, tests):
+    """Runs tests with the packages of a folder. name is that of their temporary folder."""
 
     def run(*arguments):
         env = os.environ | {"PYTHONPATH": f"{packages}{os.pathsep}{ROOT / 'src'}"}
@@ -68,5 +90,4 @@ def test_worker_passes_its_tests_with_these_versions(tmp_path, pins, major):
 
     used = run("-c", "import grpc, google.protobuf as p; print(grpc.__file__); print(p.__file__)")
     assert all(path.startswith(str(packages)) for path in used.splitlines())
-    tests = [f"tests/{name}" for name in TESTS]
-    run("-m", "pytest", "-m", "not slow", f"--basetemp={tmp_path.parent / f'pins{major}'}", *tests)
+    run("-m", "pytest", "-m", "not slow", f"--basetemp={packages.parents[1] / name}", *tests)

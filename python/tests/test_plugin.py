@@ -28,7 +28,8 @@ from snakepit.goplugin import stdio_pb2, stdio_pb2_grpc
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
 
-health_pb2: Any = import_module("grpc_health.v1.health_pb2")  # it declares no types
+SERVING = b"\x08\x01"  # a HealthCheckResponse
+LIST_SERVICES = b"\x3a\x00"  # a ServerReflectionRequest
 
 needs_pidfd = pytest.mark.skipif(not hasattr(os, "pidfd_open"), reason="needs pidfds")
 
@@ -230,28 +231,81 @@ class TestSockets:
             assert f"no free port on 127.0.0.1 from {port} to {port}" in "\n".join(process.said)
 
 
+def import_or_skip(name):
+    """Under some pins of test_pins.py, gRPC's packages refuse the installed protobuf."""
+    try:
+        return import_module(name)
+    except Exception as error:  # noqa: BLE001  protobuf 5.26 has no VersionError yet
+        pytest.skip(str(error))
+
+
+def check_health(host, name):
+    request = b"\x0a" + bytes([len(name)]) + name.encode()
+    return host.channel.unary_unary("/grpc.health.v1.Health/Check")(request, timeout=PATIENCE)
+
+
+def reflect(host, request, version="v1"):
+    method = f"/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo"
+    (answer,) = host.channel.stream_stream(method)(iter([request]), timeout=PATIENCE)
+    return answer
+
+
 class TestServices:
     @pytest.mark.parametrize("name", ["", "plugin"])
     def test_health_is_serving(self, start: Callable[..., Started], name: str) -> None:
         _, host = start()
-        check: Any = host.channel.unary_unary(
-            "/grpc.health.v1.Health/Check",
-            request_serializer=health_pb2.HealthCheckRequest.SerializeToString,
-            response_deserializer=health_pb2.HealthCheckResponse.FromString,
-        )
-        answer = check(health_pb2.HealthCheckRequest(service=name), timeout=PATIENCE)
-        assert answer.status == health_pb2.HealthCheckResponse.SERVING
+        assert check_health(host, name) == SERVING
+
+    def test_health_of_another_name_is_not_found(self, start: Callable[..., Started]) -> None:
+        _, host = start()
+        with pytest.raises(grpc.RpcError) as caught:
+            check_health(host, "other")
+        assert caught.value.code() == grpc.StatusCode.NOT_FOUND
+
+    def test_health_can_be_watched_by_grpcs_own_client(self, start: Callable[..., Started]) -> None:
+        messages = import_or_skip("grpc_health.v1.health_pb2")
+        stubs = import_or_skip("grpc_health.v1.health_pb2_grpc")
+        _, host = start()
+        for name, status in [("plugin", "SERVING"), ("other", "SERVICE_UNKNOWN")]:
+            request = messages.HealthCheckRequest(service=name)
+            stream = stubs.HealthStub(host.channel).Watch(request, timeout=PATIENCE)
+            assert next(stream) == messages.HealthCheckResponse(status=status)
+            assert check_health(host, "") == SERVING
+            assert stream.cancel(), "the stream has ended by itself"
+
+    def test_plugin_serves_though_grpcs_services_fail_at_their_import(
+        self, start: Callable[..., Started], tmp_path: Path
+    ) -> None:
+        for package in ("grpc_health", "grpc_reflection"):
+            (tmp_path / package).mkdir()
+            (tmp_path / package / "__init__.py").touch()  # grpc imports this one itself
+            for version in ("v1", "v1alpha"):
+                module = tmp_path / package / f"{version}.py"
+                module.write_text("raise Exception('gencode is too new')")
+        path = os.pathsep.join([str(tmp_path), *sys.path])
+        _, host = start(env={"PYTHONPATH": path})
+        with pytest.raises(grpc.RpcError) as caught:
+            reflect(host, LIST_SERVICES)
+        assert caught.value.code() == grpc.StatusCode.UNIMPLEMENTED
+        assert "gencode is too new" in caught.value.details()
+        assert check_health(host, "plugin") == SERVING
+
+    def test_reflection_describes_health(self, start: Callable[..., Started]) -> None:
+        import_or_skip("grpc_health.v1.health_pb2")
+        messages = import_or_skip("grpc_reflection.v1alpha.reflection_pb2")
+        import_or_skip("grpc_reflection.v1alpha.reflection")
+        _, host = start()
+        request = messages.ServerReflectionRequest(file_containing_symbol="grpc.health.v1.Health")
+        assert b"HealthCheckRequest" in reflect(host, request.SerializeToString())
 
     @pytest.mark.parametrize("version", ["v1", "v1alpha"])
     def test_reflection_lists_the_services(
         self, start: Callable[..., Started], version: str
     ) -> None:
+        import_or_skip("grpc_reflection.v1alpha.reflection")
         _, host = start()
-        stream: Any = host.channel.stream_stream
-        ask = stream(f"/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo")
-        # list_services = "" ; the answer's service names stand in it as text.
-        (answer,) = ask(iter([b"\x3a\x00"]), timeout=PATIENCE)
-        for name in (b"test.Echo", b"plugin.GRPCBroker", b"plugin.GRPCController"):
+        answer = reflect(host, LIST_SERVICES, version)  # the names stand in it as text
+        for name in (b"test.Echo", b"plugin.GRPCBroker", b"plugin.GRPCController", b"v1.Health"):
             assert name in answer
 
     def test_plain_methods_run_on_threads(self, start: Callable[..., Started]) -> None:

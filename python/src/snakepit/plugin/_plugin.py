@@ -20,14 +20,9 @@ from snakepit.plugin import _stdout, _tls
 from snakepit.plugin._broker import UNLIMITED, Broker, BrokerServicer
 from snakepit.plugin._descriptors import release_connections
 from snakepit.plugin._errors import PluginError
-from snakepit.plugin._generated import (
-    add_broker,
-    add_controller,
-    add_health,
-    add_stdio,
-    healthy,
-)
+from snakepit.plugin._generated import add_broker, add_controller, add_stdio
 from snakepit.plugin._handshake import Handshake, choose_version, handshake_line
+from snakepit.plugin._health import add_health
 from snakepit.plugin._hostwatch import HostWatch
 from snakepit.plugin._listen import Address, Sockets
 from snakepit.plugin._reflection import NamingServer, Reflection
@@ -43,9 +38,6 @@ __all__ = ["Plugin", "Register", "RunningPlugin", "serve"]
 
 Register: TypeAlias = "Callable[[grpc.aio.Server], object]"
 """Adds services to a server that hasn't started; may be ``async def``."""
-
-# The name under which a go-plugin host asks for health.
-_HEALTH = "plugin"
 
 # Variables that the host has set for this process alone. A child that is itself a go-plugin host
 # would pass them on, and a go-plugin host panics when it gets a certificate that it hasn't asked
@@ -257,7 +249,7 @@ class RunningPlugin:
         server = NamingServer(
             grpc.aio.server(migration_thread_pool=pool, options=[*UNLIMITED, *plugin.options])
         )
-        await self._add_own_services(server)
+        self._add_own_services(server)
         registered = plugin.versions[self.version](server)
         if inspect.isawaitable(registered):
             await registered
@@ -268,10 +260,10 @@ class RunningPlugin:
         self._server = server
         return address
 
-    async def _add_own_services(self, server: NamingServer) -> None:
+    def _add_own_services(self, server: NamingServer) -> None:
         self.broker.bind(self.loop, self._identity)
         self.stdio.bind(self.loop)
-        add_health(await healthy(_HEALTH), server)
+        add_health(server)
         add_broker(BrokerServicer(self.broker, self._stream_changed), server)
         add_stdio(StdioServicer(self.stdio), server)
         add_controller(_Controller(self.stdio, self._on_shutdown_call), server)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
@@ -44,14 +45,29 @@ class Reflection(grpc.GenericRpcHandler):
 
     def _make(self) -> grpc.RpcMethodHandler[Any, Any]:
         alpha = "grpc_reflection.v1alpha"
-        reflection: Any = import_module(f"{alpha}.reflection")
-        messages: Any = import_module(f"{alpha}.reflection_pb2")
+        try:
+            reflection: Any = import_module(f"{alpha}.reflection")
+            messages: Any = import_module(f"{alpha}.reflection_pb2")
+        except Exception as error:  # noqa: BLE001  protobuf and grpcio each raise their own class
+            return _refusal(f"grpcio-reflection can't be imported: {error}")
+        # Reflection describes only what is in the descriptor pool, and _health puts nothing there.
+        with contextlib.suppress(Exception):
+            import_module("grpc_health.v1.health_pb2")
         servicer = reflection.aio.ReflectionServicer([*self._names, _ALPHA])
         return grpc.stream_stream_rpc_method_handler(
             servicer.ServerReflectionInfo,
             request_deserializer=messages.ServerReflectionRequest.FromString,
             response_serializer=messages.ServerReflectionResponse.SerializeToString,
         )
+
+
+def _refusal(why: str) -> grpc.RpcMethodHandler[Any, Any]:
+    """Makes a handler that answers each request with UNIMPLEMENTED and the reason."""
+
+    async def refuse(_requests: object, context: grpc.aio.ServicerContext[Any, Any]) -> None:
+        await context.abort(grpc.StatusCode.UNIMPLEMENTED, why)
+
+    return grpc.stream_stream_rpc_method_handler(refuse)
 
 
 class NamingServer(grpc.aio.Server):
