@@ -129,17 +129,37 @@ func TestAStartShowsItsStackAlsoIfTheWorkerNoticesTheDeadlineFirst(t *testing.T)
 
 func TestGeventsThreadsAreRefusedByName(t *testing.T) {
 	t.Parallel()
-	const source = "from gevent import monkey\nmonkey.patch_all(%s)\nfrom snakepit import tool\n@tool\ndef f() -> int: return 1\n"
+	const advice = "thread=False, queue=False"
+	const source = `
+from gevent import monkey
+monkey.patch_all(%s)
+import asyncio
+from snakepit import tool
+
+@tool
+async def count_loop_errors() -> int:
+    errors = []
+    asyncio.get_running_loop().set_exception_handler(lambda _, error: errors.append(error))
+    for _ in range(2):
+        await asyncio.sleep(0.01)
+        await asyncio.to_thread(int)
+    return len(errors)
+`
 	for _, fork := range []bool{false, true} {
 		s := spec(t, fmt.Sprintf(source, ""))
 		s.Settings.Fork = fork
-		if _, err := launcher(t).Launch(t.Context(), s, noTools{}); err == nil || !strings.Contains(err.Error(), "gevent has replaced Python's threads") {
+		if _, err := launcher(t).Launch(t.Context(), s, noTools{}); err == nil || !strings.Contains(err.Error(), "gevent has replaced Python's threads") || !strings.Contains(err.Error(), advice) {
 			t.Errorf("forked: %v; Launch = %v", fork, err)
 		}
 	}
-	w, err := launcher(t).Launch(t.Context(), spec(t, fmt.Sprintf(source, "thread=False")), noTools{})
+	w, err := launcher(t).Launch(t.Context(), spec(t, fmt.Sprintf(source, advice)), noTools{})
 	if err != nil {
 		t.Fatalf("with the advice of the refusal: %v", err)
+	}
+	var n int
+	ask(t, w, "count_loop_errors", map[string]any{}, &n)
+	if n != 0 {
+		t.Errorf("with the advice of the refusal, the event loop has %d errors", n)
 	}
 	if err := w.Stop(t.Context()); err != nil {
 		t.Error(err)

@@ -9,7 +9,8 @@ from snakepit._api.tool import DefinitionError
 
 _GEVENT: Final = (
     "gevent has replaced Python's threads, and a worker needs real ones; "
-    "call monkey.patch_all(thread=False) instead"
+    # gevent's queues don't work between real threads, as in a ThreadPoolExecutor.
+    "call monkey.patch_all(thread=False, queue=False) instead"
 )
 _EVENTLET: Final = (
     "eventlet has replaced Python's threads or its select, and a worker needs the real ones; "

@@ -5,15 +5,19 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import contextvars
+import selectors
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor
 from queue import SimpleQueue
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
+
+# Python's own, since a worker imports this module before the adapter.
+_Selector: Final = selectors.DefaultSelector
 
 
 class ToolLoop:
@@ -37,7 +41,7 @@ class ToolLoop:
         with self._lock:
             if self._loop is None:
                 self._handover = self._handover or _start_thread()
-                loop = asyncio.new_event_loop()
+                loop = _new_loop()
                 loop.set_default_executor(_Executor(thread_name_prefix="asyncio"))
                 self._handover.put(loop)
                 self._loop, self._handover = loop, None
@@ -71,6 +75,14 @@ class ToolLoop:
             loop, self._loop = self._loop, None
         if loop is not None:
             call_in_loop(loop, loop.stop)
+
+
+def _new_loop() -> asyncio.AbstractEventLoop:
+    """Makes a loop that another thread can run."""
+    if selectors.DefaultSelector is not _Selector:
+        # gevent's selector raises LoopExit in every thread but the one that made it.
+        return asyncio.SelectorEventLoop(_Selector())
+    return asyncio.new_event_loop()
 
 
 def _start_thread() -> SimpleQueue[asyncio.AbstractEventLoop]:
