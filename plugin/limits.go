@@ -34,7 +34,8 @@ func (p *process) setLimits(spec driver.Spec, policy *sandbox.Policy) {
 }
 
 // limitReport logs which limits of the workers are enforced, at debug level. If a limit isn't
-// enforced, it warns once for each pool, limit and cause.
+// enforced, it logs that once for each pool and limit, as an error: the user has set the limit, the
+// workers start all the same, and the default log level hides warnings.
 type limitReport struct {
 	mu     sync.Mutex // guards logged
 	logged map[string]bool
@@ -45,8 +46,8 @@ func (r *limitReport) log(log hclog.Logger, pool string, all []shim.Limit) {
 		switch {
 		case l.By != "":
 			log.Debug("the worker is held to a limit", "limit", l.What, "by", l.By)
-		case r.isFirst(pool + " " + l.What + " " + l.Why):
-			log.Warn("the workers of a pool aren't held to a limit that it asks for", "pool", pool, "limit", l.What, "why", l.Why, "knob", "limit_"+l.What)
+		case r.isFirst(pool + " " + l.What):
+			log.Error("the workers of a pool aren't held to a limit that it asks for", "pool", pool, "limit", l.What, "why", l.Why, "knob", "limit_"+l.What)
 		}
 	}
 }

@@ -150,6 +150,9 @@ func TestLimitThatIsNotEnforcedIsWarnedOfOnce(t *testing.T) {
 	if n := strings.Count(text, "aren't held to a limit"); n != 1 || !strings.Contains(text, "limit=cpu") {
 		t.Errorf("%d warnings of CPU:\n%s", n, text)
 	}
+	if !strings.Contains(text, "[ERROR] worker: the workers of a pool aren't held") || !strings.Contains(text, "knob=limit_cpu") {
+		t.Errorf("the default log level doesn't name the knob:\n%s", text)
+	}
 	if n := strings.Count(text, "the worker is held to a limit"); n != 2 {
 		t.Errorf("%d words of the limit that holds, want one for each worker", n)
 	}
