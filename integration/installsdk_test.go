@@ -162,3 +162,27 @@ func TestInstallationLeavesOtherFoldersAlone(t *testing.T) {
 		t.Errorf(".venv was made, or can't be seen: %v", err)
 	}
 }
+
+func TestInstallationKeepsAProtobufThatFitsAndReplacesAnOlderOne(t *testing.T) {
+	t.Parallel()
+	for version, isKept := range map[string]bool{"5.28.3": true, "4.25.3": false} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			python := filepath.Join(p.dir, "env", "bin", "python")
+			run := func(name string, args ...string) string {
+				out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput()
+				if err != nil {
+					t.Fatalf("%s: %v\n%s", args, err, out)
+				}
+				return string(out)
+			}
+			run(program.Python(t), "-m", "venv", filepath.Join(p.dir, "env"))
+			run(python, "-m", "pip", "install", "protobuf=="+version)
+			run(binary, "install-sdk", python)
+			if got := run(python, "-m", "pip", "freeze"); strings.Contains(got, "protobuf=="+version) != isKept {
+				t.Errorf("the environment has\n%s", got)
+			}
+		})
+	}
+}

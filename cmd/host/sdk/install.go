@@ -95,7 +95,11 @@ func (t tools) put(ctx context.Context, path string, before state) error {
 	}
 	t.progress("installing " + what + " for " + path)
 	for _, command := range commands {
-		tail, err := t.run(ctx, command[0], command[1:]...)
+		// The newest packages that the SDK needs would replace a protobuf or a grpcio that fits.
+		tail, err := t.run(ctx, command[0], slices.Concat(command[1:], before.pinsFor(command))...)
+		if err != nil && len(before.pinsFor(command)) > 0 {
+			tail, err = t.run(ctx, command[0], command[1:]...)
+		}
 		switch {
 		case err == nil:
 		case slices.ContainsFunc(tail, isManaged):
@@ -105,6 +109,14 @@ func (t tools) put(ctx context.Context, path string, before state) error {
 		}
 	}
 	return nil
+}
+
+// pinsFor returns the pins for a command that resolves the SDK's dependencies, and none for any other.
+func (s state) pinsFor(command []string) []string {
+	if slices.Contains(command, "--no-deps") {
+		return nil
+	}
+	return s.Pins
 }
 
 // isManaged finds what pip and uv say of a system's Python.

@@ -30,6 +30,8 @@ type state struct {
 	Editable bool   `json:"editable"` // the SDK is used from its source
 	Folder   string `json:"folder"`   // of the SDK's package; empty: it can't be imported
 	Fault    string `json:"fault"`    // why it can't
+
+	Pins []string `json:"pins"` // its protobuf and its grpcio, as NAME==VERSION
 }
 
 // look asks a Python what it has.

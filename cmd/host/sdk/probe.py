@@ -22,6 +22,7 @@ if not found["old"]:
     found["sdk"] = version("snakepit-sdk")
     found["other"] = version("snakepit")
     found["pip"] = version("pip") != ""
+    found["pins"] = [n + "==" + version(n) for n in ("protobuf", "grpcio") if version(n)]
     if found["sdk"]:
         installed = importlib.metadata.distribution("snakepit-sdk")
         found["program"] = any(file.name == "snakepit" for file in installed.files or ())
