@@ -175,7 +175,12 @@ func TestHostWithoutACommonVersionIsTold(t *testing.T) {
 	t.Parallel()
 	conf := config(t, "")
 	conf.VersionedPlugins = map[int]plugin.PluginSet{7: kvplugin.Versions()[1]}
-	conf.Cmd.Env = append(conf.Cmd.Env, "PLUGIN_UNIX_SOCKET_DIR="+t.TempDir()) // it's killed, and can't remove its own
+	sockets, err := os.MkdirTemp("/tmp", "kv-") //nolint:usetesting // t.TempDir can be too long for a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(sockets)
+	conf.Cmd.Env = append(conf.Cmd.Env, "PLUGIN_UNIX_SOCKET_DIR="+sockets) // it's killed, and can't remove its own
 	client := plugin.NewClient(conf)
 	defer client.Kill()
 	if _, err := client.Start(); err == nil || !strings.Contains(err.Error(), "incompatible API version") {
