@@ -29,11 +29,11 @@ func TestWhatAPlainUserMayNotDoIsRefusedByItsKnob(t *testing.T) {
 		"a foreign group":                        {"socket=s socket_mode=0600 socket_group=64998", "knob socket_group"},
 		"a PID namespace":                        {"isolation=pidns", "isolation: pidns needs root"},
 	} {
+		if strings.Contains(name, "low port") && strings.TrimSpace(string(lowest)) == "0" {
+			continue // This system gives every port to every user.
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if strings.Contains(name, "low port") && strings.TrimSpace(string(lowest)) == "0" {
-				t.Skip("this system gives every port to every user")
-			}
 			p := u.newPlace(t)
 			closed := filepath.Join(p.dir, "closed")
 			if err := os.Mkdir(closed, 0); err != nil {
@@ -94,7 +94,7 @@ func TestClientsDialNoSocketInAFolderThatAnotherUserHasTakenOver(t *testing.T) {
 		t.Skip("it needs root, to make a folder of another user")
 	}
 	p := newPlace(t)
-	base, err := os.MkdirTemp("/tmp", "snakepit-") //nolint:usetesting // only such a folder is shared
+	base, err := os.MkdirTemp("/tmp", "snakepit-0-") //nolint:usetesting // only such a folder is shared
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,8 +106,8 @@ func TestClientsDialNoSocketInAFolderThatAnotherUserHasTakenOver(t *testing.T) {
 	if o := p.run(t, "status", "--data-dir", p.dir); o.code == 0 || !strings.Contains(o.stderr, "is now another user's") {
 		t.Errorf("the command gives %+v", o)
 	}
-	const find = "import sys; from snakepit.client import Client; Client(data_dir=sys.argv[1]).status()"
-	if out, _ := exec.CommandContext(t.Context(), program.Python(t), "-c", find, p.dir).CombinedOutput(); !strings.Contains(string(out), "no host is running in") {
+	const find = "import sys; from snakepit.client import Client; Client(data_dir=sys.argv[1]).call('count')"
+	if out, _ := exec.CommandContext(t.Context(), program.Python(t), "-c", find, p.dir).CombinedOutput(); !strings.Contains(string(out), "is now another user's") {
 		t.Errorf("Python's client gives %s", out)
 	}
 }

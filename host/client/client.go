@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/internal/putbuffer"
+	"github.com/snakepit-go/snakepit/internal/socketdir"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -158,6 +159,9 @@ func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 		grpc.WithInitialWindowSize(window), grpc.WithInitialConnWindowSize(4 * window),
 		grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList),
 		grpc.WithUnaryInterceptor(calls.unary), grpc.WithStreamInterceptor(calls.stream),
+	}
+	if dialer := socketdir.DialerFor(path); isSocket && dialer != nil {
+		opts = append(opts, grpc.WithContextDialer(dialer))
 	}
 	if o.token != "" {
 		opts = append(opts, grpc.WithPerRPCCredentials(o.token))

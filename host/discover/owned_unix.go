@@ -13,9 +13,3 @@ func IsOwn(st fs.FileInfo) bool {
 	sys, ok := st.Sys().(*syscall.Stat_t)
 	return ok && int(sys.Uid) == os.Getuid()
 }
-
-// haveOtherOwners reports whether a folder, or a link in its place, and a file both exist and belong to two users.
-func haveOtherOwners(folder, file string) bool {
-	var a, b syscall.Stat_t
-	return syscall.Lstat(folder, &a) == nil && syscall.Stat(file, &b) == nil && a.Uid != b.Uid
-}

@@ -6,8 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"time"
-
-	"github.com/snakepit-go/snakepit/internal/socketdir"
 )
 
 // The files of a host's folders.
@@ -44,7 +42,7 @@ type Record struct {
 
 // ReadRecord reads a data directory's host.json. The file exists while a host has the
 // directory, and remains when a host was killed: dial the socket to tell the
-// difference. ReadRecord fails if another user has since made the socket's folder in a place that all users share.
+// difference.
 func ReadRecord(dataDir string) (Record, error) {
 	var r Record
 	b, err := os.ReadFile(filepath.Join(dataDir, RecordFile))
@@ -53,9 +51,6 @@ func ReadRecord(dataDir string) (Record, error) {
 	}
 	if err := json.Unmarshal(b, &r); err != nil {
 		return r, fmt.Errorf("%s: %w", filepath.Join(dataDir, RecordFile), err)
-	}
-	if base := socketdir.BaseOf(r.Socket); base != "" && haveOtherOwners(base, filepath.Join(dataDir, RecordFile)) {
-		return Record{}, fmt.Errorf("%s is a dead host's, and the folder of its socket, %s, is now another user's", filepath.Join(dataDir, RecordFile), base)
 	}
 	return r, nil
 }

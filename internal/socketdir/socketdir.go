@@ -11,8 +11,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"syscall"
 )
 
@@ -30,15 +28,6 @@ func Bases() []string { return named(fmt.Sprintf("snakepit-%d", os.Getuid())) }
 func BasesFor(runtimeDir string) []string {
 	sum := sha256.Sum256([]byte(filepath.Clean(runtimeDir)))
 	return named(fmt.Sprintf("snakepit-%d-%x", os.Getuid(), sum[:4]))
-}
-
-// BaseOf returns the folder in a short parent below which a host's socket lies; empty: the socket is elsewhere.
-func BaseOf(socket string) string {
-	base := filepath.Dir(filepath.Dir(socket))
-	if !slices.Contains(shortParents(), filepath.Dir(base)) || !strings.HasPrefix(filepath.Base(base), "snakepit-") {
-		return ""
-	}
-	return base
 }
 
 func named(name string) (all []string) {

@@ -48,8 +48,13 @@ func shortEnough(usual string, short []string) string {
 	if plugin.LongestSocketIn(filepath.Join(usual, randomName())) <= plugin.MaxSocketPath {
 		return usual
 	}
+	for _, base := range short { // A successor must find the folder that its predecessor has chosen.
+		if checkPrivate(base) == nil {
+			return base
+		}
+	}
 	for _, base := range short {
-		if checkPrivate(base) == nil || (existing(base) == "" && writable(filepath.Dir(base))) {
+		if existing(base) == "" && writable(filepath.Dir(base)) {
 			return base
 		}
 	}

@@ -36,7 +36,9 @@ class Found:
     def current_socket(self) -> str:
         """Gives the socket of the host that has the data directory now."""
         recorded = _recorded_socket(self.data_dir) if self.data_dir is not None else ""
-        return recorded or self.socket
+        path = recorded or self.socket
+        _refuse_taken_over(Path(path).parent.parent)
+        return path
 
 
 def find(data_dir: str, instance: str) -> Found:
@@ -69,22 +71,24 @@ def _in(folder: Path) -> Found:
 
 
 def _recorded_socket(folder: Path) -> str:
-    record = folder / "host.json"
     try:
-        path = str(json.loads(record.read_bytes())["socket"])
+        return str(json.loads((folder / "host.json").read_bytes())["socket"])
     except (OSError, ValueError, KeyError, TypeError):
         return ""
-    return "" if _is_taken_over(Path(path).parent.parent, record) else path
 
 
-def _is_taken_over(base: Path, record: Path) -> bool:
-    """Tells whether another user has made the folder of a dead host's socket, in a shared place."""
-    if str(base.parent) not in socketdir.SHORT_PARENTS or not base.name.startswith("snakepit-"):
-        return False
+def _refuse_taken_over(base: Path) -> None:
+    """Refuses a short folder that another user has made again after its removal."""
+    named = re.match(r"snakepit-(\d+)", base.name)
+    if named is None or str(base.parent) not in socketdir.SHORT_PARENTS:
+        return
     try:
-        return base.lstat().st_uid != record.stat().st_uid
+        owner = base.lstat().st_uid
     except OSError:
-        return False
+        return
+    if owner not in (int(named[1]), os.getuid()):
+        text = f"{base}, the folder of the host's socket, is now another user's"
+        raise errors.UnavailableError(text, hint=_START_ONE)
 
 
 def _configured_dir(data_dir: str, instance: str) -> Path:
