@@ -129,7 +129,7 @@ func TestAStartShowsItsStackAlsoIfTheWorkerNoticesTheDeadlineFirst(t *testing.T)
 
 func TestGeventsThreadsAreRefusedByName(t *testing.T) {
 	t.Parallel()
-	const advice = "thread=False, queue=False"
+	const advice = "thread=False, queue=False, subprocess=False, os=False"
 	const source = `
 from gevent import monkey
 monkey.patch_all(%s)

@@ -67,7 +67,8 @@ func isOfCode(exception string) bool {
 // lacksName reports whether `from module import name` has failed, which has no class of its own. Libraries also
 // raise ImportError when they find no GPU.
 func lacksName(e *errdefs.Exception) bool {
-	return e.Type == "ImportError" && strings.HasPrefix(e.Message, "cannot import name ")
+	isOfPython := strings.HasPrefix(e.Message, "cannot import name ") || strings.HasPrefix(e.Message, "attempted relative import ")
+	return e.Type == "ImportError" && isOfPython
 }
 
 // lacksSDK reads the last line of a Python that has ended before the SDK could report an exception.

@@ -19,6 +19,7 @@ func TestOnlyWhatNoOtherWorkerCanCauseIsBroken(t *testing.T) {
 		raised("IndentationError", "unexpected indent", "SyntaxError"):          true,
 		raised("ModuleNotFoundError", "No module named 'torch'", "ImportError"): true,
 		raised("ImportError", "cannot import name 'Cart' from 'shop'"):          true,
+		raised("ImportError", "attempted relative import with no known parent"): true,
 		raised("ImportError", "8-bit quantization needs a GPU"):                 false,
 		raised("OSError", "Address already in use"):                             false,
 		ended("ModuleNotFoundError: No module named 'grpc'"):                    true,

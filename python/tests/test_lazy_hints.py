@@ -128,7 +128,7 @@ class Box(typing.Generic[T]):
     price: T
     tags: Sequence[T] = ()
 """
-needs_lazy = pytest.mark.skipif(sys.version_info < (3, 14), reason="Python 3.14 has lazy hints")
+LAZY = [pytest.param("", id="lazy")] if sys.version_info >= (3, 14) else []
 
 
 def load(folder, name, source, patch):
@@ -145,7 +145,7 @@ def load(folder, name, source, patch):
     scope="module",
     params=[
         pytest.param("from __future__ import annotations", id="postponed"),
-        pytest.param("", id="lazy", marks=needs_lazy),
+        *LAZY,
     ],
 )
 def tools(request, tmp_path_factory):

@@ -97,7 +97,8 @@ func (t tools) put(ctx context.Context, path string, before state) error {
 	for _, command := range commands {
 		// The newest packages that the SDK needs would replace a protobuf or a grpcio that fits.
 		tail, err := t.run(ctx, command[0], slices.Concat(command[1:], before.pinsFor(command))...)
-		if err != nil && len(before.pinsFor(command)) > 0 {
+		if err != nil && len(before.pinsFor(command)) > 0 && ctx.Err() == nil {
+			t.progress("that fails with " + strings.Join(before.Pins, " and ") + "; trying again with other versions")
 			tail, err = t.run(ctx, command[0], command[1:]...)
 		}
 		switch {

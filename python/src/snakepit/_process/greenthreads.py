@@ -10,7 +10,7 @@ from snakepit._api.tool import DefinitionError
 _GEVENT: Final = (
     "gevent has replaced Python's threads, and a worker needs real ones; "
     # gevent's queues don't work between real threads, as in a ThreadPoolExecutor.
-    "call monkey.patch_all(thread=False, queue=False) instead"
+    "call monkey.patch_all(thread=False, queue=False, subprocess=False, os=False) instead"
 )
 _EVENTLET: Final = (
     "eventlet has replaced Python's threads or its select, and a worker needs the real ones; "
