@@ -179,7 +179,7 @@ func TestHostWithoutACommonVersionIsTold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer os.RemoveAll(sockets)
+	t.Cleanup(func() { _ = os.RemoveAll(sockets) })
 	conf.Cmd.Env = append(conf.Cmd.Env, "PLUGIN_UNIX_SOCKET_DIR="+sockets) // it's killed, and can't remove its own
 	client := plugin.NewClient(conf)
 	defer client.Kill()

@@ -125,7 +125,7 @@ func TestKeysFollowTheirFileAndOutlastABrokenOne(t *testing.T) {
 			t.Errorf("a key that only the issuer has: %v", err)
 		}
 		write(oldKeys[:9])
-		time.Sleep(2 * refreshEvery)
+		time.Sleep(2*refreshEvery + time.Millisecond) // A refresh of the same instant would count as one after the next write.
 		accepted(t, v, unused)
 		write(issuer.JWKS())
 		accepted(t, v, newJWT)

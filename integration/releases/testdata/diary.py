@@ -1,4 +1,4 @@
-"""Keeps objects in sessions' memory, and files in their folders. It runs from release f07f940c on."""
+"""Keeps objects in sessions' memory, and files in their folders. It needs f07f940c or later."""
 
 import enum
 from collections import defaultdict
@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from decimal import Decimal
 
 import numpy as np
-
 import snakepit
 from snakepit import Context, tool
 
