@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -91,13 +92,20 @@ func TestSessionGetsItsFilesBackAfterACleaner(t *testing.T) {
 	h := newCleanedHost(t, "worker_per_session=true")
 	h.wantList(t, []string{"a"}, "remember", "word=a")
 	h.wantList(t, []string{"f"}, "keep", "name=f")
-	first := h.must(t, "call", "--session", "ann", "pid")
 	if err := os.Remove(filepath.Join(h.server.runFolder(), "api.sock")); err != nil {
 		t.Fatal(err)
 	}
 	h.awaitSocket(t) // The host has then seen the file: it looks at the folders right after its socket.
+	var before []struct{ PID json.Number }
+	eventually(t, "no worker waits for the next session", func() bool {
+		listed := h.must(t, "workers", "-o", "json")
+		before = decode[[]struct{ PID json.Number }](t, listed)
+		return strings.Count(listed, `"state": "ready"`) == 2
+	})
 	h.clean(t)
-	h.wantReplaced(t, first)
+	for _, w := range before { // The spare worker has lost its folder too, and would take the session.
+		h.wantReplaced(t, w.PID.String())
+	}
 	h.wantList(t, []string{"f", "g"}, "keep", "name=g")
 	h.wantList(t, []string{"a", "b"}, "remember", "word=b")
 }
