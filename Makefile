@@ -132,7 +132,7 @@ lint-proto: need-go tools-proto
 RUFF_TESTS = --config python/pyproject.toml --exclude syntax_error.py integration cmd
 
 .PHONY: lint-python
-lint-python: dev
+lint-python: $(VENV)/.lint
 	cd python && $(VENV)/bin/ruff format --check && $(VENV)/bin/ruff check && $(VENV)/bin/mypy
 	cd examples && $(VENV)/bin/ruff format --check && $(VENV)/bin/ruff check
 	$(VENV)/bin/ruff format --check $(RUFF_TESTS) && $(VENV)/bin/ruff check $(RUFF_TESTS) --ignore ANN,ARG,D,EM,INP,PLR,PTH,S,T20
@@ -142,7 +142,7 @@ lint-js: node-clients
 	$(BIN)/clients/node_modules/.bin/oxlint --deny-warnings --report-unused-disable-directives
 
 .PHONY: fmt
-fmt: need-go tools dev ## Rewrite what a formatter can
+fmt: need-go tools $(VENV)/.lint ## Rewrite what a formatter can
 	golangci-lint fmt
 	cd proto && buf format -w
 	cd python && $(VENV)/bin/ruff format && $(VENV)/bin/ruff check --fix
@@ -198,11 +198,15 @@ clean: ## Remove what was built, but for the tools in .bin
 # The tests import a small part of these packages, so pip doesn't compile them all in advance.
 # One import compiles the large ones. Several tests would otherwise do that at once, and sandboxes each time.
 .PHONY: dev
-dev: $(VENV)/.dev ## Install what the Python linters and tests need into .venv
+dev: $(VENV)/.dev ## Install what the tests need into .venv
 
 $(VENV)/.dev: $(VENV)/.ready python/requirements-dev.txt
-	@.ci/step "installing what Python's linters and tests need" .ci/python install $(VENV) --no-compile -r python/requirements-dev.txt
+	@.ci/step "installing what the tests need" .ci/python install $(VENV) --no-compile -r python/requirements-dev.txt
 	@$(VENV)/bin/python -c 'import hypothesis, matplotlib.pyplot, pandas, polars, pydantic, pytest, sympy'
+	@touch $@
+
+$(VENV)/.lint: $(VENV)/.dev python/requirements-lint.txt
+	@.ci/step "installing Python's linters" .ci/python install $(VENV) --no-compile -r python/requirements-lint.txt
 	@touch $@
 
 $(abspath .)/.venv-%/.dev: python/pyproject.toml python/requirements-dev.txt
@@ -221,8 +225,8 @@ prometheus:
 	@.ci/prometheus $(BIN)
 
 # Other programs that the tests run. The linter for JavaScript and buf come with those of Node.
-.PHONY: clients node-clients system-packages
-clients: $(BIN)/clients/venv/.ready node-clients system-packages
+.PHONY: python-clients node-clients system-packages
+python-clients: $(BIN)/clients/venv/.ready
 node-clients: $(BIN)/clients/.ready
 
 $(BIN)/clients/venv/.ready: integration/clients/requirements.txt
@@ -258,7 +262,7 @@ $(BIN)/clients/.ready: integration/clients/package.json integration/clients/pack
 
 # After Prometheus, which uses apt too.
 system-packages: prometheus
-	@.ci/packages chromium:chromium nginx:nginx wrk:wrk ip:iproute2 systemctl:systemd
+	@.ci/packages chromium:chromium nginx:nginx wrk:wrk ip:iproute2 systemctl:systemd curl:curl openssl:openssl pgrep:procps
 
 .PHONY: tools
 tools: tools-go tools-proto ## Put the pinned tools into .bin

@@ -17,6 +17,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -34,6 +35,7 @@ const (
 // off, slowed and started anew, as a seed has it, while clients open sessions and
 // change their state. See chaos for what must hold.
 func TestClusterKeepsItsPromisesUnderFaults(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	few := 20
 	if raced {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // bigState is a state of 60 KiB that says which write it comes from.
@@ -31,6 +32,7 @@ func wantState(t *testing.T, n *Node, id driver.SessionID, write int) {
 
 // TestLogFollowsWhatIsStoredAndNotWhatWasWritten writes 60 MiB, of which 1 MiB remains.
 func TestLogFollowsWhatIsStoredAndNotWhatWasWritten(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const writes, sessions = 1000, 16
 	dir := t.TempDir()
@@ -102,6 +104,7 @@ func TestHoleThatTheSnapshotCoversIsNoDamage(t *testing.T) {
 // TestNodeThatMissedMoreThanTheLogHasCatchesUpAndStartsAgain has one node of three miss so
 // much that it's sent a snapshot.
 func TestNodeThatMissedMoreThanTheLogHasCatchesUpAndStartsAgain(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	dir := t.TempDir()
 	const writes = 400

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -115,6 +116,7 @@ func (r ruin) wantSessions(t *testing.T, n *cluster.Node, ids []string) {
 }
 
 func TestTornLogIsSetAsideAndTheSnapshotTakesOver(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	whole := newRuin(t).size(t, "raft.db")
 	for _, at := range []int64{1, 512, 4096, 8191, 8192, 12288, 16384, 20480, whole / 2, whole - 4096, whole - 1} {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -15,6 +16,7 @@ func (r *rig) hasLeft(id string) bool {
 }
 
 func TestDeadNodesAreRemovedDownToThree(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inPreparedBubble(t, 5, removingDeadNodes, func(r *rig) {
 		r.voters(5)
@@ -40,6 +42,7 @@ func TestDeadNodesAreRemovedDownToThree(t *testing.T) {
 }
 
 func TestNodeThatComesBackInTimeIsNotRemoved(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inPreparedBubble(t, 5, func(r *rig) { removingDeadNodes(r); r.nodes["n5"].rehomeAfter = time.Minute }, func(r *rig) {
 		r.voters(5)

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -79,6 +80,7 @@ func inStallableBubble(t *testing.T, test func(r *rig, disks map[string]*stallin
 // TestLeaderWhoseDiskHangsGivesWayAndComesBack is there since raft sends and
 // answers heartbeats off the disk's path, so that such a leader would stay one for ever.
 func TestLeaderWhoseDiskHangsGivesWayAndComesBack(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inStallableBubble(t, func(r *rig, disks map[string]*stalling) {
 		r.voters(3)
@@ -146,6 +148,7 @@ func TestFollowerWhoseDiskHangsHoldsNobodyUp(t *testing.T) {
 }
 
 func TestLeaderWhoseMajorityCannotAppendStepsDown(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inStallableBubble(t, func(r *rig, disks map[string]*stalling) {
 		r.voters(3)

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/health"
 
 	"github.com/snakepit-go/snakepit/cluster/leader"
+	"github.com/snakepit-go/snakepit/internal/slow"
 
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
@@ -83,6 +84,7 @@ func (r *rig) openMany(on string, count int) map[driver.SessionID]uint64 {
 // TestFailoverTakesAsLongAsItSays measures, in the bubble's time, how long a session
 // of a node that was killed has no owner: DESIGN.md has the figures.
 func TestFailoverTakesAsLongAsItSays(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		who   string
@@ -283,6 +285,7 @@ func TestSoleMembersLeaseHasNoEndUntilAnotherJoins(t *testing.T) {
 // An ended lease weighs four times as much as a kept one. The bounds let a tenth fail in fewer
 // than one of a million runs, and a third pass in fewer than one of a hundred.
 func TestLossOfALeaderEndsNoOtherLease(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const weightOfEnded, passesAt, failsAt = 4, -16, 60
 	kept, ended, evidence := 0, 0, 0
@@ -737,6 +740,7 @@ func TestNodeThatIsBackBeforeItsLeaseEndsGetsItsSessionsBack(t *testing.T) {
 // TestNobodyGetsTheSessionsOfANodeThatIsBackBeforeItsLeaseHasEnded: its last start's workers
 // may run their calls until then.
 func TestNobodyGetsTheSessionsOfANodeThatIsBackBeforeItsLeaseHasEnded(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for range 10 {
 		inBubble(t, 3, func(r *rig) {

@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -148,6 +149,7 @@ func TestNodesThatMovedAndWereKilledFindEachOther(t *testing.T) {
 
 // Raft waits ever longer, ten seconds in the end, before it tries a lost follower again.
 func TestNodeThatWasAwayForLongIsBackAtOnce(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for what, returns := range map[string]func(r *rig, name string){
 		"killed": func(r *rig, name string) { r.start(name) },
@@ -261,6 +263,7 @@ func TestNodeThatLeavesIsGoneAndTheRestGoesOn(t *testing.T) {
 }
 
 func TestDeadNodeIsRemovedByTheOperatorAlone(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inBubble(t, 3, func(r *rig) {
 		r.voters(3)
@@ -319,6 +322,7 @@ func TestLiveNodeIsRemovedOnceItsLeaseHasEnded(t *testing.T) {
 }
 
 func TestVoterThatIsLostIsReplacedByOneThatHasCaughtUp(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inBubble(t, 4, func(r *rig) {
 		r.voters(3)
@@ -402,6 +406,7 @@ func wantReason(tb testing.TB, err error, want errdefs.Reason) {
 
 // The leadership that it asked for must not look like a failure to whoever asked.
 func TestFollowerThatAsksForAnotherLeaderHearsThatItLeads(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inBubble(t, 3, func(r *rig) {
 		r.voters(3)
@@ -442,6 +447,7 @@ func TestLeaderWithTheOnlyVoteWaitsForAnotherBeforeItLeaves(t *testing.T) {
 }
 
 func TestNodeThatWasRemovedWhileCutOffEnds(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inBubble(t, 3, func(r *rig) {
 		r.voters(3)

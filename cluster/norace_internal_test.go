@@ -5,6 +5,8 @@ package cluster
 import (
 	"testing"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 const raced = false
@@ -13,6 +15,7 @@ const raced = false
 // reads a follower's entry while it changes the address there (updateLastAppended in
 // its replication.go), and here it must.
 func TestNewcomerTakesTheFormerAddressOfAnother(t *testing.T) {
+	slow.LeanBuild(t)
 	t.Parallel()
 	inBubble(t, 3, func(r *rig) {
 		r.voters(3)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -53,6 +54,7 @@ func (r *rig) kept(name string, was driver.Session) {
 }
 
 func TestNodeThatPausesLosesNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inBubble(t, 3, func(r *rig) {
 		r.voters(3)
@@ -82,6 +84,7 @@ func TestNodeThatPausesLosesNothing(t *testing.T) {
 }
 
 func TestPauseOutlivesTheLeaderWhoSawIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inBubble(t, 4, func(r *rig) {
 		r.voters(3)
@@ -190,6 +193,7 @@ func TestNodeThatPausedAndGoesOnIsAsBefore(t *testing.T) {
 }
 
 func TestSessionsWaitForTheirNodeAsLongAsItWants(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inPreparedBubble(t, 3, func(r *rig) {
 		for _, name := range r.names {

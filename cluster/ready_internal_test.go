@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -43,6 +44,7 @@ func isReady(n *Node) bool {
 }
 
 func TestNodeWithoutAMajorityIsOpenBeforeItIsReady(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inBubble(t, 3, func(r *rig) {
 		r.voters(3)
@@ -78,6 +80,7 @@ func TestNodeWithoutAMajorityIsOpenBeforeItIsReady(t *testing.T) {
 // A new leader gives the former start of a node that waits for it a full lease: that
 // it may be alive is no reason to give up, however long the wait was before.
 func TestStartThatWaitedForAMajorityOutlastsItsFormerLease(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inBubble(t, 3, func(r *rig) {
 		r.voters(3)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // slowWrite is what a write takes whose two fsyncs take 400 ms each.
@@ -54,6 +55,7 @@ func (r *rig) staysUp(within time.Duration) {
 }
 
 func TestLeaderWithASlowDiskLetsAnotherLead(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inStallableBubble(t, func(r *rig, disks map[string]*stalling) {
 		r.voters(3)
@@ -86,6 +88,7 @@ func TestLeaderWithASlowDiskLetsAnotherLead(t *testing.T) {
 }
 
 func TestNobodyIsCalledDownWhenAllDisksAreSlow(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inStallableBubble(t, func(r *rig, disks map[string]*stalling) {
 		r.voters(3)

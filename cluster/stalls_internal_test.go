@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func allowingStalls(r *rig) { r.stallAllowance = 3 * time.Second }
@@ -49,6 +51,7 @@ func TestLeaseGrowsAfterAStallAndShrinksAgain(t *testing.T) {
 
 // TestNextLeaderWaitsForALongerLease cuts the leader off while its own lease grows, is long, and shrinks.
 func TestNextLeaderWaitsForALongerLease(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, after := range []time.Duration{0, 210, 420, 900, 1300, 2000, 5000} {
 		inPreparedBubble(t, 3, allowingStalls, func(r *rig) {

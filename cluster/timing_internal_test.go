@@ -6,6 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/cluster/leader"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -35,6 +36,7 @@ func TestBoundsOfEachTimingHoldTogether(t *testing.T) {
 }
 
 func TestSlowerTimingsFailOverAsMuchLater(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, name := range []string{TimingSlow, TimingWAN} {
 		for _, led := range []bool{false, true} {
@@ -68,6 +70,7 @@ func TestNodeOfAnotherTimingIsNotLetInUnderOlderRules(t *testing.T) {
 }
 
 func TestTimingIsChangedOnOneNodeAfterTheOther(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	inBubble(t, 3, func(r *rig) {
 		r.voters(3)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -188,6 +189,7 @@ func TestReplacedHomeSavesItsSessionsWhateverTheirAffinity(t *testing.T) {
 }
 
 func TestNothingIsLostWhileTheWorkersOfBusySessionsAreReplaced(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, affinity := range []host.Affinity{host.AffinityHome, host.AffinityStrictQueue} {
 		t.Run(string(affinity), func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -31,6 +32,7 @@ type sandboxModel struct {
 }
 
 func TestReplacementsAloneFailNoCallWithoutCause(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for seed := range uint64(16) {
 		runSandboxModel(t, seed, (*sandboxModel).wantCause, (*sandboxModel).replaceAtLeisure)
@@ -38,6 +40,7 @@ func TestReplacementsAloneFailNoCallWithoutCause(t *testing.T) {
 }
 
 func TestEachAnswerComesFromAPresentSandboxAndThePoolSettles(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for seed := range uint64(16) {
 		runSandboxModel(t, seed, func(*sandboxModel, host.Request, error) {}, (*sandboxModel).disturb)

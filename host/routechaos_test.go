@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -18,6 +19,7 @@ import (
 // hang, vanish and come back, connections break, leases flap and sessions move: a call
 // that may not run twice doesn't, and one that hasn't run says so.
 func TestNoCallRunsTwiceWhateverBecomesOfTheNodes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for seed := range uint64(25) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

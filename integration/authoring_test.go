@@ -11,10 +11,12 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestExampleAdaptersPassTheirTests(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.useOurEnvironment(t)
@@ -24,6 +26,7 @@ func TestExampleAdaptersPassTheirTests(t *testing.T) {
 }
 
 func TestTypeCheckersAcceptUsersCodeInStrictMode(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.useOurEnvironment(t)

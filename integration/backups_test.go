@@ -16,9 +16,11 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestSessionsAreRestoredWhileTheirHostsGoOn(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, start := range map[string]func(*testing.T, *place) (owner, asked string){
 		"one host": func(t *testing.T, p *place) (string, string) {

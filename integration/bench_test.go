@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestBenchMeasuresAToolAndCountsItsFailures(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p, adapter := newPlace(t), filepath.Join(t.TempDir(), "tools.py")
 	const source = `

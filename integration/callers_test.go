@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/integration/internal/release"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestPythonCallers(t *testing.T) {
@@ -18,6 +19,7 @@ func TestPythonCallers(t *testing.T) {
 }
 
 func TestPythonCallersWithHostsOfTheirOwn(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	tree, err := release.All()[1].Tree(t.Context(), program.Root(t)) // e02d026, which came before the Python client
 	if err != nil {

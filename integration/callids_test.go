@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -30,6 +31,7 @@ func (r *restartable) wantRefusal(t *testing.T, want errdefs.Reason, args []stri
 }
 
 func TestIDOutlivesAStopOfItsHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for knob, want := range map[string]string{"max_call_ids=2": "unknown", "results_on_disk=true": "the first result", "call_ids=memory": "a second run"} {
 		r := newRestartable(t, "lasting.py", "pool_size=1", knob)
@@ -59,6 +61,7 @@ func TestIDOutlivesAStopOfItsHost(t *testing.T) {
 }
 
 func TestResultFollowsACrashAReloadAndAnUpgrade(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := newRestartable(t, "lasting.py", "pool_size=1")
 	first := r.must(t, r.named("work", "a")...)
@@ -91,6 +94,7 @@ func TestRefusedArgumentsFreeTheIDUnlessTheToolHasBegun(t *testing.T) {
 }
 
 func TestOnlyACancelStopsACallWithAnID(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	r, at := &restartable{place: p, runs: filepath.Join(p.dir, "runs")}, seat{adapter: p.adapter(t, "lasting.py"), address: "127.0.0.1:0", more: knobs("slots=8")}
@@ -146,6 +150,7 @@ func TestQueuedIDGoesOnWhenItsFirstCallerLeaves(t *testing.T) {
 }
 
 func TestCallsOutliveTheirNodeWhileTheMajorityIsAway(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	r, adapter := &restartable{place: p, runs: filepath.Join(p.dir, "runs")}, p.adapter(t, "lasting.py")
@@ -187,6 +192,7 @@ func TestCallsOutliveTheirNodeWhileTheMajorityIsAway(t *testing.T) {
 }
 
 func TestIDsFromATimeWithoutClaimsAreClaimed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := newRestartable(t, "lasting.py", "pool_size=1", "call_ids=memory")
 	gathered := r.named("count", "a", "seconds=0", "n=2")
@@ -202,6 +208,7 @@ func TestIDsFromATimeWithoutClaimsAreClaimed(t *testing.T) {
 }
 
 func TestForwardedStreamWithAnIDOutlivesItsNode(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	readThroughARestart(t)
 	readThroughARestart(t, snakepit.Idempotent())
@@ -260,6 +267,7 @@ func TestDeadlineBeforeTheToolBeginsLeavesTheIDFree(t *testing.T) {
 }
 
 func TestIDInMemoryKnowsItsArgumentsAfterACrash(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := newRestartable(t, "lasting.py", "pool_size=1", "call_ids=memory")
 	calls := [][]string{r.named("work", "a"), r.named("count", "b", "n=1", "--stream")}
@@ -276,6 +284,7 @@ func TestIDInMemoryKnowsItsArgumentsAfterACrash(t *testing.T) {
 }
 
 func TestStreamIsNeverContinuedByAnotherRun(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := newRestartable(t, "lasting.py", "pool_size=1")
 	next, stop := iter.Pull2(r.Stream(t.Context(), "pids", map[string]any{"runs": r.runs, "name": "a"}, snakepit.CallID("a")))

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // swept is what `cleanup -o json` prints.
@@ -256,6 +257,7 @@ func TestCleanupBesideALiveHostTouchesNothing(t *testing.T) {
 }
 
 func TestCleanupDuringTheGraceLeavesTheWorkersToTheNextHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "escape.py")
@@ -327,6 +329,7 @@ func TestCleanupFindsByItsCgroupWhatCarriesNoToken(t *testing.T) {
 }
 
 func TestInstancesLiveBesideEachOther(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "functions.py")

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
@@ -95,6 +96,7 @@ func (c aCall) check(t *testing.T, got outcome) {
 }
 
 func TestLiveAndEmbeddedHostsAnswerAlike(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "tools.py")
@@ -306,6 +308,7 @@ func TestSecondHostOnADataDirectoryIsRefused(t *testing.T) {
 }
 
 func TestKilledHostIsMissedAndReplaced(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "functions.py")
@@ -473,6 +476,7 @@ func badAdapters(t *testing.T, p *place) map[string]struct {
 }
 
 func TestAdaptersThatCantStartSayWhyAtOnce(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name := range badAdapters(t, newPlace(t)) {
 		t.Run(name, func(t *testing.T) {
@@ -573,6 +577,7 @@ func TestNoHomeAsksForADataDirectory(t *testing.T) {
 }
 
 func TestModulesAndFunctionsAreAdaptersToo(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.adapter(t, "tools.py")

@@ -13,9 +13,10 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
-// foreign runs the clients of others, which `make clients` has installed.
+// foreign runs the clients of others, which `make test-system` has installed.
 type foreign struct {
 	*place
 
@@ -27,7 +28,7 @@ func (p *place) foreign(t *testing.T, more ...string) foreign {
 	t.Helper()
 	f := foreign{p, filepath.Join(program.Root(t), ".bin", "clients"), more}
 	if _, err := os.Stat(f.installed + "/node_modules"); err != nil {
-		t.Skip("`make clients` installs them, and needs Node")
+		t.Skip("`make test-system` installs them, and needs Node")
 	}
 	if err := os.CopyFS(p.dir, os.DirFS("clients")); err != nil {
 		t.Fatal(err)
@@ -57,6 +58,7 @@ func (f foreign) exec(t *testing.T, name string, args ...string) string {
 const allowedTools = "add,grow,o*,count,picture,visit,wait,new*"
 
 func TestOfficialMCPClientsOverHTTP(t *testing.T) {
+	slow.System(t)
 	d := newDoors(t, "mcp_tools="+allowedTools)
 	token := d.token(t, "agent")
 	f := d.foreign(t, "TOKEN="+token)
@@ -80,6 +82,7 @@ func TestOfficialMCPClientsOverHTTP(t *testing.T) {
 }
 
 func TestOfficialMCPClientsOnStandardInput(t *testing.T) {
+	slow.System(t)
 	p := newPlace(t)
 	f := p.foreign(t)
 	command := p.command(t.Context(), "mcp", p.adapter(t, "shapes.py"), "--tool", allowedTools, "--set", "python="+program.Python(t)).Args
@@ -88,6 +91,7 @@ func TestOfficialMCPClientsOnStandardInput(t *testing.T) {
 }
 
 func TestOpenAPIDocumentIsValidAndMakesAClient(t *testing.T) {
+	slow.System(t)
 	d := newDoors(t)
 	token := d.token(t, "shop")
 	f := d.foreign(t, "TOKEN="+token)
@@ -110,12 +114,14 @@ func chromiumPath(t *testing.T) string {
 }
 
 func TestPageDiscardsNothingThatItsUserTypedSelectedOrFocused(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	chromium := chromiumPath(t)
 	newPlace(t).foreign(t).exec(t, "node", "browser_input.mjs", chromium, filepath.Join(program.Root(t), "host", "page", "assets"))
 }
 
 func TestPageInABrowser(t *testing.T) {
+	slow.System(t)
 	chromium := chromiumPath(t)
 	p := newPlace(t)
 	at := seat{adapter: p.adapter(t, "shapes.py"), machine: "a", address: "127.0.0.1:0", more: knobs("timing=wan", "crash_barrier=false")}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // clusterStatus is what is looked at of `cluster status -o json`.
@@ -72,6 +73,7 @@ func (p *place) must(t *testing.T, args ...string) string {
 }
 
 func TestClusterCommandsLookAfterThreeNodes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	on := func(node string) string { return "--data-dir=" + filepath.Join(p.dir, node) }
@@ -132,6 +134,7 @@ func TestClusterCommandsLookAfterThreeNodes(t *testing.T) {
 }
 
 func TestClustersExampleLosesNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	example := filepath.Join(p.dir, "cluster")

@@ -13,11 +13,13 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // TestTrialOfTheClusterPageWorksWhenPasted runs the page's bash blocks in one shell, which stops at
 // the first command that fails. Only the ports differ from the page.
 func TestTrialOfTheClusterPageWorksWhenPasted(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	pasted := bashBlocks(page(t, "docs/cluster.md"))

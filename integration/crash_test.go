@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/census"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -37,6 +38,7 @@ type crash struct {
 }
 
 func TestDeathsInACallAreToldAtOnceAndMended(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, c := range map[string]crash{
 		"SIGKILL":           {"sleep", unix.SIGKILL, errdefs.WorkerCrashed, "signal SIGKILL", 0},

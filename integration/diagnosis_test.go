@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -33,6 +34,7 @@ func (r *restartable) freshWorker(t *testing.T) (id string) {
 }
 
 func TestErrorNamesTheFrameOfAHangOrCrash(t *testing.T) {
+	slow.Test(t)
 	for _, slots := range []string{"1", "2"} {
 		r := newRestartable(t, "hanging.py", "pool_size=1", "slots="+slots, "start=fork", "cancel_grace=300ms", "crash_barrier=false", "breaker_threshold=1000")
 		for _, how := range []string{"sleep", "loop", "deadlock", "gil", "await", "segfault", "abort", "exit"} {
@@ -67,6 +69,7 @@ func TestErrorNamesTheFrameOfAHangOrCrash(t *testing.T) {
 }
 
 func TestStackAndProfileShowAWorkerInService(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := newRestartable(t, "hanging.py", "pool_size=1")
 	for _, how := range []string{"loop", "gil"} {

@@ -16,9 +16,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestDigitsExampleLearnsDrawsAndLeavesNobody(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	picture := filepath.Join(p.dir, "out", "confusion.png")
@@ -43,6 +45,7 @@ func TestDigitsExampleLearnsDrawsAndLeavesNobody(t *testing.T) {
 }
 
 func TestDigitsExampleSaysWhatIsWrong(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	for name, tt := range map[string]struct{ args, want []string }{
@@ -63,6 +66,7 @@ func TestDigitsExampleSaysWhatIsWrong(t *testing.T) {
 }
 
 func TestTrainingIsAlikeOnAHostOfItsOwnAndOnALiveOne(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.digits(t)
@@ -87,6 +91,7 @@ func TestTrainingIsAlikeOnAHostOfItsOwnAndOnALiveOne(t *testing.T) {
 }
 
 func TestSessionsModelAnswersTheNextCall(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.serve(t, p.digits(t), "--workers", "2")

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 type finding struct{ Check, Status, Found, Hint string }
@@ -30,6 +32,7 @@ func (p *place) doctor(t *testing.T, before, args string) []finding {
 }
 
 func TestDoctorFindsEachFault(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -74,6 +77,7 @@ func TestDoctorFindsEachFault(t *testing.T) {
 }
 
 func TestDoctorFixesWhatIsSafe(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.useUV(t)

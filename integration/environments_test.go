@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 type environment struct {
@@ -44,6 +45,7 @@ func (p *place) wantFailure(t *testing.T, text string, args ...string) {
 const versionTool = "import importlib.metadata\nfrom snakepit import tool\n@tool\ndef version() -> str: return importlib.metadata.version('six')\n"
 
 func TestLockGivesAnotherMachineTheSameVersions(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.useUV(t)
@@ -88,6 +90,7 @@ func TestLockGivesAnotherMachineTheSameVersions(t *testing.T) {
 }
 
 func TestRunningHostMovesToANewEnvironment(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.useUV(t)
@@ -117,6 +120,7 @@ func TestRunningHostMovesToANewEnvironment(t *testing.T) {
 }
 
 func TestPruningLeavesTheEnvironmentOfARunningHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.useUV(t)
@@ -142,6 +146,7 @@ func TestPruningLeavesTheEnvironmentOfARunningHost(t *testing.T) {
 }
 
 func TestWrongRequirementsAreRefusedBeforeABuild(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.usePlainPython(t)
@@ -186,6 +191,7 @@ func TestInstallerEndsWithItsKilledHost(t *testing.T) {
 }
 
 func TestWorkerBehindAWrapperIsInItsEnvironment(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	python := program.Python(t)
@@ -215,6 +221,7 @@ def where() -> str: return now() if now() == AT_IMPORT else "it has changed"
 }
 
 func TestReloadSaysThatItKeepsOutdatedPackages(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.useUV(t)

@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -93,6 +94,7 @@ func flood(t *testing.T, sp snakepit.Caller, answers *atomic.Int64) (stop func()
 }
 
 func TestAFloodOfOneSessionHardlySlowsTheOthers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	sp := pooled(t, "Single", 2, "queue_timeout=30s")
 	var alone, beside times

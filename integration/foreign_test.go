@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -175,6 +176,7 @@ func TestForeignHostDrains(t *testing.T) {
 }
 
 func TestForeignKillIsQuickAndNeverKills(t *testing.T) {
+	slow.Test(t)
 	const trials, bound = 20, 100 * time.Millisecond
 	var took []time.Duration
 	for range trials {
@@ -221,6 +223,7 @@ func killForeign(t *testing.T, worker *foreignWorker) time.Duration {
 }
 
 func TestWorkerEndsWhenItsForeignHostIsKilled(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	host := filepath.Join(t.TempDir(), "foreignhost")
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", host, "./testdata/foreignhost")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // generators returns the folder that `make generators` has filled.
@@ -22,6 +23,7 @@ func generators(t *testing.T) string {
 }
 
 func TestGeneratedClientsCallEveryToolAndSchemathesisAgrees(t *testing.T) {
+	slow.System(t)
 	installed, d := generators(t), newOffice(t)
 	token := d.token(t, "shop", "--tool", "[^l]*")
 	f, bearer := d.foreign(t, "TOKEN="+token, "NO_PROXY=*"), "Authorization: Bearer "+token

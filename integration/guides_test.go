@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // guideTimeout is the time in which a new user is promised a tested adapter.
@@ -21,6 +22,7 @@ const guideTimeout = 10 * time.Minute
 
 // TestGuidesWorkAsWritten begins each page in an empty folder, with empty caches.
 func TestGuidesWorkAsWritten(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, prepare := range map[string]func(*place, *testing.T){
 		"README.md":               (*place).useOurEnvironment,
@@ -115,7 +117,7 @@ func (p *place) useOurEnvironment(t *testing.T) {
 func (p *place) link(t *testing.T, name, target string) {
 	t.Helper()
 	if _, err := os.Stat(target); err != nil {
-		t.Fatalf("%v: run `make prepare`", err)
+		t.Fatalf("%v: run `make python-clients`", err)
 	}
 	_ = os.Mkdir(p.dir+"/bin", 0o700) // the link fails without it
 	if err := os.Symlink(target, filepath.Join(p.dir, "bin", name)); err != nil {

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/host/events"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // awaitPage waits until a path has a status and a text, and logs how long that took.
@@ -44,6 +45,7 @@ func (o observed) signalWorkers(t *testing.T, sig syscall.Signal) {
 }
 
 func TestAPoolWhoseWorkersHangIsNotReady(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	sp := newPlace(t).observed(t, "pool_size=1", "probe_timeout=1m", "cancel_grace=1m", "heartbeat=false")
 	conn, err := grpc.NewClient("unix:"+sp.Socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
@@ -93,6 +95,7 @@ func TestAPoolWhoseWorkersHangIsNotReady(t *testing.T) {
 }
 
 func TestEventsTellWhyAWorkerWasReplaced(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	sp := p.observed(t, "pool_size=1")

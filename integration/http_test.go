@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // doors is a host of shapes.py with an HTTP listener.
@@ -173,6 +175,7 @@ func rawCall(token, tool, body string) string {
 }
 
 func TestSlowAndBrokenClientsLeaveNothingRunning(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	d := newDoors(t, "call_timeout=10m", "stream_timeout=10m")
 	token, deaf := d.token(t), d.token(t, "--max-requests", "1")

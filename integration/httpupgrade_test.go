@@ -25,6 +25,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/testissuer"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -65,6 +66,7 @@ func TestHTTPCallersNoticeNothingOfAnUpgrade(t *testing.T) {
 }
 
 func TestTwentyUpgradesUnderWrkFailNoRequest(t *testing.T) {
+	slow.System(t)
 	if _, err := exec.LookPath("wrk"); err != nil {
 		t.Skip("wrk isn't installed")
 	}
@@ -97,6 +99,7 @@ func TestTwentyUpgradesUnderWrkFailNoRequest(t *testing.T) {
 }
 
 func TestUpgradeWaitsForAnUploadAndServesMeanwhile(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSteady(t)
 	finish, stream := s.upload(), s.meanwhile(s.ticks("{}"))
@@ -114,6 +117,7 @@ func TestUpgradeWaitsForAnUploadAndServesMeanwhile(t *testing.T) {
 }
 
 func TestUpgradeCutsOnlyWhatCannotGoOnAfterItsWait(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSteady(t, "upgrade_wait=1")
 	withState := s.meanwhile(func() { s.expect("200", `POST /v1/tools/hold {"name": "a", "state": true}`, "Snakepit-Session: s") })
@@ -127,6 +131,7 @@ func TestUpgradeCutsOnlyWhatCannotGoOnAfterItsWait(t *testing.T) {
 }
 
 func TestQueuedCallsAndJobsOutliveUpgrades(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSteady(t, "slots=1", "queue_timeout=60")
 	s.expect("202", `POST /v1/tools/hold {"name": "a"}`, "Prefer: respond-async", "Idempotency-Key: a")
@@ -144,6 +149,7 @@ func TestQueuedCallsAndJobsOutliveUpgrades(t *testing.T) {
 }
 
 func TestUpgradesKeepTLSWithHTTP2AndGRPCAndMCP(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSteady(t, "http_tls_auto=true")
 	authority, _ := os.ReadFile(filepath.Join(s.dir, "n1", "http-ca.crt"))
@@ -180,6 +186,7 @@ func TestUpgradesKeepTLSWithHTTP2AndGRPCAndMCP(t *testing.T) {
 }
 
 func TestABusyConnectionOfHTTPXDoesNotKeepTheOldProcess(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSteady(t)
 	onlyHTTP2 := new(http.Protocols)
@@ -209,6 +216,7 @@ func (s steady) mcpSession() (call func(tool, arguments, want string)) {
 }
 
 func TestCarriedCallsWaitForSlowReadersAndEndWithTheirCallers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSteady(t)
 	unread := s.ticks(`{"pause": 0.001, "padding": 50000}`)
@@ -225,6 +233,7 @@ func TestCarriedCallsWaitForSlowReadersAndEndWithTheirCallers(t *testing.T) {
 }
 
 func TestFailedUpgradeKeepsThePortAndOldProcessesEndWithTheHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSteady(t, "orphan_grace=1")
 	visits := s.visits("v")
@@ -249,6 +258,7 @@ func TestFailedUpgradeKeepsThePortAndOldProcessesEndWithTheHost(t *testing.T) {
 }
 
 func TestNodesUpgradeFailsNoHTTPRequestAndTicketsHoldOnAllNodes(t *testing.T) {
+	slow.Test(t)
 	p := newPlace(t)
 	var members []*member
 	var nodes []steady
@@ -282,6 +292,7 @@ func TestNodesUpgradeFailsNoHTTPRequestAndTicketsHoldOnAllNodes(t *testing.T) {
 }
 
 func TestUpgradesFailNoCallThatUsesAHostToolUnderOverload(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSteady(t, "slots=1", "queue_timeout=60")
 	c, err := client.Dial(t.Context(), decode[readyLine](t, s.ready).Socket)
@@ -303,6 +314,7 @@ func TestUpgradesFailNoCallThatUsesAHostToolUnderOverload(t *testing.T) {
 }
 
 func TestUpgradesLoseNoLargeResult(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSteady(t)
 	call := func(int) { s.expect("200", "POST /v1/tools/large") }
@@ -315,6 +327,7 @@ func TestUpgradesLoseNoLargeResult(t *testing.T) {
 }
 
 func TestUpgradeMovesToAnotherPortOnlyIfThatIsFree(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	steady{place: p, t: t}.write("host.yaml", "http_listen: "+freeAddress(t))

@@ -14,12 +14,14 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
 // TestAHostThatIsTheFirstProcessReapsStrangersAndIsUpgraded runs a host as a container
 // without an init does.
 func TestAHostThatIsTheFirstProcessReapsStrangersAndIsUpgraded(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	if os.Getuid() != 0 {
 		t.Skip("a PID namespace of its own needs root")

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 const adder = `from snakepit import tool
@@ -64,6 +65,7 @@ func (p *place) environment(t *testing.T, name string) string {
 
 // A user pastes what the hint says, and the call works.
 func TestHintOfAMissingSDKInstallsItAsItStands(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newShell(t)
 	packages := p.environment(t, ".venv")
@@ -110,6 +112,7 @@ with zipfile.ZipFile(sys.argv[1], "w") as wheel:
 `
 
 func TestAnEnvironmentWithTheProgramKeepsOneThatWorks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newShell(t)
 	p.environment(t, ".venv")
@@ -138,6 +141,7 @@ func TestAnEnvironmentWithTheProgramKeepsOneThatWorks(t *testing.T) {
 }
 
 func TestFailedInstallationShowsWhatPipSays(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newShell(t, filepath.Dir(program.Python(t)))
 	o := p.run(t, "install-sdk", "new environment", "-o", "json")
@@ -164,6 +168,7 @@ func TestInstallationLeavesOtherFoldersAlone(t *testing.T) {
 }
 
 func TestInstallationKeepsAProtobufThatFitsAndReplacesAnOlderOne(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for version, isKept := range map[string]bool{"5.28.3": true, "4.25.3": false} {
 		t.Run(version, func(t *testing.T) {

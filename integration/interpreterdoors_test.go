@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -118,12 +119,14 @@ func wantPicture(t *testing.T, file string) {
 }
 
 func TestMCPClientGetsThePlotsOfItsOwnInterpreter(t *testing.T) {
+	slow.System(t)
 	d := doors{place: newPlace(t)}
 	command := d.command(t.Context(), "mcp", interpreter.Adapter, "--set", "python="+program.Python(t))
 	d.foreign(t).exec(t, "python", append([]string{"mcp_interpreter.py"}, command.Args...)...)
 }
 
 func TestInterpreterExampleDrawsItsChartAfterACrash(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	example := filepath.Join(p.dir, "example")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -81,6 +82,7 @@ func TestJobsWaitRunAndAreFollowedAndCancelled(t *testing.T) {
 }
 
 func TestRunningAndWaitingJobsOutliveAnUpgrade(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	d := newOffice(t)
 	token := d.token(t, "ann", "--max-requests", "2")
@@ -120,6 +122,7 @@ func TestHostToolThatReturnsARefusalRunsOnce(t *testing.T) {
 }
 
 func TestWaitingJobsOutliveMovesAndTheStopOfTheirNode(t *testing.T) {
+	slow.Test(t)
 	p := newPlace(t)
 	var members []*member
 	var nodes []steady
@@ -152,6 +155,7 @@ func TestWaitingJobsOutliveMovesAndTheStopOfTheirNode(t *testing.T) {
 }
 
 func TestFetchedResultsGiveWayToThoseOfLaterJobs(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	m := p.memberOn(t, "n1", seat{freeAddress(t), "n1", p.adapter(t, "steady.py"), knobs("result_memory=10MiB", "orphan_grace=10")})
@@ -170,6 +174,7 @@ func TestFetchedResultsGiveWayToThoseOfLaterJobs(t *testing.T) {
 }
 
 func TestProgressWithAnEndlessTotalIsReportedWithoutIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	d := newOffice(t)
 	token := d.token(t)
@@ -181,6 +186,7 @@ func TestProgressWithAnEndlessTotalIsReportedWithoutIt(t *testing.T) {
 }
 
 func TestCancelledJobEndsOnlyWhenItsToolHasStopped(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	d := newOffice(t, "cancel_grace=1m")
 	token := d.token(t)

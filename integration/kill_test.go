@@ -20,6 +20,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/census"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -92,6 +93,7 @@ func TestNothingOutlivesAnyDeath(t *testing.T) {
 }
 
 func TestNothingOutlivesADeathInAnySetup(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	playKillings(t, killings())
 }

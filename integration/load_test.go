@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -126,6 +127,7 @@ func settle(t *testing.T, sp *embed.Host, want footprint) footprint {
 }
 
 func TestTenThousandCallsLeaveNothingMoreThanTheWarmUp(t *testing.T) {
+	slow.Test(t)
 	sp := embedded(t)
 	load(t, sp, 64, 1000)
 	before := footprintOf(t, sp)
@@ -160,6 +162,7 @@ func resident(t *testing.T, pid int) float64 {
 // tool is always ahead and always held back, and watches both memories over the
 // last nine tenths.
 func TestAStreamToASlowReaderStaysFlat(t *testing.T) {
+	slow.Test(t)
 	sp := embedded(t, "call_timeout=10m")
 	const chunks, perChunk = 100_000, 1000
 	worker := func() (rss float64) {
@@ -239,6 +242,7 @@ func pull(ctx context.Context, sp snakepit.Caller, tool string, args any) (stop 
 }
 
 func TestPayloadsOfEverySizeComeBackWhole(t *testing.T) {
+	slow.Test(t)
 	for _, carrier := range []string{"local", "grpc"} {
 		t.Run(carrier, func(t *testing.T) {
 			sp := embedded(t, "lane="+carrier)
@@ -318,6 +322,7 @@ func TestToolsThatTryToEndTheirWorkerAreErrorsOfTheCall(t *testing.T) {
 }
 
 func TestResultsThatCannotBeEncodedAreMarkersOrErrors(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	var out any
 	if err := embedded(t).Call(t.Context(), "odd", nil, &out); err != nil {

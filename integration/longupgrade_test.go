@@ -5,10 +5,13 @@ package integration_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // gRPC gives a connection up after 20 s by default, and the upgrade leaves it in the socket's queue for longer.
 func TestCommandsWaitForAnUpgradeThatTakesLong(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSteady(t, "upgrade_wait=10m")
 	finish := s.upload()

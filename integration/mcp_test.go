@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func notesKnobs(more ...string) (flags []string) {
@@ -55,6 +56,7 @@ func (f foreign) useNotes(t *testing.T, target ...string) {
 }
 
 func TestMCPClientsUseEveryFeatureOverHTTP(t *testing.T) {
+	slow.System(t)
 	d := serveMCP(t, "notebook.py", "slots=4")
 	f := d.foreign(t, "TOKEN="+d.token(t, "agent", "--pool", "default"), "OTHER_TOKEN="+d.token(t, "other"))
 	f.useNotes(t, d.URL+"/mcp")
@@ -65,6 +67,7 @@ func TestMCPClientsUseEveryFeatureOverHTTP(t *testing.T) {
 }
 
 func TestMCPClientsUseEveryFeatureOnStandardInput(t *testing.T) {
+	slow.System(t)
 	d := serveMCP(t, "notebook.py")
 	f := d.foreign(t)
 	ofRunningHost := append([]string{"mcp"}, notesKnobs()...)
@@ -74,6 +77,7 @@ func TestMCPClientsUseEveryFeatureOnStandardInput(t *testing.T) {
 }
 
 func TestMCPClientsUseEveryFeatureBehindRoundRobin(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	p := newPlace(t)
 	var members []*member
@@ -99,6 +103,7 @@ func TestMCPClientsUseEveryFeatureBehindRoundRobin(t *testing.T) {
 }
 
 func TestMCPSessionAndTaskOutliveAnUpgrade(t *testing.T) {
+	slow.System(t)
 	d := serveMCP(t, "notebook.py", "http_listen="+freeAddress(t))
 	upgrade, err := json.Marshal(d.command(t.Context(), "upgrade").Args)
 	if err != nil {
@@ -109,6 +114,7 @@ func TestMCPSessionAndTaskOutliveAnUpgrade(t *testing.T) {
 }
 
 func TestMCPConformanceSuitePasses(t *testing.T) {
+	slow.System(t)
 	d := serveMCP(t, "mcp_conformance.py")
 	address := roundRobin(t, d.token(t, "suite"), d.URL)
 	out := d.foreign(t).exec(t, "node", "mcp_conformance.mjs", "server", "--url", address, "--expected-failures", "mcp_failures.yaml")

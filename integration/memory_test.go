@@ -16,6 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -175,6 +176,7 @@ func TestAsyncMemoryCountsWhatADeadWorkerHasLost(t *testing.T) {
 }
 
 func TestCallThatDiesWithItsWorkerIsToldByItsStateAndIsNotCounted(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, losesHost := range map[string]bool{"under its host": false, "under the next host": true} {
 		t.Run(name, func(t *testing.T) {
@@ -203,6 +205,7 @@ func TestCallThatDiesWithItsWorkerIsToldByItsStateAndIsNotCounted(t *testing.T) 
 }
 
 func TestMemoryAfterTheLossOfHostAndWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "checkpoint_interval=1h", "orphan_grace=0")
 	h.session(t, "ann").add(1)
@@ -252,6 +255,7 @@ func TestCheckpointDoesNotWaitForAnotherSessionsCall(t *testing.T) {
 }
 
 func TestMemorySurvivesReloadsUnderLoad(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, durability := range []string{"async", "sync"} {
 		t.Run(durability, func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -84,6 +85,7 @@ func TestBackupBringsMemoryBackIntoARunningOrStoppedHost(t *testing.T) {
 }
 
 func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	dir := filepath.Join(p.dir, "backups")
@@ -128,6 +130,7 @@ func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
 }
 
 func TestClusterBacksUpAndRestoresMemoryBesideCalls(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	var nodes []*member
@@ -181,6 +184,7 @@ func TestClusterBacksUpAndRestoresMemoryBesideCalls(t *testing.T) {
 }
 
 func TestLargeBackupPassesThroughTheHostWithoutFillingItsMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const size = 384 << 20
 	p := newPlace(t)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -71,6 +72,7 @@ func TestSessionThatSleptIsRestoredOnAReattachedWorker(t *testing.T) {
 }
 
 func TestCheckpointThatNewCodeCannotLoadIsKeptForItsMigration(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "hooked.py")
@@ -96,6 +98,7 @@ func TestCheckpointThatNewCodeCannotLoadIsKeptForItsMigration(t *testing.T) {
 }
 
 func TestCheckpointThatKillsWorkersIsNamedAndLeavesThePoolAlone(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "hooked.py")
@@ -127,6 +130,7 @@ func TestCheckpointThatKillsWorkersIsNamedAndLeavesThePoolAlone(t *testing.T) {
 }
 
 func TestWorkersThatDieOfALoadDuringAReloadDoNotPauseTheSessionAfterIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "hooked.py")
@@ -154,6 +158,7 @@ func TestWorkersThatDieOfALoadDuringAReloadDoNotPauseTheSessionAfterIt(t *testin
 }
 
 func TestLoadThatHangsEndsWithStartTimeout(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for language, code := range map[string]string{"C": "sum(range(1 << 60))", "Python": "wait_for_end()"} {
 		t.Run(language, func(t *testing.T) {
@@ -176,6 +181,7 @@ func TestLoadThatHangsEndsWithStartTimeout(t *testing.T) {
 }
 
 func TestSessionsSleepBeforeTheirWorkerReachesMaxMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	h := p.diaryHost(t, "pool_size=1", "max_memory=400MiB")
@@ -224,6 +230,7 @@ func TestFullStoreFailsSyncCallsAndKeepsTheLastCheckpoint(t *testing.T) {
 }
 
 func TestFailedSyncCheckpointIsToldAfterTheEndOfItsHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "session_durability=sync", "max_memory_store=4MiB", "orphan_grace=0")
 	d := h.session(t, "ann")
@@ -239,6 +246,7 @@ func TestFailedSyncCheckpointIsToldAfterTheEndOfItsHost(t *testing.T) {
 }
 
 func TestHostWarnsOnceOfSyncSessionsThatGoOnWithAsync(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "session_durability=sync")
 	h.session(t, "ann").add(1)
@@ -255,6 +263,7 @@ func TestHostWarnsOnceOfSyncSessionsThatGoOnWithAsync(t *testing.T) {
 }
 
 func TestUpgradesLoseNoCallOfASessionWithMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, durability := range []string{"async", "sync"} {
 		t.Run(durability, func(t *testing.T) {
@@ -287,6 +296,7 @@ func TestUpgradesLoseNoCallOfASessionWithMemory(t *testing.T) {
 }
 
 func TestUpgradeSavesTheMemoryInAWorkerThatDrains(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
@@ -313,6 +323,7 @@ func TestUpgradeSavesTheMemoryInAWorkerThatDrains(t *testing.T) {
 }
 
 func TestUpgradeThatReplacesWorkersLetsTheirCallsEndAndKeepsTheMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, door := range map[string]string{"socket": "", "HTTP": "http_listen: 0\n"} {
 		t.Run(name, func(t *testing.T) {
@@ -358,6 +369,7 @@ func TestSyncCallWithAnIDIsStoredBeforeItsAnswer(t *testing.T) {
 }
 
 func TestMemoryOutlivesTheRemovalOfItsPool(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	file := filepath.Join(p.dir, "host.yaml")
@@ -382,6 +394,7 @@ func TestMemoryOutlivesTheRemovalOfItsPool(t *testing.T) {
 }
 
 func TestWakeOutlastsTheCallThatHasBegunIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	h := p.diaryHost(t, "pool_size=1", "slots=2", "cancel_grace=1ms", "queue_timeout=1m")
@@ -415,6 +428,7 @@ func TestWakeOutlastsTheCallThatHasBegunIt(t *testing.T) {
 }
 
 func TestWakeOutlastsTheDeadlineOfItsCall(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	h := p.diaryHost(t, "pool_size=1", "queue_timeout=1m")
@@ -442,6 +456,7 @@ func TestWakeOutlastsTheDeadlineOfItsCall(t *testing.T) {
 }
 
 func TestSyncResultOfAKilledHostIsAnsweredOnlyWithItsCheckpoint(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, losesWorker := range map[string]bool{"the worker lives": false, "the worker dies": true} {
 		t.Run(name, func(t *testing.T) {
@@ -489,6 +504,7 @@ func TestSyncResultOfAKilledHostIsAnsweredOnlyWithItsCheckpoint(t *testing.T) {
 }
 
 func TestNextHostRepeatsWhatSyncCallsWereAnswered(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	h := p.diaryHost(t, "pool_size=1", "session_durability=sync", "orphan_grace=1m")
@@ -528,6 +544,7 @@ func TestNextHostRepeatsWhatSyncCallsWereAnswered(t *testing.T) {
 }
 
 func TestMemoryThatCannotLeaveItsWorkerTakesItsSessionThere(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	h := p.diaryHost(t, "pool_size=2", "slots=1", "max_session_memory=1MiB", "checkpoint_interval=1h")
@@ -549,6 +566,7 @@ func TestMemoryThatCannotLeaveItsWorkerTakesItsSessionThere(t *testing.T) {
 }
 
 func TestKeyThatCannotBePickledKeepsItsSessionAwakeAfterAnUpgrade(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	h := p.diaryHost(t, "pool_size=1", "sleep_after=1ms")

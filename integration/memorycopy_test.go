@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -77,6 +78,7 @@ func TestCopyIsToldWhatItsSourceHasLost(t *testing.T) {
 }
 
 func TestAnyNodeCopiesASessionAndShowsItsMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	nodes := newPlace(t).diaryCluster(t, "checkpoint_interval=1h")
 	ann := diaristOn(t, nodes[0], "ann")
@@ -109,6 +111,7 @@ func TestAnyNodeCopiesASessionAndShowsItsMemory(t *testing.T) {
 }
 
 func TestCopiesOfABusyConcurrentSessionAreOfOneMoment(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	busy := newPlace(t).diaryHost(t, "slots=4").session(t, "busy", snakepit.Concurrent())
 	busy.do("add_twice", map[string]any{"entry": 1})
@@ -132,6 +135,7 @@ func TestCopiesOfABusyConcurrentSessionAreOfOneMoment(t *testing.T) {
 }
 
 func TestCopyOfAMemoryThatHasOnlyWokenTakesNoCheckpoint(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	o := observe(t, p.serve(t, p.adapter(t, "diary.py"), append(knobs("checkpoint_interval=1h"), "-o", "json")...))

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // doubtedJob is a sync job whose host was killed between the tool's end and its checkpoint.
@@ -42,6 +44,7 @@ func (j doubtedJob) letCheckpointsEnd(t *testing.T) {
 }
 
 func TestJobWithoutItsCheckpointRunsUntilItsWorkerDies(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	j := newDoubtedJob(t)
 	j.start(t)
@@ -51,6 +54,7 @@ func TestJobWithoutItsCheckpointRunsUntilItsWorkerDies(t *testing.T) {
 }
 
 func TestResultWhoseCheckpointFindsNoRoomIsUnknownUntilThereIsRoom(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	j := newDoubtedJob(t)
 	withRoom := j.knobs

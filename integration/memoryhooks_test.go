@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -37,6 +38,7 @@ func (p *place) hold(t *testing.T, step string) (release func()) {
 }
 
 func TestRestoreHookThatAnEarlierHostHasLeftUndoneRunsUnderTheNext(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, next := range []string{"call", "sleep", "close"} {
 		t.Run(next, func(t *testing.T) {
@@ -76,6 +78,7 @@ func TestRestoreHookThatAnEarlierHostHasLeftUndoneRunsUnderTheNext(t *testing.T)
 }
 
 func TestNodeThatIsUpgradedLetsASessionFallAsleepAndPassesNewOnesOn(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	nodes := p.clusterOf(t, p.adapter(t, "saving.py"), "sleep_after=1ms", "http_listen=0", "save_timeout=1m")
@@ -104,6 +107,7 @@ func TestNodeThatIsUpgradedLetsASessionFallAsleepAndPassesNewOnesOn(t *testing.T
 }
 
 func TestCloserWhoseDeadlineStopsTheLastWakeLeavesTheSessionOpen(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
@@ -121,6 +125,7 @@ func TestCloserWhoseDeadlineStopsTheLastWakeLeavesTheSessionOpen(t *testing.T) {
 }
 
 func TestMoversDeadlineDoesNotCutTheEndOfAResource(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	d, otherNode := p.sessionWithPen(t)
@@ -139,6 +144,7 @@ func TestMoversDeadlineDoesNotCutTheEndOfAResource(t *testing.T) {
 }
 
 func TestConcurrentSessionThatSeveralCallsWakeKeepsWhatItsHooksCarry(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
@@ -161,6 +167,7 @@ func TestConcurrentSessionThatSeveralCallsWakeKeepsWhatItsHooksCarry(t *testing.
 }
 
 func TestSessionsThatQueueForSleepKeepWhatTheirHooksCarry(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	c := dial(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1", "--set", "sleep_after=1ms"))
@@ -209,6 +216,7 @@ func TestCopyRunsTheOpenHookThatHasFailedForItsSource(t *testing.T) {
 }
 
 func TestWhatTheSaveHookHasGivenOutlivesAHostThatDiesInTheCloseHook(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter, release := p.adapter(t, "saving.py"), p.hold(t, "close")
@@ -222,6 +230,7 @@ func TestWhatTheSaveHookHasGivenOutlivesAHostThatDiesInTheCloseHook(t *testing.T
 }
 
 func TestSessionWithoutAMemoryIsNotSavedAgainAfterItsCloseHook(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter, release := p.adapter(t, "saving.py"), p.hold(t, "close")
@@ -257,6 +266,7 @@ func TestSessionWithoutAMemoryIsNotSavedAgainAfterItsCloseHook(t *testing.T) {
 }
 
 func TestSessionIsToldThatTheEndOfItsResourceWasCutShort(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const withHook = "from snakepit import Adapter\n\n\nclass Pens(Adapter):\n    async def on_session_close(self, session, moved): ...\n\n\n@dataclass"
 	for name, before := range map[string]string{"alone": "@dataclass", "before an async hook": withHook} {
@@ -277,6 +287,7 @@ func TestSessionIsToldThatTheEndOfItsResourceWasCutShort(t *testing.T) {
 }
 
 func TestSessionWithAMemoryStaysWhileItsWorkerHasNoSlotForItsHooks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter, set := p.adapter(t, "saving.py"), knobs("save_timeout=1s", "queue_timeout=1s")
@@ -302,6 +313,7 @@ func TestSessionWithAMemoryStaysWhileItsWorkerHasNoSlotForItsHooks(t *testing.T)
 }
 
 func TestSessionIsToldThatAStopHadNoSlotForTheEndOfItsResource(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "pen.py")
@@ -322,6 +334,7 @@ func TestSessionIsToldThatAStopHadNoSlotForTheEndOfItsResource(t *testing.T) {
 }
 
 func TestBusyWorkerHoldsUpNoOtherWorkersSessionsWhenTheirNodeStops(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "saving.py")
@@ -362,6 +375,7 @@ func TestBusyWorkerHoldsUpNoOtherWorkersSessionsWhenTheirNodeStops(t *testing.T)
 }
 
 func TestRestoreHookThatSucceedsAfterItsCallHasLeftKeepsItsBytes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, sleepAfter := range []string{"1ms", "1s"} { // With the first, the session sleeps before its next call.
 		t.Run(sleepAfter, func(t *testing.T) {
@@ -396,6 +410,7 @@ func TestRestoreHookThatSucceedsAfterItsCallHasLeftKeepsItsBytes(t *testing.T) {
 }
 
 func TestRestoreHookThatHasSucceededDoesNotGetItsBytesAgain(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter, args := p.adapter(t, "saving.py"), []string{"--workers", "1", "--data-dir", filepath.Join(p.dir, "data")}
@@ -410,6 +425,7 @@ func TestRestoreHookThatHasSucceededDoesNotGetItsBytesAgain(t *testing.T) {
 }
 
 func TestWhatTheRestoreHookWritesIsKeptAlthoughNoCallFollows(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, firstTool := range map[string]string{"in a copy": "count", "in a first checkpoint": "block"} {
 		t.Run(name, func(t *testing.T) {
@@ -446,6 +462,7 @@ func awaitSeals(t *testing.T, data string) {
 }
 
 func TestNextHostKeepsWhatTheRestoreHookOfAnIdleSessionHasWritten(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter, args := p.adapter(t, "saving.py"), []string{"--workers", "1", "--data-dir", filepath.Join(p.dir, "data"), "--set", "orphan_grace=1m"}

@@ -13,9 +13,11 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestHostThatLosesItsLogKeepsItsCheckpointsAside(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "pool_size=1", "session_durability=sync")
 	h.session(t, "ann").add(1)
@@ -39,6 +41,7 @@ func TestHostThatLosesItsLogKeepsItsCheckpointsAside(t *testing.T) {
 }
 
 func TestNodeThatJoinsARecoveredClusterBringsItsCheckpoints(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	nodes := p.diaryCluster(t, "session_durability=sync", "orphan_grace=0")
@@ -86,6 +89,7 @@ func TestNodeThatJoinsARecoveredClusterBringsItsCheckpoints(t *testing.T) {
 }
 
 func TestWorkerFreesTheGlobalsThatACallGivesUp(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	for _, start := range []string{"exec", "fork"} {
@@ -97,6 +101,7 @@ func TestWorkerFreesTheGlobalsThatACallGivesUp(t *testing.T) {
 }
 
 func TestFirstCallThatEndsWhileItAsksForTheMemoryIsNoLoss(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "pool_size=1")
 	h.session(t, "warm").add(1)

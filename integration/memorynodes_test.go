@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -48,6 +49,7 @@ func diaristOn(t *testing.T, node *member, session string) diarist {
 }
 
 func TestMemorySurvivesAMoveAndThenItsMachine(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	nodes := p.diaryCluster(t, "session_durability=sync")
@@ -81,6 +83,7 @@ func TestMemorySurvivesAMoveAndThenItsMachine(t *testing.T) {
 }
 
 func TestSyncResultIsNotAnsweredOnceItsSessionHasGoneOnWithoutIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter, more := p.adapter(t, "diary.py"), knobs("session_durability=sync", "orphan_grace=1m", "stop_after=1m")
@@ -120,6 +123,7 @@ func TestSyncResultIsNotAnsweredOnceItsSessionHasGoneOnWithoutIt(t *testing.T) {
 }
 
 func TestAsyncMemoryLosesNothingWhenItsNodeStops(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	nodes := p.diaryCluster(t, "checkpoint_interval=1h")
@@ -142,6 +146,7 @@ func (p *place) lopsidedCluster(t *testing.T, knob string) (nodes []*member) {
 }
 
 func TestSyncCheckpointThatNoOtherNodeTakesIsToldAfterTheLossOfItsNode(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	nodes := newPlace(t).lopsidedCluster(t, "session_durability=sync")
 	d := diaristOn(t, nodes[0], "ann")
@@ -156,6 +161,7 @@ func TestSyncCheckpointThatNoOtherNodeTakesIsToldAfterTheLossOfItsNode(t *testin
 }
 
 func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	nodes := p.lopsidedCluster(t, "checkpoint_interval=1ms")
@@ -177,6 +183,7 @@ func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T)
 }
 
 func TestMemoryLosesNothingWhenTheWholeClusterStops(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "pen.py")
@@ -201,6 +208,7 @@ func TestMemoryLosesNothingWhenTheWholeClusterStops(t *testing.T) {
 }
 
 func TestWhatAResourceWritesAtItsEndMovesWithItsSession(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	d, otherNode := p.sessionWithPen(t)
@@ -235,6 +243,7 @@ func (d diarist) ends() int {
 }
 
 func TestWhatTheSaveHookGivesForAMoveOutlivesTheNewOwnersHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	nodes := p.clusterOf(t, p.adapter(t, "saving.py"))

@@ -9,10 +9,12 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestSessionMovesOnlyToANodeWithRoomForItsMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "diary.py")

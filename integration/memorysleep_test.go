@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -27,6 +28,7 @@ func (p *place) awaitSleep(t *testing.T, dataDir, session string) {
 }
 
 func TestWhatTheSaveHookGivesSleepsWithItsSession(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter, data := p.adapter(t, "saving.py"), filepath.Join(p.dir, "data")
@@ -61,6 +63,7 @@ func TestWhatTheSaveHookGivesSleepsWithItsSession(t *testing.T) {
 }
 
 func TestSessionThatEndsAsleepGetsItsCloseHook(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
@@ -102,6 +105,7 @@ func (p *place) occupy(t *testing.T, c *client.Client, options ...snakepit.CallO
 }
 
 func TestSessionThatExpiresAsleepInABusyPoolFreesItsID(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	c := p.busyAndFreePools(t)
@@ -119,6 +123,7 @@ func TestSessionThatExpiresAsleepInABusyPoolFreesItsID(t *testing.T) {
 }
 
 func TestBusyPoolHoldsUpNoExpiryInAnotherPool(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	c := p.busyAndFreePools(t)
@@ -172,6 +177,7 @@ func TestSessionWithoutACloseHookEndsInItsSleep(t *testing.T) {
 }
 
 func TestCloserThatGivesUpDuringTheLastWakeLeavesTheSessionOpen(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	c := dial(t, p.serve(t, p.adapter(t, "hooked.py"), "--workers", "1", "--set", "slots=2", "--set", "queue_timeout=1m"))
@@ -199,6 +205,7 @@ func TestCloserThatGivesUpDuringTheLastWakeLeavesTheSessionOpen(t *testing.T) {
 }
 
 func TestMemoryWhoseFilesAreMissingIsWrittenAgainBeforeItLeavesItsWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "session_durability=sync")
 	d := h.session(t, "ann")
@@ -213,6 +220,7 @@ func TestMemoryWhoseFilesAreMissingIsWrittenAgainBeforeItLeavesItsWorker(t *test
 }
 
 func TestCloseHookRunsAlthoughItsWorkerEndsDuringTheLastWake(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, command := range []string{"reload", "stop"} {
 		t.Run(command, func(t *testing.T) {
@@ -247,6 +255,7 @@ func TestCloseHookRunsAlthoughItsWorkerEndsDuringTheLastWake(t *testing.T) {
 }
 
 func TestSessionsThatFallAsleepLeaveRoomInTheQueue(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	c := dial(t, p.serve(t, p.adapter(t, "hooked.py"), "--workers", "1", "--set", "sleep_after=1ms", "--set", "queue_size=4"))

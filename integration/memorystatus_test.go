@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // wantMemoryMetrics fails the test unless each metric snakepit_memory_NAME is within its two bounds.
@@ -23,6 +25,7 @@ func (o observed) wantMemoryMetrics(t *testing.T, want map[string][2]float64) {
 }
 
 func TestCommandsAndMetricsFollowASessionsMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	h := &diaryHost{place: p}

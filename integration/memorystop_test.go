@@ -11,10 +11,12 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestWorkersThatStopTogetherSaveTheSessionsWithUnsavedCallsFirst(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const (
 		saved = 28 // well above the 16 that a stop takes at once
@@ -60,6 +62,7 @@ func TestWorkersThatStopTogetherSaveTheSessionsWithUnsavedCallsFirst(t *testing.
 }
 
 func TestCallThatOutlastsItsPoolTakesNoEarlierCallWithIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const other = "reload_pools: true\ncheckpoint_interval: 1h\nshutdown_timeout: 200ms\npool_size: 1\npools:\n  other: {adapter: diary.py}\n"
 	for name, c := range map[string]struct{ knobs, tool, session string }{

@@ -19,6 +19,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/telemetry"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -45,6 +46,7 @@ func promtool(t *testing.T, stdin string, args ...string) {
 }
 
 func TestEachAlertFiresOnItsFaultAlone(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	promtool(t, "", "check", "rules", monitoring+"alerts.yml")
 	promtool(t, "", "test", "rules", monitoring+"alerts_test.yml")
@@ -148,6 +150,7 @@ var afterKnownLoad = map[string]string{
 }
 
 func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	p := newPlace(t)
 	more := append(knobs("node=n1", "queue_size=1", "queue_timeout=5m", "call_timeout=10m", "auto_prefetch=false", "slots=1"), "--workers", "3")
@@ -216,6 +219,7 @@ func (p prometheus) wantDashboard(t *testing.T) {
 }
 
 func TestAFullDiskFiresItsAlert(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	p := newPlace(t)
 	disk := p.smallDisk(t, "data", 64)
@@ -227,6 +231,7 @@ func TestAFullDiskFiresItsAlert(t *testing.T) {
 }
 
 func TestAdapterMetricsSurviveAReloadAndGaugesARestart(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	sp := p.observed(t, "pool_size=1", "stop_timeout=20s", "orphan_grace=1m")
@@ -241,6 +246,7 @@ func TestAdapterMetricsSurviveAReloadAndGaugesARestart(t *testing.T) {
 
 // SNAKEPIT_TEST_CALLS=1000000 makes it a million of each.
 func TestAnAdapterWithEverNewNamesAndLabelsGrowsNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	n, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_CALLS"))
 	n = max(n, 100_000)

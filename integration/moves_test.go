@@ -12,6 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // crowded is three nodes, called n1, n2 and n3, the first of which has all sessions.
@@ -66,6 +67,7 @@ func (c *caller) run(t *testing.T, through string) {
 // TestSessionsAreEvenedOutUnderLoadWithWhatTheirWorkersHold moves sessions of one node
 // to the two others while they're called.
 func TestSessionsAreEvenedOutUnderLoadWithWhatTheirWorkersHold(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	nodes, ids := crowded(t, p, 12)
@@ -104,6 +106,7 @@ func TestSessionsAreEvenedOutUnderLoadWithWhatTheirWorkersHold(t *testing.T) {
 }
 
 func TestSessionMovesToTheNodeThatAnOperatorNames(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	nodes, _ := crowded(t, p, 1)

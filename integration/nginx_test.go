@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/testissuer"
 )
 
@@ -61,6 +62,7 @@ func (p *place) manualsNginx(t *testing.T, address, upstream string) {
 }
 
 func TestManualsRecipeForNginxServesEverything(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	address, issuer := freeAddress(t), testissuer.Start(t)
 	origin := "http://" + address

@@ -18,6 +18,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // member is a running host that is a node of a cluster.
@@ -104,6 +105,7 @@ func (p *place) on(t *testing.T, hosts, session string, args ...string) noted {
 // TestSessionsSurviveTheLossOfTheirNode kills the host that owns sessions, and finds
 // them on the others, through whichever node they're called.
 func TestSessionsSurviveTheLossOfTheirNode(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	first := p.member(t, "n1")
@@ -138,6 +140,7 @@ func TestSessionsSurviveTheLossOfTheirNode(t *testing.T) {
 // TestSessionsMoveWithWhatTheirWorkersSaveWhenANodeStops stops each node in turn, and
 // starts it again: what a worker holds in memory goes along.
 func TestSessionsMoveWithWhatTheirWorkersSaveWhenANodeStops(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	all := []*member{p.member(t, "n1")}
@@ -161,6 +164,7 @@ func TestSessionsMoveWithWhatTheirWorkersSaveWhenANodeStops(t *testing.T) {
 // TestNodeThatStartsWithoutAMajorityServesWhatItCan kills all nodes and starts them one
 // after the other.
 func TestNodeThatStartsWithoutAMajorityServesWhatItCan(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	all := []*member{p.member(t, "n1")}
@@ -204,6 +208,7 @@ func TestNodeThatStartsWithoutAMajorityServesWhatItCan(t *testing.T) {
 // TestNodeThatStoodStillServesAgainWithoutItsFormerSessions stops a host's process, not
 // its workers, until the others have its sessions, and lets it go on.
 func TestNodeThatStoodStillServesAgainWithoutItsFormerSessions(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	first := p.member(t, "n1")
@@ -280,6 +285,7 @@ func (p *place) owns(t *testing.T, node string) int {
 // TestANodesUpgradeUnderLoadLosesNoCallAndNoSession upgrades the owner of sessions while
 // they're called through another node.
 func TestANodesUpgradeUnderLoadLosesNoCallAndNoSession(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	first := p.memberAt(t, "n1", freeAddress(t))

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // poolView is what is looked at of `pools -o json`.
@@ -39,6 +41,7 @@ func has(t *testing.T, workers int, overridden string, nodes ...*member) {
 // TestKnobsSetOnOneHostHoldOnAll sets the size of a pool through one of three hosts,
 // restarts them, with and without a majority, and goes back.
 func TestKnobsSetOnOneHostHoldOnAll(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	first := p.memberAt(t, "n1", freeAddress(t))

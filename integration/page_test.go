@@ -12,9 +12,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestPageFormsAndListsUnderASubPath(t *testing.T) {
+	slow.System(t)
 	chromium := chromiumPath(t)
 	p := newPlace(t)
 	d := doors{p, observe(t, p.serve(t, p.adapter(t, "forms.py"), append(knobs("env.MORE_TOOLS=2000"), "--workers", "1", "-o", "json")...))}
@@ -30,6 +33,7 @@ func TestPageFormsAndListsUnderASubPath(t *testing.T) {
 }
 
 func TestActivityCoversAllNodesWithinATokensPools(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	at := seat{adapter: p.adapter(t, "forms.py"), machine: "a", address: "127.0.0.1:0", more: knobs("timing=wan")}

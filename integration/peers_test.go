@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // peersHost serves the cases of the folder peers, and returns the host's URL and a token.
@@ -24,6 +25,7 @@ func peersHost(t *testing.T, python string, set ...string) string {
 }
 
 func TestFunctionsAnswerAsUnderFastAPIAndFastMCP(t *testing.T) {
+	slow.Libraries(t)
 	t.Parallel()
 	python := filepath.Join(program.Root(t), ".bin", "peers", "bin", "python")
 	if _, err := os.Stat(python); err != nil {

@@ -11,9 +11,11 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestProgramsOfThePagesRunAsTheyStand(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		adapter string
@@ -87,6 +89,7 @@ func (p *place) venv(t *testing.T) string {
 }
 
 func TestProgramsOfTheWorkersPageCompile(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	newPlace(t).compile(t, block(t, page(t, "docs/workers.md"), "go", "package main"))
 }

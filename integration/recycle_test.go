@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // underLoad calls from eight goroutines until stop, which returns how many calls
@@ -45,6 +46,7 @@ func underLoad(t *testing.T, sp *embed.Host) (stop func() (calls, failed int64, 
 }
 
 func TestRecyclingUnderLoadFailsNoCallAndLeavesNoGap(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	sp := pooled(t, "Slots", 2, "max_calls=10", "queue_timeout=30s")
 	stop := underLoad(t, sp)
@@ -66,6 +68,7 @@ func TestRecyclingUnderLoadFailsNoCallAndLeavesNoGap(t *testing.T) {
 }
 
 func TestReloadsUnderLoadFailNoCallAndLeaveNoGap(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	sp := pooled(t, "Slots", 3, "queue_timeout=30s")
 	stop := underLoad(t, sp)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -143,6 +144,7 @@ func (d *diary) check(n int, got notes) error {
 // and starts it again within the grace: the workers, and all that sessions hold in their
 // memory, must be as if nothing had been.
 func TestAHostKilledInARowGoesOnWithItsWorkers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	serve := func() *server {

@@ -22,6 +22,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -208,6 +209,7 @@ func TestCallsOutliveAHostThatIsKilled(t *testing.T) {
 }
 
 func TestCallsOutliveAHostThatIsUpgraded(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := newRestartable(t, "lasting.py", "pool_size=6")
 	defer r.must(t, "stop")
@@ -273,6 +275,7 @@ func TestCallThatWaitsForAHostToolAtACrashFailsWithHostUnreachable(t *testing.T)
 }
 
 func TestCancelAndDeadlineWorkAcrossTheLossOfTheHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := newRestartable(t, "lasting.py", "pool_size=3")
 	during, cancelDuring := context.WithCancel(t.Context())

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // nodeLoss is three nodes, of which the first is killed again and again. The second is on its machine.
@@ -26,6 +27,7 @@ type nodeLoss struct {
 }
 
 func TestCallsOutliveANodeWhoseWorkersAreTakenOver(t *testing.T) {
+	slow.Test(t)
 	t.Run("restarted at once", func(t *testing.T) {
 		killNodeDuringCalls(t, func(*nodeLoss) {}, "rehome_after=1m", "stop_after=1m")
 	})

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // nodeNamed finds what the cluster says of a node, as a node in a folder sees it.
@@ -43,6 +45,7 @@ func (m *member) killWhole(t *testing.T) {
 // and shims. The first shares its machine with a live node, and the second is configured
 // as if it had a machine of its own.
 func TestNodesCleanUpAfterTheDeadOnTheirMachineAndNoOther(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	// Without cgroups, or another test's guard would find what is left.
@@ -99,6 +102,7 @@ func (p *place) epoch(t *testing.T, on string) uint64 {
 // guard and shim alone: another node on its machine goes on with its worker, and one
 // elsewhere makes the session anew of its state.
 func TestSessionsGoOnInTheirWorkersMemoryWhenANeighbourTakesOver(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const ownRunFolders = "with run folders apart" // as when each is in its node's data directory
 	for name, machines := range map[string][]string{
@@ -165,6 +169,7 @@ func TestSessionsGoOnInTheirWorkersMemoryWhenANeighbourTakesOver(t *testing.T) {
 // TestAHostThatIsWaitedForGoesOnInItsWorkersMemory kills a host whose sessions wait for
 // it, and starts it again.
 func TestAHostThatIsWaitedForGoesOnInItsWorkersMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	at := func(name string) seat {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -203,6 +204,7 @@ func wantOrdinaryCalls(t *testing.T, b *boxed) {
 }
 
 func TestSandboxedWorkerOutlivesItsHostAndKeepsItsMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
 		t.Helper()
@@ -253,6 +255,7 @@ func TestPoolThatWouldBeWeakerThanAskedDoesNotStart(t *testing.T) {
 }
 
 func TestDoctorTriesTheForbiddenActions(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlainUser(t).newPlace(t)
 	got := p.run(t, "doctor", "--set", "adapter="+p.adapter(t, "hostile.py"), "--set", "python=", "--set", "sandbox.namespaces=off")
@@ -263,6 +266,7 @@ func TestDoctorTriesTheForbiddenActions(t *testing.T) {
 }
 
 func TestLibrariesDoOrdinaryWorkInTheSandbox(t *testing.T) {
+	slow.Libraries(t)
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
 		t.Helper()

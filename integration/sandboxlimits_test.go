@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -58,6 +59,7 @@ func (b *boxed) wantEnded(t *testing.T, cases []excess) {
 }
 
 func TestWorkerThatExceedsATotalIsEndedAndTheErrorNamesTheKnob(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
 		t.Helper()
@@ -101,6 +103,7 @@ func withNamespaces(t *testing.T) *place {
 }
 
 func TestCheckpointsAndCallsGoOnWhileToolsHaveAllProcesses(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := withNamespaces(t)
 	b := p.serveHostile(t, "sandbox.namespaces=required", "limit_processes=50", "slots=2", "session_durability=sync")
@@ -121,6 +124,7 @@ except RuntimeError: result = 'full'`, "full")
 }
 
 func TestStartWithTooFewProcessesNamesTheKnob(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := withNamespaces(t)
 	got := p.call(t, p.adapter(t, "hostile.py"), "--set", "sandbox.namespaces=required", "--set", "limit_processes=2", "evaluate", "code=pass")
@@ -130,6 +134,7 @@ func TestStartWithTooFewProcessesNamesTheKnob(t *testing.T) {
 }
 
 func TestWhatAProcessHidesCountsForTheTotals(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
 		t.Helper()

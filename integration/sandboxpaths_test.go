@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -27,6 +28,7 @@ func publish(t *testing.T, p *place, name string) (scan string) {
 }
 
 func TestSharedWorkersGiveNoScanOfAReplacedFolder(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
 		t.Helper()
@@ -58,6 +60,7 @@ func TestSharedWorkersGiveNoScanOfAReplacedFolder(t *testing.T) {
 }
 
 func TestSessionsOwnWorkerGivesNoScanOfAReplacedFolder(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
 		t.Helper()
@@ -83,6 +86,7 @@ func TestSessionsOwnWorkerGivesNoScanOfAReplacedFolder(t *testing.T) {
 }
 
 func TestCallThatOutlivesItsHostGivesNoScanOfAReplacedFolder(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
 		t.Helper()
@@ -114,6 +118,7 @@ func TestCallThatOutlivesItsHostGivesNoScanOfAReplacedFolder(t *testing.T) {
 }
 
 func TestStreamThatEndsWithoutAHostGivesNoChunkOfAReplacedFolder(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlainUser(t).newPlace(t)
 	scan := publish(t, p, "v1")
@@ -138,6 +143,7 @@ func TestStreamThatEndsWithoutAHostGivesNoChunkOfAReplacedFolder(t *testing.T) {
 }
 
 func TestCallGetsAReplacedFileWholeOrFails(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
 		t.Helper()
@@ -153,6 +159,7 @@ func TestCallGetsAReplacedFileWholeOrFails(t *testing.T) {
 }
 
 func TestFolderThatMovesBehindAnInnerLinkStaysReadable(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
 		t.Helper()
@@ -173,6 +180,7 @@ func TestFolderThatMovesBehindAnInnerLinkStaysReadable(t *testing.T) {
 }
 
 func TestPathThatLeavesALinkNamesWhatTheKernelFinds(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
 		t.Helper()

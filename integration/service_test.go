@@ -16,10 +16,12 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/testissuer"
 )
 
 func TestServiceAndItsFastAPITwinServeABrowserOfAnotherOrigin(t *testing.T) {
+	slow.System(t)
 	p, issuer := newPlace(t), testissuer.Start(t)
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<title>app</title>") }))
 	defer site.Close()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -121,6 +122,7 @@ func TestSessionSleepsWithoutAWorkerAndKeepsItsFiles(t *testing.T) {
 }
 
 func TestWhatChangesAfterTheLastCallIsInACopyAndOutlivesAStop(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	s, c := p.lodgerHost(t, "session_durability=sync")
@@ -153,6 +155,7 @@ func TestWhatChangesAfterTheLastCallIsInACopyAndOutlivesAStop(t *testing.T) {
 }
 
 func TestFilesAndMemoryOfACheckpointAreOfOneMoment(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	_, c := newPlace(t).lodgerHost(t, "checkpoint_interval=1ms")
 	inOwnWorker[any](t, c, "ann", "furnish", nil)
@@ -176,6 +179,7 @@ func TestFilesAndMemoryOfACheckpointAreOfOneMoment(t *testing.T) {
 }
 
 func TestFolderOfASessionSurvivesAMoveAndItsMachine(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	nodes := p.clusterOf(t, p.adapter(t, "lodger.py"), "worker_per_session=true", "session_durability=sync", "pool_size=1")

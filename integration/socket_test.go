@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // openFolder is a folder that every user can pass, with a copy of the program.
@@ -64,6 +66,7 @@ func leaveSocket(t *testing.T, path string) {
 }
 
 func TestAGroupReachesAServiceByItsSocket(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	if os.Getuid() != 0 {
 		t.Skip("only root can run a program as another user")

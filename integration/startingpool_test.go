@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // beginToServe starts a host, and returns once its worker imports late.py.
@@ -31,6 +32,7 @@ func (p *place) beginToServe(t *testing.T, adapter, data string) *server {
 }
 
 func TestWordsOfACallWaitForTheSchemaOfAPoolThatStarts(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, want := range map[string]string{"it starts": `"'1'"`, "it fails": "no model", "its host is killed": `"'1'"`} {
 		t.Run(name, func(t *testing.T) {

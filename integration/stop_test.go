@@ -17,6 +17,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/integration/census"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
@@ -24,6 +25,7 @@ import (
 const stopBound = 300 * time.Millisecond
 
 func TestAnIdlePoolStopsAtOnce(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "victims.py") + ":Victim"
@@ -92,6 +94,7 @@ func stages() map[string]func(p *place, all []census.Entry) bool {
 }
 
 func TestASignalDuringTheStartLeavesNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for stage, reached := range stages() {
 		for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {

@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // systemd is a real one, the first process of namespaces of its own, whose only service is what
@@ -196,6 +197,7 @@ func (p *place) installService(t *testing.T) string {
 // TestUnderSystemdReloadsAndStopsCutNoCallOffAndLeaveNoProcess has systemd stop a host that took
 // over from another: it used to kill that one, not being its parent.
 func TestUnderSystemdReloadsAndStopsCutNoCallOffAndLeaveNoProcess(t *testing.T) {
+	slow.System(t)
 	p := newPlace(t)
 	s := p.bootSystemd(t, p.installService(t))
 	const rounds = 3

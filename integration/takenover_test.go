@@ -16,6 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -33,6 +34,7 @@ func (p *place) wantSteps(t *testing.T, session, want string) {
 }
 
 func TestSessionWithoutAMemoryGoesOnAfterAHostThatDiesInItsHook(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, steps := range map[string]string{
 		"save": "open save", "close": "open save close restore", "restore": "open save close restore restore",
@@ -112,6 +114,7 @@ func (s *carriedSessions) count(t *testing.T, c *client.Client) {
 }
 
 func TestUpgradeThatReplacesWorkersIsAPlannedMove(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, more := range map[string]string{"socket": "", "HTTP": "http_listen: 0\n", "own workers": "worker_per_session: true\n", "cluster": ""} {
 		t.Run(name, func(t *testing.T) {
@@ -157,6 +160,7 @@ func TestUpgradeThatReplacesWorkersIsAPlannedMove(t *testing.T) {
 }
 
 func TestSlowSaveHookInAnUpgradeHarmsNoOtherSessionOrPool(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const slowSave = `        if not hasattr(self, "was_slow"):
             self.was_slow = True
@@ -216,6 +220,7 @@ func TestSlowSaveHookInAnUpgradeHarmsNoOtherSessionOrPool(t *testing.T) {
 }
 
 func TestSessionsOfASurvivorWithoutASeatMakeAPlannedMove(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, name := range []string{"alone", "in a cluster"} {
 		t.Run(name, func(t *testing.T) {
@@ -244,6 +249,7 @@ func TestSessionsOfASurvivorWithoutASeatMakeAPlannedMove(t *testing.T) {
 }
 
 func TestSessionsThatAReloadHasMovedOutliveTheHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter, release := p.adapter(t, "saving.py"), p.hold(t, "block")
@@ -271,6 +277,7 @@ func TestSessionsThatAReloadHasMovedOutliveTheHost(t *testing.T) {
 }
 
 func TestHooksOfASessionWaitForItsResumedCall(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, steps := range map[string]string{
 		"reload": "open call save close restore", "close": "open call close", "force": "open call close",
@@ -354,6 +361,7 @@ func writePool(t *testing.T, file, host, pool string) {
 }
 
 func TestOverdueCallOfAnUpgradeMakesWayForSaveHooks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ host, cancel, slots, id string }{
 		"in the only slot":               {"http_listen: 0\ncancel_grace: 20s\n", "interrupt", "1", "slow"},
@@ -388,6 +396,7 @@ func TestOverdueCallOfAnUpgradeMakesWayForSaveHooks(t *testing.T) {
 }
 
 func TestStopDuringTheSaveHooksOfAnUpgradeLetsThemEnd(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.adapter(t, "carrying.py")
@@ -409,6 +418,7 @@ func TestStopDuringTheSaveHooksOfAnUpgradeLetsThemEnd(t *testing.T) {
 }
 
 func TestKillForAnOverdueCallOfAnUpgradeComesAfterOtherSessionsCheckpoints(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ host, slots string }{
 		"one slot": {"http_listen: 0\n", "1"}, "two slots": {"http_listen: 0\n", "2"}, "no port": {"", "1"},
@@ -443,6 +453,7 @@ func TestKillForAnOverdueCallOfAnUpgradeComesAfterOtherSessionsCheckpoints(t *te
 }
 
 func TestOverdueCallOfAnUpgradeMakesWayForResourcesAndCheckpoints(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	rewrite(t, p.adapter(t, "carrying.py"), "def on_session_save", "def unused")
@@ -487,6 +498,7 @@ func TestHTTPCallThatACrashHasCutEndsBeforeItsSessionsNextCall(t *testing.T) {
 }
 
 func TestMemoryHasALossUnlessACheckpointHasItsLastHooks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const save, closing = `        step("save", session)`, `        step("close", session)`
 	const slowStop = "        try:\n            time.sleep(60)\n        finally:\n            time.sleep(1)"
@@ -529,6 +541,7 @@ func TestMemoryHasALossUnlessACheckpointHasItsLastHooks(t *testing.T) {
 }
 
 func TestMemoryHasALossUnlessAStopHasEndedItsResources(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for code, want := range map[string]string{
 		"pass":             "last used",
@@ -560,6 +573,7 @@ func TestMemoryHasALossUnlessAStopHasEndedItsResources(t *testing.T) {
 }
 
 func TestMemoryHasALossIfItsHooksGetNoSlotWithinTheGrace(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "carrying.py")

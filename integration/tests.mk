@@ -1,9 +1,9 @@
-# The tests, in slices. integration/DESIGN.md says what belongs where.
+# The tests. integration/DESIGN.md says what belongs where.
 
-# The slices of `make test` and of `make test-full`. Each is a target; SLICES picks some.
-TEST_SLICES := prepare lint generate-check compat test-arch test-go test-python integration
-FULL_SLICES := prepare cross test-pythons test-slow-python test-slow test-properties test-norace test-tags failovers formations containers installs guides models sandbox corners faults releases
-SLICES ?=
+# From 1 to 12: `make test-full` runs only that part of the slices slow and system, as CI does.
+export TWELFTH ?=
+# The slices of `make test-full`. Each is a target with "test-" before its name.
+SLICES ?= slow system $(if $(TWELFTH),,models pythons releases)
 
 # What property tests and the order of tests start from. `make chaos` takes new seeds.
 TEST_SEED ?= 1
@@ -15,120 +15,101 @@ MEMORY_FAULTS ?= 300
 # The part of a benchmark's name that follows BenchmarkMemory or BenchmarkInterpreter, for their targets; empty: all.
 ONLY ?=
 
-# Runs the tests that integration/slices.txt gives the target. The linter has run vet.
 # By default each program with the race detector sleeps for a second at its end.
-GO_TEST = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun go $@ -vet=off -timeout 30m
-# The rules about the code's shape share no memory, and take minutes with the race detector.
-UNIT_PACKAGES = $$(go list ./... | grep -v /integration/arch$$)
-PROPERTY_PACKAGES = $$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u)
-SLOW_PACKAGES := ./cluster ./cluster/fsm ./cluster/link ./cmd/host/cli ./examples/goworker ./examples/kv ./host ./host/boltfile ./host/client ./host/config \
-  ./host/embed ./host/internal/datadir ./host/internal/mux ./host/results ./host/rpc ./host/telemetry ./plugin ./plugin/lane/... ./plugin/ledger ./plugin/shim \
-  ./proto/values
-# The packages with tests that need the build tag, but for those of the releases and the models.
-BLACK_BOX_PACKAGES = $$(git grep -l --untracked '^//go:build.*integration' -- '*_test.go' | xargs -n1 dirname | sort -u | grep -vx -e integration/releases -e integration/models | sed 's|^|./|')
-# Most of these tests wait for other processes, so more run at once than there are cores.
-BLACK_BOX = $(GO_TEST) -race -count=1 -tags integration -parallel 4
+TESTRUN = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun
+# The linter runs vet.
+GO_FLAGS := -vet=off -timeout 60m
+# -short leaves out the tests that call package slow. With it, rapid tries a fifth of these cases and half of these steps.
+QUICK = RAPID_CHECKS=150 RAPID_STEPS=60 $(TESTRUN) go $@ $(GO_FLAGS) -short
+# Most black-box tests wait for other processes, so more run at once than there are cores.
+BLACK_BOX := -tags integration -count=1 -parallel 4
+# marked STEP,MARK runs the tests that call slow.MARK. Some of them need the machine alone, so one package runs at a time.
+marked = $(TESTRUN) marked $(1) $(2) $(GO_FLAGS) $(BLACK_BOX) -p 1
+test-integration test-slow test-system test-models: export SNAKEPIT_TEST_PROGRAM := $(abspath bin/snakepit)
 
-# pytest ENVIRONMENT,SLICE,MARKS runs Python's tests with those marks. Those of Arrow also run when others have failed.
-# pytest's own folder is too long for the sockets below it. Some tests leave folders that their user can't write.
+# pytest ENVIRONMENT,RESULTS,ARGUMENTS runs pytest in a folder of its own. pytest's usual one is too long for the sockets
+# below it. Some tests leave folders that their user can't write.
 TEST_RESULTS ?=
-junit = $(if $(TEST_RESULTS),--junitxml=$(TEST_RESULTS)/$(1).xml)
-pytest = cd python; status=0; tmp=$$(mktemp -d /tmp/sp-XXXXXX); trap 'chmod -R u+rwX "$$tmp"; rm -rf "$$tmp"' EXIT; $(1)/bin/python --version; \
-  $(1)/bin/python -m pytest --basetemp="$$tmp" -n 3 --dist worksteal -m '$(3)' $(call junit,$(2)) || status=$$?; \
-  PYTHONPATH=$(1)/arrow $(1)/bin/python -m pytest --basetemp="$$tmp/arrow" -m arrow $$(grep -l mark.arrow tests/*.py) $(call junit,$(2)+arrow) || status=$$?; \
+pytest = (tmp=$$(mktemp -d /tmp/sp-XXXXXX); trap 'chmod -R u+rwX "$$tmp"; rm -rf "$$tmp"' EXIT; \
+  $(1)/bin/python -m pytest --basetemp="$$tmp" $(if $(TEST_RESULTS),--junitxml=$(TEST_RESULTS)/$(2).xml) $(3))
+IN_PARALLEL := -n 3 --dist worksteal
+# sdk_tests ENVIRONMENT,RESULTS,MARKS runs the SDK's tests with those marks, and then those of Arrow.
+sdk_tests = cd python; $(1)/bin/python --version; status=0; \
+  $(call pytest,$(1),$(2),$(IN_PARALLEL) -m '$(3)') || status=$$?; \
+  export PYTHONPATH=$(1)/arrow; $(call pytest,$(1),$(2)+arrow,-m arrow $$(grep -l mark.arrow tests/*.py)) || status=$$?; \
   exit $$status
 
 .PHONY: check
-check: lint test-fast ## What must pass before a commit: lint and fast tests
+check: lint test-fast ## What must pass before a commit: lint, and the fast tests that a change can affect
 
 .PHONY: test
-test: need-go ## What CI runs, with its own set-up
-	@MAKE='$(MAKE)' .ci/slices $(or $(SLICES),$(TEST_SLICES))
+test: need-go need-cc ## The tests for everybody, with their own set-up
+	@MAKE='$(MAKE)' .ci/steps $@ prepare test-arch test-go test-python test-integration
 
 .PHONY: test-full
-test-full: need-go ## All other tests; SLICES="…" runs some of those below
-	@MAKE='$(MAKE)' .ci/slices $(or $(SLICES),$(FULL_SLICES))
+test-full: need-go need-cc ## All other tests; SLICES="slow system models pythons releases" picks some
+	@MAKE='$(MAKE)' .ci/steps $@ prepare $(addprefix test-,$(SLICES))
 
-.PHONY: prepare
-prepare: ## Get the tools and make the environments that the tests need
-	@$(MAKE) -j3 tools $(VENV)/arrow/.ready clients
-
-# With -short, property tests try fewer cases, and plugin leaves out its tests that run adapters.
 # The slowest package starts first, so that the others run beside it.
 .PHONY: test-fast
 test-fast: need-go dev $(VENV)/.tested
-	$(GO_TEST) -short ./host/embed ./...
+	@$(TESTRUN) go $@ $(GO_FLAGS) -short ./host/embed ./...
 
 # Go repeats the tests that a change to its own files can affect. Python's are repeated unless only Go
 # files have changed. What a change to the SDK does to Go's tests shows in `make test`, which repeats all.
 $(VENV)/.tested: $(VENV)/arrow/.ready $(wildcard $(shell git ls-files --cached --others --exclude-standard -- ':!*.go' 2>/dev/null))
-	@$(call pytest,$(VENV),test-fast,not arrow and not slow)
+	@$(call sdk_tests,$(VENV),test-fast,not arrow and not slow)
 	@touch $@
 
-## The slices of `make test`
+## The steps of `make test`
+
+.PHONY: prepare
+prepare: ## Build the program, and make the Python environment that the tests need
+	@$(MAKE) -j2 build $(VENV)/arrow/.ready
+
+# These share no memory, and would take minutes with the race detector.
+.PHONY: test-arch
+test-arch: need-go ## The rules about the code's shape
+	@echo "checking the rules about the code's shape"
+	@$(QUICK) -count=1 ./integration/arch
 
 # Some packages mostly wait for Python, so more run at once than there are cores.
 .PHONY: test-go
-test-go: need-go need-cc dev ## Go tests, with the race detector; property tests try their first 30 cases
-	RAPID_CHECKS=30 $(GO_TEST) -race -p 3 -shuffle=$(TEST_SEED) $(UNIT_PACKAGES)
-
-.PHONY: test-arch
-test-arch: need-go ## The rules about the code's shape
-	$(GO_TEST) -count=1 ./integration/arch
+test-go: need-go need-cc dev ## The Go tests beside the code, with the race detector
+	@echo "compiling and running Go's tests, with the race detector"
+	@$(QUICK) -race -count=1 -p 3 -shuffle=$(TEST_SEED) $$(go list ./... | grep -v /integration)
 
 .PHONY: test-python
-test-python: $(VENV)/arrow/.ready ## Python tests
-	@$(call pytest,$(VENV),$@,not arrow and not slow)
+test-python: $(VENV)/arrow/.ready ## The tests of the Python SDK
+	@$(call sdk_tests,$(VENV),$@,not arrow and not slow)
 
-.PHONY: integration
-integration: need-go need-cc dev tools-proto clients ## Black-box tests: real Python workers, the built program
-	$(BLACK_BOX) $(BLACK_BOX_PACKAGES)
+.PHONY: test-integration
+test-integration: need-cc build dev ## The promises and other black-box tests: the built program, with real workers
+	@echo "running the built program with real workers, and the README's promises"
+	@$(QUICK) $(BLACK_BOX) -race $$(go list -tags integration ./integration/... | grep -v -e /arch$$ -e /releases$$ -e /models$$)
 
 ## The slices of `make test-full`
 
-.PHONY: test-pythons
-test-pythons: dev ## Python tests on those of 3.11 to 3.15 that .venv doesn't have, if the machine does
-	@own=$$($(VENV)/bin/python -c 'import sys; print("%d.%d" % sys.version_info[:2])'); \
-	others=$$(.ci/python list | grep -vx "$$own" || true); \
-	[ -n "$$others" ] || { echo "this machine has no other version of Python than $$own"; [ -z "$${CI:-}" ]; exit; }; \
-	$(MAKE) -j2 $$(printf '$(abspath .)/.venv-%s/arrow/.ready ' $$others); \
-	$(MAKE) --keep-going $$(printf 'test-python-%s ' $$others)
+# A slice's parts are targets, so that one runs although another has failed.
+.PHONY: test-slow slow-go slow-lean slow-python
+test-slow: slow-go slow-lean slow-python ## The slow tests that need no set-up of their own
 
-test-python-%: $(abspath .)/.venv-%/arrow/.ready
-	@$(call pytest,$(abspath .venv-$*),test-pythons+$*,not arrow)
+slow-go: need-cc build dev python-clients
+	@$(call marked,test-slow,Test) -race
 
-.PHONY: test-slow-python
-test-slow-python: $(VENV)/arrow/.ready ## The Python tests that take long
-	@$(call pytest,$(VENV),$@,slow)
+slow-lean: need-go dev
+	@$(call marked,test-slow,LeanBuild) -tags snakepit_nomcp,snakepit_nootlp
 
-.PHONY: test-slow
-test-slow: need-go need-cc dev ## The Go tests that take long, with the race detector
-	$(GO_TEST) -race -shuffle=$(TEST_SEED) $(SLOW_PACKAGES)
+# Here a twelfth is every twelfth file. All tests of the installers are slow.
+in_twelfth = awk -v part='$(TWELFTH)' 'part == "" || NR % 12 == part % 12'
+slow-python: $(VENV)/arrow/.ready python-clients
+	@cd python; $(call pytest,$(VENV),test-slow,$(IN_PARALLEL) -m slow $$(grep -l mark.slow tests/*.py | $(in_twelfth)))
+	@files=$$(ls integration/installers/test_*.py | $(in_twelfth)); \
+	[ -z "$$files" ] || $(call pytest,$(VENV),test-slow+installers,-q -p no:cacheprovider $(IN_PARALLEL) $$files)
 
-.PHONY: test-properties
-test-properties: need-go need-cc dev ## The packages with property tests, which try 100 cases
-	$(GO_TEST) -race -shuffle=$(TEST_SEED) $(PROPERTY_PACKAGES)
-
-.PHONY: test-norace
-test-norace: need-go ## The Go tests that can't have the race detector
-	$(GO_TEST) -count=1 ./cluster ./host/httpapi ./plugin/shim
-
-.PHONY: test-tags
-test-tags: need-go dev ## What a program without MCP and OTLP refuses
-	$(GO_TEST) -count=1 -tags snakepit_nomcp,snakepit_nootlp ./cmd/host/cli ./host/embed ./host/telemetry
-
-.PHONY: failovers
-failovers: need-go need-cc dev system-packages ## Three nodes in network namespaces, under each fault
-	$(BLACK_BOX) ./integration/failover
-
-.PHONY: formations
-formations: need-go need-cc dev system-packages ## Clusters from one file: 50 cold starts, 30 lost disks, and what may go wrong
-	$(BLACK_BOX) ./integration/formation
-
-.PHONY: containers
-containers: need-go need-cc $(BIN)/containers/.ready ## The Dockerfile, the compose file and the Helm chart, in namespaces
-	@.ci/packages ip:iproute2 curl:curl openssl:openssl pgrep:procps
-	$(BLACK_BOX) ./integration/containers
+.PHONY: test-system
+test-system: need-cc build $(VENV)/.lint system-packages python-clients tools-proto generators $(BIN)/containers/.ready $(if $(TWELFTH),,cross) ## The tests with root, a browser or containers; installs system packages
+	@$(call marked,$@,System) -race
 
 # The Python stands in for that of the base image.
 CONDA_CREATE := micromamba create --quiet --yes --override-channels --channel conda-forge --prefix
@@ -140,56 +121,48 @@ $(BIN)/containers/.ready:
 	.ci/step "installing the image's Python" $(CONDA_CREATE) $(@D)/python python=3.13 pip; \
 	touch $@
 
-.PHONY: corners
-corners: need-go need-cc dev clients ## The rarer cases of what the slice integration tests
-	$(BLACK_BOX) ./integration ./integration/gengo ./integration/values
+.PHONY: test-models with-libraries with-models
+test-models: with-libraries with-models ## Real libraries, and models from the hub; installs about 6 GB
 
-.PHONY: faults
-faults: need-go need-cc dev system-packages ## Chaos, systemd, more clusters, and long runs with kills
-	$(BLACK_BOX) -p 1 ./integration ./integration/chaos ./integration/deploys
+with-libraries: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
+with-libraries: need-cc build peers $(BIN)/sandbox/.ready
+	@$(call marked,test-models,Libraries) -race
 
-.PHONY: installs
-installs: need-go need-cc dev tools-proto clients ## The ways to install, and environments
-	$(BLACK_BOX) ./integration ./integration/compat ./integration/deploys ./integration/gengo ./integration/install
-	$(VENV)/bin/python -m pytest -q -n 3 -p no:cacheprovider integration/installers $(call junit,$@+installers)
-
-.PHONY: guides
-guides: need-go need-cc dev clients peers generators ## The manual's pages, the examples, more foreign clients, and the comparison with FastAPI and FastMCP
-	$(BLACK_BOX) ./integration
-
-# The tests with real models have an environment of their own, of about 6 GB.
-.PHONY: models
-models bench-models: export SNAKEPIT_TEST_MODELS_PYTHON := $(BIN)/models/bin/python
-models: build $(BIN)/models/.ready ## Real libraries, and models from the hub
-	$(GO_TEST) -count=1 -tags integration,models ./integration/models
-	tmp=$$(mktemp -d /tmp/sp-XXXXXX); trap 'rm -rf "$$tmp"' EXIT; $(BIN)/models/bin/python -m pytest -q -p no:cacheprovider \
-	  --basetemp="$$tmp" --snakepit=$(abspath bin/snakepit) integration/models $(call junit,$@+python)
-
-$(BIN)/models/.ready: integration/models/requirements.txt python/pyproject.toml
-	@.ci/step "making the environment for models" .ci/python venv $(@D)
-	@.ci/step "installing torch and others" .ci/python install $(@D) --no-compile -e ./python -r $<
-	@touch $@
-
-# The libraries that must work in the sandbox have an environment of their own.
-.PHONY: sandbox
-sandbox: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
-sandbox: need-go need-cc $(BIN)/sandbox/.ready ## The libraries in the sandbox, and its long runs
-	$(BLACK_BOX) -p 1 ./integration ./integration/interpreter
+with-models bench-models: export SNAKEPIT_TEST_MODELS_PYTHON := $(BIN)/models/bin/python
+with-models: build $(BIN)/models/.ready
+	@$(TESTRUN) go test-models $(GO_FLAGS) -count=1 -tags integration,models ./integration/models
+	@$(call pytest,$(BIN)/models,test-models,-q -p no:cacheprovider --snakepit=$(abspath bin/snakepit) integration/models)
 
 $(BIN)/sandbox/.ready: integration/testdata/sandbox-requirements.txt python/pyproject.toml
 	@.ci/step "making the environment for the sandbox" .ci/python venv $(@D)
 	@.ci/step "installing pandas and others" .ci/python install $(@D) -e ./python -r $<
 	@touch $@
 
-.PHONY: releases
-releases: need-go dev tools-proto clients ## Each release's own tests, and the data that it stored
-	$(GO_TEST) -count=1 -tags integration -timeout 60m ./integration/releases
+$(BIN)/models/.ready: integration/models/requirements.txt python/pyproject.toml
+	@.ci/step "making the environment for models" .ci/python venv $(@D)
+	@.ci/step "installing torch and others" .ci/python install $(@D) --no-compile -e ./python -r $<
+	@touch $@
+
+.PHONY: test-pythons
+test-pythons: dev ## Python tests on those of 3.11 to 3.15 that .venv doesn't have, if the machine does
+	@own=$$($(VENV)/bin/python -c 'import sys; print("%d.%d" % sys.version_info[:2])'); \
+	others=$$(.ci/python list | grep -vx "$$own" || true); \
+	[ -n "$$others" ] || { echo "this machine has no other version of Python than $$own"; [ -z "$${CI:-}" ]; exit; }; \
+	$(MAKE) -j2 $$(printf '$(abspath .)/.venv-%s/arrow/.ready ' $$others); \
+	$(MAKE) --keep-going $$(printf 'test-python-%s ' $$others)
+
+test-python-%: $(abspath .)/.venv-%/arrow/.ready
+	@$(call sdk_tests,$(abspath .venv-$*),test-pythons+$*,not arrow)
+
+.PHONY: test-releases
+test-releases: need-go $(VENV)/.lint tools-proto python-clients ## Each release's own tests, and the data that it stored
+	@$(TESTRUN) go $@ $(GO_FLAGS) -count=1 -tags integration ./integration/releases
 
 ## Beyond both
 
 .PHONY: chaos
 chaos: need-go setup chaos-memory ## With new seeds: chaos-memory, property tests, 1,000 clusters, 50 restarts in a row, all failovers, FAULTS faults from SEED
-	go test -shuffle=on $(PROPERTY_PACKAGES)
+	go test -shuffle=on $$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u)
 	SNAKEPIT_TEST_RESTARTS=50 go test -v -count=1 -tags integration -timeout 15m -run '^TestAHostKilledInARow' ./integration
 	SNAKEPIT_TEST_SEEDS=1000 SNAKEPIT_TEST_SEED=$$((RANDOM * 1000)) go test -count=1 -timeout 60m -run '^TestClusterKeepsItsPromisesUnderFaults$$' ./cluster
 	SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m -skip '^TestMemoryKeeps' ./integration/failover
@@ -209,11 +182,6 @@ bench-memory: need-go setup ## Measure the memory of sessions beside its limits;
 bench-interpreter: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
 bench-interpreter: need-go $(BIN)/sandbox/.ready ## Measure builtin:interpreter beside its limits; ONLY=Start picks some; needs a quiet machine
 	go test -v -tags integration -timeout 60m -run '^$$' -bench '^BenchmarkInterpreter($(ONLY))' -benchtime 1x ./integration/interpreter
-
-.PHONY: bench-times
-bench-times: export SNAKEPIT_TEST_TIMES := 1
-bench-times: need-go dev system-packages ## Fail when a time that the manual states is exceeded; needs a quiet machine
-	go run ./integration/internal/testrun timed -count=1 -tags integration -parallel 1 -timeout 60m
 
 .PHONY: bench-models
 bench-models: need-go $(BIN)/models/.ready ## Measure examples/search beside plain Python and mosec; needs a quiet machine

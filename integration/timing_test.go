@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // leaseLength is how many seconds the leases of the node in a folder last.
@@ -39,6 +41,7 @@ func (m *member) stall(t *testing.T, while time.Duration) {
 }
 
 func TestHostThatHasStalledKeepsItsSessionsInTheNextStall(t *testing.T) {
+	slow.Test(t)
 	const stall = 1500 * time.Millisecond // longer than a lease and its grace
 	p := newPlace(t)
 	p.timing = nil
@@ -56,6 +59,7 @@ func TestHostThatHasStalledKeepsItsSessionsInTheNextStall(t *testing.T) {
 }
 
 func TestTimingIsChangedUnderLoadWithoutAFailedCall(t *testing.T) {
+	slow.Test(t)
 	p := newPlace(t)
 	p.timing = nil
 	file := filepath.Join(p.dir, "timing.yaml")

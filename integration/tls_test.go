@@ -8,12 +8,15 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // TestClusterIsRestoredUnderTLSByTheManualsCommands restores a backup on the node that
 // doesn't have the authority's key, and lets the other one join again with an empty data
 // directory and its old certificates.
 func TestClusterIsRestoredUnderTLSByTheManualsCommands(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	folder := func(name string) string { return filepath.Join(p.dir, "tls-"+name) }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -22,6 +23,7 @@ func (d doors) awaitAnswer(t *testing.T, token, status string) {
 }
 
 func TestTokensHoldOnAllNodesAndThroughARestartWithoutAMajority(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	on := func(node string) string { return "--data-dir=" + filepath.Join(p.dir, node) }

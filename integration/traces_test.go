@@ -16,6 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // observed is a host with an HTTP listener, and a client on its socket.
@@ -74,6 +75,7 @@ func spanNamed(name string) func(exportedSpan) bool {
 }
 
 func TestOneTraceCrossesNodesPythonAndAHostTool(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p, c := newPlace(t), newCollector(t)
 	node := func(name, adapter string, join []*member, more ...string) *member {
@@ -132,6 +134,7 @@ func TestAHostBeginsTracesUnlessItsCallerHasDecided(t *testing.T) {
 }
 
 func TestACollectorThatHangsHoldsUpNeitherCallsNorTheEnd(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	hanging := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-t.Context().Done() }))
 	t.Cleanup(hanging.Close)

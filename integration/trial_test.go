@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // What someone types who has just written an adapter.
 func TestAnAdapterIsTriedWithoutItsProgram(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	file := filepath.Base(p.adapter(t, "trial.py"))

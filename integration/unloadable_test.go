@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -38,11 +39,13 @@ func correctAndReload(t *testing.T, c *client.Client, adapter, wrong, right stri
 }
 
 func TestSessionDoesNotWakeBeneathADatabaseThatSetupHasLocked(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	wantRefusalUntilCorrected(t, "settler.py", "'app.db'", "self.db = connect()")
 }
 
 func TestSessionDoesNotWakeWithAFileThatSetupHasFoundMissing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	wantRefusalUntilCorrected(t, "indexer.py", "'index.json'", "self.db = read()")
 }
@@ -117,6 +120,7 @@ func (u *unloadable) reloadDuringALoad() {
 }
 
 func TestReloadHelpsASessionWhoseLoadFailsAfterIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUnloadable(t)
 	u.reloadDuringALoad()
@@ -131,6 +135,7 @@ func TestReloadHelpsASessionWhoseLoadFailsAfterIt(t *testing.T) {
 }
 
 func TestReloadSparesAWorkerWhoseSecondLoadSucceedsAfterIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUnloadable(t)
 	u.decide("fail")

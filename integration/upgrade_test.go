@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // readyLine is what serve prints, with -o json.
@@ -211,6 +212,7 @@ func TestAnUpgradeThatCannotBeLeavesTheHostAsItWas(t *testing.T) {
 }
 
 func TestSIGUSR2Upgrades(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
@@ -284,6 +286,7 @@ func TestAStopDuringAnUpgradeLeavesNoHost(t *testing.T) {
 }
 
 func TestSuccessorServesAlthoughNobodyReadsItsOutput(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	cmd := p.command(t.Context(), "serve", p.adapter(t, "shapes.py"), "--workers", "1", "--set", "python="+program.Python(t))

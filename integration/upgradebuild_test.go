@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // endlessUV stands in for uv. It writes its pid to the file installer, and never ends.
@@ -34,6 +36,7 @@ func (p *place) awaitInstaller(t *testing.T) (installer process) {
 }
 
 func TestAHostServesDuringABuildWhichEndsWithTheCommandOrTheHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	for _, folder := range []string{"fake", "not-installed"} {

@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // newOffice is newDoors for office.py, with one worker.
@@ -203,6 +204,7 @@ func checkDuplex(t *testing.T, d doors, token string) {
 }
 
 func TestUploadOfAGibibyteIsNeverHeld(t *testing.T) {
+	slow.Test(t)
 	d := newOffice(t)
 	token := d.token(t, "--max-body", "2GiB")
 	head, tail, _ := strings.Cut(formOf("data; filename=f", "@"), "@")
@@ -228,6 +230,7 @@ func TestUploadOfAGibibyteIsNeverHeld(t *testing.T) {
 }
 
 func TestNginxPassesLargeUploadsAndTheirRefusals(t *testing.T) {
+	slow.System(t)
 	d := newOffice(t, "http_public_url=/tools")
 	token, address := d.token(t), freeAddress(t)
 	d.manualsNginx(t, address, d.URL)

@@ -15,9 +15,11 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestWebExampleAnswersWithPython(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	site := p.web(t)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -99,6 +100,7 @@ func (h testHost) awaitNoPair(t *testing.T) {
 }
 
 func TestAdopterReattachesTheWorkersThatItKeeps(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, fork := range []bool{false, true} {
 		t.Run(fmt.Sprintf("forked %t", fork), func(t *testing.T) {
@@ -204,6 +206,7 @@ func ticksOf(t *testing.T, dir string, id driver.WorkerID) int {
 // Both were frozen at the end of the dead host's lease. The one that isn't kept never
 // runs again.
 func TestAdopterThawsOnlyWhatItKeeps(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	dir := t.TempDir()
 	x, before := deadHost(t, testHost{Command: tickingHere(t, dir), Workers: workers(2), Call: "begin", Freeze: true})
@@ -285,6 +288,7 @@ func secondAdopter(t *testing.T, x testHost) *Launcher {
 }
 
 func TestAdopterThatKeepsNoneEndsAll(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	x, before := deadHost(t, testHost{Command: countingCommand(t), Workers: workers(2)})
 	h, l := adopterOf(t, x)
@@ -308,6 +312,7 @@ func TestAdopterThatKeepsNoneEndsAll(t *testing.T) {
 
 //nolint:tparallel // the part of it is the length of a host's life
 func TestHostThatComesBackLeavesAdoptedWorkersAlone(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	x, before := deadHost(t, testHost{Command: countingCommand(t), Workers: workers(2)})
 	h, l := adopterOf(t, x)
@@ -380,6 +385,7 @@ func TestAdoptedWorkersEndWithTheirAdopter(t *testing.T) {
 // the dead adopter's grace isn't over when it comes back: it doesn't find them, and leaves them
 // to whom they were first, or to the end of the grace.
 func TestWorkersOfADeadAdopterReturnToTheirFirstHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	x, before := deadHost(t, testHost{Command: countingCommand(t)})
 	h, p := adopterProcess(t, x, testHost{Grace: patience, Workers: []driver.WorkerID{"own-1"}})
@@ -419,6 +425,7 @@ func TestEndOfAnAdopterEndsWhatItAdopted(t *testing.T) {
 }
 
 func TestAdopterThatLeavesEndsWhatItAdopted(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	x, before := deadHost(t, testHost{Command: countingCommand(t)})
 	h := newTestHost(t, x.Command)
@@ -464,6 +471,7 @@ func shimOf(t *testing.T, worker driver.Process) proc.ID {
 }
 
 func TestAShimThatEndsWhileItIsAdoptedIsAnError(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	x, before := deadHost(t, testHost{Command: countingCommand(t), Workers: workers(2)})
 	h, l := adopterOf(t, x)
@@ -486,6 +494,7 @@ func TestAShimThatEndsWhileItIsAdoptedIsAnError(t *testing.T) {
 }
 
 func TestAdopterPassesOverAnEarlierShimThatIsEnding(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	x, _ := deadHost(t, testHost{Command: countingCommand(t)})
 	ending, err := new(net.ListenConfig).Listen(t.Context(), "unix", filepath.Join(x.Dir, "shim-000000.sock"))
@@ -507,6 +516,7 @@ func TestAdopterPassesOverAnEarlierShimThatIsEnding(t *testing.T) {
 }
 
 func TestAnAdoptionThatIsCalledOffLeavesNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	x, before := deadHost(t, testHost{Command: countingCommand(t)})
 	h, l := adopterOf(t, x)
@@ -529,6 +539,7 @@ func TestAnAdoptionThatIsCalledOffLeavesNothing(t *testing.T) {
 
 // An id is never used twice; if it were, the record that is there is another worker's.
 func TestAnAdoptionKeepsTheRecordsThatThereAre(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	x, before := deadHost(t, testHost{Command: countingCommand(t)})
 	h, l := adopterOf(t, x)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestLauncherKeepsTheContract(t *testing.T) {
@@ -18,6 +19,7 @@ func TestLauncherKeepsTheContract(t *testing.T) {
 }
 
 func TestLauncherOfExecutedWorkersKeepsTheContract(t *testing.T) {
+	slow.Test(t)
 	hosttest.TestLauncher(t, contractOf)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -57,6 +58,7 @@ async def awaits() -> None:
 `
 
 func TestDeadlineNamesTheFrameInWhichItsToolHangs(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, slots := range []int{1, 2} {
 		t.Run(fmt.Sprint(slots, " slots"), func(t *testing.T) {
@@ -126,6 +128,7 @@ def starve() -> None:
 `
 
 func TestDeadlineSendsNoSignalToAWorkerThatHasMemoryOrNoCPU(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newTestHost(t, commandOf(t, silent))
 	l, lines := h.comeBack(t)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/boltfile"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -54,6 +55,7 @@ func fillUp(t *testing.T, dir string) string {
 // TestWorkersStartWhileTheLedgerCannotBeWritten: the shim knows them, and the ledger is told when
 // there's room.
 func TestWorkersStartWhileTheLedgerCannotBeWritten(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newTestHost(t, countingCommand(t))
 	h.Data = smallDisk(t)
@@ -121,6 +123,7 @@ func fillLedger(t *testing.T, l *ledger.Ledger) (kept []driver.WorkerID) {
 
 // TestLedgerThatFailsDuringAStartLeavesNoProcess: whatever it was about to record.
 func TestLedgerThatFailsDuringAStartLeavesNoProcess(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, harm := range map[string]func(l *ledger.Ledger, path string) error{
 		"torn":   func(_ *ledger.Ledger, path string) error { return os.Truncate(path, 0) },
@@ -182,6 +185,7 @@ func TestReadOnlyDataDirectoryIsExplained(t *testing.T) {
 // TestSurvivorsWaitForRoomOnTheDisk: a ledger that lost them can't take them up
 // again yet, and they are neither ended nor gone on with.
 func TestSurvivorsWaitForRoomOnTheDisk(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h, before := survivorOf(t)
 	h.Data = smallDisk(t)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -208,6 +209,7 @@ func TestExceptionThatTheBarrierNamesReplacesItsWorker(t *testing.T) {
 }
 
 func TestToolThatHoldsTheInterpreterIsNotTakenForHung(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEngine(t, nimble)
 	w := e.must("echo", nil)
@@ -221,6 +223,7 @@ func TestToolThatHoldsTheInterpreterIsNotTakenForHung(t *testing.T) {
 }
 
 func TestIdleWorkerThatNoLongerReadsIsReplaced(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEngine(t, nimble)
 	w := e.must("leave_a_thread_that_holds", map[string]any{"seconds": 3600})
@@ -233,6 +236,7 @@ func TestIdleWorkerThatNoLongerReadsIsReplaced(t *testing.T) {
 }
 
 func TestOverrunSaysWhichLayerFoundIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEngine(t, func(*host.PoolConfig) {})
 	for tool, want := range map[string]string{"spin": "deadline", "hold": "deadline passed"} { // on a busy machine the host may find spin's first
@@ -247,6 +251,7 @@ func TestOverrunSaysWhichLayerFoundIt(t *testing.T) {
 }
 
 func TestProbesAreAnsweredWhateverTheToolsDoInPython(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, slots := range map[string]int{"in the main thread": 1, "on eight threads": 8} {
 		t.Run(name, func(t *testing.T) {
@@ -399,6 +404,7 @@ func (e *engine) begin(tool string, n int) []*host.Call {
 // TestCancelsOfABusyWorkerHarmNobody cancels threads that compute beside others: each waits
 // for its turn before it sees that. The next calls need the slots of the cancelled ones.
 func TestCancelsOfABusyWorkerHarmNobody(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := crowded(t)
 	e.begin("compute", 12)
@@ -412,6 +418,7 @@ func TestCancelsOfABusyWorkerHarmNobody(t *testing.T) {
 }
 
 func TestToolThatDoesNotStopIsEndedBesideBusyOnes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := crowded(t)
 	e.begin("compute", 4)

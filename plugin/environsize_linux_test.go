@@ -5,10 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestAnEnvironmentThatIsTooLargeIsNamed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ count, size int }{
 		"one variable":                   {1, 200 << 10},

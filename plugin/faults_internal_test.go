@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -71,6 +72,7 @@ func (h testHost) carriers(t *testing.T) []proc.Stat {
 }
 
 func TestHostThatDiesInAStartLeavesNothingHalfStarted(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, plan := range deaths(t) {
 		t.Run(name, func(t *testing.T) {
@@ -107,6 +109,7 @@ func TestHostThatDiesInAStartLeavesNothingHalfStarted(t *testing.T) {
 }
 
 func TestWithoutGraceNothingOfADeadHostIsLeft(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, plan := range deaths(t) {
 		t.Run(name, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -14,6 +15,7 @@ import (
 // What a worker has seen of a session's owners is its own: a host that comes back to
 // it can't be an earlier owner.
 func TestFencesOfAWorkerOutliveItsHost(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, fork := range map[string]bool{"executed": false, "forked": true} {
 		t.Run(name, func(t *testing.T) {

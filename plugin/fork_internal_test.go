@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
@@ -177,6 +178,7 @@ func forkserverOf(t *testing.T, w driver.Worker) driver.Process {
 }
 
 func TestNothingIsLeftOfForkedWorkersAfterAnyDeath(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, victims := range map[string][]string{
 		"host":                 {"host"},
@@ -238,6 +240,7 @@ func (p *hostProcess) pairAndHost(t *testing.T, names []string) (all []proc.ID) 
 }
 
 func TestForkedWorkerIsFoundAgainAndTheForkserverEnded(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := forkingHost(t, forking)
 	p := h.start(t)
@@ -287,6 +290,7 @@ func TestWorkersGoOnWithoutTheirForkserver(t *testing.T) {
 }
 
 func TestWorkerIsExecutedWhereItsForkserverHangs(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := forkingHost(t, forking)
 	l, lines := h.comeBack(t)
@@ -301,6 +305,7 @@ func TestWorkerIsExecutedWhereItsForkserverHangs(t *testing.T) {
 }
 
 func TestWorkersAreExecutedWithOneWarningWhereForkingIsUnsafe(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ source, why string }{
 		"a thread":       {"import threading, time\nthreading.Thread(target=time.sleep, args=(600,), daemon=True).start()\n", "started threads"},
@@ -346,6 +351,7 @@ func TestReloadedPoolIsForkedFromTheCodeThatIsThere(t *testing.T) {
 }
 
 func TestPoolThatForksNoMoreHasNoForkserver(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := forkingHost(t, forking)
 	l, lines := h.comeBack(t)
@@ -374,6 +380,7 @@ func (h testHost) rewrite(t *testing.T, source string) {
 }
 
 func TestMendedAdapterIsImportedAnewAfterAFailedStart(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := forkingHost(t, "raise RuntimeError('no license')\n")
 	l, _ := h.comeBack(t)
@@ -396,6 +403,7 @@ func TestIsolatedWorkersAreForkedToo(t *testing.T) {
 }
 
 func TestForkserverIsOnePerPoolAndCommand(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := forkingHost(t, forking)
 	l, _ := h.comeBack(t)
@@ -421,6 +429,7 @@ func TestForkserverIsOnePerPoolAndCommand(t *testing.T) {
 }
 
 func TestLeftForkserverEndsAndItsWorkersGoOn(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := forkingHost(t, forking)
 	l, records, err := h.launcher(nil)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
@@ -34,9 +35,7 @@ def forked() -> bool:
 // TestCostOfForkedWorkers prints what forking saves. Its bounds are shares of what executing
 // takes in the same run. Those of time count only under `make bench-times`.
 func TestCostOfForkedWorkers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes a while")
-	}
+	slow.Test(t)
 	if err := exec.Command(Interpreter(t), "-c", "import sklearn").Run(); err != nil {
 		t.Skip("scikit-learn isn't installed: pip install -r examples/digits/requirements.txt")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -88,6 +89,7 @@ func TestFailedStartGivesItsGPUsBack(t *testing.T) {
 }
 
 func TestSurvivorKeepsItsGPUs(t *testing.T) {
+	slow.Test(t)
 	fakeGPUs(t, 2)
 	h := newTestHost(t, countingCommand(t))
 	h.GPUs = 1

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
 
@@ -39,6 +40,7 @@ func TestHclogLinesKeepLevelAndFields(t *testing.T) {
 }
 
 func TestFieldsOfALineAreBounded(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	var b strings.Builder
 	b.WriteString(`{"@message":"x"`)
@@ -58,6 +60,7 @@ func TestFieldsOfALineAreBounded(t *testing.T) {
 }
 
 func TestOnlyTheLastLinesAreRemembered(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	l := &workerLog{logger: hclog.NewNullLogger()}
 	for i := range 100_000 {

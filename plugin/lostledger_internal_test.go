@@ -5,9 +5,12 @@ package plugin
 import (
 	"os"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestTornOrLostLedgerIsMadeAgainOfWhatLives(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, harm := range map[string]func(path string) error{
 		"torn":    func(path string) error { return os.Truncate(path, 5000) },

@@ -18,6 +18,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/python"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -70,9 +71,6 @@ func spec(t *testing.T, source string) driver.Spec {
 
 func specFor(t *testing.T, dir, adapter string) driver.Spec {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("the tests that run adapters take minutes together: make test has them")
-	}
 	cmd, err := python.Target{Adapter: adapter, Dir: dir, Interpreter: plugin.Interpreter(t)}.Command()
 	if err != nil {
 		t.Fatal(err)
@@ -108,6 +106,7 @@ def echo(value):
 const emptyMap = "\x80"
 
 func TestFailedStartsSayWhyAtOnceAndLeaveNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		source, adapter string
@@ -209,6 +208,7 @@ func detail(err error) string {
 }
 
 func TestASlowStartEndsAtItsTimeout(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, source := range map[string]string{
 		"import sleeps":        "import time; time.sleep(60)\n",

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
 
@@ -26,6 +27,7 @@ func (l stuckLog) Write(p []byte) (int, error) {
 
 // TestNewsOfOneWorkerDoNotWaitForALog: one goroutine has the news of all workers.
 func TestNewsOfOneWorkerDoNotWaitForALog(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	l := NewLauncher(Config{Dir: t.TempDir()})
 	log := stuckLog{make(chan struct{})}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -47,6 +48,7 @@ func (c *late) Err() error {
 }
 
 func TestAStartThatTakesTooLongSaysWhatItWasDoing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const (
 		reach   = "open(__import__('os').environ['REACHED'], 'w').close(); "
@@ -167,6 +169,7 @@ async def count_loop_errors() -> int:
 }
 
 func TestAForkserversImportThatTakesTooLongSaysWhereItWas(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := spec(t, "import ctypes; ctypes.PyDLL(None).sleep(600)\n")
 	s.Settings.Fork, s.Timeout = true, 10*time.Second // the import of the SDK takes a part of it
@@ -179,6 +182,7 @@ func TestAForkserversImportThatTakesTooLongSaysWhereItWas(t *testing.T) {
 }
 
 func TestAWorkerThatCannotBeForkedHasTheWholeTimeout(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := spec(t, `import sqlite3, time
 from snakepit import tool

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // closesSlowly takes longer to close than go-plugin gives a process to end.
@@ -25,6 +26,7 @@ class Tools(Adapter):
 `
 
 func TestWorkerHasTheTimeToCloseThatItsPoolGives(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, fork := range map[string]bool{"executed": false, "forked": true} {
 		t.Run(name, func(t *testing.T) {

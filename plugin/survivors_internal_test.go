@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -121,6 +122,7 @@ func TestForsakenSurvivorEnds(t *testing.T) {
 // TestWorkerThatTheLedgerNamesWronglyIsEnded: and whoever has the pid that stands
 // there isn't touched.
 func TestWorkerThatTheLedgerNamesWronglyIsEnded(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	stranger := sleeper(t)
 	for name, forge := range map[string]func(*ledger.Identity){
@@ -169,6 +171,7 @@ func (h testHost) forge(t *testing.T, change func(*ledger.Record)) {
 }
 
 func TestWorkerThatDoesNotAnswerIsEndedInTime(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h, before := survivorOf(t)
 	if err := syscall.Kill(before.PID, syscall.SIGSTOP); err != nil {
@@ -191,6 +194,7 @@ func TestWorkerThatDoesNotAnswerIsEndedInTime(t *testing.T) {
 // TestWorkerStuckInCIsEndedInTime: it holds the GIL since before its host's death,
 // so it can't answer at all.
 func TestWorkerStuckInCIsEndedInTime(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newTestHost(t, countingCommand(t))
 	records, err := ledger.Open(h.ledgerPath(), ledger.Options{LockTimeout: patience})
@@ -285,6 +289,7 @@ func (n lateDeath) takeOver(ctx context.Context, e DeadHost) ([]foreignShim, err
 }
 
 func TestWorkerThatDiesOnceItIsListedIsNoSurvivor(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, adopted := range []bool{false, true} {
 		t.Run(fmt.Sprintf("adopted %t", adopted), func(t *testing.T) {
@@ -355,6 +360,7 @@ func TestPlannedHandoverKeepsMemory(t *testing.T) {
 // TestWorkersOfTwoDeadHostsGoOnTogether: the second of them found nothing, since it
 // didn't look.
 func TestWorkersOfTwoDeadHostsGoOnTogether(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newTestHost(t, countingCommand(t))
 	all := []driver.WorkerID{"default-1", "default-2"}

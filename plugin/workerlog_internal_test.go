@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // lineCounter counts the lines of a log that say something.
@@ -28,6 +29,7 @@ func (c *lineCounter) Write(data []byte) (int, error) {
 }
 
 func TestNoLineIsLostHoweverFastAWorkerPrints(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	onEachSpawner(t, func(t *testing.T, l *Launcher) {
 		t.Helper()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -100,6 +101,7 @@ func TestNewClusterHasNoOffersOfGoneNodes(t *testing.T) {
 
 // A host takes 1,000 pools.
 func TestToolsOfAThousandPoolsAreOffered(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	var tools []driver.OfferedTool
 	for pool := range 1000 {

@@ -20,6 +20,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
 	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -265,6 +266,7 @@ func TestSnapshotThatCannotBeWrittenIsCancelled(t *testing.T) {
 }
 
 func TestDamagedSnapshotIsRefusedAndChangesNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	whole := furnished(t).written(t)
 	b := furnished(t)

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/snakepit-go/snakepit/cluster/link"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -344,6 +345,7 @@ func TestJoinWithoutTheAuthoritysKeySaysWhatIsMissing(t *testing.T) {
 }
 
 func TestWrongTokensAreSlowedDown(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	_, one, _ := startCluster(t)
 	began := time.Now()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster/link"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // silenceLimit is the link's handshake timeout, and a margin for a busy machine.
@@ -34,6 +35,7 @@ func dialRaw(t *testing.T, l *link.Link) net.Conn {
 }
 
 func TestMalformedHandshakesAreClosed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	a, _ := newAuthority(t)
 	hello := clientHello(t)
@@ -71,6 +73,7 @@ func clientHello(t *testing.T) []byte {
 }
 
 func TestSlowHandshakeIsClosed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	a, _ := newAuthority(t)
 	for _, l := range []*link.Link{startLink(t, nil), startLink(t, loadIdentity(t, signedNode(t, a, "one")))} {
@@ -112,6 +115,7 @@ func TestSilentConnectionsDoNotBlockNodes(t *testing.T) {
 
 // TestTenThousandSilentConnectionsAreBounded isn't parallel: it measures the process.
 func TestTenThousandSilentConnectionsAreBounded(t *testing.T) {
+	slow.Test(t)
 	const all, atOnce = 10_000, 500
 	a, _ := newAuthority(t)
 	server, client := startLink(t, loadIdentity(t, signedNode(t, a, "one"))), startLink(t, loadIdentity(t, signedNode(t, a, "two")))

@@ -1,4 +1,4 @@
-"""The examples on a real host. `make integration` runs this file."""
+"""The examples on a real host. `make test-slow` runs this file."""
 
 import io
 from concurrent.futures import ThreadPoolExecutor

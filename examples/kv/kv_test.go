@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/examples/kv/kvplugin"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
@@ -66,6 +67,7 @@ func TestWatchTellsOfChanges(t *testing.T) {
 }
 
 func TestValueOf64MiBComesBack(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	store := start(t, config(t, "")).store
 	value := make([]byte, 64<<20)
@@ -140,6 +142,7 @@ func TestPluginUnderAutoMTLSSaysWhatToDo(t *testing.T) {
 }
 
 func TestHighestCommonVersionIsChosen(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	all := kvplugin.Versions()
 	for _, test := range []struct {
@@ -238,6 +241,7 @@ func TestForwardedOutputReachesTheHost(t *testing.T) {
 }
 
 func TestKillIsQuickAndNeverKills(t *testing.T) {
+	slow.Test(t)
 	const trials, bound = 20, 100 * time.Millisecond
 	var took []time.Duration
 	for range trials {
@@ -250,6 +254,7 @@ func TestKillIsQuickAndNeverKills(t *testing.T) {
 }
 
 func TestKillOfABusyPluginIsOrderlyToo(t *testing.T) {
+	slow.Test(t)
 	for _, odd := range []string{"main", "thread", "stuck"} {
 		t.Run(odd, func(t *testing.T) {
 			running, err := launchBusy(config(t, odd), odd)

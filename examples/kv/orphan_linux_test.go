@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
@@ -45,6 +46,7 @@ func beClient(odd string, stdout io.Writer) error {
 }
 
 func TestPluginEndsWhenItsHostIsKilled(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, odd := range []string{"", "main", "thread", "loop", "stuck"} {
 		t.Run("busy:"+odd, func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/snakepit-go/snakepit/host/boltfile"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestSoundFilesPass(t *testing.T) {
@@ -79,6 +80,7 @@ func TestFilesOfZerosAndOfAnythingElseAreTorn(t *testing.T) {
 }
 
 func TestZeroedPagesAreFound(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	whole := content(t, sample(t, nil))
 	path := filepath.Join(t.TempDir(), "a.db")
@@ -103,6 +105,7 @@ func TestZeroedPagesAreFound(t *testing.T) {
 // TestFlippedBytesNeverReachBbolt is the contract itself: whatever passes can be
 // read and written by bbolt.
 func TestFlippedBytesNeverReachBbolt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	whole := content(t, sample(t, nil))
 	path := filepath.Join(t.TempDir(), "a.db")

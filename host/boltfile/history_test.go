@@ -11,11 +11,13 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/snakepit-go/snakepit/host/boltfile"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // TestWhateverBboltWritesPasses guards against the other mistake: a sound file that
 // is taken for a torn one, and set aside with all that it holds.
 func TestWhateverBboltWritesPasses(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -214,6 +215,7 @@ func TestNamedCallOutlivesItsMuxButNotItsCancel(t *testing.T) {
 }
 
 func TestCloseWhileTheMuxOpens(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := newLocalClient(t, rpc.Config{})
 	for round := range 400 {

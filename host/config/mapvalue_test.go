@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestMapsAreReadAsPeopleWriteThem(t *testing.T) {
@@ -152,6 +153,7 @@ func TestMoreVariablesThanAProcessCanHaveAreRefused(t *testing.T) {
 
 // Each entry of a map costs the same however many there are: this would take minutes otherwise.
 func TestManyEntriesOfAMapAreRead(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const many = 50_000
 	var yaml strings.Builder

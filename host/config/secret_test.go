@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -53,6 +54,7 @@ func TestAMaskIsNeverTakenForTheSecret(t *testing.T) {
 }
 
 func TestNoKnobShowsTheCredentialsOfAURL(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	long := strings.Repeat("s3cret", 20)
 	for _, url := range []string{"https://me:s3cret@h.test/x.whl", "git+https://s3cret@h.test/x@v1", "https://me:" + long + "@h.test", "https://h.test/x?token=s3cret"} {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -39,6 +40,7 @@ func TestOneClassServesTwoPoolsWithArgumentsOfTheirOwn(t *testing.T) {
 }
 
 func TestChangedArgumentsReplaceTheWorkers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	f := newConfigFile(t)
 	code := write(t, sized)

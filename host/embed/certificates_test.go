@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -24,6 +25,7 @@ func tlsConfig(t *testing.T, data, certificates string, knobs ...string) embed.C
 }
 
 func TestNodeJoinsUnderTLSForATokenAndStartsAgainWithout(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	certificates, data, theirs := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "tls")
 	authority, err := link.NewAuthority(certificates, "a test's cluster")
@@ -70,6 +72,7 @@ func tokenOf(t *testing.T, h *embed.Host, a *link.Authority) string {
 }
 
 func TestMachineThatLostItsDataComesBackWithItsOldCertificates(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	certificates, theirs := t.TempDir(), filepath.Join(t.TempDir(), "tls")
 	authority, err := link.NewAuthority(certificates, "a test's cluster")
@@ -98,6 +101,7 @@ func TestMachineThatLostItsDataComesBackWithItsOldCertificates(t *testing.T) {
 }
 
 func TestRestoredNodeKeepsItsCertificateWithoutTheAuthoritysKey(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	certificates, data := t.TempDir(), t.TempDir()
 	if _, err := link.NewAuthority(certificates, "a test's cluster"); err != nil {

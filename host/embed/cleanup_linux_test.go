@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -181,6 +182,7 @@ func TestCleanupFindsProcessesWhenTheRunFolderIsGone(t *testing.T) {
 }
 
 func TestCleanupLeavesALiveHostAlone(t *testing.T) {
+	slow.Test(t)
 	base := embed.RuntimeDir(t)
 	cfg := config(t)
 	cfg.DataDir, cfg.Serve = t.TempDir(), true
@@ -352,6 +354,7 @@ func TestCleanupOfACopyOfALiveHostsDataDirectoryEndsNobody(t *testing.T) {
 }
 
 func TestInstancesOfADataDirectoryRunBesideEachOther(t *testing.T) {
+	slow.Test(t)
 	embed.RuntimeDir(t)
 	cfg := config(t)
 	cfg.DataDir = t.TempDir()

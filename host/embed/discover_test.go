@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -26,6 +27,7 @@ func dialled(t *testing.T) (string, error) {
 }
 
 func TestAClientWithoutAnAddressFindsItsHost(t *testing.T) {
+	slow.Test(t)
 	embed.RuntimeDir(t)
 	home := t.TempDir()
 	t.Setenv("HOME", home)

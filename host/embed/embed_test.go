@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -422,6 +423,7 @@ func TestTheNextStartSweepsWhatADeadHostLeft(t *testing.T) {
 }
 
 func TestASecondHostOnADataDirectoryIsRefusedWithThePid(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	cfg := config(t)
 	cfg.DataDir, cfg.Serve = t.TempDir(), true
@@ -461,6 +463,7 @@ func TestConfigurationIsCheckedBeforeAnythingStarts(t *testing.T) {
 }
 
 func TestEveryCarrierServes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, carrier := range []string{"local", "grpc"} {
 		t.Run(carrier, func(t *testing.T) {

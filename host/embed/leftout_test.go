@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -23,6 +24,7 @@ func wantRefusal(t *testing.T, err error, knob, tag string) {
 }
 
 func TestKnobThatNeedsWhatWasLeftOutIsRefusedWithTheTag(t *testing.T) {
+	slow.LeanBuild(t)
 	t.Parallel()
 	for set, tag := range map[string]string{
 		"mcp_tools=add": "snakepit_nomcp", "otlp_endpoint=http://localhost:4318": "snakepit_nootlp",
@@ -38,6 +40,7 @@ func TestKnobThatNeedsWhatWasLeftOutIsRefusedWithTheTag(t *testing.T) {
 }
 
 func TestKnobThatAsksForNothingThatWasLeftOutIsAccepted(t *testing.T) {
+	slow.LeanBuild(t)
 	t.Parallel()
 	for _, set := range []string{"mcp_tools=", "otlp_endpoint=", "otlp_protocol=http", "otlp_interval=15s", "otlp_interval=off", "trace_ratio=0.01", "trace_ratio=0"} {
 		if err := embed.Check(config(t, set)); err != nil {
@@ -47,6 +50,7 @@ func TestKnobThatAsksForNothingThatWasLeftOutIsAccepted(t *testing.T) {
 }
 
 func TestReloadRefusesWhatWasLeftOutAndWarnsOfItsVariables(t *testing.T) {
+	slow.LeanBuild(t)
 	t.Parallel()
 	const plain = "adapter: adapter.py:Tools\npool_size: 1\n"
 	f := newConfigFile(t)
@@ -69,6 +73,7 @@ func TestReloadRefusesWhatWasLeftOutAndWarnsOfItsVariables(t *testing.T) {
 }
 
 func TestRouteOfMCPNamesTheTagAndOtherRoutesServe(t *testing.T) {
+	slow.LeanBuild(t)
 	t.Parallel()
 	h, tokens := listening(t)
 	post := func(path string) (status int, body string) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // remembering is an adapter that counts a session's calls in its memory.
@@ -79,6 +80,7 @@ func TestPrivateHostCopiesASessionWithItsMemory(t *testing.T) {
 
 // The checkpoint is taken while the cluster has one node, which leaves as soon as there is a second.
 func TestNodeThatLeavesTakesNoLastCopyOfMemoryAlong(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	source := write(t, remembering)
 	first := startNode(t, source)

@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -180,6 +181,7 @@ func TestSessionIsServedThroughEveryNodeAndMovesWhenItsOwnerStops(t *testing.T) 
 }
 
 func TestNodeLeavesForGoodAndTheLastOneCannot(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	source := write(t, clustered)
 	first := startNode(t, source)
@@ -203,6 +205,7 @@ func TestNodeLeavesForGoodAndTheLastOneCannot(t *testing.T) {
 }
 
 func TestNodeDoesNotBeginToLeaveWithoutAMajority(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	source := write(t, clustered)
 	first := startNode(t, source)
@@ -236,6 +239,7 @@ func TestNodeNeedsADataDirectoryAndCertificatesBeyondLoopback(t *testing.T) {
 }
 
 func TestProgramsMoveSessionsToNodesOfTheirChoice(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	source := write(t, clustered)
 	first := startNode(t, source)

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -118,6 +119,7 @@ func TestRecoveryNeedsANode(t *testing.T) {
 }
 
 func TestNodeThatCannotGetACertificateIsToldHow(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	data, certificates := t.TempDir(), t.TempDir()
 	if _, err := embed.Restore(data, bytes.NewReader(recorded(t, t.TempDir(), "s")), 0); err != nil {

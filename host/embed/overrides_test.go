@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -32,6 +33,7 @@ func overridden(sp *embed.Host) string {
 }
 
 func TestKnobsSetForAllHostsOutliveAReloadAndAStart(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	f := newConfigFile(t)
 	f.write(t, "adapter: adapter.py:Tools\npool_size: 1\n")
@@ -79,6 +81,7 @@ func TestKnobsSetForAllHostsOutliveAReloadAndAStart(t *testing.T) {
 }
 
 func TestKnobsThatCannotBeSetForAllHostsChangeNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	cfg := config(t, "min_size=2", "max_size=4")
 	cfg.DataDir = t.TempDir()
@@ -168,6 +171,7 @@ func (l *syncLog) String() string {
 }
 
 func TestAHostNamesTheKnobsThatItCannotTakeAndTakesTheRest(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	log := &syncLog{}
 	cfg := nodeConfig(t, write(t, adapter), "max_workers=2")
@@ -206,6 +210,7 @@ func TestAHostNamesTheKnobsThatItCannotTakeAndTakesTheRest(t *testing.T) {
 }
 
 func TestKnobsReachAllNodesAndWaitForAMajority(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	source := write(t, adapter)
 	first := startNode(t, source)

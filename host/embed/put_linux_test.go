@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -92,6 +93,7 @@ func TestHostAndClientPutBuffersWithAndWithoutIsolation(t *testing.T) {
 }
 
 func TestBufferOfAClientOutlastsItsHost(t *testing.T) {
+	slow.Test(t)
 	first := startServing(t, bufferConfig(t, 1))
 	c := dialSocket(t, first)
 	value, _ := putShared(t, c)

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -94,6 +95,7 @@ func TestNewCodeIsServedAfterAReloadAndNoCallFails(t *testing.T) {
 }
 
 func TestWatchedFilesAreReloadedAndBrokenOnesAreNot(t *testing.T) {
+	slow.Test(t)
 	cfg := config(t)
 	cfg.Watch = true
 	rewrite(t, cfg, "1")
@@ -122,6 +124,7 @@ func TestAdapterThatIsInstalledCannotBeWatched(t *testing.T) {
 }
 
 func TestWorkersAreDrainedAndKilledByID(t *testing.T) {
+	slow.Test(t)
 	sp := start(t, config(t))
 	before := sp.Workers("")
 	if err := sp.DrainWorker(t.Context(), before[0].ID); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 	knobs "github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -87,6 +88,7 @@ func TestConfigurationIsReadAgainWhileTheHostRuns(t *testing.T) {
 }
 
 func TestAPoolWhoseNewWorkersCannotStartKeepsTheOldOnes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	f := newConfigFile(t)
 	code := filepath.Join(filepath.Dir(f.path), "adapter.py")

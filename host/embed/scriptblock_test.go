@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -42,6 +43,7 @@ func offlineScript(t *testing.T, wheels string) embed.Config {
 }
 
 func TestScriptWithoutAnIndexRunsInTheInterpreterWithAWarning(t *testing.T) {
+	slow.Test(t)
 	var logged strings.Builder
 	cfg := offlineScript(t, t.TempDir())
 	cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: &logged, Level: hclog.Warn})
@@ -75,6 +77,7 @@ func TestProgramWithoutALoggerIsWarnedOfAScriptsOtherVersion(t *testing.T) {
 }
 
 func TestScriptWhoseIndexLacksAPackageDoesNotStart(t *testing.T) {
+	slow.Test(t)
 	wheels := t.TempDir()
 	writeEmptyWheel(t, wheels, "msgspec")
 	sp, err := embed.Start(t.Context(), offlineScript(t, wheels))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // manualsChat is the code of the adapter Chat in docs/python-sdk.md.
@@ -35,6 +36,7 @@ func manualsChat(t *testing.T) string {
 // TestManualsChatForgetsNothingWhileItsWorkersAreReplaced has eight users talk on a pool with
 // all defaults, through two reloads.
 func TestManualsChatForgetsNothingWhileItsWorkersAreReplaced(t *testing.T) {
+	slow.Test(t)
 	sp := start(t, embed.Config{Adapter: write(t, manualsChat(t)), Set: []string{"python=" + interpreter(t)}})
 	var over atomic.Bool
 	var said atomic.Int64

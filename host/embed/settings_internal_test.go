@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -92,6 +93,7 @@ func TestEveryKnobOfAPoolReachesTheEngine(t *testing.T) {
 type noLauncher struct{ host.Launcher }
 
 func TestEveryBoundIsTakenByTheEngine(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, k := range config.Knobs() {
 		for _, bound := range []string{k.Min, k.Max} {

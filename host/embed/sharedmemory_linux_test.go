@@ -16,6 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -149,6 +150,7 @@ func TestArgumentsAreTheToolsOwnAndPutBuffersAreReadInPlace(t *testing.T) {
 }
 
 func TestToolReadsItsArgumentsInTheArenaIfItAsksTo(t *testing.T) {
+	slow.Test(t)
 	wantNothingHeldAfterwards(t)
 	array, _ := values.ArrayOf(append([]float64{1, 2}, make([]float64, 100_000)...))
 	for knob, want := range map[string]string{"slots=1": "True False 2.0", "slots=2": "True False 2.0", "lane=grpc": "False False 2.0"} {
@@ -166,6 +168,7 @@ func TestToolReadsItsArgumentsInTheArenaIfItAsksTo(t *testing.T) {
 }
 
 func TestLargeResultOfASlowToolIsCopiedOnlyIntoTheArena(t *testing.T) {
+	slow.Test(t)
 	array, _ := values.ArrayOf(make([]float64, 1<<20))
 	for _, knob := range []string{"slots=1", "slots=2"} {
 		sp := start(t, bufferConfig(t, 1, knob))
@@ -221,6 +224,7 @@ func inParallel(callers, n int, f func(i int)) {
 }
 
 func TestShortCallsRunOnceAmongSlowAndDeadlyOnes(t *testing.T) {
+	slow.Test(t)
 	const calls = 9000
 	cfg := bufferConfig(t, 2, "crash_barrier=false")
 	sp := start(t, cfg)
@@ -252,6 +256,7 @@ func TestShortCallsRunOnceAmongSlowAndDeadlyOnes(t *testing.T) {
 
 // With SNAKEPIT_TEST_CALLS there are so many calls, of up to 256 MiB.
 func TestPayloadsOfAnySizeArriveWholeWhileWorkersAreKilled(t *testing.T) {
+	slow.Test(t)
 	calls, largest := 240, 4<<20
 	if n, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_CALLS")); err == nil {
 		calls, largest = n, 256<<20-100

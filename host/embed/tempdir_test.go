@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -70,6 +71,7 @@ def die():
 `
 
 func TestTempdirEndsWithItsCallAndWithItsWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, set := range []string{"start=exec", "start=fork", "slots=3"} {
 		t.Run(set, func(t *testing.T) {

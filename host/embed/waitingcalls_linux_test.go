@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -98,6 +99,7 @@ func (p nativePool) wantRuns(want ...string) {
 }
 
 func TestCallsThatWaitedInAnEvictedWorkerRunOnceOnTheNext(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, c := range []struct{ source, tool, set string }{
 		{nativeBatches, "batch", "start=fork"},
@@ -121,6 +123,7 @@ func TestCallsThatWaitedInAnEvictedWorkerRunOnceOnTheNext(t *testing.T) {
 }
 
 func TestCallThatGoesBackToTheQueueKeepsItsTurnInItsSession(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := startNative(t, nativeBatches)
 	ctx, giveUp := context.WithCancel(t.Context())
@@ -140,6 +143,7 @@ func TestCallThatGoesBackToTheQueueKeepsItsTurnInItsSession(t *testing.T) {
 }
 
 func TestDeathOfAWorkerFailsItsBatchAndNoCallBehindIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := startNative(t, nativeBatches)
 	begun := []<-chan error{p.send(t.Context(), "pair", "hold"), p.send(t.Context(), "pair", "a")}
@@ -158,6 +162,7 @@ func TestDeathOfAWorkerFailsItsBatchAndNoCallBehindIt(t *testing.T) {
 }
 
 func TestBatchOutlivesACancelAndTheTimeoutOfACallBehindIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, tool := range []string{"pair", "killable"} {
 		t.Run(tool, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // importing is an adapter in a src layout. Each version of a file has a length of its own, for the
@@ -26,6 +27,7 @@ def version() -> int:
 `
 
 func TestWatchFollowsWhatTheAdapterImports(t *testing.T) {
+	slow.Test(t)
 	for _, method := range []string{"exec", "fork"} {
 		t.Run(method, func(t *testing.T) {
 			dir := t.TempDir()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -84,6 +85,7 @@ func isGone(path string) bool {
 }
 
 func TestPrivateWorkerDirectoryIsOneWorkersAndEndsWithIt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, how := range []string{"exec", "fork"} {
 		t.Run(how, func(t *testing.T) {

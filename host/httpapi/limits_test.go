@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -19,6 +20,7 @@ func packed(text string) string {
 }
 
 func TestWhatIsHeldInMemoryIsBoundedWhateverTheTokenAllows(t *testing.T) {
+	slow.LeanBuild(t)
 	t.Parallel()
 	d := openDoor(t, newHost(t, "ml"), access.Token{Name: "shop", Role: access.Call, MaxBody: 2 << 30})
 	mebibyte := packed(strings.Repeat(" ", 1<<20))

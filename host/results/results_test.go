@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/results"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -36,6 +37,7 @@ func TestResultsAreBoundedInBytesAndTimeAndNoIDIsForgottenEarly(t *testing.T) {
 }
 
 func TestNamedCallsAreBoundedInNumber(t *testing.T) {
+	slow.Test(t)
 	table, n := results.NewTable(0), 0
 	for ; table.HasRoom() == nil && n <= results.MaxNamed; n++ {
 		table.Add(results.Call{ID: strconv.Itoa(n), Named: true})

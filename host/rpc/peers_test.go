@@ -20,6 +20,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -113,6 +114,7 @@ func TestCallRunsOnTheOtherNodeAsItWas(t *testing.T) {
 }
 
 func TestLargePayloadsTravelInPartsBothWays(t *testing.T) {
+	slow.Test(t)
 	o := newOtherNode(t, tool("echo", func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 		if err := c.Emit(ctx, c.Payload); err != nil {
 			return nil, err
@@ -168,6 +170,7 @@ func TestChunksOfTheCallerReachTheOtherNodesTool(t *testing.T) {
 }
 
 func TestSlowReaderHoldsUpTheOtherNodesTool(t *testing.T) {
+	slow.Test(t)
 	var sent atomic.Int64
 	const chunk = 64 << 10
 	o := newOtherNode(t, tool("flood", func(ctx context.Context, c *hosttest.Call) ([]byte, error) {

@@ -24,6 +24,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/host/telemetry"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -109,6 +110,7 @@ func TestOnlyAllowedNamesAreTaken(t *testing.T) {
 
 // SNAKEPIT_TEST_CALLS=1000000 makes it a million of each.
 func TestDistinctNamesAndLabelValuesGrowNothing(t *testing.T) {
+	slow.Test(t)
 	distinct, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_CALLS"))
 	distinct = max(distinct, 20_000)
 	heap := func() int64 {

@@ -11,9 +11,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/telemetry"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestHubWithoutExportersLogsTheTag(t *testing.T) {
+	slow.LeanBuild(t)
 	t.Parallel()
 	var log bytes.Buffer
 	h := newHub(func(c *telemetry.Config) {

@@ -236,7 +236,8 @@ func mayImport() map[string][]string {
 		"integration/interpreter":      {},
 		"integration/memorybench":      {},
 		"integration/internal/release": {},
-		"integration/internal/testrun": {},
+		"integration/internal/testrun": {"internal/slow"},
+		"internal/slow":                {},
 		"internal/timed":               {},
 	}
 }

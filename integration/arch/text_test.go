@@ -4,11 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/integration/program"
 )
 
 // textRules are what no file of ours may say. The patterns are written so that
@@ -68,12 +69,8 @@ func textFaults(path string, content []byte) []string {
 func ourFiles(t *testing.T) []string {
 	t.Helper()
 	root := filepath.Join("..", "..")
-	out, err := exec.CommandContext(t.Context(), "git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard").Output()
-	if err != nil {
-		t.Fatalf("git ls-files: %v", err)
-	}
 	var files []string
-	for name := range strings.SplitSeq(strings.TrimRight(string(out), "\x00"), "\x00") {
+	for _, name := range program.Files(t) {
 		if foreign.MatchString(name) {
 			continue
 		}

@@ -20,11 +20,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/integration/census"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
 func TestNothingIsLeftOfAnyOrderOfFaults(t *testing.T) {
+	slow.Test(t)
 	if *seed == 0 {
 		*seed = rand.Uint64N(1 << 32)
 	}

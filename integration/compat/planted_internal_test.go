@@ -7,11 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // TestRemovalOfWhatOnlyTheSecondReleaseHasIsRed compares the real releases with the working tree,
 // from which an overlay takes a Go package's files, and with a copy of the SDK that lacks a module.
 func TestRemovalOfWhatOnlyTheSecondReleaseHasIsRed(t *testing.T) {
+	slow.Test(t)
 	root := repository(t)
 	olds, err := baselines(t.Context(), root)
 	if err != nil {

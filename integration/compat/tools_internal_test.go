@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // folder writes files and returns where they are.
@@ -45,6 +47,7 @@ func changed(files map[string]string, was, is string) map[string]string {
 }
 
 func TestPlantedFaultsInPythonAreFound(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	files := map[string]string{
 		"python/pyproject.toml":           "[project.scripts]\nzoo-keeper = 'a:b'\n[project.entry-points.pytest11]\nfixtures = 'a'\n",
@@ -86,6 +89,7 @@ func TestPlantedFaultsInPythonAreFound(t *testing.T) {
 }
 
 func TestPlantedFaultsOnTheWireAreFound(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	settings, err := os.ReadFile(filepath.Join(repository(t), "proto", "buf.yaml"))
 	if err != nil {

@@ -15,13 +15,15 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // The subtests share one image, whose build takes a minute.
 func TestPackagingRunsInContainers(t *testing.T) {
+	slow.System(t)
 	installed := filepath.Join(program.Root(t), ".bin", "containers")
 	if _, err := os.Stat(filepath.Join(installed, ".ready")); err != nil {
-		t.Skip("`make containers` installs the tools, with micromamba")
+		t.Skip("`make test-system` installs the tools, with micromamba")
 	}
 	r := rig{t}
 	if _, err := r.try("unshare", "--net", "--mount", "ip", "link", "add", "lan", "type", "bridge"); err != nil {

@@ -6,9 +6,12 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestRolloutEndsTheSameOnAllNodes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	nodes := s.threeNodes("--set=pool_size=2")
@@ -60,6 +63,7 @@ func TestRolloutEndsTheSameOnAllNodes(t *testing.T) {
 }
 
 func TestDeployFromAnotherMachineNeedsAnOperatorsCertificate(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	run := func(line string) string { return s.begin(s.command(strings.Fields(line)...))() }
@@ -75,6 +79,7 @@ func TestDeployFromAnotherMachineNeedsAnOperatorsCertificate(t *testing.T) {
 }
 
 func TestSessionsOfAPoolThatOneNodeRemovesMoveToAnother(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	file := s.code("own", "") + "/snakepit.yaml"
@@ -88,6 +93,7 @@ func TestSessionsOfAPoolThatOneNodeRemovesMoveToAnother(t *testing.T) {
 }
 
 func TestNodeThatCannotSwitchBackForwardsItsCalls(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	first := s.member("n1", nil)

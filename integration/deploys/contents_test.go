@@ -12,6 +12,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // bearer sends itself as the token of each request.
@@ -24,6 +25,7 @@ func (b bearer) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestMCPClientSeesPoolsComeAndGo(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	n := s.host("n", "--set=await_deploy=true")
@@ -50,6 +52,7 @@ func TestMCPClientSeesPoolsComeAndGo(t *testing.T) {
 }
 
 func TestDeployedUVLockChoosesTheVersions(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	n := s.host("n", "--set=await_deploy=true")

@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestBundleThatRunsAgainHasItsOwnFiles(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	n := s.host("n", "--set=await_deploy=true")
@@ -39,6 +41,7 @@ def spoil() -> str:
 }
 
 func TestMissingFilesComeBackAndChangedFilesAreNamed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	first := s.member("n1", nil)
@@ -68,6 +71,7 @@ func TestMissingFilesComeBackAndChangedFilesAreNamed(t *testing.T) {
 }
 
 func TestDeployReplacesWorkersWhoseProgramIsNotBundled(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	n := s.host("n", "--set=await_deploy=true")
@@ -80,6 +84,7 @@ func TestDeployReplacesWorkersWhoseProgramIsNotBundled(t *testing.T) {
 }
 
 func TestDeploySaysWhichKnobsCount(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	s.write("host.yaml", "await_deploy: true\nqueue_size: 9\n")
@@ -102,6 +107,7 @@ func TestDeploySaysWhichKnobsCount(t *testing.T) {
 }
 
 func TestDeployNamesKnobsThatStayFromAnEarlierVersionOfItsFile(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	s.write(s.code("a", "")+"/snakepit.yaml", "adapter: tools.py\nqueue_size: 9\nenv: {DRY: x, MODE: a}\n")
@@ -117,6 +123,7 @@ func TestSetupOfOneFileSaysThatItReadsLessThanADeploy(t *testing.T) {
 }
 
 func TestNodesWhoseWorkersDoNotStartAreNamed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	nodes := s.threeNodes()
@@ -140,6 +147,7 @@ func TestNodesWhoseWorkersDoNotStartAreNamed(t *testing.T) {
 }
 
 func TestVersionThatCrashesIsRefusedOrLeavesNoBreakerOpen(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	n := s.host("n", "--set=await_deploy=true", "--set=breaker_threshold=1", "--set=breaker_reset=10m")

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // http returns the status and the body of an answer. request is "METHOD PATH BODY".
@@ -54,6 +56,7 @@ func TestDeployedPoolWinsOverTheFileUntilItIsRemoved(t *testing.T) {
 }
 
 func TestReloadAddsAndRemovesPools(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	knobs := ""
@@ -91,6 +94,7 @@ func TestReloadAddsAndRemovesPools(t *testing.T) {
 }
 
 func TestDeployChecksItsFolderAndItsClient(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	n := s.host("n", "--set=await_deploy=true")
@@ -135,6 +139,7 @@ func TestDeployChecksItsFolderAndItsClient(t *testing.T) {
 }
 
 func TestHostStartsWithoutADeployedVersionThatItCannotRun(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	own := s.code("own", "") + "/snakepit.yaml"
@@ -160,6 +165,7 @@ func TestHostStartsWithoutADeployedVersionThatItCannotRun(t *testing.T) {
 }
 
 func TestDeploysBuildShareAndPruneEnvironments(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	n := s.host("n", "--set=await_deploy=true")

@@ -5,9 +5,12 @@ package deploys_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestCancelledVersionGoesWhileAnOldCallRuns(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
 	n := s.host("n", "--set=await_deploy=true")
@@ -24,6 +27,7 @@ func TestCancelledVersionGoesWhileAnOldCallRuns(t *testing.T) {
 }
 
 func TestUpgradeDuringATrialLetsTheDeployEnd(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	t.Run("while the worker starts", func(t *testing.T) {
 		t.Parallel()

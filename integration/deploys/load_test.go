@@ -20,6 +20,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // load calls one node by gRPC, in a session, and by HTTP.
@@ -33,6 +34,7 @@ type load struct {
 // TestTwentyDeploysUnderLoad breaks every fourth version, and kills a node during every third deploy.
 // SNAKEPIT_TEST_ROUNDS gives another number of deploys.
 func TestTwentyDeploysUnderLoad(t *testing.T) {
+	slow.Test(t)
 	rounds, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
 	rounds = cmp.Or(rounds, 20)
 	s := newSite(t)

@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/census"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
@@ -146,6 +147,7 @@ func (c *chat) killHome() {
 }
 
 func TestManualsChatForgetsNothing(t *testing.T) {
+	slow.System(t)
 	s := newSite(t)
 	s.adapter = manualsChat(t, s.dir)
 	s.start()

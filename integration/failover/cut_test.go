@@ -5,6 +5,7 @@ package failover_test
 import (
 	"testing"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -34,6 +35,7 @@ func (s *site) withOthers(n *node, do func(a, b string)) {
 }
 
 func TestNodeThatOnlyClientsReachSendsItsCallersOn(t *testing.T) {
+	slow.System(t)
 	tr := underLoad(t)
 	victim := tr.other(tr.leader())
 	tr.strike(func() { tr.isolate(victim) })
@@ -53,6 +55,7 @@ func TestNodeThatOnlyClientsReachSendsItsCallersOn(t *testing.T) {
 }
 
 func TestCallersWithoutAMajorityAreToldSo(t *testing.T) {
+	slow.System(t)
 	tr := underLoad(t)
 	survivor := tr.nodes[0]
 	tr.strike(func() {

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
@@ -105,6 +106,7 @@ func within(t *testing.T, times []time.Duration, bound time.Duration) {
 }
 
 func TestSessionsOfAKilledFollowerAnswerElsewhere(t *testing.T) {
+	slow.System(t)
 	tr := underLoad(t)
 	victim := tr.other(tr.leader())
 	tr.strike(victim.kill)
@@ -113,6 +115,7 @@ func TestSessionsOfAKilledFollowerAnswerElsewhere(t *testing.T) {
 }
 
 func TestSessionsOfAKilledLeaderAnswerElsewhere(t *testing.T) {
+	slow.System(t)
 	tr := underLoad(t)
 	victim := tr.leader()
 	tr.strike(victim.kill)
@@ -121,6 +124,7 @@ func TestSessionsOfAKilledLeaderAnswerElsewhere(t *testing.T) {
 }
 
 func TestSessionsOfAKilledFollowerGoOnInMemoryOnItsMachine(t *testing.T) {
+	slow.System(t)
 	tr := underLoadOf(t, onOneMachine)
 	victim := tr.other(tr.leader())
 	tr.strike(victim.kill)
@@ -129,6 +133,7 @@ func TestSessionsOfAKilledFollowerGoOnInMemoryOnItsMachine(t *testing.T) {
 }
 
 func TestSessionsOfAKilledLeaderGoOnInMemoryOnItsMachine(t *testing.T) {
+	slow.System(t)
 	tr := underLoadOf(t, onOneMachine)
 	victim := tr.leader()
 	tr.strike(victim.kill)
@@ -139,6 +144,7 @@ func TestSessionsOfAKilledLeaderGoOnInMemoryOnItsMachine(t *testing.T) {
 // TestAHostThatIsBackAtOnceGoesOnInMemory: what restarts a host that has crashed, such as
 // systemd, is faster than the others are to give it up. On a busy machine that takes rehome_after.
 func TestAHostThatIsBackAtOnceGoesOnInMemory(t *testing.T) {
+	slow.System(t)
 	tr := underLoadOf(t, func(s *site) {
 		for _, n := range s.nodes {
 			n.set = append(n.set, "rehome_after=10s")
@@ -174,6 +180,7 @@ func (tr *trial) settleInMemory(victim string) {
 }
 
 func TestSessionsOfALostMachineAnswerElsewhere(t *testing.T) {
+	slow.System(t)
 	tr := underLoad(t)
 	victim := tr.leader()
 	tr.strike(victim.destroy)
@@ -190,6 +197,7 @@ func withLongLeases(s *site) {
 }
 
 func TestAHostThatIsStoppedForLessThanItsLeaseKeepsItsSessions(t *testing.T) {
+	slow.System(t)
 	tr := underLoadOf(t, withLongLeases)
 	victim := tr.other(tr.leader())
 	tr.strike(func() { victim.signal(unix.SIGSTOP) })
@@ -223,6 +231,7 @@ func (tr *trial) wantUnmoved(node string) {
 }
 
 func TestAHostThatIsStoppedForMoreThanItsLeaseLosesItsSessionsAndNeverServesThemTwice(t *testing.T) {
+	slow.System(t)
 	tr := underLoad(t)
 	victim := tr.other(tr.leader())
 	tr.strike(func() { victim.signal(unix.SIGSTOP) })
@@ -234,6 +243,7 @@ func TestAHostThatIsStoppedForMoreThanItsLeaseLosesItsSessionsAndNeverServesThem
 }
 
 func TestAMinorityThatIsCutOffServesNoSession(t *testing.T) {
+	slow.System(t)
 	tr := underLoad(t)
 	victim := tr.other(tr.leader())
 	tr.strike(func() { tr.lan.unplug(victim.name) })
@@ -258,6 +268,7 @@ func (tr *trial) comesBack(n *node) {
 }
 
 func TestALeaderThatHearsNobodyGivesWay(t *testing.T) {
+	slow.System(t)
 	tr := underLoad(t)
 	victim := tr.leader()
 	tr.strike(func() { tr.lan.deafen(victim.name) })
@@ -268,6 +279,7 @@ func TestALeaderThatHearsNobodyGivesWay(t *testing.T) {
 }
 
 func TestAShortPartitionLeavesEverythingWhereItWas(t *testing.T) {
+	slow.System(t)
 	tr := underLoadOf(t, withLongLeases)
 	victim := tr.other(tr.leader())
 	tr.strike(func() { tr.lan.unplug(victim.name) })
@@ -279,6 +291,7 @@ func TestAShortPartitionLeavesEverythingWhereItWas(t *testing.T) {
 }
 
 func TestAFlappingCableLosesNothing(t *testing.T) {
+	slow.System(t)
 	tr := underLoad(t)
 	victim := tr.leader()
 	tr.fault = bootTime()
@@ -294,6 +307,7 @@ func TestAFlappingCableLosesNothing(t *testing.T) {
 }
 
 func TestARollingRestartFailsNoCall(t *testing.T) {
+	slow.System(t)
 	tr := underLoadOf(t, withLongLeases)
 	tr.fault = bootTime()
 	for _, n := range tr.nodes {
@@ -311,6 +325,7 @@ func TestARollingRestartFailsNoCall(t *testing.T) {
 }
 
 func TestLatencyAndBrokenConnectionsLoseNothing(t *testing.T) {
+	slow.System(t)
 	tr := underLoadOf(t, func(s *site) { s.detour = s.throughProxy() })
 	tr.fault = bootTime()
 	for _, by := range []time.Duration{20 * time.Millisecond, 60 * time.Millisecond} {
@@ -326,6 +341,7 @@ func TestLatencyAndBrokenConnectionsLoseNothing(t *testing.T) {
 }
 
 func TestANodeWithAFullDiskLetsOthersServeUntilThereIsRoom(t *testing.T) {
+	slow.System(t)
 	var victim *node
 	tr := underLoadOf(t, func(s *site) { victim = s.nodes[0]; victim.smallDisk("64") })
 	fill := filepath.Join(victim.data, "registry", "filler")
@@ -353,6 +369,7 @@ func TestANodeWithAFullDiskLetsOthersServeUntilThereIsRoom(t *testing.T) {
 }
 
 func TestAStalledDiskCostsItsLeaderTheOffice(t *testing.T) {
+	slow.System(t)
 	var victim *node
 	tr := underLoadOf(t, func(s *site) { victim = s.nodes[0]; victim.loopDisk() })
 	if tr.leader() != victim {
@@ -375,6 +392,7 @@ func TestAStalledDiskCostsItsLeaderTheOffice(t *testing.T) {
 }
 
 func TestAllAddressesMayChangeAtOnce(t *testing.T) {
+	slow.System(t)
 	tr := underLoad(t)
 	tr.load.stop()
 	for _, n := range tr.nodes {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/integration/census"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
@@ -92,9 +93,13 @@ func (s *site) restartAfter(sig unix.Signal, away func(), nodes ...*node) {
 	}
 }
 
-func TestNoIDRunsTwice(t *testing.T) { idsUnderFaults(t, idFaults()[:4], 4) }
+func TestNoIDRunsTwice(t *testing.T) {
+	slow.System(t)
+	idsUnderFaults(t, idFaults()[:4], 4)
+}
 
 func TestNoIDRunsTwiceUnderEveryFault(t *testing.T) {
+	slow.System(t)
 	count, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
 	idsUnderFaults(t, idFaults(), cmp.Or(count, 27))
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
@@ -37,6 +38,7 @@ func (s *site) once(o order) []answer {
 }
 
 func TestManySessionsAreTakenOver(t *testing.T) {
+	slow.System(t)
 	const bytes, callers, bound = 1 << 10, 64, 10 * time.Second
 	s := newSite(t)
 	for _, n := range s.nodes {

@@ -10,9 +10,12 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestMemoryKeepsItsPromisesUnderFaults(t *testing.T) {
+	slow.System(t)
 	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)
 	count, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
 	faults := memoryFaults()

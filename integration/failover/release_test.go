@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/internal/release"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // releasedProgram builds e02d026, the last release without claims of call ids.
@@ -49,6 +50,7 @@ func (n *node) install(program string) {
 }
 
 func TestReleasedClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
+	slow.System(t)
 	s, old := newSite(t), releasedProgram(t)
 	for _, n := range s.nodes {
 		n.install(old)

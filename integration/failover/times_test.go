@@ -8,12 +8,15 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // TestFailoverTimes measures how long sessions are without an answer, over many rounds of
 // each fault, and compares that with what is stated for a quiet machine. It takes some ten
 // seconds a round, and runs only when SNAKEPIT_TEST_ROUNDS says how many there are to be.
 func TestFailoverTimes(t *testing.T) {
+	slow.System(t)
 	rounds, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
 	if err != nil || rounds < 1 {
 		t.Skip("SNAKEPIT_TEST_ROUNDS isn't set")

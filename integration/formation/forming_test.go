@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // newClient makes a client's certificate on a machine, and returns a check that it opens another machine's port.
@@ -23,6 +25,7 @@ func newClient(by *machine) (calls func(at *machine)) {
 }
 
 func TestOneFileFormsAClusterWhoseSecretCanBeRotated(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	r := newRig(t, 3)
 	old := r.newSecret()
@@ -46,6 +49,7 @@ func TestOneFileFormsAClusterWhoseSecretCanBeRotated(t *testing.T) {
 }
 
 func TestMoreNodesThanExpectedWithPartialNamesFormOneCluster(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	r := newRig(t, 6)
 	publish(r.machines[:3]...)
@@ -58,6 +62,7 @@ func TestMoreNodesThanExpectedWithPartialNamesFormOneCluster(t *testing.T) {
 }
 
 func TestNodesThatAreKilledWhileTheyFoundGoOn(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	for _, file := range []string{"founding.json", "raft.db"} {
 		r := newRig(t, 3)
@@ -78,6 +83,7 @@ func TestNodesThatAreKilledWhileTheyFoundGoOn(t *testing.T) {
 }
 
 func TestTwoEmptyNodesWaitUntilTheThirdIsRecovered(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	r := newRig(t, 3)
 	r.form(r.machines...)
@@ -105,6 +111,7 @@ func TestTwoEmptyNodesWaitUntilTheThirdIsRecovered(t *testing.T) {
 }
 
 func TestClusterFromOneFileOutlivesNewAddressesANewAuthorityAndARestore(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	r := newRig(t, 3)
 	first := r.machines[0]
@@ -132,6 +139,7 @@ func TestClusterFromOneFileOutlivesNewAddressesANewAuthorityAndARestore(t *testi
 }
 
 func TestSecondClusterAndSecondNameAreRefused(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	r := newRig(t, 3)
 	one, other, late := r.machines[0], r.machines[1], r.machines[2]
@@ -149,6 +157,7 @@ func TestSecondClusterAndSecondNameAreRefused(t *testing.T) {
 }
 
 func TestClusterThatWasSetUpWithTokensTakesTheOneFile(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	r := newRig(t, 3)
 	r.configure("")
@@ -183,6 +192,7 @@ func TestClusterThatWasSetUpWithTokensTakesTheOneFile(t *testing.T) {
 }
 
 func TestStatusPromisesNothingWhileFollowersCannotReachEachOther(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	r := newRig(t, 3)
 	r.form(r.machines...)
@@ -200,6 +210,7 @@ func TestStatusPromisesNothingWhileFollowersCannotReachEachOther(t *testing.T) {
 }
 
 func TestMembersMayGetEachOthersAddresses(t *testing.T) {
+	slow.System(t)
 	t.Parallel()
 	r := newRig(t, 3)
 	r.form(r.machines...)

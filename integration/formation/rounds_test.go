@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
@@ -24,6 +25,7 @@ func logTimes(t *testing.T, what string, times []time.Duration, stated time.Dura
 }
 
 func TestColdStartsFromOneFileGiveOneCluster(t *testing.T) {
+	slow.System(t)
 	var times []time.Duration
 	for round := range rounds(50) {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
@@ -73,6 +75,7 @@ func (r *rig) startAtRandom(dice *rand.Rand) (lastStart time.Time) {
 }
 
 func TestLostDisksAndKilledLeadersLoseNoWrite(t *testing.T) {
+	slow.System(t)
 	r := newRig(t, 3)
 	r.timing = "lan"
 	id := r.form(r.machines...)

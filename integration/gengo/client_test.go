@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/integration/gengo/testdata/hints"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/gengo"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 var update = flag.Bool("update", false, "write the client in testdata/hints anew")
@@ -69,6 +70,7 @@ func TestEveryHintMakesTheRoundTripThroughAGeneratedClient(t *testing.T) {
 }
 
 func TestClientSeesThatResultsHaveTheirAliases(t *testing.T) {
+	slow.Test(t)
 	c := hints.New(start(t, "testdata/hints.py", "result_aliases=true"))
 	fails(t, c.CheckTools(t.Context()), "result.full_name: the client expects it")
 	got, err := c.EchoChecked(t.Context(), hints.EchoCheckedArgs{V: hints.CheckedInput{TopK: 3}})

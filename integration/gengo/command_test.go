@@ -12,6 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 const adapter = `from dataclasses import dataclass
@@ -42,6 +43,7 @@ func run(t *testing.T, dir string, words ...string) (string, error) {
 }
 
 func TestGenGoWritesOneClientFromAnySourceAndSeesARenamedField(t *testing.T) {
+	slow.Test(t)
 	dir := t.TempDir()
 	write := func(name, text string) { must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)) }
 	succeed := func(dir string, words ...string) string {
@@ -75,6 +77,7 @@ func TestGenGoWritesOneClientFromAnySourceAndSeesARenamedField(t *testing.T) {
 }
 
 func TestGeneratedClientPassesVet(t *testing.T) {
+	slow.Test(t)
 	_, err := run(t, ".", "go", "vet", "./testdata/hints")
 	must(t, err)
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/python"
 )
 
@@ -44,6 +45,7 @@ func main() {
 `
 
 func TestGoModuleMakesAFirstCall(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.useModule(t)

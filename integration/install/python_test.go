@@ -12,9 +12,11 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestPythonPackagesMakeAFirstCall(t *testing.T) {
+	slow.Test(t)
 	platform := runtime.GOOS + "/" + runtime.GOARCH
 	dist := filepath.Join(t.TempDir(), "dist")
 	makeDist(t, dist, platform)

@@ -11,9 +11,11 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestMakeInstallPutsAServiceThatFits(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	root, dest := program.Root(t), t.TempDir()
 	install := func(target string, settings ...string) {

@@ -1,4 +1,4 @@
-"""Tests of python/build_environment with the real pip and uv. `make installs` runs them."""
+"""Tests of python/build_environment with the real pip and uv. `make test-slow` runs them."""
 
 import subprocess
 import sys

@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // libraries has for each library a cell that makes a variable, and one that works with it and gives True.
@@ -62,6 +63,7 @@ func libraries() []struct{ name, make, work string } {
 }
 
 func TestLossOfTheDefaultConnectionOfDuckDBIsTold(t *testing.T) {
+	slow.Libraries(t)
 	t.Parallel()
 	h := newHost(t)
 	// The thread makes the rollback copy the variables into a new process.
@@ -75,6 +77,7 @@ func TestLossOfTheDefaultConnectionOfDuckDBIsTold(t *testing.T) {
 }
 
 func TestOnlyTheTimeoutOfAWaitingCellCopiesTheVariablesOfALibraryWithThreads(t *testing.T) {
+	slow.Libraries(t)
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {
 		h := newHost(t, "sandbox_namespaces="+namespaces)
@@ -99,6 +102,7 @@ func TestOnlyTheTimeoutOfAWaitingCellCopiesTheVariablesOfALibraryWithThreads(t *
 }
 
 func TestDatabaseOfDuckDBReadsParquetAndClosesAfterRollbacks(t *testing.T) {
+	slow.Libraries(t)
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {
 		h := newHost(t, "sandbox_namespaces="+namespaces)
@@ -120,6 +124,7 @@ func TestDatabaseOfDuckDBReadsParquetAndClosesAfterRollbacks(t *testing.T) {
 }
 
 func TestRollbackGivesUpADatabaseWhoseSpilledPagesHaveChanged(t *testing.T) {
+	slow.Libraries(t)
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {
 		h := newHost(t, "sandbox_namespaces="+namespaces)
@@ -147,6 +152,7 @@ func TestRollbackGivesUpADatabaseWhoseSpilledPagesHaveChanged(t *testing.T) {
 }
 
 func TestLibrariesWorkInCellsAlsoAfterARollback(t *testing.T) {
+	slow.Libraries(t)
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {
 		t.Run("namespaces="+namespaces, func(t *testing.T) {

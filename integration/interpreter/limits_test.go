@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // wantOnlyCrashUndone checks that a crash undoes its own cell, and not the one before.
@@ -20,6 +21,7 @@ func (h *host) wantOnlyCrashUndone(id string) {
 }
 
 func TestDescriptorsThatACellParksInASocketCostNoSessionItsRollback(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	// Linux counts them for the whole user. With this limit they stay too few to disturb other tests.
 	h := newHost(t, "limit_open_files=64")
@@ -32,6 +34,7 @@ func TestDescriptorsThatACellParksInASocketCostNoSessionItsRollback(t *testing.T
 }
 
 func TestCellThatTakesAllProcessesLeavesRoomForStandbyAndCheckpoint(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "limit_processes=30", "session_durability=sync")
 	if h.run("ann", "import os; os.getppid()").Value != "1" {

@@ -12,11 +12,13 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 const neighbours = 20
 
 func TestFaultyCellsLoseNoVariableAndFailNoNeighbour(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	runFaultyCells(t, shrunk(1000))
 }
@@ -110,6 +112,7 @@ func (h *host) count(id string, done <-chan struct{}, answers, failures *atomic.
 }
 
 func TestInterpretersLeaveNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	if left := leftovers(t, shrunk(200)); left != (usage{}) {
 		t.Errorf("left: %+v", left)

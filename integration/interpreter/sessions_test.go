@@ -15,11 +15,13 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func TestInterpreterSleepsAndWakesWithoutWhatCannotBeKept(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "session_durability=sync", "sleep_after=200ms")
 	h.must(h.session("ann").PutFile(t.Context(), "in.txt", []byte("7")))
@@ -37,6 +39,7 @@ func TestInterpreterSleepsAndWakesWithoutWhatCannotBeKept(t *testing.T) {
 }
 
 func TestInterpreterGoesOnFromItsCheckpointWhenACellKillsItsStandby(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "session_durability=sync")
 	h.run("ann", "x = 1")
@@ -50,6 +53,7 @@ func TestInterpreterGoesOnFromItsCheckpointWhenACellKillsItsStandby(t *testing.T
 }
 
 func TestInterpreterTellsOfCellsThatAreLostWithTheirWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "checkpoint_interval=1h")
 	h.run("ann", "x = 1")
@@ -75,6 +79,7 @@ type leaving struct{}
 func (leaving) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
 
 func TestCancelledCellKeepsItsWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "cancel_grace="+patience.String())
 	h.run("ann", "g = iter(lambda: 1, 0); x = 1")
@@ -89,6 +94,7 @@ func TestCancelledCellKeepsItsWorker(t *testing.T) {
 }
 
 func TestCellsReachOnlyTheirListedHostToolsAndNoOtherProcess(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {
 		h := newHost(t, "host_tools=search", "sandbox_cpu_time=2s", "sandbox_namespaces="+namespaces)
@@ -110,6 +116,7 @@ func TestCellsReachOnlyTheirListedHostToolsAndNoOtherProcess(t *testing.T) {
 }
 
 func TestHostToolLearnsTheSessionOfTheCell(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "host_tools=whose")
 	h.must(snakepit.Handle(t.Context(), h, "whose", func(ctx context.Context, _ struct{}) (string, error) {
@@ -121,6 +128,7 @@ func TestHostToolLearnsTheSessionOfTheCell(t *testing.T) {
 }
 
 func TestReplacedReadPathReachesNewSessionsAndIsToldToOldOnes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {
 		file := filepath.Join(readableFolder(t), "rates")
@@ -155,6 +163,7 @@ func readableFolder(t *testing.T) string {
 }
 
 func TestLinkThatIsSwitchedAndPutBackLeavesNoWorkerWithTheOtherData(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {
 		dir := readableFolder(t)
@@ -184,6 +193,7 @@ func TestLinkThatIsSwitchedAndPutBackLeavesNoWorkerWithTheOtherData(t *testing.T
 }
 
 func TestTextThatIsNoUTF8HarmsNoSession(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t)
 	py := h.session("ann")
@@ -200,6 +210,7 @@ func TestTextThatIsNoUTF8HarmsNoSession(t *testing.T) {
 }
 
 func TestCellsCannotReadTheModulesOfTheHostsFolder(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t)
 	h.must(os.WriteFile(filepath.Join(h.dir, "settings.py"), []byte("secret = 1"), 0o644))
@@ -211,6 +222,7 @@ func TestCellsCannotReadTheModulesOfTheHostsFolder(t *testing.T) {
 }
 
 func TestNoInterpreterGetsAnothersRandomNumbers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t)
 	seen := map[string]bool{}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -38,6 +39,7 @@ func (h *host) wantRollback(code, cause string) {
 }
 
 func TestCellThatExceedsATotalIsRolledBack(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, namespaces := range []string{"auto", "off"} {
 		t.Run(namespaces, func(t *testing.T) {
@@ -68,6 +70,7 @@ func TestCellThatExceedsATotalIsRolledBack(t *testing.T) {
 }
 
 func TestFilesThatNoResultNamesCountForTheFolder(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
 	h.run("ann", "import os, time; x = 1; steps = (n for n in range(99)); os.mkdir('__pycache__')")
@@ -99,6 +102,7 @@ func TestSyncCellThatDiesBeforeItsStandbyIsRolledBack(t *testing.T) {
 }
 
 func TestSyncCellThatIsStoppedDuringASlowForkKeepsItsWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "session_durability=sync")
 	h.run("ann", "import os, time; steps = (n for n in range(9)); pauses = []; os.register_at_fork(before=lambda: pauses and time.sleep(pauses.pop()))")
@@ -113,6 +117,7 @@ func TestSyncCellThatIsStoppedDuringASlowForkKeepsItsWorker(t *testing.T) {
 }
 
 func TestRemovedFilesThatAreOpenHaveRoomOfTheirOwn(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
 	h.run("ann", "import os, time; x = 1; steps = (n for n in range(99)); f = open('f', 'wb'); f.write(bytes(7 << 20))")
@@ -128,6 +133,7 @@ func TestRemovedFilesThatAreOpenHaveRoomOfTheirOwn(t *testing.T) {
 }
 
 func TestResetWithFilesMakesRoomForUploads(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
 	h.run("ann", "import os\nfor n in range(900): os.mkdir(str(n))\nfor top in ('.', os.environ['TMPDIR'], os.environ['HOME']):\n"+
@@ -141,6 +147,7 @@ func TestResetWithFilesMakesRoomForUploads(t *testing.T) {
 }
 
 func TestResetWithFilesEmptiesASandboxWithoutALimit(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=unlimited")
 	const tops = "import os; tops = '.', os.environ['TMPDIR'], os.environ['HOME']\n"
@@ -151,6 +158,7 @@ func TestResetWithFilesEmptiesASandboxWithoutALimit(t *testing.T) {
 }
 
 func TestLargestUploadThatIsTakenFitsTheHostsCount(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=1MiB")
 	size := 1 << 20
@@ -164,6 +172,7 @@ func TestLargestUploadThatIsTakenFitsTheHostsCount(t *testing.T) {
 }
 
 func TestCellsInheritNoVariableOfTheHostInTheirMemory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=")
 	h.wantTrue("ann", `
@@ -178,6 +187,7 @@ b'PYTHONUTF8=1' in stack and b'XDG_RUNTIME_DIR=' not in stack`)
 }
 
 func TestWorkerEndsIfItsFolderKeepsGrowingOverItsLimit(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=1MiB")
 	h.run("ann", "import time; x = 1; steps = (n for n in range(99))")
@@ -196,6 +206,7 @@ func TestWorkerEndsIfItsFolderKeepsGrowingOverItsLimit(t *testing.T) {
 
 // A sparse file takes some microseconds, which the clock ticks in /proc don't show.
 func TestFileThatTakesNoTimeCountsForTheFolder(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=8MiB")
 	h.run("ann", "import os, time; x = 1; steps = (n for n in range(99))")
@@ -203,6 +214,7 @@ func TestFileThatTakesNoTimeCountsForTheFolder(t *testing.T) {
 }
 
 func TestCheckpointAndRestoreDoNotCountForTheCPUTime(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_cpu_time=1s", "sleep_after=1s")
 	h.run("ann", `

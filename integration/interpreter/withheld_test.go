@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -21,6 +22,7 @@ func names(files []interpreter.FileEntry) (found []string) {
 }
 
 func TestNewsOfAWithheldResultIsToldByTheNext(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "session_durability=sync", "max_session_memory=1MiB")
 	h.run("ann", "import os; x = 1; g = (n for n in [])")
@@ -44,6 +46,7 @@ func TestNewsOfAWithheldResultIsToldByTheNext(t *testing.T) {
 }
 
 func TestCrashWhoseCheckpointOutlastsTheDeadlineIsToldAfterASleep(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "session_durability=sync", "sleep_after=1s")
 	h.run("ann", "import os, time; x = 1\nclass Slow:\n def __reduce__(self):\n  time.sleep(4 * os.path.exists('f')); return Slow, ()\nslow = Slow()")
@@ -63,6 +66,7 @@ func TestCrashWhoseCheckpointOutlastsTheDeadlineIsToldAfterASleep(t *testing.T) 
 }
 
 func TestRefusedCallWithAnOldIDRepeatsNoNews(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "result_ttl=1s")
 	run := func(args map[string]any) error {

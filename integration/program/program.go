@@ -31,7 +31,11 @@ func Run(m *testing.M, binary *string) int {
 	return m.Run()
 }
 
+// build copies the program that SNAKEPIT_TEST_PROGRAM names, which the makefile has built for all packages. Without it, it builds.
 func build(binary string) error {
+	if built := os.Getenv("SNAKEPIT_TEST_PROGRAM"); built != "" {
+		return exec.CommandContext(context.Background(), "cp", built, binary).Run() //nolint:gosec // the paths are ours
+	}
 	root, err := root()
 	if err != nil {
 		return err

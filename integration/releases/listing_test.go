@@ -30,6 +30,7 @@ var (
 	goTest           = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(\w+ \*testing\.[TF]\)`)
 	goExample        = regexp.MustCompile(`(?m)^func (Example\w*)\(\) \{\n(?:(?:\t.*)?\n)*?\t// (?:Unordered o|O)utput:`)
 	slowTest         = regexp.MustCompile(`(?m)^[\w-]+ (Test\w+) # `)
+	markedTest       = regexp.MustCompile(`(?m)^func (Test\w+)\(.*\n\tslow\.`)
 	pythonTest       = regexp.MustCompile(`(?m)^(?:    )?(?:async )?def (test_\w+)\(`)
 )
 
@@ -54,16 +55,20 @@ func ownTests(t *testing.T, files fs.FS) []ownTest {
 	return all
 }
 
-// withoutSlowTests leaves out the Go tests that the release itself lists as too slow for its `make test`.
+// withoutSlowTests leaves out the Go tests that the release itself keeps out of its `make test`, in a list or by a mark.
 func withoutSlowTests(t *testing.T, files fs.FS, tests []ownTest) []ownTest {
 	t.Helper()
-	const list = "integration/slices.txt"
-	if _, err := fs.Stat(files, list); err != nil {
-		return tests
-	}
 	slow := map[string]bool{}
-	for _, match := range slowTest.FindAllSubmatch(readFile(t, files, list), -1) {
-		slow[string(match[1])] = true
+	for _, file := range fileNames(t, files) {
+		pattern := markedTest
+		if file == "integration/slices.txt" {
+			pattern = slowTest
+		} else if !strings.HasSuffix(file, "_test.go") {
+			continue
+		}
+		for _, match := range pattern.FindAllSubmatch(readFile(t, files, file), -1) {
+			slow[string(match[1])] = true
+		}
 	}
 	return slices.DeleteFunc(slices.Clone(tests), func(test ownTest) bool { return slow[test.name] })
 }

@@ -18,7 +18,7 @@ import (
 func usesTheProduct(name string) bool {
 	inFolder := func(folder string) bool { return strings.HasPrefix(name, folder) }
 	return strings.HasSuffix(name, "_test.go") || strings.HasSuffix(name, ".md") || strings.Contains("/"+name, "/testdata/") ||
-		slices.ContainsFunc([]string{"docs/", "examples/", "integration/", "python/tests/"}, inFolder)
+		slices.ContainsFunc([]string{"docs/", "examples/", "integration/", "python/tests/", "internal/slow/", "internal/timed/"}, inFolder)
 }
 
 // mixedTree returns a new checkout with the working tree's product, and with a release's tests,
@@ -27,10 +27,8 @@ func usesTheProduct(name string) bool {
 func mixedTree(t *testing.T, released fs.FS, moved movedNames) string {
 	t.Helper()
 	root, tree := program.Root(t), t.TempDir()
-	listed := mustRun(t, root, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
-	for name := range strings.SplitSeq(strings.TrimSuffix(listed, "\x00"), "\x00") {
-		// Git also lists links, and files that have been removed but are still in its index.
-		if info, err := os.Lstat(filepath.Join(root, name)); err == nil && info.Mode().IsRegular() && !usesTheProduct(name) {
+	for _, name := range program.Files(t) {
+		if !usesTheProduct(name) {
 			copyFile(t, os.DirFS(root), name, tree)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 var update = flag.Bool("update", false, "write the table in proto/VALUES.md anew")
@@ -181,6 +182,7 @@ func markdown(t *testing.T, rows []row) string {
 
 // TestNestedValuesComeBack sends values that Python nests at random to Go and back.
 func TestNestedValuesComeBack(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const count = 300
 	for where, sp := range callers(t) {

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -57,6 +58,7 @@ func TestDataFramesAreRowsOrColumnsInGo(t *testing.T) {
 }
 
 func TestHostToolsTakeDataFramesAsRows(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	type log struct{ Visits []visit }
 	count := func(_ context.Context, in log) (int, error) { return len(in.Visits), nil }

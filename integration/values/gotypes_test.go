@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -93,6 +94,7 @@ func random(r *rand.Rand, depth int) everything {
 
 // TestGoValuesComeBackFromPython sends values of all kinds of Go types to Python, which gives them back.
 func TestGoValuesComeBackFromPython(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	same := cmp.Options{
 		cmpopts.EquateComparable(netip.Addr{}), cmp.AllowUnexported(cents{}),

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/plugin/lane/lanetest"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -161,22 +162,26 @@ func TestPythonWorkerConformsOverASocket(t *testing.T) {
 }
 
 func TestPythonWorkerConformsWithSharedMemory(t *testing.T) {
+	slow.Test(t)
 	for _, slots := range []int{1, 4} {
 		lanetest.Run(t, lanetest.Peer{Dial: startPython(t, slots).local, Slots: slots, ArenaSize: 1 << 20})
 	}
 }
 
 func TestPythonWorkerConformsOverGRPC(t *testing.T) {
+	slow.Test(t)
 	w := startPython(t, 1)
 	lanetest.Run(t, lanetest.Peer{Dial: w.grpc, Slots: 1})
 }
 
 func TestPythonWorkerWithThreadsConformsOverASocket(t *testing.T) {
+	slow.Test(t)
 	w := startPython(t, 4)
 	lanetest.Run(t, lanetest.Peer{Dial: w.local, Slots: 4})
 }
 
 func TestPythonWorkerWithThreadsConformsOverGRPC(t *testing.T) {
+	slow.Test(t)
 	w := startPython(t, 4)
 	lanetest.Run(t, lanetest.Peer{Dial: w.grpc, Slots: 4})
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -233,6 +234,7 @@ func TestResultsArriveThoughTheNextToolStalls(t *testing.T) {
 }
 
 func TestArenasAreUsedAgainAndAgainAndEmptiedWhenIdle(t *testing.T) {
+	slow.Test(t)
 	s := dialSharing(t, lane.Config{ArenaSize: 1 << 20, LoanThreshold: 64 << 10})
 	for i := range 30 {
 		size := []int{100, 700_000, 2 << 20}[i%3]

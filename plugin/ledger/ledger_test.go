@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/boltfile"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -151,6 +152,7 @@ func TestAddressIsGoPlugins(t *testing.T) {
 }
 
 func TestWritesFromEverywhereAreAllKept(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	l := open(t, newPath(t))
 	var wg sync.WaitGroup

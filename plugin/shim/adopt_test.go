@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
@@ -139,6 +140,7 @@ func TestHostThatComesBackHearsOfTheAdopter(t *testing.T) {
 }
 
 func TestFrozenWorkersStayFrozenForAnAdopterWithoutALease(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, cgroups := range []bool{false, true} {
 		cfg := config(t)

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
@@ -109,6 +110,7 @@ func TestForkedWorkerIsKeptLikeAnExecutedOne(t *testing.T) {
 }
 
 func TestForkThatGoesWrongIsAnErrorAndLeavesNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ snippet, want string }{
 		"it ends at once":       {"os._exit(3)", "didn't fork"},

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -142,6 +143,7 @@ func checkThawed(t *testing.T, dir string, before ticks) {
 func within(d time.Duration) int64 { return shim.Boottime() + d.Nanoseconds() }
 
 func TestEndOfTheLeaseFreezesMarkedWorkers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, cgroups := range []bool{false, true} {
 		for _, host := range []string{"alive", "stopped", "dead"} {
@@ -245,6 +247,7 @@ func (p *pair) freeze(t *testing.T, ch *shim.Child, out *sink) {
 }
 
 func TestAFrozenWorkerIsKilledFromItsLeavesUp(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, kill := range map[string]func(p *pair, ch *shim.Child){
 		"by the host":    func(_ *pair, ch *shim.Child) { ch.Kill() },

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -51,6 +52,7 @@ func (p *pair) quick(t *testing.T, worker, program string, args ...string) (*shi
 
 // It isn't parallel: it counts the descriptors of this process.
 func TestNoDescriptorIsLeftBehind(t *testing.T) {
+	slow.Test(t)
 	cfg := config(t)
 	cfg.Grace, cfg.Cgroups = patience, true
 	p := start(t, cfg)
@@ -122,6 +124,7 @@ func TestWhatTheHostInheritedEndsWithIt(t *testing.T) {
 }
 
 func TestHundredsOfWorkersChangeHosts(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	cfg := config(t)
 	cfg.Grace = patience
@@ -235,6 +238,7 @@ func TestGuestsThatAreNoHostsChangeNothing(t *testing.T) {
 }
 
 func TestAWorkerThatFloodsNeitherFillsTheShimNorStopsIt(t *testing.T) {
+	slow.LeanBuild(t)
 	t.Parallel()
 	cfg := config(t)
 	cfg.LogBytes = 1 << 20

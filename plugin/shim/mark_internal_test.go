@@ -3,6 +3,8 @@ package shim
 import (
 	"sync/atomic"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // model is one worker, its shim and the calls of its host, cut into the steps that
@@ -101,6 +103,7 @@ func explore(actors ...actor) (runs, faults int) {
 }
 
 func TestNoCallRunsOnAnOpenWorkerAfterTheLease(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, actors := range map[string][]actor{
 		"one call, two ends":   {call, twoEnds},

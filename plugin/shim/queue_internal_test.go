@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // connected makes two ends of a connection.
@@ -35,6 +37,7 @@ func connected(t *testing.T) (a, b *net.UnixConn) {
 }
 
 func TestAHostThatDoesNotReadMakesNothingGrow(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	conn, _ := connected(t)
 	l := newLink(conn, &peer{})

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -437,6 +438,7 @@ func TestOnlyASocketMakesAGuard(t *testing.T) {
 }
 
 func TestTheShimIsSmall(t *testing.T) {
+	slow.LeanBuild(t)
 	if raceEnabled {
 		t.Skip("the race detector's memory isn't the shim's")
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
@@ -23,6 +24,7 @@ func staleOf(path string) *StaleCgroup {
 }
 
 func TestCgroupsOfGuardsThatAreGoneAreSwept(t *testing.T) {
+	slow.LeanBuild(t)
 	// It runs alone, since any guard that starts on this machine sweeps its cgroup too.
 	root, err := cgroupRoot()
 	if err != nil {

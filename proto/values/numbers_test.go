@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -34,6 +35,7 @@ func asScalars[T values.Number | int | uint](t *testing.T, a values.Array) {
 }
 
 func TestArraysAreReadAsTheirElementsAre(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	r := rand.New(rand.NewPCG(3, 4))
 	for _, dtype := range []string{"|b1", "|i1", "|u1", "<i2", ">i2", "<u2", "<i4", "<u4", ">u4", "<i8", ">i8", "<u8", "<f2", ">f2", "<f4", ">f4", "<f8", ">f8", "<c8", "<c16"} {

@@ -5,9 +5,12 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestMCPCommandWithoutMCPNamesTheTag(t *testing.T) {
+	slow.LeanBuild(t)
 	t.Parallel()
 	h := &fakeHost{}
 	o := runOn(t, h, "mcp")

@@ -6,10 +6,12 @@ import (
 	"testing/synctest"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestStatusWaitsForAHostThatStarts(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		host *fakeHost

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/host/internal/filelock"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -191,6 +192,7 @@ func smallDisk(t *testing.T) string {
 // TestHostsThatComeAndGoLeaveEachOthersFoldersAlone: each start sweeps what crashed
 // hosts have left, and one of those may be coming back at that moment.
 func TestHostsThatComeAndGoLeaveEachOthersFoldersAlone(t *testing.T) {
+	slow.Test(t)
 	base := filepath.Join(runtimeDir(t), "snakepit")
 	var all sync.WaitGroup
 	for i := range 8 {

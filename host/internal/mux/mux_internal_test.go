@@ -26,6 +26,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/preface"
+	"github.com/snakepit-go/snakepit/internal/slow"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -182,6 +183,7 @@ func (r *rig) stream(ctx context.Context) grpc.ClientStream {
 }
 
 func TestMessagesOfEverySizeArriveWholeBesideEachOther(t *testing.T) {
+	slow.Test(t)
 	onEachCarrier(t, echo, func(r *rig) {
 		t := r.t
 		var callers sync.WaitGroup
@@ -204,6 +206,7 @@ func TestMessagesOfEverySizeArriveWholeBesideEachOther(t *testing.T) {
 }
 
 func TestArenaIsUsedAgainAndAgain(t *testing.T) {
+	slow.Test(t)
 	r := newRig(t, "arenas", echo)
 	for range 3 * arenaSize >> 24 {
 		if _, _, err := r.call(t.Context(), make([]byte, 16<<20)); err != nil {
@@ -330,6 +333,7 @@ func TestServerThatStopsGracefullyFinishesItsStreamsAndNeedsNoTimeout(t *testing
 }
 
 func TestStreamsBeyondTheLimitGetAnotherMux(t *testing.T) {
+	slow.Test(t)
 	r := newRig(t, "socket", echo)
 	for range maxOpen + 1 {
 		r.stream(t.Context())

@@ -1,15 +1,13 @@
-// Testrun runs the Go tests of a slice, and reports on a whole run. The Makefile calls it
-// from the module's root.
+// Testrun runs Go's tests for the makefile, and reports on a whole run. It starts in the module's root.
 //
-//	testrun go SLICE ARGUMENT…   go test with these arguments, for the tests of that slice
-//	testrun timed ARGUMENT…      go test with these arguments, for the tests that use package timed
-//	testrun report FOLDER        what failed, the slowest tests, each skip, and the counts
+//	testrun go STEP ARGUMENT…            go test with these arguments
+//	testrun marked STEP MARK ARGUMENT…   the same, for the tests that call slow.MARK; with TWELFTH from 1 to 12, for that part of them
+//	testrun report FOLDER                the times, each skip, what failed, and the counts
 //
-// integration/slices.txt names the tests that `make test-full` runs, each with its slice. A
-// slice that the file doesn't name gets all other tests. integration/skips.txt names the
-// tests that may be skipped; when the variable CI is set, any other skip fails the run.
+// STEP is a target of make. If TEST_RESULTS names a folder, the results go there as STEP.json or STEP+MARK.json.
+// `testrun report` reads those files, pytest's STEP.xml or STEP+PART.xml, and steps.tsv, in which .ci/steps records
+// each step's name, seconds and exit status.
 //
-// `testrun go` writes its results into the folder that TEST_RESULTS names, as
-// SLICE.json. `testrun report` reads those files, pytest's SLICE.xml or SLICE+PART.xml, and
-// slices.tsv, in which .ci/slices records each slice's name, seconds and exit status.
+// Root can give the tests all that they need. So a skip fails root's run if the variable CI is set, unless
+// integration/skips.txt lists it.
 package main

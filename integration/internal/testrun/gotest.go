@@ -11,31 +11,70 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 const module = "github.com/snakepit-go/snakepit"
 
-// runSlice runs go test for the tests of a slice, and keeps their results.
-func runSlice(ctx context.Context, slice string, args []string, out io.Writer) error {
-	listed, err := readList(slicesFile)
+// twelfths is the number of parts of which CI runs one.
+const twelfths = 12
+
+// runAll runs go test, and keeps the results. It first checks the marks, since this run skips the tests that have one.
+func runAll(ctx context.Context, step string, args []string, out io.Writer) error {
+	if _, err := findMarks(); err != nil {
+		return err
+	}
+	results, exit := goTest(ctx, step, args, out)
+	return errors.Join(exit, keepResults(step, results))
+}
+
+// runMarked runs go test for the tests that have a mark, and keeps the results.
+func runMarked(ctx context.Context, step, mark string, args []string, out io.Writer) error {
+	tests, err := chosenTests(mark, os.Getenv(twelfthVariable))
 	if err != nil {
 		return err
 	}
-	results, exit := goTest(ctx, slice, slices.Concat(selection(listed, slice), args), out)
-	if folder := os.Getenv(resultsVariable); folder != "" {
-		if err := writeResults(folder, slice, results); err != nil {
-			return err
+	if _, err := fmt.Fprintf(out, "%d tests that call slow.%s\n", len(tests), mark); err != nil || len(tests) == 0 {
+		return err
+	}
+	results, exit := goTest(ctx, step, slices.Concat(args, selection(tests)), out)
+	if exit == nil {
+		results = withMissing(step, tests, results)
+	}
+	return errors.Join(exit, keepResults(step+"+"+mark, results))
+}
+
+// chosenTests are the tests with a mark. If twelfth isn't empty, they are that part of them.
+func chosenTests(mark, twelfth string) ([]markedTest, error) {
+	tests, err := findMarks()
+	tests = slices.DeleteFunc(tests, func(test markedTest) bool { return test.mark != mark })
+	if err != nil || twelfth == "" {
+		return tests, err
+	}
+	part, err := strconv.Atoi(twelfth)
+	if err != nil || part < 1 || part > twelfths {
+		return nil, fmt.Errorf("%s is %q, and must be a number from 1 to %d", twelfthVariable, twelfth, twelfths)
+	}
+	return slices.DeleteFunc(tests, func(test markedTest) bool { return test.twelfth() != part }), nil
+}
+
+// withMissing adds a skip for each test that has no result, because the build has left out its file.
+func withMissing(step string, tests []markedTest, results []result) []result {
+	for _, test := range tests {
+		if !slices.ContainsFunc(results, func(r result) bool { return r.Package == test.folder && r.Test == test.name }) {
+			results = append(results, result{
+				Step: step, Package: test.folder, Test: test.name, Outcome: skipped, Reason: "this build doesn't have its file",
+			})
 		}
 	}
-	if exit != nil {
-		return exit
-	}
-	return checkRan(listed, slice, results)
+	return results
 }
 
 // goTest prints what go test prints without -v. The error is errRed when go test has failed.
-func goTest(ctx context.Context, slice string, args []string, out io.Writer) ([]result, error) {
+func goTest(ctx context.Context, step string, args []string, out io.Writer) ([]result, error) {
 	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json"}, args...)...) //nolint:gosec // the arguments are the Makefile's
 	cmd.Stderr = os.Stderr
 	events, err := cmd.StdoutPipe()
@@ -45,7 +84,7 @@ func goTest(ctx context.Context, slice string, args []string, out io.Writer) ([]
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	c := &collector{slice: slice, out: out, running: map[testID][]string{}}
+	c := &collector{step: step, out: out, running: map[testID][]string{}}
 	readErr := c.read(events)
 	var exit *exec.ExitError
 	if err := cmd.Wait(); errors.As(err, &exit) {
@@ -54,21 +93,6 @@ func goTest(ctx context.Context, slice string, args []string, out io.Writer) ([]
 		return c.results, err
 	}
 	return c.results, readErr
-}
-
-// checkRan fails when a test that is listed for a slice isn't in the slice's packages.
-// No other slice would run it.
-func checkRan(listed []entry, slice string, results []result) error {
-	if len(results) == 0 {
-		return fmt.Errorf("the slice %s ran no test", slice)
-	}
-	for _, e := range listed {
-		ran := slices.ContainsFunc(results, func(r result) bool { return r.Test == e.test })
-		if e.group == slice && !ran {
-			return fmt.Errorf("%s lists %s, which isn't in the packages of the slice %s: correct that line, or the Makefile", slicesFile, e.test, slice)
-		}
-	}
-	return nil
 }
 
 // event is a line of `go test -json`: see `go doc test2json` and `go help buildjson`.
@@ -81,7 +105,7 @@ type testID struct{ pkg, test string }
 
 // collector turns events into results. It holds back a test's output, and prints it if the test fails.
 type collector struct {
-	slice   string
+	step    string
 	out     io.Writer
 	running map[testID][]string // the output so far; of a package where test is empty
 	results []result
@@ -129,9 +153,12 @@ func (c *collector) take(e event) {
 func (c *collector) endTest(id testID, how outcome, seconds float64) {
 	output := c.running[id]
 	delete(c.running, id)
-	r := result{Slice: c.slice, Package: folderOf(id.pkg), Test: id.test, Outcome: how, Seconds: seconds}
+	r := result{Step: c.step, Package: folderOf(id.pkg), Test: id.test, Outcome: how, Seconds: seconds}
 	if how == skipped {
 		r.Reason = skipReason(output)
+	}
+	if strings.HasSuffix(r.Reason, slow.Reason) {
+		return // It belongs to another run.
 	}
 	if how == failed {
 		c.print(output...)
@@ -158,7 +185,7 @@ func (c *collector) endPackage(e event) {
 	c.print(output...)
 	folder := folderOf(e.Package)
 	if !slices.ContainsFunc(c.results, func(r result) bool { return r.Package == folder && r.Outcome == failed }) {
-		c.results = append(c.results, result{Slice: c.slice, Package: folder, Outcome: failed})
+		c.results = append(c.results, result{Step: c.step, Package: folder, Outcome: failed})
 	}
 }
 

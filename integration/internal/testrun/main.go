@@ -9,10 +9,11 @@ import (
 )
 
 const (
-	slicesFile = "integration/slices.txt"
-	skipsFile  = "integration/skips.txt"
+	skipsFile = "integration/skips.txt"
 	// resultsVariable names the folder for results; empty: they aren't kept.
 	resultsVariable = "TEST_RESULTS"
+	// twelfthVariable chooses a part of the marked tests; empty: all.
+	twelfthVariable = "TWELFTH"
 )
 
 // errRed ends a run whose failures have been printed.
@@ -32,13 +33,13 @@ func main() {
 func run(ctx context.Context, args []string, out io.Writer) error {
 	switch {
 	case len(args) > 2 && args[0] == "go":
-		return runSlice(ctx, args[1], args[2:], out)
-	case len(args) > 0 && args[0] == "timed":
-		return runTimed(ctx, args[1:], out)
+		return runAll(ctx, args[1], args[2:], out)
+	case len(args) > 2 && args[0] == "marked":
+		return runMarked(ctx, args[1], args[2], args[3:], out)
 	case len(args) == 2 && args[0] == "report":
-		return reportOn(args[1], isCI(os.Getenv("CI")), out)
+		return reportOn(args[1], isCI(os.Getenv("CI")) && os.Geteuid() == 0, out)
 	}
-	return errors.New("usage: testrun go SLICE ARGUMENT… | testrun timed ARGUMENT… | testrun report FOLDER")
+	return errors.New("usage: testrun go STEP ARGUMENT… | testrun marked STEP MARK ARGUMENT… | testrun report FOLDER")
 }
 
 func isCI(value string) bool { return value != "" && value != "false" && value != "0" }

@@ -13,7 +13,7 @@ const slowestShown = 20
 
 // report is what a run ends with.
 type report struct {
-	runs    []sliceRun
+	runs    []stepRun
 	results []result
 	allowed []entry
 	strict  bool // a skip that isn't listed fails
@@ -23,7 +23,7 @@ type report struct {
 func reportOn(folder string, strict bool, out io.Writer) error {
 	r := report{strict: strict}
 	var err error
-	if r.runs, err = readSliceRuns(folder); err != nil {
+	if r.runs, err = readStepRuns(folder); err != nil {
 		return err
 	}
 	if r.results, err = readResults(folder); err != nil {
@@ -43,7 +43,7 @@ func reportOn(folder string, strict bool, out io.Writer) error {
 
 func (r report) String() string {
 	failures, skips := r.failures(), r.skips()
-	return section("Seconds of each slice", r.sliceTimes()) +
+	return section("Seconds of each step", r.stepTimes()) +
 		section("Slowest tests", r.slowest()) +
 		section("Skipped", skips) +
 		section("Failed", failures) +
@@ -65,7 +65,7 @@ func (r report) isListed(skip result) bool {
 	return slices.ContainsFunc(r.allowed, func(e entry) bool { return e.covers(skip) })
 }
 
-func (r report) sliceTimes() []string {
+func (r report) stepTimes() []string {
 	var lines []string
 	for _, run := range r.runs {
 		lines = append(lines, fmt.Sprintf("%6d  %s", run.seconds, run.name))
@@ -87,24 +87,21 @@ func (r report) slowest() []string {
 func (r report) skips() []string {
 	var lines []string
 	for _, x := range r.with(skipped) {
-		switch {
-		case r.isListed(x):
+		if !r.strict || r.isListed(x) {
 			lines = append(lines, fmt.Sprintf("%s (%s)", x, x.Reason))
-		case !r.strict:
-			lines = append(lines, fmt.Sprintf("%s (%s); this skip would fail in CI", x, x.Reason))
 		}
 	}
 	return lines
 }
 
-// failures are the failed tests, the skips that aren't allowed, and the slices that failed
+// failures are the failed tests, the skips that aren't allowed, and the steps that failed
 // without a failed test, as a linter does.
 func (r report) failures() []string {
 	var lines []string
 	explained := map[string]bool{}
 	for _, x := range r.with(failed) {
 		lines = append(lines, x.String())
-		explained[x.Slice] = true
+		explained[x.Step] = true
 	}
 	for _, x := range r.with(skipped) {
 		if r.strict && !r.isListed(x) {

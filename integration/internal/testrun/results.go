@@ -21,7 +21,7 @@ const (
 
 // result is the end of one test.
 type result struct {
-	Slice   string
+	Step    string
 	Package string // a folder of the module, or a module of Python's tests
 	Test    string // empty: the package failed outside its tests
 	Outcome outcome
@@ -31,27 +31,32 @@ type result struct {
 
 func (r result) String() string {
 	if r.Test == "" {
-		return fmt.Sprintf("%s: %s, outside its tests", r.Slice, r.Package)
+		return fmt.Sprintf("%s: %s, outside its tests", r.Step, r.Package)
 	}
-	return fmt.Sprintf("%s: %s %s", r.Slice, r.Package, r.Test)
+	return fmt.Sprintf("%s: %s %s", r.Step, r.Package, r.Test)
 }
 
-// sliceRun is the end of one target of make.
-type sliceRun struct {
+// stepRun is the end of one target of make.
+type stepRun struct {
 	name    string
 	seconds int
 	failed  bool
 }
 
-func writeResults(folder, slice string, results []result) error {
+// keepResults writes the results into the folder that TEST_RESULTS names, if it names one.
+func keepResults(name string, results []result) error {
+	folder := os.Getenv(resultsVariable)
+	if folder == "" {
+		return nil
+	}
 	text, err := json.MarshalIndent(results, "", " ")
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(folder, slice+".json"), text, 0o600)
+	return os.WriteFile(filepath.Join(folder, name+".json"), text, 0o600)
 }
 
-// readResults reads the results of all slices in a folder.
+// readResults reads the results of all steps in a folder.
 func readResults(folder string) ([]result, error) {
 	files, err := os.ReadDir(folder)
 	if err != nil {
@@ -69,8 +74,8 @@ func readResults(folder string) ([]result, error) {
 		case ".json":
 			err = json.Unmarshal(text, &some)
 		case ".xml":
-			slice, _, _ := strings.Cut(strings.TrimSuffix(file.Name(), ".xml"), "+")
-			some, err = parseJUnit(slice, text)
+			step, _, _ := strings.Cut(strings.TrimSuffix(file.Name(), ".xml"), "+")
+			some, err = parseJUnit(step, text)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", path, err)
@@ -92,7 +97,7 @@ type junitCase struct {
 	} `xml:"skipped"`
 }
 
-func parseJUnit(slice string, text []byte) ([]result, error) {
+func parseJUnit(step string, text []byte) ([]result, error) {
 	var report struct {
 		Cases []junitCase `xml:"testsuite>testcase"`
 	}
@@ -101,7 +106,7 @@ func parseJUnit(slice string, text []byte) ([]result, error) {
 	}
 	var all []result
 	for _, c := range report.Cases {
-		r := result{Slice: slice, Package: c.Module, Test: c.Name, Outcome: passed, Seconds: c.Seconds}
+		r := result{Step: step, Package: c.Module, Test: c.Name, Outcome: passed, Seconds: c.Seconds}
 		if r.Package == "" { // pytest names a module that it skips, or can't import, as a test
 			r.Package = "tests"
 		}
@@ -116,14 +121,14 @@ func parseJUnit(slice string, text []byte) ([]result, error) {
 	return all, nil
 }
 
-// readSliceRuns reads what .ci/slices has recorded.
-func readSliceRuns(folder string) ([]sliceRun, error) {
-	path := filepath.Join(folder, "slices.tsv")
+// readStepRuns reads what .ci/steps has recorded.
+func readStepRuns(folder string) ([]stepRun, error) {
+	path := filepath.Join(folder, "steps.tsv")
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	var all []sliceRun
+	var all []stepRun
 	for line := range strings.Lines(string(text)) {
 		fields := strings.Fields(line)
 		if len(fields) != 3 {
@@ -133,7 +138,7 @@ func readSliceRuns(folder string) ([]sliceRun, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", path, err)
 		}
-		all = append(all, sliceRun{name: fields[0], seconds: seconds, failed: fields[2] != "0"})
+		all = append(all, stepRun{name: fields[0], seconds: seconds, failed: fields[2] != "0"})
 	}
 	return all, nil
 }

@@ -3,13 +3,12 @@ package main
 import (
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 )
 
-// entry is a line of slices.txt or skips.txt: two words, then " # " and the reason.
+// entry is a line of skips.txt: two words, then " # " and the reason.
 type entry struct {
-	group string // the slice, or the package of a skip
+	group string // a package of Go, or a module of Python
 	test  string
 }
 
@@ -33,26 +32,6 @@ func readList(path string) ([]entry, error) {
 		all = append(all, entry{group: words[0], test: words[1]})
 	}
 	return all, nil
-}
-
-// selection gives the flag with which go test runs the tests of a slice. A slice that has no
-// entries gets the tests that no entry names, so every test belongs to a slice.
-func selection(listed []entry, slice string) []string {
-	var own, others []string
-	for _, e := range listed {
-		if e.group == slice {
-			own = append(own, regexp.QuoteMeta(e.test))
-		} else {
-			others = append(others, regexp.QuoteMeta(e.test))
-		}
-	}
-	switch {
-	case len(own) > 0:
-		return []string{"-run", "^(" + strings.Join(own, "|") + ")$"}
-	case len(others) > 0:
-		return []string{"-skip", "^(" + strings.Join(others, "|") + ")$"}
-	}
-	return nil
 }
 
 // covers reports whether a line of skips.txt names a result, or the test that it's a case of.

@@ -10,11 +10,16 @@ import (
 
 const sampleTests = `package sample
 
-import "testing"
+import (
+	"testing"
+
+	"` + module + `/internal/slow"
+)
 
 func TestPasses(t *testing.T) { t.Log("the noise of a test that passes") }
 func TestFails(t *testing.T)  { t.Error("two isn't three") }
-func TestSlow(t *testing.T)   {}
+func TestSlow(t *testing.T)   { slow.Test(t) }
+func TestAsRoot(t *testing.T) { slow.System(t); t.Error("it ran") }
 func TestSkips(t *testing.T)  { t.Run("on tuesdays", func(t *testing.T) { t.Skip("no calendar") }) }
 `
 
@@ -28,15 +33,20 @@ import (
 func TestExits(t *testing.T) { os.Exit(3) }
 `
 
-// checkout makes a module with the two lists, enters it, and returns its folder for results.
+// checkout makes a module with package slow, enters it, and returns its folder for results.
 func checkout(t *testing.T, files map[string]string) string {
 	t.Helper()
+	marks, err := os.ReadFile("../../../internal/slow/slow.go")
+	if err != nil {
+		t.Fatal(err)
+	}
 	t.Chdir(t.TempDir())
+	t.Setenv(twelfthVariable, "")
 	t.Setenv(resultsVariable, "results")
 	put(t, "go.mod", "module "+module+"\n\ngo 1.26\n")
-	put(t, slicesFile, "")
+	put(t, "internal/slow/slow.go", string(marks))
 	put(t, skipsFile, "")
-	put(t, "results/slices.tsv", "")
+	put(t, "results/steps.tsv", "")
 	for name, text := range files {
 		put(t, name, text)
 	}
@@ -74,29 +84,65 @@ func wantReport(t *testing.T, folder string, strict bool, want error, lastLine s
 func TestEveryKindOfFailureIsShownAndCounted(t *testing.T) {
 	results := checkout(t, map[string]string{
 		"sample/a_test.go": sampleTests, "exits/a_test.go": exitingTest, "broken/a_test.go": "package broken\nvar _ = missing\n",
-		slicesFile: "full TestSlow # it's slow\n", "results/slices.tsv": "lint\t7\t2\nquick\t12\t2\nfull\t3\t0\n",
+		"results/steps.tsv": "lint\t7\t2\nquick\t12\t2\nfull\t3\t0\n",
 	})
 	var out strings.Builder
-	if err := run(t.Context(), []string{"go", "quick", "-vet=off", "./..."}, &out); !errors.Is(err, errRed) {
-		t.Errorf("the slice ends with %v", err)
+	if err := run(t.Context(), []string{"go", "quick", "-short", "-vet=off", "./..."}, &out); !errors.Is(err, errRed) {
+		t.Errorf("the step ends with %v", err)
 	}
 	wantAll(t, out.String(), "two isn't three", "undefined: missing")
 	if strings.Contains(out.String(), "noise") {
 		t.Errorf("it prints the log of a test that passed:\n%s", &out)
 	}
-	if err := run(t.Context(), []string{"go", "full", "-vet=off", "./sample"}, &out); err != nil {
-		t.Errorf("the other slice ends with %v", err)
+	if err := run(t.Context(), []string{"marked", "full", "Test", "-vet=off"}, &out); err != nil {
+		t.Errorf("the other step ends with %v", err)
 	}
 	wantReport(t, results, false, errRed, "3 passed, 4 failed, 1 skipped",
 		"  quick: sample TestFails\n", "  quick: exits TestExits\n", "  quick: broken, outside its tests\n", "`make lint` repeats it",
-		"full: sample TestSlow\n", "TestSkips/on_tuesdays (a_test.go:8: no calendar)", "    12  quick\n")
+		"full: sample TestSlow\n", "TestSkips/on_tuesdays (a_test.go:13: no calendar)", "    12  quick\n")
 }
 
-func TestListedTestThatItsSliceDoesNotRunIsAnError(t *testing.T) {
-	checkout(t, map[string]string{"sample/a_test.go": sampleTests, slicesFile: "full TestSlow # slow\nfull TestRenamed # slow\n"})
-	err := run(t.Context(), []string{"go", "full", "-vet=off", "./..."}, new(strings.Builder))
-	if err == nil || !strings.Contains(err.Error(), "TestRenamed") {
-		t.Errorf("the slice ends with %v", err)
+func TestMarkedTestThatNoBuildHasIsASkip(t *testing.T) {
+	results := checkout(t, map[string]string{"sample/a_test.go": "//go:build never\n\n" + sampleTests, "sample/a.go": "package sample\n"})
+	if err := run(t.Context(), []string{"marked", "full", "Test", "-vet=off"}, new(strings.Builder)); err != nil {
+		t.Errorf("the step ends with %v", err)
+	}
+	wantReport(t, results, true, errRed, "0 passed, 1 failed, 0 skipped", "TestSlow was skipped (this build doesn't have its file)")
+}
+
+func TestMarkThatIsNotTheFirstStatementOfATestIsRefused(t *testing.T) {
+	checkout(t, nil)
+	for _, function := range []string{
+		"func helper(t *testing.T) { slow.Test(t) }",
+		"func TestLate(t *testing.T) { t.Parallel(); slow.Test(t) }",
+		`func TestParent(t *testing.T) { t.Run("", func(t *testing.T) { slow.Test(t) }) }`,
+	} {
+		put(t, "sample/a_test.go", sampleTests+function)
+		err := run(t.Context(), []string{"go", "quick", "-short", "./..."}, new(strings.Builder))
+		if err == nil || !strings.Contains(err.Error(), "a_test.go:14:") {
+			t.Errorf("%s: %v", function, err)
+		}
+	}
+}
+
+func TestTwelveTwelfthsHaveEachMarkedTestOnce(t *testing.T) {
+	t.Chdir("../../..")
+	all, err := chosenTests("Test", "")
+	if err != nil || len(all) == 0 {
+		t.Fatalf("%d tests, %v", len(all), err)
+	}
+	perPart := map[int]int{}
+	for _, test := range all {
+		perPart[test.twelfth()]++
+	}
+	last, err := chosenTests("Test", "12")
+	if err != nil || len(perPart) != twelfths || perPart[1] == 0 || perPart[12] != len(last) {
+		t.Errorf("the parts have %v, and the last one gives %d tests: %v", perPart, len(last), err)
+	}
+	for _, wrong := range []string{"0", "13", "one"} {
+		if _, err := chosenTests("Test", wrong); err == nil {
+			t.Errorf("TWELFTH=%s is taken", wrong)
+		}
 	}
 }
 
@@ -106,8 +152,8 @@ const junit = `<?xml version="1.0" encoding="utf-8"?><testsuites name="pytest te
 </testsuite></testsuites>`
 
 func TestOnlyListedSkipsPassInCI(t *testing.T) {
-	results := checkout(t, map[string]string{"results/py.xml": junit, "results/slices.tsv": "py\t3\t0\n"})
-	wantReport(t, results, false, nil, "1 passed, 0 failed, 1 skipped", "(needs a GPU); this skip would fail in CI")
+	results := checkout(t, map[string]string{"results/py.xml": junit, "results/steps.tsv": "py\t3\t0\n"})
+	wantReport(t, results, false, nil, "1 passed, 0 failed, 1 skipped", "test_two[x] (needs a GPU)\n")
 	for _, other := range []string{"", "tests.test_a test_tw # a part of its name", "tests.test_b test_two # another module"} {
 		put(t, skipsFile, other)
 		wantReport(t, results, true, errRed, "1 passed, 1 failed, 0 skipped", "test_two[x] was skipped (needs a GPU)")
@@ -117,7 +163,7 @@ func TestOnlyListedSkipsPassInCI(t *testing.T) {
 }
 
 func TestFailuresAndErrorsOfPytestCount(t *testing.T) {
-	results := checkout(t, map[string]string{"results/slices.tsv": "py\t3\t2\n", "results/py+arrow.xml": `<testsuites><testsuite>
+	results := checkout(t, map[string]string{"results/steps.tsv": "py\t3\t2\n", "results/py+arrow.xml": `<testsuites><testsuite>
 <testcase classname="tests.test_a" name="test_one" time="1"><failure message="no">text</failure></testcase>
 <testcase classname="" name="tests.test_b" time="0"><error message="collection failure">text</error></testcase>
 </testsuite></testsuites>`})

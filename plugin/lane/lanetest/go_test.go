@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/socketdir/socketdirtest"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/plugin/lane/lanetest"
@@ -40,6 +41,7 @@ func background(t *testing.T, w *lanetest.Worker, carrier lane.Carrier) {
 }
 
 func TestGoWorkerConformsOverAPipe(t *testing.T) {
+	slow.Test(t)
 	var w lanetest.Worker
 	lanetest.Run(t, lanetest.Peer{Slots: 64, Dial: func(t *testing.T) (lane.Carrier, []byte) {
 		t.Helper()
@@ -50,6 +52,7 @@ func TestGoWorkerConformsOverAPipe(t *testing.T) {
 }
 
 func TestGoWorkerConformsOverASocket(t *testing.T) {
+	slow.Test(t)
 	var w lanetest.Worker
 	lanetest.Run(t, lanetest.Peer{Slots: 64, Dial: func(t *testing.T) (lane.Carrier, []byte) {
 		t.Helper()
@@ -92,6 +95,7 @@ func (s laneServer) Lane(stream grpc.BidiStreamingServer[snakepitv1.LaneRequest,
 }
 
 func TestGoWorkerConformsOverGRPC(t *testing.T) {
+	slow.Test(t)
 	lis := bufconn.Listen(1 << 20)
 	server := grpc.NewServer()
 	snakepitv1.RegisterWorkerServer(server, laneServer{worker: &lanetest.Worker{}})
