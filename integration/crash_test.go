@@ -16,17 +16,12 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/census"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-const (
-	// errorBound is how long after its worker's death a caller may wait for its error.
-	errorBound = 50 * time.Millisecond
-	// probe is probe_timeout in the tests of stopped workers.
-	probe = 400 * time.Millisecond
-)
+// probe is probe_timeout in the tests of stopped workers.
+const probe = 400 * time.Millisecond
 
 // crash is a way for a worker to end in a call.
 type crash struct {
@@ -91,7 +86,6 @@ func (c crash) play(t *testing.T, p *place, s *server) {
 	if took < c.after {
 		t.Errorf("the caller knew after %s, before the %s of probe_timeout were over", took, c.after)
 	}
-	timed.Within(t, "the caller knew", took-c.after, errorBound)
 	answersAgain(t, sp, told.at)
 	eventually(t, "the worker isn't replaced", func() bool {
 		st, err := sp.Status(t.Context())

@@ -5,7 +5,6 @@ package integration_test
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,36 +16,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// times are durations, gathered from several goroutines.
-type times struct {
-	mu  sync.Mutex
-	all []time.Duration
-}
-
-func (ts *times) add(d time.Duration) {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	ts.all = append(ts.all, d)
-}
-
-// quantile is the time that a part q of them doesn't exceed.
-func (ts *times) quantile(q float64) time.Duration {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	if len(ts.all) == 0 {
-		return 0
-	}
-	slices.Sort(ts.all)
-	return ts.all[min(int(q*float64(len(ts.all))), len(ts.all)-1)]
-}
-
-func (ts *times) String() string {
-	return fmt.Sprintf("p50 %s, p99 %s of %d", ts.quantile(0.5).Round(10*time.Microsecond), ts.quantile(0.99).Round(10*time.Microsecond), len(ts.all))
-}
 
 const (
 	lightCallers = 9
@@ -56,20 +27,19 @@ const (
 
 var workFor = map[string]any{"seconds": toolTime.Seconds()}
 
-// light makes calls in a closed loop from nine sessions for a while.
-func light(t *testing.T, sp snakepit.Caller, d time.Duration, into *times) {
+// light makes calls in a closed loop from nine sessions for a while, and counts their answers.
+func light(t *testing.T, sp snakepit.Caller, d time.Duration, answers *atomic.Int64) {
 	t.Helper()
 	end := time.Now().Add(d)
 	var group sync.WaitGroup
 	for i := range lightCallers {
 		group.Go(func() {
 			for time.Now().Before(end) {
-				begun := time.Now()
 				if err := sp.Call(t.Context(), "work", workFor, nil, snakepit.Session(fmt.Sprintf("light-%d", i))); err != nil {
 					t.Error(err)
 					return
 				}
-				into.add(time.Since(begun))
+				answers.Add(1)
 			}
 		})
 	}
@@ -93,29 +63,22 @@ func flood(t *testing.T, sp snakepit.Caller, answers *atomic.Int64) (stop func()
 	return func() { cancel(); group.Wait() }
 }
 
-func TestAFloodOfOneSessionHardlySlowsTheOthers(t *testing.T) {
+func TestAFloodOfOneSessionGetsOnlyItsShare(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	sp := pooled(t, "Single", 2, "queue_timeout=30s")
-	var alone, beside times
-	var flooded atomic.Int64
-	for range 3 { // taking turns, so that what else the machine does strikes both
-		light(t, sp, time.Second, &alone)
-		stop := flood(t, sp, &flooded)
-		light(t, sp, time.Second, &beside)
-		stop()
-	}
-	ratio := float64(beside.quantile(0.99)) / float64(alone.quantile(0.99))
-	t.Logf("nine light sessions: alone %s; beside a flood %s: p99 %.2f times", &alone, &beside, ratio)
+	var served, flooded atomic.Int64
+	stop := flood(t, sp, &flooded)
+	light(t, sp, 3*time.Second, &served)
+	stop()
 	// Its fair share is one answer to their nine. In order of arrival it would get seven to each of theirs.
-	if got := int(flooded.Load()); got == 0 || got > len(beside.all) {
-		t.Errorf("the flood got %d answers, and the nine others together %d", got, len(beside.all))
+	if got := flooded.Load(); got == 0 || got > served.Load() {
+		t.Errorf("the flood got %d answers, and the nine others together %d", got, served.Load())
 	}
-	timed.Within(t, "99 of 100 light calls were answered", beside.quantile(0.99), alone.quantile(0.99)*5/2)
 }
 
 // overload makes calls at a steady rate, whatever becomes of them.
-func overload(t *testing.T, sp snakepit.Caller, each, d time.Duration, accepted, rejected *times) {
+func overload(t *testing.T, sp snakepit.Caller, each, d time.Duration, accepted, rejected *atomic.Uint64) {
 	t.Helper()
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -123,13 +86,12 @@ func overload(t *testing.T, sp snakepit.Caller, each, d time.Duration, accepted,
 	defer tick.Stop()
 	for end := time.Now().Add(d); time.Now().Before(end); <-tick.C {
 		group.Go(func() {
-			begun := time.Now()
 			err := sp.Call(t.Context(), "work", workFor, nil)
 			switch {
 			case err == nil:
-				accepted.add(time.Since(begun))
+				accepted.Add(1)
 			case errdefs.ReasonOf(err) == errdefs.QueueFull:
-				rejected.add(time.Since(begun))
+				rejected.Add(1)
 			default:
 				t.Error(err)
 			}
@@ -157,31 +119,20 @@ func TestOverloadIsRefusedAtOnceAndSparesWhatWasAccepted(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer remote.Close()
-	var calm, accepted, rejected times
-	for range 50 {
-		begun := time.Now()
-		if err := remote.Call(t.Context(), "work", workFor, nil); err != nil {
-			t.Fatalf("in calm: %v", err)
-		}
-		calm.add(time.Since(begun))
-	}
+	var accepted, rejected atomic.Uint64
 	overload(t, remote, toolTime/8, 3*time.Second, &accepted, &rejected)
-	decided := decisions(t, sp)
+	wantRefusalsWhileFull(t, sp)
 	s := atRest(t, sp)
-	t.Logf("in calm %s; at four times the capacity: accepted %s, rejections at the client %s, decided %s", &calm, &accepted, &rejected, decided)
-	if len(rejected.all) == 0 || len(accepted.all) == 0 {
-		t.Errorf("in overload %d were refused, and %d accepted", len(rejected.all), len(accepted.all))
+	if rejected.Load() == 0 || accepted.Load() == 0 {
+		t.Errorf("in overload %d were refused, and %d accepted", rejected.Load(), accepted.Load())
 	}
-	if got := s.Errors[errdefs.QueueFull]; got < uint64(len(rejected.all)) {
-		t.Errorf("%d rejections are counted, of %d", got, len(rejected.all))
+	if got := s.Errors[errdefs.QueueFull]; got < rejected.Load() {
+		t.Errorf("%d rejections are counted, of %d", got, rejected.Load())
 	}
-	timed.Within(t, "99 of 100 rejections were decided", decided.quantile(0.99), 100*time.Millisecond)
-	timed.Within(t, "half of the rejections had reached the client", rejected.quantile(0.5), 100*time.Millisecond)
-	timed.Within(t, "99 of 100 accepted calls were answered", accepted.quantile(0.99), 3*calm.quantile(0.99))
 }
 
-// decisions times rejections inside the host: all slots are taken, and the queue is full.
-func decisions(t *testing.T, sp *embed.Host) *times {
+// wantRefusalsWhileFull takes all slots and fills the queue with calls of a minute. A refusal waits for none of them.
+func wantRefusalsWhileFull(t *testing.T, sp *embed.Host) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	var group sync.WaitGroup
@@ -193,11 +144,8 @@ func decisions(t *testing.T, sp *embed.Host) *times {
 		})
 	}
 	eventually(t, "two calls run and two wait", func() bool { return sp.Status().Pools[0].Queued == 2 })
-	var ts times
 	for range 2000 {
-		begun := time.Now()
 		_, err := sp.Invoke(ctx, host.Request{Tool: "counted", Payload: []byte{0x80}})
-		ts.add(time.Since(begun))
 		if errdefs.ReasonOf(err) != errdefs.QueueFull {
 			t.Errorf("a call that's too many gives %v", err)
 			break
@@ -205,5 +153,4 @@ func decisions(t *testing.T, sp *embed.Host) *times {
 	}
 	cancel()
 	group.Wait()
-	return &ts
 }

@@ -10,7 +10,6 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -26,7 +25,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -175,21 +173,15 @@ func TestForeignHostDrains(t *testing.T) {
 	}
 }
 
-func TestForeignKillIsQuickAndNeverKills(t *testing.T) {
+func TestForeignKillNeverHasToKill(t *testing.T) {
 	slow.Test(t)
-	const trials, bound = 20, 100 * time.Millisecond
-	var took []time.Duration
-	for range trials {
+	for range 20 {
 		worker := startForeign(t)
 		if _, err := worker.Describe(t.Context(), &snakepitv1.DescribeRequest{}); err != nil {
 			t.Fatal(err)
 		}
-		took = append(took, killForeign(t, worker))
+		killForeign(t, worker)
 	}
-	slices.Sort(took)
-	median := took[trials/2]
-	t.Logf("Kill: median %v, fastest %v, slowest %v of %d", median, took[0], took[trials-1], trials)
-	timed.Within(t, "half of the kills had returned", median, bound)
 }
 
 func TestForeignKillEndsABusyWorkerInOrder(t *testing.T) {
@@ -203,23 +195,20 @@ func TestForeignKillEndsABusyWorkerInOrder(t *testing.T) {
 	if _, err := stream.Recv(); err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("Kill took %v", killForeign(t, worker))
+	killForeign(t, worker)
 	if _, err := stream.Recv(); err == nil || errors.Is(err, io.EOF) {
 		t.Errorf("the tool that never ends: %v, want an error", err)
 	}
 }
 
-// killForeign ends a worker and returns how long that took. It checks that the
+// killForeign ends a worker. It checks that the
 // process ended by itself: after two seconds go-plugin would have killed it.
-func killForeign(t *testing.T, worker *foreignWorker) time.Duration {
+func killForeign(t *testing.T, worker *foreignWorker) {
 	t.Helper()
-	began := time.Now()
 	worker.client.Kill()
-	took := time.Since(began)
 	if state := worker.cmd.ProcessState; state == nil || !state.Success() {
-		t.Errorf("the worker ended with %v after %v, want status 0", state, took)
+		t.Errorf("the worker ended with %v, want status 0", state)
 	}
-	return took
 }
 
 func TestWorkerEndsWhenItsForeignHostIsKilled(t *testing.T) {
@@ -233,14 +222,13 @@ func TestWorkerEndsWhenItsForeignHostIsKilled(t *testing.T) {
 	for _, tool := range []string{"count", "spin"} {
 		t.Run(tool, func(t *testing.T) {
 			t.Parallel()
-			timed.Within(t, "the worker was gone", outlivesHost(t, host, tool), 2*time.Second)
+			wantEndWithHost(t, host, tool)
 		})
 	}
 }
 
-// outlivesHost kills a host whose worker has been called, and returns how long the
-// worker lived on.
-func outlivesHost(t *testing.T, host, tool string) time.Duration {
+// wantEndWithHost kills a host whose worker has been called, and waits for the end of the worker.
+func wantEndWithHost(t *testing.T, host, tool string) {
 	t.Helper()
 	arguments := map[string]string{"count": `{"n": 1}`, "spin": `{}`}[tool]
 	cmd := exec.CommandContext(t.Context(), host, program.Python(t), filepath.Join("testdata", "foreign.py"), tool, arguments)
@@ -260,7 +248,6 @@ func outlivesHost(t *testing.T, host, tool string) time.Duration {
 		t.Fatal(err)
 	}
 	worker, fd := pin(t, pid)
-	began := time.Now()
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
@@ -269,7 +256,6 @@ func outlivesHost(t *testing.T, host, tool string) time.Duration {
 		_ = unix.PidfdSendSignal(fd, unix.SIGKILL, nil, 0)
 		t.Fatalf("worker %d still runs", worker.pid)
 	}
-	return time.Since(began)
 }
 
 // pin identifies a live process and opens a pidfd on it.

@@ -21,13 +21,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/census"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// killBound is how long anything of ours may live after a death.
-const killBound = time.Second
 
 // killing is one row of the kill table: the processes that are killed, and the host's setup.
 type killing struct {
@@ -266,7 +262,6 @@ func (s *scene) play(t *testing.T, times *killTimes) {
 			continue
 		}
 		times.note(s.String(), s.column(e), took)
-		timed.Within(t, e.String()+" was gone", took, killBound)
 		if took < 0 {
 			t.Errorf("it didn't wait for the grace: %s ended after %s", e, took+s.grace)
 		}

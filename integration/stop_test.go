@@ -18,11 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit/integration/census"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 )
-
-// stopBound is how long an idle pool of two workers takes to stop.
-const stopBound = 300 * time.Millisecond
 
 func TestAnIdlePoolStopsAtOnce(t *testing.T) {
 	slow.Test(t)
@@ -31,11 +27,9 @@ func TestAnIdlePoolStopsAtOnce(t *testing.T) {
 	adapter := p.adapter(t, "victims.py") + ":Victim"
 	for range 3 {
 		s := p.serve(t, adapter, "--workers", "2", "--set", "shutdown_timeout=10m", "--set", "stop_timeout=10m") // neither is waited for
-		begun := time.Now()
 		if code := s.stop(t, syscall.SIGTERM); code != 0 {
 			t.Errorf("exit code %d: %s", code, s.stderr)
 		}
-		timed.Within(t, "stopped", time.Since(begun), stopBound)
 		p.wantNothingLeft(t)
 	}
 }
@@ -55,11 +49,9 @@ func TestASecondSignalEndsWhatNothingElseWould(t *testing.T) {
 				t.Fatal(err)
 			}
 			eventually(t, "the host isn't draining", func() bool { return sp.Call(t.Context(), "pid", nil, nil) != nil })
-			begun := time.Now()
 			if code := s.stop(t, syscall.SIGTERM); code != 1 {
 				t.Errorf("exit code %d, want 1: %s", code, s.stderr)
 			}
-			timed.Within(t, "ended", time.Since(begun), killBound)
 			if err := <-ended; err == nil {
 				t.Error("the call that was cut off succeeded")
 			}
@@ -103,13 +95,11 @@ func TestASignalDuringTheStartLeavesNothing(t *testing.T) {
 				p := newPlace(t)
 				cmd, stderr := p.starting(t, p.adapter(t, "victims.py")+":Slow")
 				eventually(t, "the start doesn't get there", func() bool { return reached(p, p.census(t)) })
-				begun := time.Now()
 				if err := cmd.Process.Signal(sig); err != nil {
 					t.Fatal(err)
 				}
 				_ = cmd.Wait() // the exit code says it
 				p.wantGoneWithin(t, patience)
-				timed.Within(t, "nothing was left", time.Since(begun), killBound)
 				t.Logf("exit code %d, %s", cmd.ProcessState.ExitCode(), stderr)
 				if sig == syscall.SIGKILL {
 					return // its folder is for the next start

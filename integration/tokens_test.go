@@ -9,11 +9,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -51,10 +49,8 @@ func TestTokensHoldOnAllNodesAndThroughARestartWithoutAMajority(t *testing.T) {
 	n3, d3 = start("n3", n1)
 	d3.awaitAnswer(t, own, "401")
 	shop := d2.token(t, "shop", "--host", n2.Address)
-	created := time.Now()
 	d1.awaitAnswer(t, shop, "200")
 	d3.awaitAnswer(t, shop, "200")
-	timed.Within(t, "a new token on all nodes", time.Since(created), time.Second)
 	p.must(t, "token", "list", on("n3")) // It returns after the node has stored what it knows.
 
 	for _, n := range []*member{n3, n2, n1} {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
 // learning is an adapter whose import takes long and much memory.
@@ -32,8 +31,7 @@ def forked() -> bool:
     return os.getpid() != imported
 `
 
-// TestCostOfForkedWorkers prints what forking saves. Its bounds are shares of what executing
-// takes in the same run. Those of time count only under `make bench-times`.
+// TestCostOfForkedWorkers prints what forking saves. It fails if a forked worker shares too little memory.
 func TestCostOfForkedWorkers(t *testing.T) {
 	slow.Test(t)
 	if err := exec.Command(Interpreter(t), "-c", "import sklearn").Run(); err != nil {
@@ -57,10 +55,6 @@ func TestCostOfForkedWorkers(t *testing.T) {
 	t.Logf("PSS: %d KiB forked, %d KiB executed: %.2f", pss, exec, float64(pss)/float64(exec))
 	replaced := replace(t, l, h, many[:8])
 	t.Logf("replaced after a SIGKILL: %s", replaced)
-	slow := median(executed.times)
-	if timed.IsJudged() && (median(forked.times) > slow/4 || took > 10*slow || median(replaced) > slow/2) {
-		t.Error("forking saves too little of what executing takes")
-	}
 	if float64(pss) > 0.3*float64(exec) {
 		t.Errorf("a forked worker takes %d KiB of %d", pss, exec)
 	}

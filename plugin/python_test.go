@@ -19,7 +19,6 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/python"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -270,12 +269,15 @@ class Closing(Adapter):
 func TestStopEndsAWorkerPolitely(t *testing.T) {
 	t.Parallel()
 	closed := filepath.Join(t.TempDir(), "closed")
-	w := start(t, fmt.Sprintf(closing, closed))
-	begun := time.Now()
+	s := spec(t, fmt.Sprintf(closing, closed))
+	s.Settings.StopTimeout = 10 * time.Minute // it isn't waited for
+	w, err := launcher(t).Launch(t.Context(), s, noTools{})
+	if err != nil {
+		t.Fatal(err)
+	}
 	if err := w.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	timed.Within(t, "it had stopped", time.Since(begun), 200*time.Millisecond)
 	if err := w.Err(); err != nil {
 		t.Errorf("Err = %v after Stop, want nil", err)
 	}

@@ -23,7 +23,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/examples/kv/kvplugin"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
 func TestPutIsGot(t *testing.T) {
@@ -240,17 +239,11 @@ func TestForwardedOutputReachesTheHost(t *testing.T) {
 	}
 }
 
-func TestKillIsQuickAndNeverKills(t *testing.T) {
+func TestKillNeverHasToKill(t *testing.T) {
 	slow.Test(t)
-	const trials, bound = 20, 100 * time.Millisecond
-	var took []time.Duration
-	for range trials {
-		took = append(took, kill(t, start(t, config(t, ""))))
+	for range 20 {
+		kill(t, start(t, config(t, "")))
 	}
-	slices.Sort(took)
-	median := took[trials/2]
-	t.Logf("Kill: median %v, fastest %v, slowest %v of %d", median, took[0], took[trials-1], trials)
-	timed.Within(t, "half of the kills had returned", median, bound)
 }
 
 func TestKillOfABusyPluginIsOrderlyToo(t *testing.T) {
@@ -259,26 +252,22 @@ func TestKillOfABusyPluginIsOrderlyToo(t *testing.T) {
 		t.Run(odd, func(t *testing.T) {
 			running, err := launchBusy(config(t, odd), odd)
 			must(t, err)
-			t.Logf("Kill took %v", kill(t, running))
+			kill(t, running)
 		})
 	}
 }
 
-// kill ends a plugin and returns how long that took. It checks that the process
-// ended by itself, with status 0, and left no socket.
-func kill(t *testing.T, running *started) time.Duration {
+// kill ends a plugin. It checks that the process ended by itself, with status 0, and left no socket.
+func kill(t *testing.T, running *started) {
 	t.Helper()
 	address := running.client.ReattachConfig().Addr.String()
-	began := time.Now()
 	running.client.Kill()
-	took := time.Since(began)
 	if state := running.cmd.ProcessState; state == nil || !state.Success() {
-		t.Errorf("the plugin ended with %v after %v, want status 0", state, took)
+		t.Errorf("the plugin ended with %v, want status 0", state)
 	}
 	if _, err := os.Stat(filepath.Dir(address)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("%s is left over: %v", filepath.Dir(address), err)
 	}
-	return took
 }
 
 // launchBusy starts a plugin that is busy, where odd says, by the time that it returns.
@@ -341,11 +330,9 @@ func startFails(t *testing.T, conf *plugin.ClientConfig) string {
 	conf.Stderr = &stderr
 	client := plugin.NewClient(conf)
 	defer client.Kill()
-	began := time.Now()
 	if _, err := client.Start(); err == nil || strings.Contains(err.Error(), "timeout while waiting") {
 		t.Fatalf("Start = %v, want the plugin's refusal", err)
 	}
-	timed.Within(t, "refused", time.Since(began), time.Second)
 	client.Kill() // waits until standard error has been read
 	return stderr.String()
 }

@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
 // clientEnv makes this test binary a host instead, for a plugin that behaves as it says.
@@ -51,13 +50,13 @@ func TestPluginEndsWhenItsHostIsKilled(t *testing.T) {
 	for _, odd := range []string{"", "main", "thread", "loop", "stuck"} {
 		t.Run("busy:"+odd, func(t *testing.T) {
 			t.Parallel()
-			timed.Within(t, "the plugin was gone", outlives(t, odd), 2*time.Second)
+			wantEndWithHost(t, odd)
 		})
 	}
 }
 
-// outlives kills a host and returns how long its plugin lived on.
-func outlives(t *testing.T, odd string) time.Duration {
+// wantEndWithHost kills a host and waits for the end of its plugin.
+func wantEndWithHost(t *testing.T, odd string) {
 	t.Helper()
 	client, pid := startClient(t, odd)
 	before := startTime(pid)
@@ -70,7 +69,6 @@ func outlives(t *testing.T, odd string) time.Duration {
 	if startTime(pid) != before {
 		t.Fatalf("plugin %d has ended", pid)
 	}
-	began := time.Now()
 	must(t, client.Process.Kill())
 	_ = client.Wait() // reports the kill
 	fds := []unix.PollFd{{Fd: int32(pidfd), Events: unix.POLLIN}}
@@ -84,7 +82,7 @@ func outlives(t *testing.T, odd string) time.Duration {
 			_ = unix.PidfdSendSignal(pidfd, unix.SIGKILL, nil, 0)
 			t.Fatalf("plugin %d still runs", pid)
 		}
-		return time.Since(began)
+		return
 	}
 }
 

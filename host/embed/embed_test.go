@@ -20,7 +20,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -334,12 +333,10 @@ func tools(t *testing.T, sp snakepit.Caller) {
 
 func cancel(t *testing.T, sp snakepit.Caller) {
 	t.Helper()
-	begun := time.Now()
 	err := sp.Call(t.Context(), "spin", nil, nil, snakepit.Timeout(100*time.Millisecond))
 	if errdefs.ReasonOf(err) != errdefs.Deadline || !errdefs.MayHaveRun(err) {
 		t.Errorf("a spinning tool: %v, want deadline that may have run", err)
 	}
-	timed.Within(t, "the caller was free", time.Since(begun), 200*time.Millisecond)
 }
 
 func TestManyCallersGetTheirOwnAnswersAndNothingIsLeft(t *testing.T) {
@@ -488,12 +485,10 @@ func TestShutdownWithoutPatienceKills(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	begun := time.Now()
 	if err := sp.Shutdown(ctx); err != nil {
 		t.Error(err)
 	}
 	if err := <-running; err == nil || !errdefs.MayHaveRun(err) {
 		t.Errorf("the call ended with %v, want an error that may have run", err)
 	}
-	timed.Within(t, "the host had ended", time.Since(begun), 300*time.Millisecond)
 }

@@ -238,7 +238,6 @@ func mayImport() map[string][]string {
 		"integration/internal/release": {},
 		"integration/internal/testrun": {"internal/slow"},
 		"internal/slow":                {},
-		"internal/timed":               {},
 	}
 }
 

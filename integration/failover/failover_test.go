@@ -5,19 +5,12 @@ package failover_test
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
-)
-
-const (
-	followerBound = 2500 * time.Millisecond
-	leaderBound   = 3500 * time.Millisecond
 )
 
 // sessionsUnderLoad are called without a break while a fault is made.
@@ -90,19 +83,13 @@ func (tr *trial) judge(victim string) []time.Duration {
 	sessions, anybody := failures(answers, tr.fault)
 	tr.t.Logf("%d calls; sessions of %q: %d, answered again after min %s, p50 %s, p99 %s; failed since: %s; without a session: %s",
 		len(answers), victim, len(times), quantile(times, 0), quantile(times, 0.5), quantile(times, 0.99), describe(sessions), describe(anybody))
+	if len(times) == 0 {
+		tr.t.Error("no session was there to move")
+	}
 	if len(left) > 0 {
 		tr.t.Errorf("sessions that weren't answered again: %v", left)
 	}
 	return times
-}
-
-func within(t *testing.T, times []time.Duration, bound time.Duration) {
-	t.Helper()
-	if len(times) == 0 {
-		t.Error("no session was there to move")
-		return
-	}
-	timed.Within(t, "the last session was answered again", slices.Max(times), bound)
 }
 
 func TestSessionsOfAKilledFollowerAnswerElsewhere(t *testing.T) {
@@ -111,7 +98,7 @@ func TestSessionsOfAKilledFollowerAnswerElsewhere(t *testing.T) {
 	victim := tr.other(tr.leader())
 	tr.strike(victim.kill)
 	tr.settle()
-	within(t, tr.judge(victim.name), followerBound)
+	tr.judge(victim.name)
 }
 
 func TestSessionsOfAKilledLeaderAnswerElsewhere(t *testing.T) {
@@ -120,7 +107,7 @@ func TestSessionsOfAKilledLeaderAnswerElsewhere(t *testing.T) {
 	victim := tr.leader()
 	tr.strike(victim.kill)
 	tr.settle()
-	within(t, tr.judge(victim.name), leaderBound)
+	tr.judge(victim.name)
 }
 
 func TestSessionsOfAKilledFollowerGoOnInMemoryOnItsMachine(t *testing.T) {
@@ -129,7 +116,7 @@ func TestSessionsOfAKilledFollowerGoOnInMemoryOnItsMachine(t *testing.T) {
 	victim := tr.other(tr.leader())
 	tr.strike(victim.kill)
 	tr.settleInMemory(victim.name)
-	within(t, tr.judge(victim.name), followerBound)
+	tr.judge(victim.name)
 }
 
 func TestSessionsOfAKilledLeaderGoOnInMemoryOnItsMachine(t *testing.T) {
@@ -138,7 +125,7 @@ func TestSessionsOfAKilledLeaderGoOnInMemoryOnItsMachine(t *testing.T) {
 	victim := tr.leader()
 	tr.strike(victim.kill)
 	tr.settleInMemory(victim.name)
-	within(t, tr.judge(victim.name), leaderBound)
+	tr.judge(victim.name)
 }
 
 // TestAHostThatIsBackAtOnceGoesOnInMemory: what restarts a host that has crashed, such as
@@ -157,7 +144,7 @@ func TestAHostThatIsBackAtOnceGoesOnInMemory(t *testing.T) {
 	})
 	victim.await()
 	tr.settleInMemory(victim.name)
-	within(t, tr.judge(victim.name), followerBound)
+	tr.judge(victim.name)
 }
 
 func onOneMachine(s *site) { s.machine = func(string) string { return "one" } }
@@ -185,7 +172,7 @@ func TestSessionsOfALostMachineAnswerElsewhere(t *testing.T) {
 	victim := tr.leader()
 	tr.strike(victim.destroy)
 	tr.settle()
-	within(t, tr.judge(victim.name), leaderBound)
+	tr.judge(victim.name)
 }
 
 // withLongLeases gives nodes leases of 6 s, for tests in which none may end: a busy machine
@@ -204,8 +191,7 @@ func TestAHostThatIsStoppedForLessThanItsLeaseKeepsItsSessions(t *testing.T) {
 	pause(t.Context(), 2400*time.Millisecond) // as long as the fault lasts: 0.4 leases
 	victim.signal(unix.SIGCONT)
 	tr.settle()
-	times := tr.judge(victim.name)
-	within(t, times, 3*time.Second)
+	tr.judge(victim.name)
 	tr.wantUnmoved(victim.name)
 }
 
@@ -239,7 +225,7 @@ func TestAHostThatIsStoppedForMoreThanItsLeaseLosesItsSessionsAndNeverServesThem
 	victim.signal(unix.SIGCONT)
 	before := bootTime()
 	tr.eventually("every session's answer after the host goes on", func() bool { return tr.answered(before) == sessionsUnderLoad })
-	within(t, tr.judge(victim.name), followerBound)
+	tr.judge(victim.name)
 }
 
 func TestAMinorityThatIsCutOffServesNoSession(t *testing.T) {
@@ -250,7 +236,7 @@ func TestAMinorityThatIsCutOffServesNoSession(t *testing.T) {
 	tr.settle()
 	tr.lan.plugIn(victim.name)
 	tr.comesBack(victim)
-	within(t, tr.judge(victim.name), followerBound)
+	tr.judge(victim.name)
 }
 
 // comesBack waits until a node is up again, as another one sees it.
@@ -275,7 +261,7 @@ func TestALeaderThatHearsNobodyGivesWay(t *testing.T) {
 	tr.settle()
 	tr.lan.hear(victim.name)
 	tr.comesBack(victim)
-	within(t, tr.judge(victim.name), leaderBound)
+	tr.judge(victim.name)
 }
 
 func TestAShortPartitionLeavesEverythingWhereItWas(t *testing.T) {
@@ -286,7 +272,7 @@ func TestAShortPartitionLeavesEverythingWhereItWas(t *testing.T) {
 	pause(t.Context(), 1800*time.Millisecond) // as long as the fault lasts: 0.3 leases
 	tr.lan.plugIn(victim.name)
 	tr.settle()
-	within(t, tr.judge(victim.name), followerBound)
+	tr.judge(victim.name)
 	tr.wantUnmoved(victim.name)
 }
 

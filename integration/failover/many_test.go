@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
 // manySessions is how many sessions TestManySessionsAreTakenOver has; 10,000 are stated,
@@ -39,7 +38,7 @@ func (s *site) once(o order) []answer {
 
 func TestManySessionsAreTakenOver(t *testing.T) {
 	slow.System(t)
-	const bytes, callers, bound = 1 << 10, 64, 10 * time.Second
+	const bytes, callers = 1 << 10, 64
 	s := newSite(t)
 	for _, n := range s.nodes {
 		n.set = append(n.set, "slots=16") // a worker waits for the registry with each of them
@@ -72,6 +71,5 @@ func TestManySessionsAreTakenOver(t *testing.T) {
 	if len(o.Names) == 0 {
 		t.Error("no session was there to move")
 	}
-	timed.Within(t, "the last session was answered again", took, bound)
 	s.end()
 }

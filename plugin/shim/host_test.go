@@ -232,7 +232,7 @@ func (h *hostProcess) signal(t *testing.T, sig unix.Signal) {
 }
 
 // until waits for a fact.
-func until(t *testing.T, what string, fact func() bool) time.Duration {
+func until(t *testing.T, what string, fact func() bool) {
 	t.Helper()
 	begun := time.Now()
 	for !fact() {
@@ -241,5 +241,4 @@ func until(t *testing.T, what string, fact func() bool) time.Duration {
 		}
 		<-time.After(time.Millisecond) // the processes need the CPU more
 	}
-	return time.Since(begun)
 }

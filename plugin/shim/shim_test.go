@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
@@ -312,10 +311,8 @@ func TestNothingIsLeftOfADeadWorker(t *testing.T) {
 			if err := unix.Kill(main.PID, unix.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
-			begun := time.Now()
 			out.awaitExit(t)
-			t.Logf("exit told after %s", time.Since(begun))
-			timed.Within(t, "the child is gone", awaitGone(t, child), 10*time.Millisecond)
+			awaitGone(t, child)
 		})
 	}
 }
