@@ -226,6 +226,7 @@ func mayImport() map[string][]string {
 		"integration/gengo":     {},
 		"integration/compat":    {"integration/internal/release", "internal/socketdir"},
 		"integration/program":   {},
+		"integration/promises":  {},
 		"integration/releases":  {},
 		"integration/values":    {},
 		"integration/chaos":     {},
@@ -259,6 +260,7 @@ func mustNotReach() map[string][]string {
 type pkg struct {
 	ImportPath, Name, Dir, Doc         string
 	Imports, Deps                      []string
+	TestImports, XTestImports          []string
 	GoFiles, TestGoFiles, XTestGoFiles []string
 	IgnoredGoFiles                     []string // those of other systems and tags
 }
@@ -273,7 +275,7 @@ func (p pkg) generated() bool { return strings.HasPrefix(p.ImportPath, module+"/
 func packages(t *testing.T) []pkg {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "list", "-tags", "integration",
-		"-json=ImportPath,Name,Dir,Doc,Imports,Deps,GoFiles,IgnoredGoFiles,TestGoFiles,XTestGoFiles", module+"/...")
+		"-json=ImportPath,Name,Dir,Doc,Imports,TestImports,XTestImports,Deps,GoFiles,IgnoredGoFiles,TestGoFiles,XTestGoFiles", module+"/...")
 	var complaints strings.Builder
 	cmd.Stderr = &complaints
 	out, err := cmd.Output()
@@ -307,6 +309,13 @@ func TestEveryPackageSaysWhatItIs(t *testing.T) {
 	}
 }
 
+func TestNoPromiseIsLeftToTheFullRun(t *testing.T) {
+	t.Parallel()
+	for _, p := range packages(t) {
+		report(t, promiseFaults(p))
+	}
+}
+
 // importFaults finds imports that a package's row doesn't allow, near and far.
 func importFaults(p pkg, may, mustNot map[string][]string) []string {
 	allowed, ok := may[p.name()]
@@ -330,6 +339,15 @@ func importFaults(p pkg, may, mustNot map[string][]string) []string {
 		}
 	}
 	return faults
+}
+
+// promiseFaults finds a way for a test of the promises to leave `make test`.
+func promiseFaults(p pkg) []string {
+	imports := slices.Concat(p.Deps, p.TestImports, p.XTestImports)
+	if !within(p.name(), "integration/promises") || !slices.Contains(imports, module+"/internal/slow") {
+		return nil
+	}
+	return []string{p.ImportPath + " imports internal/slow; `make test` runs the test of each promise"}
 }
 
 func docFaults(p pkg) []string {

@@ -28,6 +28,16 @@ func TestPlantedImportFaultsAreFound(t *testing.T) {
 	}
 }
 
+func TestPlantedSlowPromiseIsFound(t *testing.T) {
+	t.Parallel()
+	const promises = module + "/integration/promises"
+	slow := []string{module + "/internal/slow"}
+	expect(t, "a test", promiseFaults(pkg{ImportPath: promises, XTestImports: slow}), "imports internal/slow")
+	expect(t, "an internal test", promiseFaults(pkg{ImportPath: promises, TestImports: slow}), "imports internal/slow")
+	expect(t, "another import", promiseFaults(pkg{ImportPath: promises, XTestImports: []string{"testing"}}), "")
+	expect(t, "another package", promiseFaults(pkg{ImportPath: module + "/integration", XTestImports: slow}), "")
+}
+
 func TestPlantedMissingPackageCommentIsFound(t *testing.T) {
 	t.Parallel()
 	files := []string{"a.go"}

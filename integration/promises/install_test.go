@@ -1,0 +1,66 @@
+//go:build integration && linux
+
+package promises_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/integration/program"
+)
+
+// newcomer is a machine with the README's words.py. Its PATH has the program, and a Python without the SDK.
+func newcomer(t *testing.T) *machine {
+	t.Helper()
+	m := newMachine(t)
+	m.write(t, "words.py", block(t, page(t, "README.md"), "python", "# words.py"))
+	m.env = slices.DeleteFunc(m.env, func(variable string) bool { return strings.HasPrefix(variable, "PYTHONPATH=") })
+	python, err := filepath.EvalSymlinks(m.python)
+	must(t, err)
+	m.putOnPath(t, "python3", python)
+	m.putOnPath(t, "snakepit", binary)
+	return m
+}
+
+// wantFirstCall makes the README's call from a shell. It also looks for the SDK's files that this call doesn't need.
+func (m *machine) wantFirstCall(t *testing.T) {
+	t.Helper()
+	m.replay(t, block(t, page(t, "README.md"), "console", "$ snakepit call words.py"))
+
+	packages, err := filepath.Glob(m.path(".venv/lib/*/site-packages"))
+	if err != nil || len(packages) != 1 {
+		t.Fatalf("the environment's packages are in %q, %v", packages, err)
+	}
+	for _, file := range program.Files(t) {
+		name, isOfSDK := strings.CutPrefix(file, "python/src/")
+		if _, err := os.Stat(filepath.Join(packages[0], name)); isOfSDK && err != nil && filepath.Ext(name) != ".md" {
+			t.Errorf("%s isn't installed", name)
+		}
+	}
+}
+
+func TestInstallSDKMakesTheEnvironmentForAFirstCall(t *testing.T) {
+	t.Parallel()
+	m := newcomer(t)
+	m.snakepit(t, "install-sdk")
+	m.wantFirstCall(t)
+}
+
+func TestWheelInstallsIntoANewEnvironmentForAFirstCall(t *testing.T) {
+	t.Parallel()
+	m, root := newcomer(t), program.Root(t)
+	environments := filepath.Join(root, ".ci", "python")
+	m.run(t, environments, "venv", ".venv")
+	// The tools that build the wheel stay out of the environment, where they could stand in for a missing dependency.
+	m.run(t, environments, "install", ".venv", "--no-compile", "--target", "builder", "-r", filepath.Join(root, "packaging", "requirements.txt"))
+	m.run(t, "env", "PYTHONPATH="+m.path("builder"), filepath.Join(root, "packaging", "wheels"), m.path(".venv/bin/python"), m.path("dist"))
+	wheels, err := filepath.Glob(m.path("dist/*.whl"))
+	if err != nil || len(wheels) != 1 {
+		t.Fatalf("the wheels are %q, %v; want one", wheels, err)
+	}
+	m.run(t, environments, "install", ".venv", "--no-compile", wheels[0])
+	m.wantFirstCall(t)
+}

@@ -1,0 +1,94 @@
+//go:build integration && linux
+
+package promises_test
+
+import (
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// session is what the host lists of its only session.
+func (h *host) session(t *testing.T) *snakepitv1.SessionStatus {
+	t.Helper()
+	all, err := h.Sessions(t.Context(), "")
+	if err != nil || len(all) != 1 {
+		t.Fatalf("the sessions are %v, %v; want one", all, err)
+	}
+	return all[0]
+}
+
+// killWorker returns once the host has another worker in its place.
+func (h *host) killWorker(t *testing.T, pid int) {
+	t.Helper()
+	worker := watch(t, pid)
+	defer worker.Close()
+	worker.Signal(syscall.SIGKILL)
+	eventually(t, "another worker has its place", func() bool {
+		all, err := h.Workers(t.Context(), "")
+		return err == nil && len(all) == 1 && all[0].GetPid() != 0 && int(all[0].GetPid()) != pid
+	})
+}
+
+func TestSessionKeepsItsObjectsWhenItsWorkerDies(t *testing.T) {
+	t.Parallel()
+	t.Run("each answered call with sync", func(t *testing.T) {
+		t.Parallel()
+		h := newMachine(t).serve(t, "session_durability=sync", "checkpoint_interval=1h")
+		note(t, h, "ann", "a")
+		h.killWorker(t, note(t, h, "ann", "b").PID)
+		note(t, h, "ann", "c").want(t, "a", "b", "c")
+	})
+	t.Run("the last checkpoint by default", func(t *testing.T) {
+		t.Parallel()
+		h := newMachine(t).serve(t, "checkpoint_interval=100ms")
+		worker := note(t, h, "ann", "a").PID
+		eventually(t, "there is a checkpoint", func() bool { return h.session(t).GetMemory().GetSize() > 0 })
+		h.killWorker(t, worker)
+		note(t, h, "ann", "b").want(t, "a", "b")
+	})
+}
+
+func TestSessionSleepsOnDiskWhileNobodyCalls(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	h := m.serve(t, "sleep_after=100ms", "checkpoint_interval=1h", "orphan_grace=0")
+	isAsleep := func() bool { return h.session(t).GetMemory().GetAsleep() }
+	note(t, h, "ann", "a")
+	eventually(t, "the session sleeps", isAsleep)
+	note(t, h, "ann", "b").want(t, "a", "b")
+	eventually(t, "the session sleeps again", isAsleep)
+
+	h.end(t, syscall.SIGKILL)
+	m.wantNoProcess(t) // Only the disk has the session now.
+	note(t, m.serve(t), "ann").want(t, "a", "b")
+}
+
+func TestSessionKeepsItsObjectsWhenItsMachineIsLost(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, "session_durability=sync")
+	owner, other := nodes[2], nodes[0]
+	note(t, owner, "ann", "a")
+	owner.own(t, "ann")
+	note(t, other, "ann", "b")
+
+	owner.lose(t)
+	other.awaitNewOwner(t, owner)
+	note(t, other, "ann", "c").want(t, "a", "b", "c")
+}
+
+func TestBackupBringsSessionsBackOnAnotherMachine(t *testing.T) {
+	t.Parallel()
+	backup := filepath.Join(t.TempDir(), "backup")
+	h := newMachine(t).serve(t, "session_durability=sync")
+	note(t, h, "ann", "a")
+	h.snakepit(t, "cluster", "backup", backup, "--memory")
+	note(t, h, "ann", "after the backup")
+	h.lose(t)
+
+	other := newMachine(t).serve(t)
+	other.snakepit(t, "sessions", "restore", backup)
+	note(t, other, "ann", "b").want(t, "a", "b")
+}
