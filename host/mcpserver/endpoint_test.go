@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/mcpserver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -64,6 +65,40 @@ func TestSessionsEndWithinASecondOfTheirToken(t *testing.T) {
 		pass(11 * time.Second)
 		if got := h.closedSessions(); !slices.Equal(got, []string{session}) {
 			t.Errorf("it has closed %q", got)
+		}
+	})
+}
+
+// slowCloser is a host that takes a minute to close a session.
+type slowCloser struct{ *fakeHost }
+
+func (h slowCloser) CloseSession(ctx context.Context, id string) error {
+	defer time.Sleep(time.Minute)
+	return h.fakeHost.CloseSession(ctx, id)
+}
+
+func TestSessionThatItsClientEndsDuringAnExpiryIsClosedOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
+		e := runEndpoint(t, &mcpserver.Endpoint{Config: mcpserver.Config{Host: slowCloser{h}}})
+		expiring := access.NewPrincipal(access.Token{Name: "brief", Role: access.Call, Expires: time.Now().Add(10 * time.Second)})
+		var clients []client
+		var sessions []string
+		for range 2 {
+			// Without a stream the client doesn't notice the token's end, and sends DELETE only when it's closed.
+			transport := &mcp.StreamableClientTransport{Endpoint: endpointURL, HTTPClient: e.httpClient(expiring), DisableStandaloneSSE: true}
+			c := connect(t, transport, withSessions)
+			clients, sessions = append(clients, c), append(sessions, c.sessionOf(h, "echo"))
+		}
+		pass(11 * time.Second) // The expiry is closing one session, and has the other on its list.
+		for _, c := range clients {
+			_ = c.Close() // One session has ended already.
+		}
+		pass(3 * time.Minute)
+		slices.Sort(sessions)
+		if got := h.closedSessions(); !slices.Equal(got, sessions) {
+			t.Errorf("the host has closed %q, want %q", got, sessions)
 		}
 	})
 }

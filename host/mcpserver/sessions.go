@@ -110,17 +110,19 @@ func (t *sessionTable) apply(id string, c change) *change {
 	return s.snapshot()
 }
 
-func (t *sessionTable) end(s *session) {
+// end ends a session on this node. It returns false if the session had ended before.
+func (t *sessionTable) end(s *session) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.open[s.id] != s {
+		return false
+	}
 	t.remove(s)
+	return true
 }
 
-// remove needs mu.
+// remove ends an open session. It needs mu.
 func (t *sessionTable) remove(s *session) {
-	if t.open[s.id] != s {
-		return
-	}
 	s.apply(change{End: true})
 	delete(t.open, s.id)
 	t.counts[s.owner.Load().Name]--
@@ -142,9 +144,12 @@ func sessionOwner(p *access.Principal) *access.Principal {
 	return access.NewPrincipal(access.Token{Name: p.Name, Role: access.Call})
 }
 
-// endSession ends a client's session on all nodes, and the host's sessions with it.
+// endSession ends a client's session on all nodes, and the host's sessions with it. Only the first call does
+// anything: a client whose stream ends with its token sends DELETE just as expireSessions finds the session.
 func (n *node) endSession(ctx context.Context, s *session) {
-	n.sessions.end(s)
+	if !n.sessions.end(s) {
+		return
+	}
 	n.changeEverywhere(ctx, s, change{End: true})
 	n.closeHostSessions(ctx, s)
 }
