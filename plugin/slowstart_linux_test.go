@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -110,20 +112,43 @@ func TestEveryStartThatTakesTooLongShowsItsMainThread(t *testing.T) {
 }
 
 // lagging is a context whose timer fires late, as on a busy machine. The worker's own timer is then first.
+// Its time begins when the worker has got stuck, however long the worker takes to get there.
 type lagging struct {
-	context.Context //nolint:containedctx // it is one
+	*late
+
+	deadline func() time.Time // blocks until the worker is stuck
+	wasAsked atomic.Bool
 }
 
-func (c lagging) Deadline() (time.Time, bool) {
-	deadline, ok := c.Context.Deadline()
-	return deadline.Add(-300 * time.Millisecond), ok
+func newLagging(t *testing.T) *lagging {
+	t.Helper()
+	stuck := newLate(t)
+	c := &lagging{late: &late{context.Background(), stuck.file, make(chan struct{})}}
+	c.deadline = sync.OnceValue(func() time.Time {
+		select {
+		case <-stuck.Done():
+		case <-time.After(time.Minute):
+			t.Error("the worker hasn't reached its adapter")
+		}
+		time.AfterFunc(time.Second, func() { close(c.done) })
+		return time.Now().Add(200 * time.Millisecond)
+	})
+	return c
+}
+
+// Deadline answers its first caller at once. That is Launch, which only compares it with start_timeout.
+func (c *lagging) Deadline() (time.Time, bool) {
+	if !c.wasAsked.Swap(true) {
+		return time.Now(), true
+	}
+	return c.deadline(), true
 }
 
 func TestAStartShowsItsStackAlsoIfTheWorkerNoticesTheDeadlineFirst(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
-	defer cancel()
-	_, err := launcher(t).Launch(lagging{ctx}, spec(t, "import time; time.sleep(600)\n"), noTools{})
+	s, ctx := spec(t, "import os, time; open(os.environ['REACHED'], 'w').close(); time.sleep(600)\n"), newLagging(t)
+	s.Command.Env = append(s.Command.Env, "REACHED="+ctx.file)
+	_, err := launcher(t).Launch(ctx, s, noTools{})
 	if exit := errdefs.Of(err).Exit; exit == nil || !slices.Contains(exit.Stderr, "Stack of the main thread (most recent call first):") {
 		t.Errorf("Launch = %v, with the exit %+v", err, exit)
 	}
