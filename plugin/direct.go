@@ -143,7 +143,7 @@ func (d *direct) begin(p *process) (*directChild, error) {
 	c.reading.Go(func() { c.read(p, stdoutStream, stdout) })
 	c.reading.Go(func() { c.read(p, stderrStream, stderr) })
 	d.wg.Go(func() {
-		exit := c.reap()
+		exit := c.reap(p.output)
 		p.ended(exit, "")
 	})
 	return c, nil
@@ -187,8 +187,9 @@ func (c *directChild) read(p *process, stream byte, pipe *os.File) {
 }
 
 // reap waits for the leader's end, and reads what is left of the output.
-func (c *directChild) reap() errdefs.Exit {
+func (c *directChild) reap(output *outputQueue) errdefs.Exit {
 	state, err := c.reapGroup()
+	output.widen()
 	deadline := time.Now().Add(drainTime)
 	for _, pipe := range c.pipes {
 		_ = pipe.SetReadDeadline(deadline) // pipes take deadlines

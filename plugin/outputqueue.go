@@ -20,6 +20,8 @@ const (
 	// outputPatience is how long a process that prints faster than its output is logged has to wait for
 	// a log that takes nothing at all.
 	outputPatience = 2 * time.Second
+	// progressInterval is the least time between two reports that the log has taken a line.
+	progressInterval = outputPatience / 20
 )
 
 // outputPiece is a piece of what a process printed.
@@ -37,16 +39,18 @@ type outputQueue struct {
 	changed *sync.Cond // has the mutex that guards the fields below
 	pieces  []outputPiece
 	size    int // the room of all pieces
+	limit   int // of size
 	dropped int // bytes that were dropped after the last piece
 	closed  bool
 	taken   chan struct{} // closed when the log has taken something; nil if nobody waits for that
+	noted   time.Time     // the last report of noteLine
 
 	logged  func(bytes int) // tells the shim what has been logged; nil before confirmTo, and without a shim
 	pending int             // bytes that the shim hasn't been told of
 }
 
 func newOutputQueue() *outputQueue {
-	return &outputQueue{changed: sync.NewCond(&sync.Mutex{})}
+	return &outputQueue{changed: sync.NewCond(&sync.Mutex{}), limit: maxOutput}
 }
 
 // put queues a copy of data. Once something was dropped, all that follows is dropped until the
@@ -54,11 +58,16 @@ func newOutputQueue() *outputQueue {
 func (q *outputQueue) put(stream byte, data []byte) {
 	q.changed.L.Lock()
 	defer q.changed.L.Unlock()
+	q.add(stream, data)
+}
+
+// add is put for a caller that holds the mutex.
+func (q *outputQueue) add(stream byte, data []byte) {
 	if q.closed || len(data) == 0 {
 		return
 	}
 	defer q.changed.Signal()
-	if q.dropped > 0 || q.size+len(data)+outputPieceCost > maxOutput {
+	if q.dropped > 0 || !q.fits(data) {
 		q.dropped += len(data)
 		return
 	}
@@ -74,6 +83,9 @@ func (q *outputQueue) put(stream byte, data []byte) {
 	q.pieces = append(q.pieces, outputPiece{stream: stream, data: bytes.Clone(data), open: len(data)})
 }
 
+// fits reports whether there is room for data. The mutex is held.
+func (q *outputQueue) fits(data []byte) bool { return q.size+len(data)+outputPieceCost <= q.limit }
+
 // lastPiece returns the newest piece, or nil if the queue is empty. The mutex is held.
 func (q *outputQueue) lastPiece() *outputPiece {
 	if len(q.pieces) == 0 {
@@ -83,41 +95,45 @@ func (q *outputQueue) lastPiece() *outputPiece {
 }
 
 // putOrWait is put for a goroutine that serves a single process: it waits for room, but not for a
-// log that is stuck.
+// log that has taken nothing for outputPatience.
 func (q *outputQueue) putOrWait(stream byte, data []byte) {
-	q.awaitRoom(len(data))
-	q.put(stream, data)
-}
-
-// awaitRoom waits until size bytes fit, or it's no use to wait, or the log has taken nothing for outputPatience.
-func (q *outputQueue) awaitRoom(size int) {
 	for {
-		taken := q.full(size)
+		taken := q.tryPut(stream, data)
 		if taken == nil {
 			return
 		}
 		select {
 		case <-taken:
 		case <-time.After(outputPatience):
+			q.put(stream, data)
 			return
 		}
 	}
 }
 
-// full returns nil if there is room, or if it's no use to wait for room. Otherwise it returns a channel
-// that is closed when the log has taken something.
-func (q *outputQueue) full(size int) <-chan struct{} {
+// tryPut is put if there is room, or if it's no use to wait for room, and then returns nil. Otherwise it
+// returns a channel that is closed when the log has taken something. It looks for room and fills it in one
+// step, since the reader of the process's other pipe wants the same room.
+func (q *outputQueue) tryPut(stream byte, data []byte) <-chan struct{} {
 	q.changed.L.Lock()
 	defer q.changed.L.Unlock()
-	fits := q.size+size+outputPieceCost <= maxOutput
 	noUseToWait := q.closed || q.dropped > 0 || q.size == 0
-	if fits || noUseToWait {
+	if q.fits(data) || noUseToWait {
+		q.add(stream, data)
 		return nil
 	}
 	if q.taken == nil {
 		q.taken = make(chan struct{})
 	}
 	return q.taken
+}
+
+// widen makes room for what the pipes of a dead process hold, so that the news of its end don't wait for the log.
+func (q *outputQueue) widen() {
+	q.changed.L.Lock()
+	defer q.changed.L.Unlock()
+	q.limit = 2 * maxOutput
+	q.wakeWaiting()
 }
 
 // miss notes that output was dropped on its way here.
@@ -159,6 +175,22 @@ func (q *outputQueue) wakeWaiting() {
 	if q.taken != nil {
 		close(q.taken)
 		q.taken = nil
+	}
+}
+
+// noteLine tells the waiting goroutines and the shim that the log has taken a line. A piece can have
+// thousands of lines, so a log that works may need more than outputPatience until the next confirm.
+func (q *outputQueue) noteLine() {
+	q.changed.L.Lock()
+	isDue := time.Since(q.noted) >= progressInterval
+	if isDue {
+		q.noted = time.Now()
+		q.wakeWaiting()
+	}
+	logged := q.logged
+	q.changed.L.Unlock()
+	if isDue && logged != nil {
+		logged(0)
 	}
 }
 

@@ -146,6 +146,7 @@ func (p *process) setChild(c child) {
 
 // logOutput logs what the process prints, until output is closed.
 func (p *process) logOutput() {
+	p.log.onLine = p.output.noteLine
 	out := &lineCutter{fn: p.stdoutLine()}
 	diagnostics := &lineCutter{fn: p.log.line}
 	p.l.wg.Go(func() {

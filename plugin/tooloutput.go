@@ -65,6 +65,7 @@ func (o *toolOutput) Write(data []byte) (int, error) {
 		if !o.record(rest[:end]) {
 			o.write(rest[:end+1])
 		}
+		o.log.noteLine()
 		rest = rest[end+1:]
 	}
 	o.held = append([]byte(nil), rest...)

@@ -29,6 +29,7 @@ type workerLog struct {
 	notices hclog.Logger  // see Config.Notices
 	output  *toolOutput   // gets what the worker prints, in place of logger; if it's nil, logger gets it
 	dropped *droppedLines // the launcher's; nil: every line is logged
+	onLine  func()        // is called for each line that is logged; may be nil
 
 	isUntrusted bool       // the worker runs code in a sandbox
 	allowance   *allowance // nil if it may print without bound
@@ -45,6 +46,7 @@ type workerLog struct {
 
 // line takes one line of standard error.
 func (l *workerLog) line(raw []byte, cut bool) {
+	defer l.noteLine()
 	e := l.entry(raw)
 	if cut {
 		e.message += " …"
@@ -60,6 +62,12 @@ func (l *workerLog) line(raw []byte, cut bool) {
 		l.notice(e)
 	} else if keeper, ok := l.logger.(lineKeeper); ok && l.bypassesLogger(raw) {
 		keeper.Keep(e.level, e.lines, e.fields...)
+	}
+}
+
+func (l *workerLog) noteLine() {
+	if l.onLine != nil {
+		l.onLine()
 	}
 }
 
@@ -108,6 +116,7 @@ func (l *workerLog) notice(e logEntry) {
 
 // stdoutLine takes a line of standard output, where a worker should print nothing but its handshake.
 func (l *workerLog) stdoutLine(raw []byte, cut bool) {
+	defer l.noteLine()
 	if l.output != nil {
 		end := "\n"
 		if cut {

@@ -103,3 +103,91 @@ func TestOutputWaitsForALogAsLongAsThatTakesAnything(t *testing.T) {
 		}
 	})
 }
+
+// Each of a worker's two pipes has a reader of its own. Here are more, so that some meet.
+func TestReadersThatWaitForTheSameRoomDropNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		q := newOutputQueue()
+		data := make([]byte, maxOutput/2) // one fits, and two don't
+		var reading, closing sync.WaitGroup
+		for range 8 {
+			reading.Go(func() {
+				for range 25 {
+					q.putOrWait(stderrStream, data)
+				}
+			})
+		}
+		closing.Go(func() {
+			reading.Wait()
+			q.close()
+		})
+		missing := 0
+		for pieces := q.take(); len(pieces) > 0; pieces = q.take() {
+			for _, piece := range pieces {
+				missing += piece.missing
+			}
+		}
+		closing.Wait()
+		if missing > 0 {
+			t.Errorf("%d bytes were dropped", missing)
+		}
+	})
+}
+
+func TestRestOfADeadWorkersPipesWaitsForNoLog(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		q := newOutputQueue()
+		q.put(stderrStream, make([]byte, maxOutput-outputPieceCost))
+		began := time.Now()
+		var reading sync.WaitGroup
+		reading.Go(func() { q.putOrWait(stdoutStream, []byte("last")) })
+		synctest.Wait()
+		q.widen()
+		reading.Wait()
+		if rest := q.take(); time.Since(began) > 0 || string(rest[len(rest)-1].data) != "last" {
+			t.Errorf("after %s the queue ends with %+v", time.Since(began), rest[len(rest)-1])
+		}
+	})
+}
+
+// slowLog takes its first lines slowly.
+type slowLog struct {
+	lineCounter
+
+	slowLines int
+	pause     time.Duration
+}
+
+// Write implements io.Writer.
+func (l *slowLog) Write(data []byte) (int, error) {
+	if l.lines < l.slowLines {
+		time.Sleep(l.pause)
+	}
+	return l.lineCounter.Write(data)
+}
+
+func TestALogThatTakesSingleLinesKeepsItsWorkerWaiting(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLauncher(Config{Dir: t.TempDir()})
+		const line, perPiece, pieces = "a line of some forty bytes, with its end\n", 300, 100
+		log := &slowLog{lineCounter: lineCounter{text: []byte("a line")}, slowLines: 2 * perPiece, pause: outputPatience / 2}
+		p := newProcess("test", exec.Command("/bin/true"), &workerLog{logger: hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Debug})}, l)
+		told, silence := time.Now(), time.Duration(0)
+		p.output.confirmTo(func(int) { told, silence = time.Now(), max(silence, time.Since(told)) })
+		p.logOutput()
+		for range pieces {
+			p.output.putOrWait(stderrStream, bytes.Repeat([]byte(line), perPiece))
+		}
+		p.output.close()
+		l.wg.Wait()
+		if log.lines != pieces*perPiece {
+			t.Errorf("%d of %d lines are in the log", log.lines, pieces*perPiece)
+		}
+		if silence >= outputPatience {
+			t.Errorf("the shim has heard nothing for %s, and has dropped lines", silence)
+		}
+	})
+}
