@@ -21,6 +21,7 @@ from snakepit import Adapter, Context, errors, resource, tool
 gc.disable()
 living = weakref.WeakSet()
 kept = []
+waited = []
 
 class Held:
     def __init__(self):
@@ -51,13 +52,18 @@ def act(how):
             fail()
         except ValueError:
             raise KeyError("no") from None
+    if how == "deadline":
+        waited.append(True)
     while how == "deadline":
         time.sleep(0.001)
     fail()
 
 async def act_later(how):
     held = Held()
-    await asyncio.sleep(600 if how == "deadline" else 0)
+    if how == "deadline":
+        waited.append(True)
+        await asyncio.sleep(600)
+    await asyncio.sleep(0)
     act(how)
 
 def catching():
@@ -168,7 +174,12 @@ class Tools(Adapter):
         return len(living)
 
     @tool
+    def has_waited(self) -> bool:
+        return bool(waited)
+
+    @tool
     def collect(self) -> None:
+        waited.clear()
         gc.collect()
 """
 
@@ -213,8 +224,12 @@ def test_exception_frees_the_variables(host, way):
 
 @pytest.mark.parametrize("way", WAYS)
 def test_deadline_frees_the_variables(host, way):
-    end = host.end(host.open(way, {"how": "deadline"}, timeout_us=30_000))
-    assert end.error.reason == "deadline"
+    timeout = 0.03
+    while not host.call("has_waited"):  # a deadline that ends before the tool begins frees nothing
+        assert timeout < PATIENCE, "the tool never began"
+        end = host.end(host.open(way, {"how": "deadline"}, timeout_us=int(timeout * 1e6)))
+        assert end.error.reason == "deadline"
+        timeout *= 2
     assert_all_is_freed(host)
 
 

@@ -618,11 +618,15 @@ def test_class_of_no_base_may_have_hooks() -> None:
 def test_reading_ahead_reads_hooks_too() -> None:
     module = ModuleType("made_up")
     Chat.__module__, before = "made_up", Chat.__module__
+    hooks.signature_of.cache_clear()
     try:
         module.__dict__["Chat"] = Chat
         read_ahead(module)
     finally:
         Chat.__module__ = before
+    read = hooks.signature_of.cache_info().misses
+    collect(Chat)
+    assert hooks.signature_of.cache_info().misses == read == len(hooks.HOOKS)
 
 
 def hooked(**attributes: Any) -> type:
