@@ -349,11 +349,21 @@ threading.Thread(target=write).start()""")
         assert nb.value("written[0] = -5; [reader[0] for reader in readers]") == [-5] * 20
 
 
+# The checkpoint's writer copies each descriptor that it tries for a mapping. With a try for each
+# pair it seems to hang on a busy machine, and loses the variable. Here it does on every machine.
+FEW_TRIES = """import os
+def dup(fd, real=os.dup, tries=iter(range(10 * len(maps)))):
+    if next(tries, None) is None: raise RuntimeError('too many tries')
+    return real(fd)
+os.dup = dup; del dup"""
+
+
 def test_many_mappings_of_few_files_stay_mappings():
     with notebook(LANDLOCK) as nb:
         nb.value("""import numpy as np
 for name in 'ab': np.zeros(300).tofile(name)
 maps = [np.memmap(name, 'f8', 'r', 8 * i, 1) for i in range(300) for name in 'aab'][::-1]""")
+        nb.value(FEW_TRIES)
         nb.sleep()
         nb.value("for name in 'ab': np.memmap(name, 'f8', 'r+')[:] = 1")
         assert nb.value("sum(m[0] for m in maps)") == 900

@@ -7,6 +7,7 @@ checkpoint may use it, which has one thread.
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import errno
 import functools
 import os
@@ -27,13 +28,8 @@ _STANDARD: Final = (0, 1, 2)  # a mapping gets one of them if a cell has closed 
 @functools.cache
 def is_mapping_of(mapping: mmap.mmap, path: str) -> bool:
     """Tells whether the path still leads to the file that was mapped."""
-    file = identity_of(path)
-    if file is None:
-        return False
-    of_file, others = _descriptors_of(file)
-    if len(of_file) <= len(others):
-        return _claim(mapping, of_file) is not None
-    return _claim(mapping, others) is None
+    own = _descriptor_of(mapping)
+    return own is not None and _open_files()[own] == identity_of(path)
 
 
 def path_of(mapping: mmap.mmap) -> str | None:
@@ -42,8 +38,8 @@ def path_of(mapping: mmap.mmap) -> str | None:
     Raises:
         FileNotFoundError: The file has a path, but the system doesn't tell it.
     """
-    own = _descriptor_with_path(mapping)
-    if own is None:
+    own = _descriptor_of(mapping)
+    if own is None or not os.fstat(own).st_nlink:
         return None
     with contextlib.suppress(OSError):
         path = str(Path(f"/proc/self/fd/{own}").readlink())
@@ -59,37 +55,20 @@ def _open_files() -> dict[int, Identity]:
 
 
 @functools.cache
-def _descriptor_with_path(mapping: mmap.mmap) -> int | None:
-    return _claim(mapping, _descriptors_with_paths())
+def _descriptor_of(mapping: mmap.mmap) -> int | None:
+    """A mapping tells neither its file nor its descriptor, but that is among its object's numbers.
 
-
-@functools.cache
-def _descriptors_with_paths() -> list[int]:
-    linked = []
-    for fd in _open_files():
-        with contextlib.suppress(OSError):  # a pickle has closed it
-            linked += [fd] if os.fstat(fd).st_nlink else []
-    return linked
-
-
-@functools.cache
-def _descriptors_of(file: Identity) -> tuple[list[int], list[int]]:
-    """Gives those of a file, and all others."""
-    opened = _open_files()
-    others = [fd for fd in dict.fromkeys([*opened, *_STANDARD]) if opened.get(fd) != file]
-    return [fd for fd in opened if opened[fd] == file], others
-
-
-def _claim(mapping: mmap.mmap, fds: list[int]) -> int | None:
-    """Removes and gives a mapping's descriptor, which the next mapping needn't try."""
-    own = next((fd for fd in fds if _is_own(mapping, fd)), None)
-    if own is not None:
-        fds.remove(own)
-    return own
+    Trying all descriptors for each of some hundred mappings would take so long that the checkpoint
+    seems to hang.
+    """
+    if not _has_descriptor(mapping):  # a cell has closed it
+        return None
+    memory = ctypes.string_at(id(mapping), type(mapping).__basicsize__)
+    numbers = set(memoryview(memory).cast("i"))
+    return next((fd for fd in numbers if fd in _open_files() and _is_own(mapping, fd)), None)
 
 
 def _is_own(mapping: mmap.mmap, fd: int) -> bool:
-    """A mapping tells neither its file nor its descriptor. But size fails while that is closed."""
     try:
         spare = os.dup(fd)
     except OSError as e:
@@ -98,10 +77,15 @@ def _is_own(mapping: mmap.mmap, fd: int) -> bool:
         return False  # a pickle has closed it, as that of an opened image does
     os.close(fd)
     try:
-        mapping.size()
-    except OSError:
-        return True
+        return not _has_descriptor(mapping)
     finally:
         os.dup2(spare, fd, inheritable=False)
         os.close(spare)
-    return False
+
+
+def _has_descriptor(mapping: mmap.mmap) -> bool:
+    try:
+        mapping.size()
+    except OSError:
+        return False
+    return True
