@@ -5,6 +5,7 @@ package promises_test
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -40,6 +41,11 @@ func (m *machine) serve(t *testing.T, knobs ...string) *host {
 	return h
 }
 
+// knobs are those of each host. A call may wait as long as a worker needs to start on a busy machine.
+func (m *machine) knobs() []string {
+	return []string{"python=" + m.python, "queue_timeout=" + patience.String(), "call_timeout=" + patience.String()}
+}
+
 func set(knobs ...string) (flags []string) {
 	for _, knob := range knobs {
 		flags = append(flags, "--set", knob)
@@ -54,7 +60,7 @@ func (m *machine) launch(t *testing.T, flags ...string) *host {
 	defer output.Close()
 	defer log.Close()
 	// The host outlives t.Context, which ends before the clean-up.
-	cmd := m.command(context.WithoutCancel(t.Context()), m.program, append([]string{"serve", "-o", "json", "--set", "python=" + m.python}, flags...)...)
+	cmd := m.command(context.WithoutCancel(t.Context()), m.program, slices.Concat([]string{"serve", "-o", "json"}, set(m.knobs()...), flags)...)
 	cmd.Stdout, cmd.Stderr = output, log
 	must(t, cmd.Start())
 	h := &host{machine: m, process: watch(t, cmd.Process.Pid), output: output.Name()}
@@ -128,13 +134,11 @@ func (h *host) upgrade(t *testing.T) {
 	t.Helper()
 	h.snakepit(t, "upgrade")
 	old := h.process
-	t.Cleanup(old.Close)
 	status, err := dial(t, h.ready.Socket).Status(t.Context())
 	must(t, err)
 	h.process = watch(t, int(status.GetPid()))
-	t.Cleanup(func() {
-		if old.Ended(patience)[0].IsZero() {
-			t.Error("the process from before the upgrade is still alive")
-		}
+	t.Cleanup(func() { // The old process first finishes its HTTP requests.
+		defer old.Close()
+		awaitEnd(t, "the process from before the upgrade", old)
 	})
 }

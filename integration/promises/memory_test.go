@@ -82,7 +82,7 @@ func TestSessionKeepsItsObjectsWhenItsMachineIsLost(t *testing.T) {
 func TestBackupBringsSessionsBackOnAnotherMachine(t *testing.T) {
 	t.Parallel()
 	backup := filepath.Join(t.TempDir(), "backup")
-	h := newMachine(t).serve(t, "session_durability=sync")
+	h := newMachine(t).serve(t, "session_durability=sync", "cgroups=off")
 	note(t, h, "ann", "a")
 	h.snakepit(t, "cluster", "backup", backup, "--memory")
 	note(t, h, "ann", "after the backup")

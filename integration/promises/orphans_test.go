@@ -10,12 +10,15 @@ import (
 )
 
 // family is a worker with a child and a grandchild, which have left its Unix session and ignore SIGTERM.
-type family struct{ worker, child, grandchild *census.Held }
+type family struct {
+	pid                       int // the worker's
+	worker, child, grandchild *census.Held
+}
 
 func breed(t *testing.T, h *host) family {
 	t.Helper()
 	pids := call[[3]int](t, h, "breed", nil)
-	f := family{watch(t, pids[0]), watch(t, pids[1]), watch(t, pids[2])}
+	f := family{pids[0], watch(t, pids[0]), watch(t, pids[1]), watch(t, pids[2])}
 	t.Cleanup(func() {
 		f.worker.Close()
 		f.child.Close()
@@ -31,25 +34,36 @@ func (f family) awaitEnd(t *testing.T) {
 	awaitEnd(t, "the worker's grandchild", f.grandchild)
 }
 
+// withAndWithoutCgroups runs a test in both ways in which a worker's processes are found. A user who may make no cgroups gets the second twice.
+func withAndWithoutCgroups(t *testing.T, test func(t *testing.T, h *host)) {
+	t.Helper()
+	for _, knob := range []string{"cgroups=auto", "cgroups=off"} {
+		t.Run(knob, func(t *testing.T) { test(t, newMachine(t).serve(t, knob, "orphan_grace=500ms")) })
+	}
+}
+
 func TestWorkerEndsTogetherWithEveryProcessThatItStarted(t *testing.T) {
 	t.Parallel()
-	h := newMachine(t).serve(t)
-	f := breed(t, h)
-	f.worker.Signal(syscall.SIGKILL)
-	f.awaitEnd(t)
+	withAndWithoutCgroups(t, func(t *testing.T, h *host) {
+		t.Helper()
+		f := breed(t, h)
+		h.killWorker(t, f.pid)
+		f.awaitEnd(t)
 
-	f = breed(t, h) // Another worker has taken its place.
-	h.snakepit(t, "stop")
-	f.awaitEnd(t)
+		f = breed(t, h)
+		h.snakepit(t, "stop")
+		f.awaitEnd(t)
+	})
 }
 
 func TestHostThatIsKilledLeavesNoOrphans(t *testing.T) {
 	t.Parallel()
-	h := newMachine(t).serve(t, "orphan_grace=500ms")
-	f := breed(t, h)
-	// A worker that is stopped can't end by itself.
-	f.worker.Signal(syscall.SIGSTOP)
-	h.end(t, syscall.SIGKILL)
-	f.awaitEnd(t)
-	h.wantNoProcess(t)
+	withAndWithoutCgroups(t, func(t *testing.T, h *host) {
+		t.Helper()
+		f := breed(t, h)
+		f.worker.Signal(syscall.SIGSTOP) // Now it can't end by itself.
+		h.end(t, syscall.SIGKILL)
+		f.awaitEnd(t)
+		h.wantNoProcess(t)
+	})
 }

@@ -104,6 +104,12 @@ func (g gate) open(t *testing.T) {
 func (g gate) runs() int { return len(lines(string(g) + ".runs")) }
 func (g gate) ends() int { return len(lines(string(g) + ".ends")) }
 
+// worker is the pid of the first run.
+func (g gate) worker(t *testing.T) int {
+	t.Helper()
+	return decode[int](t, lines(string(g) + ".runs")[0])
+}
+
 func (g gate) awaitRun(t *testing.T) {
 	t.Helper()
 	eventually(t, "the tool runs", func() bool { return g.runs() > 0 })

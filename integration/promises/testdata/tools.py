@@ -78,8 +78,8 @@ def record(ctx: Context, number: int) -> list[int]:
 @tool
 def hold(gate: str) -> int:
     """Run until the gate is open, and return the worker's pid."""
-    _append(gate + ".runs", "run")
     try:
+        _append(gate + ".runs", str(os.getpid()))
         _await(gate)
     finally:
         _append(gate + ".ends", "end")
@@ -96,7 +96,7 @@ def steps(gate: str) -> Iterator[int]:
 
 @tool
 def upload(gate: str, chunks: Input[int]) -> int:
-    _append(gate + ".runs", "run")
+    _append(gate + ".runs", str(os.getpid()))
     return sum(chunks)
 
 
