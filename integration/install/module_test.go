@@ -5,6 +5,7 @@ package install_test
 import (
 	"archive/zip"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,68 +21,79 @@ const (
 	tag    = "v0.0.1-test"
 )
 
-const goProgram = `package main
-
-import (
-	"context"
-	"fmt"
-	"log"
-	"os"
-
-	"github.com/snakepit-go/snakepit/host/embed"
-)
-
-func main() {
-	ctx := context.Background()
-	sp, err := embed.Start(ctx, embed.Config{Adapter: "words.py", Set: []string{"python=" + os.Args[1]}})
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer sp.Close()
-	var count int
-	err = sp.Call(ctx, "count", map[string]any{"text": "one two two"}, &count)
-	fmt.Println(count, err)
-}
-`
-
+// TestGoModuleMakesAFirstCall types the commands of the steps 1 and 5 of docs/getting-started.md, and those of docs/go-sdk.md.
 func TestGoModuleMakesAFirstCall(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	u := newUser(t)
 	u.useModule(t)
-	env := u.linkedEnvironment(t)
+	page := content(t, filepath.Join(program.Root(t), "docs", "getting-started.md"))
 
-	u.run(t, "go", "install", module+"/cmd/snakepit@"+tag)
+	u.run(t, "bash", "-ec", block(t, page, "", "go install"))
 	snakepit := filepath.Join(u.home, "go", "bin", "snakepit")
-	u.run(t, snakepit, "install-sdk", env)
-	u.wantFirstCall(t, snakepit, env)
+	if got := u.run(t, snakepit, "call", "words.py", "count", "text=one two two"); got != "3\n" {
+		t.Errorf("the first call printed %q, want 3", got)
+	}
 	if got := u.run(t, snakepit, "version"); !strings.HasPrefix(got, "snakepit "+python.Version()+" ") {
 		t.Errorf("the program of %s says %q", tag, got)
 	}
 
-	write(t, filepath.Join(u.dir, "main.go"), goProgram)
-	u.run(t, "go", "mod", "init", "example.com/words")
-	u.run(t, "go", "get", module+"@"+tag)
-	if got := u.run(t, "go", "run", ".", env); got != "3 <nil>\n" {
+	write(t, filepath.Join(u.dir, "shop.py"), block(t, page, "python", "# shop.py"))
+	write(t, filepath.Join(u.dir, "main.go"), block(t, page, "go", "package main"))
+	if got := u.run(t, "bash", "-ec", block(t, page, "", "go mod init")); got != "7.5\ncup 1\ncup 2\n" {
 		t.Errorf("the Go program printed %q", got)
+	}
+
+	u.run(t, "rm", "go.mod", "go.sum")
+	page = content(t, filepath.Join(program.Root(t), "docs", "go-sdk.md"))
+	write(t, filepath.Join(u.dir, "tools.py"), block(t, page, "python", "# tools.py"))
+	write(t, filepath.Join(u.dir, "main.go"), block(t, page, "go", "package main"))
+	commands, want := splitTranscript(block(t, page, "console", "$ go mod init"))
+	if got := u.run(t, "bash", "-ec", "PATH=$PATH:"+filepath.Dir(snakepit)+"\n"+commands); !strings.HasSuffix(got, want) {
+		t.Errorf("the commands of docs/go-sdk.md printed %q, want %q at the end", got, want)
 	}
 }
 
+// splitTranscript separates the commands of a console block from their output.
+func splitTranscript(transcript string) (commands, output string) {
+	var typed, printed []string
+	for line := range strings.Lines(transcript) {
+		if command, ok := strings.CutPrefix(line, "$ "); ok {
+			typed = append(typed, command)
+		} else {
+			printed = append(printed, line)
+		}
+	}
+	return strings.Join(typed, ""), strings.Join(printed, "")
+}
+
+// block is the page's fenced block in a language that begins with start.
+func block(t *testing.T, page, language, start string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(page, "```"+language+"\n"+start)
+	text, _, closed := strings.Cut(rest, "\n```")
+	if !found || !closed {
+		t.Fatalf("no block begins with %q", start)
+	}
+	return start + text + "\n"
+}
+
 // useModule lets the user's go find the checkout as a released module, and what it needs
-// where the machine has downloaded it already.
+// where the machine has downloaded it already. No setting changes what go accepts, but for the checksum of that module.
 func (u *user) useModule(t *testing.T) {
 	t.Helper()
 	root := program.Root(t)
-	runIn(t, root, os.Environ(), "go", "mod", "download")
-	settings := strings.Fields(runIn(t, root, os.Environ(), "go", "env", "GOMODCACHE", "GOCACHE", "GOPROXY"))
+	settings := strings.Split(runIn(t, root, os.Environ(), "go", "env", "GOMODCACHE", "GOCACHE", "GOPROXY"), "\n")
 	proxy := t.TempDir()
 	release(t, root, proxy)
+	// go asks for a module at each prefix of a package's path. With "direct" it would ask GitHub.
+	upstream := strings.TrimSuffix(settings[2], ",direct")
 	gopath := filepath.Join(u.home, "go")
 	u.env = append(u.env, "GOPATH="+gopath, "GOMODCACHE="+filepath.Join(gopath, "mod"), "GOCACHE="+settings[1], "GOBIN=",
-		"GOPROXY=file://"+proxy+",file://"+filepath.Join(settings[0], "cache", "download")+","+settings[2],
+		"GOPROXY=file://"+proxy+",file://"+filepath.Join(settings[0], "cache", "download")+","+upstream,
 		// -trimpath shares compiled packages with other module caches, and -modcacherw
 		// lets the test remove its own.
-		"GONOSUMDB="+module, "GOFLAGS=-mod=mod -trimpath -modcacherw -ldflags=-w", "CGO_ENABLED=0")
+		"GONOSUMDB="+module, "GOFLAGS=-trimpath -modcacherw")
 }
 
 // release writes the checkout as a module proxy holds it.
@@ -104,8 +116,7 @@ func release(t *testing.T, root, proxy string) {
 	}
 	defer archive.Close()
 	w := zip.NewWriter(archive)
-	files := runIn(t, root, os.Environ(), "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
-	for name := range strings.SplitSeq(strings.TrimRight(files, "\x00"), "\x00") {
+	for _, name := range program.Files(t) {
 		add(t, w, root, name)
 	}
 	if err := w.Close(); err != nil {
@@ -113,22 +124,14 @@ func release(t *testing.T, root, proxy string) {
 	}
 }
 
-// add puts a file of the checkout into the module's archive. Modules have no links.
+// add puts a file of the checkout into the module's archive.
 func add(t *testing.T, w *zip.Writer, root, name string) {
 	t.Helper()
-	path := filepath.Join(root, filepath.FromSlash(name))
-	if st, err := os.Lstat(path); err != nil || !st.Mode().IsRegular() {
-		return
-	}
-	content, err := os.ReadFile(path)
+	entry, err := w.CreateHeader(&zip.FileHeader{Name: module + "@" + tag + "/" + name, Method: zip.Store})
 	if err != nil {
 		t.Fatal(err)
 	}
-	entry, err := w.Create(module + "@" + tag + "/" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := entry.Write(content); err != nil {
+	if _, err := io.WriteString(entry, content(t, filepath.Join(root, filepath.FromSlash(name)))); err != nil {
 		t.Fatal(err)
 	}
 }

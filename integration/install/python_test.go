@@ -83,15 +83,15 @@ func wantReleaseOf(t *testing.T, dist, printed string) {
 func repository(t *testing.T) string {
 	t.Helper()
 	folder := t.TempDir()
+	list := filepath.Join(t.TempDir(), "files")
+	write(t, list, strings.Join(program.Files(t), "\x00"))
 	runIn(t, program.Root(t), os.Environ(), "bash", "-c", `
 set -euo pipefail
-git ls-files -z --cached --others --exclude-standard | while IFS= read -r -d "" file; do
-  [ ! -e "$file" ] || printf '%s\0' "$file"
-done | tar --null -c -T - | tar -x -C "$1"
+tar --null -c -T "$2" | tar -x -C "$1"
 cd "$1"
 git init --quiet
 git add --all
-git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit --quiet --message=release`, "bash", folder)
+git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit --quiet --message=release`, "bash", folder, list)
 	return folder
 }
 
