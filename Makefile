@@ -17,6 +17,8 @@ GOLANGCI_LINT_VERSION := v2.12.2
 BUF_VERSION := v$(shell sed -n 's/.*"@bufbuild\/buf": "\(.*\)".*/\1/p' integration/clients/package.json)
 PROTOC_GEN_GO_VERSION := v1.36.12
 PROTOC_GEN_GO_GRPC_VERSION := v1.6.2
+GOVULNCHECK_VERSION := v1.11.0
+PIP_AUDIT_VERSION := 2.10.1
 
 # How long each fuzz target runs under `make fuzz`.
 FUZZTIME ?= 60s
@@ -179,6 +181,24 @@ generate-check: ## Fail when generated code is stale
 .PHONY: compat
 compat: need-go dev tools-proto ## Fail when something that programs rely on is gone: in Go, Python, the wire, commands, flags, knobs
 	@go run ./integration/compat
+
+.PHONY: audit audit-go audit-python
+audit: ## Look up known vulnerabilities of Go's and the SDK's dependencies; needs the internet
+	@$(MAKE) --keep-going audit-go audit-python
+
+audit-go: need-go
+	@.ci/tool $(BIN) golang.org/x/vuln/cmd/govulncheck $(GOVULNCHECK_VERSION)
+	$(BIN)/govulncheck ./...
+
+# The SDK pins nothing, so this checks the versions that a new installation gets.
+PIP_AUDIT := $(BIN)/pip-audit-$(PIP_AUDIT_VERSION)
+audit-python: $(PIP_AUDIT)/.ready
+	$(PIP_AUDIT)/bin/pip-audit --strict --progress-spinner off python
+
+$(PIP_AUDIT)/.ready:
+	@.ci/step "making the environment of pip-audit" .ci/python venv $(@D)
+	@.ci/step "installing it" .ci/python install $(@D) --no-compile pip-audit==$(PIP_AUDIT_VERSION)
+	@touch $@
 
 .PHONY: fuzz
 fuzz: need-go ## Run each fuzz target for FUZZTIME
