@@ -81,33 +81,36 @@ func (r *rig) openMany(on string, count int) map[driver.SessionID]uint64 {
 	return epochs
 }
 
-// TestFailoverTakesAsLongAsItSays measures, in the bubble's time, how long a session
-// of a node that was killed has no owner: DESIGN.md has the figures.
+// TestFailoverTakesAsLongAsItSays measures, in the bubble's time, how long a session of a killed node has no owner.
+// An election takes a random time, which each split vote prolongs. So only the median is held to the README's 2.2 s.
+// The rest of a failover has a bound in every trial.
 func TestFailoverTakesAsLongAsItSays(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for _, tt := range []struct {
-		who   string
-		led   bool
-		bound time.Duration
-	}{{"a follower", false, 1600 * time.Millisecond}, {"the leader", true, 3500 * time.Millisecond}} {
+	for who, led := range map[string]bool{"a follower": false, "the leader": true} {
 		var all []time.Duration
 		for i := range failoverTrials(t) {
-			inBubble(t, 3, func(r *rig) { all = append(all, r.failover(tt.led, time.Duration(i)*17*time.Millisecond)) })
+			inBubble(t, 3, func(r *rig) {
+				took, election := r.failover(led, time.Duration(i)*17*time.Millisecond)
+				if took-election > 1350*time.Millisecond {
+					r.Errorf("%s: it took %s, of which %s were without a leader", who, took, election)
+				}
+				all = append(all, took)
+			})
 		}
 		slices.Sort(all)
-		worst := all[len(all)-1]
-		t.Logf("%s: min %s, p50 %s, p99 %s, max %s of %d", tt.who, all[0], all[len(all)/2], all[len(all)*99/100], worst, len(all))
-		if worst > tt.bound {
-			t.Errorf("%s: it took %s", tt.who, worst)
+		median := all[len(all)/2]
+		t.Logf("%s: min %s, p50 %s, p99 %s, max %s of %d", who, all[0], median, all[len(all)*99/100], all[len(all)-1], len(all))
+		if median > 2200*time.Millisecond {
+			t.Errorf("%s: the median is %s", who, median)
 		}
 	}
 }
 
 func failoverTrials(t *testing.T) int { t.Helper(); return number(t, "SNAKEPIT_TEST_FAILOVERS", 12) }
 
-// failover kills a node that owns a session, and waits until another owns it.
-func (r *rig) failover(led bool, after time.Duration) time.Duration {
+// failover kills a node that owns a session, and waits until another owns it. election is the time until the last leader began.
+func (r *rig) failover(led bool, after time.Duration) (took, election time.Duration) {
 	r.voters(3)
 	victim := r.leader()
 	if !led {
@@ -119,6 +122,9 @@ func (r *rig) failover(led bool, after time.Duration) time.Duration {
 	r.kill(victim)
 	var heir *rigNode
 	r.eventually(30*time.Second, "another owns it", func() bool {
+		if r.leader() == "" {
+			election = time.Since(began)
+		}
 		for _, name := range r.others(victim) {
 			if heir = r.nodes[name]; heir.ownedBy() == 1 {
 				return true
@@ -128,7 +134,7 @@ func (r *rig) failover(led bool, after time.Duration) time.Duration {
 	})
 	heir.mu.Lock()
 	defer heir.mu.Unlock()
-	return heir.told.Sub(began)
+	return heir.told.Sub(began), election
 }
 
 func TestNodeOnTheSameMachineComesFirst(t *testing.T) {

@@ -43,11 +43,8 @@ func TestSlowerTimingsFailOverAsMuchLater(t *testing.T) {
 			inPreparedBubble(t, 3, func(r *rig) { r.timing = name }, func(r *rig) {
 				r.net.slow(20 * time.Millisecond)
 				pace, _ := timingOf(name)
-				took := r.failover(led, 0)
-				least, most := pace.scale(leaseTTL-renewEvery), pace.scale(1600*time.Millisecond)
-				if led {
-					most = pace.scale(3500 * time.Millisecond) // an election that nobody wins is held again
-				}
+				took, election := r.failover(led, 0)
+				least, most := pace.scale(leaseTTL-renewEvery), election+pace.scale(1600*time.Millisecond)
 				t.Logf("%s, led %t: %s", name, led, took)
 				if took < least || took > most {
 					r.Errorf("%s, led %t: it took %s, and not %s to %s", name, led, took, least, most)
