@@ -7,6 +7,8 @@ MAKEFLAGS += --warn-undefined-variables --no-builtin-rules --no-print-directory
 
 BIN := $(abspath .bin)
 VENV := $(abspath .venv)
+# The benchmark has an environment of its own, with FastAPI and what draws its chart.
+BENCH_VENV := .venv-bench
 export PATH := $(BIN):$(PATH)
 # Without paths in what is compiled, the program, the tests and other clones share Go's cache.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -trimpath
@@ -85,18 +87,11 @@ include packaging/dist.mk packaging/install.mk
 
 include integration/tests.mk
 
-# The benchmark has an environment of its own, with FastAPI and what draws its chart.
-BENCH_VENV := .venv-bench
-
 .PHONY: bench
 bench: build $(BENCH_VENV)/.ready $(if $(RAY),$(BENCH_VENV)/.ray) ## Measure calls beside gRPC and others, with RAY=1 beside Ray too; draws out/bench.png
 	@mkdir -p out
 	go run ./integration/bench --python $(BENCH_VENV)/bin/python --out out/bench.json $(if $(RAY),--ray)
 	$(BENCH_VENV)/bin/python integration/bench/chart.py out/bench.json out/bench.png
-
-.PHONY: bench-check
-bench-check: build $(BENCH_VENV)/.ready ## Fail when calls are slower than integration/DESIGN.md allows
-	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check --rounds 5
 
 $(BENCH_VENV)/.ready: python/pyproject.toml integration/bench/requirements.txt
 	@.ci/step "making $(BENCH_VENV)" .ci/python venv $(BENCH_VENV)

@@ -12,8 +12,8 @@ FAULTS ?= 1000
 SEED ?= 0
 # How many faults `make chaos-memory` brings about, from SEED.
 MEMORY_FAULTS ?= 300
-# The part of a benchmark's name that follows BenchmarkMemory or BenchmarkInterpreter, for their targets; empty: all.
-ONLY ?=
+# The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are ids, ray and models.
+PARTS ?= calls workers memory interpreter $(if $(filter 0,$(shell id -u)),failover)
 
 # By default each program with the race detector sleeps for a second at its end.
 TESTRUN = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun
@@ -128,7 +128,7 @@ with-libraries: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
 with-libraries: need-cc build peers $(BIN)/sandbox/.ready
 	@$(call marked,test-models,Libraries) -race
 
-with-models bench-models: export SNAKEPIT_TEST_MODELS_PYTHON := $(BIN)/models/bin/python
+with-models measure-models: export SNAKEPIT_TEST_MODELS_PYTHON := $(BIN)/models/bin/python
 with-models: build $(BIN)/models/.ready
 	@$(TESTRUN) go test-models $(GO_FLAGS) -count=1 -tags integration,models ./integration/models
 	@$(call pytest,$(BIN)/models,test-models,-q -p no:cacheprovider --snakepit=$(abspath bin/snakepit) integration/models)
@@ -174,15 +174,41 @@ chaos-memory: need-go setup ## MEMORY_FAULTS faults from SEED on the memory of s
 	SNAKEPIT_TEST_ROUNDS=$(MEMORY_FAULTS) SNAKEPIT_TEST_SEED=$(if $(filter 0,$(SEED)),$$((RANDOM + 1)),$(SEED)) \
 	  go test -v -count=1 -tags integration -timeout 0 -artifacts -outputdir $(abspath out) -run '^TestMemoryKeeps' ./integration/failover
 
-.PHONY: bench-memory
-bench-memory: need-go setup ## Measure the memory of sessions beside its limits; ONLY=Wake picks some; needs a quiet machine
-	go test -v -p 1 -tags integration -timeout 30m -run '^$$' -bench '^BenchmarkMemory($(ONLY))' -benchtime 1x ./integration/memorybench ./integration/failover
+# The parts run one after the other, also after a failure. integration/internal/figures has the limits.
+.PHONY: bench-check
+bench-check: need-go ## Fail when a figure of the manual is beyond its limit; PARTS picks some; needs a quiet machine
+	@mkdir -p out; status=0; \
+	$(MAKE) -j1 --keep-going $(addprefix measure-,$(PARTS)) | tee out/figures.txt || status=$$?; \
+	go run ./integration/internal/figures $(PARTS) <out/figures.txt; exit $$status
 
-.PHONY: bench-interpreter
-bench-interpreter: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
-bench-interpreter: need-go $(BIN)/sandbox/.ready ## Measure builtin:interpreter beside its limits; ONLY=Start picks some; needs a quiet machine
-	go test -v -tags integration -timeout 60m -run '^$$' -bench '^BenchmarkInterpreter($(ONLY))' -benchtime 1x ./integration/interpreter
+# measure BENCHMARKS,ROUNDS,FOLDER runs benchmarks of a folder of integration/.
+measure = go test -tags integration,models -timeout 60m -run '^$$' -bench '^Benchmark$(1)' -benchtime $(2)x ./integration/$(3)
 
-.PHONY: bench-models
-bench-models: need-go $(BIN)/models/.ready ## Measure examples/search beside plain Python and mosec; needs a quiet machine
-	go test -tags integration,models -run '^$$' -bench Search -benchtime 6x ./integration/models
+.PHONY: measure-calls measure-workers measure-memory measure-interpreter measure-failover measure-ids measure-ray measure-models
+measure-calls: build $(BENCH_VENV)/.ready
+	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check
+
+measure-workers: build dev
+	$(call measure,Workers,1,hostbench)
+
+measure-memory: build dev
+	$(call measure,Memory,1,hostbench)
+
+measure-interpreter: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
+measure-interpreter: $(BIN)/sandbox/.ready
+	$(call measure,Interpreter,1,interpreter)
+
+measure-failover: dev
+	$(call measure,FailoverTimes,5,failover)
+	$(call measure,LostMachine,1,failover)
+
+measure-ids: dev
+	$(call measure,WriteOfState,500,failover)
+	$(call measure,CallsWithIDs,8,failover)
+	$(call measure,MillionIDs,1,failover)
+
+measure-ray: build $(BENCH_VENV)/.ray
+	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check --ray --only 'ratio/.*-ray'
+
+measure-models: $(BIN)/models/.ready
+	$(call measure,Search,6,models)

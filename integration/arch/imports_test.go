@@ -235,7 +235,8 @@ func mayImport() map[string][]string {
 		"integration":           {},
 
 		"integration/interpreter":      {},
-		"integration/memorybench":      {},
+		"integration/hostbench":        {},
+		"integration/internal/figures": {},
 		"integration/internal/release": {},
 		"integration/internal/testrun": {"internal/slow"},
 		"internal/slow":                {},

@@ -28,9 +28,6 @@ const (
 	folder  = "integration/bench/"
 	anyPort = "127.0.0.1:0"
 
-	// furtherRounds is how many more rounds a check gives the ratios that are close to their musts.
-	furtherRounds = 16
-
 	// profiledHost as the first argument makes this program a host: the second is the file for its
 	// profile, and the others are those of snakepit.
 	profiledHost = "profiled-host"
@@ -60,7 +57,7 @@ func main() {
 	pflag.StringArrayVar(&o.set, "set", nil, "a `KNOB=VALUE` of all hosts")
 	pflag.IntVar(&o.rounds, "rounds", 9, "measurements for each figure")
 	pflag.DurationVar(&o.each, "each", 400*time.Millisecond, "the length of one measurement")
-	pflag.BoolVar(&o.check, "check", false, "measure only what has a must, and fail if one is missed")
+	pflag.BoolVar(&o.check, "check", false, "measure only what has a limit, and print it as go test -bench does")
 	pflag.BoolVar(&o.ray, "ray", false, "measure Ray too")
 	pflag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -101,7 +98,7 @@ func run(ctx context.Context, o options) error {
 	if err := measureCalls(ctx, o, r.Rows); err != nil {
 		return err
 	}
-	if !o.check && o.only == "" {
+	if o.only == "" {
 		if r.Starts, err = measureStarts(ctx, o); err != nil {
 			return err
 		}
@@ -150,19 +147,13 @@ func measureStage(ctx context.Context, o options, rows []*row, onTurn func(begin
 		return err
 	}
 	defer all.close()
-	measure := func(rows []*row, rounds int, onTurn func(bool)) error {
-		for range rounds {
-			for i, r := range rows {
-				onTurn(i == 0)
-				if err := r.measure(ctx, all, o.each); err != nil {
-					return fmt.Errorf("%s, %s: %w", r.Name, r.System, err)
-				}
+	for range o.rounds {
+		for i, r := range rows {
+			onTurn(i == 0)
+			if err := r.measure(ctx, all, o.each); err != nil {
+				return fmt.Errorf("%s, %s: %w", r.Name, r.System, err)
 			}
 		}
-		return nil
 	}
-	if err := measure(rows, o.rounds, onTurn); err != nil || !o.check {
-		return err
-	}
-	return measure((&report{Rows: rows}).doubtfulRows(), furtherRounds, func(bool) {})
+	return nil
 }

@@ -47,13 +47,34 @@ func (r *report) memoryTable() [][]string {
 		if many == nil || few == nil || !many.apart {
 			continue
 		}
-		more := float64(many.Callers + many.sessions - few.Callers - few.sessions)
-		growth := float64(many.HostMemory+many.WorkerMemory) - float64(few.HostMemory+few.WorkerMemory)
 		table = append(table, []string{
-			t.name, fromTo(few.HostMemory, many.HostMemory), fromTo(few.WorkerMemory, many.WorkerMemory), fmt.Sprintf("%.1f KiB", growth/more/(1<<10)),
+			t.name, fromTo(few.HostMemory, many.HostMemory), fromTo(few.WorkerMemory, many.WorkerMemory), fmt.Sprintf("%.1f KiB", growth(few, many)),
 		})
 	}
 	return table
+}
+
+// memoryMetrics has the growth for a caller and for a session. Each is the larger of an embedded host's and a served host's.
+func (r *report) memoryMetrics() map[string]float64 {
+	metrics := map[string]float64{}
+	for _, t := range targets() {
+		many, few := r.find(t.ours), r.find(t.beside)
+		if many == nil || few == nil || !many.apart {
+			continue
+		}
+		name := "caller-KiB"
+		if many.sessions > 0 {
+			name = "session-KiB"
+		}
+		metrics[name] = max(metrics[name], growth(few, many))
+	}
+	return metrics
+}
+
+// growth is what each further caller or session adds to the memory of the host and its workers, in KiB.
+func growth(few, many *row) float64 {
+	more := float64(many.Callers + many.sessions - few.Callers - few.sessions)
+	return (float64(many.HostMemory+many.WorkerMemory) - float64(few.HostMemory+few.WorkerMemory)) / more / (1 << 10)
 }
 
 func fromTo(few, many uint64) string {

@@ -1,12 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -72,7 +71,7 @@ func (o options) selects(name rowName, only *regexp.Regexp) bool {
 	}
 	return slices.ContainsFunc(targets(), func(t target) bool {
 		compares := name == t.ours || name == t.beside
-		return compares && (t.must > 0 || !o.check) && (!byRatio || only.MatchString("ratio/"+t.name))
+		return compares && (t.beside.system != ray || o.ray) && (!byRatio || only.MatchString("ratio/"+t.name))
 	})
 }
 
@@ -128,6 +127,9 @@ func busySeconds() float64 {
 }
 
 func (r *report) write(o options) error {
+	if o.check {
+		return r.writeMetrics()
+	}
 	calls := [][]string{{"WORKLOAD", "SYSTEM", "P50", "P99", "CALLS/S", "CPU A CALL"}}
 	for _, r := range r.Rows {
 		calls = append(calls, []string{r.Name, r.System, output.Span(r.P50), output.Span(r.P99), fmt.Sprintf("%.0f", r.Rate), output.Span(r.CPU)})
@@ -136,19 +138,13 @@ func (r *report) write(o options) error {
 	for _, s := range r.Starts {
 		starts = append(starts, []string{s.Method, output.Span(s.Seconds), output.Bytes(s.Memory)})
 	}
-	ratios, missed := r.ratios()
-	costs, tooHigh := r.Telemetry.table()
-	missed = errors.Join(missed, tooHigh)
-	for _, table := range [][][]string{calls, starts, r.memoryTable(), ratios, costs} {
+	for _, table := range [][][]string{calls, starts, r.memoryTable(), r.ratioTable(), r.Telemetry.table()} {
 		if len(table) > 1 {
 			_, _ = fmt.Fprintln(os.Stdout) // the table meets the same error
 			if err := output.Table(os.Stdout, table); err != nil {
 				return err
 			}
 		}
-	}
-	if o.check && missed != nil {
-		return missed
 	}
 	return r.save(o.out)
 }
@@ -164,47 +160,37 @@ func (r *report) save(path string) error {
 	return os.WriteFile(path, text, 0o600)
 }
 
-// ratios is the table of the targets that were measured. missed names the limits that aren't met.
-func (r *report) ratios() (table [][]string, missed error) {
-	table = [][]string{{"RATIO", "IS", "FALLBACK", "MUST", "GOAL", "OF"}}
+// writeMetrics prints the figures that have limits, in the format of `go test -bench`.
+func (r *report) writeMetrics() error {
+	metrics := r.memoryMetrics()
 	for _, t := range targets() {
-		ours, theirs := r.find(t.ours), r.find(t.beside)
-		if ours == nil || theirs == nil {
-			continue
-		}
-		q, ratio := t.quantity, t.ratio(ours, theirs)
-		fallback := fallbacks()[t.name]
-		table = append(table, []string{
-			t.name, fmt.Sprintf("%.3f", ratio), q.verdict(ratio, fallback), q.verdict(ratio, t.must), q.verdict(ratio, t.goal), t.String(),
-		})
-		if limit := cmp.Or(fallback, t.must); limit > 0 && !q.meets(ratio, limit) {
-			missed = errors.Join(missed, fmt.Errorf("%s is %.3f, and the limit is %g", t, ratio, limit))
+		if ours, theirs := r.find(t.ours), r.find(t.beside); ours != nil && theirs != nil {
+			metrics[t.name] = t.ratio(ours, theirs)
 		}
 	}
-	return table, missed
+	maps.Copy(metrics, startMetrics(r.Starts))
+	maps.Copy(metrics, r.Telemetry.metrics())
+	for _, name := range slices.Sorted(maps.Keys(metrics)) {
+		if _, err := fmt.Fprintf(os.Stdout, "BenchmarkCalls\t1\t%.4g %s\n", metrics[name], name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// ratio compares the rounds that both rows have.
+// ratioTable has the targets that were measured.
+func (r *report) ratioTable() [][]string {
+	table := [][]string{{"RATIO", "IS", "OF"}}
+	for _, t := range targets() {
+		if ours, theirs := r.find(t.ours), r.find(t.beside); ours != nil && theirs != nil {
+			table = append(table, []string{t.name, fmt.Sprintf("%.3f", t.ratio(ours, theirs)), t.String()})
+		}
+	}
+	return table
+}
+
 func (t target) ratio(ours, theirs *row) float64 {
-	n := min(len(ours.rounds), len(theirs.rounds))
-	return pairedMedian(ours.rounds[:n], theirs.rounds[:n], func(a, b figures) float64 { return t.quantity.of(a) / t.quantity.of(b) })
-}
-
-// doubtfulRows are the rows of the ratios that a few rounds can't tell from their musts or their fallbacks, on either side.
-func (r *report) doubtfulRows() []*row {
-	const noise = 0.2
-	isNear := func(ratio, limit float64) bool { return math.Abs(ratio-limit) < noise*limit }
-	doubtful := map[*row]bool{}
-	for _, t := range targets() {
-		ours, theirs := r.find(t.ours), r.find(t.beside)
-		if ours == nil || theirs == nil {
-			continue
-		}
-		if ratio := t.ratio(ours, theirs); isNear(ratio, t.must) || isNear(ratio, fallbacks()[t.name]) {
-			doubtful[ours], doubtful[theirs] = true, true
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(r.Rows), func(r *row) bool { return !doubtful[r] })
+	return pairedMedian(ours.rounds, theirs.rounds, func(a, b figures) float64 { return t.quantity.of(a) / t.quantity.of(b) })
 }
 
 func (r *report) find(name rowName) *row {

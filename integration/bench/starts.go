@@ -29,6 +29,19 @@ func measureStarts(ctx context.Context, o options) (all []start, _ error) {
 	return all, nil
 }
 
+// startMetrics compares the results of measureStarts with the first of them.
+func startMetrics(all []start) map[string]float64 {
+	if len(all) == 0 {
+		return nil
+	}
+	executed, forked, spare := all[0], all[1], all[2]
+	return map[string]float64{
+		"start-fork":        forked.Seconds / executed.Seconds,
+		"start-spare":       spare.Seconds / executed.Seconds,
+		"start-fork-memory": float64(forked.Memory) / float64(executed.Memory),
+	}
+}
+
 // measureStart lets a pool grow by one worker in each round.
 func measureStart(ctx context.Context, o options, method string) (start, error) {
 	dir, err := os.MkdirTemp("", "bench")

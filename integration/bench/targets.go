@@ -11,7 +11,7 @@ func (n rowName) String() string { return n.workload + "/" + n.system }
 type quantity string
 
 const (
-	rate    quantity = "calls/s" // its limits are lower bounds, and the others' are upper bounds
+	rate    quantity = "calls/s"
 	latency quantity = "p50"
 	cpu     quantity = "CPU a call"
 )
@@ -20,62 +20,39 @@ func (q quantity) of(f figures) float64 {
 	return map[quantity]float64{rate: f.Rate, latency: f.P50, cpu: f.CPU}[q]
 }
 
-func (q quantity) meets(ratio, limit float64) bool {
-	if q == rate {
-		return ratio >= limit
-	}
-	return ratio <= limit
-}
-
-func (q quantity) verdict(ratio, limit float64) string {
-	switch {
-	case limit == 0:
-		return ""
-	case q.meets(ratio, limit):
-		return fmt.Sprintf("%g: met", limit)
-	}
-	return fmt.Sprintf("%g: missed", limit)
-}
-
-// target is a ratio of two rows' figures.
+// target is a ratio of two rows' figures that the manual states. integration/internal/figures has its limit.
 type target struct {
 	name         string
 	quantity     quantity
 	ours, beside rowName
-	must, goal   float64 // zero: there is none
 }
 
 func targets() []target {
 	return []target{
-		{"small", latency, rowName{small, embedded}, rowName{small, grpcUnary}, 0.25, 0.2},
-		{"small-client", latency, rowName{small, client}, rowName{small, embedded}, 0, 1.5},
-		{"embedded", rate, rowName{crowded, embedded}, rowName{crowded, grpcBidi}, 10, 14},
-		{"sessions", rate, rowName{inSessions, embedded}, rowName{crowded, embedded}, 0.6, 0.9},
-		{"async", rate, rowName{crowdedAsync, embedded}, rowName{crowded, embedded}, 0.5, 0.8},
-		{"client", rate, rowName{crowded, client}, rowName{crowded, embedded}, 0.5, 0.7},
-		{"cluster", rate, rowName{inSessions, cluster}, rowName{crowded, client}, 0.6, 0.9},
-		{"state", rate, rowName{stateWrites, cluster}, rowName{stateWrites, releaseCluster}, 4, 10},
-		{"large-embedded", latency, rowName{megabyte, embedded}, rowName{megabyte, grpcUnary}, 0.25, 0.08},
-		{"large-in-place", latency, rowName{megabyte, inPlace}, rowName{megabyte, grpcUnary}, 0.25, 0.08},
-		{"large-client", latency, rowName{megabyte, client}, rowName{megabyte, grpcUnary}, 0.5, 0.25},
-		{"large-tcp", latency, rowName{megabyte, tcpClient}, rowName{megabyte, grpcOverTCP}, 1.2, 0.8},
-		// The array is copied four times, so the speed of the machine's memory decides this ratio.
-		{"array", latency, rowName{array, embedded}, rowName{array, processPool}, 0, 0.15},
-		{"array-in-place", latency, rowName{array, inPlace}, rowName{array, processPool}, 0.15, 0.05},
-		{"chunks", rate, rowName{chunks, embedded}, rowName{chunks, releaseEmbedded}, 3, 5},
-		{"http-1", rate, rowName{json1, overHTTP}, rowName{json1, fastAPI}, 1.1, 1.5},
-		{"http-32", rate, rowName{json32, overHTTP}, rowName{json32, fastAPI}, 2, 3},
-		{"scale-callers", cpu, rowName{manyCallers, embedded}, rowName{fewCallers, embedded}, 1.2, 0},
-		{"scale-callers-client", cpu, rowName{manyCallers, client}, rowName{fewCallers, client}, 1.2, 0},
-		{"scale-sessions", cpu, rowName{manySessions, embedded}, rowName{fewSessions, embedded}, 1.2, 0},
-		{"scale-sessions-client", cpu, rowName{manySessions, client}, rowName{fewSessions, client}, 1.2, 0},
+		{"small", latency, rowName{small, embedded}, rowName{small, grpcUnary}},
+		{"small-client", latency, rowName{small, client}, rowName{small, grpcUnary}},
+		{"small-framed", latency, rowName{small, embedded}, rowName{small, framed}},
+		{"embedded", rate, rowName{crowded, embedded}, rowName{crowded, grpcBidi}},
+		{"sessions", rate, rowName{inSessions, embedded}, rowName{crowded, embedded}},
+		{"async", rate, rowName{crowdedAsync, embedded}, rowName{crowded, embedded}},
+		{"client", rate, rowName{crowded, client}, rowName{crowded, embedded}},
+		{"cluster", rate, rowName{inSessions, cluster}, rowName{crowded, client}},
+		{"state", rate, rowName{stateWrites, cluster}, rowName{stateWrites, releaseCluster}},
+		{"large-embedded", latency, rowName{megabyte, embedded}, rowName{megabyte, grpcUnary}},
+		{"large-in-place", latency, rowName{megabyte, inPlace}, rowName{megabyte, grpcUnary}},
+		{"large-client", latency, rowName{megabyte, client}, rowName{megabyte, grpcUnary}},
+		{"large-tcp", latency, rowName{megabyte, tcpClient}, rowName{megabyte, grpcOverTCP}},
+		{"array-in-place", latency, rowName{array, inPlace}, rowName{array, processPool}},
+		{"array-ray", latency, rowName{array, client}, rowName{array, ray}},
+		{"huge-ray", latency, rowName{huge, client}, rowName{huge, ray}},
+		{"chunks", rate, rowName{chunks, embedded}, rowName{chunks, releaseEmbedded}},
+		{"http-1", rate, rowName{json1, overHTTP}, rowName{json1, fastAPI}},
+		{"http-32", rate, rowName{json32, overHTTP}, rowName{json32, fastAPI}},
+		{"scale-callers", cpu, rowName{manyCallers, embedded}, rowName{fewCallers, embedded}},
+		{"scale-callers-client", cpu, rowName{manyCallers, client}, rowName{fewCallers, client}},
+		{"scale-sessions", cpu, rowName{manySessions, embedded}, rowName{fewSessions, embedded}},
+		{"scale-sessions-client", cpu, rowName{manySessions, client}, rowName{fewSessions, client}},
 	}
-}
-
-// fallbacks are the limits of the ratios whose musts aren't reached reliably on two cores. The check
-// reports such a must as missed, and fails only beyond the fallback.
-func fallbacks() map[string]float64 {
-	return map[string]float64{"embedded": 8, "client": 0.45, "state": 2.2, "scale-callers": 1.35}
 }
 
 // String says what is compared, and names a shared workload or system once.

@@ -11,12 +11,6 @@ import (
 	"time"
 )
 
-// What telemetry may cost.
-const (
-	maxLatencyCost    = 3e-6 // seconds
-	maxThroughputCost = 0.05
-)
-
 // scrapeInterval is a third of the usual one.
 const scrapeInterval = 5 * time.Second
 
@@ -61,7 +55,7 @@ type telemetryCost struct {
 // telemetry costs.
 func measureTelemetry(ctx context.Context, o options) (*telemetryCost, error) {
 	var rounds []telemetryCost
-	for range 2 * o.rounds {
+	for range o.rounds + 1 {
 		cost, err := telemetryRound(ctx, o)
 		if err != nil {
 			return nil, err
@@ -112,16 +106,20 @@ func alternate(ctx context.Context, all *systems, w workload) (with, without []f
 	return observed.rounds[1:], plain.rounds[1:], nil
 }
 
-func (c *telemetryCost) table() (table [][]string, missed error) {
+func (c *telemetryCost) table() [][]string {
 	if c == nil {
-		return nil, nil
-	}
-	if c.Latency > maxLatencyCost || c.Throughput > maxThroughputCost {
-		missed = errors.New("telemetry costs more than its limit")
+		return nil
 	}
 	return [][]string{
-		{"TELEMETRY COSTS", "IS", "MUST"},
-		{"µs of a call, 1 caller", fmt.Sprintf("%.1f", c.Latency*1e6), latency.verdict(c.Latency*1e6, maxLatencyCost*1e6)},
-		{"% of calls/s, 64 callers", fmt.Sprintf("%.1f", c.Throughput*100), cpu.verdict(c.Throughput*100, maxThroughputCost*100)},
-	}, missed
+		{"TELEMETRY COSTS", "IS"},
+		{"µs of a call, 1 caller", fmt.Sprintf("%.1f", c.Latency*1e6)},
+		{"% of calls/s, 64 callers", fmt.Sprintf("%.1f", c.Throughput*100)},
+	}
+}
+
+func (c *telemetryCost) metrics() map[string]float64 {
+	if c == nil {
+		return nil
+	}
+	return map[string]float64{"telemetry-us": c.Latency * 1e6, "telemetry-%": c.Throughput * 100}
 }

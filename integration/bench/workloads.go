@@ -27,6 +27,7 @@ const (
 	inSessions   = "100 B, 64 sessions"
 	crowdedAsync = "100 B, async, 64 callers"
 	megabyte     = "1 MiB"
+	huge         = "16 MiB"
 	array        = "numpy 8 MiB"
 	chunks       = "1,000 chunks of 100 B"
 	json1        = "JSON, 1 connection"
@@ -83,7 +84,7 @@ func workloads() []workload {
 		{Name: inSessions, Size: 100, Callers: 64, sessions: 64, systems: []string{embedded, client, cluster}},
 		{Name: "10 KiB", Size: 10 << 10, Callers: 1, systems: large},
 		{Name: megabyte, Size: 1 << 20, Callers: 1, systems: []string{inPlace, embedded, client, grpcUnary, tcpClient, grpcOverTCP, framed, processPool, ray}},
-		{Name: "16 MiB", Size: 16 << 20, Callers: 1, systems: append([]string{inPlace}, large...)},
+		{Name: huge, Size: 16 << 20, Callers: 1, systems: append([]string{inPlace}, large...)},
 		{Name: array, Size: 8 << 20, Callers: 1, Array: true, systems: []string{inPlace, embedded, client, processPool, ray}},
 		{Name: "numpy 8 MiB by Put, one way", Size: 8 << 20, Callers: 1, Array: true, put: true, systems: []string{embedded}},
 		{Name: chunks, Size: 100, Callers: 1, chunks: 1000, systems: []string{embedded, releaseEmbedded, client, grpcBidi}},

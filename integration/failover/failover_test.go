@@ -24,21 +24,21 @@ type trial struct {
 }
 
 // underLoad starts a cluster and its load, and waits until every session has been answered.
-func underLoad(t *testing.T) *trial {
-	t.Helper()
-	return underLoadOf(t, nil)
+func underLoad(tb testing.TB) *trial {
+	tb.Helper()
+	return underLoadOf(tb, nil)
 }
 
 // underLoadOf is underLoad with a site that is changed before it starts.
-func underLoadOf(t *testing.T, prepare func(*site)) *trial {
-	t.Helper()
-	s := newSite(t)
+func underLoadOf(tb testing.TB, prepare func(*site)) *trial {
+	tb.Helper()
+	s := newSite(tb)
 	if prepare != nil {
 		prepare(s)
 	}
 	s.start()
 	o := order{Hosts: s.hosts(), TLS: s.clientTLS(), Sessions: sessionsUnderLoad, Prefix: "s", Pause: 50 * time.Millisecond, Timeout: 20 * time.Second}
-	w := startLoad(t, s.lan, o)
+	w := startLoad(tb, s.lan, o)
 	tr := &trial{site: s, load: w}
 	tr.eventually("an answer for every session", func() bool { return tr.answered(0) >= o.Sessions })
 	return tr
@@ -65,9 +65,9 @@ func (tr *trial) settle() {
 	})
 }
 
-// judge ends the load and looks at everything; it gives the times of the sessions that a
+// judge ends the load and looks at everything; it logs the times of the sessions that a
 // node had before the fault, or with an empty name those of all.
-func (tr *trial) judge(victim string) []time.Duration {
+func (tr *trial) judge(victim string) {
 	tr.t.Helper()
 	tr.load.stop()
 	tr.end()
@@ -89,7 +89,6 @@ func (tr *trial) judge(victim string) []time.Duration {
 	if len(left) > 0 {
 		tr.t.Errorf("sessions that weren't answered again: %v", left)
 	}
-	return times
 }
 
 func TestSessionsOfAKilledFollowerAnswerElsewhere(t *testing.T) {

@@ -3,9 +3,6 @@
 package failover_test
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -14,19 +11,14 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 )
 
-// BenchmarkMemoryLostMachine times the next answer of a session of 64 MiB, from the moment at which its
-// node's cable is pulled. `make bench-memory` runs it.
-func BenchmarkMemoryLostMachine(b *testing.B) {
-	const size, limit, rounds = 64 << 20, 3 * time.Second, 3
+// BenchmarkLostMachine times the next answer of a session of 64 MiB, from the moment at which its
+// node's cable is pulled.
+func BenchmarkLostMachine(b *testing.B) {
+	const size, rounds = 64 << 20, 3
 	s := tallySite(b, "sleep_after=10m")
 	s.start()
 	clients := s.clients()
-	var plain float64
-	err := callAnn(b, clients[0], "fill", map[string]any{"size": size}, nil)
-	if err == nil {
-		err = callAnn(b, clients[0], "dump", map[string]any{"path": filepath.Join(s.dir, "plain.pickle")}, &plain)
-	}
-	if err != nil {
+	if err := callAnn(b, clients[0], "fill", map[string]any{"size": size}, nil); err != nil {
 		b.Fatal(err)
 	}
 	for _, role := range []string{"follower", "leader"} {
@@ -39,12 +31,7 @@ func BenchmarkMemoryLostMachine(b *testing.B) {
 			times = append(times, s.timeLossOf(victim, clients[slices.Index(s.nodes, s.other(victim))], size))
 		}
 		slices.Sort(times)
-		took, verdict := times[rounds/2].Round(time.Millisecond), "met"
-		if took > limit {
-			verdict = "MISSED"
-		}
-		_, _ = fmt.Fprintf(os.Stdout, "%-52s %10s  limit %-8s %-6s  %.1f of a plain dump's %.0fms; the longest of %d: %s\n",
-			"64 MiB answer after the loss of a "+role+"'s machine", took, limit, verdict, took.Seconds()/plain, plain*1000, rounds, times[rounds-1].Round(time.Millisecond))
+		b.ReportMetric(times[rounds/2].Seconds(), role+"-lost-s")
 	}
 	s.end()
 }

@@ -117,20 +117,31 @@ func BenchmarkCallsWithIDs(b *testing.B) {
 	}
 }
 
-// BenchmarkMillionIDs logs a node's memory and disk while ids come and expire. Run it with -benchtime 1x.
+// BenchmarkMillionIDs measures the most that a node has of memory and disk while ids come and expire, once both are level.
+// Run it with -benchtime 1x.
 func BenchmarkMillionIDs(b *testing.B) {
 	s := chargeSite(b, "timing=slow", "result_ttl=10s")
 	s.start()
-	const step = 125_000
+	const step, levelFrom = 125_000, 375_000
+	var mostMemory, mostDisk float64
 	for from := int64(0); from < 1_000_000; from += step {
 		s.callWithIDs(from, from+step)
 		n := s.nodes[0]
-		used, err := exec.Command("sh", "-c", `echo $(grep RssAnon /proc/$0/status; du -sk "$1" | cut -f1) kB of disk`, fmt.Sprint(n.id.PID), n.data).Output()
+		used, err := exec.Command("sh", "-c", `awk '/RssAnon/ {print $2}' /proc/$0/status; du -sk "$1"`, fmt.Sprint(n.id.PID), n.data).Output()
 		if err != nil {
 			b.Fatal(err)
 		}
-		b.Logf("%d ids: %s", from+step, used)
+		var memory, disk float64
+		if _, err := fmt.Sscan(string(used), &memory, &disk); err != nil {
+			b.Fatal(err)
+		}
+		b.Logf("%d ids: %.0f KiB of memory, %.0f KiB of disk", from+step, memory, disk)
+		if from+step >= levelFrom {
+			mostMemory, mostDisk = max(mostMemory, memory), max(mostDisk, disk)
+		}
 	}
+	b.ReportMetric(mostMemory/1024, "ids-memory-MiB")
+	b.ReportMetric(mostDisk/1024, "ids-disk-MiB")
 	s.end()
 }
 

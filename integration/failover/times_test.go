@@ -3,61 +3,57 @@
 package failover_test
 
 import (
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
-
-	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
-// TestFailoverTimes measures how long sessions are without an answer, over many rounds of
-// each fault, and compares that with what is stated for a quiet machine. It takes some ten
-// seconds a round, and runs only when SNAKEPIT_TEST_ROUNDS says how many there are to be.
-func TestFailoverTimes(t *testing.T) {
-	slow.System(t)
-	rounds, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
-	if err != nil || rounds < 1 {
-		t.Skip("SNAKEPIT_TEST_ROUNDS isn't set")
-	}
-	for _, f := range []struct {
-		name         string
-		leads        bool // the victim is the leader
-		strike, heal func(*trial, *node)
-		stated       time.Duration // for 99 of 100 sessions
-	}{
-		{"a follower's host is killed", false, (*trial).killHost, (*trial).restartHost, 1600 * time.Millisecond},
-		{"the leader's host is killed", true, (*trial).killHost, (*trial).restartHost, 2200 * time.Millisecond},
-		{"a follower reaches clients alone", false, (*trial).isolateHost, (*trial).rejoinHost, 2500 * time.Millisecond},
-		{"the leader reaches clients alone", true, (*trial).isolateHost, (*trial).rejoinHost, 2500 * time.Millisecond},
+// BenchmarkFailoverTimes measures how long the sessions of a node are without an answer, as the median over some rounds of each fault.
+func BenchmarkFailoverTimes(b *testing.B) {
+	for _, f := range []repeatedFault{
+		{"follower-killed", false, (*trial).killHost, (*trial).restartHost},
+		{"leader-killed", true, (*trial).killHost, (*trial).restartHost},
+		{"follower-cut-off", false, (*trial).isolateHost, (*trial).rejoinHost},
+		{"leader-cut-off", true, (*trial).isolateHost, (*trial).rejoinHost},
 	} {
-		t.Run(f.name, func(t *testing.T) {
-			tr := underLoad(t)
+		b.Run(f.name, func(b *testing.B) {
+			tr := underLoad(b)
 			var all []time.Duration
-			for round := range rounds {
-				victim := tr.leader()
-				if !f.leads {
-					victim = tr.other(victim)
-				}
-				tr.strike(func() { f.strike(tr, victim) })
-				tr.settle()
-				times, _ := outage(of(tr.load.seen(), victim.name, tr.fault), tr.fault)
-				t.Logf("round %d: %d sessions of %s, p50 %s, the last %s", round+1, len(times), victim.name, quantile(times, 0.5), quantile(times, 1))
-				all = append(all, times...)
-				f.heal(tr, victim)
-				tr.comesBack(victim)
-				tr.spread()
+			for b.Loop() {
+				all = append(all, f.round(tr)...)
 			}
 			tr.judge("")
 			slices.Sort(all)
-			p99 := quantile(all, 0.99)
-			t.Logf("%d sessions in %d rounds: p50 %s, p99 %s, the last %s", len(all), rounds, quantile(all, 0.5), p99, quantile(all, 1))
-			if p99 > f.stated {
-				t.Errorf("p99 is %s, where %s is stated for a quiet machine", p99, f.stated)
+			if len(all) == 0 {
+				b.Fatal("no session was there to move")
 			}
+			b.ReportMetric(quantile(all, 0.5).Seconds(), f.name+"-s")
+			b.ReportMetric(quantile(all, 1).Seconds(), "longest-s")
 		})
 	}
+}
+
+// repeatedFault is a fault that can be healed.
+type repeatedFault struct {
+	name         string
+	leads        bool // the victim is the leader
+	strike, heal func(*trial, *node)
+}
+
+// round returns the time until the next answer for each session of the victim.
+func (f repeatedFault) round(tr *trial) []time.Duration {
+	tr.t.Helper()
+	victim := tr.leader()
+	if !f.leads {
+		victim = tr.other(victim)
+	}
+	tr.strike(func() { f.strike(tr, victim) })
+	tr.settle()
+	times, _ := outage(of(tr.load.seen(), victim.name, tr.fault), tr.fault)
+	f.heal(tr, victim)
+	tr.comesBack(victim)
+	tr.spread()
+	return times
 }
 
 // spread rebalances until each node has answered sessions again.

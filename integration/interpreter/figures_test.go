@@ -37,8 +37,9 @@ func BenchmarkInterpreterStart(b *testing.B) {
 		h.must(h.CloseSession(b.Context(), id))
 	}
 	theirFirst, theirSmall := h.timesOfJupyter()
-	showTimes("a new session's first answer with pandas", first, median(theirFirst)/20, "a new ipykernel's: "+short(median(theirFirst)))
-	showTimes("a small cell after a pause", small, median(theirSmall), "the limit is ipykernel's")
+	b.ReportMetric(median(first).Seconds()/median(theirFirst).Seconds(), "first-cell")
+	b.ReportMetric(median(small).Seconds()/median(theirSmall).Seconds(), "small-cell")
+	b.Logf("the first answer takes %s, and a small cell %s", median(first), median(small))
 }
 
 // timesOfJupyter returns the times of firstCell with the start of its kernel, and of smallCell.
@@ -70,7 +71,7 @@ func BenchmarkInterpreterRollback(b *testing.B) {
 			b.Errorf("the crash: %+v", crashed)
 		}
 	}
-	showTimes(fmt.Sprintf("from a crash with %d MiB to the next cell's answer", size>>20), times, 200*time.Millisecond, "")
+	b.ReportMetric(median(times).Seconds()*1000, "rollback-ms")
 }
 
 // BenchmarkInterpreterLive measures the host with all its processes, once each session has a checkpoint.
@@ -91,9 +92,12 @@ func BenchmarkInterpreterLive(b *testing.B) {
 		})
 	}
 	pss, tables := h.proportionalBytes()
-	remark := fmt.Sprintf("%.1f MiB each; page tables take a further %.1f MiB each",
-		float64(pss-before)/float64(count<<20), float64(tables)/float64(count<<20))
-	show(fmt.Sprintf("PSS of %d live sessions with pandas", count), fmt.Sprintf("%.2f GiB", float64(pss)/gib), "10 GiB", pss <= 10*gib, remark)
+	b.Logf("%.1f MiB each; page tables take a further %.1f MiB each", float64(pss-before)/float64(count<<20), float64(tables)/float64(count<<20))
+	version := "later"
+	if h.run("live-0", "import sys; sys.version_info < (3, 12)").Value == "True" {
+		version = "3.11"
+	}
+	b.ReportMetric(float64(pss)/gib, "live-GiB@"+version)
 }
 
 func (h *host) timed(id, code string) time.Duration {
@@ -109,24 +113,4 @@ func shrunk(amount int) int {
 	return max(1, amount/max(1, divisor))
 }
 
-// show prints a figure beside its limit.
-func show(what, figure, limit string, isMet bool, remark string) {
-	verdict := "met"
-	if !isMet {
-		verdict = "MISSED"
-	}
-	_, _ = fmt.Fprintf(os.Stdout, "%-56s %10s  limit %-8s %-6s  %s\n", what, figure, limit, verdict, remark)
-}
-
-// showTimes prints the median of some times, and their maximum.
-func showTimes(what string, times []time.Duration, limit time.Duration, remark string) {
-	longest := fmt.Sprintf("the longest of %d: %s", len(times), short(slices.Max(times)))
-	if remark != "" {
-		longest += "; " + remark
-	}
-	show(what, short(median(times)), short(limit), median(times) <= limit, longest)
-}
-
 func median(all []time.Duration) time.Duration { return slices.Sorted(slices.Values(all))[len(all)/2] }
-
-func short(d time.Duration) string { return d.Round(100 * time.Microsecond).String() }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,39 +22,27 @@ func TestFaultyCellsLoseNoVariableAndFailNoNeighbour(t *testing.T) {
 	runFaultyCells(t, shrunk(1000))
 }
 
-func BenchmarkInterpreterFaults(b *testing.B) {
-	count := shrunk(1000)
-	lost, failed, calls := runFaultyCells(b, count)
-	show(fmt.Sprintf("faulty cells that lost a variable, of %d", count), fmt.Sprint(lost), "0", lost == 0, "")
-	show(fmt.Sprintf("failed calls of %d other sessions", neighbours), fmt.Sprint(failed), "0", failed == 0, fmt.Sprint("of ", calls))
-}
-
 // runFaultyCells lets one session alternate between good and faulty cells, while its neighbours count.
-func runFaultyCells(tb testing.TB, count int) (lost, failed, calls int64) {
+func runFaultyCells(tb testing.TB, count int) {
 	tb.Helper()
 	h := newHost(tb, "limit_memory=1GiB")
-	var failures, answers atomic.Int64
 	var counting sync.WaitGroup
 	done := make(chan struct{})
 	for i := range neighbours {
 		id := fmt.Sprint("neighbour-", i)
 		h.run(id, "n = 0")
-		counting.Go(func() { h.count(id, done, &answers, &failures) })
+		counting.Go(func() { h.count(id, done) })
 	}
 	defer func() {
 		close(done)
 		counting.Wait()
-		failed, calls = failures.Load(), answers.Load()
 	}()
 	h.run("faulty", "import ctypes, itertools, os, time, numpy as np, pandas as pd\n"+
 		"df = pd.DataFrame({'n': np.zeros(100_000, int)}); steps = itertools.count(1); generator = (n for n in steps)")
 	dice := rand.New(rand.NewPCG(1, 2))
 	for i := range count {
-		if !h.survives(faults()[dice.IntN(len(faults()))], i+1) {
-			lost++
-		}
+		h.wantSurvival(faults()[dice.IntN(len(faults()))], i+1)
 	}
-	return lost, 0, 0
 }
 
 // fault is a way for a cell to go wrong, and the timeout that it needs to end, in seconds.
@@ -79,8 +66,8 @@ func faults() []fault {
 	}
 }
 
-// survives runs the nth faulty cell, and reports whether the session has seen exactly n good ones afterwards.
-func (h *host) survives(f fault, n int) bool {
+// wantSurvival runs the nth faulty cell, and checks that the session has seen exactly n good ones afterwards.
+func (h *host) wantSurvival(f fault, n int) {
 	h.tb.Helper()
 	arguments := map[string]any{"code": "df.n -= 9; next(generator); del df\n" + f.code, "timeout": f.timeout}
 	faulty, err := snakepit.Call[interpreter.Result](h.tb.Context(), h, "run", arguments, snakepit.Session("faulty"), snakepit.Timeout(patience))
@@ -90,16 +77,13 @@ func (h *host) survives(f fault, n int) bool {
 	if !isIntact {
 		h.tb.Errorf("cell %d, %q: %s, %v, %v; then %s", n, f.code, faulty.State, faulty.Error, faulty.Notes, good.Value)
 	}
-	return isIntact
 }
 
 // count lets a session add to its variable until done is closed.
-func (h *host) count(id string, done <-chan struct{}, answers, failures *atomic.Int64) {
+func (h *host) count(id string, done <-chan struct{}) {
 	for n := 1; ; n++ {
 		result, err := h.session(id).Run(h.tb.Context(), "n += 1; n")
-		answers.Add(1)
 		if err != nil || result.Value != fmt.Sprint(n) || result.State != interpreter.Kept {
-			failures.Add(1)
 			h.tb.Errorf("call %d of %s: %+v, %v", n, id, result, err)
 			return
 		}
@@ -117,13 +101,6 @@ func TestInterpretersLeaveNothing(t *testing.T) {
 	if left := leftovers(t, shrunk(200)); left != (usage{}) {
 		t.Errorf("left: %+v", left)
 	}
-}
-
-func BenchmarkInterpreterLeftovers(b *testing.B) {
-	count := shrunk(5000)
-	left := leftovers(b, count)
-	figure := fmt.Sprintf("%d, %d, %d", left.processes, left.files, left.descriptors)
-	show(fmt.Sprintf("processes, files, descriptors after %d sessions", count), figure, "0, 0, 0", left == usage{}, "")
 }
 
 // leftovers returns what so many sessions add to a host that has had a few.

@@ -93,6 +93,9 @@ func BenchmarkSearch(b *testing.B) {
 	for _, way := range ways {
 		b.ReportMetric(float64(b.N*len(texts))/way.took.Seconds(), way.name+"-texts/s")
 	}
+	for _, other := range ways[1:] {
+		b.ReportMetric(other.took.Seconds()/ways[0].took.Seconds(), "search/"+other.name)
+	}
 }
 
 // searchTexts makes texts of one to three of the example's sentences.

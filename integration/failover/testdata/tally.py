@@ -2,10 +2,7 @@
 
 import json
 import os
-import pickle
-import time
 import zlib
-from pathlib import Path
 
 import numpy as np
 from snakepit import Context, tool
@@ -66,14 +63,3 @@ def fill(ctx: Context, size: int) -> None:
 @tool
 def measure(ctx: Context) -> int:
     return ctx.session.memory["array"].nbytes
-
-
-@tool
-def dump(ctx: Context, path: str) -> float:
-    """Gives the seconds of a plain pickle.dump of the memory, with fsync."""
-    began = time.perf_counter()
-    with Path(path).open("wb") as file:
-        pickle.dump(dict(ctx.session.memory), file, protocol=5)
-        file.flush()
-        os.fsync(file.fileno())
-    return time.perf_counter() - began

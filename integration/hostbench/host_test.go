@@ -1,6 +1,6 @@
 //go:build integration && linux
 
-package memorybench_test
+package hostbench_test
 
 import (
 	"bufio"
@@ -23,18 +23,26 @@ import (
 // patience ends what hangs.
 const patience = 3 * time.Minute
 
-// host is a `snakepit serve` with a data directory, two workers of arrays.py, and a client.
+// host is a `snakepit serve` with a data directory and a client.
 type host struct {
 	*client.Client
 
-	b     *testing.B
-	dir   string
-	knobs []string
-	cmd   *exec.Cmd // nil: it doesn't run
+	b       *testing.B
+	adapter string
+	dir     string
+	socket  string
+	knobs   []string
+	cmd     *exec.Cmd // nil: it doesn't run
 }
 
-// newHost starts a host, if the disk has room for so many bytes of checkpoints and plain pickles.
+// newHost serves arrays.py.
 func newHost(b *testing.B, room int, knobs ...string) *host {
+	b.Helper()
+	return serve(b, "testdata/arrays.py", room, knobs...)
+}
+
+// serve starts a host, if the disk has room for so many bytes of checkpoints and plain pickles. It has two workers, unless a knob says otherwise.
+func serve(b *testing.B, adapter string, room int, knobs ...string) *host {
 	b.Helper()
 	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // b.TempDir is too long for the sockets below it
 	if err != nil {
@@ -47,9 +55,9 @@ func newHost(b *testing.B, room int, knobs ...string) *host {
 	}
 	free, needed := int(disk.Bavail)*int(disk.Bsize), room+gib
 	if free < needed {
-		b.Fatalf("%s has %d MiB free, and this needs %d MiB; set TMPDIR to a larger disk", dir, free/mib, needed/mib)
+		b.Fatalf("%s has %d MiB free, and this needs %d MiB", dir, free/mib, needed/mib)
 	}
-	h := &host{b: b, dir: dir, knobs: knobs}
+	h := &host{b: b, adapter: adapter, dir: dir, knobs: knobs}
 	b.Cleanup(h.stop)
 	h.start()
 	return h
@@ -57,13 +65,11 @@ func newHost(b *testing.B, room int, knobs ...string) *host {
 
 func (h *host) start() {
 	h.b.Helper()
-	args := []string{"serve", "testdata/arrays.py", "--workers", "2", "--data-dir", filepath.Join(h.dir, "data"), "-o", "json"}
-	for _, knob := range append([]string{"python=" + program.Python(h.b), "queue_timeout=" + patience.String()}, h.knobs...) {
+	args := []string{"serve", h.adapter, "--data-dir", filepath.Join(h.dir, "data"), "-o", "json"}
+	for _, knob := range append([]string{"python=" + program.Python(h.b), "pool_size=2", "queue_timeout=" + patience.String()}, h.knobs...) {
 		args = append(args, "--set", knob)
 	}
-	cmd := exec.Command(filepath.Join(program.Root(h.b), "bin", "snakepit"), args...)
-	cmd.Env = append(os.Environ(), "HOME="+h.dir, "XDG_RUNTIME_DIR="+h.dir)
-	cmd.Stderr = os.Stderr
+	cmd := h.command(args...)
 	stdout, err := cmd.StdoutPipe()
 	h.must(err)
 	h.must(cmd.Start())
@@ -72,8 +78,17 @@ func (h *host) start() {
 	h.must(err)
 	var ready struct{ Socket string }
 	h.must(json.Unmarshal(line, &ready))
-	h.Client, err = client.Dial(h.b.Context(), ready.Socket)
+	h.socket = ready.Socket
+	h.Client, err = client.Dial(h.b.Context(), h.socket)
 	h.must(err)
+}
+
+func (h *host) command(args ...string) *exec.Cmd {
+	h.b.Helper()
+	cmd := exec.Command(filepath.Join(program.Root(h.b), "bin", "snakepit"), args...)
+	cmd.Env = append(os.Environ(), "HOME="+h.dir, "XDG_RUNTIME_DIR="+h.dir)
+	cmd.Stderr = os.Stderr
+	return cmd
 }
 
 func (h *host) stop() {
@@ -152,7 +167,7 @@ func (h *host) await(what string, isThere func() bool) {
 	deadline := time.After(patience)
 	for !isThere() {
 		select {
-		case <-time.After(10 * time.Millisecond):
+		case <-time.After(5 * time.Millisecond):
 		case <-deadline:
 			h.b.Fatalf("after %s: no sign of %s", patience, what)
 		}
@@ -191,16 +206,17 @@ func (h *host) resident() (own, workers int) {
 	all, err := h.Workers(h.b.Context(), "")
 	h.must(err)
 	for _, w := range all {
-		workers += h.anonymous(int(w.GetPid()))
+		workers += h.mapped(int(w.GetPid()), "Anonymous")
 	}
-	return h.anonymous(h.cmd.Process.Pid), workers
+	return h.mapped(h.cmd.Process.Pid, "Anonymous"), workers
 }
 
-func (h *host) anonymous(pid int) int {
+// mapped returns a field of a process's smaps_rollup, in bytes.
+func (h *host) mapped(pid int, field string) int {
 	h.b.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
 	h.must(err)
-	_, rest, _ := strings.Cut(string(text), "\nAnonymous:")
+	_, rest, _ := strings.Cut(string(text), "\n"+field+":")
 	var amount int
 	_, err = fmt.Sscan(rest, &amount)
 	h.must(err)

@@ -1,6 +1,6 @@
 //go:build integration && linux
 
-package memorybench_test
+package hostbench_test
 
 import (
 	"errors"
@@ -22,16 +22,14 @@ func BenchmarkMemoryThroughput(b *testing.B) {
 	kept, plain := names("kept", sessions), names("plain", sessions)
 	h.each(kept, func(id string) error { return h.call(id, "fill", map[string]any{"size": mib}, nil) })
 	h.each(plain, func(id string) error { return h.call(id, "fill_plain", map[string]any{"size": mib}, nil) })
-	var ours, theirs, ratios []float64
-	for i := range shrunk(7) {
+	var ratios []float64
+	for range shrunk(7) {
 		h.awaitRest(kept) // No checkpoint may slow the plain turn down.
-		theirs = append(theirs, h.callsPerSecond(plain, "touch_plain"))
-		ours = append(ours, h.callsPerSecond(kept, "touch"))
-		ratios = append(ratios, ours[i]/theirs[i])
+		theirs := h.callsPerSecond(plain, "touch_plain")
+		ratios = append(ratios, h.callsPerSecond(kept, "touch")/theirs)
 	}
-	ratio := median(ratios)
-	show("throughput of 64 sessions of 1 MiB, to a plain dict", fmt.Sprintf("%.2f", ratio), "0.9", ratio >= 0.9,
-		fmt.Sprintf("%.0f to %.0f calls a second; the turns: %.2f", median(ours), median(theirs), ratios))
+	b.Logf("the turns: %.2f", ratios)
+	b.ReportMetric(median(ratios), "memory/dict")
 }
 
 // awaitRest waits until no checkpoint of these sessions is due.
@@ -74,18 +72,10 @@ func BenchmarkMemorySleepers(b *testing.B) {
 	h.stop()
 	began := time.Now()
 	h.start()
-	ready := time.Since(began)
 	h.touch(all[0])
-	answered := time.Since(began)
-	hostAgain, _ := h.resident()
-
-	factor := float64(workersAfter) / float64(workersBefore)
-	show(fmt.Sprintf("workers' memory, from %d to %d sleeping sessions", few, len(all)), fmt.Sprintf("%.2f x", factor), "1.1 x", factor <= 1.1,
-		inMiB(workersBefore)+" to "+inMiB(workersAfter))
-	each := float64(hostAfter-hostBefore) / float64(len(all)-few) / kib
-	show("host's memory for each sleeping session", fmt.Sprintf("%.1f KiB", each), "4 KiB", each <= 4,
-		fmt.Sprintf("%s to %s; %s after a start", inMiB(hostBefore), inMiB(hostAfter), inMiB(hostAgain)))
-	show("a start, until a sleeping session has answered", short(answered), "5s", answered <= 5*time.Second, "ready after "+short(ready))
+	b.ReportMetric(time.Since(began).Seconds(), "sleepers-start-s")
+	b.ReportMetric(float64(workersAfter)/float64(workersBefore), "sleepers-workers")
+	b.ReportMetric(float64(hostAfter-hostBefore)/float64(len(all)-few)/kib, "sleeper-KiB")
 }
 
 // residentAtRest is resident after the time within which workers trim their heaps, and the host gives back the

@@ -1,6 +1,6 @@
 //go:build integration && linux
 
-package memorybench_test
+package hostbench_test
 
 import (
 	"fmt"
@@ -12,12 +12,12 @@ import (
 	"github.com/snakepit-go/snakepit"
 )
 
-func BenchmarkMemoryWake64MiB(b *testing.B) { measureWake(b, shrunk(64*mib), 200*time.Millisecond) }
+func BenchmarkMemoryWake64MiB(b *testing.B) { measureWake(b, shrunk(64*mib), "wake-64MiB") }
 
-func BenchmarkMemoryWake1GiB(b *testing.B) { measureWake(b, shrunk(gib), 2*time.Second) }
+func BenchmarkMemoryWake1GiB(b *testing.B) { measureWake(b, shrunk(gib), "wake-1GiB") }
 
-// measureWake times the call that wakes a session. The chunks are in the page cache.
-func measureWake(b *testing.B, size int, limit time.Duration) {
+// measureWake times the call that wakes a session, beside a plain dump. The chunks are in the page cache.
+func measureWake(b *testing.B, size int, figure string) {
 	b.Helper()
 	h := newHost(b, 2*size, "sleep_after=1s")
 	h.fill("ann", size)
@@ -27,7 +27,8 @@ func measureWake(b *testing.B, size int, limit time.Duration) {
 		h.awaitSleep("ann")
 		times = append(times, h.touch("ann"))
 	}
-	showTimes("waking "+inMiB(size), times, limit, plain)
+	b.ReportMetric(median(times).Seconds()/plain.Seconds(), figure)
+	b.ReportMetric(milliseconds(median(times)), "ms")
 }
 
 // BenchmarkMemoryCheckpoint calls a session without a break while its checkpoints are taken. The longest
@@ -45,11 +46,9 @@ func BenchmarkMemoryCheckpoint(b *testing.B) {
 		pauses = append(pauses, h.longestCallOfCheckpoint("ann"))
 		written = append(written, addedBytes(before, h.stored("chunks", "manifests")))
 	}
-	plain := h.plainDump("ann")
-	showTimes("calls wait for the first checkpoint of "+inMiB(size), []time.Duration{first}, 30*time.Millisecond, plain)
-	showTimes("calls wait for a later checkpoint", pauses, 30*time.Millisecond, plain)
-	most := slices.Max(written)
-	show("written after a change of "+inMiB(changed), inMiB(most), "16 MiB", most <= 16*mib, fmt.Sprint("the most of ", rounds))
+	b.ReportMetric(milliseconds(first), "first-checkpoint-ms")
+	b.ReportMetric(milliseconds(median(pauses)), "later-checkpoint-ms")
+	b.ReportMetric(float64(slices.Max(written))/mib, "written-MiB")
 }
 
 // longestCallOfCheckpoint makes small calls until a checkpoint that begins after now is recorded. It asks
@@ -86,7 +85,6 @@ func BenchmarkMemoryCopies(b *testing.B) {
 	size := shrunk(gib)
 	h := newHost(b, 2*size, "checkpoint_interval=1s")
 	h.fill("ann", size)
-	plain := h.plainDump("ann")
 	h.touch("ann")
 	touched := time.Now()
 	h.await("a checkpoint", func() bool { return h.hasCheckpoint("ann", touched) })
@@ -98,12 +96,13 @@ func BenchmarkMemoryCopies(b *testing.B) {
 	}
 	took := time.Since(began)
 
-	added := addedBytes(before, h.stored("chunks"))
+	if added := addedBytes(before, h.stored("chunks")); added > 0 {
+		b.Errorf("the copies have added %d bytes of chunks", added)
+	}
 	var calls int
 	h.must(h.call(fmt.Sprint("copy-", copies-1), "touch", nil, &calls))
 	if calls != 2 {
 		b.Errorf("the last copy counts %d calls, want 2", calls)
 	}
-	showTimes(fmt.Sprintf("%d copies of %s, one after the other", copies, inMiB(size)), []time.Duration{took}, 2*time.Second, plain)
-	show("chunks that the copies add", fmt.Sprint(added, " B"), "0 B", added == 0, "")
+	b.ReportMetric(milliseconds(took), "copies-ms")
 }
