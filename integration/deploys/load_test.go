@@ -3,7 +3,6 @@
 package deploys_test
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -31,12 +30,22 @@ type load struct {
 	answered, excused atomic.Int64
 }
 
-// TestTwentyDeploysUnderLoad breaks every fourth version, and kills a node during every third deploy.
-// SNAKEPIT_TEST_ROUNDS gives another number of deploys.
-func TestTwentyDeploysUnderLoad(t *testing.T) {
+// deployRounds are the numbers up to SNAKEPIT_TEST_ROUNDS, or else one number for each kind of round.
+func deployRounds() []int {
+	count, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
+	if err != nil {
+		return []int{1, 3, 4, 6, 12}
+	}
+	rounds := make([]int, count)
+	for i := range rounds {
+		rounds[i] = i + 1
+	}
+	return rounds
+}
+
+// TestDeploysUnderLoad breaks every fourth version, and kills a node during every third deploy.
+func TestDeploysUnderLoad(t *testing.T) {
 	slow.Test(t)
-	rounds, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
-	rounds = cmp.Or(rounds, 20)
 	s := newSite(t)
 	nodes := s.threeNodes("--set=pool_size=2")
 	nodes[0].want("deploy "+s.code("v0", ""), "exit 0")
@@ -45,7 +54,7 @@ func TestTwentyDeploysUnderLoad(t *testing.T) {
 	dice := rand.New(rand.NewPCG(33, 0))
 	current := "v0"
 	var times []time.Duration
-	for round := 1; round <= rounds; round++ {
+	for _, round := range deployRounds() {
 		taker, victim := nodes[dice.IntN(3)], loads[dice.IntN(3)]
 		if round%6 == 3 {
 			taker = victim.node
@@ -77,7 +86,7 @@ func TestTwentyDeploysUnderLoad(t *testing.T) {
 		t.Logf("%s: %d calls answered, %d failed while it was killed", l.name, l.answered.Load(), l.excused.Load())
 	}
 	slices.Sort(times)
-	t.Logf("%d deploys, %d broken, %d with a kill; the median of the others took %s", rounds, rounds/4, rounds/3, times[len(times)/2].Round(time.Millisecond))
+	t.Logf("the median of the deploys without a fault took %s", times[len(times)/2].Round(time.Millisecond))
 }
 
 // versionOf writes the folder of a round. Half of the broken versions are broken on one node alone.

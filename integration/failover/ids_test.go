@@ -95,17 +95,9 @@ func (s *site) restartAfter(sig unix.Signal, away func(), nodes ...*node) {
 
 func TestNoIDRunsTwice(t *testing.T) {
 	slow.System(t)
-	idsUnderFaults(t, idFaults()[:4], 4)
-}
-
-func TestNoIDRunsTwiceUnderEveryFault(t *testing.T) {
-	slow.System(t)
+	faults := idFaults()
 	count, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
-	idsUnderFaults(t, idFaults(), cmp.Or(count, 27))
-}
-
-func idsUnderFaults(t *testing.T, faults []idFault, count int) {
-	t.Helper()
+	count = cmp.Or(count, len(faults))
 	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)
 	dice := rand.New(rand.NewPCG(seed, 0))
 	s := chargeSite(t, "slots=4", "result_ttl=2h")

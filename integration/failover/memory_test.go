@@ -19,7 +19,7 @@ func TestMemoryKeepsItsPromisesUnderFaults(t *testing.T) {
 	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)
 	count, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
 	faults := memoryFaults()
-	count = cmp.Or(count, 2*len(faults))
+	count = cmp.Or(count, len(faults))
 	t.Logf("SNAKEPIT_TEST_SEED=%d SNAKEPIT_TEST_ROUNDS=%d", seed, count)
 
 	s := tallySite(t)

@@ -175,9 +175,10 @@ func (r *rig) eventually(what string, fact func() bool) {
 	}
 }
 
-func rounds(full int) int {
+// rounds is SNAKEPIT_TEST_ROUNDS, which `make chaos` sets, or else the usual number.
+func rounds(usual int) int {
 	n, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
-	return cmp.Or(n, full)
+	return cmp.Or(n, usual)
 }
 
 // sees sets what DNS tells this machine.
