@@ -2,8 +2,12 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -126,18 +130,23 @@ func TestMarkThatIsNotTheFirstStatementOfATestIsRefused(t *testing.T) {
 }
 
 func TestTwelveTwelfthsHaveEachMarkedTestOnce(t *testing.T) {
-	t.Chdir("../../..")
-	all, err := chosenTests("Test", "")
-	if err != nil || len(all) == 0 {
-		t.Fatalf("%d tests, %v", len(all), err)
+	source := sampleTests
+	for i := range 100 {
+		source += fmt.Sprintf("func TestNumber%d(t *testing.T) { slow.Test(t) }\n", i)
 	}
-	perPart := map[int]int{}
-	for _, test := range all {
-		perPart[test.twelfth()]++
+	checkout(t, map[string]string{"sample/a_test.go": source})
+	runs := map[string]int{}
+	for part := 1; part <= twelfths; part++ {
+		tests, err := chosenTests("Test", strconv.Itoa(part))
+		if err != nil || len(tests) == 0 {
+			t.Errorf("twelfth %d has %d tests: %v", part, len(tests), err)
+		}
+		for _, test := range tests {
+			runs[test.name]++
+		}
 	}
-	last, err := chosenTests("Test", "12")
-	if err != nil || len(perPart) != twelfths || perPart[1] == 0 || perPart[12] != len(last) {
-		t.Errorf("the parts have %v, and the last one gives %d tests: %v", perPart, len(last), err)
+	if len(runs) != 101 || slices.Max(slices.Collect(maps.Values(runs))) != 1 {
+		t.Errorf("the 101 tests run so often: %v", runs)
 	}
 	for _, wrong := range []string{"0", "13", "one"} {
 		if _, err := chosenTests("Test", wrong); err == nil {
