@@ -22,7 +22,8 @@ func onBothHosts(t *testing.T, workers string, test func(t *testing.T, sp snakep
 	t.Run("embedded", func(t *testing.T) {
 		m := newMachine(t)
 		sp, err := embed.Start(t.Context(), embed.Config{
-			Adapter: m.path("tools.py"), Environ: m.env, Set: append(m.knobs(), "pool_size="+workers), Logger: hclog.NewNullLogger(),
+			Adapter: m.path("tools.py"), DataDir: m.path("data"), Environ: m.env,
+			Set: append(m.knobs(), "pool_size="+workers), Logger: hclog.NewNullLogger(),
 		})
 		must(t, err)
 		t.Cleanup(func() { must(t, sp.Close()) })

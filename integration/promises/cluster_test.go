@@ -24,32 +24,31 @@ func TestFailoverLosesNoAcknowledgedWriteAndLeavesNoProcess(t *testing.T) {
 	nodes := newCluster(t)
 	leader, ann := nodes[0], snakepit.Session("ann")
 	call[[]int](t, leader, "record", args{"number": 0}, ann)
-	leader.own(t, "ann")
+	leader.takeSession(t)
 	sp := dial(t, nodes[0].ready.Address+","+nodes[1].ready.Address+","+nodes[2].ready.Address)
-	var answers atomic.Int32
+	const writes = 10
+	var beforeKill, afterKill atomic.Int32
 	var isKilled atomic.Bool
-	writer := begin(t, func() (acknowledged []int, _ error) {
-		for number, sinceKill := 1, 0; sinceKill < 10 && t.Context().Err() == nil; number++ {
-			wasKilled := isKilled.Load()
-			if _, err := try[[]int](t, sp, "record", args{"number": number}, ann); errdefs.ReasonOf(err) == errdefs.Deadline {
-				return nil, err
-			} else if err != nil {
-				continue
+	writer := begin(t, func() ([]int, error) {
+		var acknowledged []int
+		for number := 1; afterKill.Load() < writes && t.Context().Err() == nil; number++ {
+			answers := &beforeKill
+			if isKilled.Load() {
+				answers = &afterKill
+			}
+			if _, err := try[[]int](t, sp, "record", args{"number": number}, ann); err != nil {
+				continue // The kill may fail a write.
 			}
 			acknowledged = append(acknowledged, number)
 			answers.Add(1)
-			if wasKilled {
-				sinceKill++
-			}
 		}
 		return acknowledged, nil
 	})
-	eventually(t, "writes are acknowledged", func() bool { return answers.Load() >= 10 })
+	eventually(t, "writes are acknowledged", func() bool { return beforeKill.Load() >= writes })
 
 	leader.end(t, syscall.SIGKILL)
 	isKilled.Store(true)
-	before := answers.Load()
-	eventually(t, "the session answers again", func() bool { return answers.Load() >= before+9 })
+	eventually(t, "the session answers again", func() bool { return afterKill.Load() == writes })
 	acknowledged, err := writer()
 	must(t, err)
 
@@ -67,7 +66,7 @@ func TestFailoverLosesNoAcknowledgedWriteAndLeavesNoProcess(t *testing.T) {
 func tickForEver(t *testing.T, owner *host) (path string, result func() (any, error)) {
 	t.Helper()
 	note(t, owner, "ann", "a")
-	owner.own(t, "ann")
+	owner.takeSession(t)
 	path = filepath.Join(t.TempDir(), "ticks")
 	result = begin(t, func() (any, error) {
 		return try[any](t, owner, "tick", args{"path": path, "line": "old", "times": 1 << 40}, snakepit.Session("ann"), snakepit.Timeout(time.Hour))

@@ -71,7 +71,7 @@ func TestSessionKeepsItsObjectsWhenItsMachineIsLost(t *testing.T) {
 	nodes := newCluster(t, "session_durability=sync")
 	owner, other := nodes[2], nodes[0]
 	note(t, owner, "ann", "a")
-	owner.own(t, "ann")
+	owner.takeSession(t)
 	note(t, other, "ann", "b")
 
 	owner.lose(t)

@@ -61,11 +61,11 @@ func awaitMembers(t *testing.T, nodes []*host, voters int) {
 	}
 }
 
-// own makes this node the owner of a session.
-func (h *host) own(t *testing.T, session string) {
+// takeSession makes this node the owner of the only session.
+func (h *host) takeSession(t *testing.T) {
 	t.Helper()
-	if h.session(t).GetNode() != h.ready.Node {
-		_, err := h.MoveSession(t.Context(), session, h.ready.Node)
+	if session := h.session(t); session.GetNode() != h.ready.Node {
+		_, err := h.MoveSession(t.Context(), session.GetId(), h.ready.Node)
 		must(t, err)
 	}
 }
