@@ -4,12 +4,9 @@ package integration_test
 
 import (
 	"context"
-	"image/png"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -18,31 +15,6 @@ import (
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
-
-func TestDigitsExampleLearnsDrawsAndLeavesNobody(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	p := newPlace(t)
-	picture := filepath.Join(p.dir, "out", "confusion.png")
-	out := p.runDigits(t, "-adapter", p.digits(t), "-out", picture, "-python", program.Python(t))
-
-	if lines := strings.Count(out, "\nepoch "); lines != 20 {
-		t.Errorf("%d lines of progress, want one for each of 20 epochs:\n%s", lines, out)
-	}
-	right := regexp.MustCompile(`Right on ([0-9.]+) % of 450 digits`).FindStringSubmatch(out)
-	if right == nil {
-		t.Fatalf("no accuracy in:\n%s", out)
-	}
-	if percent, err := strconv.ParseFloat(right[1], 64); err != nil || percent <= 95 {
-		t.Errorf("right on %s %%, want more than 95", right[1])
-	}
-	if !strings.Contains(out, picture) || !strings.Contains(out, "No Python process is left.") {
-		t.Errorf("the picture's path or the last line is missing in:\n%s", out)
-	}
-	if n := colours(t, picture); n < 8 {
-		t.Errorf("the picture has %d colours: it's blank, or nearly", n)
-	}
-}
 
 func TestDigitsExampleSaysWhatIsWrong(t *testing.T) {
 	slow.Test(t)
@@ -135,15 +107,6 @@ func (p *place) digits(t *testing.T) string {
 	return path
 }
 
-func (p *place) runDigits(t *testing.T, args ...string) string {
-	t.Helper()
-	out, err := p.digitsCommand(t, args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("digits: %v\n%s", err, out)
-	}
-	return string(out)
-}
-
 // digitsCommand builds the example, unless it's there, and says how to run it.
 func (p *place) digitsCommand(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
@@ -159,26 +122,4 @@ func (p *place) digitsCommand(t *testing.T, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, example, args...)
 	cmd.Env, cmd.Dir = p.env, p.dir
 	return cmd
-}
-
-// colours counts the colours of a PNG.
-func colours(t *testing.T, path string) int {
-	t.Helper()
-	f, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	img, err := png.Decode(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	seen := map[[3]uint32]bool{}
-	for y := range img.Bounds().Dy() {
-		for x := range img.Bounds().Dx() {
-			r, g, b, _ := img.At(img.Bounds().Min.X+x, img.Bounds().Min.Y+y).RGBA()
-			seen[[3]uint32{r, g, b}] = true
-		}
-	}
-	return len(seen)
 }

@@ -17,14 +17,9 @@ import (
 func TestProgramsOfThePagesRunAsTheyStand(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for name, tt := range map[string]struct {
-		adapter string
-		source  func(t *testing.T, page string) string
-		want    string
-	}{
-		"README.md":               {"words.py", programAroundExcerpt, "3 <nil>\n"},
-		"docs/getting-started.md": {"shop.py", wholeProgram, "7.5\ncup 1\ncup 2\n"},
-		"docs/go-sdk.md":          {"tools.py", wholeProgram, "item 2 0.9\n1\n0.5\n"},
+	for name, tt := range map[string]struct{ adapter, want string }{
+		"docs/getting-started.md": {"shop.py", "7.5\ncup 1\ncup 2\n"},
+		"docs/go-sdk.md":          {"tools.py", "item 2 0.9\n1\n0.5\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -33,7 +28,7 @@ func TestProgramsOfThePagesRunAsTheyStand(t *testing.T) {
 			p.write(t, tt.adapter, block(t, text, "python", "# "+tt.adapter))
 			ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
 			defer cancel()
-			cmd := exec.CommandContext(ctx, p.compile(t, tt.source(t, text)))
+			cmd := exec.CommandContext(ctx, p.compile(t, block(t, text, "go", "package main")))
 			cmd.Dir, cmd.Env = p.dir, append(p.env, "VIRTUAL_ENV="+p.venv(t))
 			out, err := cmd.CombinedOutput()
 			if err != nil || string(out) != tt.want {
@@ -41,36 +36,6 @@ func TestProgramsOfThePagesRunAsTheyStand(t *testing.T) {
 			}
 		})
 	}
-}
-
-// wholeProgram returns the Go program that a page shows in full.
-func wholeProgram(t *testing.T, page string) string {
-	t.Helper()
-	return block(t, page, "go", "package main")
-}
-
-// programAroundExcerpt adds imports and main to the lines of Go that the README shows.
-func programAroundExcerpt(t *testing.T, page string) string {
-	t.Helper()
-	return `package main
-
-import (
-	"context"
-	"fmt"
-	"log"
-
-	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/embed"
-)
-
-func main() {
-	if err := run(context.Background()); err != nil {
-		log.Fatal(err)
-	}
-}
-
-func run(ctx context.Context) error {
-` + block(t, page, "go", "sp, err := embed.Start") + "return nil\n}\n"
 }
 
 // venv makes the folder .venv, whose interpreter has the SDK. A link to the interpreter

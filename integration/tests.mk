@@ -161,11 +161,12 @@ test-releases: need-go $(VENV)/.lint tools-proto python-clients ## Each release'
 ## Beyond both
 
 .PHONY: chaos
-chaos: need-go setup chaos-memory ## With new seeds: chaos-memory, property tests, 1,000 clusters, 50 restarts in a row, 20 deploys, 50 formations, all failovers, FAULTS faults from SEED
+chaos: need-go setup chaos-memory ## With new seeds: chaos-memory, property tests, 1,000 clusters, 50 restarts in a row, 20 deploys, 1,000 faulty cells, 50 formations, all failovers, FAULTS faults from SEED
 	go test -shuffle=on $$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u)
 	SNAKEPIT_TEST_RESTARTS=50 go test -v -count=1 -tags integration -timeout 15m -run '^TestAHostKilledInARow' ./integration
 	SNAKEPIT_TEST_SEEDS=1000 SNAKEPIT_TEST_SEED=$$((RANDOM * 1000)) go test -count=1 -timeout 60m -run '^TestClusterKeepsItsPromisesUnderFaults$$' ./cluster
 	SNAKEPIT_TEST_ROUNDS=20 go test -v -count=1 -tags integration -timeout 30m -run '^TestDeploysUnderLoad$$' ./integration/deploys
+	SNAKEPIT_TEST_ROUNDS=1000 go test -v -count=1 -tags integration -timeout 60m -run '^Test(FaultyCells|InterpretersLeaveNothing)' ./integration/interpreter
 	SNAKEPIT_TEST_ROUNDS=50 go test -v -count=1 -tags integration -timeout 60m ./integration/formation
 	SNAKEPIT_TEST_ROUNDS=27 SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m -skip '^TestMemoryKeeps' ./integration/failover
 	go test -v -count=1 -tags integration -timeout 0 ./integration/chaos -seed $(SEED) -faults $(FAULTS) -for 0

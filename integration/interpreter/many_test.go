@@ -5,6 +5,8 @@ package interpreter_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -16,10 +18,18 @@ import (
 
 const neighbours = 20
 
+// amount is SNAKEPIT_TEST_ROUNDS, which `make chaos` sets, or else the usual number.
+func amount(usual int) int {
+	if n, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS")); err == nil {
+		return n
+	}
+	return usual
+}
+
 func TestFaultyCellsLoseNoVariableAndFailNoNeighbour(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	runFaultyCells(t, shrunk(1000))
+	runFaultyCells(t, amount(3*len(faults())))
 }
 
 // runFaultyCells lets one session alternate between good and faulty cells, while its neighbours count.
@@ -39,9 +49,12 @@ func runFaultyCells(tb testing.TB, count int) {
 	}()
 	h.run("faulty", "import ctypes, itertools, os, time, numpy as np, pandas as pd\n"+
 		"df = pd.DataFrame({'n': np.zeros(100_000, int)}); steps = itertools.count(1); generator = (n for n in steps)")
-	dice := rand.New(rand.NewPCG(1, 2))
+	dice, all := rand.New(rand.NewPCG(1, 2)), faults()
 	for i := range count {
-		h.wantSurvival(faults()[dice.IntN(len(faults()))], i+1)
+		if i%len(all) == 0 {
+			dice.Shuffle(len(all), func(a, b int) { all[a], all[b] = all[b], all[a] })
+		}
+		h.wantSurvival(all[i%len(all)], i+1)
 	}
 }
 
@@ -98,7 +111,7 @@ func (h *host) count(id string, done <-chan struct{}) {
 func TestInterpretersLeaveNothing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	if left := leftovers(t, shrunk(200)); left != (usage{}) {
+	if left := leftovers(t, amount(30)); left != (usage{}) {
 		t.Errorf("left: %+v", left)
 	}
 }
