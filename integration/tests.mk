@@ -27,11 +27,11 @@ BLACK_BOX := -tags integration -count=1 -parallel 4
 marked = $(TESTRUN) marked $(1) $(2) $(GO_FLAGS) $(BLACK_BOX) -p 1
 test-integration test-slow test-system test-models: export SNAKEPIT_TEST_PROGRAM := $(abspath bin/snakepit)
 
-# pytest ENVIRONMENT,RESULTS,ARGUMENTS runs pytest in a folder of its own. pytest's usual one is too long for the sockets
-# below it. Some tests leave folders that their user can't write.
+# pytest ENVIRONMENT,RESULTS,ARGUMENTS runs pytest with a temporary folder of its own. The usual one may be too long for the
+# sockets below it. Root's tests become other users, and some tests leave folders that their user can't write.
 TEST_RESULTS ?=
 pytest = (tmp=$$(mktemp -d /tmp/sp-XXXXXX); trap 'chmod -R u+rwX "$$tmp"; rm -rf "$$tmp"' EXIT; \
-  $(1)/bin/python -m pytest --basetemp="$$tmp" $(if $(TEST_RESULTS),--junitxml=$(TEST_RESULTS)/$(2).xml) $(3))
+  chmod 1777 "$$tmp"; TMPDIR=$$tmp $(1)/bin/python -m pytest --basetemp="$$tmp/t" $(if $(TEST_RESULTS),--junitxml=$(TEST_RESULTS)/$(2).xml) $(3))
 IN_PARALLEL := -n 3 --dist worksteal
 # sdk_tests ENVIRONMENT,RESULTS,MARKS runs the SDK's tests with those marks, and then those of Arrow.
 sdk_tests = cd python; $(1)/bin/python --version; status=0; \
