@@ -45,7 +45,7 @@ func TestErrorNamesTheFrameOfAHangOrCrash(t *testing.T) {
 				timeout, hangs = time.Minute, false
 			}
 			named, missed := 0, 0
-			for range rounds(1) {
+			for range program.Rounds(1) {
 				r.freshWorker(t)
 				err := r.Call(t.Context(), tool, map[string]any{"how": how}, nil, snakepit.Timeout(timeout))
 				text, d := fmt.Sprintf("%+v", err), errdefs.Of(err).Diagnosis

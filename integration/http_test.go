@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -202,7 +203,7 @@ func TestSlowAndBrokenClientsLeaveNothingRunning(t *testing.T) {
 
 func TestSilentConnectionsKeepNobodyOut(t *testing.T) {
 	d := newDoors(t)
-	for range rounds(2000) {
+	for range program.Rounds(2000) {
 		_ = d.raw(t, "GET").SetLinger(0)
 	}
 	d.want(t, d.token(t), `POST /v1/tools/add {"a": 1}`, "", "200")

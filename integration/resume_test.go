@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,14 +24,6 @@ import (
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// rounds is SNAKEPIT_TEST_ROUNDS, or what CI has the time for.
-func rounds(usual int) int {
-	if n, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS")); err == nil {
-		return n
-	}
-	return usual
-}
 
 // restartable is a host with a client that outlives it.
 type restartable struct {
@@ -146,7 +137,7 @@ func (r *restartable) underLoad(t *testing.T, fault func()) {
 	var over atomic.Bool
 	var calls atomic.Int64
 	var latest [10]time.Duration
-	longest := min(float64(rounds(5))/5, 60)
+	longest := min(float64(program.Rounds(5))/5, 60)
 	for i := range latest {
 		callers.Go(func() {
 			dice := rand.New(rand.NewPCG(16, uint64(i)))
@@ -174,14 +165,14 @@ func (r *restartable) underLoad(t *testing.T, fault func()) {
 	end := func() { over.Store(true); callers.Wait() }
 	defer end()
 	dice := rand.New(rand.NewPCG(16, 99))
-	for range rounds(5) {
+	for range program.Rounds(5) {
 		next := calls.Load() + 20 + dice.Int64N(200)
 		eventually(t, "calls go on", func() bool { return calls.Load() > next })
 		fault()
 	}
 	end()
 	r.wantOneRunEach(t, int(calls.Load()))
-	t.Logf("%d faults, %d calls; each caller's latest result after its tool's end: %v", rounds(5), calls.Load(), latest)
+	t.Logf("%d faults, %d calls; each caller's latest result after its tool's end: %v", program.Rounds(5), calls.Load(), latest)
 }
 
 func (r *restartable) wantOneRunEach(t *testing.T, calls int) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -78,7 +79,7 @@ func killNodeDuringCalls(t *testing.T, away func(*nodeLoss), set ...string) {
 	}
 	defer n.logIfFailed(t)
 	var latest time.Duration
-	for round := 0; round < rounds(2) && !t.Failed(); round++ {
+	for round := 0; round < program.Rounds(2) && !t.Failed(); round++ {
 		n.Client, n.session = dialed(t, n.all[0].Address), fmt.Sprint("s", round)
 		late := n.startCalls(t, round)
 		n.all[0].stop(t, syscall.SIGKILL)
@@ -90,7 +91,7 @@ func killNodeDuringCalls(t *testing.T, away func(*nodeLoss), set ...string) {
 		p.must(t, "sessions", "close", n.session, "--host", n.all[1].Address)
 		_ = n.Close()
 	}
-	n.wantOneRunEach(t, 3*rounds(2))
+	n.wantOneRunEach(t, 3*program.Rounds(2))
 	t.Logf("at most %s later than without the kill", latest)
 }
 

@@ -90,9 +90,12 @@ test-integration: need-cc build dev ## The promises and other black-box tests: t
 
 ## The slices of `make test-full`
 
-# A slice's parts are targets, so that one runs although another has failed.
-.PHONY: test-slow slow-go slow-lean slow-python
-test-slow: slow-go slow-lean slow-python ## The slow tests that need no set-up of their own
+# A slice's parts run one after the other, also after a failure.
+in_turn = $(MAKE) -j1 --keep-going
+
+.PHONY: test-slow slow-go slow-lean slow-python slow-installers
+test-slow: ## The slow tests that need no set-up of their own
+	@$(in_turn) slow-go slow-lean slow-python slow-installers
 
 slow-go: need-cc build dev python-clients
 	@$(call marked,test-slow,Test) -race
@@ -102,8 +105,10 @@ slow-lean: need-go dev
 
 # Here a twelfth is every twelfth file. All tests of the installers are slow.
 in_twelfth = awk -v part='$(TWELFTH)' 'part == "" || NR % 12 == part % 12'
-slow-python: $(VENV)/arrow/.ready python-clients
+slow-python: dev
 	@cd python; $(call pytest,$(VENV),test-slow,$(IN_PARALLEL) -m slow $$(grep -l mark.slow tests/*.py | $(in_twelfth)))
+
+slow-installers: dev python-clients
 	@files=$$(ls integration/installers/test_*.py | $(in_twelfth)); \
 	[ -z "$$files" ] || $(call pytest,$(VENV),test-slow+installers,-q -p no:cacheprovider $(IN_PARALLEL) $$files)
 
@@ -121,16 +126,19 @@ $(BIN)/containers/.ready:
 	.ci/step "installing the image's Python" $(CONDA_CREATE) $(@D)/python python=3.13 pip; \
 	touch $@
 
-.PHONY: test-models with-libraries with-models
-test-models: with-libraries with-models ## Real libraries, and models from the hub; installs about 6 GB
+.PHONY: test-models with-libraries with-models-go with-models-python
+test-models: ## Real libraries, and models from the hub; installs about 6 GB
+	@$(in_turn) with-libraries with-models-go with-models-python
 
 with-libraries: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
 with-libraries: need-cc build peers $(BIN)/sandbox/.ready
 	@$(call marked,test-models,Libraries) -race
 
-with-models measure-models: export SNAKEPIT_TEST_MODELS_PYTHON := $(BIN)/models/bin/python
-with-models: build $(BIN)/models/.ready
+with-models-go with-models-python measure-models: export SNAKEPIT_TEST_MODELS_PYTHON := $(BIN)/models/bin/python
+with-models-go: build $(BIN)/models/.ready
 	@$(TESTRUN) go test-models $(GO_FLAGS) -count=1 -tags integration,models ./integration/models
+
+with-models-python: build $(BIN)/models/.ready
 	@$(call pytest,$(BIN)/models,test-models,-q -p no:cacheprovider --snakepit=$(abspath bin/snakepit) integration/models)
 
 $(BIN)/sandbox/.ready: integration/testdata/sandbox-requirements.txt python/pyproject.toml
@@ -161,7 +169,7 @@ test-releases: need-go $(VENV)/.lint tools-proto python-clients ## Each release'
 ## Beyond both
 
 .PHONY: chaos
-chaos: need-go setup chaos-memory ## With new seeds: chaos-memory, property tests, 1,000 clusters, 50 restarts in a row, 20 deploys, 1,000 faulty cells, 50 formations, all failovers, FAULTS faults from SEED
+chaos: need-go build dev chaos-memory ## With new seeds: chaos-memory, property tests, 1,000 clusters, 50 restarts in a row, 20 deploys, 1,000 faulty cells, 50 formations, all failovers, FAULTS faults from SEED
 	go test -shuffle=on $$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u)
 	SNAKEPIT_TEST_RESTARTS=50 go test -v -count=1 -tags integration -timeout 15m -run '^TestAHostKilledInARow' ./integration
 	SNAKEPIT_TEST_SEEDS=1000 SNAKEPIT_TEST_SEED=$$((RANDOM * 1000)) go test -count=1 -timeout 60m -run '^TestClusterKeepsItsPromisesUnderFaults$$' ./cluster
@@ -181,7 +189,7 @@ chaos-memory: need-go setup ## MEMORY_FAULTS faults from SEED on the memory of s
 .PHONY: bench-check
 bench-check: need-go ## Fail when a figure of the manual is beyond its limit; PARTS picks some; needs a quiet machine
 	@mkdir -p out; status=0; \
-	$(MAKE) -j1 --keep-going $(addprefix measure-,$(PARTS)) | tee out/figures.txt || status=$$?; \
+	$(in_turn) $(addprefix measure-,$(PARTS)) | tee out/figures.txt || status=$$?; \
 	go run ./integration/internal/figures $(PARTS) <out/figures.txt; exit $$status
 
 # measure BENCHMARKS,ROUNDS,FOLDER runs benchmarks of a folder of integration/.

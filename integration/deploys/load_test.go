@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -32,8 +32,8 @@ type load struct {
 
 // deployRounds are the numbers up to SNAKEPIT_TEST_ROUNDS, or else one number for each kind of round.
 func deployRounds() []int {
-	count, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
-	if err != nil {
+	count := program.Rounds(0)
+	if count == 0 {
 		return []int{1, 3, 4, 6, 12}
 	}
 	rounds := make([]int, count)

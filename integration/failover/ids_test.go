@@ -3,7 +3,6 @@
 package failover_test
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -16,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/integration/census"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
@@ -96,8 +96,7 @@ func (s *site) restartAfter(sig unix.Signal, away func(), nodes ...*node) {
 func TestNoIDRunsTwice(t *testing.T) {
 	slow.System(t)
 	faults := idFaults()
-	count, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
-	count = cmp.Or(count, len(faults))
+	count := program.Rounds(len(faults))
 	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)
 	dice := rand.New(rand.NewPCG(seed, 0))
 	s := chargeSite(t, "slots=4", "result_ttl=2h")

@@ -3,7 +3,6 @@
 package failover_test
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -11,15 +10,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestMemoryKeepsItsPromisesUnderFaults(t *testing.T) {
 	slow.System(t)
 	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)
-	count, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
 	faults := memoryFaults()
-	count = cmp.Or(count, len(faults))
+	count := program.Rounds(len(faults))
 	t.Logf("SNAKEPIT_TEST_SEED=%d SNAKEPIT_TEST_ROUNDS=%d", seed, count)
 
 	s := tallySite(t)

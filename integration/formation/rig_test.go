@@ -175,12 +175,6 @@ func (r *rig) eventually(what string, fact func() bool) {
 	}
 }
 
-// rounds is SNAKEPIT_TEST_ROUNDS, which `make chaos` sets, or else the usual number.
-func rounds(usual int) int {
-	n, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS"))
-	return cmp.Or(n, usual)
-}
-
 // sees sets what DNS tells this machine.
 func (m *machine) sees(others ...*machine) {
 	var addresses []netip.Addr

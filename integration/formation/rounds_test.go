@@ -10,12 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestColdStartsFromOneFileGiveOneCluster(t *testing.T) {
 	slow.System(t)
-	for round := range rounds(5) {
+	for round := range program.Rounds(5) {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			r := newRig(t, 3)
 			r.timing = "lan"
@@ -62,7 +63,7 @@ func TestLostDisksAndKilledLeadersLoseNoWrite(t *testing.T) {
 	r.timing = "lan"
 	id := r.form(r.machines...)
 	founder := r.leaderAt(r.machines[0])
-	for round := range rounds(3) {
+	for round := range program.Rounds(3) {
 		r.countInAll(r.machines[round%3], 2*round+1)
 		lost := r.machines[(founder+round)%3]
 		lost.loseDisk()

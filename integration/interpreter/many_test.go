@@ -5,37 +5,23 @@ package interpreter_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 const neighbours = 20
 
-// amount is SNAKEPIT_TEST_ROUNDS, which `make chaos` sets, or else the usual number.
-func amount(usual int) int {
-	if n, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_ROUNDS")); err == nil {
-		return n
-	}
-	return usual
-}
-
+// One session alternates between good and faulty cells, while its neighbours count.
 func TestFaultyCellsLoseNoVariableAndFailNoNeighbour(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	runFaultyCells(t, amount(3*len(faults())))
-}
-
-// runFaultyCells lets one session alternate between good and faulty cells, while its neighbours count.
-func runFaultyCells(tb testing.TB, count int) {
-	tb.Helper()
-	h := newHost(tb, "limit_memory=1GiB")
+	h := newHost(t, "limit_memory=1GiB")
 	var counting sync.WaitGroup
 	done := make(chan struct{})
 	for i := range neighbours {
@@ -50,7 +36,7 @@ func runFaultyCells(tb testing.TB, count int) {
 	h.run("faulty", "import ctypes, itertools, os, time, numpy as np, pandas as pd\n"+
 		"df = pd.DataFrame({'n': np.zeros(100_000, int)}); steps = itertools.count(1); generator = (n for n in steps)")
 	dice, all := rand.New(rand.NewPCG(1, 2)), faults()
-	for i := range count {
+	for i := range program.Rounds(3 * len(all)) {
 		if i%len(all) == 0 {
 			dice.Shuffle(len(all), func(a, b int) { all[a], all[b] = all[b], all[a] })
 		}
@@ -111,7 +97,7 @@ func (h *host) count(id string, done <-chan struct{}) {
 func TestInterpretersLeaveNothing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	if left := leftovers(t, amount(30)); left != (usage{}) {
+	if left := leftovers(t, program.Rounds(30)); left != (usage{}) {
 		t.Errorf("left: %+v", left)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/census"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	pb "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func TestFailoverLosesNoAcknowledgedWriteAndLeavesNoProcess(t *testing.T) {
@@ -135,10 +136,20 @@ func TestCallWithAnIDRunsOnceThroughTheLossOfItsMachine(t *testing.T) {
 	lost := slices.IndexFunc(nodes, func(node *host) bool { // A node may pass a call with an id on.
 		return slices.ContainsFunc(node.processes(t), func(process census.Entry) bool { return process.PID == running.worker(t) })
 	})
+	if lost < 0 {
+		t.Fatal("no machine has the worker that runs the call")
+	}
 	nodes[lost].lose(t)
+	nodes = slices.Delete(nodes, lost, lost+1)
+	for _, node := range nodes {
+		eventually(t, "the others know of the loss", func() bool {
+			status, _ := node.ClusterStatus(t.Context()) // Without an answer it has no nodes.
+			return slices.ContainsFunc(status.GetNodes(), func(n *pb.ClusterNode) bool { return n.GetStatus() == "down" })
+		})
+	}
 	running.open(t)
 	var repeats []func() (int, error)
-	for _, node := range slices.Delete(nodes, lost, lost+1) {
+	for _, node := range nodes {
 		for id, g := range map[string]gate{"finished": finished, "running": running} {
 			repeats = append(repeats, begin(t, func() (int, error) { return try[int](t, node, "hold", g.args(), snakepit.CallID(id)) }))
 		}

@@ -3,6 +3,7 @@
 package promises_test
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -40,6 +41,22 @@ func (m *machine) wantFirstCall(t *testing.T) {
 			t.Errorf("%s isn't installed", name)
 		}
 	}
+}
+
+// The module's files stand in for its download, which only a slow test in integration/install compiles anew.
+func TestGoInstallGivesAProgramThatRuns(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	for _, file := range program.Files(t) {
+		m.write(t, filepath.Join("module", file), page(t, file))
+	}
+	var module struct{ Replace, Exclude []any }
+	must(t, json.Unmarshal([]byte(m.run(t, "go", "mod", "edit", "-json", "module/go.mod")), &module))
+	want(t, "the directives that go install refuses in a download", len(module.Replace)+len(module.Exclude), 0)
+
+	m.run(t, "env", "GOBIN="+m.path("bin"), "go", "install", "-C", "module", "-buildvcs=false", "-ldflags=-s -w", "./cmd/snakepit")
+	m.program = m.path("bin/snakepit")
+	want(t, "a call", m.snakepit(t, "call", "--set", "python="+m.python, "tools.py", "add", "a=1", "b=2"), "3")
 }
 
 func TestInstallSDKMakesTheEnvironmentForAFirstCall(t *testing.T) {

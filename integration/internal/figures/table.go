@@ -29,8 +29,8 @@ const (
 	resuming    = "docs/resuming.md"
 )
 
-// parts has every limit. A limit is about a tenth beyond the worst recorded run. Where only one run is
-// recorded, it's a fifth beyond a ratio and two fifths beyond a time.
+// parts has every limit. A limit is the worst recorded run plus its noise: a tenth for steady figures,
+// and up to two fifths for a single run or a short time.
 func parts() []part {
 	return []part{
 		{"calls", "", callFigures()},

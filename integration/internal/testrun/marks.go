@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -8,6 +9,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,36 +38,67 @@ func findMarks() ([]markedTest, error) {
 	return all, err
 }
 
-// marksOfFile refuses a mark that isn't a test's first statement. In a helper, it would keep its tests out of every run.
+// marksOfFile refuses what would keep a test out of every run: a mark in a helper, and an unmarked test
+// that the usual build leaves out.
 func marksOfFile(path string) ([]markedTest, error) {
 	positions := token.NewFileSet()
-	file, err := parser.ParseFile(positions, path, nil, parser.SkipObjectResolution)
-	if err != nil || !slices.ContainsFunc(file.Imports, isPackageSlow) {
+	file, err := parser.ParseFile(positions, path, nil, parser.SkipObjectResolution|parser.ParseComments)
+	if err != nil {
 		return nil, err
 	}
+	name := nameOfPackageSlow(file)
 	var all []markedTest
 	for _, declaration := range file.Decls {
+		test, first := testOf(declaration)
+		mark := ""
 		for node := range ast.Preorder(declaration) {
-			mark := markOf(node)
-			if mark == "" {
-				continue
+			called := markOf(node, name)
+			if called != "" && node.Pos() != first {
+				return nil, fmt.Errorf("%s: slow.%s must be the first statement of a test", positions.Position(node.Pos()), called)
 			}
-			test, ok := declaration.(*ast.FuncDecl)
-			if !ok || test.Recv != nil || !strings.HasPrefix(test.Name.Name, "Test") || test.Body.List[0].Pos() != node.Pos() {
-				return nil, fmt.Errorf("%s: slow.%s must be the first statement of a test", positions.Position(node.Pos()), mark)
-			}
-			all = append(all, markedTest{folder: filepath.ToSlash(filepath.Dir(path)), name: test.Name.Name, mark: mark})
+			mark = cmp.Or(mark, called)
+		}
+		if test != "" && mark != "LeanBuild" && needsLeanBuild(file) {
+			return nil, fmt.Errorf("%s: %s must call slow.LeanBuild, since no other build has its file", positions.Position(declaration.Pos()), test)
+		}
+		if mark != "" {
+			all = append(all, markedTest{folder: filepath.ToSlash(filepath.Dir(path)), name: test, mark: mark})
 		}
 	}
 	return all, nil
 }
 
-func isPackageSlow(spec *ast.ImportSpec) bool {
-	return spec.Path.Value == strconv.Quote(module+"/internal/slow")
+// testOf gives a test's name, and the position of its first statement. The name is empty for any other declaration.
+func testOf(declaration ast.Decl) (name string, first token.Pos) {
+	f, ok := declaration.(*ast.FuncDecl)
+	if !ok || f.Recv != nil || !strings.HasPrefix(f.Name.Name, "Test") || f.Name.Name == "TestMain" || len(f.Body.List) == 0 {
+		return "", token.NoPos
+	}
+	return f.Name.Name, f.Body.List[0].Pos()
+}
+
+var leanConstraint = regexp.MustCompile(`^//go:build.*(!race|[ (]snakepit_no)`)
+
+func needsLeanBuild(file *ast.File) bool {
+	return len(file.Comments) > 0 && leanConstraint.MatchString(file.Comments[0].List[0].Text)
+}
+
+// nameOfPackageSlow is the name under which a file imports it; empty: it doesn't.
+func nameOfPackageSlow(file *ast.File) string {
+	for _, spec := range file.Imports {
+		if spec.Path.Value != strconv.Quote(module+"/internal/slow") {
+			continue
+		}
+		if spec.Name != nil {
+			return spec.Name.Name
+		}
+		return "slow"
+	}
+	return ""
 }
 
 // markOf is the name of the function of package slow that a node calls; empty: it's no such call.
-func markOf(node ast.Node) string {
+func markOf(node ast.Node, slowName string) string {
 	call, ok := node.(*ast.CallExpr)
 	if !ok {
 		return ""
@@ -74,7 +107,7 @@ func markOf(node ast.Node) string {
 	if !ok {
 		return ""
 	}
-	if name, ok := function.X.(*ast.Ident); !ok || name.Name != "slow" {
+	if name, ok := function.X.(*ast.Ident); !ok || name.Name != slowName {
 		return ""
 	}
 	return function.Sel.Name

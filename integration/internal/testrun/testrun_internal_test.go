@@ -129,6 +129,16 @@ func TestMarkThatIsNotTheFirstStatementOfATestIsRefused(t *testing.T) {
 	}
 }
 
+func TestUnmarkedTestThatOnlyALeanBuildHasIsRefused(t *testing.T) {
+	checkout(t, nil)
+	for tags, isRefused := range map[string]bool{"linux && !race": true, "snakepit_nomcp": true, "!snakepit_nomcp": false} {
+		put(t, "sample/a_test.go", "//go:build "+tags+"\n\n"+sampleTests)
+		if _, err := findMarks(); (err != nil) != isRefused {
+			t.Errorf("%s: %v", tags, err)
+		}
+	}
+}
+
 func TestTwelveTwelfthsHaveEachMarkedTestOnce(t *testing.T) {
 	source := sampleTests
 	for i := range 100 {

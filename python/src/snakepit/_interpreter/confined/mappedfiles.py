@@ -61,7 +61,7 @@ def _descriptor_of(mapping: mmap.mmap) -> int | None:
     Trying all descriptors for each of some hundred mappings would take so long that the checkpoint
     seems to hang.
     """
-    if not _has_descriptor(mapping):  # a cell has closed it
+    if not _has_descriptor(mapping):  # it's anonymous, or a cell has closed its descriptor
         return None
     memory = ctypes.string_at(id(mapping), type(mapping).__basicsize__)
     numbers = set(memoryview(memory).cast("i"))
