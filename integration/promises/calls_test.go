@@ -20,6 +20,7 @@ import (
 func onBothHosts(t *testing.T, workers string, test func(t *testing.T, sp snakepit.Caller)) {
 	t.Helper()
 	t.Run("embedded", func(t *testing.T) {
+		t.Parallel()
 		m := newMachine(t)
 		sp, err := embed.Start(t.Context(), embed.Config{
 			Adapter: m.path("tools.py"), DataDir: m.path("data"), Environ: m.env,
@@ -29,7 +30,10 @@ func onBothHosts(t *testing.T, workers string, test func(t *testing.T, sp snakep
 		t.Cleanup(func() { must(t, sp.Close()) })
 		test(t, sp)
 	})
-	t.Run("served", func(t *testing.T) { test(t, newMachine(t).serve(t, "pool_size="+workers).Client) })
+	t.Run("served", func(t *testing.T) {
+		t.Parallel()
+		test(t, newMachine(t).serve(t, "pool_size="+workers).Client)
+	})
 }
 
 func TestGoCallsAPythonFunctionAsIfItWereLocal(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/census"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	pb "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func TestFailoverLosesNoAcknowledgedWriteAndLeavesNoProcess(t *testing.T) {
@@ -47,7 +47,7 @@ func TestFailoverLosesNoAcknowledgedWriteAndLeavesNoProcess(t *testing.T) {
 	})
 	eventually(t, "writes are acknowledged", func() bool { return beforeKill.Load() >= writes })
 
-	leader.end(t, syscall.SIGKILL)
+	leader.kill(t)
 	isKilled.Store(true)
 	eventually(t, "the session answers again", func() bool { return afterKill.Load() == writes })
 	acknowledged, err := writer()
@@ -144,7 +144,7 @@ func TestCallWithAnIDRunsOnceThroughTheLossOfItsMachine(t *testing.T) {
 	for _, node := range nodes {
 		eventually(t, "the others know of the loss", func() bool {
 			status, _ := node.ClusterStatus(t.Context()) // Without an answer it has no nodes.
-			return slices.ContainsFunc(status.GetNodes(), func(n *pb.ClusterNode) bool { return n.GetStatus() == "down" })
+			return slices.ContainsFunc(status.GetNodes(), func(n *snakepitv1.ClusterNode) bool { return n.GetStatus() == "down" })
 		})
 	}
 	running.open(t)

@@ -115,10 +115,10 @@ func dial(t *testing.T, target string) *client.Client {
 	return c
 }
 
-// end sends a signal to the host alone, and waits for its end.
-func (h *host) end(t *testing.T, signal syscall.Signal) {
+// kill kills the host alone, and waits for its end.
+func (h *host) kill(t *testing.T) {
 	t.Helper()
-	h.process.Signal(signal)
+	h.process.Signal(syscall.SIGKILL)
 	awaitEnd(t, "the host", h.process)
 }
 

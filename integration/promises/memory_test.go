@@ -61,7 +61,7 @@ func TestSessionSleepsOnDiskWhileNobodyCalls(t *testing.T) {
 	note(t, h, "ann", "b").want(t, "a", "b")
 	eventually(t, "the session sleeps again", isAsleep)
 
-	h.end(t, syscall.SIGKILL)
+	h.kill(t)
 	m.wantNoProcess(t) // Only the disk has the session now.
 	note(t, m.serve(t), "ann").want(t, "a", "b")
 }

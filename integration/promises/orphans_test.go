@@ -38,7 +38,10 @@ func (f family) awaitEnd(t *testing.T) {
 func withAndWithoutCgroups(t *testing.T, test func(t *testing.T, h *host)) {
 	t.Helper()
 	for _, knob := range []string{"cgroups=auto", "cgroups=off"} {
-		t.Run(knob, func(t *testing.T) { test(t, newMachine(t).serve(t, knob, "orphan_grace=500ms")) })
+		t.Run(knob, func(t *testing.T) {
+			t.Parallel()
+			test(t, newMachine(t).serve(t, knob, "orphan_grace=500ms"))
+		})
 	}
 }
 
@@ -62,7 +65,7 @@ func TestHostThatIsKilledLeavesNoOrphans(t *testing.T) {
 		t.Helper()
 		f := breed(t, h)
 		f.worker.Signal(syscall.SIGSTOP) // Now it can't end by itself.
-		h.end(t, syscall.SIGKILL)
+		h.kill(t)
 		f.awaitEnd(t)
 		h.wantNoProcess(t)
 	})

@@ -5,7 +5,6 @@ package promises_test
 import (
 	"net/http"
 	"strconv"
-	"syscall"
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
@@ -23,7 +22,7 @@ func TestCallsSurviveACrashOfTheHost(t *testing.T) {
 	result, wantChunk := ofCall.hold(t, h), ofStream.steps(t, h)
 	wantChunk(1)
 
-	h.end(t, syscall.SIGKILL)
+	h.kill(t)
 	next := m.serve(t, knobs...)
 	ofCall.open(t)
 	ofStream.open(t)
@@ -47,7 +46,7 @@ func TestCallWithAnIDRunsOnceThroughACrashOfTheHost(t *testing.T) {
 	first := call[int](t, h, "hold", g.args(), id)
 	want(t, "the repeat", call[int](t, h, "hold", g.args(), id), first)
 
-	h.end(t, syscall.SIGKILL)
+	h.kill(t)
 	h = m.serve(t)
 	want(t, "the repeat after the crash", call[int](t, h, "hold", g.args(), id), first)
 	want(t, "the runs", g.runs(), 1)

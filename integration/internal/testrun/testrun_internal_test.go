@@ -140,11 +140,11 @@ func TestUnmarkedTestThatOnlyALeanBuildHasIsRefused(t *testing.T) {
 }
 
 func TestTwelveTwelfthsHaveEachMarkedTestOnce(t *testing.T) {
-	source := sampleTests
+	source := []byte(sampleTests)
 	for i := range 100 {
-		source += fmt.Sprintf("func TestNumber%d(t *testing.T) { slow.Test(t) }\n", i)
+		source = fmt.Appendf(source, "func TestNumber%d(t *testing.T) { slow.Test(t) }\n", i)
 	}
-	checkout(t, map[string]string{"sample/a_test.go": source})
+	checkout(t, map[string]string{"sample/a_test.go": string(source)})
 	runs := map[string]int{}
 	for part := 1; part <= twelfths; part++ {
 		tests, err := chosenTests("Test", strconv.Itoa(part))
