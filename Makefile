@@ -115,9 +115,10 @@ lint-go: need-go tools-go
 	.ci/lint-go
 	go mod tidy -diff
 
+# Nothing runs these builds, so the compiler needn't optimize them.
 .PHONY: cross
 cross: need-go ## Build for the systems that nobody runs here, and with each tag that leaves a part out
-	@for os in darwin windows; do echo "GOOS=$$os go build ./..."; GOOS=$$os go build ./...; done
+	@for os in darwin windows; do echo "GOOS=$$os go build ./..."; GOOS=$$os go build -gcflags='all=-N -l' ./...; done
 	@for tag in snakepit_nomcp snakepit_nootlp; do echo "go build -tags $$tag ./..."; go build -tags $$tag ./...; done
 
 .PHONY: lint-proto

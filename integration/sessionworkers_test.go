@@ -182,6 +182,7 @@ func TestFolderOfASessionSurvivesAMoveAndItsMachine(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
+	p.env = append(p.env, "TMPDIR="+p.dir) // No later host removes the folders of the killed node's workers.
 	nodes := p.clusterOf(t, p.adapter(t, "lodger.py"), "worker_per_session=true", "session_durability=sync", "pool_size=1")
 	c := diaristOn(t, nodes[0], "ann").client
 	first := noteWord(t, c, "ann", "a")
