@@ -55,6 +55,7 @@ class Machine:
         self.env = {
             "HOME": str(root / "home"),
             "PATH": str(root / "bin"),
+            "TMPDIR": str(root),  # uv leaves its lock files there
             "XDG_CONFIG_DIRS": str(root / "etc"),
             "PIP_DISABLE_PIP_VERSION_CHECK": "1",
             "PIP_INDEX_URL": self.url("public"),
