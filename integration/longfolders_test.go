@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -39,6 +40,9 @@ func (s *server) runFolder() string {
 func TestNoLengthOfAFolderKeepsAWorkerFromStarting(t *testing.T) {
 	t.Parallel()
 	u := newPlainUser(t)
+	if u.UID != os.Getuid() { // Other hosts of the test's own user may be about to use that folder.
+		t.Cleanup(func() { _ = os.Remove(fmt.Sprintf("/tmp/snakepit-%d", u.UID)) })
+	}
 	for name, c := range map[string]struct {
 		temp int
 		knob string

@@ -77,7 +77,8 @@ test-arch: need-go ## The rules about the code's shape
 .PHONY: test-go
 test-go: need-go need-cc dev ## The Go tests beside the code, with the race detector
 	@echo "compiling and running Go's tests, with the race detector"
-	@$(QUICK) -race -count=1 -p 3 -shuffle=$(TEST_SEED) $$(go list ./... | grep -v /integration)
+	@packages=$$(go list -e ./... | grep -v /integration); \
+	$(QUICK) -race -count=1 -p 3 -shuffle=$(TEST_SEED) $$packages
 
 .PHONY: test-python
 test-python: $(VENV)/arrow/.ready ## The tests of the Python SDK
@@ -86,7 +87,8 @@ test-python: $(VENV)/arrow/.ready ## The tests of the Python SDK
 .PHONY: test-integration
 test-integration: need-cc build dev ## The promises and other black-box tests: the built program, with real workers
 	@echo "running the built program with real workers, and the README's promises"
-	@$(QUICK) $(BLACK_BOX) -race $$(go list -tags integration ./integration/... | grep -v -e /arch$$ -e /releases$$ -e /models$$)
+	@packages=$$(go list -e -tags integration ./integration/... | grep -v -e /arch$$ -e /releases$$ -e /models$$); \
+	$(QUICK) $(BLACK_BOX) -race $$packages
 
 ## The slices of `make test-full`
 
@@ -172,7 +174,8 @@ test-releases: need-go $(VENV)/.lint tools-proto python-clients ## Each release'
 
 .PHONY: chaos
 chaos: need-go build dev chaos-memory ## With new seeds: chaos-memory, property tests, 1,000 clusters, 50 restarts in a row, 20 deploys, 1,000 faulty cells, 50 formations, all failovers, FAULTS faults from SEED
-	go test -shuffle=on $$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u)
+	packages=$$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u); \
+	go test -shuffle=on $$packages
 	SNAKEPIT_TEST_RESTARTS=50 go test -v -count=1 -tags integration -timeout 15m -run '^TestAHostKilledInARow' ./integration
 	SNAKEPIT_TEST_SEEDS=1000 SNAKEPIT_TEST_SEED=$$((RANDOM * 1000)) go test -count=1 -timeout 60m -run '^TestClusterKeepsItsPromisesUnderFaults$$' ./cluster
 	SNAKEPIT_TEST_ROUNDS=20 go test -v -count=1 -tags integration -timeout 30m -run '^TestDeploysUnderLoad$$' ./integration/deploys

@@ -1,6 +1,7 @@
 package arch_test
 
 import (
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -42,7 +43,7 @@ func TestNewCodeIsPrivate(t *testing.T) {
 	for _, r := range release.All() {
 		files, err := r.Files(t.Context(), "../..")
 		if err != nil {
-			t.Fatal(err)
+			t.Skipf("it needs the history, which an archive or a shallow clone lacks: %v", errors.Unwrap(err))
 		}
 		maps.Copy(known, exportedNames(t, files, goFiles(t, files)))
 	}
