@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestManualHasARowForEachFigure(t *testing.T) {
+func TestManualHasEachFigureWithinItsLimit(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "performance.md"))
 	if err != nil {
@@ -17,8 +17,12 @@ func TestManualHasARowForEachFigure(t *testing.T) {
 	for _, p := range parts() {
 		_, tables, _, _ := cutPart(string(page), p.name)
 		for _, f := range p.figures {
-			if f.what != "" && !strings.Contains(tables, "| "+f.what+" | ") {
-				t.Errorf("%s is missing: run make bench PARTS=%s", f.name, p.name)
+			_, rest, _ := strings.Cut(tables, "| "+f.what+" | ")
+			cell, _, _ := strings.Cut(rest, "|")
+			stated := figure{usual: cell}.numbers()
+			isBeyond := func(value float64) bool { return !f.allows(value) && rounded(value) != rounded(f.limit) }
+			if f.what != "" && (len(stated) == 0 || slices.ContainsFunc(stated, isBeyond)) {
+				t.Errorf("%s is %q, and should be %s: run make bench PARTS=%s", f.name, cell, f.bound(), p.name)
 			}
 		}
 	}
@@ -87,7 +91,7 @@ func TestCheckFailsBeyondALimitAndWithoutAMeasurement(t *testing.T) {
 			t.Errorf("%q fails for %q, want %q:\n%s", metrics, got, want, &table)
 		}
 	}
-	if check(&strings.Builder{}, all, []string{"three"}, nil) == nil {
+	if err := run("", []string{"three"}); err == nil || !strings.Contains(err.Error(), "no part") {
 		t.Error("an unknown part passes")
 	}
 }

@@ -29,6 +29,11 @@ func main() {
 }
 
 func run(page string, chosen []string) error {
+	for _, name := range chosen {
+		if !slices.ContainsFunc(parts(), func(p part) bool { return p.name == name }) {
+			return fmt.Errorf("there is no part %q", name)
+		}
+	}
 	output, err := io.ReadAll(os.Stdin)
 	if err != nil {
 		return err
@@ -69,11 +74,6 @@ func (m measurements) hasOtherSetUp(f figure) bool {
 
 // check writes the table of the chosen parts, and names the parts that are left out.
 func check(w io.Writer, all []part, chosen []string, measured measurements) error {
-	for _, name := range chosen {
-		if !slices.ContainsFunc(all, func(p part) bool { return p.name == name }) {
-			return fmt.Errorf("there is no part %q", name)
-		}
-	}
 	var failed []string
 	table, leftOut := "\nPART\tFIGURE\tMEASURED\tUSUAL\tLIMIT\tVERDICT\n", ""
 	for _, p := range all {
