@@ -36,6 +36,15 @@ func TestPythonCallersWithHostsOfTheirOwn(t *testing.T) {
 	runCallers(t, p, "test_hosts.py")
 }
 
+func TestPythonCallersBehindNginx(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	if _, err := exec.LookPath("nginx"); err != nil {
+		t.Skip("nginx isn't installed")
+	}
+	runCallers(t, newPlace(t), "test_nginx.py")
+}
+
 // runCallers runs files of the folder callers with pytest.
 func runCallers(t *testing.T, p *place, files ...string) {
 	t.Helper()

@@ -55,7 +55,7 @@ func fillUp(t *testing.T, dir string) string {
 // TestWorkersStartWhileTheLedgerCannotBeWritten: the shim knows them, and the ledger is told when
 // there's room.
 func TestWorkersStartWhileTheLedgerCannotBeWritten(t *testing.T) {
-	slow.Test(t)
+	slow.System(t)
 	t.Parallel()
 	h := newTestHost(t, countingCommand(t))
 	h.Data = smallDisk(t)
@@ -185,7 +185,7 @@ func TestReadOnlyDataDirectoryIsExplained(t *testing.T) {
 // TestSurvivorsWaitForRoomOnTheDisk: a ledger that lost them can't take them up
 // again yet, and they are neither ended nor gone on with.
 func TestSurvivorsWaitForRoomOnTheDisk(t *testing.T) {
-	slow.Test(t)
+	slow.System(t)
 	t.Parallel()
 	h, before := survivorOf(t)
 	h.Data = smallDisk(t)

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
+import linux
 from snakepit.goplugin import broker_pb2, broker_pb2_grpc, controller_pb2, controller_pb2_grpc
 
 if TYPE_CHECKING:
@@ -169,7 +170,7 @@ class Pidfd:
 
     def __init__(self, pid: int) -> None:
         self.pid = pid
-        self._fd = os.pidfd_open(pid)
+        self._fd = linux.pidfd_open(pid)
 
     def ended_after(self) -> float:
         """Waits for its end, and returns how long that took, in seconds."""

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 SERVING = b"\x08\x01"  # a HealthCheckResponse
 LIST_SERVICES = b"\x3a\x00"  # a ServerReflectionRequest
 
-needs_pidfd = pytest.mark.skipif(not hasattr(os, "pidfd_open"), reason="needs pidfds")
+needs_pidfd = pytest.mark.skipif(sys.platform != "linux", reason="needs pidfds")
 
 Started = tuple[Process, Host]
 

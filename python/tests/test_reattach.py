@@ -201,7 +201,6 @@ def test_only_a_guarded_worker_outlives_its_host(start: Start, tmp_path: Path) -
         assert host.call("add") == 2
 
 
-@pytest.mark.skipif(not hasattr(os, "pidfd_open"), reason="needs pidfds")
 def test_guarded_worker_dies_with_its_parent_whoever_is_connected(tmp_path: Path) -> None:
     launcher = shlex.join(("sh", "-c", '"$@"; :', "sh"))  # a parent that doesn't exec
     with WorkerProcess(tmp_path, TOOLS, by=launcher, **GUARDED) as worker, worker.lane() as host:
