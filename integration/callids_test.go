@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -160,7 +161,7 @@ func TestCallsOutliveTheirNodeWhileTheMajorityIsAway(t *testing.T) {
 		return p.memberOn(t, fmt.Sprint("n", i), seat{adapter: adapter, machine: fmt.Sprint(i), address: address, more: more}, all...)
 	}
 	for i := range 3 {
-		all = append(all, start(i, freeAddress(t)))
+		all = append(all, start(i, program.FreeAddress(t)))
 	}
 	eventually(t, "three voters", func() bool { return p.clusterOn(t, "n0").voters() == 3 })
 	r.Client = dialed(t, all[2].Address)
@@ -219,8 +220,8 @@ func readThroughARestart(t *testing.T, options ...snakepit.CallOption) {
 	p := newPlace(t)
 	r, adapter := &restartable{place: p, runs: filepath.Join(p.dir, "runs")}, p.adapter(t, "lasting.py")
 	// The client of a node without resume_calls leaves the resuming to that node, as HTTP clients do.
-	entry := p.memberOn(t, "n0", seat{adapter: adapter, machine: "a", address: freeAddress(t), more: knobs("resume_calls=false")})
-	at := seat{adapter: adapter, machine: "b", address: freeAddress(t), more: knobs("orphan_grace=60", "stop_after=1m", "rehome_after=1m")}
+	entry := p.memberOn(t, "n0", seat{adapter: adapter, machine: "a", address: program.FreeAddress(t), more: knobs("resume_calls=false")})
+	at := seat{adapter: adapter, machine: "b", address: program.FreeAddress(t), more: knobs("orphan_grace=60", "stop_after=1m", "rehome_after=1m")}
 	owner := p.memberOn(t, "n1", at, entry)
 	p.must(t, "call", "work", "runs=/dev/null", "name=open", "--session", "s", "--host", owner.Address)
 	r.Client = dialed(t, decode[struct{ Socket string }](t, entry.ready).Socket)

@@ -24,7 +24,7 @@ func TestTrialOfTheClusterPageWorksWhenPasted(t *testing.T) {
 	p := newPlace(t)
 	pasted := bashBlocks(page(t, "docs/cluster.md"))
 	for _, address := range []string{"127.0.0.1:7071", "127.0.0.1:7072", "127.0.0.1:7073"} {
-		pasted = strings.ReplaceAll(pasted, address, freeAddress(t))
+		pasted = strings.ReplaceAll(pasted, address, program.FreeAddress(t))
 	}
 	const stopNodesAtExit = "set -e; trap 'kill $(jobs -p) 2> /dev/null || true; wait' EXIT\n"
 	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)

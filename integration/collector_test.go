@@ -21,6 +21,8 @@ import (
 	tracev1 "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/snakepit-go/snakepit/integration/program"
 )
 
 // collector receives OTLP over HTTP and gRPC. With SNAKEPIT_TEST_COLLECTOR, the path of an
@@ -61,10 +63,10 @@ func newCollector(t *testing.T) *collector {
 	s := httptest.NewServer(c)
 	t.Cleanup(s.Close)
 	c.httpURL, c.grpcURL = s.URL, "http://"+l.Addr().String()
-	if program := os.Getenv("SNAKEPIT_TEST_COLLECTOR"); program != "" {
-		byHTTP, byGRPC := freeAddress(t), freeAddress(t)
+	if collector := os.Getenv("SNAKEPIT_TEST_COLLECTOR"); collector != "" {
+		byHTTP, byGRPC := program.FreeAddress(t), program.FreeAddress(t)
 		const pipeline = "{receivers: [otlp], exporters: [otlp_grpc]}"
-		background(t, program, "--config", fmt.Sprintf(`yaml:{receivers: {otlp: {protocols: {http: {endpoint: %q}, grpc: {endpoint: %q}}}},
+		background(t, collector, "--config", fmt.Sprintf(`yaml:{receivers: {otlp: {protocols: {http: {endpoint: %q}, grpc: {endpoint: %q}}}},
  exporters: {otlp_grpc: {endpoint: %q, tls: {insecure: true}, compression: none}},
  service: {telemetry: {metrics: {level: none}}, pipelines: {traces: %s, metrics: %s}}}`, byHTTP, byGRPC, l.Addr(), pipeline, pipeline))
 		c.httpURL, c.grpcURL = "http://"+byHTTP, "http://"+byGRPC

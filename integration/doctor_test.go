@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -52,7 +53,7 @@ func TestDoctorFindsEachFault(t *testing.T) {
 		"a taken port":         {"", "--set http_listen=" + taken.Addr().String(), "ports", "in use"},
 		"no certificate":       {"mkdir tls; echo text > tls/ca.pem", "--set tls_dir=tls --set cluster_listen=127.0.0.1:0", "certificates", "no certificate"},
 		"an old certificate":   {"echo " + quote(expiredCertificate(t)) + " > c.pem", tls, "certificates", "valid only"},
-		"a peer that is down":  {"", "--set cluster_listen=127.0.0.1:0 --set join=" + freeAddress(t), "peers", "refused"},
+		"a peer that is down":  {"", "--set cluster_listen=127.0.0.1:0 --set join=" + program.FreeAddress(t), "peers", "refused"},
 		"no Python":            {"", "--set python=/bin/false", "interpreter", "no Python"},
 		"no environment":       {"", "--set packages=six --set environment_dir=none", "environment", "isn't built"},
 		"a broken project":     {"echo [ > pyproject.toml", "", "environment", "pyproject.toml"},

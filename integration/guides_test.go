@@ -30,6 +30,7 @@ func TestGuidesWorkAsWritten(t *testing.T) {
 		"docs/environments.md":    (*place).useUV,
 		"docs/sessions.md":        (*place).useOurEnvironment,
 		"docs/interpreter.md":     (*place).useOurEnvironment,
+		"docs/models.md":          (*place).useOurEnvironment,
 		"docs/testing.md":         (*place).useOurEnvironment,
 		"docs/http.md":            (*place).useOurEnvironment,
 		"docs/mcp.md":             (*place).useOurEnvironment,
@@ -49,18 +50,24 @@ func TestGuidesWorkAsWritten(t *testing.T) {
 			t.Parallel()
 			p, text := newPlace(t), withFreeAddress(t, page(t, name))
 			prepare(p, t)
-			got, want := p.shell(t, guideScript(text)), transcript(text)
-			if want == "" || !withGaps(want).MatchString(got) {
-				t.Errorf("the page has\n%s\nand the commands print\n%s", want, got)
-			}
+			p.wantTranscript(t, text)
 		})
+	}
+}
+
+// wantTranscript types a page's commands, and compares what they print.
+func (p *place) wantTranscript(t *testing.T, text string) {
+	t.Helper()
+	got, want := p.shell(t, guideScript(text)), program.Transcript(text)
+	if want == "" || !withGaps(want).MatchString(got) {
+		t.Errorf("the page has\n%s\nand the commands print\n%s", want, got)
 	}
 }
 
 // withFreeAddress replaces the manual's HTTP port, which another test or program may be using.
 func withFreeAddress(t *testing.T, page string) string {
 	t.Helper()
-	address := freeAddress(t)
+	address := program.FreeAddress(t)
 	return strings.NewReplacer("http_listen=9568", "http_listen="+address, "localhost:9568", address).Replace(page)
 }
 
@@ -72,7 +79,7 @@ func guideScript(page string) string {
 		if name := file.FindStringSubmatch(block[2]); name != nil {
 			b.WriteString("printf %s " + quote(block[2]) + " > " + name[1] + "\n")
 		} else if block[1] == "console" {
-			b.WriteString(script(block[2]))
+			b.WriteString(program.Script(block[2]))
 		}
 	}
 	return b.String() + "wait\n"

@@ -250,3 +250,5 @@ func decode[T any](t *testing.T, text string) T {
 	}
 	return v
 }
+
+func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

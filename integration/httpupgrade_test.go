@@ -25,6 +25,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/internal/testissuer"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -263,7 +264,7 @@ func TestNodesUpgradeFailsNoHTTPRequestAndTicketsHoldOnAllNodes(t *testing.T) {
 	var members []*member
 	var nodes []steady
 	for _, name := range []string{"n1", "n2", "n3"} {
-		m := p.memberOn(t, name, seat{freeAddress(t), name, p.adapter(t, "steady.py"), knobs("slots=16", "orphan_grace=10")}, members...)
+		m := p.memberOn(t, name, seat{program.FreeAddress(t), name, p.adapter(t, "steady.py"), knobs("slots=16", "orphan_grace=10")}, members...)
 		members, nodes = append(members, m), append(nodes, p.steadyAt(t, name, m.server))
 	}
 	p.awaitThreeVoters(t)
@@ -330,7 +331,7 @@ func TestUpgradeMovesToAnotherPortOnlyIfThatIsFree(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
-	steady{place: p, t: t}.write("host.yaml", "http_listen: "+freeAddress(t))
+	steady{place: p, t: t}.write("host.yaml", "http_listen: "+program.FreeAddress(t))
 	s := p.steadyAt(t, "n1", p.serve(t, p.adapter(t, "steady.py"), "-c", p.dir+"/host.yaml", "-o", "json", "--data-dir", p.dir+"/n1"))
 	s.token = doors{place: p}.token(t, "shop", s.dataDir)
 	running := s.hold("a")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -127,7 +128,7 @@ func TestWaitingJobsOutliveMovesAndTheStopOfTheirNode(t *testing.T) {
 	var members []*member
 	var nodes []steady
 	for _, name := range []string{"n1", "n2", "n3"} {
-		m := p.memberOn(t, name, seat{freeAddress(t), name, p.adapter(t, "steady.py"), knobs("slots=2", "queue_timeout=50s")}, members...)
+		m := p.memberOn(t, name, seat{program.FreeAddress(t), name, p.adapter(t, "steady.py"), knobs("slots=2", "queue_timeout=50s")}, members...)
 		members, nodes = append(members, m), append(nodes, p.steadyAt(t, name, m.server))
 	}
 	p.awaitThreeVoters(t)
@@ -158,7 +159,7 @@ func TestFetchedResultsGiveWayToThoseOfLaterJobs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
-	m := p.memberOn(t, "n1", seat{freeAddress(t), "n1", p.adapter(t, "steady.py"), knobs("result_memory=10MiB", "orphan_grace=10")})
+	m := p.memberOn(t, "n1", seat{program.FreeAddress(t), "n1", p.adapter(t, "steady.py"), knobs("result_memory=10MiB", "orphan_grace=10")})
 	s := p.steadyAt(t, "n1", m.server)
 	s.token = doors{place: p}.token(t, "shop", s.dataDir)
 	const async, wait = "Prefer: respond-async", "Prefer: wait=50"

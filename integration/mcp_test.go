@@ -83,7 +83,7 @@ func TestMCPClientsUseEveryFeatureBehindRoundRobin(t *testing.T) {
 	var members []*member
 	var hosts []string
 	for _, name := range []string{"n1", "n2", "n3"} {
-		at := seat{freeAddress(t), name, p.adapter(t, "notebook.py"), notesKnobs("http_listen=0")}
+		at := seat{program.FreeAddress(t), name, p.adapter(t, "notebook.py"), notesKnobs("http_listen=0")}
 		m := p.memberOn(t, name, at, members[:min(len(members), 1)]...)
 		members, hosts = append(members, m), append(hosts, decode[struct{ URL string }](t, m.ready).URL)
 	}
@@ -104,7 +104,7 @@ func TestMCPClientsUseEveryFeatureBehindRoundRobin(t *testing.T) {
 
 func TestMCPSessionAndTaskOutliveAnUpgrade(t *testing.T) {
 	slow.System(t)
-	d := serveMCP(t, "notebook.py", "http_listen="+freeAddress(t))
+	d := serveMCP(t, "notebook.py", "http_listen="+program.FreeAddress(t))
 	upgrade, err := json.Marshal(d.command(t.Context(), "upgrade").Args)
 	if err != nil {
 		t.Fatal(err)

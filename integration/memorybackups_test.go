@@ -17,6 +17,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -136,7 +137,7 @@ func TestClusterBacksUpAndRestoresMemoryBesideCalls(t *testing.T) {
 	var nodes []*member
 	var clients []*client.Client
 	for _, name := range []string{"n1", "n2", "n3"} {
-		at := seat{address: freeAddress(t), machine: name, adapter: p.adapter(t, "diary.py"), more: []string{"--set", "session_durability=sync", "--set", "timing=wan"}}
+		at := seat{address: program.FreeAddress(t), machine: name, adapter: p.adapter(t, "diary.py"), more: []string{"--set", "session_durability=sync", "--set", "timing=wan"}}
 		nodes = append(nodes, p.memberOn(t, name, at, nodes[:min(1, len(nodes))]...))
 		c, err := client.Dial(t.Context(), nodes[len(nodes)-1].Address)
 		if err != nil {

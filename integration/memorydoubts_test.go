@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -23,7 +24,7 @@ type doubtedJob struct {
 
 func newDoubtedJob(t *testing.T) doubtedJob {
 	t.Helper()
-	p, address := newPlace(t), freeAddress(t)
+	p, address := newPlace(t), program.FreeAddress(t)
 	h := p.diaryHost(t, "pool_size=1", "session_durability=sync", "orphan_grace=1m", "http_listen="+address)
 	j := doubtedJob{diaryHost: h, doors: p.doorsAt(address)}
 	j.token = j.doors.token(t, "shop", "--data-dir", h.dataDir())

@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -291,10 +292,10 @@ func TestSessionWithAMemoryStaysWhileItsWorkerHasNoSlotForItsHooks(t *testing.T)
 	t.Parallel()
 	p := newPlace(t)
 	adapter, set := p.adapter(t, "saving.py"), knobs("save_timeout=1s", "queue_timeout=1s")
-	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter, more: set})
+	first := p.memberOn(t, "n1", seat{address: program.FreeAddress(t), machine: "n1", adapter: adapter, more: set})
 	c := diaristOn(t, first, "ann").client
 	wantCount(t, c, 1)
-	second := p.memberOn(t, "n2", seat{address: freeAddress(t), machine: "n2", adapter: adapter, more: set}, first)
+	second := p.memberOn(t, "n2", seat{address: program.FreeAddress(t), machine: "n2", adapter: adapter, more: set}, first)
 	release := p.hold(t, "block")
 	var blocking sync.WaitGroup
 	blocking.Go(func() { _ = c.Call(t.Context(), "block", nil, nil, snakepit.Session("bob")) }) // Only its slot matters.
@@ -339,7 +340,7 @@ func TestBusyWorkerHoldsUpNoOtherWorkersSessionsWhenTheirNodeStops(t *testing.T)
 	p := newPlace(t)
 	adapter := p.adapter(t, "saving.py")
 	more := append(knobs("shutdown_timeout=8s"), "--workers", "2")
-	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter, more: more})
+	first := p.memberOn(t, "n1", seat{address: program.FreeAddress(t), machine: "n1", adapter: adapter, more: more})
 	c := diaristOn(t, first, "").client
 	count := func(c *client.Client, session string) int {
 		got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session(session))
@@ -352,8 +353,8 @@ func TestBusyWorkerHoldsUpNoOtherWorkersSessionsWhenTheirNodeStops(t *testing.T)
 	for i := range sessions {
 		count(c, fmt.Sprint("s", i))
 	}
-	second := p.memberOn(t, "n2", seat{address: freeAddress(t), machine: "n2", adapter: adapter}, first)
-	p.memberOn(t, "n3", seat{address: freeAddress(t), machine: "n3", adapter: adapter}, first)
+	second := p.memberOn(t, "n2", seat{address: program.FreeAddress(t), machine: "n2", adapter: adapter}, first)
+	p.memberOn(t, "n3", seat{address: program.FreeAddress(t), machine: "n3", adapter: adapter}, first)
 	p.awaitThreeVoters(t)
 	records, err := c.Sessions(t.Context(), "")
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -66,7 +67,7 @@ func TestNodeThatJoinsARecoveredClusterBringsItsCheckpoints(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.must(t, "cluster", "recover", "--data-dir", filepath.Join(p.dir, "n1"), "--yes")
-	at := seat{address: freeAddress(t), machine: "n1", adapter: filepath.Join(p.dir, "diary.py")}
+	at := seat{address: program.FreeAddress(t), machine: "n1", adapter: filepath.Join(p.dir, "diary.py")}
 	first := p.memberOn(t, "n1", at)
 	ann := diaristOn(t, first, "ann")
 	if err := ann.try("read", nil); err == nil {
@@ -78,7 +79,7 @@ func TestNodeThatJoinsARecoveredClusterBringsItsCheckpoints(t *testing.T) {
 		}
 	}
 	eventually(t, "the status doesn't show the loss", shows("no node that is up has the checkpoint"))
-	at.address, at.machine = freeAddress(t), "n4"
+	at.address, at.machine = program.FreeAddress(t), "n4"
 	at.more = []string{"--join-token", strings.TrimSpace(p.must(t, "cluster", "token", "--host", first.Address))}
 	p.memberOn(t, "n4", at, first)
 	eventually(t, "the session doesn't get its memory", func() bool { return ann.try("read", nil) == nil })

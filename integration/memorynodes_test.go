@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -31,7 +32,7 @@ func (p *place) clusterOf(t *testing.T, adapter string, knobs ...string) (nodes 
 		more = append(more, "--set", knob)
 	}
 	for _, name := range []string{"n1", "n2", "n3"} {
-		at := seat{address: freeAddress(t), machine: name, adapter: adapter, more: more}
+		at := seat{address: program.FreeAddress(t), machine: name, adapter: adapter, more: more}
 		nodes = append(nodes, p.memberOn(t, name, at, nodes[:min(len(nodes), 1)]...))
 	}
 	p.awaitThreeVoters(t)
@@ -90,7 +91,7 @@ func TestSyncResultIsNotAnsweredOnceItsSessionHasGoneOnWithoutIt(t *testing.T) {
 	var seats []seat
 	var nodes []*member
 	for i, name := range []string{"n1", "n2", "n3"} {
-		seats = append(seats, seat{address: freeAddress(t), machine: name, adapter: adapter, more: more})
+		seats = append(seats, seat{address: program.FreeAddress(t), machine: name, adapter: adapter, more: more})
 		nodes = append(nodes, p.memberOn(t, name, seats[i], nodes[:min(i, 1)]...))
 	}
 	p.awaitThreeVoters(t)
@@ -137,7 +138,7 @@ func (p *place) lopsidedCluster(t *testing.T, knob string) (nodes []*member) {
 	t.Helper()
 	adapter := p.adapter(t, "diary.py")
 	for i, room := range []string{"1GiB", "2MiB", "2MiB"} {
-		at := seat{address: freeAddress(t), machine: fmt.Sprint("m", i), adapter: adapter}
+		at := seat{address: program.FreeAddress(t), machine: fmt.Sprint("m", i), adapter: adapter}
 		at.more = knobs(knob, "max_memory_store="+room)
 		nodes = append(nodes, p.memberOn(t, fmt.Sprint("n", i+1), at, nodes[:min(i, 1)]...))
 	}
@@ -225,10 +226,10 @@ func TestWhatAResourceWritesAtItsEndMovesWithItsSession(t *testing.T) {
 func (p *place) sessionWithPen(t *testing.T) (d diarist, otherNode string) {
 	t.Helper()
 	adapter := p.adapter(t, "pen.py")
-	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter})
+	first := p.memberOn(t, "n1", seat{address: program.FreeAddress(t), machine: "n1", adapter: adapter})
 	d = diaristOn(t, first, "ann")
 	d.add(1)
-	second := p.memberOn(t, "n2", seat{address: freeAddress(t), machine: "n2", adapter: adapter}, first)
+	second := p.memberOn(t, "n2", seat{address: program.FreeAddress(t), machine: "n2", adapter: adapter}, first)
 	return d, second.ID
 }
 

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -20,7 +21,7 @@ func TestSessionMovesOnlyToANodeWithRoomForItsMemory(t *testing.T) {
 	adapter := p.adapter(t, "diary.py")
 	var nodes []*member
 	for i, room := range []string{"1GiB", "2MiB", "1GiB"} {
-		at := seat{address: freeAddress(t), machine: fmt.Sprint("m", i), adapter: adapter, more: knobs("checkpoint_interval=1ms", "max_memory_store="+room, fmt.Sprint("node=n", i+1))}
+		at := seat{address: program.FreeAddress(t), machine: fmt.Sprint("m", i), adapter: adapter, more: knobs("checkpoint_interval=1ms", "max_memory_store="+room, fmt.Sprint("node=n", i+1))}
 		nodes = append(nodes, p.memberOn(t, fmt.Sprint("n", i+1), at, nodes[:min(i, 1)]...))
 	}
 	p.awaitThreeVoters(t)

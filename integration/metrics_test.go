@@ -19,6 +19,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/telemetry"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -58,7 +59,7 @@ type prometheus string
 func scrape(t *testing.T, host observed) prometheus {
 	t.Helper()
 	rules, err := os.ReadFile(monitoring + "alerts.yml")
-	dir, address := t.TempDir(), freeAddress(t)
+	dir, address := t.TempDir(), program.FreeAddress(t)
 	for name, text := range map[string][]byte{
 		"alerts.yml": regexp.MustCompile(`for: \w+`).ReplaceAll(rules, []byte("for: 0s")),
 		"config.yml": fmt.Appendf(nil, `{global: {scrape_interval: 1s, evaluation_interval: 500ms}, rule_files: [alerts.yml],

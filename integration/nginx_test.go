@@ -64,7 +64,7 @@ func (p *place) manualsNginx(t *testing.T, address, upstream string) {
 func TestManualsRecipeForNginxServesEverything(t *testing.T) {
 	slow.System(t)
 	t.Parallel()
-	address, issuer := freeAddress(t), testissuer.Start(t)
+	address, issuer := program.FreeAddress(t), testissuer.Start(t)
 	origin := "http://" + address
 	set := strings.Fields(strings.NewReplacer("http_listen: 8080", "", ": ", "=", "https://example.com", origin).Replace(proxyRecipe(t, "yaml")))
 	s := newSteady(t, append(set, "jwt_issuer="+issuer.URL, "jwt_scopes=tools:call", "jwt_role_claim=scope", "jwt_roles=tools:call=call")...)

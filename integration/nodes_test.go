@@ -5,7 +5,6 @@ package integration_test
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -35,7 +35,7 @@ type member struct {
 // member starts a host as a node, with folders of its own.
 func (p *place) member(t *testing.T, name string, join ...*member) *member {
 	t.Helper()
-	return p.memberAt(t, name, freeAddress(t), join...)
+	return p.memberAt(t, name, program.FreeAddress(t), join...)
 }
 
 // memberAt starts a member that listens at an address.
@@ -288,7 +288,7 @@ func TestANodesUpgradeUnderLoadLosesNoCallAndNoSession(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
-	first := p.memberAt(t, "n1", freeAddress(t))
+	first := p.memberAt(t, "n1", program.FreeAddress(t))
 	second := p.member(t, "n2", first)
 	third := p.member(t, "n3", first)
 	p.awaitThreeVoters(t)
@@ -351,20 +351,4 @@ func rememberUntil(t *testing.T, address, session string, stop *atomic.Bool, cal
 		calls.Add(1)
 	}
 	return nil
-}
-
-// loopbacks counts the addresses that freeAddress has given out.
-var loopbacks atomic.Uint32
-
-// freeAddress is an address on loopback that stays free while its node is down. Each has an IP
-// address of its own, so no other test's listener or connection gets its port.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	n := loopbacks.Add(1)
-	l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+os.Getpid()%250, n/250%250, 1+n%250))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().String()
 }

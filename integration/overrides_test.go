@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -44,9 +45,9 @@ func TestKnobsSetOnOneHostHoldOnAll(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
-	first := p.memberAt(t, "n1", freeAddress(t))
-	second := p.memberAt(t, "n2", freeAddress(t), first)
-	third := p.memberAt(t, "n3", freeAddress(t), first)
+	first := p.memberAt(t, "n1", program.FreeAddress(t))
+	second := p.memberAt(t, "n2", program.FreeAddress(t), first)
+	third := p.memberAt(t, "n3", program.FreeAddress(t), first)
 	p.awaitThreeVoters(t)
 	set := p.must(t, "pools", "set", "default", "pool_size=2", "queue_size=7", "--host", third.Address)
 	if set != "set pool=default pool_size=2 queue_size=7\n" {

@@ -23,21 +23,6 @@ func TestWorkersPageWorksAsWritten(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p.wantTranscript(t, text)
-}
-
-func TestModelsPageWorksAsWritten(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	newPlace(t).wantTranscript(t, page(t, "docs/models.md"))
-}
-
-// wantTranscript types a page's commands in the environment of `make dev`, and compares what they print.
-func (p *place) wantTranscript(t *testing.T, text string) {
-	t.Helper()
 	p.useOurEnvironment(t)
-	got, want := p.shell(t, guideScript(text)), transcript(text)
-	if want == "" || !withGaps(want).MatchString(got) {
-		t.Errorf("the page has\n%s\nand the commands print\n%s", want, got)
-	}
+	p.wantTranscript(t, text)
 }

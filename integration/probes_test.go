@@ -23,12 +23,12 @@ func (p *place) doorsAt(address string) doors {
 
 func TestNodeThatWaitsToJoinIsLiveAndNotReady(t *testing.T) {
 	t.Parallel()
-	p, address := newPlace(t), freeAddress(t)
+	p, address := newPlace(t), program.FreeAddress(t)
 	first := p.member(t, "n1")
 	token := strings.TrimSpace(p.must(t, "cluster", "token", "--host", first.Address))
 	first.stop(t, syscall.SIGTERM)
 	cmd := p.command(t.Context(), "serve", p.adapter(t, "shapes.py"), "--set", "python="+program.Python(t), "--set", "health_listen="+address,
-		"--cluster-listen", freeAddress(t), "--join", first.Address, "--join-token", token)
+		"--cluster-listen", program.FreeAddress(t), "--join", first.Address, "--join-token", token)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestNodeThatWaitsToJoinIsLiveAndNotReady(t *testing.T) {
 
 func TestHealthPortAnswersEveryProbeDuringUpgrades(t *testing.T) {
 	t.Parallel()
-	p, address := newPlace(t), freeAddress(t)
+	p, address := newPlace(t), program.FreeAddress(t)
 	s := p.serve(t, p.adapter(t, "shapes.py"), "--workers", "1", "-o", "json",
 		"--set", "health_listen="+address, "--set", "health_metrics=true", "--set", "socket="+filepath.Join(p.dir, "shared.sock"))
 	d := p.doorsAt(address)

@@ -75,7 +75,7 @@ func killNodeDuringCalls(t *testing.T, away func(*nodeLoss), set ...string) {
 		return p.memberOn(t, fmt.Sprint("n", i), at, n.all...)
 	}
 	for i := range 3 {
-		n.all = append(n.all, start(i, freeAddress(t)))
+		n.all = append(n.all, start(i, program.FreeAddress(t)))
 	}
 	defer n.logIfFailed(t)
 	var latest time.Duration

@@ -38,7 +38,7 @@ func TestServiceAndItsFastAPITwinServeABrowserOfAnotherOrigin(t *testing.T) {
 			return p.uvicorn(t, "ORIGIN="+site.URL, "ISSUER="+issuer.URL, "JWKS="+issuer.URL+"/keys")
 		},
 	} {
-		address := freeAddress(t)
+		address := program.FreeAddress(t)
 		public := "http://" + address + "/tools"
 		p.manualsNginx(t, address, start(public))
 		got := f.exec(t, "node", "service.mjs", chromiumPath(t), site.URL, public, twin)
@@ -58,7 +58,7 @@ func TestServiceAndItsFastAPITwinServeABrowserOfAnotherOrigin(t *testing.T) {
 
 func (p *place) uvicorn(t *testing.T, env ...string) (url string) {
 	t.Helper()
-	address := freeAddress(t)
+	address := program.FreeAddress(t)
 	ip, port, _ := strings.Cut(address, ":")
 	cmd := exec.CommandContext(t.Context(), generators(t)+"/venv/bin/uvicorn", "fastapi_twin:app", "--host", ip, "--port", port, "--log-level", "warning")
 	cmd.Dir, cmd.Env, cmd.Stderr, cmd.SysProcAttr = p.dir, env, t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -45,7 +46,7 @@ func TestSessionWithoutAMemoryGoesOnAfterAHostThatDiesInItsHook(t *testing.T) {
 			p := newPlace(t)
 			hook, isNode := strings.CutSuffix(name, " in a cluster")
 			release := p.hold(t, hook)
-			at := seat{address: freeAddress(t), machine: "n1", adapter: p.adapter(t, "carrying.py")}
+			at := seat{address: program.FreeAddress(t), machine: "n1", adapter: p.adapter(t, "carrying.py")}
 			at.more = knobs("orphan_grace=1m", "save_timeout=1m", "worker_per_session=true")
 			start := func() (*server, *client.Client) {
 				if isNode {
@@ -129,7 +130,7 @@ func TestUpgradeThatReplacesWorkersIsAPlannedMove(t *testing.T) {
 			configure(1)
 			var c *client.Client
 			if name == "cluster" {
-				c = diaristOn(t, p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter, more: []string{"--config", file}}), "").client
+				c = diaristOn(t, p.memberOn(t, "n1", seat{address: program.FreeAddress(t), machine: "n1", adapter: adapter, more: []string{"--config", file}}), "").client
 			} else {
 				c = dial(t, p.serve(t, adapter, "--workers", "2", "--config", file, "--data-dir", data))
 			}
@@ -231,7 +232,7 @@ func TestSessionsOfASurvivorWithoutASeatMakeAPlannedMove(t *testing.T) {
 			writePool(t, file, "", "adapter: carrying.py, pool_size: 3")
 			args := []string{"--config", file, "--data-dir", data}
 			if name != "alone" {
-				args = append(args, "--cluster-listen", freeAddress(t))
+				args = append(args, "--cluster-listen", program.FreeAddress(t))
 			}
 			c := dial(t, p.servePools(t, args...))
 			var sessions carriedSessions

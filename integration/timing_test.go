@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -71,7 +72,7 @@ func TestTimingIsChangedUnderLoadWithoutAFailedCall(t *testing.T) {
 	configure("lan")
 	var nodes []*member
 	for _, name := range []string{"n1", "n2", "n3"} {
-		at := seat{address: freeAddress(t), machine: name, adapter: p.adapter(t, "node.py"), more: []string{"-c", file}}
+		at := seat{address: program.FreeAddress(t), machine: name, adapter: p.adapter(t, "node.py"), more: []string{"-c", file}}
 		nodes = append(nodes, p.memberOn(t, name, at, nodes...))
 	}
 	p.awaitThreeVoters(t)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -28,7 +29,7 @@ func TestTokensHoldOnAllNodesAndThroughARestartWithoutAMajority(t *testing.T) {
 	seats := map[string]seat{}
 	start := func(name string, join ...*member) (*member, doors) {
 		if _, found := seats[name]; !found {
-			seats[name] = seat{freeAddress(t), name, p.adapter(t, "shapes.py"), []string{"--set", "http_listen=0"}}
+			seats[name] = seat{program.FreeAddress(t), name, p.adapter(t, "shapes.py"), []string{"--set", "http_listen=0"}}
 		}
 		m := p.memberOn(t, name, seats[name], join...)
 		return m, p.doorsAt(strings.TrimPrefix(decode[struct{ URL string }](t, m.ready).URL, "http://"))

@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -232,7 +233,7 @@ func TestUploadOfAGibibyteIsNeverHeld(t *testing.T) {
 func TestNginxPassesLargeUploadsAndTheirRefusals(t *testing.T) {
 	slow.System(t)
 	d := newOffice(t, "http_public_url=/tools")
-	token, address := d.token(t), freeAddress(t)
+	token, address := d.token(t), program.FreeAddress(t)
 	d.manualsNginx(t, address, d.URL)
 	d.URL = "http://" + address + "/tools"
 	lines := strings.Repeat(strings.Repeat("a", 64<<10)+"\n", 200)

@@ -1,10 +1,9 @@
-//go:build integration && unix
+//go:build integration && linux
 
 package install_test
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -29,11 +28,11 @@ func TestGoPageWorksWithAClone(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := content(t, filepath.Join(program.Root(t), "docs", "go-sdk.md"))
-	page = strings.ReplaceAll(page, "localhost:8080", freeAddress(t))
+	page = strings.ReplaceAll(page, "localhost:8080", program.FreeAddress(t))
 	write(t, filepath.Join(u.dir, "tools.py"), program.Block(t, page, "python", "# tools.py"))
 	write(t, filepath.Join(u.dir, "main.go"), program.Block(t, page, "go", "package main"))
 
-	commands, want := splitTranscript(strings.Join(blocks(page, "console"), ""))
+	commands, want := splitTranscript(program.Transcript(page))
 	shell := "PATH=" + filepath.Dir(binary) + `:$PATH
 		curl() { command curl --noproxy '*' "$@"; }
 		trap 'kill $(jobs -p) 2> /dev/null || true' EXIT
@@ -48,21 +47,12 @@ func TestGoPageWorksWithAClone(t *testing.T) {
 	}
 }
 
-// blocks returns the page's fenced blocks in a language.
-func blocks(page, language string) []string {
-	var all []string
-	for _, found := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(page, -1) {
-		all = append(all, found[1])
-	}
-	return all
-}
-
 // testOfFragments returns a Go file with the page's test, and with a test that runs the page's fragments in their
 // order. A fragment that needs another host or another tool is only compiled.
 func testOfFragments(page string) string {
 	needsMore := regexp.MustCompile(`client\.Dial|embed\.Start|"report"|"predict"`)
 	var tests, fragments strings.Builder
-	for _, code := range blocks(page, "go") {
+	for _, code := range program.Blocks(page, "go") {
 		switch {
 		case strings.HasPrefix(code, "package main"):
 		case strings.HasPrefix(code, "func Test"):
@@ -117,13 +107,3 @@ func TestFragments(t *testing.T) {
 }
 
 %s`
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().String()
-}

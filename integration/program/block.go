@@ -1,6 +1,7 @@
 package program
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -14,4 +15,27 @@ func Block(t *testing.T, page, language, start string) string {
 		t.Fatalf("no %s block begins with %q", language, start)
 	}
 	return start + text + "\n"
+}
+
+// Blocks are all of a page's fenced blocks in a language.
+func Blocks(page, language string) []string {
+	var all []string
+	for _, found := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(page, -1) {
+		all = append(all, found[1])
+	}
+	return all
+}
+
+// Transcript joins a page's console blocks.
+func Transcript(page string) string { return strings.Join(Blocks(page, "console"), "") }
+
+// Script makes a transcript's commands a script that prints each before it runs it.
+func Script(transcript string) string {
+	var script strings.Builder
+	for line := range strings.Lines(transcript) {
+		if command, ok := strings.CutPrefix(line, "$ "); ok {
+			script.WriteString("cat <<'END'\n" + line + "END\n" + command)
+		}
+	}
+	return script.String()
 }

@@ -3,9 +3,6 @@
 package promises_test
 
 import (
-	"fmt"
-	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/census"
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -188,8 +186,8 @@ func TestDeployBringsCodeToAllNodesAndCanBeRolledBack(t *testing.T) {
 func TestSevenHostsFormAClusterFromOneFile(t *testing.T) {
 	t.Parallel()
 	var addresses []string
-	for i := range 7 {
-		addresses = append(addresses, freeAddress(t, i))
+	for range 7 {
+		addresses = append(addresses, program.FreeAddress(t))
 	}
 	var nodes []*host
 	for i, address := range addresses {
@@ -206,14 +204,4 @@ func TestSevenHostsFormAClusterFromOneFile(t *testing.T) {
 	for i, node := range nodes {
 		want(t, "the writes of one session through each node", len(call[[]int](t, node, "record", args{"number": i}, snakepit.Session("ann"))), i+1)
 	}
-}
-
-// freeAddress finds a port at an address of loopback that only this process uses, so that the port stays free.
-func freeAddress(t *testing.T, i int) string {
-	t.Helper()
-	pid := os.Getpid()
-	listener, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+pid%250, 1+pid/250%250, 1+i))
-	must(t, err)
-	defer listener.Close()
-	return listener.Addr().String()
 }

@@ -3,6 +3,7 @@
 package promises_test
 
 import (
+	"fmt"
 	"image/png"
 	"os"
 	"path/filepath"
@@ -49,12 +50,12 @@ func TestGettingStartedWorksAsWritten(t *testing.T) {
 	t.Parallel()
 	m, text := newMachine(t), page(t, "docs/getting-started.md")
 	m.write(t, "shop.py", program.Block(t, text, "python", "# shop.py"))
-	if n := strings.Count(transcript(text), "$ "); n < 8 {
+	if n := strings.Count(program.Transcript(text), "$ "); n < 8 {
 		t.Fatalf("the page has only %d commands", n)
 	}
 	m.activate()
 	m.putOnPath(t, "snakepit", binary)
-	m.replay(t, transcript(text))
+	m.replay(t, program.Transcript(text))
 }
 
 func TestExampleOfMakeRunTrainsAClassifier(t *testing.T) {
@@ -74,6 +75,28 @@ func TestExampleOfMakeRunTrainsAClassifier(t *testing.T) {
 	if n := colours(t, m.path("out/confusion.png")); n < 8 {
 		t.Errorf("the picture has %d colours: it's blank, or nearly", n)
 	}
+}
+
+func TestWorkerIsAPluginThatAStockGoPluginHostLaunchesAndReattachesTo(t *testing.T) {
+	t.Parallel()
+	m, text := newMachine(t), page(t, "docs/workers.md")
+	m.write(t, "counter.py", program.Block(t, text, "python", "# counter.py"))
+	m.write(t, "main.go", program.Block(t, text, "go", "// Command stockhost"))
+	must(t, os.Rename(m.compile(t, m.path("main.go")), m.path("stockhost")))
+	m.env = append(m.env, "PATH="+filepath.Dir(m.python)+":"+os.Getenv("PATH"))
+	m.replay(t, program.Block(t, text, "console", "$ ./stockhost"))
+}
+
+// The other tests set these knobs, so that they needn't wait so long, or can wait longer on a busy machine.
+func TestDefaultsAreTheTimesThatTheReadmeStates(t *testing.T) {
+	t.Parallel()
+	defaults := map[string]string{}
+	for _, knob := range decode[[]map[string]any](t, newMachine(t).snakepit(t, "config", "defaults", "-o", "json")) {
+		defaults[fmt.Sprint(knob["name"])] = fmt.Sprint(knob["default"])
+	}
+	want(t, "how long workers wait for their host", defaults["orphan_grace"], "10s")
+	want(t, "how long changes can lack a checkpoint", defaults["checkpoint_interval"], "5s")
+	want(t, "how long an idle session stays", defaults["session_ttl"], "1h")
 }
 
 func TestProgramListsItsPartsUnderTheMPL(t *testing.T) {
@@ -107,14 +130,7 @@ func (m *machine) putOnPath(t *testing.T, name, path string) {
 // replay types the commands of a transcript into one shell, and compares what they print.
 func (m *machine) replay(t *testing.T, transcript string) {
 	t.Helper()
-	var script strings.Builder
-	script.WriteString("exec 2>&1\n")
-	for line := range strings.Lines(transcript) {
-		if command, ok := strings.CutPrefix(line, "$ "); ok {
-			script.WriteString("cat <<'END'\n" + line + "END\n" + command)
-		}
-	}
-	if diff := cmp.Diff(transcript, m.run(t, "bash", "-c", script.String())); diff != "" {
+	if diff := cmp.Diff(transcript, m.run(t, "bash", "-c", "exec 2>&1\n"+program.Script(transcript))); diff != "" {
 		t.Errorf("(-page +printed)\n%s", diff)
 	}
 }
@@ -122,15 +138,6 @@ func (m *machine) replay(t *testing.T, transcript string) {
 func page(t *testing.T, name string) string {
 	t.Helper()
 	return read(t, filepath.Join(program.Root(t), name))
-}
-
-// transcript joins the page's console blocks.
-func transcript(page string) string {
-	var all strings.Builder
-	for _, found := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(page, -1) {
-		all.WriteString(found[1])
-	}
-	return all.String()
 }
 
 // colours counts the colours of a PNG.

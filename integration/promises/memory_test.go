@@ -4,6 +4,7 @@ package promises_test
 
 import (
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -68,15 +69,46 @@ func TestSessionSleepsOnDiskWhileNobodyCalls(t *testing.T) {
 
 func TestSessionKeepsItsObjectsWhenItsMachineIsLost(t *testing.T) {
 	t.Parallel()
-	nodes := newCluster(t, "session_durability=sync")
-	owner, other := nodes[2], nodes[0]
-	note(t, owner, "ann", "a")
-	owner.takeSession(t)
-	note(t, other, "ann", "b")
+	t.Run("each answered call with sync", func(t *testing.T) {
+		t.Parallel()
+		nodes := newCluster(t, "session_durability=sync")
+		owner, other := nodes[2], nodes[0]
+		note(t, owner, "ann", "a")
+		owner.takeSession(t)
+		note(t, other, "ann", "b")
 
-	owner.lose(t)
-	other.awaitNewOwner(t, owner)
-	note(t, other, "ann", "c").want(t, "a", "b", "c")
+		owner.lose(t)
+		other.awaitNewOwner(t, owner)
+		note(t, other, "ann", "c").want(t, "a", "b", "c")
+	})
+	t.Run("the last checkpoint by default", func(t *testing.T) {
+		t.Parallel()
+		nodes := newCluster(t, "checkpoint_interval=100ms")
+		owner, other := nodes[2], nodes[0]
+		note(t, owner, "ann", "a")
+		owner.takeSession(t)
+		long := strings.Repeat("b", 10_000) // The size tells its checkpoint from the earlier ones.
+		note(t, other, "ann", long)
+		eventually(t, "a second node has the checkpoint", func() bool {
+			memory := owner.session(t).GetMemory()
+			return memory.GetSize() > uint64(len(long)) && len(memory.GetNodes()) > 1
+		})
+
+		owner.lose(t)
+		other.awaitNewOwner(t, owner)
+		note(t, other, "ann", "c").want(t, "a", long, "c")
+	})
+}
+
+func TestIdleSessionIsDeleted(t *testing.T) {
+	t.Parallel()
+	h := newMachine(t).serve(t, "session_ttl=300ms")
+	note(t, h, "ann", "a")
+	eventually(t, "the session is gone", func() bool {
+		all, err := h.Sessions(t.Context(), "")
+		return err == nil && len(all) == 0
+	})
+	note(t, h, "ann", "b").want(t, "b")
 }
 
 func TestBackupBringsSessionsBackOnAnotherMachine(t *testing.T) {

@@ -3,6 +3,7 @@
 package promises_test
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 	"testing"
@@ -11,14 +12,23 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func TestCallsSurviveACrashOfTheHost(t *testing.T) {
+const pythonHolder = `
+import sys
+import snakepit
+
+print(snakepit.Client().call("hold", gate=sys.argv[1]))
+`
+
+func TestCallsOfGoAndPythonSurviveACrashOfTheHost(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	// Without a checkpoint, only the same worker has the session's memory.
 	knobs := []string{"slots=4", "orphan_grace=1m", "checkpoint_interval=1h"}
 	h := m.serve(t, knobs...)
 	worker := note(t, h, "ann", "a").PID
-	ofCall, ofStream := newGate(t), newGate(t)
+	ofCall, ofStream, ofPython := newGate(t), newGate(t), newGate(t)
+	byPython := begin(t, h.command(t.Context(), h.python, "-c", pythonHolder, string(ofPython)).CombinedOutput)
+	ofPython.awaitRun(t)
 	result, wantChunk := ofCall.hold(t, h), ofStream.steps(t, h)
 	wantChunk(1)
 
@@ -26,16 +36,60 @@ func TestCallsSurviveACrashOfTheHost(t *testing.T) {
 	next := m.serve(t, knobs...)
 	ofCall.open(t)
 	ofStream.open(t)
+	ofPython.open(t)
 
 	pid, err := result()
 	must(t, err)
 	want(t, "the worker of the running call", pid, worker)
 	wantChunk(2)
 	wantChunk(3)
-	want(t, "the runs of the call and the stream", ofCall.runs()+ofStream.runs(), 2)
+	printed, err := byPython()
+	want(t, "Python's result", string(printed), strconv.Itoa(worker)+"\n")
+	must(t, err)
+	want(t, "the runs of the two calls and the stream", ofCall.runs()+ofStream.runs()+ofPython.runs(), 3)
 	after := note(t, next, "ann", "b")
 	after.want(t, "a", "b")
 	want(t, "the session's worker", after.PID, worker)
+}
+
+func TestUploadsAndPlainHTTPCallsFailInACrashOfTheHost(t *testing.T) {
+	t.Parallel()
+	m, knobs := newMachine(t), []string{"slots=4", "orphan_grace=1m", "http_listen=0"}
+	h := m.serve(t, knobs...)
+	token := h.snakepit(t, "token", "create", "ann")
+	ofUpload, ofHTTP := newGate(t), newGate(t)
+	wantCutOff := ofUpload.upload(t, h)
+	byHTTP := begin(t, func() (response, error) { return h.post(t, token, "hold", ofHTTP.args()) })
+	ofHTTP.awaitRun(t)
+
+	h.kill(t)
+	m.serve(t, knobs...)
+	ofHTTP.open(t)
+
+	wantCutOff()
+	if answer, err := byHTTP(); err == nil {
+		t.Errorf("the call over HTTP gives %v, want a broken connection", answer)
+	}
+	want(t, "the runs of both", ofUpload.runs()+ofHTTP.runs(), 2)
+}
+
+// upload starts an upload, which stays open until the returned function ends it and checks that it has failed.
+func (g gate) upload(t *testing.T, sp snakepit.Caller) (wantCutOff func()) {
+	t.Helper()
+	open, end := context.WithCancel(t.Context())
+	chunks := func(yield func(int, error) bool) {
+		yield(1, nil)
+		<-open.Done()
+	}
+	result := begin(t, func() (int, error) { return try[int](t, sp, "upload", g.args(), snakepit.Input(chunks)) })
+	g.awaitRun(t)
+	return func() {
+		t.Helper()
+		end()
+		if sum, err := result(); err == nil || !errdefs.MayHaveRun(err) {
+			t.Errorf("the upload gives %d, %v; want an error that says that it may have run", sum, err)
+		}
+	}
 }
 
 func TestCallWithAnIDRunsOnceThroughACrashOfTheHost(t *testing.T) {
@@ -84,23 +138,11 @@ func TestUpgradeReplacesTheHostWhileCallsOfGoTheShellAndHTTPGoOn(t *testing.T) {
 
 func TestUpgradeCutsOffAnUploadThatOutlastsItsWait(t *testing.T) {
 	t.Parallel()
-	h, g := newMachine(t).serve(t, "upgrade_wait=300ms"), newGate(t)
-	upgraded := make(chan struct{})
-	chunks := func(yield func(int, error) bool) {
-		yield(1, nil)
-		select {
-		case <-upgraded:
-		case <-t.Context().Done():
-		}
-	}
-	result := begin(t, func() (int, error) { return try[int](t, h, "upload", g.args(), snakepit.Input(chunks)) })
-	g.awaitRun(t)
+	h := newMachine(t).serve(t, "upgrade_wait=300ms")
+	wantCutOff := newGate(t).upload(t, h)
 
 	h.upgrade(t)
-	close(upgraded)
-	if sum, err := result(); err == nil || !errdefs.MayHaveRun(err) {
-		t.Errorf("the upload gives %d, %v; want an error that says that it may have run", sum, err)
-	}
+	wantCutOff()
 	want(t, "the next call", call[int](t, dial(t, h.ready.Socket), "add", args{"a": 1, "b": 2}), 3)
 }
 
