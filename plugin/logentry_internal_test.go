@@ -3,6 +3,7 @@ package plugin
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,6 +72,32 @@ func TestOnlyTheLastLinesAreRemembered(t *testing.T) {
 	}
 	if len(l.tail) > 2*tailLines {
 		t.Errorf("%d lines are held", len(l.tail))
+	}
+}
+
+func TestStackOfCFunctionsDoesNotPushPythonsOutOfTheLastLines(t *testing.T) {
+	t.Parallel()
+	python := []string{"Fatal Python error: Segmentation fault", "Current thread 0x1 (most recent call first):", `  File "a.py", line 3 in die`}
+	frames := slices.Repeat([]string{`  Binary file "/lib/libc.so.6", at +0x3c050 [0x7ffa940e3050]`}, tailLines)
+	l := &workerLog{logger: hclog.NewNullLogger()}
+	for _, line := range slices.Concat(python, []string{"Current thread's C stack trace (most recent call first):"}, frames) {
+		l.line([]byte(line), false)
+	}
+	if report, _ := l.fatalError(); !slices.Equal(l.last(), python) || !slices.Equal(report, python) {
+		t.Errorf("the last lines are %q and the report is %q, want %q", l.last(), report, python)
+	}
+}
+
+func TestLinesBetweenTheFramesAreNoPartOfTheMainStack(t *testing.T) {
+	t.Parallel()
+	const heading, inner, outer = "Stack" + stackHeading, `  File "a.py", line 5 in stuck`, `  File "a.py", line 9 in <module>`
+	var stack mainStack
+	stack.begin([]string{"before"})
+	for _, line := range []string{heading, "chat", inner, "chat", outer, "chat", heading} {
+		stack.take(line)
+	}
+	if got, want := stack.report(), []string{"before", "Stack of the main thread" + stackHeading, inner, outer}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -139,7 +139,16 @@ func (l *workerLog) gap(bytes int) {
 	l.logger.Error(why, "bytes", bytes)
 }
 
+// isOfCStack reports whether a line belongs to the stack of C functions, which Python prints at a crash from 3.14 on.
+func isOfCStack(line string) bool {
+	return strings.HasPrefix(line, `  Binary file "`) || strings.HasPrefix(line, "Current thread's C stack trace")
+}
+
+// remember keeps a line for errors. A stack of C functions stays in the log alone, since it would push Python's out.
 func (l *workerLog) remember(text string) {
+	if isOfCStack(text) {
+		return
+	}
 	if len(text) > tailLineBytes {
 		text = text[:tailLineBytes] + "…"
 	}
