@@ -34,6 +34,7 @@ func inBubbleNow(t *testing.T, change func(*host.Config, *hosttest.Launcher), te
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, change)
+		synctest.Wait() // A test can't count on being ahead of the pool's start, unless its launches take time.
 		test(r)
 		if err := r.stop(); err != nil {
 			t.Errorf("Run: %v", err)

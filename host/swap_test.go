@@ -23,8 +23,9 @@ const modelLoad = 12 * time.Second
 // fullMachine has one GPU for each worker of its pool, and no other.
 type fullMachine struct {
 	gpus     int
-	raises   atomic.Value // the exception of each start, as a string
-	mu       sync.Mutex   // guards starting
+	trial    time.Duration // how long a start without a GPU takes
+	raises   atomic.Value  // the exception of each start, as a string
+	mu       sync.Mutex    // guards starting
 	starting int
 }
 
@@ -32,6 +33,7 @@ func (m *fullMachine) change(c *host.Config, l *hosttest.Launcher) {
 	c.Pools[0].Size, c.Pools[0].Settings.GPUs, c.LaunchLimit = m.gpus, 1, m.gpus
 	l.OnLaunch = func(ctx context.Context, spec host.Spec, n int) error {
 		if spec.Settings.GPUs == 0 {
+			time.Sleep(m.trial)
 			return m.failure("RuntimeError") // as an adapter that finds no GPU
 		}
 		if !m.take(l) {
@@ -90,7 +92,8 @@ func TestWithoutAFreeGPUTheOldWorkerEndsFirstAndCallsWait(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			change := func(c *host.Config, l *hosttest.Launcher) {
-				(&fullMachine{gpus: tt.gpus}).change(c, l)
+				// A trial that took no time could free a GPU before a replacement beside it has first looked for one.
+				(&fullMachine{gpus: tt.gpus, trial: time.Millisecond}).change(c, l)
 				new(remembering).adapter(c, l)
 				c.Pools[0].Recycle = tt.recycle
 				l.Weigh = func(w *hosttest.Worker) uint64 { return map[bool]uint64{true: 2 << 20}[w == l.Workers()[0]] }

@@ -88,7 +88,10 @@ func TestYieldingHostToolComesBackThoughAPoolHasItsName(t *testing.T) {
 
 func TestPoolThatGetsAHostToolsNameLaterKeepsItsCallers(t *testing.T) {
 	var log bytes.Buffer
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log}) }
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log})
+		l.OnLaunch = launchTakes(time.Second)
+	}
 	inBubble(t, change, func(r *rig) {
 		r.offerYielding(false)
 		if err := r.Ready(r.Context()); err != nil {
@@ -105,7 +108,8 @@ func TestPoolThatGetsAHostToolsNameLaterKeepsItsCallers(t *testing.T) {
 }
 
 func TestHostToolServesANameThatSeveralPoolsHave(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) {
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		l.OnLaunch = launchTakes(time.Second)
 		second := c.Pools[0]
 		second.Name = "gpu"
 		c.Pools = append(c.Pools, second)

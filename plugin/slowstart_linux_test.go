@@ -89,14 +89,20 @@ func TestEveryStartThatTakesTooLongShowsItsMainThread(t *testing.T) {
 	const (
 		head = "import os, threading, time\nfrom snakepit import tool\n@tool\ndef f() -> int: return 1\n" +
 			"def stuck(*_): open(os.environ['REACHED'], 'w').close(); time.sleep(600)\n"
-		deep   = "def down(n): down(n - 1) if n else stuck()\ndown(150)\n"
-		chatty = "def chat():\n    while True: os.write(1, b'chat\\n' * 50); time.sleep(0.01)\nthreading.Thread(target=chat).start()\nstuck()\n"
-		after  = "threading.Thread.start = stuck\n" // the SDK starts a thread after the adapter's setup
+		deep = "def down(n): down(n - 1) if n else stuck()\ndown(150)\n"
+		// The main thread prints: Python writes a frame in pieces, and another thread's line could land inside one.
+		chatty = "def chat():\n    open(os.environ['REACHED'], 'w').close()\n    while True: os.write(1, b'chat\\n' * 50); time.sleep(0.01)\n" +
+			"threading.Thread(target=time.sleep, args=[600]).start()\nchat()\n"
+		after = "threading.Thread.start = stuck\n" // the SDK starts a thread after the adapter's setup
 	)
-	for name, source := range map[string]string{"deep down": deep, "beside a thread that prints": chatty, "after the setup": after} {
+	for name, c := range map[string]struct{ source, want string }{
+		"deep down":                {deep, "line 5 in stuck"},
+		"printing beside a thread": {chatty, " in chat"},
+		"after the setup":          {after, "line 5 in stuck"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, ctx := spec(t, head+source), newLate(t)
+			s, ctx := spec(t, head+c.source), newLate(t)
 			s.Command.Env = append(s.Command.Env, "REACHED="+ctx.file)
 			_, err := launcher(t).Launch(ctx, s, noTools{})
 			exit := errdefs.Of(err).Exit
@@ -104,7 +110,7 @@ func TestEveryStartThatTakesTooLongShowsItsMainThread(t *testing.T) {
 				t.Fatalf("Launch = %v, without the worker's lines", err)
 			}
 			_, stack, _ := strings.Cut(strings.Join(exit.Stderr, "\n"), "Stack of the main thread (most recent call first):\n")
-			if first, _, _ := strings.Cut(stack, "\n"); !strings.HasSuffix(first, "line 5 in stuck") {
+			if first, _, _ := strings.Cut(stack, "\n"); !strings.HasSuffix(first, c.want) {
 				t.Errorf("Launch = %v, with the lines %q", err, exit.Stderr)
 			}
 		})
