@@ -57,6 +57,7 @@ class _Pdb(pdb.Pdb):
         skip = ["snakepit.*"]
         super().__init__(stdout=sys.stderr, skip=skip, nosigint=True, readrc=False)
         self.prompt = f"(Pdb {os.getpid()}) "
+        self.use_rawinput = False  # From Python 3.15 on, a stdout alone doesn't imply that.
         self._address = address
 
     @override
