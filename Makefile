@@ -5,6 +5,10 @@ SHELL := bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --warn-undefined-variables --no-builtin-rules --no-print-directory
 
+ifneq ($(words $(CURDIR)),1)
+$(error make can't work in a folder whose path has a space. Move "$(CURDIR)" to a path without one)
+endif
+
 BIN := $(abspath .bin)
 VENV := $(abspath .venv)
 # The benchmark has an environment of its own, with FastAPI and what draws its chart.

@@ -34,7 +34,7 @@ pytest = (tmp=$$(mktemp -d /tmp/sp-XXXXXX); trap 'chmod -R u+rwX "$$tmp"; rm -rf
   chmod 1777 "$$tmp"; TMPDIR=$$tmp $(1)/bin/python -m pytest --basetemp="$$tmp/t" $(if $(TEST_RESULTS),--junitxml=$(TEST_RESULTS)/$(2).xml) $(3))
 IN_PARALLEL := -n 3 --dist worksteal
 # sdk_tests ENVIRONMENT,RESULTS,MARKS runs the SDK's tests with those marks, and then those of Arrow.
-sdk_tests = cd python; $(1)/bin/python --version; status=0; \
+sdk_tests = trap 'exit 130' INT; cd python; $(1)/bin/python --version; status=0; \
   $(call pytest,$(1),$(2),$(IN_PARALLEL) -m '$(3)') || status=$$?; \
   export PYTHONPATH=$(1)/arrow; $(call pytest,$(1),$(2)+arrow,-m arrow $$(grep -l mark.arrow tests/*.py)) || status=$$?; \
   exit $$status
