@@ -71,10 +71,10 @@ func TestUntrustedCodeRunsInASandboxWithoutRoot(t *testing.T) {
 		"connect to a port":              "socket.create_connection(('127.0.0.1', " + port + ")).close()",
 		"connect to the host":            fmt.Sprintf("socket.socket(socket.AF_UNIX).connect(%q)", h.ready.Socket),
 		"signal the host":                "os.kill(" + strconv.Itoa(int(status.GetPid())) + ", 0)",
-		// Only the seccomp filter refuses this one.
-		"keep memory in a memfd": "os.close(os.memfd_create('uncounted'))",
+		// Only the seccomp filter refuses this one. conda's Python lacks os.memfd_create.
+		"keep memory in a memfd": "if ctypes.CDLL(None, use_errno=True).memfd_create(b'uncounted', 0) < 0: raise OSError(ctypes.get_errno(), 'no memfd')",
 	} {
-		code = "import os, socket\n" + code
+		code = "import ctypes, os, socket\n" + code
 		call[any](t, h, "execute", args{"code": code}, snakepit.Pool("trusted"))
 		if result := runCell(t, python, code); result.Error == nil || !strings.Contains(result.Error.Message, "[Errno ") {
 			t.Errorf("a cell tries to %s, and gets %v; want the kernel's refusal", action, result.Error)
