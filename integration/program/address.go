@@ -9,7 +9,7 @@ import (
 )
 
 // addresses counts what FreeAddress has given out.
-var addresses atomic.Int32
+var addresses atomic.Int32 //nolint:gochecknoglobals // all tests of a process share loopback
 
 // FreeAddress is an address on loopback that stays free while its host is down. Each has an IP
 // address of its own, so no other test's listener or connection gets its port. Only Linux has those addresses.
