@@ -43,10 +43,10 @@ def prepare(folder: Path) -> PlainUser:
         _link(shared, library / shared.name)
     (prefix / "bin").mkdir()
     _link(sys.executable, prefix / "bin/python")
-    # pyvenv.cfg makes Debian's Python look into site-packages too.
     (prefix / "pyvenv.cfg").write_text(f"home = {prefix}/bin\n")
     packages = library / stdlib.name / "site-packages"
     packages.mkdir()
+    packages.with_name("dist-packages").symlink_to(packages.name)  # where Debian's Python looks
     entries = [Path(entry) for entry in sys.path if _has_packages(Path(entry))]
     reachable = [_reachable(entry, folder / str(i)) for i, entry in enumerate(entries)]
     (packages / "plainuser.pth").write_text("".join(f"{entry}\n" for entry in reachable))
