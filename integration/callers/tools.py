@@ -17,6 +17,7 @@ def note(log: str, word: str) -> None:
 
 def wait_for_gate(log: str) -> None:
     try:
+        note(log, "began")  # the cancel that this word brings may come before note has returned
         while not Path(f"{log}.go").exists():
             time.sleep(0.01)
     except snakepit.Cancelled:
@@ -42,7 +43,6 @@ def mark(log: str, word: str) -> str:
 
 @tool
 def held(log: str) -> str:
-    note(log, "began")
     wait_for_gate(log)
     return "done"
 
@@ -52,7 +52,6 @@ def count(ctx: Context, to: int, log: str = "") -> Iterator[int]:
     ctx.progress(0, to, "counting")
     for n in range(to):
         if log and n == 2:
-            note(log, "began")
             wait_for_gate(log)
         yield n
 
