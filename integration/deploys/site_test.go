@@ -9,7 +9,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -149,13 +148,6 @@ func (s *site) eventually(what string, holds func() bool) {
 	}
 }
 
-func (s *site) freeAddress() string {
-	l, err := new(net.ListenConfig).Listen(s.Context(), "tcp", "127.0.0.1:0")
-	s.check(err)
-	defer l.Close()
-	return l.Addr().String()
-}
-
 // node is a host, which can be started again.
 type node struct {
 	*site
@@ -168,7 +160,7 @@ type node struct {
 // host starts a host with the arguments of `serve`.
 func (s *site) host(name string, args ...string) *node {
 	s.Helper()
-	http := s.freeAddress()
+	http := program.FreeAddress(s.T)
 	n := &node{site: s, name: name, url: "http://" + http, args: slices.Concat([]string{
 		"--set=node=" + name, "--set=machine_id=" + name, "--set=env.NODE=" + name, "--set=python=" + program.Python(s.T),
 		"--set=pool_size=1", "--set=http_listen=" + http, "--set=orphan_grace=5", "--set=log_level=info",
@@ -186,7 +178,7 @@ func (s *site) host(name string, args ...string) *node {
 // member starts a node of a cluster. It joins first, unless that is nil.
 func (s *site) member(name string, first *node, args ...string) *node {
 	s.Helper()
-	address := s.freeAddress()
+	address := program.FreeAddress(s.T)
 	args = append(slices.Clip(args), "--cluster-listen="+address, "--set=timing=slow")
 	if first != nil {
 		args = append(args, "--join="+first.address, "--join-token="+first.output("cluster", "token"))
