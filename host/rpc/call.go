@@ -101,6 +101,9 @@ func (a *api) Stream(ss hostStream) error {
 	if open == nil {
 		return errdefs.New(errdefs.Protocol, "the first message of a stream must open a call")
 	}
+	if !open.GetInput() {
+		defer a.awaitHalfClose(ss)
+	}
 	codec, err := codecFor(open.GetInvocation().GetContentType())
 	if err != nil {
 		return err

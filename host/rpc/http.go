@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -24,6 +25,20 @@ func (s *Server) HTTP() (h http.Handler, methods []string) {
 		}
 	}
 	return endSubscriptions(g), methods
+}
+
+// awaitHalfClose waits, for a second at most, until the client of an HTTP server has ended its side of a stream.
+// net/http resets a stream whose end comes after the answer, and nginx then drops that answer.
+func (a *api) awaitHalfClose(ss hostStream) {
+	if ss.Context().Value(http.ServerContextKey) == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ss.Context(), time.Second)
+	a.readers.Go(func() {
+		defer cancel()
+		_, _ = ss.Recv() // ends with the stream at the latest
+	})
+	<-ctx.Done()
 }
 
 // Invoke runs a method in this process, as for a client. read fills its request. For a streaming
