@@ -19,6 +19,7 @@ type rig struct {
 	*host.Host
 	launcher *hosttest.Launcher
 	stop     func() error // ends Run and waits for it; safe to call twice
+	hasLeft  bool         // it has ended as in an upgrade
 }
 
 // inBubble runs a test on a host with one pool, ml, of two workers with one slot
@@ -59,6 +60,9 @@ func newRig(t *testing.T, change func(*host.Config, *hosttest.Launcher)) *rig {
 	h, err := host.New(cfg)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if l, ok := cfg.Launcher.(keepingLauncher); ok {
+		l.beforeRun(h)
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	ended := make(chan error, 1)
