@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 )
 
 const (
@@ -28,7 +28,7 @@ const (
 
 // adoptions are the takeovers of workers from dead owners, done or under way.
 type adoptions struct {
-	rejoin func(*session.Entry, driver.Session, driver.Left) // set to Host.rejoin by New
+	rejoin func(*sessions.Entry, driver.Session, driver.Left) // set to Host.rejoin by New
 
 	mu sync.Mutex
 	by map[driver.Owner]*adoption
@@ -43,7 +43,7 @@ type adoption struct {
 // rejoinInBackground binds a session that was moved here to its last home: a worker of this
 // node's earlier host, or one that is adopted from a neighbour. The session's calls wait
 // until settled is called.
-func (h *Host) rejoinInBackground(s *session.Entry, record driver.Session, left driver.Left, settled func()) {
+func (h *Host) rejoinInBackground(s *sessions.Entry, record driver.Session, left driver.Left, settled func()) {
 	started := h.background(func() {
 		defer settled()
 		h.adoptions.rejoin(s, record, left)
@@ -56,7 +56,7 @@ func (h *Host) rejoinInBackground(s *session.Entry, record driver.Session, left 
 // rejoin binds a session to its last home, if that worker is here or is adopted in time.
 // When rejoin returns without having done so, the worker can't run the session's calls any
 // more: it has ended, or was sent its end.
-func (h *Host) rejoin(s *session.Entry, record driver.Session, left driver.Left) {
+func (h *Host) rejoin(s *sessions.Entry, record driver.Session, left driver.Left) {
 	m := s.Pool().Reattached(left.Home)
 	if m == nil && h.cfg.Adopt != nil {
 		<-h.adopt(left.Owner)

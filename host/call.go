@@ -11,9 +11,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
-	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -58,7 +57,7 @@ type attempt struct {
 	grant      *pool.Grant   // nil for a host tool, and on another node
 	place      *driver.Place // where the call runs on another node, or for another caller; nil: the run is its own
 	began      time.Duration
-	turn       *session.Turn
+	turn       *sessions.Turn
 	atHome     bool
 	resumable  bool                        // it counts in Host.resumables
 	outlasts   bool                        // it's a carried leg on another node, which needs nothing of this engine
@@ -68,8 +67,8 @@ type attempt struct {
 	isReader   bool                        // its caller only asks for a result, so reopen only follows a job that has moved
 	wasCut     atomic.Bool                 // the host has ended its stream for an old sandbox
 	released   sync.Once
-	checkpoint *sessionmemory.Pending // what the answer waits for; set by release; nil: nothing
-	span       *tracing.Span          // of a run on a worker; nil: none
+	checkpoint *sessions.Pending // what the answer waits for; set by release; nil: nothing
+	span       *tracing.Span     // of a run on a worker; nil: none
 
 	goesOnUntil time.Time // set for a hook that its call's end doesn't cancel
 	sparedUntil time.Time // see callids.Resumed
@@ -400,7 +399,7 @@ func (a *attempt) release() { a.released.Do(a.free) }
 func (a *attempt) free() {
 	if a.grant != nil {
 		if s := a.session(); s.UsesMemory() && !a.isHook {
-			a.checkpoint = a.call.host.memory.Ended(s, sessionmemory.EndedCall{Grant: a.grant, Run: a.run, Deadline: a.call.ctx.deadline, HasOpened: a.turn.HasOpened()})
+			a.checkpoint = a.call.host.memory.Ended(s, sessions.EndedCall{Grant: a.grant, Run: a.run, Deadline: a.call.ctx.deadline, HasOpened: a.turn.HasOpened()})
 		}
 		a.grant.CheckOutcome(a.run, a.call.probe.Swap(0))
 		a.countRun()

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -35,7 +35,7 @@ func (c *Call) finishSpan(err error) {
 }
 
 // checkout waits for a worker, under a span of its own.
-func (c *Call) checkout(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*pool.Grant, error) {
+func (c *Call) checkout(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (*pool.Grant, error) {
 	span := c.span.Child("queue")
 	g, err := c.target.pool.Checkout(ctx, turn.Placement(), t)
 	if span != nil {

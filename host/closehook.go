@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -21,7 +21,7 @@ const leaseRetry = 250 * time.Millisecond
 
 // notifyMoved runs the close hook of a session that has moved, in the background. No call
 // waits for it, so a busy home has moveHookWait.
-func (h *Host) notifyMoved(n *session.CloseNotice) {
+func (h *Host) notifyMoved(n *sessions.CloseNotice) {
 	if !n.Due() {
 		return
 	}
@@ -30,19 +30,19 @@ func (h *Host) notifyMoved(n *session.CloseNotice) {
 
 // notifyClosed runs the close hook of a session in the background, and calls rest after it.
 // The closer doesn't wait, but the next call under the session's id does, for
-// session.CloseHookWait at most. Otherwise the worker could get the new session's open hook
+// sessions.CloseHookWait at most. Otherwise the worker could get the new session's open hook
 // first, and apply the close hook to the new session.
-func (h *Host) notifyClosed(n *session.CloseNotice, rest func()) {
-	h.notifyEnded(context.Background(), n, session.CloseHookWait, rest)
+func (h *Host) notifyClosed(n *sessions.CloseNotice, rest func()) {
+	h.notifyEnded(context.Background(), n, sessions.CloseHookWait, rest)
 }
 
 // notifyExpired is notifyClosed for a session that has expired. Mostly no call waits for it,
 // so a busy home has moveHookWait. A call that does wait ends ctx.
-func (h *Host) notifyExpired(ctx context.Context, n *session.CloseNotice, rest func()) {
+func (h *Host) notifyExpired(ctx context.Context, n *sessions.CloseNotice, rest func()) {
 	h.notifyEnded(ctx, n, moveHookWait, rest)
 }
 
-func (h *Host) notifyEnded(ctx context.Context, n *session.CloseNotice, timeout time.Duration, rest func()) {
+func (h *Host) notifyEnded(ctx context.Context, n *sessions.CloseNotice, timeout time.Duration, rest func()) {
 	if !n.Due() {
 		rest()
 		return
@@ -70,7 +70,7 @@ func (h *Host) background(f func()) bool {
 }
 
 // runCloseHook runs a close hook, if the home has a free slot within timeout.
-func (h *Host) runCloseHook(ctx context.Context, n *session.CloseNotice, timeout time.Duration) {
+func (h *Host) runCloseHook(ctx context.Context, n *sessions.CloseNotice, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	hook, err := n.Hook()
@@ -112,7 +112,7 @@ func (h *Host) keepsWorkers() bool { return h.gate.stage.Load() == gateOpen || h
 
 // logNotTold logs that a close hook has failed. No caller gets that error, so the line has the
 // level that is shown by default. logNotTold does nothing if err is nil.
-func (h *Host) logNotTold(n *session.CloseNotice, err error) {
+func (h *Host) logNotTold(n *sessions.CloseNotice, err error) {
 	if err != nil {
 		h.log.Error("the end of a session on its worker has failed", "session", n.Session, "worker", n.Home.ID(), "error", err)
 	}
@@ -120,11 +120,11 @@ func (h *Host) logNotTold(n *session.CloseNotice, err error) {
 
 // hookRun is a hook that runs by itself, and not in the slot of a call.
 type hookRun struct {
-	session.Hook
+	sessions.Hook
 
 	pool    *pool.Pool
 	home    *pool.Member
-	session *session.Entry // set: the hook's worker is killed when this node ceases to own the session; nil: the hook may go on
+	session *sessions.Entry // set: the hook's worker is killed when this node ceases to own the session; nil: the hook may go on
 
 	priority driver.Priority // the hook's priority among the calls that wait for the home
 	isLast   bool            // it gets a slot of a pool that is closed

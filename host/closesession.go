@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -178,9 +178,9 @@ func (r *routes) tryEnd(ctx context.Context, id driver.SessionID, end sessionEnd
 	}
 	ownership := r.owners.OfSession(ctx, id, owner)
 	switch {
-	case err != nil, ownership == session.OwnedHere: // an unknown session may still be in the table
+	case err != nil, ownership == sessions.OwnedHere: // an unknown session may still be in the table
 		return "", end.here(ctx, id)
-	case ownership == session.OwnedElsewhere:
+	case ownership == sessions.OwnedElsewhere:
 		err = end.there(ctx, owner.Node, id)
 		return owner.Node, located(err, owner.Node)
 	}

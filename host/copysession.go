@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -115,9 +115,9 @@ func (r *routes) tryCopy(ctx context.Context, from, to driver.SessionID) (node s
 	}
 	ownership := r.owners.OfSession(ctx, from, owner)
 	switch {
-	case err != nil, ownership == session.OwnedHere: // a call here may be about to open an unknown session
+	case err != nil, ownership == sessions.OwnedHere: // a call here may be about to open an unknown session
 		return "", r.host.copyHere(ctx, from, to)
-	case ownership == session.OwnedElsewhere:
+	case ownership == sessions.OwnedElsewhere:
 		return owner.Node, located(r.copyAt(ctx, owner.Node, from, to), owner.Node)
 	}
 	return "", ownership.Refuse(from, owner)

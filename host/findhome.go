@@ -4,14 +4,14 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 )
 
 // findHome gives a new home to a session that has none, and runs the restore hook there, as its
 // next call would. It waits for the session's turn and a worker as a call does. If it fails,
 // the session's next call finds the home.
-func (h *Host) findHome(ctx context.Context, s *session.Entry) {
+func (h *Host) findHome(ctx context.Context, s *sessions.Entry) {
 	if h.gate.enter(alsoWhileDraining) != nil {
 		return
 	}
@@ -31,7 +31,7 @@ func (h *Host) findHome(ctx context.Context, s *session.Entry) {
 }
 
 // findHomesLater is findHome in the background, for one session after the other.
-func (h *Host) findHomesLater(ctx context.Context, sessions []*session.Entry) {
+func (h *Host) findHomesLater(ctx context.Context, sessions []*sessions.Entry) {
 	h.background(func() {
 		for _, s := range sessions {
 			if s.NeedsHome() {
@@ -43,7 +43,7 @@ func (h *Host) findHomesLater(ctx context.Context, sessions []*session.Entry) {
 
 // bindSession binds the session to a worker and runs the hook that is due there. An attempt
 // along with an error is a hook that hasn't stopped yet.
-func (c *Call) bindSession(ctx context.Context, s *session.Entry) (a *attempt, err error) {
+func (c *Call) bindSession(ctx context.Context, s *sessions.Entry) (a *attempt, err error) {
 	p := c.target.pool
 	t := pool.NewTicket(p, c.id, c.req, nil)
 	defer t.Close()
@@ -61,7 +61,7 @@ func (c *Call) bindSession(ctx context.Context, s *session.Entry) (a *attempt, e
 }
 
 // restoreAt is bindSession for the call that has the session's turn.
-func (c *Call) restoreAt(ctx context.Context, turn *session.Turn, t *pool.Ticket) (a *attempt, err error) {
+func (c *Call) restoreAt(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (a *attempt, err error) {
 	g, err := c.target.pool.Checkout(ctx, turn.Placement(), t)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (c *Call) restoreAt(ctx context.Context, turn *session.Turn, t *pool.Ticket
 }
 
 // restoreIn is restoreAt in the slot g.
-func (c *Call) restoreIn(ctx context.Context, turn *session.Turn, g *pool.Grant) (a *attempt, err error) {
+func (c *Call) restoreIn(ctx context.Context, turn *sessions.Turn, g *pool.Grant) (a *attempt, err error) {
 	atHome, err := turn.EnsureHome(ctx, g)
 	if err == nil {
 		a, err = c.loadMemory(ctx, turn, g)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -141,7 +141,7 @@ func (c *Call) markFenced(ctx context.Context, err error) error {
 		return err
 	}
 	owner, _, unknown := r.owners.Owner(ctx, c.req.Session)
-	if unknown == nil && r.owners.OfSession(ctx, c.req.Session, owner) == session.OwnedHere {
+	if unknown == nil && r.owners.OfSession(ctx, c.req.Session, owner) == sessions.OwnedHere {
 		return err
 	}
 	e := errdefs.Wrap(errdefs.Fenced, err, "the session isn't this node's any more")

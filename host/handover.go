@@ -12,8 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
-	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -168,7 +167,7 @@ func (h *Host) handOverBatch(ctx context.Context, pool string, ids []driver.Sess
 // handOverAnywhere tries the other nodes that have the pool, if the first one doesn't take a session. If no node
 // has room for the session's memory, the session moves all the same, as it would after this node's end.
 func (h *Host) handOverAnywhere(ctx context.Context, pool string, id driver.SessionID, first driver.Owner, slots chan struct{}) error {
-	err := h.handOver(ctx, id, destination{first, sessionmemory.AskForRoom}, slots)
+	err := h.handOver(ctx, id, destination{first, sessions.AskForRoom}, slots)
 	isSettled := func() bool {
 		return err == nil || isGone(err) || errdefs.ReasonOf(err) == errdefs.SessionMoved || ctx.Err() != nil
 	}
@@ -180,7 +179,7 @@ func (h *Host) handOverAnywhere(ctx context.Context, pool string, id driver.Sess
 		full = append(full, first)
 	}
 	for _, to := range h.ownersWithPool(pool, first.Node) {
-		err = h.handOver(ctx, id, destination{to, sessionmemory.AskForRoom}, slots)
+		err = h.handOver(ctx, id, destination{to, sessions.AskForRoom}, slots)
 		if isSettled() {
 			return err
 		}
@@ -191,7 +190,7 @@ func (h *Host) handOverAnywhere(ctx context.Context, pool string, id driver.Sess
 	if len(full) == 0 {
 		return err
 	}
-	return h.handOver(ctx, id, destination{full[0], sessionmemory.IgnoreRoom}, slots)
+	return h.handOver(ctx, id, destination{full[0], sessions.IgnoreRoom}, slots)
 }
 
 func (h *Host) ownersWithPool(pool, except string) []driver.Owner {
@@ -216,7 +215,7 @@ func (h *Host) HandOverSession(ctx context.Context, id driver.SessionID, to driv
 	if self, _ := h.routes.owners.Self(); self.Node == to.Node {
 		return h.atSession(errdefs.New(errdefs.Conflict, "the session is there already"), id)
 	}
-	return h.handOver(ctx, id, destination{to, sessionmemory.SendCheckpoint}, make(chan struct{}, 1))
+	return h.handOver(ctx, id, destination{to, sessions.SendCheckpoint}, make(chan struct{}, 1))
 }
 
 // handOver takes the session's turn, ahead of all waiting calls, and moves the session once
@@ -246,7 +245,7 @@ func (h *Host) handOver(ctx context.Context, id driver.SessionID, to destination
 
 // ownSession returns the entry of a session that this node owns. A session that isn't in
 // use gets a new entry.
-func (h *Host) ownSession(ctx context.Context, id driver.SessionID) (*session.Entry, error) {
+func (h *Host) ownSession(ctx context.Context, id driver.SessionID) (*sessions.Entry, error) {
 	if err := driver.ValidateSessionID(id); err != nil {
 		return nil, err
 	}
@@ -265,7 +264,7 @@ func (h *Host) ownSession(ctx context.Context, id driver.SessionID) (*session.En
 }
 
 // TakeSaved keeps what another node's worker has saved of a session that is about to be
-// moved here, for session.SavedKept. Empty Saved removes what was kept. Errors:
+// moved here, for sessions.SavedKept. Empty Saved removes what was kept. Errors:
 // payload_too_large; queue_full.
 func (h *Host) TakeSaved(s driver.SavedSession) error {
 	if err := driver.ValidateSessionID(s.ID); err != nil {

@@ -15,13 +15,11 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
-	"github.com/snakepit-go/snakepit/host/internal/endedstate"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
-	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/procrecords"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -35,9 +33,9 @@ type Host struct {
 	instance       string // makes the worker and call ids of this host unique
 	pools          *poolset.Set
 	tools          *hostTools
-	sessions       *session.Table
-	endedStates    *endedstate.Keeper
-	memory         *sessionmemory.Keeper
+	sessions       *sessions.Table
+	endedStates    *sessions.EndedStates
+	memory         *sessions.Keeper
 	stateReaders   stateReaders
 	stateWrites    stateWrites
 	closeHookSlots chan struct{} // bounds the number of close hooks that run at once
@@ -58,7 +56,7 @@ type Host struct {
 	running  atomic.Bool
 	leaving  atomic.Bool              // the workers are to outlive the host
 	outdated atomic.Pointer[[]string] // the pools of FinishCallsOf
-	departed <-chan *session.Entry    // the sessions of TakeDeparted; nil: there are none
+	departed <-chan *sessions.Entry   // the sessions of TakeDeparted; nil: there are none
 
 	leavingSince atomic.Pointer[time.Time] // the time of Leave, also after Stay; nil: there was none
 	emptying     sync.Once                 // of emptyEndingWorkers
@@ -94,7 +92,7 @@ func New(cfg Config) (*Host, error) {
 		log:            cfg.Logger,
 		instance:       newInstance(),
 		tools:          newHostTools(cfg.HostToolLimit, cfg.Logger),
-		endedStates:    &endedstate.Keeper{Registry: cfg.Registry},
+		endedStates:    &sessions.EndedStates{Registry: cfg.Registry},
 		closeHookSlots: make(chan struct{}, maxCloseHooks),
 		records:        procrecords.New(cfg.Registry, cfg.Node, cfg.Machine, cfg.Logger),
 		deadlines:      newDeadlines(cfg),
@@ -115,16 +113,16 @@ func New(cfg Config) (*Host, error) {
 	h.unwatched.stopping = h.stopping
 	h.tools.onSameName = h.expectLoss
 	h.adoptions.rejoin = h.rejoin
-	var o *session.Owners
+	var o *sessions.Owners
 	if cfg.Peers != nil {
-		o = session.NewOwners(cfg.Registry)
+		o = sessions.NewOwners(cfg.Registry)
 	}
 	h.routes = newRoutes(h, o)
-	h.sessions = session.New(session.Engine{
+	h.sessions = sessions.New(sessions.Engine{
 		Pool: func(name string) *pool.Pool { return h.pools.Named(name) },
 		Kill: h.killFor, NotifyMoved: h.notifyMoved, NotifyClosed: h.notifyClosed, NotifyExpired: h.notifyExpired, Rejoin: h.rejoinInBackground,
 		Restore: h.restoreForEnd, Background: h.background,
-		Memory: func(s *session.Entry) checkpoint.Record { return h.memory.Adopt(s) },
+		Memory: func(s *sessions.Entry) checkpoint.Record { return h.memory.Adopt(s) },
 	}, h.endedStates, o, cfg.MaxSessions, cfg.MaxSaved, h.log)
 	h.callIDs = h.newCallIDs()
 	h.registerStateTools()

@@ -5,13 +5,13 @@ import (
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// restoreForEnd is session.Engine.Restore. It waits for a worker as a call does.
-func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn, hurried <-chan struct{}) (session.HeldSlot, error) {
+// restoreForEnd is sessions.Engine.Restore. It waits for a worker as a call does.
+func (h *Host) restoreForEnd(ctx context.Context, turn *sessions.Turn, hurried <-chan struct{}) (sessions.HeldSlot, error) {
 	if err := h.gate.enter(onlyWhileOpen); err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn, hurried <-
 	return slot, nil
 }
 
-func checkoutUnlessHurried(ctx context.Context, turn *session.Turn, t *pool.Ticket, hurried <-chan struct{}) (*pool.Grant, error) {
+func checkoutUnlessHurried(ctx context.Context, turn *sessions.Turn, t *pool.Ticket, hurried <-chan struct{}) (*pool.Grant, error) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -63,8 +63,8 @@ type endSlot struct {
 	grant *pool.Grant
 }
 
-// Run implements session.HeldSlot.
-func (s endSlot) Run(ctx context.Context, hook session.Hook) error {
+// Run implements sessions.HeldSlot.
+func (s endSlot) Run(ctx context.Context, hook sessions.Hook) error {
 	h, r := s.call.host, hookRun{Hook: hook, pool: s.grant.Pool(), home: s.grant.Member()}
 	a, err := h.startHook(ctx, s.call, s.grant, r)
 	if err != nil {
@@ -76,7 +76,7 @@ func (s endSlot) Run(ctx context.Context, hook session.Hook) error {
 	return err
 }
 
-// Release implements session.HeldSlot.
+// Release implements sessions.HeldSlot.
 func (s endSlot) Release() {
 	s.grant.Release()
 	s.call.host.gate.leave()

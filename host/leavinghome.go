@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -101,7 +101,7 @@ func (h *Host) handOverHome(ctx context.Context, m *pool.Member) {
 // take takes the session's turn alone, and a place in l.saving. It returns
 // false when the session has ended or moved, or ctx has ended. While there's no place, the
 // session's own calls go on: none waits longer than homeSlotWait.
-func (l *leavingHome) take(ctx context.Context, s *session.Entry) bool {
+func (l *leavingHome) take(ctx context.Context, s *sessions.Entry) bool {
 	for ctx.Err() == nil && s.TakeFirst(ctx) == nil {
 		bounded, cancel := context.WithTimeout(ctx, homeSlotWait)
 		entered := l.saving.enter(bounded)
@@ -116,7 +116,7 @@ func (l *leavingHome) take(ctx context.Context, s *session.Entry) bool {
 
 // handOver hands over a session that was taken. While long calls have all slots of the home,
 // the session's own calls go on.
-func (l *leavingHome) handOver(ctx context.Context, s *session.Entry) {
+func (l *leavingHome) handOver(ctx context.Context, s *sessions.Entry) {
 	for !l.try(ctx, s) {
 		if !l.awaitSlot(ctx, s) || !l.take(ctx, s) {
 			return
@@ -131,14 +131,14 @@ func (l *leavingHome) handOver(ctx context.Context, s *session.Entry) {
 
 // try hands a session over, and frees its turn and its place in l.saving. It returns false if that must be
 // tried again: there was no free slot for the save hook or for the end of resources, or no lease.
-func (l *leavingHome) try(ctx context.Context, s *session.Entry) (done bool) {
+func (l *leavingHome) try(ctx context.Context, s *sessions.Entry) (done bool) {
 	defer l.saving.leave()
 	defer s.PassUnused()
 	return l.leave(ctx, s)
 }
 
 // leave is try for a caller that keeps the session's turn.
-func (l *leavingHome) leave(ctx context.Context, s *session.Entry) (done bool) {
+func (l *leavingHome) leave(ctx context.Context, s *sessions.Entry) (done bool) {
 	at, err := s.Await(ctx)
 	if err != nil || !at.IsAt(l.member) || !at.MayLeave() {
 		return true
@@ -179,7 +179,7 @@ func (l *leavingHome) leave(ctx context.Context, s *session.Entry) (done bool) {
 // runHooks has the home save the session, takes the session off it, and tells the home so. It
 // returns false, and changes nothing, when the lease has ended. save is the zero Hook if there
 // is none to run. Then saved is what an earlier home has saved.
-func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save session.Hook, saved []byte) (done bool) {
+func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save sessions.Hook, saved []byte) (done bool) {
 	if save.Name != "" {
 		result, err := hooks.run(ctx, save, l.host.cfg.SaveTimeout)
 		if !hooks.session.State().IsAt(l.member) {
@@ -214,7 +214,7 @@ func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save sessi
 			ctx = context.WithoutCancel(ctx)
 		}
 		if err == nil {
-			_, err = hooks.run(ctx, hook, session.CloseHookWait)
+			_, err = hooks.run(ctx, hook, sessions.CloseHookWait)
 		}
 		l.host.logNotTold(n, err)
 		l.host.noteFailedHook(hooks.session, err)
@@ -223,15 +223,15 @@ func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save sessi
 }
 
 // tellLater runs the close hook in a slot of its own, once the home has a free slot.
-func (l *leavingHome) tellLater(ctx context.Context, n *session.CloseNotice) {
+func (l *leavingHome) tellLater(ctx context.Context, n *sessions.CloseNotice) {
 	if n.Due() {
 		l.all.Go(func() { l.host.runCloseHook(ctx, n, moveHookWait) })
 	}
 }
 
 // slot waits for a slot of the home, ahead of the calls that wait for it.
-func (l *leavingHome) slot(ctx context.Context, s *session.Entry) (*Call, *pool.Grant, error) {
-	hook := session.Hook{Name: driver.HookSave, Session: s.ID()}
+func (l *leavingHome) slot(ctx context.Context, s *sessions.Entry) (*Call, *pool.Grant, error) {
+	hook := sessions.Hook{Name: driver.HookSave, Session: s.ID()}
 	run := hookRun{Hook: hook, pool: l.member.Pool(), home: l.member, priority: driver.PriorityHigh, isLast: l.isForNextHost()}
 	return l.host.hookSlot(ctx, run)
 }
@@ -240,7 +240,7 @@ func (l *leavingHome) slot(ctx context.Context, s *session.Entry) (*Call, *pool.
 func (l *leavingHome) isForNextHost() bool { return !l.mayStay && l.host.leavingSince.Load() != nil }
 
 // awaitSlot waits until the home has had a free slot, and reports whether ctx has lasted.
-func (l *leavingHome) awaitSlot(ctx context.Context, s *session.Entry) bool {
+func (l *leavingHome) awaitSlot(ctx context.Context, s *sessions.Entry) bool {
 	if !l.awaiting.enter(ctx) {
 		return false
 	}
@@ -255,7 +255,7 @@ func (l *leavingHome) awaitSlot(ctx context.Context, s *session.Entry) bool {
 }
 
 // takeOff takes the session off its home.
-func (l *leavingHome) takeOff(s *session.Entry, saved []byte) *session.CloseNotice {
+func (l *leavingHome) takeOff(s *sessions.Entry, saved []byte) *sessions.CloseNotice {
 	n, kept := s.LeaveHome(saved)
 	if !kept {
 		l.host.logStateLost(s.ID(), l.member.ID(), errdefs.New(errdefs.QueueFull, "too much is kept of other sessions already"))

@@ -6,9 +6,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/internal/callread"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -16,7 +15,7 @@ import (
 // load is one run of the hook by which a worker loads a session's memory.
 type load struct {
 	host     *Host
-	session  *session.Entry
+	session  *sessions.Entry
 	grant    *pool.Grant
 	run      driver.Running
 	limit    time.Duration
@@ -27,7 +26,7 @@ type load struct {
 //
 // The load outlasts its call. A cancel could leave an import half done or get the worker killed, and a caller
 // with a short deadline would never wake a large session.
-func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant) (*attempt, error) {
+func (c *Call) loadMemory(ctx context.Context, turn *sessions.Turn, g *pool.Grant) (*attempt, error) {
 	if turn == nil {
 		return nil, nil
 	}
@@ -41,7 +40,7 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 	if err := c.host.memory.AwaitMove(ctx, turn.Entry(), g); err != nil {
 		return nil, err
 	}
-	hook := turn.LoadHook(sessionmemory.LoadHook)
+	hook := turn.LoadHook(sessions.LoadHook)
 	inv := hook.Call(ctx, c.id)
 	limit := g.Pool().Config().StartTimeout
 	inv.Deadline = time.Now().Add(limit)
@@ -110,10 +109,10 @@ func (l *load) overdue(err error) error {
 
 // followMemory gives a session whose load has failed with err the worker that has its dict as its home, if the
 // dict can't leave that worker. The session's calls can then run, and make the memory smaller.
-func (c *Call) followMemory(ctx context.Context, turn *session.Turn, g *pool.Grant, err error) error {
+func (c *Call) followMemory(ctx context.Context, turn *sessions.Turn, g *pool.Grant, err error) error {
 	m := c.host.memory.StuckAt(turn.Entry(), g)
 	if m == nil || g.IsAway() || turn.MoveHome(ctx, m) != nil {
 		return err
 	}
-	return session.ErrHomeChanged
+	return sessions.ErrHomeChanged
 }

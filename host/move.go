@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
-	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -23,13 +22,13 @@ const (
 type destination struct {
 	driver.Owner
 
-	roomCheck sessionmemory.RoomCheck
+	roomCheck sessions.RoomCheck
 }
 
 // move is a planned move of a session. The move holds the session's turn alone.
 type move struct {
 	host      *Host
-	session   *session.Entry
+	session   *sessions.Entry
 	to        destination
 	places    places // bounds the moves of a hand-over that work at once
 	hasPlace  atomic.Bool
@@ -100,7 +99,7 @@ func explainFenced(err error) error {
 }
 
 // prepare has the home save the session, and sends the saved bytes to the other node.
-func (m *move) prepare(ctx context.Context, s session.State) error {
+func (m *move) prepare(ctx context.Context, s sessions.State) error {
 	if err := ctx.Err(); err != nil {
 		return errdefs.Ended(ctx, "before the session was moved")
 	}
@@ -139,7 +138,7 @@ func (m *move) prepare(ctx context.Context, s session.State) error {
 	return err
 }
 
-// hasMoved is a value for the parameter moved of session.Table.Disown.
+// hasMoved is a value for the parameter moved of sessions.Table.Disown.
 const hasMoved = true
 
 // perhapsNotMade is a value for the parameter made of done.
@@ -200,13 +199,13 @@ func (m *move) renew() (driver.Session, error) {
 
 // withdrawSaved removes the saved bytes from the other node after a move that wasn't made:
 // they would be out of date when the session does move there. If the node can't be told, it
-// forgets them after session.SavedKept; until then the session's calls wait.
+// forgets them after sessions.SavedKept; until then the session's calls wait.
 func (m *move) withdrawSaved() {
 	if !m.savedSent {
 		return
 	}
 	m.savedSent = false
-	until := time.Now().Add(session.SavedKept)
+	until := time.Now().Add(sessions.SavedKept)
 	for time.Now().Before(until) {
 		ctx, cancel := context.WithTimeout(context.Background(), m.host.cfg.SaveTimeout)
 		err := m.host.routes.peers.HandOver(ctx, m.to.Node, driver.SavedSession{ID: m.from.ID, Epoch: m.from.Epoch})

@@ -7,8 +7,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/lossless"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -18,7 +18,7 @@ import (
 //
 // It also ends the resources of a session with memory, since their last code may write to the memory. If the
 // session stays, its next call makes them anew.
-func (m *move) runHooks(ctx context.Context, s session.State) ([]byte, error) {
+func (m *move) runHooks(ctx context.Context, s sessions.State) ([]byte, error) {
 	save, saver, saved := m.session.SaveHook(s)
 	p, home := m.host.worker(s.Record.Home)
 	if home == nil || !s.IsAt(home) {
@@ -46,7 +46,7 @@ func (m *move) runHooks(ctx context.Context, s session.State) ([]byte, error) {
 }
 
 // save runs the save hook. If the hook itself fails, the session moves without saved bytes.
-func (m *move) save(ctx context.Context, hooks *slotHooks, hook session.Hook) (saved []byte, err error) {
+func (m *move) save(ctx context.Context, hooks *slotHooks, hook sessions.Hook) (saved []byte, err error) {
 	result, err := hooks.run(ctx, hook, m.host.cfg.SaveTimeout)
 	if outcome.EndedBy(ctx, err) {
 		return nil, errdefs.Wrap(errdefs.ReasonOf(err), err, "the move has ended while the session's save hook ran")
@@ -90,7 +90,7 @@ func (m *move) refuseLoss(ctx context.Context, cause error) error {
 // awaitSlot gives nil and no error if the home has died.
 func (m *move) awaitSlot(ctx context.Context, p *pool.Pool, home *pool.Member) (*slotHooks, error) {
 	const patience = 20 * time.Millisecond
-	hook := session.Hook{Name: driver.HookSave, Session: m.from.ID}
+	hook := sessions.Hook{Name: driver.HookSave, Session: m.from.ID}
 	run := hookRun{Hook: hook, pool: p, home: home, priority: driver.PriorityHigh}
 	defer time.AfterFunc(patience, m.makeWay).Stop() // The sessions of other workers can move meanwhile.
 	c, slot, err := m.host.hookSlot(ctx, run)
@@ -117,7 +117,7 @@ func (m *move) mayQueueAgain(ctx context.Context, err error) bool {
 func (m *move) endResources(ctx context.Context, hooks *slotHooks, home *pool.Member) {
 	if hooks.slot != nil {
 		_, err := hooks.run(ctx, stopHookOf(m.from), m.host.cfg.SaveTimeout)
-		m.host.logNotTold(&session.CloseNotice{Session: m.from.ID, Home: home}, err)
+		m.host.logNotTold(&sessions.CloseNotice{Session: m.from.ID, Home: home}, err)
 		m.host.noteFailedHook(m.session, err)
 	} else if !m.session.Busy() { // The save hook was cancelled, and has taken the slot with it.
 		ctx, cancel := context.WithTimeout(ctx, m.host.cfg.SaveTimeout)

@@ -7,8 +7,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/balance"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/lossless"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -110,7 +110,7 @@ func (r *routes) tryRelocate(ctx context.Context, id driver.SessionID, to driver
 	switch {
 	case err != nil, from.Node == to.Node:
 		return from, err
-	case r.owners.OfSession(ctx, id, from) == session.OwnedElsewhere:
+	case r.owners.OfSession(ctx, id, from) == sessions.OwnedElsewhere:
 		err = r.peers.MoveSession(ctx, from.Node, id, to)
 		return from, located(err, from.Node)
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -22,7 +22,7 @@ const cutGrace = time.Minute
 
 // leaveOldHome waits until the call's session isn't bound to a worker whose sandbox has missed a replaced path.
 // It returns the turn that the call has then. After an error the call has none.
-func (c *Call) leaveOldHome(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*session.Turn, error) {
+func (c *Call) leaveOldHome(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (*sessions.Turn, error) {
 	p := c.target.pool
 	if turn == nil || p.Config().Settings.Sandbox == "" {
 		return turn, nil

@@ -9,8 +9,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/internal/toolsession"
@@ -241,7 +241,7 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 // place checks out a worker and starts the call on it. A call that never reached its
 // worker, because that was dead already, is offered to another one. An attempt along with
 // an error is a session hook that hasn't stopped yet.
-func (c *Call) place(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*attempt, error) {
+func (c *Call) place(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (*attempt, error) {
 	defer turn.EndSearch()
 	for {
 		if err := turn.BeginSearch(ctx, t); err != nil {
@@ -262,7 +262,7 @@ func (c *Call) place(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*
 		turn.LeaveWorker()
 		g.Release()
 		t.GoFirst()
-		if errors.Is(err, session.ErrHomeChanged) {
+		if errors.Is(err, sessions.ErrHomeChanged) {
 			c.tries.offers-- // the call never reached the worker, so the offer doesn't count
 			continue
 		}
@@ -273,7 +273,7 @@ func (c *Call) place(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*
 }
 
 // offer starts the call on a worker, unless the breaker has opened while the call waited, or the worker's sandbox has got old.
-func (c *Call) offer(ctx context.Context, turn *session.Turn, g *pool.Grant) (*attempt, error) {
+func (c *Call) offer(ctx context.Context, turn *sessions.Turn, g *pool.Grant) (*attempt, error) {
 	if err := c.target.pool.RefusesCall(c.probe.Load()); err != nil {
 		return nil, err
 	}
@@ -286,7 +286,7 @@ func (c *Call) offer(ctx context.Context, turn *session.Turn, g *pool.Grant) (*a
 
 // startOn binds the call's session to a home, runs the hook that is due there, and starts
 // the call.
-func (c *Call) startOn(ctx context.Context, turn *session.Turn, g *pool.Grant) (*attempt, error) {
+func (c *Call) startOn(ctx context.Context, turn *sessions.Turn, g *pool.Grant) (*attempt, error) {
 	atHome, err := turn.EnsureHome(ctx, g)
 	if err != nil {
 		return nil, err
@@ -324,7 +324,7 @@ func (c *Call) notStarted(ctx context.Context, g *pool.Grant, err error) error {
 	return e
 }
 
-func (c *Call) invocation(g *pool.Grant, turn *session.Turn, atHome bool) driver.Invocation {
+func (c *Call) invocation(g *pool.Grant, turn *sessions.Turn, atHome bool) driver.Invocation {
 	r := c.req
 	if _, ok := g.Worker().(driver.Gatherer); !ok {
 		r = r.Joined()

@@ -6,9 +6,8 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/internal/callread"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -18,12 +17,12 @@ import (
 //
 // An attempt along with an error is a hook that hasn't stopped yet. It holds the call's
 // slot, turn and place in the gate until it has.
-func (c *Call) runOpenHook(ctx context.Context, turn *session.Turn, g *pool.Grant) (a *attempt, err error) {
+func (c *Call) runOpenHook(ctx context.Context, turn *sessions.Turn, g *pool.Grant) (a *attempt, err error) {
 	if !turn.HookDue() {
 		return nil, nil
 	}
 	hasRun := false // The adapter may lack the hook, or another call may run it.
-	err = turn.RunHook(ctx, g, func(h session.Hook, over func()) (running bool, err error) {
+	err = turn.RunHook(ctx, g, func(h sessions.Hook, over func()) (running bool, err error) {
 		hasRun = true
 		a, err = c.hook(ctx, turn, g, h)
 		if a != nil {
@@ -39,7 +38,7 @@ func (c *Call) runOpenHook(ctx context.Context, turn *session.Turn, g *pool.Gran
 
 // hook runs a hook on the call's worker. An attempt along with an error is a hook that
 // hasn't stopped yet.
-func (c *Call) hook(ctx context.Context, turn *session.Turn, g *pool.Grant, h session.Hook) (*attempt, error) {
+func (c *Call) hook(ctx context.Context, turn *sessions.Turn, g *pool.Grant, h sessions.Hook) (*attempt, error) {
 	p := g.Pool()
 	took := errdefs.New(errdefs.Deadline, "it took longer than start_timeout, %s,", p.Config().StartTimeout)
 	bounded, cancel := context.WithTimeoutCause(ctx, p.Config().StartTimeout, took)
@@ -50,7 +49,7 @@ func (c *Call) hook(ctx context.Context, turn *session.Turn, g *pool.Grant, h se
 
 // hookInSlot runs a hook in the slot g until ctx ends, and returns its result. An attempt
 // along with an error is a hook that hasn't stopped yet.
-func (c *Call) hookInSlot(ctx context.Context, turn *session.Turn, g *pool.Grant, h session.Hook) ([]byte, *attempt, error) {
+func (c *Call) hookInSlot(ctx context.Context, turn *sessions.Turn, g *pool.Grant, h sessions.Hook) ([]byte, *attempt, error) {
 	a := &attempt{call: c, grant: g, turn: turn, began: c.host.clock(), isHook: true}
 	var err error
 	a.run, err = g.Worker().Start(ctx, h.Call(ctx, c.id))
@@ -88,12 +87,12 @@ func lastOf(ctx context.Context, run driver.Running) ([]byte, error) {
 func hookFailed(hook string, p *pool.Pool, m *pool.Member, err error) error {
 	e := *errdefs.Of(err)
 	p.CheckException(m, &e)
-	if hook != sessionmemory.LoadHook { // That is the SDK's own, and its errors say what they are about.
+	if hook != sessions.LoadHook { // That is the SDK's own, and its errors say what they are about.
 		e.Message = driver.HookMethod(hook) + ": " + e.Message
 	}
 	e.MayHaveRun, e.Ran = false, false
 	const notRun = "the tool hasn't run" // Python's client reads these words.
-	precedesTool := hook == driver.HookOpen || hook == driver.HookRestore || hook == sessionmemory.LoadHook
+	precedesTool := hook == driver.HookOpen || hook == driver.HookRestore || hook == sessions.LoadHook
 	if precedesTool && !strings.Contains(e.Hint, notRun) {
 		e.Hint = strings.TrimPrefix(e.Hint+"; "+notRun, "; ")
 	}

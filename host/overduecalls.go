@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 )
 
 // stuckPoll is the time between two looks at the stuck calls.
@@ -118,7 +118,7 @@ func (h *Host) awaitOnlyStuck(ctx context.Context, m *pool.Member) {
 		if len(stuck) == 0 {
 			continue
 		}
-		mayLeave := func(s *session.Entry) bool {
+		mayLeave := func(s *sessions.Entry) bool {
 			at := s.State()
 			return at.IsAt(m) && at.MayLeave() && !slices.ContainsFunc(stuck, func(a *attempt) bool { return a.session() == s })
 		}

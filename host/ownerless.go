@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/ownerless"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 )
 
 // isNobody reports whether a session with this owner is in a cluster, and no node's.
 func (r *routes) isNobody(owner driver.Owner) bool {
-	return r != nil && ownerless.Is(owner, r.owners)
+	return r != nil && sessions.IsOwnerless(owner, r.owners)
 }
 
 // refuseOwnerless fails with session_moved for a session that is about to get its first owner, so that a request
@@ -20,7 +20,7 @@ func (r *routes) refuseOwnerless(ctx context.Context, id driver.SessionID, owner
 		return nil
 	}
 	if record, err := r.host.cfg.Registry.Session(ctx, id); err == nil && r.isOffered(record.Pool) {
-		return ownerless.Refuse(id)
+		return sessions.RefuseOwnerless(id)
 	}
 	return nil
 }

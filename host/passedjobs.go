@@ -7,7 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 )
 
 const (
@@ -88,7 +88,7 @@ func (h *Host) queueInOrder(ctx context.Context, adopted []adoptedJob) {
 // sendJob gives a waiting job to the node that owns its session now. A session that has ended is opened here.
 func (h *Host) sendJob(ctx context.Context, r driver.Request) error {
 	owner, epoch, err := h.routes.owners.Find(ctx, r.Session)
-	if err != nil && !session.MayOpen(&r, err) {
+	if err != nil && !sessions.MayOpen(&r, err) {
 		return err
 	}
 	node := owner.Node

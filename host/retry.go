@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
-	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -104,7 +104,7 @@ func (c *Call) requeue(ctx context.Context, a *attempt) error {
 }
 
 // lastTurn is the session's turn that the call's latest attempt had; nil: none.
-func (c *Call) lastTurn() *session.Turn {
+func (c *Call) lastTurn() *sessions.Turn {
 	if a := c.attempt.Load(); a != nil {
 		return a.turn
 	}

@@ -9,15 +9,15 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // routes finds the node that runs a call, when there are several.
 type routes struct {
 	host           *Host
-	owners         *session.Owners
+	owners         *sessions.Owners
 	nodes          driver.NodeRegistry // nil: a node serves while it offers tools
 	peers          driver.Peers
 	nextOffer      atomic.Uint64  // rotates among nodes that offer the same tool
@@ -26,7 +26,7 @@ type routes struct {
 }
 
 // newRoutes returns nil when there's only this node.
-func newRoutes(h *Host, o *session.Owners) *routes {
+func newRoutes(h *Host, o *sessions.Owners) *routes {
 	if o == nil {
 		return nil
 	}
@@ -155,24 +155,24 @@ func (r *routes) try(o opening, c *Call) (node string, err error) {
 		return r.routeByTool(o, c)
 	}
 	owner, epoch, err := r.owners.Find(o.wait, c.req.Session)
-	ownership := session.OwnedElsewhere // read once: the lease may come back at any moment
+	ownership := sessions.OwnedElsewhere // read once: the lease may come back at any moment
 	if err == nil {
 		ownership = r.owners.OfSession(o.wait, c.req.Session, owner)
 	}
-	if ownership == session.OwnedHere {
+	if ownership == sessions.OwnedHere {
 		err = r.refuseOwnerless(o.wait, c.req.Session, owner)
 	}
-	if (ownership == session.OwnedHere && err == nil) || r.host.hostTool(o.wait, c.req) != nil {
+	if (ownership == sessions.OwnedHere && err == nil) || r.host.hostTool(o.wait, c.req) != nil {
 		return "", r.runHere(o, c)
 	}
 	if err != nil {
-		if session.MayOpen(&c.req, err) {
+		if sessions.MayOpen(&c.req, err) {
 			node, err = r.routeByTool(o, c)
 			return node, r.unlessPaused(node, err)
 		}
 		return "", err
 	}
-	if ownership != session.OwnedElsewhere {
+	if ownership != sessions.OwnedElsewhere {
 		return "", ownership.Refuse(c.req.Session, owner)
 	}
 	return owner.Node, r.forward(o, c, forwardTarget{node: owner.Node, epoch: epoch, pool: c.req.Pool})

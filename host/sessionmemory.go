@@ -5,9 +5,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
-	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -16,8 +15,8 @@ import (
 func (h *Host) UseMemoryStore(store checkpoint.Store) { h.memory.UseStore(store) }
 
 // newMemoryKeeper makes the keeper of sessions' memory, and adds the built-in tools by which workers reach it.
-func (h *Host) newMemoryKeeper() *sessionmemory.Keeper {
-	engine := sessionmemory.Engine{
+func (h *Host) newMemoryKeeper() *sessions.Keeper {
+	engine := sessions.MemoryEngine{
 		Sessions: h.sessions, Log: h.log, Go: h.work.Go, AsCall: h.background, BeginSleep: h.beginSleep, LeaveHome: h.leaveHomeToSleep,
 		AwaitResumed: h.callIDs.AwaitAllResumed, RunsResumed: h.callIDs.RunsResumed,
 		Member: func(id driver.WorkerID) *pool.Member {
@@ -31,9 +30,9 @@ func (h *Host) newMemoryKeeper() *sessionmemory.Keeper {
 	}); ok {
 		engine.Registry, engine.States = r.Memories(), r
 	}
-	keeper := sessionmemory.New(engine)
-	h.tools.builtIn(driver.Tool{Name: sessionmemory.OpenTool, Description: "Says where the memory of the calling tool's session is."}, keeper.Open)
-	h.tools.builtIn(driver.Tool{Name: sessionmemory.HoldTool, Description: "Records that the calling worker has its session's memory."}, keeper.Hold)
+	keeper := sessions.NewKeeper(engine)
+	h.tools.builtIn(driver.Tool{Name: sessions.OpenTool, Description: "Says where the memory of the calling tool's session is."}, keeper.Open)
+	h.tools.builtIn(driver.Tool{Name: sessions.HoldTool, Description: "Records that the calling worker has its session's memory."}, keeper.Hold)
 	return keeper
 }
 
@@ -52,7 +51,7 @@ func (h *Host) doubt(kept pool.Kept, call driver.KeptCall) callids.Doubt {
 }
 
 // session is the attempt's session on this node, or nil.
-func (a *attempt) session() *session.Entry {
+func (a *attempt) session() *sessions.Entry {
 	if a.turn != nil || a.call.req.Session == "" {
 		return a.turn.Entry()
 	}
@@ -88,7 +87,7 @@ func (a *attempt) noteUnanswered(err error) {
 	}
 }
 
-// beginSleep is sessionmemory.Engine.BeginSleep.
+// beginSleep is sessions.MemoryEngine.BeginSleep.
 func (h *Host) beginSleep() (end func(), ok bool) {
 	if h.gate.enter(onlyWhileOpen) != nil {
 		return nil, false
@@ -100,8 +99,8 @@ func (h *Host) beginSleep() (end func(), ok bool) {
 	return h.gate.leave, true
 }
 
-// leaveHomeToSleep is sessionmemory.Engine.LeaveHome.
-func (h *Host) leaveHomeToSleep(ctx context.Context, s *session.Entry) (hasLeft bool, saveErr error) {
+// leaveHomeToSleep is sessions.MemoryEngine.LeaveHome.
+func (h *Host) leaveHomeToSleep(ctx context.Context, s *sessions.Entry) (hasLeft bool, saveErr error) {
 	_, home := h.worker(s.State().Record.Home)
 	if home == nil {
 		return true, nil

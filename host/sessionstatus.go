@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/sessionpage"
 )
@@ -96,4 +96,4 @@ func (h *Host) isUnavailable(node string) bool {
 }
 
 // MemoryStats has the figures of this node's sessions that use their memory. It's for the metrics of this module.
-func (h *Host) MemoryStats() sessionmemory.Stats { return h.memory.Stats() }
+func (h *Host) MemoryStats() sessions.MemoryStats { return h.memory.Stats() }

@@ -7,8 +7,8 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -16,7 +16,7 @@ import (
 // has the session's turn alone, and calls release at the end.
 type slotHooks struct {
 	host    *Host
-	session *session.Entry
+	session *sessions.Entry
 	call    *Call
 	slot    *pool.Grant // nil: a hook didn't end in time, and its slot is free once it has ended
 
@@ -27,7 +27,7 @@ type slotHooks struct {
 // it doesn't stop, its worker is killed. run returns when the hook has ended, or when its
 // process should have ended, since a process that hangs in the kernel outlives its kill. No other
 // hook can be run after a hook that was cancelled.
-func (r *slotHooks) run(ctx context.Context, hook session.Hook, most time.Duration) ([]byte, error) {
+func (r *slotHooks) run(ctx context.Context, hook sessions.Hook, most time.Duration) ([]byte, error) {
 	r.host.memory.BeginLastHook(r.session)
 	slot := r.slot
 	if err := r.host.gate.enter(r.admission); err != nil {
@@ -81,7 +81,7 @@ func hasOwnLeavingHook(m *pool.Member) bool {
 }
 
 // noteFailedHook gives a session's memory a loss, unless err is nil.
-func (h *Host) noteFailedHook(s *session.Entry, err error) {
+func (h *Host) noteFailedHook(s *sessions.Entry, err error) {
 	if err != nil {
 		h.memory.NoteMissedHook(s)
 	}

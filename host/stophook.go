@@ -7,9 +7,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -54,7 +53,7 @@ func (h *Host) runStopHooksOn(ctx context.Context, p *pool.Pool, m *pool.Member)
 }
 
 // takeUnlessBusy takes the turn of a session that runs no call. It waits for a checkpoint that has the turn.
-func takeUnlessBusy(ctx context.Context, s *session.Entry) bool {
+func takeUnlessBusy(ctx context.Context, s *sessions.Entry) bool {
 	const checkpointWait = 2 * time.Second
 	if isFree := s.TakeIfFree(); isFree || !s.UsesMemory() || s.Busy() {
 		return isFree
@@ -65,7 +64,7 @@ func takeUnlessBusy(ctx context.Context, s *session.Entry) bool {
 }
 
 // runStopHook ends the resources of a session whose turn the caller has alone, and logs a failure.
-func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member, s *session.Entry) {
+func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member, s *sessions.Entry) {
 	record := s.State().Record
 	run := hookRun{Hook: stopHookOf(record), pool: p, home: home, session: s, isLast: h.isOutdated(p.Name())}
 	a, err := h.beginHook(ctx, run)
@@ -74,12 +73,12 @@ func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member,
 		h.memory.BeginLastHook(s)
 		err = h.awaitHook(ctx, a, run)
 		h.noteFailedHook(s, err)
-	case errdefs.ReasonOf(err) == errdefs.WorkerCrashed || sessionmemory.HasEnded(home): // A live one knows which resources haven't ended.
+	case errdefs.ReasonOf(err) == errdefs.WorkerCrashed || sessions.HasEnded(home): // A live one knows which resources haven't ended.
 		h.memory.NoteMissedHook(s)
 	}
-	h.logNotTold(&session.CloseNotice{Session: record.ID, Home: home}, err)
+	h.logNotTold(&sessions.CloseNotice{Session: record.ID, Home: home}, err)
 }
 
-func stopHookOf(record driver.Session) session.Hook {
-	return session.Hook{Name: stopHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local()}
+func stopHookOf(record driver.Session) sessions.Hook {
+	return sessions.Hook{Name: stopHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local()}
 }

@@ -3,7 +3,7 @@ package telemetry
 import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
@@ -23,7 +23,7 @@ type Snapshot struct {
 	DiskFailing  bool
 	BackupFailed bool
 	Cluster      *members.Cluster // nil: the host is no node
-	Memory       sessionmemory.Stats
+	Memory       sessions.MemoryStats
 	MemoryStore  memorystore.Usage
 
 	hub *Hub

@@ -12,9 +12,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/results"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/internal/claims"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -157,16 +157,16 @@ type resumedCall struct {
 	table      *Table
 	request    driver.Request
 	grant      *pool.Grant
-	uncount    func()         // takes the call out of Table.running
-	session    *session.Entry // set by reopen; nil: the call has none, or this node didn't get it
+	uncount    func()          // takes the call out of Table.running
+	session    *sessions.Entry // set by reopen; nil: the call has none, or this node didn't get it
 	cancel     context.CancelFunc
-	joined     *session.Entry // the session whose turn the call holds; nil: none
+	joined     *sessions.Entry // the session whose turn the call holds; nil: none
 	leaveTurn  func()
 	endJoining func() // takes the call out of Table.joining
 }
 
 // join makes the call a holder of its session's turn, so that no hook, move or close comes before its end.
-func (c *resumedCall) join(s *session.Entry) {
+func (c *resumedCall) join(s *sessions.Entry) {
 	if s == nil || s == c.joined {
 		return
 	}

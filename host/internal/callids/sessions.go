@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -109,7 +109,7 @@ func (t *Table) OwnersChanged() { t.ownersChanged.Fire() }
 
 // AwaitSession returns a session once this node may run its calls and its home is settled. It
 // returns nil after Config.AdoptWait, when ctx ends, when the host stops, or once giveUp returns true.
-func (t *Table) AwaitSession(ctx context.Context, id driver.SessionID, giveUp func() bool) *session.Entry {
+func (t *Table) AwaitSession(ctx context.Context, id driver.SessionID, giveUp func() bool) *sessions.Entry {
 	for end := time.Now().Add(t.cfg.AdoptWait); ; {
 		changed := t.ownersChanged.Next() // taken before the lookup, so that no change is missed
 		if s := t.ownSession(ctx, id); s != nil {
@@ -131,7 +131,7 @@ func (t *Table) AwaitSession(ctx context.Context, id driver.SessionID, giveUp fu
 
 // ownSession returns a session if this node may run its calls now, and otherwise nil. It waits while
 // the session's last home is taken over.
-func (t *Table) ownSession(ctx context.Context, id driver.SessionID) *session.Entry {
+func (t *Table) ownSession(ctx context.Context, id driver.SessionID) *sessions.Entry {
 	s := t.sessions.Find(id)
 	if s == nil {
 		return nil

@@ -8,8 +8,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/results"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/internal/claims"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -37,7 +37,7 @@ type Config struct {
 type Table struct {
 	cfg      Config
 	engine   Engine
-	sessions *session.Table
+	sessions *sessions.Table
 	started  time.Time
 
 	results  *results.Table     // the calls that run, and those whose ends are with their workers
@@ -69,7 +69,7 @@ type Table struct {
 }
 
 // New makes an empty table. Lookups of unknown ids wait until [Table.Settle] is called.
-func New(cfg Config, engine Engine, sessions *session.Table) *Table {
+func New(cfg Config, engine Engine, sessions *sessions.Table) *Table {
 	return &Table{
 		cfg: cfg, engine: engine, sessions: sessions, started: time.Now(),
 		results: results.NewTable(cfg.ResultMemory),

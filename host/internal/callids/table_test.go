@@ -13,8 +13,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/internal/claims"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -27,7 +27,7 @@ type rig struct {
 	*testing.T
 	*callids.Table
 
-	sessions *session.Table
+	sessions *sessions.Table
 	runs     int
 	failure  error // of the next run
 	leaving  bool
@@ -40,7 +40,7 @@ func inBubble(t *testing.T, test func(*rig)) {
 		var work sync.WaitGroup
 		defer work.Wait()
 		p := pool.New(pool.Config{Name: "ml"}.WithDefaults(time.Minute), pool.Env{Log: hclog.NewNullLogger()})
-		sessions := session.New(session.Engine{Pool: func(string) *pool.Pool { return p }}, driver.NewMemoryRegistry(10), nil, 10, 0, hclog.NewNullLogger())
+		sessions := sessions.New(sessions.Engine{Pool: func(string) *pool.Pool { return p }}, driver.NewMemoryRegistry(10), nil, 10, 0, hclog.NewNullLogger())
 		cfg := callids.Config{ResultTTL: time.Hour, ResultMemory: 1 << 20, ResumeWait: time.Minute, AdoptWait: time.Second, MaxIDs: 10}
 		engine := callids.Engine{Go: work.Go, UntilStopping: context.WithCancel, Describe: func(context.Context, driver.Request) (bool, bool) { return true, false }}
 		r := &rig{T: t, sessions: sessions}

@@ -1,0 +1,150 @@
+package sessions
+
+import (
+	"context"
+	"errors"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+// Close ends a session after the calls that came before have ended.
+func (t *Table) Close(ctx context.Context, id driver.SessionID) error {
+	s := t.Find(id)
+	if s == nil {
+		return t.registry.CloseSession(ctx, id, asClosed)
+	}
+	_, p := s.claim(nil)
+	tk := pool.NewTicket(p, "", driver.Request{}, nil)
+	defer tk.Close()
+	if err := s.take(ctx, tk, forItself); err != nil {
+		return unlessEnded(err)
+	}
+	if err := t.lastWake(ctx, s, nil); err != nil {
+		s.PassUnused()
+		return err
+	}
+	return t.closeAlone(ctx, s)
+}
+
+// Terminate ends a session at once. Its running calls are cancelled, and its waiting calls
+// fail. It returns when the calls have stopped, or were killed with their worker. If ctx
+// ends first, the session refuses its calls until Terminate is called again.
+func (t *Table) Terminate(ctx context.Context, id driver.SessionID) error {
+	s := t.Find(id)
+	if s == nil {
+		return t.registry.CloseSession(ctx, id, asClosed)
+	}
+	s.terminate()
+	if err := s.takeBefore(ctx); err != nil {
+		return unlessEnded(err)
+	}
+	err := t.closeAlone(ctx, s)
+	if err != nil && s.boundTo() != nil {
+		s.end() // the next call finds the session's record, and goes on with that
+		t.remove(s)
+	}
+	return err
+}
+
+// terminate cancels the session's running calls, has its waiting calls fail, and refuses
+// further calls.
+func (s *Entry) terminate() {
+	s.mu.Lock()
+	if s.terminated || s.phase == phaseClosed || s.phase == phaseMoved {
+		s.mu.Unlock()
+		return
+	}
+	s.terminated = true
+	close(s.stop)
+	s.leave()
+	calls := s.dismiss(func(w *turnWaiter) bool { return !w.alone })
+	s.mu.Unlock()
+	tellTurns(calls)
+}
+
+// checkCall fails unless calls may use the session. Once a terminated session has no calls
+// any more, new calls wait for its end, and open a new session. The session's mutex is held.
+func (s *Entry) checkCall() error {
+	if s.terminated && !s.ending && s.phase != phaseMoved && s.phase != phaseClosed {
+		return errTerminated(s.id)
+	}
+	return s.checkPhase()
+}
+
+// errTerminated is the error of a call whose session was ended with its calls.
+func errTerminated(id driver.SessionID) *errdefs.Error {
+	return errdefs.New(errdefs.Cancelled, "session %q was ended, and its calls with it", names.Cut(string(id)))
+}
+
+// Terminated is closed when the session is ended with its calls. A nil Turn returns a nil channel.
+func (t *Turn) Terminated() <-chan struct{} {
+	if t == nil {
+		return nil
+	}
+	return t.entry.stop
+}
+
+// WhyTerminated is the error of a call that runs when Terminated is closed.
+func (t *Turn) WhyTerminated() *errdefs.Error { return errTerminated(t.entry.id) }
+
+// Explain returns the error for a call that has stopped waiting for a worker with err. If the
+// session was terminated, session_moved is replaced by WhyTerminated.
+func (t *Turn) Explain(err error) error {
+	if t != nil && err != nil && errdefs.ReasonOf(err) == errdefs.SessionMoved && pool.IsDone(t.entry.stop) {
+		return t.WhyTerminated()
+	}
+	return err
+}
+
+// unlessEnded drops the error of a turn in a session that has ended meanwhile.
+func unlessEnded(err error) error {
+	if errors.Is(err, errClosed) || errdefs.ReasonOf(err) == errdefs.SessionExpired {
+		return nil
+	}
+	return err
+}
+
+// closeAlone ends a session whose turn the caller has alone, and passes the turn on.
+func (t *Table) closeAlone(ctx context.Context, s *Entry) error {
+	turn := &Turn{table: t, entry: s}
+	at, err := s.Await(ctx) // the last home may still become the home, which is told of the end
+	dropState := t.keepState(ctx, s)
+	switch {
+	case err == nil && at.phase == phaseMoved:
+		err = driver.SessionMoved(s.id)
+	case err == nil:
+		err = t.closing(ctx, s)
+	}
+	if err != nil {
+		s.releaseEndSlot()
+		dropState()
+		turn.Pass()
+		return err
+	}
+	t.engine.NotifyClosed(s.closeNotice(hasEnded), func() {
+		dropState()
+		s.end()
+		t.remove(s)
+		turn.Pass()
+	})
+	return nil
+}
+
+// closing has the registry forget a session whose turn the caller has alone.
+func (t *Table) closing(ctx context.Context, s *Entry) error {
+	s.setEnding(true)
+	err := t.registry.CloseSession(ctx, s.id, asClosed)
+	if err != nil {
+		s.setEnding(false)
+	}
+	return err
+}
+
+// The values for the parameter expired of driver.Registry.CloseSession.
+const (
+	asExpired = true
+	asClosed  = false
+)

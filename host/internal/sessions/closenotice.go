@@ -1,0 +1,86 @@
+package sessions
+
+import (
+	"context"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+)
+
+// CloseNotice tells the home of a session that the session has ended or moved to another
+// node.
+type CloseNotice struct {
+	Session   driver.SessionID
+	Pool      *pool.Pool
+	Home      *pool.Member
+	epoch     uint64
+	local     bool
+	moved     bool
+	isTracked bool    // a session without a memory has moved, which a worker that tracks its sessions must hear
+	saved     *[]byte // what the home has just saved of a session with a memory; a pointer keeps notices comparable
+	woken     *Entry  // set if the entry holds a slot for the hook
+}
+
+// Due reports whether the home is alive, and its adapter has the close hook or it tracks the session. A nil
+// notice isn't due.
+func (n *CloseNotice) Due() bool {
+	switch {
+	case n == nil:
+		return false
+	case n.woken != nil:
+		return n.Home.HasHook(driver.HookClose)
+	case n.isTracked && tracksSessions(n.Home):
+		return n.Pool.Hooked(n.Home, driver.HookRestore)
+	}
+	return n.Pool.Hooked(n.Home, driver.HookClose)
+}
+
+// TakeSlot hands over the slot that is held for the hook; nil: the hook must wait for one.
+func (n *CloseNotice) TakeSlot() HeldSlot {
+	if n.woken == nil {
+		return nil
+	}
+	return n.woken.takeEndSlot()
+}
+
+// Hook is the close hook that the home runs.
+func (n *CloseNotice) Hook() (Hook, error) {
+	payload, err := msgpack.Marshal(struct {
+		Moved bool    `msgpack:"moved"`
+		Saved *[]byte `msgpack:"saved,omitempty"`
+	}{n.moved, n.saved})
+	return Hook{Name: driver.HookClose, Session: n.Session, Epoch: n.epoch, Local: n.local, Payload: payload}, err
+}
+
+// closeNotice returns the notice for the session's home, or nil when there's nothing to
+// tell because the session has no home here, or its home never ran the open or restore hook.
+func (s *Entry) closeNotice(moved bool) *CloseNotice {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.closeNoticeLocked(moved)
+}
+
+// closeNoticeLocked is closeNotice for a caller that holds the session's mutex.
+func (s *Entry) closeNoticeLocked(moved bool) *CloseNotice {
+	if s.home == nil || s.dueHook != "" || !s.opened {
+		return nil
+	}
+	n := &CloseNotice{Session: s.id, Pool: s.pool, Home: s.home, epoch: s.record.Epoch, local: s.record.Local(), moved: moved}
+	n.isTracked = moved && !s.UsesMemory()
+	if s.endSlot != nil {
+		n.woken = s
+	}
+	return n
+}
+
+// keepState keeps the state of a session that is about to end for its close hook, until drop is
+// called.
+func (t *Table) keepState(ctx context.Context, s *Entry) (drop func()) {
+	n := s.closeNotice(hasEnded)
+	if t.ended == nil || !n.Due() {
+		return func() {}
+	}
+	return t.ended.Keep(ctx, n.Session, n.epoch)
+}

@@ -1,0 +1,135 @@
+package sessions
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Copy opens the session to as a copy of the session from, after the calls of from that came before have ended.
+// The function write records the copy, while Copy has the turns of both ids. So no call or close of either id
+// runs meanwhile, and the copy is in the table before anything else can name it.
+func (t *Table) Copy(ctx context.Context, from, to driver.SessionID, write func(ctx context.Context, source *Entry, to driver.SessionID) (driver.Session, error)) error {
+	p, err := t.findPool(ctx, from)
+	if err != nil {
+		return err
+	}
+	source, err := t.takeSource(ctx, from, p)
+	if err != nil {
+		return err
+	}
+	defer source.PassUnused()
+	target, err := t.takeTarget(ctx, to, p)
+	if err != nil {
+		return err
+	}
+	defer target.Pass()
+	record, err := write(ctx, source, to)
+	if err != nil {
+		return err
+	}
+	isUnopened := source.State().dueHook == driver.HookOpen // That hook has failed, or no call has got to it.
+	target.adopt(record, nil, isUnopened, driver.Left{})
+	return nil
+}
+
+// findPool returns the pool of a session that is recorded, or that a call is about to open.
+func (t *Table) findPool(ctx context.Context, id driver.SessionID) (*pool.Pool, error) {
+	var name string
+	if s := t.Find(id); s != nil {
+		_, known := s.claim(nil)
+		name = known.Name()
+	} else {
+		record, err := t.registry.Session(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		name = record.Pool
+	}
+	p := t.engine.Pool(name)
+	if p == nil {
+		return nil, errdefs.New(errdefs.PoolNotFound, "the session belongs to pool %s, which this host doesn't have", name)
+	}
+	return p, nil
+}
+
+// takeSource waits for the turn of an open session.
+func (t *Table) takeSource(ctx context.Context, id driver.SessionID, p *pool.Pool) (*Entry, error) {
+	r := &driver.Request{Session: id, MustExist: true}
+	for {
+		s, err := t.takeAlone(ctx, r, p)
+		if err != nil || s.boundTo() == p {
+			return s, err
+		}
+		// The look-up shares the turn of a concurrent session, so the turn is taken anew.
+		err = (&Turn{table: t, entry: s, req: r}).lookUp(ctx, p)
+		s.PassUnused()
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// takeTarget takes the turn of an id that a call could open now. It waits for a session that is being closed.
+func (t *Table) takeTarget(ctx context.Context, id driver.SessionID, p *pool.Pool) (*Entry, error) {
+	if s := t.Find(id); s != nil && t.expire(ctx, s, time.Now()) == nil && s.staysOpen() {
+		return nil, checkpoint.CopyExists(id)
+	}
+	s, err := t.takeAlone(ctx, &driver.Request{Session: id}, p)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.checkUnused(ctx, s, p); err != nil {
+		s.PassUnused()
+		return nil, err
+	}
+	return s, nil
+}
+
+// checkUnused fails unless pool p may open the entry's id. The registry refuses the id of another node's session.
+func (t *Table) checkUnused(ctx context.Context, s *Entry, p *pool.Pool) error {
+	if known, _ := s.claim(p); known != phaseNew {
+		return checkpoint.CopyExists(s.id)
+	}
+	_, err := t.registry.Session(ctx, s.id)
+	if errdefs.ReasonOf(err) == errdefs.SessionExpired && p.Config().RefuseExpired {
+		return err
+	}
+	return nil
+}
+
+// takeAlone waits in line, as Enter does, for a turn that excludes all others.
+func (t *Table) takeAlone(ctx context.Context, r *driver.Request, p *pool.Pool) (*Entry, error) {
+	tk := pool.NewTicket(p, "", driver.Request{}, nil)
+	defer tk.Close()
+	for {
+		s, err := t.findOrAdd(r.Session, p)
+		if err != nil {
+			return nil, err
+		}
+		if x := t.expire(ctx, s, time.Now()); x != nil {
+			err = x.await(ctx, r, p, tk)
+			if err != nil {
+				return nil, err
+			}
+			continue
+		}
+		err = s.take(ctx, tk, forItself)
+		if !errors.Is(err, errClosed) {
+			return s, err
+		}
+		t.remove(s)
+	}
+}
+
+// staysOpen reports whether the session is open, and this host isn't closing it.
+func (s *Entry) staysOpen() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.phase == phaseOpen && !s.ending
+}

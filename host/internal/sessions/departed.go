@@ -1,0 +1,104 @@
+package sessions
+
+import (
+	"sync"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+// departedKept is how long a host waits to own the sessions that the last host has passed on. Other nodes take
+// them over by then.
+const departedKept = 5 * time.Minute
+
+// departure is a session that a host took off its home, and didn't restore before an upgrade.
+type departure struct {
+	ID    driver.SessionID `msgpack:"id"`
+	Epoch uint64           `msgpack:"epoch"`
+	Saved []byte           `msgpack:"saved"` // nil: nothing
+}
+
+// departedStore keeps the last host's departures until this host owns their sessions.
+type departedStore struct {
+	mu    sync.Mutex // guards all below
+	byID  map[driver.SessionID]departure
+	owned chan *Entry // has room for all of them
+}
+
+// ExportDeparted encodes the sessions that would lose something with this host, although no worker has them.
+func (t *Table) ExportDeparted() []byte {
+	all := t.departed.all()
+	t.byID.Range(func(_, v any) bool {
+		if s, ok := v.(*Entry); ok && s.State().Open() && (s.NeedsHome() || s.Saved() != nil) {
+			record := s.State().Record
+			all = append(all, departure{ID: s.id, Epoch: record.Epoch, Saved: s.Saved()})
+		}
+		return true
+	})
+	data, _ := msgpack.Marshal(all) // Every field has an encoding.
+	return data
+}
+
+// ImportDeparted takes the last host's ExportDeparted, before any session is in the table. The channel gets each
+// of these sessions that needs a home, once this node owns it.
+func (t *Table) ImportDeparted(data []byte) (homeless <-chan *Entry, err error) {
+	var all []departure
+	if err := msgpack.Unmarshal(data, &all); err != nil || len(all) == 0 {
+		return nil, err
+	}
+	st := &t.departed
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.byID, st.owned = make(map[driver.SessionID]departure, len(all)), make(chan *Entry, len(all))
+	for _, d := range all {
+		st.byID[d.ID] = d
+	}
+	time.AfterFunc(departedKept, st.forget)
+	return st.owned, nil
+}
+
+func (st *departedStore) all() (all []departure) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for _, d := range st.byID {
+		all = append(all, d)
+	}
+	return all
+}
+
+// take removes a session's departure. It returns nothing if that is older than the session's last stay.
+func (st *departedStore) take(id driver.SessionID, staysSince uint64) (departure, bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	d, ok := st.byID[id]
+	delete(st.byID, id)
+	return d, ok && d.Epoch >= staysSince
+}
+
+// noteOwned reports an entry that has got a departure. Without a report, the session's next call finds the home.
+func (st *departedStore) noteOwned(s *Entry) {
+	st.mu.Lock()
+	owned := st.owned
+	st.mu.Unlock()
+	if owned == nil || !s.hasDeparted() {
+		return
+	}
+	select {
+	case owned <- s:
+	default:
+	}
+}
+
+func (st *departedStore) forget() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.byID, st.owned = nil, nil
+}
+
+func (s *Entry) hasDeparted() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.departedAt != 0
+}

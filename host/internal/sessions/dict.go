@@ -1,0 +1,269 @@
+package sessions
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
+
+// dict is what the host knows of a session's live dict in a worker.
+type dict struct {
+	id                  driver.SessionID
+	member              *pool.Member
+	stay                uint64
+	entry               atomic.Pointer[Entry] // the table's latest entry of the session
+	hasJob              atomic.Bool
+	isMissing           atomic.Bool // the worker has said that it doesn't have the dict
+	hasUncountedRestore atomic.Bool // the restore hook may have written what neither the last checkpoint nor made has
+	hasHadHook          atomic.Bool // the open or the restore hook won't be repeated: it has succeeded, or an earlier host has run it
+	lacksHooks          atomic.Bool // a hook that may write to it was cut short or skipped since the last checkpoint
+	hasUnsavedHook      atomic.Bool // such a hook has begun since the last checkpoint
+	expectsHooks        atomic.Bool // its worker hands its sessions over, and has yet to run such hooks for it
+	isEnding            atomic.Bool // its worker is about to be stopped, and runs no further hook
+	isSealed            atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
+
+	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
+	parked   sync.Map                   // the *pool.Grant of the calls in AwaitMove
+
+	// The session's lock guards these.
+	failedWrite  *failedWrite // nil: the last checkpoint was recorded
+	savedForMove []byte       // what the save hook has given for a move, until calls use the dict again
+	saves        uint64       // counts the checkpoints that this host has asked for
+	reported     string       // the last trouble that was logged
+
+	awaySince time.Time // when lookAt first found the session gone from this node; only lookAt uses it
+	checkedAt time.Time // when lookAt last read whether the record has lost its nodes; only lookAt uses it
+	gap       gapSearch // only the holder of hasJob uses it
+
+	mu           sync.Mutex // guards the fields below
+	made         progress
+	saved        progress      // what the last checkpoint has
+	changedAt    time.Time     // of the oldest change that no checkpoint has or is getting; zero: there's none
+	unsavedSince time.Time     // of the oldest change that no recorded checkpoint has; only Stats reads it
+	notBefore    time.Time     // when a failed job is tried again
+	pause        time.Duration // after the last job, if that has failed
+	isInherited  bool          // an earlier host may have run calls since the last checkpoint
+	promisesSync bool          // the record may say Sync
+	hasFailed    bool          // the last checkpoint has
+	isTooLarge   bool          // the last checkpoint was refused for its size
+	isKeptAwake  bool          // see keepAwake
+	leftOut      []checkpoint.LeftOut
+}
+
+// progress counts what has happened to a dict.
+type progress struct {
+	calls   uint64 // that have ended
+	changes uint64 // these calls, and whatever else may have changed the dict
+}
+
+// failedWrite is the write of a checkpoint that has failed. The registry may make it all the same, unless another follows.
+type failedWrite struct {
+	number uint64
+	has    progress
+}
+
+func newDict(s *Entry, m *pool.Member, r checkpoint.Record) *dict {
+	d := &dict{id: s.ID(), member: m, stay: r.Stay, promisesSync: r.Sync}
+	d.entry.Store(s)
+	d.isSealed.Store(r.Asleep)
+	return d
+}
+
+// settings are the knobs of the session's pool, as they are now.
+func (d *dict) settings() checkpoint.Settings { return d.member.Pool().Config().Memory.WithDefaults() }
+
+// markInherited records that the dict may have changes which no host has counted. Its checkpoint is due at once.
+func (d *dict) markInherited() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.isInherited = true
+	d.unsavedSince = time.Now()
+	d.made.changes++
+	d.changedAt = time.Now().Add(-d.settings().Interval)
+}
+
+// noteChange counts a change by so many calls, and returns the progress that includes it.
+func (d *dict) noteChange(calls uint64, now time.Time) progress {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.made.changes == d.saved.changes {
+		d.unsavedSince = now
+	}
+	d.isKeptAwake = d.isKeptAwake && calls == 0
+	d.made.calls += calls
+	d.made.changes++
+	if d.changedAt.IsZero() {
+		d.changedAt = now
+	}
+	return d.made
+}
+
+// countRestore counts what the restore hook may have written as a change. A checkpoint then replaces the one on
+// which the hook would run again.
+func (d *dict) countRestore() {
+	if d.hasUncountedRestore.Swap(false) && d.hasHooks() {
+		d.noteChange(0, time.Now())
+	}
+}
+
+// isSaved reports whether a checkpoint has p.
+func (d *dict) isSaved(p progress) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.saved.changes >= p.changes
+}
+
+// unsaved is what the last checkpoint lacks. isExact is false if there may be more calls.
+func (d *dict) unsaved() (p progress, isExact bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return progress{calls: d.made.calls - d.saved.calls, changes: d.made.changes - d.saved.changes}, !d.isInherited
+}
+
+func (d *dict) isClean() bool {
+	p, _ := d.unsaved()
+	return p.changes == 0
+}
+
+func (d *dict) isFailing() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.hasFailed
+}
+
+// isDue reports whether a checkpoint must begin now, so that no change waits longer than interval.
+func (d *dict) isDue(now time.Time, interval time.Duration) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.changedAt.IsZero() || (d.hasFailed && now.Before(d.notBefore)) {
+		return false
+	}
+	return now.Sub(d.changedAt) >= interval-lookEvery
+}
+
+// holdsAnswers reports whether calls wait for their checkpoint, whatever the knob says. After a refusal for
+// its size they do, so that their callers get that refusal.
+func (d *dict) holdsAnswers() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.promisesSync || d.isTooLarge
+}
+
+// beginCheckpoint returns what a checkpoint that begins now will have. isSync says that its record will say Sync.
+func (d *dict) beginCheckpoint(isSync bool) progress {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.changedAt = time.Time{}
+	d.promisesSync = d.promisesSync || isSync
+	return d.made
+}
+
+// endCheckpoint records a checkpoint that the registry has.
+func (d *dict) endCheckpoint(has progress, isSync bool, leftOut []checkpoint.LeftOut) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved = has
+	d.unsavedSince = d.changedAt
+	d.promisesSync = isSync
+	d.leftOut = leftOut
+	d.isInherited = false
+	d.hasFailed, d.isTooLarge = false, false
+	d.notBefore, d.pause = time.Time{}, 0
+}
+
+// noteRecord finds out whether the last failed write was made. The caller has the session's lock.
+func (d *dict) noteRecord(r checkpoint.Record) {
+	if d.failedWrite == nil || d.failedWrite.number != r.Number {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved = d.failedWrite.has
+}
+
+// failCheckpoint makes a checkpoint due again.
+func (d *dict) failCheckpoint(isTooLarge bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.changedAt = time.Now().Add(-d.settings().Interval)
+	d.hasFailed = true
+	d.isTooLarge = d.isTooLarge || isTooLarge
+}
+
+func (d *dict) lastHasFailed() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.hasFailed
+}
+
+// setPromisesSync records whether the record may say Sync.
+func (d *dict) setPromisesSync(on bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.promisesSync = on
+}
+
+// postpone lets no job begin for a time that doubles with each failure, since each try may pickle the whole
+// memory. A checkpoint that is due waits only if the last one has failed.
+func (d *dict) postpone() {
+	const shortest, longest = time.Second, time.Minute
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.pause = min(max(2*d.pause, shortest), longest)
+	d.notBefore = time.Now().Add(d.pause)
+}
+
+// isUnused reports whether neither a call nor the hook before it has succeeded on the dict, as far as this host knows.
+func (d *dict) isUnused() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.made.calls == 0 && !d.isInherited && !d.hasHadHook.Load()
+}
+
+func (d *dict) isPostponed(now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return now.Before(d.notBefore)
+}
+
+// keysLeftOut lists the keys that the last checkpoint lacks.
+func (d *dict) keysLeftOut() []checkpoint.LeftOut {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.leftOut
+}
+
+// maySleep is false if the session would lose something: keys that can't be pickled, or the result of a save
+// hook that has failed.
+func (d *dict) maySleep() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.leftOut) == 0 && !d.isKeptAwake
+}
+
+// keepAwake makes maySleep false until the next call has ended.
+func (d *dict) keepAwake() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.isKeptAwake = true
+}
+
+// isLost reports whether the dict is gone, mostly with its worker.
+func (d *dict) isLost() bool { return d.isMissing.Load() || HasEnded(d.member) }
+
+// hasHooks reports whether the adapter has hooks, which may change the dict outside of calls.
+func (d *dict) hasHooks() bool {
+	w := d.member.Worker()
+	return w != nil && len(driver.HooksOf(w.Description().Capabilities)) > 0
+}
+
+// hasOwnWorker reports whether the worker is the session's alone. Its threads and child processes may then go on
+// to change the dict and the folder after a call has ended.
+func (d *dict) hasOwnWorker() bool { return d.member.Pool().Config().Settings.PerSession }
+
+// changesBetweenCalls reports whether a dict may differ from a checkpoint that has all its calls.
+func (d *dict) changesBetweenCalls() bool { return d.hasHooks() || d.hasOwnWorker() }

@@ -1,0 +1,223 @@
+package sessions
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	sweepBatch = 256         // sessions that one sweep ends at most
+	sweepMost  = time.Minute // longest and shortest time between sweeps
+	sweepLeast = time.Second
+)
+
+// CloseHookWait is how long the next call under the id of a session that has ended waits for
+// the session's close hook.
+const CloseHookWait = 2 * time.Second
+
+// expiry is an attempt to end a session whose time to live has passed.
+type expiry struct {
+	answered chan struct{} // closed when the registry has answered
+	err      error         // why the session hasn't ended; set before answered is closed
+	over     chan struct{} // closed when the entry is out of use too, after its close hook
+	giveUp   func()        // ends the wait for the close hook; set before answered is closed
+	wakes    bool          // the session is restored first, and stays open with its turn taken until then
+
+	hurried chan struct{} // closed when a call has waited CloseHookWait; the last wake then waits for no worker
+	hurry   func()        // closes hurried, once
+}
+
+func newExpiry() *expiry {
+	x := &expiry{answered: make(chan struct{}), over: make(chan struct{}), giveUp: func() {}, hurried: make(chan struct{})}
+	x.hurry = sync.OnceFunc(func() { close(x.hurried) })
+	return x
+}
+
+// beginExpiry marks an unused session whose time to live has passed as expired, if own says
+// that this node owns it. It returns the attempt to end it, and nil for a session that hasn't
+// expired. first says that the caller makes the attempt.
+func (s *Entry) beginExpiry(now time.Time, own func(driver.Session) error) (x *expiry, first bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	unused := s.phase == phaseOpen && s.holders == 0 && s.pending == nil
+	isDue := unused && s.record.TTL > 0 && now.Sub(s.lastUse) > s.record.TTL && own(s.record) == nil
+	if s.expiry != nil || (!isDue && s.phase != phaseExpired) {
+		return s.expiry, false
+	}
+	s.expiry = newExpiry()
+	s.expiry.wakes = s.needsLastWakeLocked()
+	if s.expiry.wakes {
+		s.holdTurn(exclusively)
+	} else {
+		s.phase, s.ending = phaseExpired, true
+	}
+	return s.expiry, true
+}
+
+// endExpiry records how an attempt has ended. After an error the next call or sweep makes
+// another attempt.
+func (s *Entry) endExpiry(x *expiry, err error) {
+	s.mu.Lock()
+	s.expiry = nil
+	s.ending = false
+	s.mu.Unlock()
+	s.releaseEndSlot()
+	x.giveUp()
+	if err != nil {
+		x.err = err
+		close(x.answered)
+	}
+	close(x.over)
+}
+
+// expire ends s if it has been unused for longer than its time to live. Each use of a
+// session checks that first; Sweep only tidies up. The entry is marked as expired before
+// the registry is told, so that no call uses it meanwhile. When the registry can't be told,
+// the entry stays expired.
+//
+// It returns the attempt, the caller's or another's, and nil for a session that goes on. It
+// doesn't wait for the session's home, which is told in the background.
+func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
+	x, first := s.beginExpiry(now, t.mayExpire)
+	switch {
+	case first && x.wakes:
+		t.expireAfterWake(ctx, s, x)
+	case first:
+		t.endExpired(ctx, s, x)
+	}
+	return x
+}
+
+// endExpired makes the attempt x for a session that is marked as expired.
+func (t *Table) endExpired(ctx context.Context, s *Entry, x *expiry) {
+	dropState := t.keepState(ctx, s)
+	err := t.tellExpired(ctx, s)
+	switch {
+	case err == nil:
+		hook, giveUp := context.WithCancel(context.WithoutCancel(ctx))
+		x.giveUp = giveUp
+		close(x.answered)
+		t.engine.NotifyExpired(hook, s.closeNotice(hasEnded), func() {
+			dropState()
+			s.end()
+			t.remove(s)
+			s.endExpiry(x, nil)
+		})
+		return
+	case errdefs.ReasonOf(err) == errdefs.Conflict:
+		t.Disown(s, hasMoved) // another node owns it by now
+	}
+	dropState()
+	s.endExpiry(x, err)
+}
+
+// tellExpired tells the registry that a session has expired. Among several nodes it does so
+// under the epoch that this node knows, because a session with a later epoch belongs to
+// another owner, and may be in use there.
+func (t *Table) tellExpired(ctx context.Context, s *Entry) error {
+	if r, ok := t.registry.(driver.ExpiryRegistry); ok && t.owners != nil {
+		return r.ExpireSession(ctx, s.id, s.State().Record.Epoch)
+	}
+	return t.registry.CloseSession(ctx, s.id, asExpired)
+}
+
+// await waits until the id of an expired session may be looked up again: its home has run
+// the close hook, or had CloseHookWait for it. A call that may not open a new session doesn't
+// wait for that. The wait counts against the pool's queue_size and queue_timeout.
+func (x *expiry) await(ctx context.Context, r *driver.Request, p *pool.Pool, tk *pool.Ticket) error {
+	hurryWake := time.AfterFunc(CloseHookWait, x.hurry)
+	defer hurryWake.Stop()
+	if err := x.awaitStep(ctx, x.answered, tk); err != nil {
+		return err
+	}
+	switch {
+	case errdefs.ReasonOf(x.err) == errdefs.Conflict, errdefs.FromContext(x.err): // another node has it, or another call has given up
+		return nil
+	case r.MustExist, p.Config().RefuseExpired:
+		return driver.SessionExpired(r.Session)
+	case x.err != nil:
+		return x.err
+	}
+	hurry := time.AfterFunc(CloseHookWait, x.giveUp)
+	defer hurry.Stop()
+	return x.awaitStep(ctx, x.over, tk)
+}
+
+func (x *expiry) awaitStep(ctx context.Context, done <-chan struct{}, tk *pool.Ticket) error {
+	if pool.IsDone(done) {
+		return nil
+	}
+	if err := tk.Wait(); err != nil {
+		return err
+	}
+	select {
+	case <-done:
+		return nil
+	case <-tk.Expired():
+		return errdefs.New(errdefs.QueueTimeout, "the expired session of its id wasn't closed within %s", tk.Timeout())
+	case <-ctx.Done():
+		return errdefs.Ended(ctx, "while the expired session of its id was closed")
+	}
+}
+
+// Sweep ends unused sessions whose time to live has passed, until ctx ends. shortest is the
+// shortest time to live of any pool's sessions; zero: they never expire.
+func (t *Table) Sweep(ctx context.Context, shortest time.Duration) {
+	every := sweepMost
+	if shortest > 0 {
+		every = min(max(shortest/4, sweepLeast), sweepMost)
+	}
+	var sweeps sleeperSweeps
+	defer sweeps.all.Wait()
+	for pool.Sleep(ctx, every) {
+		now := time.Now()
+		t.saved.purge(now)
+		t.expirePoolless(ctx, now)
+		for p, sleepers := range t.sweepOnce(ctx, now) {
+			sweeps.begin(ctx, t, p, sleepers)
+		}
+	}
+}
+
+// sweepOnce ends at most sweepBatch sessions. It leaves out those that need a last wake, and returns them.
+func (t *Table) sweepOnce(ctx context.Context, now time.Time) map[*pool.Pool][]*Entry {
+	sleepers := map[*pool.Pool][]*Entry{}
+	left, failed := sweepBatch, 0
+	var last error
+	t.byID.Range(func(_, v any) bool {
+		s, _ := v.(*Entry)
+		if s.needsLastWake() {
+			if at := s.ExpiresAt(now); !at.IsZero() && now.After(at) {
+				sleepers[s.pool] = append(sleepers[s.pool], s)
+			}
+			return true
+		}
+		x := t.expire(ctx, s, now)
+		if x == nil {
+			return true
+		}
+		left--
+		if err := x.failure(); err != nil {
+			last = err
+			failed++
+		}
+		return left > 0 && ctx.Err() == nil
+	})
+	if failed > 0 && ctx.Err() == nil {
+		t.log.Warn("expired sessions couldn't be closed, which is tried again", "sessions", failed, "error", last)
+	}
+	return sleepers
+}
+
+// failure is why an attempt has failed; nil: it hasn't, or not yet.
+func (x *expiry) failure() error {
+	if !pool.IsDone(x.answered) || errdefs.ReasonOf(x.err) == errdefs.Conflict {
+		return nil
+	}
+	return x.err
+}

@@ -1,0 +1,178 @@
+package sessions
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// errEndedOtherwise ends an expiry whose session has moved or ended during its last wake. Waiters look the id up again.
+var errEndedOtherwise error = errdefs.New(errdefs.Conflict, "the session has moved or ended meanwhile")
+
+// A HeldSlot is the slot in which a session was restored for its end. It's kept for the close hook, so that
+// neither another call nor the replacement of the worker comes in between.
+type HeldSlot interface {
+	// Run runs a hook, and frees the slot.
+	Run(ctx context.Context, h Hook) error
+	// Release frees the slot without a hook.
+	Release()
+}
+
+// takeEndSlot hands the slot of the last wake over; nil: there is none.
+func (s *Entry) takeEndSlot() HeldSlot {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	slot := s.endSlot
+	s.endSlot = nil
+	return slot
+}
+
+func (s *Entry) releaseEndSlot() {
+	if slot := s.takeEndSlot(); slot != nil {
+		slot.Release()
+	}
+}
+
+// needsLastWake reports whether the session must be restored before its end. It has a memory, as a
+// sleeping session does, or saved bytes, as in the middle of a move. And it has no home that would run the adapter's close hook.
+func (s *Entry) needsLastWake() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.needsLastWakeLocked()
+}
+
+func (s *Entry) needsLastWakeLocked() bool {
+	if (!s.UsesMemory() && s.saved == nil) || s.phase != phaseOpen {
+		return false
+	}
+	if tools := s.pool.Tools(); tools != nil && !tools.HasOwnCloseHook() {
+		return false
+	}
+	return s.dueHook != "" || s.mayLackRestore || !s.pool.Alive(s.home)
+}
+
+// lastWake restores a session that needs that before its end. The caller has the turn alone, and keeps it.
+// After an error the session must stay open, since a later wake may succeed. A failure of the checkpoint or
+// of the pool is only logged, because closing is the way out of it. hurried is as for Engine.Restore.
+func (t *Table) lastWake(ctx context.Context, s *Entry, hurried <-chan struct{}) error {
+	if !s.needsLastWake() {
+		return nil
+	}
+	const doing = "while the session was woken for its on_session_close, so it's still open"
+	err := t.restoreUnlessGone(ctx, s, hurried)
+	switch {
+	case err == nil, pool.IsDone(s.gone):
+		return nil
+	case ctx.Err() != nil:
+		return errdefs.Ended(ctx, doing)
+	case outcome.EndedBy(ctx, err):
+		return errdefs.New(errdefs.Deadline, "the deadline was near %s", doing)
+	}
+	switch errdefs.ReasonOf(err) { //nolint:exhaustive // these say that this node can't wake any session now
+	case errdefs.Draining, errdefs.Fenced, errdefs.NoQuorum, errdefs.NotLeader:
+		return err
+	}
+	if at := s.State(); at.mayLackRestore && errdefs.ReasonOf(err) == errdefs.QueueTimeout {
+		return nil // Its home is only busy, and gets the hook later.
+	}
+	t.log.Error("a session ends without on_session_close, because it can't be restored", "session", s.id, "error", err)
+	return nil
+}
+
+// restoreUnlessGone gives up when the session is terminated or disowned.
+func (t *Table) restoreUnlessGone(ctx context.Context, s *Entry, hurried <-chan struct{}) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watching.Go(func() {
+		select {
+		case <-s.gone:
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	turn := &Turn{table: t, entry: s, req: &driver.Request{Session: s.id, MustExist: true}, isBorrowed: true}
+	if err := turn.prepare(ctx, s.pool); err != nil {
+		return err
+	}
+	slot, err := t.engine.Restore(ctx, turn, hurried)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.endSlot = slot
+	return err
+}
+
+// expireAfterWake is the rest of expire for a session whose turn beginExpiry has taken. It doesn't block.
+func (t *Table) expireAfterWake(ctx context.Context, s *Entry, x *expiry) {
+	const writeWait = 30 * time.Second
+	ctx = context.WithoutCancel(ctx) // The call that has found the session expired may leave.
+	giveUp := func(err error) {
+		s.PassUnused()
+		s.endExpiry(x, err)
+	}
+	hasBegun := t.engine.Background(func() {
+		if err := t.lastWake(ctx, s, x.hurried); err != nil {
+			giveUp(err)
+			return
+		}
+		if !s.markExpired() {
+			giveUp(errEndedOtherwise)
+			return
+		}
+		s.PassUnused()
+		ctx, cancel := context.WithTimeout(ctx, writeWait)
+		defer cancel()
+		t.endExpired(ctx, s, x)
+	})
+	if !hasBegun {
+		giveUp(driver.Draining())
+	}
+}
+
+// markExpired reports false if the session isn't open any more.
+func (s *Entry) markExpired() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.phase != phaseOpen {
+		return false
+	}
+	s.phase, s.ending = phaseExpired, true
+	return true
+}
+
+// sleeperSweeps ends the expired sessions that need a last wake. Each pool has at most one such wake at a time,
+// since it takes room in a worker, and a pool that is busy holds up no other.
+type sleeperSweeps struct {
+	all     sync.WaitGroup
+	running sync.Map // the set of pools with a sweep
+}
+
+// begin sweeps some sessions of a pool in the background, unless that pool's last sweep goes on.
+func (w *sleeperSweeps) begin(ctx context.Context, t *Table, p *pool.Pool, sleepers []*Entry) {
+	if _, isRunning := w.running.LoadOrStore(p, struct{}{}); isRunning {
+		return
+	}
+	w.all.Go(func() {
+		defer w.running.Delete(p)
+		for _, s := range sleepers {
+			x := t.expire(ctx, s, time.Now())
+			if x == nil {
+				continue
+			}
+			select {
+			case <-x.answered:
+			case <-ctx.Done():
+				return
+			}
+			if x.failure() != nil { // The next sweep tries again.
+				return
+			}
+		}
+	})
+}

@@ -1,0 +1,83 @@
+package sessions
+
+import (
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+)
+
+// leaseTerm is a time without a break for which this node may serve its sessions. The next
+// term begins when a call finds that the node has a lease again.
+type leaseTerm struct {
+	over  chan struct{} // closed by end
+	end   func()        // may be called again
+	ended time.Time     // valid after over
+}
+
+func newLeaseTerm() *leaseTerm {
+	t := &leaseTerm{over: make(chan struct{})}
+	t.end = sync.OnceFunc(func() {
+		t.ended = time.Now()
+		close(t.over)
+	})
+	return t
+}
+
+// LeaseEnded handles the news that this node's lease ended so long ago that other nodes may
+// own its sessions. Their calls fail with fenced. Waiting calls haven't run, and running calls
+// may have. The workers stay with what they hold in memory, since the node may get its lease
+// back. LeaseEnded doesn't block, and does nothing while the node has a lease.
+func (t *Table) LeaseEnded() {
+	if t.LeaseLost() {
+		t.lease.Load().end()
+	}
+}
+
+// LeaseOver returns a channel that is closed when other nodes may own this node's sessions.
+func (t *Table) LeaseOver() <-chan struct{} { return t.leaseOver(driver.Session{}) }
+
+// leaseOver returns a channel that is closed when other nodes may own a session of this
+// node. It's nil for a session that never leaves its node.
+func (t *Table) leaseOver(record driver.Session) <-chan struct{} {
+	if t.owners == nil || record.Local() {
+		return nil
+	}
+	for {
+		term := t.lease.Load()
+		if !pool.IsDone(term.over) || t.owners.leaseLost() {
+			return term.over
+		}
+		t.lease.CompareAndSwap(term, newLeaseTerm())
+	}
+}
+
+// WithoutLease is for how long other nodes may have owned this node's sessions; zero: they
+// don't.
+func (t *Table) WithoutLease() time.Duration {
+	term := t.lease.Load()
+	if !t.LeaseLost() || !pool.IsDone(term.over) {
+		return 0
+	}
+	return time.Since(term.ended)
+}
+
+// LeaseOver is closed when other nodes may own the session of a call that runs. A nil Turn
+// returns a nil channel.
+func (t *Turn) LeaseOver() <-chan struct{} {
+	if t == nil {
+		return nil
+	}
+	return t.leaseOver
+}
+
+// LostLease reports whether the node is still without a lease after LeaseOver was closed. If
+// it has one again, the call goes on, and LeaseOver is that of the new lease.
+func (t *Turn) LostLease() bool {
+	if t.table.LeaseLost() {
+		return true
+	}
+	t.leaseOver = t.table.leaseOver(driver.Session{})
+	return false
+}

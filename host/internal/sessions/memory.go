@@ -1,0 +1,132 @@
+package sessions
+
+import (
+	"context"
+	"slices"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
+
+// SetMemoryAt records that the session uses its memory, and that m has the current dict. A call on any
+// other worker must have the memory loaded first. With a nil m, every call must.
+//
+// From now on the session has AffinityHome: its calls wait for their home, and a new home restores it.
+func (s *Entry) SetMemoryAt(m *pool.Member) {
+	s.mu.Lock()
+	before, home := s.record, s.home
+	s.usesMemory.Store(true)
+	s.memoryAt = m
+	s.record = s.withMemoryAffinity(before)
+	after := s.record
+	s.mu.Unlock()
+	if before.Affinity != after.Affinity {
+		s.pool.MoveHome(nil, home, after)
+		s.pool.MoveHome(home, nil, before)
+	}
+}
+
+// withMemoryAffinity returns a record with the affinity that the entry goes by.
+func (s *Entry) withMemoryAffinity(record driver.Session) driver.Session {
+	if s.usesMemory.Load() {
+		record.Affinity = driver.AffinityHome
+	}
+	return record
+}
+
+// isYetToWake reports whether a session's memory hasn't come to the home that its record names, or has gone to
+// sleep there. With the affinity hint, a call may instead have used the memory on another worker.
+func isYetToWake(record driver.Session, memory checkpoint.Record, home *pool.Member) bool {
+	if !memory.Exists() || home == nil || memory.Worker == record.Home {
+		return false
+	}
+	return record.Affinity != driver.AffinityHint || home.Pool().Member(memory.Worker) == nil
+}
+
+// memoryOf is the record of a session's memory.
+func (t *Table) memoryOf(s *Entry) checkpoint.Record {
+	if t.engine.Memory == nil {
+		return checkpoint.Record{}
+	}
+	return t.engine.Memory(s)
+}
+
+// Grants lists the grants of the session's calls and hooks that are on a worker, or about to be.
+func (s *Entry) Grants() []*pool.Grant {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.running)
+}
+
+// UsesMemory reports whether the session has used its memory. It's false for a nil Entry.
+func (s *Entry) UsesMemory() bool { return s != nil && s.usesMemory.Load() }
+
+// awaitsLoad reports whether the session has a memory that isn't at its home.
+func (s *Entry) awaitsLoad() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.UsesMemory() && s.home != nil && s.memoryAt != s.home
+}
+
+// Entry is the turn's session; nil for a nil Turn.
+func (t *Turn) Entry() *Entry {
+	if t == nil {
+		return nil
+	}
+	return t.entry
+}
+
+// MemoryDue reports whether the call's worker must load the session's memory before the call.
+func (t *Turn) MemoryDue() bool { return t != nil && t.memoryDue }
+
+// LoadHook is the hook of that name by which the call's worker loads the session's memory.
+func (t *Turn) LoadHook(name string) Hook {
+	payload := flag("restores", t.dueHook == driver.HookRestore)
+	return Hook{Name: name, Session: t.entry.id, Epoch: t.epoch, Local: t.local, Payload: payload}
+}
+
+// NoteLoaded takes the result of a LoadHook on m. It makes the restore hook due if an earlier host has left it undone.
+func (s *Entry) NoteLoaded(m *pool.Member, result []byte) {
+	var awaitsRestore bool
+	_ = msgpack.Unmarshal(result, &awaitsRestore) // Only a hint; an SDK may give nothing.
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.home != m || !s.mayLackRestore {
+		return
+	}
+	s.mayLackRestore = false
+	if awaitsRestore {
+		s.dueHook = driver.HookRestore
+	}
+}
+
+// NoteLoaded is [Entry.NoteLoaded] for the call that has waited for the load.
+func (t *Turn) NoteLoaded(g *pool.Grant, result []byte) {
+	t.entry.NoteLoaded(g.Member(), result)
+	if at := t.entry.State(); at.home == g.Member() {
+		t.dueHook, t.takenOverAt = at.dueHook, 0
+	}
+}
+
+// MoveHome makes m the session's home in the place of a live one that holds nothing of the session.
+func (t *Turn) MoveHome(ctx context.Context, m *pool.Member) error {
+	done, _ := t.entry.lockHome(nil)
+	if done == nil { // Another call changes the home.
+		return nil
+	}
+	at := t.entry.State()
+	b := &binding{entry: t.entry, home: m, from: at.Record.Epoch, unlock: done}
+	defer b.release()
+	if at.home == m {
+		return nil
+	}
+	record, err := b.write(ctx)
+	if err != nil {
+		return err
+	}
+	home := t.homeOf(record, m)
+	return t.takeOver(record, home, home != nil)
+}

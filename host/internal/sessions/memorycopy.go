@@ -1,0 +1,60 @@
+package sessions
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Copy records the session to with the state and the memory of s. The caller has the turn of s alone. Copy
+// copies no chunk. Errors: exists; session_quota; those of a checkpoint, and of a write.
+//
+// The copy begins asleep, and its restore hook gets no saved bytes. A loss that s hasn't been told of yet is
+// told to both sessions, and keys that can't be pickled are a loss of the copy.
+func (k *Keeper) Copy(ctx context.Context, s *Entry, to driver.SessionID) (driver.Session, error) {
+	if k.Registry == nil {
+		return driver.Session{}, errdefs.New(errdefs.Unimplemented, "this host's registry can't copy sessions")
+	}
+	at, err := s.Await(ctx)
+	if d := k.dictOf(s.ID()); d != nil && err == nil {
+		err = k.awaitInherited(ctx, d)
+	}
+	if err == nil {
+		err = k.AwaitResumed(ctx, s.ID()) // Such a call may write the state of a session without memory too.
+	}
+	switch {
+	case err != nil:
+		return driver.Session{}, err
+	case !at.Open():
+		return driver.Session{}, driver.SessionMoved(s.ID())
+	}
+	m, err := k.lock(ctx, s.ID())
+	if err != nil {
+		return driver.Session{}, err
+	}
+	defer m.unlock()
+	if err := m.prepareCopy(ctx, s, at.Record.Epoch); err != nil {
+		return driver.Session{}, err
+	}
+	return k.Registry.CopySession(ctx, s.ID(), at.Record.Epoch, to)
+}
+
+// prepareCopy makes the record say all that a copy must know: a checkpoint with every call, or what is lost.
+func (m *memory) prepareCopy(ctx context.Context, s *Entry, epoch uint64) error {
+	if d := m.dict.Load(); d != nil && d.entry.Load() == s {
+		d.countRestore() // The copy's own restore hook gets no saved bytes.
+		if d.isClean() && !d.isLost() && !d.hasOwnWorker() {
+			return nil
+		}
+		return m.seal(ctx, d, staysInWorker)
+	}
+	row, _ := m.keeper.Registry.Row(m.id)
+	if row.LostUnknown || !hasUncountedCalls(row.Record) {
+		return nil
+	}
+	row.Epoch = epoch
+	next := row.Record
+	next.LostUnknown = true
+	return m.write(ctx, row, next)
+}

@@ -1,0 +1,61 @@
+package sessions
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/pool"
+)
+
+// parkTime is how long a turn is kept for the next attempt of its call. The call may make none, or go
+// to another node, and must not hold up its session then.
+const parkTime = 2 * time.Second
+
+// PassAfter is Pass after a run that is done. If the run's worker has never begun it, the turn is
+// kept for Reenter, so that the session's later calls don't overtake the call.
+func (t *Turn) PassAfter(run driver.Running) {
+	if t == nil || !neverBegan(run) {
+		t.Pass()
+		return
+	}
+	t.LeaveWorker()
+	t.parked.Store(time.AfterFunc(parkTime, t.Pass))
+}
+
+func neverBegan(run driver.Running) bool {
+	ender, ok := run.(driver.Ender)
+	if !ok {
+		return false
+	}
+	err := ender.End()
+	return err != nil && (errors.Is(err, driver.ErrRevoked) || outcome.NeverReached(err))
+}
+
+// Reenter is Enter, unless the turn of the call's last attempt is still kept. last may be nil.
+func (t *Table) Reenter(ctx context.Context, last *Turn, r *driver.Request, p *pool.Pool, tk *pool.Ticket) (*Turn, error) {
+	if last == nil || !last.unpark() {
+		return t.Enter(ctx, r, p, tk)
+	}
+	return t.beginTurn(ctx, last.entry, r, p, tk)
+}
+
+// unpark reports whether the turn was still kept. The caller is responsible for it then.
+func (t *Turn) unpark() bool {
+	timer := t.parked.Load()
+	return timer != nil && timer.Stop()
+}
+
+// beginTurn makes the Turn of a call that holds a turn of s. On an error the turn is passed on.
+func (t *Table) beginTurn(ctx context.Context, s *Entry, r *driver.Request, p *pool.Pool, tk *pool.Ticket) (*Turn, error) {
+	tk.LeaveWhen(s.gone)
+	turn := &Turn{table: t, entry: s, req: r}
+	if err := turn.prepare(ctx, p); err != nil {
+		turn.Pass()
+		return nil, err
+	}
+	tk.LeaveAtLeaseEnd(turn.leaseOver)
+	return turn, nil
+}

@@ -1,0 +1,134 @@
+package sessions
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+)
+
+const (
+	// Above nearLimit of max_memory a worker's sessions go to sleep, until it's below wellBelow.
+	nearLimit, wellBelow = 0.8, 0.7
+	// minIdle keeps a session that is in use from going to sleep between two of its calls.
+	minIdle = time.Second
+)
+
+// sleep takes a session out of its worker, unless it's in use.
+func (k *Keeper) sleep(ctx context.Context, d *dict) {
+	s := d.entry.Load()
+	usedAt := s.Use(time.Now()).UsedAt
+	if d.hasHooks() {
+		places := k.jobsOf(d.member).hooked
+		select {
+		case places <- struct{}{}:
+			defer func() { <-places }()
+		case <-ctx.Done():
+			return
+		}
+	}
+	if s.Use(time.Now()).UsedAt.After(usedAt) || !s.TakeIfFree() {
+		return
+	}
+	defer s.PassUnused()
+	if k.dictOf(d.id) != d { // It has slept while this job waited, and the hooks would be those of its next dict.
+		return
+	}
+	if s.Busy() || k.RunsResumed(d.id) { // A call of an earlier host may not have joined the turn yet.
+		return
+	}
+	if k.saveWithTurnKept(ctx, d) != nil { // This comes first, because the hooks can't be taken back if it fails.
+		d.postpone()
+		return
+	}
+	if !d.maySleep() {
+		return
+	}
+	end, ok := k.BeginSleep()
+	if !ok {
+		d.postpone()
+		return
+	}
+	defer end()
+	hasLeft, saveErr := k.LeaveHome(ctx, s)
+	switch {
+	case saveErr != nil:
+		d.keepAwake()
+		k.Log.Error("a session doesn't sleep before its next call, because its save hook has failed", "session", d.id, "error", saveErr)
+	case !hasLeft, k.unloadAtRest(ctx, d) != nil:
+		d.postpone()
+	case !d.isLost():
+		s.ForgetSaved()
+	}
+}
+
+// saveWithTurnKept takes a checkpoint of what is unsaved, for a caller that has the session's turn alone.
+func (k *Keeper) saveWithTurnKept(ctx context.Context, d *dict) error {
+	m, err := k.lockDict(ctx, d)
+	if m == nil {
+		return err
+	}
+	defer m.unlock()
+	k.noteMissingFiles(d)
+	if d.isClean() {
+		return nil
+	}
+	return m.saveAtRest(ctx, d, staysInWorker)
+}
+
+// relieve puts sessions of a worker that nears max_memory to sleep. It doesn't block.
+func (k *Keeper) relieve(ctx context.Context, member *pool.Member, dicts []*dict) {
+	limit := float64(member.Pool().Config().Recycle.MaxMemory)
+	if limit <= 0 {
+		return
+	}
+	w, ok := member.Worker().(driver.Weigher)
+	if !ok {
+		return
+	}
+	used := float64(w.RSS())
+	if used < nearLimit*limit {
+		return
+	}
+	isRelieving := &k.jobsOf(member).isRelieving
+	if isRelieving.Swap(true) {
+		return
+	}
+	k.Go(func() {
+		defer isRelieving.Store(false)
+		guess := used / float64(len(dicts))
+		_ = forEach(k.longestIdle(dicts, used-wellBelow*limit, guess), func(d *dict) error {
+			d.runAlone(ctx, k.sleep)
+			return nil
+		})
+	})
+}
+
+// longestIdle picks the sessions that were unused for longest, until they have so many bytes together. A
+// session without a checkpoint counts as guess.
+func (k *Keeper) longestIdle(dicts []*dict, bytes, guess float64) (picked []*dict) {
+	now := time.Now()
+	usedAt := map[*dict]time.Time{}
+	var idle []*dict
+	for _, d := range dicts {
+		usedAt[d] = d.entry.Load().Use(now).UsedAt
+		if now.Sub(usedAt[d]) >= minIdle && !d.isPostponed(now) && d.maySleep() {
+			idle = append(idle, d)
+		}
+	}
+	slices.SortFunc(idle, func(a, b *dict) int { return usedAt[a].Compare(usedAt[b]) })
+	for _, d := range idle {
+		if bytes <= 0 {
+			break
+		}
+		picked = append(picked, d)
+		if row, _ := k.Registry.Row(d.id); row.Size > 0 {
+			bytes -= float64(row.Size)
+		} else {
+			bytes -= guess
+		}
+	}
+	return picked
+}

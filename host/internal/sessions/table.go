@@ -1,0 +1,196 @@
+package sessions
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+// errClosed says that a session was closed while a call waited for its turn: the caller
+// looks the id up again.
+var errClosed = errors.New("session was closed meanwhile")
+
+// Table holds the sessions that this host has in use. A call of a known session reads it
+// without a lock.
+type Table struct {
+	engine   Engine
+	registry driver.Registry
+	ended    *EndedStates // nil: a close hook finds no state
+	saved    *savedStore
+	departed departedStore
+	max      int64
+	log      hclog.Logger
+	owners   *Owners // nil: there's only this node, which owns all sessions
+
+	byID  sync.Map // SessionID to *Entry
+	count atomic.Int64
+
+	poolless sync.Map // SessionID to the time.Time at which it expires; see notePoolless
+	unseen   sync.Map // SessionID to the WorkerID of its first home; see noteUnseenOpen
+
+	keptBytes atomic.Int64 // size of what all entries keep for restore hooks
+
+	lastHomesForgotten atomic.Bool // set by ForgetLastHomes, never reset
+
+	lease atomic.Pointer[leaseTerm]
+}
+
+// Engine is what the table needs of the engine that runs the calls.
+type Engine struct {
+	// Pool finds a pool by its name; nil: there is none.
+	Pool func(name string) *pool.Pool
+	// Kill ends a worker that runs calls of a session that this node doesn't own any more.
+	// It doesn't block.
+	Kill func(m *pool.Member, why string)
+	// NotifyMoved tells a home in the background that its session has moved. It does nothing
+	// for a nil notice.
+	NotifyMoved func(n *CloseNotice)
+	// NotifyClosed tells a home in the background that its session was closed, and then
+	// calls rest. It calls rest for a nil notice too.
+	NotifyClosed func(n *CloseNotice, rest func())
+	// NotifyExpired is NotifyClosed for a session that has expired. It gives the home more
+	// time, unless ctx ends.
+	NotifyExpired func(ctx context.Context, n *CloseNotice, rest func())
+	// Rejoin binds a session that was moved here to its last home, in the background, if it
+	// can. It calls settled once that is done, or known to be impossible.
+	Rejoin func(s *Entry, record driver.Session, left driver.Left, settled func())
+	// Restore gives the turn's session a live home, with its memory and the restore hook. It passes the turn, and
+	// keeps the slot unless it fails.
+	// It stops waiting for a worker once hurried is closed; nil: never. A wake that has begun goes on.
+	Restore func(ctx context.Context, turn *Turn, hurried <-chan struct{}) (HeldSlot, error)
+	// Background runs a function in a goroutine that the host waits for. It returns false, and runs nothing,
+	// once the host takes no more work.
+	Background func(func()) bool
+	// Memory returns the record of a session's memory when an entry takes the session over. It doesn't block. May be nil.
+	Memory func(s *Entry) checkpoint.Record
+}
+
+// New returns an empty table for at most limit sessions. For each, another node may leave
+// at most saved bytes here before a move.
+func New(e Engine, r driver.Registry, o *Owners, limit, saved int, log hclog.Logger) *Table {
+	t := &Table{engine: e, registry: r, owners: o, saved: newSavedStore(saved, limit), max: int64(limit), log: log}
+	if keeper, ok := r.(*EndedStates); ok {
+		t.ended = keeper
+		t.registry = keeper.Registry // a Keeper hides the registry's further abilities
+	}
+	t.lease.Store(newLeaseTerm())
+	t.LeaseEnded() // a node may begin without a lease
+	return t
+}
+
+// Len is the number of sessions in use.
+func (t *Table) Len() int { return int(t.count.Load()) }
+
+// Room is the number of further sessions that the table takes.
+func (t *Table) Room() int64 { return max(t.max-t.count.Load(), 0) }
+
+// PoolOf is the pool of a session that is open in this table, or nil.
+func (t *Table) PoolOf(id driver.SessionID) *pool.Pool {
+	if s := t.Find(id); s != nil {
+		return s.boundTo()
+	}
+	return nil
+}
+
+// Find returns the entry of a session in use, or nil.
+func (t *Table) Find(id driver.SessionID) *Entry {
+	v, ok := t.byID.Load(id)
+	if !ok {
+		return nil
+	}
+	s, _ := v.(*Entry)
+	return s
+}
+
+// Enter waits for the call's turn in its session, and makes sure that the call may use the
+// session: the table has it, the registry has it, or the call may open it. A request
+// without a session gets a nil Turn.
+func (t *Table) Enter(ctx context.Context, r *driver.Request, p *pool.Pool, tk *pool.Ticket) (*Turn, error) {
+	if r.Session == "" {
+		return nil, nil
+	}
+	for {
+		s, err := t.findOrAdd(r.Session, p)
+		if err != nil {
+			return nil, err
+		}
+		if x := t.expire(ctx, s, time.Now()); x != nil {
+			if err = x.await(ctx, r, p, tk); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		if err = s.take(ctx, tk, forACall); errors.Is(err, errClosed) {
+			t.remove(s)
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if r.Job != "" {
+			jobs.NotePlaced(ctx)
+		}
+		return t.beginTurn(ctx, s, r, p, tk)
+	}
+}
+
+// Concurrent reports whether the table has the session and its calls don't wait for each
+// other.
+func (t *Table) Concurrent(id driver.SessionID) bool {
+	s := t.Find(id)
+	return s != nil && s.concurrent()
+}
+
+// findOrAdd returns the entry of a session, a new one if need be. It fails with
+// session_quota when the table is full.
+func (t *Table) findOrAdd(id driver.SessionID, p *pool.Pool) (*Entry, error) {
+	if s := t.findIn(id, p); s != nil {
+		return s, nil
+	}
+	if t.count.Add(1) > t.max {
+		t.count.Add(-1)
+		return nil, driver.SessionQuota(int(t.max))
+	}
+	v, loaded := t.byID.LoadOrStore(id, newEntry(t, id, p))
+	if loaded {
+		t.count.Add(-1)
+	}
+	s, _ := v.(*Entry)
+	return s, nil
+}
+
+// findIn is Find for a user of pool p. An entry of a removed pool, whose place p has taken, is
+// dropped: the session goes on in p, from its record.
+func (t *Table) findIn(id driver.SessionID, p *pool.Pool) *Entry {
+	s := t.Find(id)
+	if s == nil {
+		return nil
+	}
+	if was := s.boundTo(); was == nil || was == p || t.engine.Pool(was.Name()) != p {
+		return s
+	}
+	t.Disown(s, hasMoved)
+	return nil
+}
+
+func (t *Table) remove(s *Entry) {
+	if t.byID.CompareAndDelete(s.id, s) {
+		t.count.Add(-1)
+	}
+}
+
+// otherPool refuses a call that names another pool than its session's.
+func otherPool(id driver.SessionID, has, asked string) error {
+	return errdefs.New(errdefs.InvalidArguments, "session %q belongs to pool %s, not %s", names.Cut(string(id)), has, asked)
+}
