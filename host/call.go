@@ -25,7 +25,7 @@ type Call struct {
 	id                 string
 	req                driver.Request
 	target             target
-	ctx                callContext        // of a detached call or a hook, only its deadline counts
+	ctx                callContext        // of a detached call, only its deadline counts
 	hasDefaultDeadline bool               // the deadline is call_timeout's or stream_timeout's
 	isForwarded        bool               // another node has forwarded the call, so it isn't forwarded again
 	isCarriedLeg       bool               // its caller's connection stays with this process in an upgrade
@@ -49,8 +49,8 @@ type Call struct {
 	probe      atomic.Uint64                   // the breaker's round, if the call is its probe; zero: it isn't
 }
 
-// attempt is one try to run a call. It holds a slot, the session's turn and a place in the
-// gate until its run is done.
+// attempt is one try to run a call. It holds a slot, the session's turn and a place among
+// the work that a stop waits for, until its run is done.
 type attempt struct {
 	call       *Call
 	run        driver.Running
@@ -61,7 +61,6 @@ type attempt struct {
 	atHome     bool
 	resumable  bool                        // it counts in Host.resumables
 	outlasts   bool                        // it's a carried leg on another node, which needs nothing of this engine
-	isHook     bool                        // it runs a session's hook, for which the tool's timeout and Cancel don't hold
 	onRelease  func()                      // called by release; may be nil
 	reopen     func(context.Context) error // set for a caller that has joined another caller's named call
 	isReader   bool                        // its caller only asks for a result, so reopen only follows a job that has moved
@@ -70,7 +69,6 @@ type attempt struct {
 	checkpoint *sessions.Pending // what the answer waits for; set by release; nil: nothing
 	span       *tracing.Span     // of a run on a worker; nil: none
 
-	goesOnUntil time.Time // set for a hook that its call's end doesn't cancel
 	sparedUntil time.Time // see callids.Resumed
 
 	whole       context.Context          //nolint:containedctx // the call's, for a watch that starts late
@@ -336,7 +334,7 @@ func errNoInput() error {
 }
 
 // startWatch starts the goroutine of watch.
-func (a *attempt) startWatch() { a.call.host.work.Go(func() { a.watch(a.whole) }) }
+func (a *attempt) startWatch() { a.call.host.life.Go(func() { a.watch(a.whole) }) }
 
 // watch holds what the attempt occupies until its run is done, and makes sure that this
 // happens soon after ctx ends, or the tool's own timeout.
@@ -347,30 +345,30 @@ func (a *attempt) startWatch() { a.call.host.work.Go(func() { a.watch(a.whole) }
 // worker.
 func (a *attempt) watch(ctx context.Context) {
 	defer a.release()
-	if !a.goesOnUntil.IsZero() {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(context.WithoutCancel(ctx), a.goesOnUntil)
-		defer cancel()
-	}
 	cause := a.awaitEnd(ctx)
 	if cause == nil {
 		return
 	}
-	if a.outlasts && cause.Reason == errdefs.Draining && pool.IsDone(a.call.host.callsLeft) {
+	if a.outlasts && cause.Reason == errdefs.Draining && pool.IsDone(a.call.host.life.CallsLeft()) {
 		return // The run still ends with ctx.
 	}
 	a.cancel(cause)
 	a.awaitCutStream()
 	if a.grant != nil {
 		a.awaitSpared()
-		a.awaitLastSaves()
-		end := a.grant.Reclaim
-		if !a.isHook && a.call.target.tool.Cancel == "kill" {
-			end = a.grant.EndAtOnce
-		}
-		end(ctx, a.run, a.call.req.Tool, a.call.locate)
+		a.reclaim(ctx)
 	}
 	<-a.run.Done()
+}
+
+// reclaim kills the worker of a cancelled run that doesn't stop.
+func (a *attempt) reclaim(ctx context.Context) {
+	end, grace := a.grant.Reclaim, a.grant.Pool().Config().CancelGrace
+	if a.call.target.tool.Cancel == "kill" {
+		end, grace = a.grant.EndAtOnce, 0
+	}
+	a.call.host.sessions.AwaitLastSaves(sessions.OverdueCall{Run: a.run, Grant: a.grant, Session: a.session(), Grace: grace})
+	end(ctx, a.run, a.call.req.Tool, a.call.locate)
 }
 
 // cancel cancels the run with an error that says where the call was and that it may have
@@ -392,14 +390,14 @@ func (a *attempt) releaseIfDone() {
 	}
 }
 
-// release frees the slot, passes the session's turn on, and leaves the gate, once. It returns
+// release frees the slot, passes the session's turn on, and lets a stop go on, once. It returns
 // only when that is done, so whoever has the result finds the slot free.
 func (a *attempt) release() { a.released.Do(a.free) }
 
 func (a *attempt) free() {
 	if a.grant != nil {
-		if s := a.session(); s.UsesMemory() && !a.isHook {
-			a.checkpoint = a.call.host.memory.Ended(s, sessions.EndedCall{Grant: a.grant, Run: a.run, Deadline: a.call.ctx.deadline, HasOpened: a.turn.HasOpened()})
+		if s := a.session(); s.UsesMemory() {
+			a.checkpoint = a.call.host.sessions.Memory.Ended(s, sessions.EndedCall{Grant: a.grant, Run: a.run, Deadline: a.call.ctx.deadline, HasOpened: a.turn.HasOpened()})
 		}
 		a.grant.CheckOutcome(a.run, a.call.probe.Swap(0))
 		a.countRun()
@@ -411,5 +409,5 @@ func (a *attempt) free() {
 	}
 	a.turn.PassAfter(a.run)
 	a.call.host.leaveResumable(a.resumable)
-	a.call.host.gate.leave()
+	a.call.host.life.Exit()
 }

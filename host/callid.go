@@ -9,7 +9,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/claims"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -19,18 +21,18 @@ import (
 func (h *Host) newCallIDs() *callids.Table {
 	cfg := callids.Config{
 		Node: h.cfg.Node, ResultTTL: h.cfg.ResultTTL, ResultMemory: h.cfg.ResultMemory, ResumeWait: h.cfg.ResumeWait,
-		FetchTimeout: h.cfg.StreamTimeout, DeadlineMargin: toolTimeoutMargin, AdoptWait: adoptWait,
+		FetchTimeout: h.cfg.StreamTimeout, DeadlineMargin: toolTimeoutMargin, AdoptWait: sessions.AdoptWait,
 		QuorumWait: h.cfg.QuorumWait, MaxIDs: h.cfg.MaxCallIDs, Nodes: h.routes.locator(),
 	}
 	if !h.cfg.IDsInMemory {
 		cfg.Claims = claims.Of(h.cfg.Registry)
 	}
 	engine := callids.Engine{
-		Go: h.work.Go, Stopping: h.stopping, UntilStopping: h.untilStopping,
-		Leaving: h.leaving.Load, Describe: h.describe, Yields: h.yields, IsLocal: h.isLocal, RunsElsewhere: h.runsElsewhere, Resume: h.takeResumed,
+		Go: h.life.Go, Stopping: h.life.Stopping(), UntilStopping: h.life.UntilStopping,
+		Leaving: h.life.IsLeaving, Describe: h.describe, Yields: h.yields, IsLocal: h.isLocal, RunsElsewhere: h.runsElsewhere, Resume: h.takeResumed,
 		SendJob: h.sendJob, AwaitStop: h.awaitStop, Explain: h.resumables.Explain, Doubt: h.doubt,
 	}
-	return callids.New(cfg, engine, h.sessions)
+	return callids.New(cfg, engine, h.sessions.Table)
 }
 
 // KeptResults gives package embed the results of named calls, which it passes to the next process, to
@@ -76,16 +78,16 @@ func (h *Host) openByID(o opening, c *Call) error {
 		return h.openRun(o, c)
 	}
 	if c.isLookup() { // it runs nothing, and no other node has the call
-		o.admission = alsoWhileDraining
+		o.admission = lifetime.WhileDraining
 	}
-	if err := h.gate.enter(o.admission); err != nil {
+	if err := h.life.Enter(o.admission); err != nil {
 		return err
 	}
 	resumable := c.enterResumable()
 	reading, err := h.readByID(o, c)
 	if err != nil {
 		h.leaveResumable(resumable)
-		h.gate.leave()
+		h.life.Exit()
 		return err
 	}
 	a := &attempt{call: c, run: reading.Running, place: &reading.Place, atHome: reading.Place.Home, resumable: resumable}
@@ -116,7 +118,7 @@ func (h *Host) openByID(o opening, c *Call) error {
 		c.retryStart = nil
 	}
 	c.attempt.Store(a)
-	h.work.Go(func() {
+	h.life.Go(func() {
 		defer close(watched)
 		ctx, cancel := reading.Context(o.whole)
 		defer cancel()
@@ -148,7 +150,7 @@ func (h *Host) readByID(o opening, c *Call) (callids.Reading, error) {
 		run := h.newDetached(d)
 		run.hasDefaultDeadline = c.hasDefaultDeadline
 		run.span, run.borrowsSpan = c.span, true
-		err := h.openRun(opening{wait: ctx, whole: ctx, admission: alsoWhileDraining}, run)
+		err := h.openRun(opening{wait: ctx, whole: ctx, admission: lifetime.WhileDraining}, run)
 		c.poolOfRun.Store(run.target.pool)
 		return run.opened(err)
 	}
@@ -176,7 +178,7 @@ func (h *Host) awaitStop(run callids.Run) {
 	if c, isOwn := run.(*Call); isOwn && c.target.pool != nil {
 		select {
 		case <-c.attempt.Load().run.Done():
-		case <-h.stopping:
+		case <-h.life.Stopping():
 		}
 	}
 }

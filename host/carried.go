@@ -33,7 +33,7 @@ func (e carriedEngine) Open(ctx context.Context, r driver.Request) (carry.Leg, e
 	return carriedLeg{c}, err
 }
 
-func (e carriedEngine) NewCallID() string { return e.host.newCallID() }
+func (e carriedEngine) NewCallID() string { return e.host.life.NewCallID() }
 
 func (e carriedEngine) ResumeWait() time.Duration { return e.host.cfg.ResumeWait }
 

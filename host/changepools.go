@@ -7,7 +7,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -30,7 +29,7 @@ func (h *Host) ChangePools(ctx context.Context, pools []pool.Config) error {
 	defer release()
 	select {
 	case <-h.pools.Begun():
-	case <-h.stopped:
+	case <-h.life.Stopped():
 		return driver.Draining()
 	case <-ctx.Done():
 		return errdefs.Ended(ctx, "before the host ran")
@@ -40,7 +39,7 @@ func (h *Host) ChangePools(ctx context.Context, pools []pool.Config) error {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx)
-	h.handOverSessionsOf(ctx, removed)
+	h.sessions.HandOverOf(ctx, removed)
 	h.pools.Swap(added, removed)
 	h.toolPublisher.Wake()
 	for _, p := range added {
@@ -69,27 +68,10 @@ func (h *Host) poolsToChange(wanted []pool.Config) (added, removed []*pool.Pool)
 func (h *Host) newPool(c pool.Config) *pool.Pool {
 	tools := &poolTools{host: h, asks: map[driver.WorkerID]int{}}
 	tools.pool = pool.New(c, pool.Env{
-		Node: h.cfg.Node, Log: h.log, Tell: h.cfg.Events, LeaseLost: h.sessions.LeaseLost, Go: h.work.Go, ToolsChanged: func() { h.toolsChanged(c.Name) },
-		HandOver: h.handOverHome, Evacuate: h.memory.Evacuate, Resume: h.resumeWorker, ToolServer: tools,
+		Node: h.cfg.Node, Log: h.log, Tell: h.cfg.Events, LeaseLost: h.sessions.LeaseLost, Go: h.life.Go, ToolsChanged: func() { h.toolsChanged(c.Name) },
+		HandOver: h.sessions.EmptyHome, Evacuate: h.sessions.Memory.Evacuate, Resume: h.resumeWorker, ToolServer: tools,
 	})
 	return tools.pool
-}
-
-// handOverSessionsOf moves the sessions of pools to other nodes, as far as those have the pools.
-func (h *Host) handOverSessionsOf(ctx context.Context, pools []*pool.Pool) {
-	if h.routes == nil || len(pools) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, h.cfg.ShutdownTimeout)
-	defer cancel()
-	owned, _ := h.sessionsToHandOver(ctx, map[driver.SessionID]bool{}) // without a majority no session can move
-	leaving := map[string][]driver.SessionID{}
-	for _, p := range pools {
-		leaving[p.Name()] = owned[p.Name()]
-	}
-	if _, left, err := h.handOverPools(ctx, leaving); left > 0 {
-		h.log.Warn("sessions of a removed pool stay on this node until they expire", "sessions", left, "error", err)
-	}
 }
 
 // restoreSessionsOf gives a new pool the sessions that an earlier pool of its name has left.
@@ -104,33 +86,7 @@ func (h *Host) restoreSessionsOf(ctx context.Context, p *pool.Pool) {
 
 // stopPool lets the calls of a pool that has ceased to serve finish, and stops its workers.
 func (h *Host) stopPool(ctx context.Context, p *pool.Pool) error {
-	isIdle := poolset.AwaitIdle(ctx, p, h.cfg.ShutdownTimeout)
-	h.runStopHooks(ctx, p.Workers(), h.cfg.ShutdownTimeout)
-	if !isIdle {
-		h.cutCalls(ctx, p)
-	}
-	h.evacuate(ctx, p.Workers())
+	h.sessions.EmptyPool(ctx, p)
 	h.log.Info("pool removed", "pool", p.Name())
 	return h.pools.Stop(p)
-}
-
-// cutCalls cancels the calls of a removed pool, since a session gets no checkpoint while its call runs. A tool
-// that doesn't stop takes its worker with it, so the other sessions of that worker are saved first.
-func (h *Host) cutCalls(ctx context.Context, p *pool.Pool) {
-	p.CloseWith(func() *errdefs.Error { return poolRemoved(p) })
-	saving, cancel := h.withSealTime(ctx)
-	defer cancel()
-	h.memory.EvacuateNeighbours(saving, h.membersOf(p.Workers()))
-	if busy := p.Status().Busy; busy > 0 {
-		h.log.Warn("calls are cut short", "pool", p.Name(), "busy_workers", busy, "after", h.cfg.ShutdownTimeout)
-	}
-	h.pools.CutCalls(p)
-	poolset.AwaitIdle(ctx, p, p.Config().CancelGrace)
-}
-
-// poolRemoved is the error of a call that cutCalls has refused or cancelled.
-func poolRemoved(p *pool.Pool) *errdefs.Error {
-	e := errdefs.New(errdefs.Draining, "pool %s was removed, and the call didn't end within shutdown_timeout", p.Name())
-	e.Hint = "call a host that has the pool, or this one when the pool is back"
-	return e
 }

@@ -4,17 +4,11 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
-
-// sessionCopier is an ability of driver.Peers.
-type sessionCopier interface {
-	// CopySession has a node copy a session that it owns.
-	CopySession(ctx context.Context, node string, from, to driver.SessionID) error
-}
 
 // CopySession opens the session to with the settings, the state and the memory of the session from. The owner
 // of from makes the copy, and owns it too. The calls of from that came before are in the copy: CopySession waits
@@ -25,14 +19,14 @@ type sessionCopier interface {
 // version; those of a checkpoint. After an error with may_have_run, the copy may exist.
 func (h *Host) CopySession(ctx context.Context, from, to driver.SessionID) error {
 	if err := checkCopy(ctx, from, to); err != nil {
-		return h.atSession(err, from)
+		return h.sessions.At(err, from)
 	}
 	ctx, cancel := h.withCallTimeout(ctx)
 	defer cancel()
 	if h.routes != nil {
-		return h.atSession(h.routes.copySession(ctx, from, to), from)
+		return h.sessions.At(h.routes.copySession(ctx, from, to), from)
 	}
-	return h.atSession(h.copyHere(ctx, from, to), from)
+	return h.sessions.At(h.copyHere(ctx, from, to), from)
 }
 
 // CopyForwarded copies a session of this node on behalf of another node.
@@ -48,7 +42,7 @@ func (h *Host) CopyForwarded(ctx context.Context, from, to driver.SessionID) err
 	if err == nil {
 		err = h.copyHere(ctx, from, to)
 	}
-	return h.atSession(err, from)
+	return h.sessions.At(err, from)
 }
 
 // checkCopy refuses a copy that can't succeed, whichever sessions exist.
@@ -72,15 +66,15 @@ func checkCopy(ctx context.Context, from, to driver.SessionID) error {
 
 // copyHere copies a session of this node. A stop or an upgrade waits for the copy, as for a call.
 func (h *Host) copyHere(ctx context.Context, from, to driver.SessionID) error {
-	admitted := onlyWhileOpen
+	admitted := lifetime.WhileServing
 	if pool.LineageOf(ctx) != nil {
-		admitted = alsoWhileDraining
+		admitted = lifetime.WhileDraining
 	}
-	if err := h.gate.enter(admitted); err != nil {
+	if err := h.life.Enter(admitted); err != nil {
 		return err
 	}
-	defer h.gate.leave()
-	return h.sessions.Copy(ctx, from, to, h.memory.Copy)
+	defer h.life.Exit()
+	return h.sessions.CopyWithMemory(ctx, from, to)
 }
 
 // copySession has the owner of a session copy it, and waits while there is no owner. An attempt that may have
@@ -89,44 +83,26 @@ func (r *routes) copySession(ctx context.Context, from, to driver.SessionID) err
 	if err := r.host.awaitCurrentRegistry(ctx); err != nil {
 		return err
 	}
-	c := &Call{host: r.host, req: driver.Request{Session: from}}
-	for {
-		node, err := r.tryCopy(ctx, from, to)
-		err = r.unlessPaused(node, err)
+	q := ownerRequest{
+		session: from,
+		here:    func() error { return r.host.copyHere(ctx, from, to) },
+		there:   func(node string) error { return r.copyAt(ctx, node, from, to) },
+	}
+	try := func() (string, error) { return r.tryAtOwner(ctx, q) }
+	return r.search(ctx, from, new(tries), try, func(node string, err error) error {
 		if errdefs.MayHaveRun(err) {
 			e := *errdefs.Of(err)
 			e.Hint = "the copy may exist: copy again, and take the error exists for a success"
 			return &e
 		}
-		if err == nil || !shouldLookAgain(node, err) {
-			return err
-		}
-		if !r.pause(ctx, c) {
-			return r.noNodeError(ctx, c, node, err)
-		}
-	}
-}
-
-// tryCopy has the present owner copy the session. node is empty unless another node was asked.
-func (r *routes) tryCopy(ctx context.Context, from, to driver.SessionID) (node string, err error) {
-	owner, _, err := r.owners.Owner(ctx, from)
-	if err := r.refuseOwnerless(ctx, from, owner); err != nil {
-		return "", err
-	}
-	ownership := r.owners.OfSession(ctx, from, owner)
-	switch {
-	case err != nil, ownership == sessions.OwnedHere: // a call here may be about to open an unknown session
-		return "", r.host.copyHere(ctx, from, to)
-	case ownership == sessions.OwnedElsewhere:
-		return owner.Node, located(r.copyAt(ctx, owner.Node, from, to), owner.Node)
-	}
-	return "", ownership.Refuse(from, owner)
+		return unlessOwnerChanged(node, r.unlessPaused(node, err))
+	})
 }
 
 // copyAt has another node copy a session.
 func (r *routes) copyAt(ctx context.Context, node string, from, to driver.SessionID) error {
-	peers, ok := r.peers.(sessionCopier)
-	if !ok {
+	peers := r.peersCan.Copier
+	if peers == nil {
 		return errdefs.New(errdefs.Unimplemented, "sessions of other nodes can't be copied")
 	}
 	if err := peers.CopySession(ctx, node, from, to); err != nil {

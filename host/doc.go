@@ -1,7 +1,7 @@
 // Package host is the engine. It finds the worker that a call runs on, on this node or
 // another one, runs the call there, retries it where that is safe, and moves sessions
-// between nodes. Workers of one adapter are in package host/pool, the table of sessions is
-// in host/session.
+// between nodes. Workers of one adapter are in package host/pool, and the life of sessions is
+// in host/internal/sessions.
 //
 // What the engine needs from outside is declared in host/driver: [Launcher] and [Worker],
 // [Registry], [Peers]. It starts no process, and knows nothing of go-plugin, Raft or disks.

@@ -18,7 +18,7 @@ type forwardTarget struct {
 // forward sends a call to another node, and returns once that node has started it.
 func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 	h := r.host
-	if err := h.gate.enter(o.admission); err != nil {
+	if err := h.life.Enter(o.admission); err != nil {
 		return err
 	}
 	if c.target.tool == nil {
@@ -31,7 +31,7 @@ func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 	if err != nil {
 		watchdog.stop()
 		cancel(nil)
-		h.gate.leave()
+		h.life.Exit()
 		return err
 	}
 	r.forwardedCalls.Add(1)
@@ -40,7 +40,7 @@ func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 		h.resumables.Add()
 	}
 	c.attempt.Store(a)
-	h.work.Go(func() {
+	h.life.Go(func() {
 		defer watchdog.stop()
 		a.watch(ctx)
 	})

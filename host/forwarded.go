@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -81,11 +82,11 @@ func (h *Host) ServePeerTool(ctx context.Context, inv driver.Invocation) ([]byte
 
 // servePeer runs the tool for ServePeerTool.
 func (h *Host) servePeer(ctx context.Context, inv driver.Invocation) ([]byte, error) {
-	if err := h.gate.enter(alsoWhileDraining); err != nil {
+	if err := h.life.Enter(lifetime.WhileDraining); err != nil {
 		return nil, err
 	}
-	defer h.gate.leave()
-	ctx, cancel := h.untilStopping(ctx)
+	defer h.life.Exit()
+	ctx, cancel := h.life.UntilStopping(ctx)
 	defer cancel()
 	ctx, done := until(ctx, inv.Deadline)
 	defer done()
@@ -117,19 +118,6 @@ func until(ctx context.Context, deadline time.Time) (context.Context, context.Ca
 		return ctx, func() {}
 	}
 	return context.WithDeadline(ctx, deadline)
-}
-
-// untilStopping returns a context that also ends when the host ends its running calls.
-func (h *Host) untilStopping(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	h.work.Go(func() {
-		select {
-		case <-h.stopping:
-			cancel(driver.Draining())
-		case <-ctx.Done():
-		}
-	})
-	return ctx, func() { cancel(nil) }
 }
 
 // markFenced turns the error of a forwarded call into fenced when its worker was killed

@@ -2,10 +2,6 @@ package host
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
-	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,8 +9,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/abilities"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
@@ -28,52 +26,31 @@ import (
 
 // Host runs pools of workers and the calls to them.
 type Host struct {
-	cfg            Config
-	log            hclog.Logger
-	instance       string // makes the worker and call ids of this host unique
-	pools          *poolset.Set
-	tools          *hostTools
-	sessions       *sessions.Table
-	endedStates    *sessions.EndedStates
-	memory         *sessions.Keeper
-	stateReaders   stateReaders
-	stateWrites    stateWrites
-	closeHookSlots chan struct{} // bounds the number of close hooks that run at once
-	records        *procrecords.Records
-	routes         *routes             // nil: there's only this node
-	catalog        toolcatalog.Catalog // the tools of the other nodes
-	toolPublisher  *toolcatalog.Publisher
-	refused        stats.Failures // calls that failed before they had a pool, and host tools
-	adoptions      adoptions
-	deadlines      // of calls whose context has none
-	lastCallID     atomic.Uint64
-	lastWorkerID   atomic.Uint64
-	started        time.Time
-	epoch          time.Time // the zero of the host's clock; it lies before started, so that the clock is never zero
+	cfg         Config
+	log         hclog.Logger
+	life        *lifetime.Lifetime
+	registryCan abilities.Registry
+	launcherCan abilities.Launcher
+
+	pools         *poolset.Set
+	tools         *hostTools
+	sessions      *sessions.Lifecycle
+	records       *procrecords.Records
+	routes        *routes             // nil: there's only this node
+	catalog       toolcatalog.Catalog // the tools of the other nodes
+	toolPublisher *toolcatalog.Publisher
+	refused       stats.Failures // calls that failed before they had a pool, and host tools
+	deadlines                    // of calls whose context has none
+	started       time.Time
+	epoch         time.Time // the zero of the host's clock; it lies before started, so that the clock is never zero
 
 	reconfiguring chan struct{} // full while Reconfigure or ChangePools changes the pools
-
-	running  atomic.Bool
-	leaving  atomic.Bool              // the workers are to outlive the host
-	outdated atomic.Pointer[[]string] // the pools of FinishCallsOf
-	departed <-chan *sessions.Entry   // the sessions of TakeDeparted; nil: there are none
-
-	leavingSince atomic.Pointer[time.Time] // the time of Leave, also after Stay; nil: there was none
-	emptying     sync.Once                 // of emptyEndingWorkers
-	emptied      chan struct{}             // closed when that has ended
-	stuck        stuckCalls
-
-	gate     *gate
-	seated   chan struct{} // closed when the workers and sessions of an earlier host are in place
-	stopping chan struct{} // closed when running calls must end
-	stopped  chan struct{} // closed when Run returns
-	work     sync.WaitGroup
-
-	unwatched unwatched
+	running       atomic.Bool
+	seated        chan struct{} // closed when the workers and sessions of an earlier host are in place
+	unwatched     unwatched
 
 	callIDs    *callids.Table
-	resumables callids.Resumables // the calls in the gate that can be left to the next host
-	callsLeft  chan struct{}      // closed when LeaveCalls has closed the pools
+	resumables callids.Resumables // the calls under way that can be left to the next host
 	carrier    *carry.Carrier     // nil: no upgrade hands an HTTP port on
 }
 
@@ -88,73 +65,56 @@ func New(cfg Config) (*Host, error) {
 		cfg.Registry = checkpoint.NewLocal(cfg.MaxSessions)
 	}
 	h := &Host{
-		cfg:            cfg,
-		log:            cfg.Logger,
-		instance:       newInstance(),
-		tools:          newHostTools(cfg.HostToolLimit, cfg.Logger),
-		endedStates:    &sessions.EndedStates{Registry: cfg.Registry},
-		closeHookSlots: make(chan struct{}, maxCloseHooks),
-		records:        procrecords.New(cfg.Registry, cfg.Node, cfg.Machine, cfg.Logger),
-		deadlines:      newDeadlines(cfg),
-		started:        time.Now(),
-		refused:        stats.NewFailures(),
-		adoptions:      adoptions{by: map[driver.Owner]*adoption{}},
-		epoch:          time.Now().Add(-1),
-		gate:           newGate(),
-
-		callsLeft:     make(chan struct{}),
-		emptied:       make(chan struct{}),
+		cfg:           cfg,
+		log:           cfg.Logger,
+		life:          lifetime.New(),
+		registryCan:   abilities.OfRegistry(cfg.Registry),
+		launcherCan:   abilities.OfLauncher(cfg.Launcher),
+		tools:         newHostTools(cfg.HostToolLimit, cfg.Logger),
+		records:       procrecords.New(cfg.Registry, cfg.Node, cfg.Machine, cfg.Logger),
+		deadlines:     newDeadlines(cfg),
+		started:       time.Now(),
+		refused:       stats.NewFailures(),
+		epoch:         time.Now().Add(-1),
 		reconfiguring: make(chan struct{}, 1),
 		seated:        make(chan struct{}),
-		stopping:      make(chan struct{}),
-		stopped:       make(chan struct{}),
 	}
 	h.unwatched.added = make(chan struct{}, 1)
-	h.unwatched.stopping = h.stopping
+	h.unwatched.stopping = h.life.Stopping()
 	h.tools.onSameName = h.expectLoss
-	h.adoptions.rejoin = h.rejoin
-	var o *sessions.Owners
+	var owners *sessions.Owners
 	if cfg.Peers != nil {
-		o = sessions.NewOwners(cfg.Registry)
+		owners = sessions.NewOwners(cfg.Registry)
 	}
-	h.routes = newRoutes(h, o)
-	h.sessions = sessions.New(sessions.Engine{
-		Pool: func(name string) *pool.Pool { return h.pools.Named(name) },
-		Kill: h.killFor, NotifyMoved: h.notifyMoved, NotifyClosed: h.notifyClosed, NotifyExpired: h.notifyExpired, Rejoin: h.rejoinInBackground,
-		Restore: h.restoreForEnd, Background: h.background,
-		Memory: func(s *sessions.Entry) checkpoint.Record { return h.memory.Adopt(s) },
-	}, h.endedStates, o, cfg.MaxSessions, cfg.MaxSaved, h.log)
+	h.routes = newRoutes(h, owners)
+	if h.routes != nil {
+		h.catalog.Registry = h.registryCan.Tools
+	}
+	h.sessions = sessions.NewLifecycle(sessions.Config{
+		Node: cfg.Node, Log: h.log, Registry: cfg.Registry, Owners: owners, Peers: cfg.Peers, Catalog: h.catalog,
+		Reattacher: h.launcherCan.Reattacher, Adopt: cfg.Adopt, MaxSessions: cfg.MaxSessions, MaxSaved: cfg.MaxSaved,
+		SaveTimeout: cfg.SaveTimeout, CallTimeout: cfg.CallTimeout, ShutdownTimeout: cfg.ShutdownTimeout,
+	}, h.life)
 	h.callIDs = h.newCallIDs()
-	h.registerStateTools()
-	h.memory = h.newMemoryKeeper()
+	h.offerSessionTools()
 	var pools []*pool.Pool
 	for _, c := range cfg.Pools {
 		pools = append(pools, h.newPool(c))
 	}
 	h.pools = poolset.New(pools, cfg.Launcher)
+	h.sessions.Connect(h.pools, h.callIDs)
 	h.publishTools()
 	return h, nil
 }
 
 // publishTools connects the host's tools with the registry's catalogue, when there are several nodes.
 func (h *Host) publishTools() {
-	if h.routes != nil {
-		h.catalog.Registry, _ = h.cfg.Registry.(driver.ToolRegistry)
-	}
 	h.tools.others = h.catalog.All
 	h.toolPublisher = toolcatalog.NewPublisher(h.cfg.Registry, func() []driver.OfferedTool { return h.ownTools("") }, h.log)
 	h.tools.changed = h.toolPublisher.Wake
 	if len(h.pools.Serving()) == 0 {
 		h.toolPublisher.Wake() // an earlier start of this node may have offered tools
 	}
-}
-
-// newInstance is random, so that ids are never used twice, not even by the next host on the
-// same machine.
-func newInstance() string {
-	var b [4]byte
-	_, _ = rand.Read(b[:]) // never fails
-	return hex.EncodeToString(b[:])
 }
 
 // Run starts the workers and keeps every pool at its size until ctx ends. From then on new
@@ -173,9 +133,9 @@ func (h *Host) Run(ctx context.Context) error {
 	if h.running.Swap(true) {
 		return errdefs.New(errdefs.Conflict, "a host runs only once")
 	}
-	defer close(h.stopped)
+	defer h.life.Advance(lifetime.Stopped)
 	defer h.callIDs.Close()
-	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	running, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	left := h.reattachWorkers(ctx)
 	err := h.restoreSessions(ctx)
@@ -185,23 +145,21 @@ func (h *Host) Run(ctx context.Context) error {
 		return err
 	}
 	close(h.seated)
-	h.callIDs.Settle(life, h.startingReattached())
+	h.callIDs.Settle(running, h.sessions.StartingReattached())
 	if err != nil {
-		h.work.Go(func() { h.restoreLater(life) })
+		h.life.Go(func() { h.restoreLater(running) })
 	}
-	h.work.Go(func() { h.unwatched.run(h.clock) })
-	h.startWorkers(life)
-	h.work.Go(func() { h.sessions.Sweep(life, h.shortestTTL()) })
-	h.work.Go(func() { h.memory.Run(life) })
-	h.work.Go(func() { h.restoreDeparted(life) })
-	h.work.Go(func() { h.records.Run(life, left) })
-	h.work.Go(func() { h.toolPublisher.Run(life) })
+	h.life.Go(func() { h.unwatched.run(h.clock) })
+	h.startWorkers(running)
+	h.sessions.Start(running)
+	h.life.Go(func() { h.records.Run(running, left) })
+	h.life.Go(func() { h.toolPublisher.Run(running) })
 
 	if err := h.shutDown(ctx, func() error { end(); return h.pools.Wait() }); err != nil {
 		return err // a goroutine that waits for that worker would never end
 	}
-	h.gate.wait(context.WithoutCancel(ctx))
-	h.work.Wait()
+	h.life.AwaitEmpty(context.WithoutCancel(ctx))
+	h.life.Wait()
 	h.records.Flush(ctx)
 	return nil
 }
@@ -211,11 +169,11 @@ func (h *Host) Run(ctx context.Context) error {
 func (h *Host) shutDown(ctx context.Context, endPools func() error) error {
 	select {
 	case <-ctx.Done():
-	case <-h.callsLeft:
+	case <-h.life.CallsLeft():
 	}
-	if pool.IsDone(h.callsLeft) {
-		defer close(h.stopping)
-		h.evacuate(context.WithoutCancel(ctx), h.endingWorkers())
+	if pool.IsDone(h.life.CallsLeft()) {
+		defer h.life.Advance(lifetime.Stopping)
+		h.sessions.Evacuate(context.WithoutCancel(ctx), h.sessions.EndingWorkers())
 	} else {
 		h.drain(ctx)
 	}
@@ -225,76 +183,63 @@ func (h *Host) shutDown(ctx context.Context, endPools func() error) error {
 // abortStart refuses the calls that wait for a host that couldn't start. The survivors stay
 // with the launcher.
 func (h *Host) abortStart() {
-	h.gate.shut(gateClosed)
+	h.life.Advance(lifetime.Closed)
 	for _, p := range h.pools.Serving() {
 		p.Close()
 	}
 }
 
-// startWorkers runs the pools until life ends.
-func (h *Host) startWorkers(life context.Context) {
+// startWorkers runs the pools until running ends.
+func (h *Host) startWorkers(running context.Context) {
 	s := pool.NewRuntime(h.cfg.Launcher, h, h.records, h.cfg.LaunchLimit)
-	s.NewID = h.newWorkerID
-	s.Leaving = h.leaving.Load
-	h.pools.Run(life, s)
+	s.NewID = h.life.NewWorkerID
+	s.Leaving = h.life.IsLeaving
+	h.pools.Run(running, s)
 }
 
 // drain lets running calls finish for ShutdownTimeout or LeaveWait, and runs the stop hooks on
 // workers that end with the host. Then it cancels the calls and gives their tools CancelGrace.
 func (h *Host) drain(ctx context.Context) {
 	ctx = context.WithoutCancel(ctx)
-	h.gate.shut(gateDraining)
+	h.life.Advance(lifetime.Draining)
 	timeout := h.cfg.ShutdownTimeout
-	if h.leaving.Load() {
+	if h.life.IsLeaving() {
 		timeout = h.cfg.LeaveWait
 	}
 	end := time.Now().Add(timeout)
-	if !h.awaitCallsUnlessStuck(ctx, timeout) {
-		h.log.Warn("calls are cut short", "calls", h.gate.inside.Load(), "after", timeout)
-	} else if h.leaving.Load() {
-		h.emptyEndingWorkers(ctx)
+	if !h.sessions.AwaitCallsUnlessStuck(ctx, timeout) {
+		h.log.Warn("calls are cut short", "calls", h.life.Inside(), "after", timeout)
+	} else if h.life.IsLeaving() {
+		h.sessions.EmptyEndingWorkers(ctx)
 	}
-	if !h.leaving.Load() {
-		h.runStopHooks(ctx, h.Workers(""), time.Until(end))
+	if !h.life.IsLeaving() {
+		h.sessions.EndResources(ctx, h.Workers(""), time.Until(end))
 	}
-	h.gate.shut(gateClosed)
+	h.life.Advance(lifetime.Closed)
 	var grace time.Duration
 	for _, p := range h.pools.All() {
 		p.Close()
 		grace = max(grace, p.Config().CancelGrace)
 	}
-	close(h.stopping)
-	if h.leaving.Load() {
-		h.emptyEndingWorkers(ctx)
+	h.life.Advance(lifetime.Stopping)
+	if h.life.IsLeaving() {
+		h.sessions.EmptyEndingWorkers(ctx)
 	}
-	h.gate.waitFor(ctx, grace)
-	h.sealMemory(ctx)
+	h.life.AwaitEmptyFor(ctx, grace)
+	h.sessions.SealMemory(ctx)
 }
 
 // Leave tells Run not to stop the workers that can go on without the host.
 // Calls under way may finish for LeaveWait, and the next host finds the workers with what
 // they hold in memory. It's called before Run's context ends.
-func (h *Host) Leave() {
-	h.leavingSince.Store(new(time.Now()))
-	h.leaving.Store(true)
-}
+func (h *Host) Leave() { h.life.Leave(h.cfg.LeaveWait) }
 
 // Stay takes Leave back: the workers that Run hasn't left yet are stopped at its end.
-func (h *Host) Stay() { h.leaving.Store(false) }
+func (h *Host) Stay() { h.life.Stay() }
 
 // Seated is closed once Run has put the workers of an earlier host into their seats, and
 // its sessions into the table. A call that comes before may take a session's home for dead.
 func (h *Host) Seated() <-chan struct{} { return h.seated }
-
-// shortestTTL is the shortest time to live of any pool's sessions; zero: they never expire.
-func (h *Host) shortestTTL() (shortest time.Duration) {
-	for _, p := range h.pools.Serving() {
-		if ttl := p.Config().SessionTTL; ttl > 0 && (shortest == 0 || ttl < shortest) {
-			shortest = ttl
-		}
-	}
-	return shortest
-}
 
 // Ready blocks until every pool has all its workers. It returns start_failed at once when a
 // pool can't start its first worker, with what the worker said, and pool_starting or
@@ -353,24 +298,7 @@ func (h *Host) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.I
 	return result, nil
 }
 
-// atSession adds the session to an error, if there is one.
-func (h *Host) atSession(err error, id driver.SessionID) error {
-	if err == nil {
-		return nil
-	}
-	return errdefs.Locate(err, errdefs.Where{Node: h.cfg.Node, Session: string(id)})
-}
-
 // Sessions lists the sessions that the registry has, sorted by id.
 func (h *Host) Sessions(ctx context.Context) ([]driver.Session, error) {
 	return h.cfg.Registry.Sessions(ctx)
-}
-
-func (h *Host) newWorkerID(pool string) driver.WorkerID {
-	return driver.WorkerID(pool + "-" + h.instance + "-" + strconv.FormatUint(h.lastWorkerID.Add(1), 10))
-}
-
-func (h *Host) newCallID() string {
-	var digits [20]byte
-	return h.instance + "-" + string(strconv.AppendUint(digits[:0], h.lastCallID.Add(1), 10))
 }

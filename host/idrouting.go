@@ -7,7 +7,9 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/claims"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -54,7 +56,7 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 		}
 	}
 	_, missing := r.host.resolve(o.wait, c.req)
-	cannotOpen := c.req.Session != "" && r.host.leaving.Load()
+	cannotOpen := c.req.Session != "" && r.host.life.IsLeaving()
 	if missing == nil && !cannotOpen && r.staysHere(c) {
 		return "", nil
 	}
@@ -83,7 +85,7 @@ func (r *routes) staysHere(c *Call) bool {
 
 // others lists the other nodes that serve. A node that has just started has ids before it offers tools.
 func (r *routes) others() []string {
-	if nodes, ok := r.host.cfg.Registry.(driver.NodeLister); ok {
+	if nodes := r.host.registryCan.NodeList; nodes != nil {
 		return nodes.OtherNodes()
 	}
 	offering := map[string]bool{}
@@ -95,7 +97,7 @@ func (r *routes) others() []string {
 
 // findResult has this node look for a call, also on the other nodes.
 func (r *routes) findResult(o opening, c *Call) error {
-	if c.req.Session != "" && r.host.clock()-c.arrived < rejoinWait {
+	if c.req.Session != "" && r.host.clock()-c.arrived < sessions.RejoinWait {
 		return driver.SessionMoved(c.req.Session) // the call may have opened the session, and this node doesn't know yet
 	}
 	return r.runHere(o, c)
@@ -117,7 +119,7 @@ func (r *routes) locator() *callids.Locator {
 // of its id keeps it from running twice, so it's sent only while that claim can't have expired.
 func (c *Call) mayRepeatID(err error) bool {
 	h := c.host
-	if !c.isClaimed || !outcome.Interrupted(err) || c.tries.reruns >= maxRepeats || c.mayOutlastClaim() || h.gate.stage.Load() != gateOpen {
+	if !c.isClaimed || !outcome.Interrupted(err) || c.tries.reruns >= maxRepeats || c.mayOutlastClaim() || h.life.Phase() != lifetime.Serving {
 		return false
 	}
 	c.tries.reruns++

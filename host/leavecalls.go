@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
@@ -17,14 +18,14 @@ func (h *Host) ResumeWait() time.Duration { return h.cfg.ResumeWait }
 // reports whether it did. Their callers get host_unreachable. It doesn't block, and only one
 // goroutine calls it.
 func (h *Host) LeaveCalls() bool {
-	if !h.leaving.Load() || pool.IsDone(h.callsLeft) {
+	if !h.life.IsLeaving() || pool.IsDone(h.life.CallsLeft()) {
 		return false
 	}
 	if calls, can := h.CanLeaveCalls(); calls == 0 || !can || h.callIDs.QueuedJobBytes() > 0 {
 		return false
 	}
-	if !pool.IsDone(h.emptied) && len(h.endingWorkers()) > 0 { // Callers wouldn't wait long enough once their calls are left.
-		h.background(func() { h.emptyEndingWorkers(context.Background()) })
+	if h.sessions.HasWorkersToEmpty() { // Callers wouldn't wait long enough once their calls are left.
+		h.life.Background(func() { h.sessions.EmptyEndingWorkers(context.Background()) })
 		return false
 	}
 	h.closeForNextHost()
@@ -33,7 +34,7 @@ func (h *Host) LeaveCalls() bool {
 
 // CanLeaveCalls counts the calls that are under way, and reports whether all can go on under the next host.
 func (h *Host) CanLeaveCalls() (calls int64, can bool) {
-	calls = h.gate.inside.Load()
+	calls = h.life.Inside()
 	if calls != h.resumables.Count() || h.callIDs.QueuedJobBytes() > callids.MaxJobBytes {
 		return calls, false
 	}
@@ -42,39 +43,34 @@ func (h *Host) CanLeaveCalls() (calls int64, can bool) {
 
 // FinishCallsOf names the pools whose workers the next host will replace. Their calls can't go on under that host,
 // and the memory of a busy worker's sessions would be lost with it.
-func (h *Host) FinishCallsOf(pools []string) { h.outdated.Store(&pools) }
+func (h *Host) FinishCallsOf(pools []string) { h.life.SetOutdated(pools) }
 
 // holdsCalls reports whether a pool has a call that can't go on under the next host.
 func (h *Host) holdsCalls(p *pool.Pool) bool {
-	if h.isOutdated(p.Name()) {
+	if h.life.IsOutdated(p.Name()) {
 		return p.Status().Busy > 0
 	}
 	return !p.CanLeaveCalls()
-}
-
-func (h *Host) isOutdated(pool string) bool {
-	outdated := h.outdated.Load()
-	return outdated != nil && slices.Contains(*outdated, pool)
 }
 
 // LeaveCallsNow is LeaveCalls without its condition. A call that can't go on ends as it would in a crash.
 // Queued jobs go to [Host.PassedJobs]. It blocks while the workers that end with this host save their sessions.
 func (h *Host) LeaveCallsNow() {
 	h.callIDs.PassJobsOn()
-	h.emptyEndingWorkers(context.Background())
+	h.sessions.EmptyEndingWorkers(context.Background())
 	h.closeForNextHost()
 }
 
 func (h *Host) closeForNextHost() {
-	if pool.IsDone(h.callsLeft) {
+	if pool.IsDone(h.life.CallsLeft()) {
 		return
 	}
 	h.resumables.Leave()
-	h.gate.shut(gateClosed)
+	h.life.Advance(lifetime.Closed)
 	for _, p := range h.pools.All() {
 		p.LeaveCalls()
 	}
-	close(h.callsLeft)
+	h.life.NoteCallsLeft()
 }
 
 // keep says why a run outlives this host.
@@ -106,7 +102,13 @@ func (h *Host) leaveResumable(counted bool) {
 
 // expectLoss tells the next host that a call of a pool's tool may have run in this process.
 func (h *Host) expectLoss() {
-	if losses, ok := h.cfg.Launcher.(driver.LossRecorder); ok {
+	if losses := h.launcherCan.Losses; losses != nil {
 		losses.ExpectLoss()
 	}
 }
+
+// Departed gives package embed the sessions that have left their homes, with what these have saved, once Run has returned.
+func (h *Host) Departed() []byte { return h.sessions.ExportDeparted() }
+
+// TakeDeparted takes the last host's Departed. It's called before Run.
+func (h *Host) TakeDeparted(data []byte) { h.sessions.TakeDeparted(data) }

@@ -8,7 +8,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/lossless"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -28,7 +27,7 @@ const relocateWait = 2 * time.Second
 // those of HandOverSession.
 func (h *Host) MoveSession(ctx context.Context, id driver.SessionID, to balance.NodeRoom) (from driver.Owner, err error) {
 	from, err = h.moveSession(ctx, id, to)
-	return from, h.atSession(err, id)
+	return from, h.sessions.At(err, id)
 }
 
 // SessionOwner returns the owner of a session, after this node has caught up with the
@@ -68,8 +67,8 @@ func (h *Host) moveSession(ctx context.Context, id driver.SessionID, to balance.
 // node. An operator may name a session that was opened elsewhere just before, and such
 // requests are too rare for the wait to matter.
 func (h *Host) awaitCurrentRegistry(ctx context.Context) error {
-	r, ok := h.cfg.Registry.(driver.CurrentRegistry)
-	if !ok {
+	r := h.registryCan.Current
+	if r == nil {
 		return nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, relocateWait)
@@ -89,22 +88,25 @@ func errSingleNode() error {
 // relocate has the session's owner move it, and looks for the owner again when that has
 // changed meanwhile.
 func (r *routes) relocate(ctx context.Context, id driver.SessionID, to driver.Owner) (from driver.Owner, err error) {
-	for until := time.Now().Add(relocateWait); ; {
+	until := time.Now().Add(relocateWait)
+	try := func() (node string, err error) {
 		from, err = r.tryRelocate(ctx, id, to)
-		if errdefs.ReasonOf(err) != errdefs.SessionMoved || errdefs.MayHaveRun(err) || time.Now().After(until) {
-			return from, err
-		}
-		if !pool.Sleep(ctx, lookupPauseMax) {
-			return from, errdefs.Ended(ctx, "while the session to move had no owner")
-		}
+		return from.Node, err
 	}
+	err = r.search(ctx, id, new(tries), try, func(_ string, err error) error {
+		if errdefs.ReasonOf(err) != errdefs.SessionMoved || errdefs.MayHaveRun(err) || time.Now().After(until) {
+			return err
+		}
+		return nil
+	})
+	return from, err
 }
 
 // tryRelocate has the present owner move the session.
 func (r *routes) tryRelocate(ctx context.Context, id driver.SessionID, to driver.Owner) (from driver.Owner, err error) {
 	from, _, err = r.owners.Find(ctx, id)
 	if err == nil && from == (driver.Owner{}) { // the record is older than the cluster
-		err = r.refuseOwnerless(ctx, id, from)
+		err = r.host.sessions.RefuseOwnerless(ctx, id, from)
 		from, _ = r.owners.Self()
 	}
 	switch {

@@ -43,7 +43,7 @@ func (h *Host) Open(ctx context.Context, req driver.Request) (*Call, error) {
 func (h *Host) start(ctx context.Context, c *Call) (*Call, error) {
 	c.id = c.req.CallID
 	if c.id == "" {
-		c.id = h.newCallID()
+		c.id = h.life.NewCallID()
 	}
 	c.startSpan(ctx)
 	return c.opened(h.open(ctx, c))
@@ -166,25 +166,23 @@ func (t target) checkPayload(size int) error {
 
 // begin makes an attempt. Once begin has succeeded, watch is responsible for the end of the attempt.
 func (h *Host) begin(o opening, c *Call) error {
-	if err := h.gate.enter(o.admission); err != nil {
+	if err := h.life.Enter(o.admission); err != nil {
 		return err
 	}
 	resumable := c.target.pool != nil && c.enterResumable()
 	a, err := h.try(o.wait, c)
-	switch {
-	case a == nil:
+	if err != nil {
 		h.leaveResumable(resumable)
-		h.gate.leave()
+		h.life.Exit()
 		return err
-	case err == nil:
-		c.attempt.Store(a)
 	}
+	c.attempt.Store(a)
 	a.resumable = resumable
 	a.whole = o.whole
-	if err != nil || a.grant == nil || !c.isAwaited() || !h.unwatched.add(a) {
+	if a.grant == nil || !c.isAwaited() || !h.unwatched.add(a) {
 		a.startWatch()
 	}
-	return err
+	return nil
 }
 
 // beginAgain makes another attempt, and gives up when either context ends.
@@ -194,8 +192,7 @@ func (h *Host) beginAgain(ctx, whole context.Context, c *Call) error {
 	return h.begin(o, c)
 }
 
-// try waits for the session's turn and a worker, and starts the call there. It may return
-// an attempt along with an error, as place does.
+// try waits for the session's turn and a worker, and starts the call there.
 func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 	if c.target.host != nil {
 		return h.runLocal(ctx, c), nil
@@ -231,7 +228,7 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 		if errors.Is(err, sandbox.ErrReplaced) && sandboxes < maxOldSandboxes {
 			continue
 		}
-		if a == nil {
+		if err != nil {
 			turn.Pass()
 		}
 		return a, turn.Explain(err)
@@ -239,8 +236,7 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 }
 
 // place checks out a worker and starts the call on it. A call that never reached its
-// worker, because that was dead already, is offered to another one. An attempt along with
-// an error is a session hook that hasn't stopped yet.
+// worker, because that was dead already, is offered to another one.
 func (c *Call) place(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (*attempt, error) {
 	defer turn.EndSearch()
 	for {
@@ -256,7 +252,7 @@ func (c *Call) place(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (
 			return nil, err
 		}
 		a, err := c.offer(ctx, turn, g)
-		if a != nil {
+		if err == nil || sessions.IsKeptByHook(turn) {
 			return a, err
 		}
 		turn.LeaveWorker()
@@ -284,44 +280,25 @@ func (c *Call) offer(ctx context.Context, turn *sessions.Turn, g *pool.Grant) (*
 	return c.startOn(ctx, turn, g)
 }
 
-// startOn binds the call's session to a home, runs the hook that is due there, and starts
-// the call.
+// startOn prepares the worker for the call's session, and starts the call.
 func (c *Call) startOn(ctx context.Context, turn *sessions.Turn, g *pool.Grant) (*attempt, error) {
-	atHome, err := turn.EnsureHome(ctx, g)
+	atHome, err := c.host.sessions.Begin(ctx, turn, g, sessions.Call{ID: c.id, Tool: c.req.Tool})
 	if err != nil {
 		return nil, err
 	}
-	if a, err := c.loadMemory(ctx, turn, g); err != nil {
-		return a, err
-	}
-	if a, err := c.runOpenHook(ctx, turn, g); err != nil {
-		return a, err
-	}
 	inv := c.invocation(g, turn, atHome)
-	inv.State = c.carriedState(ctx, inv.Epoch)
+	if c.span == nil { // A traced call asks for the state, so that its trace shows the read.
+		inv.State = c.host.sessions.CarriedState(ctx, inv.Session, inv.Epoch)
+	}
 	run, span, err := c.startRun(ctx, g.Worker(), inv)
 	if err != nil {
-		return nil, c.notStarted(ctx, g, err)
+		return nil, sessions.NotStarted(ctx, g, err)
 	}
 	g.Started(run)
 	turn.MarkReached(atHome)
 	a := &attempt{call: c, run: run, grant: g, turn: turn, atHome: atHome, span: span}
 	a.countStart()
 	return a, nil
-}
-
-// notStarted adds the worker to the error of a call that couldn't be started. When the
-// error says that the worker has crashed, it also has the worker killed: its lane may be
-// gone while its process lives.
-func (c *Call) notStarted(ctx context.Context, g *pool.Grant, err error) error {
-	if errdefs.FromContext(err) {
-		return errdefs.Ended(ctx, "while the call was handed to its worker")
-	}
-	e := errdefs.Locate(err, errdefs.Where{Worker: string(g.Member().ID())})
-	if e.Reason == errdefs.WorkerCrashed {
-		g.Discard(ctx, e)
-	}
-	return e
 }
 
 func (c *Call) invocation(g *pool.Grant, turn *sessions.Turn, atHome bool) driver.Invocation {
@@ -357,6 +334,6 @@ func (h *Host) runLocal(ctx context.Context, c *Call) *attempt {
 	ctx, stop := context.WithCancelCause(ctx)
 	run := newLocalRun(stop)
 	args := c.req.Joined().Payload
-	h.work.Go(func() { h.tools.function(c.target.host).RunHere(ctx, args, run.finish) })
+	h.life.Go(func() { h.tools.function(c.target.host).RunHere(ctx, args, run.finish) })
 	return &attempt{call: c, run: run, atHome: true}
 }

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
@@ -12,15 +13,15 @@ import (
 type opening struct {
 	wait      context.Context // bounds the time until a worker has the call
 	whole     context.Context // bounds the whole call
-	admission admission
+	admission lifetime.Admission
 }
 
 // firstOpening is the opening of a call's first attempt. A nested call may begin while the host
 // drains, because its parent can't end without it.
 func firstOpening(ctx context.Context) opening {
-	o := opening{wait: ctx, whole: ctx, admission: onlyWhileOpen}
+	o := opening{wait: ctx, whole: ctx, admission: lifetime.WhileServing}
 	if pool.LineageOf(ctx) != nil {
-		o.admission = alsoWhileDraining
+		o.admission = lifetime.WhileDraining
 	}
 	return o
 }
@@ -34,5 +35,5 @@ func furtherOpening(ctx, whole context.Context) (opening, context.CancelFunc) {
 		stop()
 		cancel(nil)
 	}
-	return opening{wait: both, whole: whole, admission: alsoWhileDraining}, release
+	return opening{wait: both, whole: whole, admission: lifetime.WhileDraining}, release
 }

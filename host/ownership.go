@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 )
 
 // OwnerChanged handles the news that this node has begun to own a session, or has ceased
@@ -17,32 +17,10 @@ func (h *Host) OwnerChanged(c driver.OwnerChange) {
 	h.callIDs.OwnersChanged()
 }
 
-// killFor ends a worker that runs calls of a session that this node doesn't own any more.
-// It doesn't block.
-func (h *Host) killFor(m *pool.Member, why string) {
-	if rest := m.Pool().KillFor(m, why); rest != nil {
-		h.background(rest)
-	}
-}
-
 // Disown gives up all sessions except local ones, because the lease under which this node
 // owned them is gone for good. It returns once every worker that runs a call of such a
 // session, or is pinned by one, has been sent its end.
-//
-// The order matters: the sessions are taken out of service first, then the workers are
-// killed, and only then are the homes unpinned. A frozen worker that was unpinned before
-// its end could be thawed and go on.
-func (h *Host) Disown() {
-	h.sessions.ForgetLastHomes()
-	h.abandonAdoptions()
-	forget := h.sessions.DisownAll()
-	for _, p := range h.pools.All() {
-		for _, m := range p.Bound() {
-			h.killFor(m, "the node's lease is gone for good")
-		}
-	}
-	forget()
-}
+func (h *Host) Disown() { h.sessions.GiveUp() }
 
 // LeaseEnded handles the news that this node's lease ended so long ago that other nodes may
 // own its sessions. Their calls fail with fenced, and those that run may have run. Frozen
@@ -70,7 +48,7 @@ func (h *Host) LeaseReturned() {
 // Room is the number of further sessions that each pool has room for.
 func (h *Host) Room() map[string]uint32 {
 	left := h.sessions.Room()
-	if h.gate.stage.Load() != gateOpen {
+	if h.life.Phase() != lifetime.Serving {
 		left = 0
 	}
 	room := map[string]uint32{}
@@ -82,3 +60,7 @@ func (h *Host) Room() map[string]uint32 {
 	}
 	return room
 }
+
+// Dislodge ends a worker that another host started, if it hasn't taken up service here, and
+// returns once it's gone. It does nothing to any other worker.
+func (h *Host) Dislodge(id driver.WorkerID) { h.sessions.Dislodge(id) }

@@ -66,8 +66,8 @@ func (w *ownerWatchdog) isLost(ctx context.Context) bool {
 
 // reaches reports whether another node answers, as far as the peers can tell.
 func (r *routes) reaches(ctx context.Context, node string) bool {
-	p, ok := r.peers.(driver.PeerReacher)
-	return !ok || p.Reach(ctx, node) == nil || ctx.Err() != nil
+	p := r.peersCan.Reacher
+	return p == nil || p.Reach(ctx, node) == nil || ctx.Err() != nil
 }
 
 func (w *ownerWatchdog) stop() {

@@ -7,6 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 )
 
@@ -53,7 +54,7 @@ func (h *Host) adoptJob(job callids.QueuedJob) adoptedJob {
 		defer placed.Note()
 		ctx = jobs.WithPlaced(ctx, placed)
 		c := h.newDetached(d)
-		return c.opened(h.openRun(opening{wait: ctx, whole: ctx, admission: alsoWhileDraining}, c))
+		return c.opened(h.openRun(opening{wait: ctx, whole: ctx, admission: lifetime.WhileDraining}, c))
 	})
 	return adoptedJob{request: job.Request, placed: placed.Done, run: func() {
 		defer placed.Note()
@@ -64,16 +65,16 @@ func (h *Host) adoptJob(job callids.QueuedJob) adoptedJob {
 // queueInOrder starts the jobs. The HTTP port waits meanwhile, so after one job has been stuck for
 // placeWait, the others follow each other after adoptPause.
 func (h *Host) queueInOrder(ctx context.Context, adopted []adoptedJob) {
-	if h.gate.enter(alsoWhileDraining) != nil {
+	if h.life.Enter(lifetime.WhileDraining) != nil {
 		return
 	}
-	defer h.gate.leave()
+	defer h.life.Exit()
 	wasStuck := false
 	for _, job := range adopted {
 		_ = h.awaitOwnSession(ctx, job.request) // A job whose session has moved follows it.
-		h.work.Go(job.run)
+		h.life.Go(job.run)
 		if job.request.Session == "" || wasStuck {
-			h.sleep(ctx, adoptPause)
+			h.life.Sleep(ctx, adoptPause)
 			continue
 		}
 		select {

@@ -11,17 +11,18 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/balance"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// Shift makes the planned moves, at most handOverLimit at once. Each may wait for the
+// Shift makes the planned moves, at most 16 at once. Each may wait for the
 // running calls of its session, for wait at most. done, if it isn't nil, is called with the
 // outcome of each move, by one goroutine at a time. The error of a move stops no other
 // move, and isn't returned. When ctx ends, Shift begins no further move and fails; sessions
 // that still wait stay where they are.
 func (h *Host) Shift(ctx context.Context, shifts []balance.Shift, wait time.Duration, done func(balance.Shift, error)) error {
 	var group errgroup.Group
-	group.SetLimit(handOverLimit)
+	group.SetLimit(sessions.MovesAtOnce)
 	var mu sync.Mutex // held while done runs
 	begun := 0
 	for ; begun < len(shifts) && ctx.Err() == nil; begun++ {
@@ -58,7 +59,7 @@ func (h *Host) shift(ctx context.Context, s balance.Shift, wait time.Duration) e
 	if err == nil {
 		_, err = h.routes.relocate(ctx, s.Session, s.To)
 	}
-	return h.atSession(err, s.Session)
+	return h.sessions.At(err, s.Session)
 }
 
 // Balance plans the fewest moves that spread the sessions of a pool evenly over those nodes
@@ -73,13 +74,11 @@ func (h *Host) Balance(ctx context.Context, pool string, nodes []balance.NodeRoo
 	if err != nil {
 		return balance.Balance{}, err
 	}
-	if h.memory.Registry != nil { // Sessions with little memory move first: they are quick, and fit where others don't.
-		sizes := make(map[driver.SessionID]int64, len(records))
-		for _, r := range records {
-			row, _ := h.memory.Registry.Row(r.ID)
-			sizes[r.ID] = row.Size
-		}
-		slices.SortStableFunc(records, func(a, b driver.Session) int { return cmp.Compare(sizes[a.ID], sizes[b.ID]) })
+	sizes := make(map[driver.SessionID]int64, len(records))
+	for _, r := range records {
+		sizes[r.ID] = h.sessions.Memory.SizeOf(r.ID)
 	}
+	// Sessions with little memory move first: they are quick, and fit where others don't.
+	slices.SortStableFunc(records, func(a, b driver.Session) int { return cmp.Compare(sizes[a.ID], sizes[b.ID]) })
 	return balance.Of(records, pool, nodes), nil
 }

@@ -33,7 +33,7 @@ func (h *Host) Reconfigure(ctx context.Context, pools []pool.Config) ([]pool.Cha
 		if p == nil {
 			continue
 		}
-		c, err := p.Reconfigure(ctx, h.stopped, &pools[i])
+		c, err := p.Reconfigure(ctx, h.life.Stopped(), &pools[i])
 		if err != nil {
 			return changes, err
 		}

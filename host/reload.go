@@ -30,7 +30,7 @@ func (h *Host) Reload(ctx context.Context, pool string, opts ReloadOptions) erro
 	}
 	var first error
 	for _, p := range pools {
-		if err := p.Reload(ctx, h.stopped, opts.Progress); err != nil && first == nil {
+		if err := p.Reload(ctx, h.life.Stopped(), opts.Progress); err != nil && first == nil {
 			first = errdefs.Locate(err, errdefs.Where{Node: h.cfg.Node, Pool: p.Name()})
 		}
 	}

@@ -16,12 +16,12 @@ import (
 // sessions over, and ends.
 // reattachWorkers returns the ids of the seated workers.
 func (h *Host) reattachWorkers(ctx context.Context) (seated []driver.WorkerID) {
-	launcher, ok := h.cfg.Launcher.(driver.Reattacher)
-	if !ok {
+	launcher := h.launcherCan.Reattacher
+	if launcher == nil {
 		return nil
 	}
 	survivors := launcher.Survivors()
-	if losses, ok := launcher.(driver.LossRecorder); ok {
+	if losses := h.launcherCan.Losses; losses != nil {
 		h.callIDs.ExpectSurvivors(len(survivors), losses.LastLoss())
 	}
 	var retiring, surplus []driver.Survivor
@@ -77,14 +77,6 @@ func (h *Host) putHomesFirst(ctx context.Context, survivors []driver.Survivor) (
 	}
 	slices.SortStableFunc(survivors, func(a, b driver.Survivor) int { return cmp.Compare(homes[b.Worker], homes[a.Worker]) })
 	return homes
-}
-
-// startingReattached lists the workers of other hosts that have seats here, and aren't ready yet.
-func (h *Host) startingReattached() (all []*pool.Member) {
-	for _, p := range h.pools.Serving() {
-		all = append(all, p.StartingReattached()...)
-	}
-	return all
 }
 
 // restoreSessions puts this node's sessions into the table: without an entry, an unused

@@ -6,12 +6,13 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 )
 
 // takeResumed is callids.Engine.Resume. The call gets an attempt in the slot that it has already.
 func (h *Host) takeResumed(r callids.Resumed) (begin func(context.Context) (callids.Run, error), err error) {
-	if err := h.gate.enter(alsoWhileDraining); err != nil {
+	if err := h.life.Enter(lifetime.WhileDraining); err != nil {
 		return nil, err
 	}
 	c := h.newDetached(r.Detached)
@@ -29,13 +30,13 @@ func (a *attempt) beginResumed(ctx context.Context, reopen func(context.Context)
 	c.attempt.Store(a)
 	run, err := reopen(context.WithoutCancel(ctx))
 	if err != nil {
-		h.killFor(a.grant.Member(), "a call of the last host can't go on there") //nolint:contextcheck // a kill has no context
+		h.sessions.KillFor(a.grant.Member(), "a call of the last host can't go on there")
 		a.release()
 		c.end(err)
 		return c.locate(outcome.HasBegun(err))
 	}
 	a.run = run
-	h.work.Go(func() { a.watch(ctx) })
+	h.life.Go(func() { a.watch(ctx) })
 	return nil
 }
 

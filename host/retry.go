@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
@@ -47,7 +48,7 @@ func (c *Call) pause(ctx context.Context, worker driver.WorkerID, err error, atO
 		return false
 	}
 	p.NoteRetry(worker, errdefs.ReasonOf(err), fmt.Sprintf("call %s of tool %s, attempt %d after %s", c.id, c.req.Tool, c.tries.offers+1, d))
-	return d == 0 || c.host.sleep(ctx, d)
+	return d == 0 || c.host.life.Sleep(ctx, d)
 }
 
 // retry makes another attempt when the worker never ran the call, or when it crashed or
@@ -63,7 +64,7 @@ func (c *Call) retry(ctx context.Context, a *attempt, err error) bool {
 	a.releaseIfDone()
 	if a.isRemote() || c.mayRetryElsewhere(err) {
 		a.run.Cancel(err)
-		return c.host.routes.pause(ctx, c) && again(ctx) == nil
+		return c.host.routes.pause(ctx, &c.tries) && again(ctx) == nil
 	}
 	const afterAPause = false
 	return c.pause(ctx, a.grant.Member().ID(), err, afterAPause) && again(ctx) == nil
@@ -92,10 +93,10 @@ func (c *Call) requeue(ctx context.Context, a *attempt) error {
 	if c.retryStart == nil {
 		return errdefs.New(errdefs.Protocol, "the worker has given back a call that it had begun")
 	}
-	if err := c.host.gate.enter(alsoWhileDraining); err != nil { // a drain waits for the call between its attempts
+	if err := c.host.life.Enter(lifetime.WhileDraining); err != nil { // a drain waits for the call between its attempts
 		return err
 	}
-	defer c.host.gate.leave()
+	defer c.host.life.Exit()
 	a.releaseIfDone()
 	c.tries.offers--
 	c.tries.revoked = true

@@ -4,13 +4,12 @@ import (
 	"context"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/abilities"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -20,6 +19,7 @@ type routes struct {
 	owners         *sessions.Owners
 	nodes          driver.NodeRegistry // nil: a node serves while it offers tools
 	peers          driver.Peers
+	peersCan       abilities.Peers
 	nextOffer      atomic.Uint64  // rotates among nodes that offer the same tool
 	forwardedCalls atomic.Uint64  // calls that other nodes have started
 	ownersChanged  callids.Signal // this node has got or lost sessions
@@ -30,8 +30,7 @@ func newRoutes(h *Host, o *sessions.Owners) *routes {
 	if o == nil {
 		return nil
 	}
-	nodes, _ := h.cfg.Registry.(driver.NodeRegistry)
-	return &routes{host: h, owners: o, nodes: nodes, peers: h.cfg.Peers}
+	return &routes{host: h, owners: o, nodes: h.registryCan.Nodes, peers: h.cfg.Peers, peersCan: abilities.OfPeers(h.cfg.Peers)}
 }
 
 // serves reports whether another node may own sessions.
@@ -78,24 +77,17 @@ func (r *routes) openAgain(ctx, whole context.Context, c *Call) error {
 
 // startSomewhere tries until a node has started the call, or none can.
 func (r *routes) startSomewhere(o opening, c *Call) error {
-	for {
-		node, err := r.try(o, c)
-		if err == nil {
-			return nil
+	try := func() (string, error) { return r.try(o, c) }
+	err := r.search(o.wait, c.req.Session, &c.tries, try, func(node string, err error) error {
+		if !c.mayTryAgain(node, err) || (c.isClaimed && c.tries.reruns > 0 && c.mayOutlastClaim() && !c.idempotent()) {
+			return err
 		}
-		if !c.mayTryAgain(node, err) {
-			return c.withEarlierRuns(err)
-		}
-		if c.isClaimed && c.tries.reruns > 0 && c.mayOutlastClaim() && !c.idempotent() {
-			return c.withEarlierRuns(err)
-		}
-		if e := r.withoutLease(c, err); e != nil {
-			return c.withEarlierRuns(e)
-		}
-		if !r.pause(o.wait, c) {
-			return c.withEarlierRuns(r.noNodeError(o.wait, c, node, err))
-		}
+		return r.withoutLease(c, err)
+	})
+	if err != nil {
+		return c.withEarlierRuns(err)
 	}
+	return nil
 }
 
 // withoutLease is the error of a call that this node can't serve for want of a lease; nil:
@@ -160,7 +152,7 @@ func (r *routes) try(o opening, c *Call) (node string, err error) {
 		ownership = r.owners.OfSession(o.wait, c.req.Session, owner)
 	}
 	if ownership == sessions.OwnedHere {
-		err = r.refuseOwnerless(o.wait, c.req.Session, owner)
+		err = r.host.sessions.RefuseOwnerless(o.wait, c.req.Session, owner)
 	}
 	if (ownership == sessions.OwnedHere && err == nil) || r.host.hostTool(o.wait, c.req) != nil {
 		return "", r.runHere(o, c)
@@ -181,7 +173,7 @@ func (r *routes) try(o opening, c *Call) (node string, err error) {
 // unlessPaused turns the registry's refusal of a new session into draining, if this node has paused for an
 // upgrade. A request that tried again here would keep that upgrade waiting until its deadline.
 func (r *routes) unlessPaused(node string, err error) error {
-	if node == "" && errdefs.ReasonOf(err) == errdefs.Fenced && !errdefs.MayHaveRun(err) && r.host.leaving.Load() {
+	if node == "" && errdefs.ReasonOf(err) == errdefs.Fenced && !errdefs.MayHaveRun(err) && r.host.life.IsLeaving() {
 		return driver.Draining()
 	}
 	return err
@@ -213,82 +205,4 @@ func (c *Call) mayTryAgain(node string, err error) bool {
 		return true
 	}
 	return c.idempotent() && !c.req.Input && c.rerun()
-}
-
-// shouldLookAgain reports whether a node has refused a request because the owner has changed, or
-// because that node drains. The draining of this node, whose name is empty here, doesn't count.
-// A host that shuts down passes no new calls on, or its shutdown wouldn't end.
-func shouldLookAgain(node string, err error) bool {
-	if outcome.OwnerChanged(err) {
-		return true
-	}
-	return node != "" && errdefs.ReasonOf(err) == errdefs.Draining
-}
-
-// lookupPauseFirst and lookupPauseMax are the first and the longest pause before a call
-// looks again for the node that it belongs to.
-const (
-	lookupPauseFirst = 10 * time.Millisecond
-	lookupPauseMax   = 100 * time.Millisecond
-	// answerMargin is how long before its deadline a call is given up that no node has
-	// taken. The caller, on another node perhaps, then still learns that the call hasn't
-	// run, and why.
-	answerMargin = 25 * time.Millisecond
-)
-
-// pause waits a little, or until this node's sessions have changed. It returns false when
-// there's no time left for another search.
-func (r *routes) pause(ctx context.Context, c *Call) bool {
-	d := min(lookupPauseFirst<<min(c.tries.lookups, 8), lookupPauseMax)
-	if end, ok := ctx.Deadline(); ok {
-		d = min(d, time.Until(end)-answerMargin)
-	}
-	if d <= 0 {
-		return false
-	}
-	c.tries.lookups++
-	c.tries.offers = 0
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-r.ownersChanged.Next():
-		return true
-	case <-ctx.Done():
-	case <-r.host.stopping:
-	}
-	return false
-}
-
-// wake makes all calls that wait for an owner look again.
-func (r *routes) wake() {
-	if r != nil {
-		r.ownersChanged.Fire()
-	}
-}
-
-// noNodeError is the error of a call whose time was over before a node took it. Its last
-// attempt went to node, and failed with last.
-func (r *routes) noNodeError(ctx context.Context, c *Call, node string, last error) error {
-	if ctx.Err() == nil && pool.IsDone(r.host.stopping) {
-		return driver.Draining()
-	}
-	doing := "while no node took the call"
-	if c.req.Session != "" {
-		doing = "while no node answered for the call's session"
-	}
-	e := errdefs.New(errdefs.Deadline, "the deadline was near %s", doing)
-	if ctx.Err() != nil {
-		e = errdefs.Ended(ctx, doing)
-	}
-	e.Hint = errdefs.Of(last).Error()
-	if node != "" && c.req.Session != "" && errdefs.ReasonOf(last) == errdefs.HostUnreachable {
-		e.Hint += "; a lost node's session waits until another node has room for it (max_sessions, max_session_workers)"
-	}
-	if node == "" && errdefs.ReasonOf(last) == errdefs.Fenced {
-		e.Reason = errdefs.NoQuorum
-		e.Hint = "the session goes on once this node reaches a majority of the others again, or they have moved it"
-	}
-	return e
 }

@@ -28,7 +28,7 @@ func (h *Host) SessionDetails(ctx context.Context, id driver.SessionID) (Session
 		return SessionDetails{}, err
 	}
 	d := SessionDetails{SessionStatus: h.sessionStatus(record, time.Now())}
-	if r, ok := h.cfg.Registry.(driver.StateRegistry); ok {
+	if r := h.registryCan.States; r != nil {
 		if d.State, err = r.State(ctx, id); err != nil {
 			return SessionDetails{}, err
 		}
@@ -48,8 +48,8 @@ func (h *Host) useOf(ctx context.Context, s SessionStatus) (driver.SessionUse, e
 	if !s.Away {
 		return h.SessionUse(s.ID)
 	}
-	peers, ok := h.routes.peers.(driver.SessionObserver)
-	if !ok {
+	peers := h.routes.peersCan.Observer
+	if peers == nil {
 		return driver.SessionUse{}, errdefs.New(errdefs.Unimplemented, "other nodes can't be asked about their sessions")
 	}
 	ctx, cancel := context.WithTimeout(ctx, useWait)

@@ -12,39 +12,26 @@ import (
 )
 
 // UseMemoryStore gives the host the store for the memory of sessions. Package embed calls it before Run.
-func (h *Host) UseMemoryStore(store checkpoint.Store) { h.memory.UseStore(store) }
+func (h *Host) UseMemoryStore(store checkpoint.Store) { h.sessions.Memory.UseStore(store) }
 
-// newMemoryKeeper makes the keeper of sessions' memory, and adds the built-in tools by which workers reach it.
-func (h *Host) newMemoryKeeper() *sessions.Keeper {
-	engine := sessions.MemoryEngine{
-		Sessions: h.sessions, Log: h.log, Go: h.work.Go, AsCall: h.background, BeginSleep: h.beginSleep, LeaveHome: h.leaveHomeToSleep,
-		AwaitResumed: h.callIDs.AwaitAllResumed, RunsResumed: h.callIDs.RunsResumed,
-		Member: func(id driver.WorkerID) *pool.Member {
-			_, m := h.worker(id)
-			return m
-		},
-	}
-	if r, ok := h.cfg.Registry.(interface {
-		driver.StateRegistry
-		Memories() checkpoint.Registry
-	}); ok {
-		engine.Registry, engine.States = r.Memories(), r
-	}
-	keeper := sessions.NewKeeper(engine)
-	h.tools.builtIn(driver.Tool{Name: sessions.OpenTool, Description: "Says where the memory of the calling tool's session is."}, keeper.Open)
-	h.tools.builtIn(driver.Tool{Name: sessions.HoldTool, Description: "Records that the calling worker has its session's memory."}, keeper.Hold)
-	return keeper
+// offerSessionTools adds the built-in tools by which workers reach the state and the memory of their sessions.
+func (h *Host) offerSessionTools() {
+	s := h.sessions
+	h.tools.builtIn(driver.Tool{Name: driver.StateGet, Description: "Gives the state of the calling tool's session.", Idempotent: true}, s.GetState)
+	h.tools.builtIn(driver.Tool{Name: driver.StateSet, Description: "Changes the state of the calling tool's session."}, s.SetState)
+	h.tools.builtIn(driver.Tool{Name: sessions.OpenTool, Description: "Says where the memory of the calling tool's session is."}, s.Memory.Open)
+	h.tools.builtIn(driver.Tool{Name: sessions.HoldTool, Description: "Records that the calling worker has its session's memory."}, s.Memory.Hold)
 }
 
 // resumeWorker takes over what a reattached worker has kept.
 func (h *Host) resumeWorker(kept pool.Kept) {
-	h.memory.Reattached(kept.Worker)
+	h.sessions.Memory.Reattached(kept.Worker)
 	h.callIDs.Resume(kept)
 }
 
 // doubt is callids.Engine.Doubt.
 func (h *Host) doubt(kept pool.Kept, call driver.KeptCall) callids.Doubt {
-	if d := h.memory.Doubt(kept, call); d != nil {
+	if d := h.sessions.Memory.Doubt(kept, call); d != nil {
 		return d
 	}
 	return nil
@@ -82,61 +69,7 @@ func (a *attempt) noteUnanswered(err error) {
 	if err == nil || a.grant == nil || isOfTool(err) || errdefs.ReasonOf(err) == errdefs.InvalidArguments {
 		return
 	}
-	if s := a.session(); s.UsesMemory() && !a.isHook {
-		a.call.host.memory.Unanswered(s, a.call.id)
+	if s := a.session(); s.UsesMemory() {
+		a.call.host.sessions.Memory.Unanswered(s, a.call.id)
 	}
-}
-
-// beginSleep is sessions.MemoryEngine.BeginSleep.
-func (h *Host) beginSleep() (end func(), ok bool) {
-	if h.gate.enter(onlyWhileOpen) != nil {
-		return nil, false
-	}
-	if h.leaving.Load() {
-		h.gate.leave()
-		return nil, false
-	}
-	return h.gate.leave, true
-}
-
-// leaveHomeToSleep is sessions.MemoryEngine.LeaveHome.
-func (h *Host) leaveHomeToSleep(ctx context.Context, s *sessions.Entry) (hasLeft bool, saveErr error) {
-	_, home := h.worker(s.State().Record.Home)
-	if home == nil {
-		return true, nil
-	}
-	l := &leavingHome{host: h, member: home, mayStay: true}
-	defer l.all.Wait()
-	hasLeft = l.leave(ctx, s)
-	return hasLeft, l.saveErr
-}
-
-// evacuate takes the sessions' memory out of workers that get no more calls.
-func (h *Host) evacuate(ctx context.Context, workers []pool.WorkerStatus) {
-	ctx, cancel := h.withSealTime(ctx)
-	defer cancel()
-	h.memory.EvacuateAll(ctx, h.membersOf(workers))
-}
-
-func (h *Host) membersOf(workers []pool.WorkerStatus) map[*pool.Member]bool {
-	members := map[*pool.Member]bool{}
-	for _, w := range workers {
-		if _, m := h.worker(w.ID); m != nil {
-			members[m] = true
-		}
-	}
-	return members
-}
-
-// sealMemory takes the last checkpoints of a host that stops.
-// If the time runs out, the remaining sessions go on from their earlier checkpoints, as after a lost machine.
-func (h *Host) sealMemory(ctx context.Context) {
-	ctx, cancel := h.withSealTime(ctx)
-	defer cancel()
-	h.memory.SealAll(ctx, !h.leaving.Load())
-}
-
-// withSealTime bounds one round of last checkpoints.
-func (h *Host) withSealTime(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
 }

@@ -56,13 +56,8 @@ func (h *Host) SessionPage(ctx context.Context, q sessionpage.Query) ([]SessionS
 	return list, counts, nil
 }
 
-// pagingRegistry is a registry that finds a page without listing all sessions.
-type pagingRegistry interface {
-	SessionPage(ctx context.Context, q sessionpage.Query) ([]driver.Session, sessionpage.Counts, error)
-}
-
 func (h *Host) findSessions(ctx context.Context, q sessionpage.Query) ([]driver.Session, sessionpage.Counts, error) {
-	if r, ok := h.cfg.Registry.(pagingRegistry); ok && q.Limit > 0 {
+	if r := h.registryCan.Pages; r != nil && q.Limit > 0 {
 		return r.SessionPage(ctx, q)
 	}
 	all, err := h.cfg.Registry.Sessions(ctx)
@@ -72,13 +67,13 @@ func (h *Host) findSessions(ctx context.Context, q sessionpage.Query) ([]driver.
 
 func (h *Host) sessionStatus(r driver.Session, now time.Time) SessionStatus {
 	s := SessionStatus{Session: r, Node: cmp.Or(r.Owner.Node, h.cfg.Node), Away: h.sessions.OwnsElsewhere(r.Owner)}
-	if h.routes.isNobody(r.Owner) {
+	if h.sessions.IsNobody(r.Owner) {
 		s.Node = ""
 	}
 	if !s.Away {
 		s.ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
 	}
-	if memory, ok := h.memory.Status(r); ok {
+	if memory, ok := h.sessions.Memory.Status(r); ok {
 		s.Memory = new(SessionMemory(memory))
 		if len(memory.Nodes) == 0 && !memory.CheckpointAt.IsZero() { // The record of a host without other nodes names none.
 			s.Memory.Nodes = []string{s.Node}
@@ -91,9 +86,9 @@ func (h *Host) sessionStatus(r driver.Session, now time.Time) SessionStatus {
 
 // isUnavailable reports whether an entry of a record's Nodes names no node that is up.
 func (h *Host) isUnavailable(node string) bool {
-	nodes, isCluster := h.cfg.Registry.(driver.NodeRegistry)
-	return node == checkpoint.NoNode || (isCluster && h.routes != nil && !nodes.Serves(node))
+	nodes := h.registryCan.Nodes
+	return node == checkpoint.NoNode || (nodes != nil && h.routes != nil && !nodes.Serves(node))
 }
 
 // MemoryStats has the figures of this node's sessions that use their memory. It's for the metrics of this module.
-func (h *Host) MemoryStats() sessions.MemoryStats { return h.memory.Stats() }
+func (h *Host) MemoryStats() sessions.MemoryStats { return h.sessions.Memory.Stats() }

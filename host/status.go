@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -48,13 +49,12 @@ func (h *Host) Status() Status {
 }
 
 func (h *Host) state() State {
-	select {
-	case <-h.stopped:
+	switch h.life.Phase() {
+	case lifetime.Stopped:
 		return StateStopped
-	default:
-	}
-	if h.gate.stage.Load() != gateOpen {
+	case lifetime.Draining, lifetime.Closed, lifetime.Stopping:
 		return StateDraining
+	case lifetime.Serving:
 	}
 	for _, p := range h.pools.Serving() {
 		if !p.EverReady() {

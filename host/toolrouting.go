@@ -62,13 +62,13 @@ func (r *routes) tryEachOffer(o opening, c *Call, offers []driver.NodeTool) (nod
 
 // lacksDisk reports whether this node's registry takes no new sessions.
 func (r *routes) lacksDisk() bool {
-	disk, ok := r.host.cfg.Registry.(interface{ DiskTrouble() error })
-	return ok && disk.DiskTrouble() != nil
+	disk := r.host.registryCan.Disk
+	return disk != nil && disk.DiskTrouble() != nil
 }
 
 // opensNoSessions reports whether the registry would refuse this node a new session: its disk is full, or
 // it has paused for an upgrade.
-func (r *routes) opensNoSessions() bool { return r.lacksDisk() || r.host.leaving.Load() }
+func (r *routes) opensNoSessions() bool { return r.lacksDisk() || r.host.life.IsLeaving() }
 
 // spills reports whether another node should run the call: it opens a session while this node
 // can't, or its pool is overloaded. Other calls of sessions stay, and so do nested calls,

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -15,7 +16,7 @@ const toolTimeoutMargin = 250 * time.Millisecond
 // awaitEnd waits until the run is done or must be cancelled. It returns the cause for
 // cancelling the run, or nil if the run is done.
 func (a *attempt) awaitEnd(ctx context.Context) *errdefs.Error {
-	if a.grant != nil && !a.isHook && a.call.target.tool.Timeout > 0 {
+	if a.grant != nil && a.call.target.tool.Timeout > 0 {
 		return a.awaitTimeout(ctx, a.call.target.tool.Timeout)
 	}
 	return a.awaitOr(ctx, nil)
@@ -56,13 +57,13 @@ func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdef
 			if a.turn.LostLease() && !a.grant.TakeBack() {
 				return driver.NoLease()
 			}
-		case <-a.call.host.stopping:
+		case <-a.call.host.life.Stopping():
 			return driver.Draining()
 		case <-a.callsCut():
-			if a.call.host.isOutdated(a.grant.Pool().Name()) {
+			if a.call.host.life.IsOutdated(a.grant.Pool().Name()) {
 				return driver.Draining()
 			}
-			return poolRemoved(a.grant.Pool())
+			return poolset.Removed(a.grant.Pool())
 		case <-overdue:
 			return errOverdue
 		}
@@ -73,14 +74,14 @@ func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdef
 func (a *attempt) awaitStop(most time.Duration) {
 	select {
 	case <-a.run.Done():
-	case <-a.call.host.stopping:
+	case <-a.call.host.life.Stopping():
 	case <-time.After(most):
 	}
 }
 
-// callsCut is nil for a run that no worker of this node has, and for the hooks for which an upgrade cuts calls.
+// callsCut is nil for a run that no worker of this node has.
 func (a *attempt) callsCut() <-chan struct{} {
-	if a.grant == nil || (a.isHook && a.call.host.isOutdated(a.grant.Pool().Name())) {
+	if a.grant == nil {
 		return nil
 	}
 	return a.call.host.pools.CallsCut(a.grant.Pool())
@@ -89,7 +90,7 @@ func (a *attempt) callsCut() <-chan struct{} {
 // leaseOver is nil for a named call, which no other node could run. Its worker stays frozen until the
 // lease returns, or is killed.
 func (a *attempt) leaseOver() <-chan struct{} {
-	if a.call.req.Named && !a.isHook && !a.call.idempotent() {
+	if a.call.req.Named && !a.call.idempotent() {
 		return nil
 	}
 	return a.turn.LeaseOver()

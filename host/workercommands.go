@@ -17,11 +17,11 @@ import (
 // should have are draining already; start_failed when the new worker can't start, in which
 // case the old worker goes on; draining.
 func (h *Host) DrainWorker(ctx context.Context, id driver.WorkerID) error {
-	p, m := h.worker(id)
+	m := h.pools.Member(id)
 	if m == nil {
 		return workerNotFound(id)
 	}
-	if err := p.Replace(ctx, h.stopped, m); err != nil {
+	if err := m.Pool().Replace(ctx, h.life.Stopped(), m); err != nil {
 		return h.atWorker(err, m)
 	}
 	return nil
@@ -30,11 +30,11 @@ func (h *Host) DrainWorker(ctx context.Context, id driver.WorkerID) error {
 // KillWorker ends a worker at once, with its calls; its seat gets another worker. Errors:
 // worker_not_found; conflict when the worker isn't in service.
 func (h *Host) KillWorker(ctx context.Context, id driver.WorkerID) error {
-	p, m := h.worker(id)
+	m := h.pools.Member(id)
 	if m == nil {
 		return workerNotFound(id)
 	}
-	if !p.Kill(ctx, m, errdefs.New(errdefs.WorkerCrashed, "an operator killed the worker")) {
+	if !m.Pool().Kill(ctx, m, errdefs.New(errdefs.WorkerCrashed, "an operator killed the worker")) {
 		return h.atWorker(errdefs.New(errdefs.Conflict, "the worker isn't in service"), m)
 	}
 	return nil
@@ -43,7 +43,7 @@ func (h *Host) KillWorker(ctx context.Context, id driver.WorkerID) error {
 // Stacks tells what a worker's threads do, once or sampled for up to 5 s. Errors: worker_not_found;
 // conflict when the worker isn't in service; those of driver.Inspector.
 func (h *Host) Stacks(ctx context.Context, id driver.WorkerID, sample time.Duration) ([]driver.Stack, error) {
-	_, m := h.worker(id)
+	m := h.pools.Member(id)
 	if m == nil {
 		return nil, workerNotFound(id)
 	}
@@ -56,16 +56,6 @@ func (h *Host) Stacks(ctx context.Context, id driver.WorkerID, sample time.Durat
 		return nil, h.atWorker(err, m)
 	}
 	return all, nil
-}
-
-// worker finds a worker that isn't dead, and its pool.
-func (h *Host) worker(id driver.WorkerID) (*pool.Pool, *pool.Member) {
-	for _, p := range h.pools.All() {
-		if m := p.Find(id); m != nil {
-			return p, m
-		}
-	}
-	return nil, nil
 }
 
 // atWorker adds the worker to an error.

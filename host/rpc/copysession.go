@@ -5,6 +5,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -67,3 +69,11 @@ func (s *PeerServer) CopySession(ctx context.Context, req *snakepitv1.PeerCopySe
 	}
 	return &snakepitv1.PeerCopySessionResponse{}, nil
 }
+
+// The engine finds these abilities of its peers at run time.
+var _ interface {
+	abilities.SessionCopier
+	driver.PeerReacher
+	driver.SessionObserver
+	driver.SessionTerminator
+} = (*peers)(nil)

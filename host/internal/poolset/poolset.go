@@ -21,6 +21,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // Set is the pools of one host.
@@ -178,4 +179,29 @@ func sorted(pools []*pool.Pool) []*pool.Pool {
 
 func without(pools []*pool.Pool, out ...*pool.Pool) []*pool.Pool {
 	return slices.DeleteFunc(slices.Clone(pools), func(p *pool.Pool) bool { return slices.Contains(out, p) })
+}
+
+// Member finds a worker that isn't dead; nil: there is none of that id.
+func (s *Set) Member(id driver.WorkerID) *pool.Member {
+	for _, p := range s.All() {
+		if m := p.Find(id); m != nil {
+			return m
+		}
+	}
+	return nil
+}
+
+// Workers lists the workers of All, sorted by pool, then by seat.
+func (s *Set) Workers() (all []pool.WorkerStatus) {
+	for _, p := range s.All() {
+		all = append(all, p.Workers()...)
+	}
+	return all
+}
+
+// Removed is the error of a call that is refused or cancelled because its pool was removed.
+func Removed(p *pool.Pool) *errdefs.Error {
+	e := errdefs.New(errdefs.Draining, "pool %s was removed, and the call didn't end within shutdown_timeout", p.Name())
+	e.Hint = "call a host that has the pool, or this one when the pool is back"
+	return e
 }

@@ -38,13 +38,13 @@ func (t *Turn) startOnWorker(g *pool.Grant) (atHome bool, err error) {
 	}
 	t.grant = g
 	t.epoch = s.record.Epoch
-	t.homeUnused = s.homeUnused
+	t.homeUnused = s.hasNothingToLose()
 	t.dueHook = ""
 	if atHome {
 		t.readDueHook()
 	}
-	beginsMemory := s.homeUnused && atHome && t.affinity.Strict() == "" && s.pool.Config().SessionWorkers.AllSleep
-	t.memoryDue = (s.UsesMemory() || beginsMemory) && (s.memoryAt != g.Member() || (atHome && s.mayLackRestore))
+	beginsMemory := s.hasNothingToLose() && atHome && t.affinity.Strict() == "" && s.pool.Config().SessionWorkers.AllSleep
+	t.memoryDue = (s.UsesMemory() || beginsMemory) && (s.memoryAt != g.Member() || (atHome && s.homeIs == homeAwaitsLoad))
 	t.local = s.record.Local()
 	g.BindSession(t.epoch, t.local)
 	s.running = append(s.running, g)

@@ -84,17 +84,12 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	d.countRestore()
 	has := d.beginCheckpoint(isSync)
 	d.saves++
-	lackedHooks, hadHook := d.lacksHooks.Load(), d.hasUnsavedHook.Swap(false)
 	leftOut, err := m.receiveAndRecord(ctx, d, w, upload{has: has, fate: f, isSync: isSync, taken: taken})
 	if err != nil {
-		d.hasUnsavedHook.CompareAndSwap(false, hadHook)
-		d.failCheckpoint(errdefs.ReasonOf(err) == errdefs.PayloadTooLarge)
+		d.failCheckpoint(err)
 		m.reportFailure(ctx, d, err)
 		m.recordFailure(ctx, d, err)
 		return err
-	}
-	if lackedHooks {
-		d.lacksHooks.Store(false)
 	}
 	d.endCheckpoint(has, isSync, leftOut)
 	m.keeper.settleDoubt(d, refuseLeftOut(d))
@@ -124,7 +119,7 @@ func (m *memory) recordFailure(ctx context.Context, d *dict, err error) {
 	next := row.Record
 	next.Sync, next.Failing = false, true
 	if err := m.write(ctx, row, next); err != nil {
-		m.keeper.Log.Warn("a failed checkpoint of a session's memory isn't recorded", "session", m.id, "error", err)
+		m.keeper.log.Warn("a failed checkpoint of a session's memory isn't recorded", "session", m.id, "error", err)
 	}
 }
 
@@ -147,7 +142,7 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	next := u.fate.of(row.Record)
 	next.Lost, next.LostUnknown = 0, false // The worker has been told, and keeps that in the checkpoint.
 	next.Sync, next.Failing = u.isSync, false
-	next.Asleep = d.isSealed.Load()
+	next.Asleep = d.is(dictSealed)
 	next.StateDigest, err = m.keeper.stateDigest(ctx, m.id)
 	if err != nil {
 		return nil, err
@@ -172,7 +167,7 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 		}
 	}
 	d.failedWrite = &failedWrite{number: next.Number, has: u.has}
-	if err := m.keeper.Registry.SetMemory(ctx, m.id, row.Epoch, row.Manifest, next); err != nil {
+	if err := m.keeper.records.SetMemory(ctx, m.id, row.Epoch, row.Manifest, next); err != nil {
 		return nil, err
 	}
 	d.failedWrite = nil
@@ -225,7 +220,7 @@ func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, nex
 		return nil, err
 	}
 	if err != nil {
-		m.keeper.Log.Warn("a checkpoint of a session's memory is on this node alone for now", "session", m.id, "error", err)
+		m.keeper.log.Warn("a checkpoint of a session's memory is on this node alone for now", "session", m.id, "error", err)
 	}
 	return nodes, nil
 }
@@ -240,14 +235,14 @@ func (m *memory) reportFailure(ctx context.Context, d *dict, err error) {
 	m.keeper.count.failedCheckpoints.Add(1)
 	if d.reported != string(reason) {
 		d.reported = string(reason)
-		m.keeper.Log.Error("a session's memory gets no checkpoint, and its last one is kept", "session", m.id, "error", err)
+		m.keeper.log.Error("a session's memory gets no checkpoint, and its last one is kept", "session", m.id, "error", err)
 	}
 }
 
 // report logs a trouble once for as long as it lasts. An empty detail says that there is none.
 func (m *memory) report(d *dict, trouble, detail string) {
 	if detail != "" && detail != d.reported {
-		m.keeper.Log.Error(trouble, "session", m.id, "keys", detail)
+		m.keeper.log.Error(trouble, "session", m.id, "keys", detail)
 	}
 	d.reported = detail
 }

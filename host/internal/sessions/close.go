@@ -53,11 +53,10 @@ func (t *Table) Terminate(ctx context.Context, id driver.SessionID) error {
 // further calls.
 func (s *Entry) terminate() {
 	s.mu.Lock()
-	if s.terminated || s.phase == phaseClosed || s.phase == phaseMoved {
+	if !s.transition(eventTerminated) {
 		s.mu.Unlock()
 		return
 	}
-	s.terminated = true
 	close(s.stop)
 	s.leave()
 	calls := s.dismiss(func(w *turnWaiter) bool { return !w.alone })
@@ -68,7 +67,7 @@ func (s *Entry) terminate() {
 // checkCall fails unless calls may use the session. Once a terminated session has no calls
 // any more, new calls wait for its end, and open a new session. The session's mutex is held.
 func (s *Entry) checkCall() error {
-	if s.terminated && !s.ending && s.phase != phaseMoved && s.phase != phaseClosed {
+	if s.isTerminated && !s.isClosing && s.phase != phaseMoved && s.phase != phaseClosed {
 		return errTerminated(s.id)
 	}
 	return s.checkPhase()
@@ -135,10 +134,10 @@ func (t *Table) closeAlone(ctx context.Context, s *Entry) error {
 
 // closing has the registry forget a session whose turn the caller has alone.
 func (t *Table) closing(ctx context.Context, s *Entry) error {
-	s.setEnding(true)
+	s.note(eventCloseBegun)
 	err := t.registry.CloseSession(ctx, s.id, asClosed)
 	if err != nil {
-		s.setEnding(false)
+		s.note(eventCloseOver)
 	}
 	return err
 }

@@ -64,7 +64,7 @@ func (s *Entry) closeNotice(moved bool) *CloseNotice {
 
 // closeNoticeLocked is closeNotice for a caller that holds the session's mutex.
 func (s *Entry) closeNoticeLocked(moved bool) *CloseNotice {
-	if s.home == nil || s.dueHook != "" || !s.opened {
+	if s.home == nil || s.dueHook() != "" || !s.wasOpened {
 		return nil
 	}
 	n := &CloseNotice{Session: s.id, Pool: s.pool, Home: s.home, epoch: s.record.Epoch, local: s.record.Local(), moved: moved}
@@ -82,5 +82,5 @@ func (t *Table) keepState(ctx context.Context, s *Entry) (drop func()) {
 	if t.ended == nil || !n.Due() {
 		return func() {}
 	}
-	return t.ended.Keep(ctx, n.Session, n.epoch)
+	return t.ended.keep(ctx, n.Session, n.epoch)
 }

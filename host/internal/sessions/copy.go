@@ -33,7 +33,7 @@ func (t *Table) Copy(ctx context.Context, from, to driver.SessionID, write func(
 	if err != nil {
 		return err
 	}
-	isUnopened := source.State().dueHook == driver.HookOpen // That hook has failed, or no call has got to it.
+	isUnopened := source.State().dueHook() == driver.HookOpen // That hook has failed, or no call has got to it.
 	target.adopt(record, nil, isUnopened, driver.Left{})
 	return nil
 }
@@ -53,7 +53,7 @@ func (t *Table) findPool(ctx context.Context, id driver.SessionID) (*pool.Pool, 
 	}
 	p := t.engine.Pool(name)
 	if p == nil {
-		return nil, errdefs.New(errdefs.PoolNotFound, "the session belongs to pool %s, which this host doesn't have", name)
+		return nil, errPoolIsMissing(name)
 	}
 	return p, nil
 }
@@ -131,5 +131,9 @@ func (t *Table) takeAlone(ctx context.Context, r *driver.Request, p *pool.Pool) 
 func (s *Entry) staysOpen() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.phase == phaseOpen && !s.ending
+	return s.phase == phaseOpen && !s.isClosing
+}
+
+func errPoolIsMissing(name string) error {
+	return errdefs.New(errdefs.PoolNotFound, "the session belongs to pool %s, which this host doesn't have", name)
 }

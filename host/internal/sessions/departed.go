@@ -13,17 +13,17 @@ import (
 // them over by then.
 const departedKept = 5 * time.Minute
 
-// departure is a session that a host took off its home, and didn't restore before an upgrade.
-type departure struct {
+// passedSession is a session that a host took off its home, and didn't restore before an upgrade.
+type passedSession struct {
 	ID    driver.SessionID `msgpack:"id"`
 	Epoch uint64           `msgpack:"epoch"`
 	Saved []byte           `msgpack:"saved"` // nil: nothing
 }
 
-// departedStore keeps the last host's departures until this host owns their sessions.
+// departedStore keeps the last host's passed sessions until this host owns their sessions.
 type departedStore struct {
 	mu    sync.Mutex // guards all below
-	byID  map[driver.SessionID]departure
+	byID  map[driver.SessionID]passedSession
 	owned chan *Entry // has room for all of them
 }
 
@@ -33,7 +33,7 @@ func (t *Table) ExportDeparted() []byte {
 	t.byID.Range(func(_, v any) bool {
 		if s, ok := v.(*Entry); ok && s.State().Open() && (s.NeedsHome() || s.Saved() != nil) {
 			record := s.State().Record
-			all = append(all, departure{ID: s.id, Epoch: record.Epoch, Saved: s.Saved()})
+			all = append(all, passedSession{ID: s.id, Epoch: record.Epoch, Saved: s.Saved()})
 		}
 		return true
 	})
@@ -44,14 +44,14 @@ func (t *Table) ExportDeparted() []byte {
 // ImportDeparted takes the last host's ExportDeparted, before any session is in the table. The channel gets each
 // of these sessions that needs a home, once this node owns it.
 func (t *Table) ImportDeparted(data []byte) (homeless <-chan *Entry, err error) {
-	var all []departure
+	var all []passedSession
 	if err := msgpack.Unmarshal(data, &all); err != nil || len(all) == 0 {
 		return nil, err
 	}
 	st := &t.departed
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.byID, st.owned = make(map[driver.SessionID]departure, len(all)), make(chan *Entry, len(all))
+	st.byID, st.owned = make(map[driver.SessionID]passedSession, len(all)), make(chan *Entry, len(all))
 	for _, d := range all {
 		st.byID[d.ID] = d
 	}
@@ -59,7 +59,7 @@ func (t *Table) ImportDeparted(data []byte) (homeless <-chan *Entry, err error) 
 	return st.owned, nil
 }
 
-func (st *departedStore) all() (all []departure) {
+func (st *departedStore) all() (all []passedSession) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	for _, d := range st.byID {
@@ -68,8 +68,8 @@ func (st *departedStore) all() (all []departure) {
 	return all
 }
 
-// take removes a session's departure. It returns nothing if that is older than the session's last stay.
-func (st *departedStore) take(id driver.SessionID, staysSince uint64) (departure, bool) {
+// take removes what was passed on of a session. It returns nothing if that is older than the session's last stay.
+func (st *departedStore) take(id driver.SessionID, staysSince uint64) (passedSession, bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	d, ok := st.byID[id]
@@ -77,7 +77,7 @@ func (st *departedStore) take(id driver.SessionID, staysSince uint64) (departure
 	return d, ok && d.Epoch >= staysSince
 }
 
-// noteOwned reports an entry that has got a departure. Without a report, the session's next call finds the home.
+// noteOwned reports an entry that was passed on. Without a report, the session's next call finds the home.
 func (st *departedStore) noteOwned(s *Entry) {
 	st.mu.Lock()
 	owned := st.owned

@@ -8,26 +8,21 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // dict is what the host knows of a session's live dict in a worker.
 type dict struct {
-	id                  driver.SessionID
-	member              *pool.Member
-	stay                uint64
-	entry               atomic.Pointer[Entry] // the table's latest entry of the session
-	hasJob              atomic.Bool
-	isMissing           atomic.Bool // the worker has said that it doesn't have the dict
-	hasUncountedRestore atomic.Bool // the restore hook may have written what neither the last checkpoint nor made has
-	hasHadHook          atomic.Bool // the open or the restore hook won't be repeated: it has succeeded, or an earlier host has run it
-	lacksHooks          atomic.Bool // a hook that may write to it was cut short or skipped since the last checkpoint
-	hasUnsavedHook      atomic.Bool // such a hook has begun since the last checkpoint
-	expectsHooks        atomic.Bool // its worker hands its sessions over, and has yet to run such hooks for it
-	isEnding            atomic.Bool // its worker is about to be stopped, and runs no further hook
-	isSealed            atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
+	id           driver.SessionID
+	member       *pool.Member
+	stay         uint64
+	entry        atomic.Pointer[Entry] // the table's latest entry of the session
+	hasJob       atomic.Bool
+	expectsHooks atomic.Bool // its worker hands its sessions over, and has yet to run such hooks for it
+	isEnding     atomic.Bool // its worker is about to be stopped, and runs no further hook
 
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
-	parked   sync.Map                   // the *pool.Grant of the calls in AwaitMove
+	parked   sync.Map                   // the *pool.Grant of the calls in awaitMove
 
 	// The session's lock guards these.
 	failedWrite  *failedWrite // nil: the last checkpoint was recorded
@@ -40,6 +35,8 @@ type dict struct {
 	gap       gapSearch // only the holder of hasJob uses it
 
 	mu           sync.Mutex // guards the fields below
+	state        dictState
+	firstHook    firstHook
 	made         progress
 	saved        progress      // what the last checkpoint has
 	changedAt    time.Time     // of the oldest change that no checkpoint has or is getting; zero: there's none
@@ -48,17 +45,36 @@ type dict struct {
 	pause        time.Duration // after the last job, if that has failed
 	isInherited  bool          // an earlier host may have run calls since the last checkpoint
 	promisesSync bool          // the record may say Sync
-	hasFailed    bool          // the last checkpoint has
-	isTooLarge   bool          // the last checkpoint was refused for its size
-	isKeptAwake  bool          // see keepAwake
+	last         checkpointResult
+	isKeptAwake  bool // see keepAwake
 	leftOut      []checkpoint.LeftOut
 }
 
 // progress counts what has happened to a dict.
 type progress struct {
-	calls   uint64 // that have ended
-	changes uint64 // these calls, and whatever else may have changed the dict
+	calls       uint64 // that have ended
+	changes     uint64 // these calls, and whatever else may have changed the dict
+	lastHooks   uint64 // the hooks of departures that have begun, and may write to it
+	missedHooks uint64 // such hooks that were cut short or skipped
 }
+
+// firstHook is how far the open hook or the restore hook has come on a dict.
+type firstHook int
+
+const (
+	hookToCome    firstHook = iota
+	hookCounted             // it won't be repeated, and made has what it wrote
+	hookUncounted           // it won't be repeated, and may have written what neither the last checkpoint nor made has
+)
+
+// checkpointResult is how the last checkpoint has ended.
+type checkpointResult int
+
+const (
+	checkpointStored checkpointResult = iota
+	checkpointFailed
+	checkpointTooLarge // it, or an earlier one since the last success, was refused for its size
+)
 
 // failedWrite is the write of a checkpoint that has failed. The registry may make it all the same, unless another follows.
 type failedWrite struct {
@@ -69,7 +85,9 @@ type failedWrite struct {
 func newDict(s *Entry, m *pool.Member, r checkpoint.Record) *dict {
 	d := &dict{id: s.ID(), member: m, stay: r.Stay, promisesSync: r.Sync}
 	d.entry.Store(s)
-	d.isSealed.Store(r.Asleep)
+	if r.Asleep {
+		d.transition(dictSealed)
+	}
 	return d
 }
 
@@ -105,9 +123,32 @@ func (d *dict) noteChange(calls uint64, now time.Time) progress {
 // countRestore counts what the restore hook may have written as a change. A checkpoint then replaces the one on
 // which the hook would run again.
 func (d *dict) countRestore() {
-	if d.hasUncountedRestore.Swap(false) && d.hasHooks() {
+	d.mu.Lock()
+	isUncounted := d.firstHook == hookUncounted
+	if isUncounted {
+		d.firstHook = hookCounted
+	}
+	d.mu.Unlock()
+	if isUncounted && d.hasHooks() {
 		d.noteChange(0, time.Now())
 	}
+}
+
+// noteFirstHook records that the open hook or the restore hook has succeeded. Only countRestore takes hookUncounted back.
+func (d *dict) noteFirstHook(h firstHook) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.firstHook = max(d.firstHook, h)
+}
+
+// noteLastHooks counts hooks of a departure that have begun, and those that were missed. A checkpoint follows,
+// even if the session stays.
+func (d *dict) noteLastHooks(p progress) {
+	d.mu.Lock()
+	d.made.lastHooks += p.lastHooks
+	d.made.missedHooks += p.missedHooks
+	d.mu.Unlock()
+	d.noteChange(0, time.Now())
 }
 
 // isSaved reports whether a checkpoint has p.
@@ -121,7 +162,10 @@ func (d *dict) isSaved(p progress) bool {
 func (d *dict) unsaved() (p progress, isExact bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return progress{calls: d.made.calls - d.saved.calls, changes: d.made.changes - d.saved.changes}, !d.isInherited
+	return progress{
+		calls: d.made.calls - d.saved.calls, changes: d.made.changes - d.saved.changes,
+		lastHooks: d.made.lastHooks - d.saved.lastHooks, missedHooks: d.made.missedHooks - d.saved.missedHooks,
+	}, !d.isInherited
 }
 
 func (d *dict) isClean() bool {
@@ -132,14 +176,14 @@ func (d *dict) isClean() bool {
 func (d *dict) isFailing() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.hasFailed
+	return d.last != checkpointStored
 }
 
 // isDue reports whether a checkpoint must begin now, so that no change waits longer than interval.
 func (d *dict) isDue(now time.Time, interval time.Duration) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.changedAt.IsZero() || (d.hasFailed && now.Before(d.notBefore)) {
+	if d.changedAt.IsZero() || (d.last != checkpointStored && now.Before(d.notBefore)) {
 		return false
 	}
 	return now.Sub(d.changedAt) >= interval-lookEvery
@@ -150,7 +194,7 @@ func (d *dict) isDue(now time.Time, interval time.Duration) bool {
 func (d *dict) holdsAnswers() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.promisesSync || d.isTooLarge
+	return d.promisesSync || d.last == checkpointTooLarge
 }
 
 // beginCheckpoint returns what a checkpoint that begins now will have. isSync says that its record will say Sync.
@@ -171,7 +215,7 @@ func (d *dict) endCheckpoint(has progress, isSync bool, leftOut []checkpoint.Lef
 	d.promisesSync = isSync
 	d.leftOut = leftOut
 	d.isInherited = false
-	d.hasFailed, d.isTooLarge = false, false
+	d.last = checkpointStored
 	d.notBefore, d.pause = time.Time{}, 0
 }
 
@@ -186,18 +230,15 @@ func (d *dict) noteRecord(r checkpoint.Record) {
 }
 
 // failCheckpoint makes a checkpoint due again.
-func (d *dict) failCheckpoint(isTooLarge bool) {
+func (d *dict) failCheckpoint(err error) {
+	result := checkpointFailed
+	if errdefs.ReasonOf(err) == errdefs.PayloadTooLarge {
+		result = checkpointTooLarge
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.changedAt = time.Now().Add(-d.settings().Interval)
-	d.hasFailed = true
-	d.isTooLarge = d.isTooLarge || isTooLarge
-}
-
-func (d *dict) lastHasFailed() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.hasFailed
+	d.last = max(d.last, result)
 }
 
 // setPromisesSync records whether the record may say Sync.
@@ -221,7 +262,7 @@ func (d *dict) postpone() {
 func (d *dict) isUnused() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.made.calls == 0 && !d.isInherited && !d.hasHadHook.Load()
+	return d.made.calls == 0 && !d.isInherited && d.firstHook == hookToCome
 }
 
 func (d *dict) isPostponed(now time.Time) bool {
@@ -253,7 +294,7 @@ func (d *dict) keepAwake() {
 }
 
 // isLost reports whether the dict is gone, mostly with its worker.
-func (d *dict) isLost() bool { return d.isMissing.Load() || HasEnded(d.member) }
+func (d *dict) isLost() bool { return d.is(dictMissing) || workerHasEnded(d.member) }
 
 // hasHooks reports whether the adapter has hooks, which may change the dict outside of calls.
 func (d *dict) hasHooks() bool {

@@ -26,12 +26,11 @@ type disowned struct {
 // A session that comes back to this node later gets a new Entry.
 func (s *Entry) disown() *disowned {
 	s.mu.Lock()
-	if s.phase != phaseOpen && s.phase != phaseExpired {
+	d := &disowned{session: s, home: s.home, record: s.record, running: slices.Clone(s.running), notice: s.closeNoticeLocked(hasMoved)}
+	if !s.transition(eventDisowned) {
 		s.mu.Unlock()
 		return nil
 	}
-	d := &disowned{session: s, home: s.home, record: s.record, running: slices.Clone(s.running), notice: s.closeNoticeLocked(hasMoved)}
-	s.phase = phaseMoved
 	s.home = nil
 	s.dropSaved()
 	s.leave()
@@ -43,8 +42,7 @@ func (s *Entry) disown() *disowned {
 
 // leave has the calls that wait for a worker leave. The session's mutex is held.
 func (s *Entry) leave() {
-	if !s.left {
-		s.left = true
+	if !pool.IsDone(s.gone) {
 		close(s.gone)
 	}
 }

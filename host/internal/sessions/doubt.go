@@ -33,7 +33,7 @@ type doubtKey struct {
 // Doubt returns what the success of a call that a reattached worker has kept must wait for, or nil. It's
 // called before that worker is ready, and doesn't block.
 func (k *Keeper) Doubt(kept pool.Kept, call driver.KeptCall) *Doubt {
-	if call.Stay == 0 || k.Registry == nil || !k.isSync(kept.ID, call.Session) {
+	if call.Stay == 0 || k.records == nil || !k.isSync(kept.ID, call.Session) {
 		return nil
 	}
 	d := &Doubt{keeper: k, key: doubtKey{call.Session, call.Stay}, settled: make(chan struct{})}
@@ -41,13 +41,13 @@ func (k *Keeper) Doubt(kept pool.Kept, call driver.KeptCall) *Doubt {
 		d, _ = known.(*Doubt)
 		return d
 	}
-	k.Go(func() { d.watch(k.life, kept.Worker) })
+	k.lifecycle.life.Go(func() { d.watch(k.life, kept.Worker) })
 	return d
 }
 
 func (k *Keeper) isSync(w driver.WorkerID, id driver.SessionID) bool {
-	row, _ := k.Registry.Row(id)
-	member := k.Member(w)
+	row, _ := k.records.Row(id)
+	member := k.lifecycle.pools.Member(w)
 	return row.Sync || (member != nil && member.Pool().Config().Memory.Sync)
 }
 
@@ -81,13 +81,13 @@ func (d *Doubt) isBeingSaved() bool {
 // watch settles the doubt by the session's record, unless settleDoubt does so first.
 func (d *Doubt) watch(ctx context.Context, w driver.Worker) {
 	k := d.keeper
-	for k.Registry.Consistent(ctx) != nil { // A node that has just started may have an older record.
+	for k.records.Consistent(ctx) != nil { // A node that has just started may have an older record.
 		if !pool.Sleep(ctx, lookEvery) {
 			return
 		}
 	}
 	for !pool.IsDone(d.settled) {
-		row, _ := k.Registry.Row(d.key.id)
+		row, _ := k.records.Row(d.key.id)
 		switch {
 		case !row.Exists(), row.Stay == d.key.stay && row.Asleep && row.LeftOut == 0:
 			d.settle(nil)

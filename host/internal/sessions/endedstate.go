@@ -11,12 +11,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// EndedStates is a registry together with the copies of its ended sessions' states. It's safe for
-// concurrent use.
-type EndedStates struct {
-	driver.Registry
-
-	copies sync.Map // endedKey to *EndedState
+// endedStates keeps the state of a session that has ended, for as long as its close hook runs.
+//
+// The registry forgets a session before its home is told, so that no closer waits for a worker. The
+// hook reads and changes a copy of the state instead, which is dropped after the hook.
+type endedStates struct {
+	states driver.StateRegistry // nil: the registry keeps none
+	copies sync.Map             // endedKey to *endedState
 }
 
 // endedKey tells a session from a later session with the same id.
@@ -25,19 +26,18 @@ type endedKey struct {
 	epoch uint64
 }
 
-// Keep copies the state of a session that is about to end. The copy lasts until drop is called.
+// keep copies the state of a session that is about to end. The copy lasts until drop is called.
 // Nothing is kept if the registry has no state of the session. The hook then gets the registry's
 // own error.
-func (k *EndedStates) Keep(ctx context.Context, id driver.SessionID, epoch uint64) (drop func()) {
-	r, ok := k.Registry.(driver.StateRegistry)
-	if !ok {
+func (k *endedStates) keep(ctx context.Context, id driver.SessionID, epoch uint64) (drop func()) {
+	if k.states == nil {
 		return func() {}
 	}
-	state, err := r.State(ctx, id)
+	state, err := k.states.State(ctx, id)
 	if err != nil {
 		return func() {}
 	}
-	c := &EndedState{state: state}
+	c := &endedState{state: state}
 	for _, v := range state {
 		c.version = max(c.version, v.Version)
 	}
@@ -45,29 +45,29 @@ func (k *EndedStates) Keep(ctx context.Context, id driver.SessionID, epoch uint6
 	return func() { k.copies.CompareAndDelete(endedKey{id, epoch}, c) }
 }
 
-// Find returns the copy of a session's state, or nil if none is kept.
-func (k *EndedStates) Find(id driver.SessionID, epoch uint64) *EndedState {
+// find returns the copy of a session's state, or nil if none is kept.
+func (k *endedStates) find(id driver.SessionID, epoch uint64) *endedState {
 	v, _ := k.copies.Load(endedKey{id, epoch})
-	c, _ := v.(*EndedState)
+	c, _ := v.(*endedState)
 	return c
 }
 
-// EndedState is the state of one ended session. Its methods ignore the id and the epoch that they get.
-type EndedState struct {
+// endedState is the state of one ended session. Its methods ignore the id and the epoch that they get.
+type endedState struct {
 	mu      sync.Mutex                   // guards the fields below
 	state   map[string]driver.StateValue // replaced by each change, and never modified
 	version uint64                       // the highest so far
 }
 
 // State implements [driver.StateRegistry].
-func (c *EndedState) State(context.Context, driver.SessionID) (map[string]driver.StateValue, error) {
+func (c *endedState) State(context.Context, driver.SessionID) (map[string]driver.StateValue, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.state, nil
 }
 
 // SetState implements [driver.StateRegistry].
-func (c *EndedState) SetState(ctx context.Context, _ driver.SessionID, _ uint64, changes ...driver.StateChange) (version uint64, err error) {
+func (c *endedState) SetState(ctx context.Context, _ driver.SessionID, _ uint64, changes ...driver.StateChange) (version uint64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := checkLimits(ctx, c.state, changes); err != nil {

@@ -19,9 +19,9 @@ type Entry struct {
 
 	usesMemory atomic.Bool // set under mu, and never reset
 
-	mu         sync.Mutex // guards all below; held for memory access only
-	pool       *pool.Pool // the record's pool; until the session is recorded, that of the call with the turn
-	phase      phase
+	mu   sync.Mutex // guards all below; held for memory access only
+	pool *pool.Pool // the record's pool; until the session is recorded, that of the call with the turn
+	state
 	holders    int     // number of calls that have the turn; several when it's shared
 	resumed    int     // how many of those are calls of an earlier host
 	shared     bool    // the turn is shared: further calls of a concurrent session may have it too
@@ -29,30 +29,21 @@ type Entry struct {
 	queue      fairqueue.Fifo[*turnWaiter]
 	record     driver.Session
 	home       *pool.Member  // nil: no worker of this host
-	homeUnused bool          // nothing is lost with the home: no call has reached it yet, or the session was taken off it in order
 	next       *pool.Member  // the worker that has replaced the last home, for a session that was taken off it; nil: there's none
 	homeLock   chan struct{} // closed when the call that binds a new home, or runs the home's hook, is done; nil: there's no such call
 	search     chan struct{} // closed when the call that asks for the session's own worker is done; nil: there's no such call
 	lastUse    time.Time
-	// mayLackRestore says that an earlier host may have ended before the restore hook. The worker knows.
-	mayLackRestore bool
-	isTakenOver    bool         // the home is an earlier host's, and no hook of this host has made sure that it has the session
-	lastEpoch      uint64       // Table.lastEpoch, when this host got the session
-	departedAt     uint64       // the epoch of the record whose home an earlier host has left in order; zero: none
-	memoryAt       *pool.Member // the worker that has the current dict of the session's memory; nil: none is known to
+	lastEpoch  uint64       // Table.lastEpoch, when this host got the session
+	departedAt uint64       // the epoch of the record whose home an earlier host has left in order; zero: none
+	memoryAt   *pool.Member // the worker that has the current dict of the session's memory; nil: none is known to
 
 	pending        chan struct{}   // closed when it's settled whether the session goes on with its last home; nil: it's settled
 	homeLockHolder *pool.Grant     // grant of the call that runs the home's hook
 	gone           chan struct{}   // closed when calls that wait leave: this node has disowned the session, or it's terminated
-	left           bool            // gone is closed
 	stop           chan struct{}   // closed when the session is ended with its calls
-	terminated     bool            // stop is closed
-	opened         bool            // a home of the session has had its open or restore hook
-	dueHook        string          // the hook that must run before the first call on the home; empty: none
 	saved          []byte          // what the save hook gave at an earlier home, for the restore hook; nil: nothing
 	running        []*pool.Grant   // grants of the calls and hooks that are on a worker, or about to be
 	endSlot        HeldSlot        // of the last wake, until the close hook takes it; nil: none
-	ending         bool            // this host is closing the session in the registry
 	lateRecord     *driver.Session // a record for this node that arrived while phase was phaseNew; nil: none
 }
 
@@ -68,17 +59,6 @@ func (s *Entry) Pool() *pool.Pool { return s.pool }
 
 // Open reports whether the session is recorded and has neither ended nor moved.
 func (s State) Open() bool { return s.phase == phaseOpen }
-
-// phase is the state of an Entry.
-type phase int
-
-const (
-	phaseNew     phase = iota // named by a call, not recorded yet
-	phaseOpen                 // recorded
-	phaseExpired              // its TTL has passed; the registry may not know yet
-	phaseClosed               // removed from the table: the caller looks the id up again
-	phaseMoved                // owned by another node
-)
 
 // checkPhase fails unless calls may use the session. The session's mutex is held.
 func (s *Entry) checkPhase() error {
@@ -112,50 +92,42 @@ const (
 	recordedNow     = true
 )
 
-// adopt takes over the registry's record of the session, unless a newer epoch is known.
-// home is the worker that the record names; nil: it isn't on this host. fresh says that the
-// caller has just recorded home as the session's home.
-//
-// adopt also decides which hook is due. A home that was reattached from an earlier host had
-// its hook there, unless that host died during a move, which only the worker knows. Any other home that the registry already named gets the restore hook,
-// although the hook may have run. The answer to the write that named it may have been lost,
-// and a restore too many is harmless, one too few isn't.
+// adopt takes over the registry's record of the session, unless a newer epoch is known. home is the worker that the
+// record names; nil: it isn't on this host. fresh says that the caller has just recorded home as the session's home.
 //
 // When the session has no home, but left names the last one, its calls wait until settled
 // is called, since it may go on there. settled is nil when no call waits.
 func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left driver.Left) (settled func()) {
 	memory := s.table.memoryOf(s)
 	fresh = s.table.takeUnseenOpen(record) || fresh
-	lacksMemory := isYetToWake(record, memory, home)
+	isOld := !fresh && home != nil && home.Reattached() && !isYetToWake(record, memory, home)
 	s.mu.Lock()
-	mayUpdate := s.phase == phaseOpen && record.Epoch >= s.record.Epoch
-	if s.phase != phaseNew && !mayUpdate {
+	// Any other home than an old one gets a hook, although that may have run. The answer to the write that named
+	// the home may have been lost, and a restore too many is harmless, one too few isn't.
+	e := eventNewHome
+	switch {
+	case isOld && memory.Worker == record.Home:
+		e = eventOldMemoryHome
+	case isOld:
+		e = eventOldHome
+	case home == nil && record.Home != "" && record.Epoch != s.departedAt:
+		e = eventMissingHome
+	case home == nil:
+		e = eventNoHome
+	}
+	if record.Epoch < s.record.Epoch || !s.transition(e) {
 		s.mu.Unlock()
 		return nil
 	}
-	old, p := s.home, s.pool
+	if !fresh {
+		s.transition(eventFoundOpened)
+	}
 	if memory.Exists() {
 		s.usesMemory.Store(true)
 	}
+	old, p := s.home, s.pool
 	record = s.withMemoryAffinity(record)
-	lives := !fresh && home != nil && home.Reattached() && !lacksMemory
-	s.mayLackRestore = lives && memory.Worker == record.Home
-	s.isTakenOver = lives
-	s.phase = phaseOpen
-	s.record = record
-	s.home = home
-	homeIsLost := home == nil && record.Home != "" && record.Epoch != s.departedAt
-	s.homeUnused = !lives && !homeIsLost
-	s.next = nil
-	s.opened = s.opened || !fresh
-	switch {
-	case lives:
-		s.dueHook = ""
-	case s.opened:
-		s.dueHook = driver.HookRestore
-	default:
-		s.dueHook = driver.HookOpen
-	}
+	s.record, s.home, s.next = record, home, nil
 	if left.Home != "" && home == nil && s.pending == nil {
 		settled = s.holdCalls()
 	}
@@ -174,7 +146,7 @@ func (s *Entry) GoOn(record driver.Session, home *pool.Member) {
 func (s *Entry) end() {
 	s.mu.Lock()
 	old, p, record := s.home, s.pool, s.record
-	s.phase = phaseClosed
+	s.transition(eventClosed)
 	s.home = nil
 	s.dropSaved()
 	s.mu.Unlock()
@@ -182,35 +154,17 @@ func (s *Entry) end() {
 	p.MoveHome(old, nil, record)
 }
 
-// setEnding records whether this host is closing the session in the registry.
-func (s *Entry) setEnding(on bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.ending = on
-}
-
-// markReached records that a call has reached the session's home, which may keep something
-// in memory from now on.
-func (s *Entry) markReached() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.homeUnused = false
-}
-
 // State is a copy of an Entry's state, for the call that has the turn.
 type State struct {
 	Record driver.Session
 
-	phase      phase
-	home       *pool.Member
-	next       *pool.Member
-	homeUnused bool
-	dueHook    string
-	pending    <-chan struct{}
-	memoryAt   *pool.Member
+	state
+	home     *pool.Member
+	next     *pool.Member
+	pending  <-chan struct{}
+	memoryAt *pool.Member
 
-	mayLackRestore bool
-	takenOverAt    uint64
+	takenOverAt uint64
 }
 
 // State returns a copy of the session's state.
@@ -218,8 +172,7 @@ func (s *Entry) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return State{
-		Record: s.record, phase: s.phase, home: s.home, next: s.next, homeUnused: s.homeUnused, dueHook: s.dueHook, pending: s.pending,
-		memoryAt: s.memoryAt, mayLackRestore: s.mayLackRestore, takenOverAt: s.takenOverAt(),
+		Record: s.record, state: s.state, home: s.home, next: s.next, pending: s.pending, memoryAt: s.memoryAt, takenOverAt: s.takenOverAt(),
 	}
 }
 

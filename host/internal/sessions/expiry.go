@@ -54,7 +54,8 @@ func (s *Entry) beginExpiry(now time.Time, own func(driver.Session) error) (x *e
 	if s.expiry.wakes {
 		s.holdTurn(exclusively)
 	} else {
-		s.phase, s.ending = phaseExpired, true
+		s.transition(eventExpired)
+		s.transition(eventCloseBegun)
 	}
 	return s.expiry, true
 }
@@ -64,7 +65,7 @@ func (s *Entry) beginExpiry(now time.Time, own func(driver.Session) error) (x *e
 func (s *Entry) endExpiry(x *expiry, err error) {
 	s.mu.Lock()
 	s.expiry = nil
-	s.ending = false
+	s.transition(eventCloseOver)
 	s.mu.Unlock()
 	s.releaseEndSlot()
 	x.giveUp()
@@ -120,8 +121,8 @@ func (t *Table) endExpired(ctx context.Context, s *Entry, x *expiry) {
 // under the epoch that this node knows, because a session with a later epoch belongs to
 // another owner, and may be in use there.
 func (t *Table) tellExpired(ctx context.Context, s *Entry) error {
-	if r, ok := t.registry.(driver.ExpiryRegistry); ok && t.owners != nil {
-		return r.ExpireSession(ctx, s.id, s.State().Record.Epoch)
+	if t.can.Expiry != nil && t.owners != nil {
+		return t.can.Expiry.ExpireSession(ctx, s.id, s.State().Record.Epoch)
 	}
 	return t.registry.CloseSession(ctx, s.id, asExpired)
 }

@@ -38,7 +38,7 @@ func (k *Keeper) saveInGap(s *Entry, d *dict, ended *pool.Grant) {
 		return
 	}
 	turn := turnWait{s.ReserveTurn(), time.Now().Add(d.gap.nextPatience(d.member.Pool().Config()))}
-	k.Go(func() {
+	k.lifecycle.life.Go(func() {
 		defer d.hasJob.Store(false)
 		defer done()
 		k.awaitGap(k.life, s, d, turn)
@@ -79,6 +79,6 @@ func (k *Keeper) reportNoGap(d *dict) {
 	}
 	if !g.isReported && time.Since(g.since) >= reportGapAfter {
 		g.isReported = true
-		k.Log.Error("a session's memory gets no checkpoint, because its concurrent calls leave no gap", "session", d.id, "for", reportGapAfter)
+		k.log.Error("a session's memory gets no checkpoint, because its concurrent calls leave no gap", "session", d.id, "for", reportGapAfter)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 // Hook is one run of an adapter's session hook on the session's home.
 type Hook struct {
-	Name    string // driver.HookOpen, HookRestore, HookSave or HookClose
+	Name    string // driver.HookOpen, HookRestore, HookSave or HookClose, the stop hook, or the load of a memory
 	Session driver.SessionID
 	Epoch   uint64
 	Local   bool   // the session never leaves its node, so the hook may run without a lease
@@ -88,14 +88,14 @@ func (t *Turn) runDue(ctx context.Context, g *pool.Grant, done func(), run func(
 // saved and that weren't restored here yet; nil: nothing.
 func (s *Entry) SaveHook(at State) (h Hook, home *pool.Member, kept []byte) {
 	switch {
-	case at.dueHook != "":
+	case at.dueHook() != "":
 		return h, nil, s.Saved()
 	case !s.pool.Hooked(at.home, driver.HookSave):
 		return h, nil, nil
 	}
 	payload := emptyMap()
 	switch {
-	case at.mayLackRestore:
+	case at.homeIs == homeAwaitsLoad:
 		const isInherited = true
 		payload = flag("inherited", isInherited)
 	case at.takenOverAt != 0 && tracksSessions(at.home):
@@ -143,7 +143,7 @@ func (t *Turn) hookPayload(ctx context.Context) ([]byte, error) {
 		Saved     []byte            `msgpack:"saved"` // nil: nothing was saved
 		TakenOver uint64            `msgpack:"taken_over,omitempty"`
 	}{map[string][]byte{}, t.entry.Saved(), t.takenOverAt}
-	if r, ok := t.table.registry.(driver.StateRegistry); ok {
+	if r := t.table.can.States; r != nil {
 		state, err := r.State(ctx, t.entry.id)
 		if err != nil {
 			return nil, err
@@ -160,9 +160,7 @@ func (t *Turn) hookDone() {
 	s := t.entry
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.opened = true
-	s.dueHook = ""
-	s.isTakenOver = false
+	s.transition(eventHookRan)
 	s.dropSaved()
 	t.dueHook = ""
 }

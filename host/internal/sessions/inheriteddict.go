@@ -14,13 +14,12 @@ func (m *memory) inherit(s *Entry, row checkpoint.Row) {
 	if m.dict.Load() != nil || row.Worker == "" || m.keeper.store == nil {
 		return
 	}
-	member := m.keeper.Member(row.Worker)
+	member := m.keeper.lifecycle.pools.Member(row.Worker)
 	if member == nil || !member.Reattached() {
 		return
 	}
 	d := newDict(s, member, row.Record)
-	d.hasHadHook.Store(true)
-	d.hasUncountedRestore.Store(true)
+	d.noteFirstHook(hookUncounted)
 	if !row.Asleep {
 		d.markInherited()
 	}
@@ -45,5 +44,5 @@ func (k *Keeper) awaitInherited(ctx context.Context, d *dict) error {
 		return nil
 	}
 	d.member.Pool().AwaitStart(ctx, d.member) // A worker lists its calls before it's ready.
-	return k.AwaitResumed(ctx, d.id)
+	return k.lifecycle.calls.AwaitAllResumed(ctx, d.id)
 }

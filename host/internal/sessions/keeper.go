@@ -13,37 +13,15 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-// lookEvery is how often Run looks at the sessions that are awake.
+// lookEvery is how often run looks at the sessions that are awake.
 const lookEvery = 250 * time.Millisecond
 
-// MemoryEngine is what a Keeper needs of the engine that runs the calls.
-type MemoryEngine struct {
-	Sessions *Table
-	Registry checkpoint.Registry // nil: the host's registry can't keep the records
-	States   driver.StateRegistry
-	Log      hclog.Logger
-	// Member finds a worker of this host; nil: there is none of that id.
-	Member func(driver.WorkerID) *pool.Member
-	// Go runs a function in a goroutine that the host waits for.
-	Go func(func())
-	// AsCall is Go for work that a stop or an upgrade waits for, as for a call. It returns false, and runs
-	// nothing, once the host takes no more work.
-	AsCall func(func()) bool
-	// AwaitResumed blocks while a call that an earlier host has started in the session still runs.
-	AwaitResumed func(context.Context, driver.SessionID) error
-	// RunsResumed reports whether AwaitResumed would block.
-	RunsResumed func(driver.SessionID) bool
-	// BeginSleep keeps a stop or an upgrade waiting until end is called, since the next host couldn't finish a
-	// sleep whose hooks have run. It reports false once either has begun.
-	BeginSleep func() (end func(), ok bool)
-	// LeaveHome takes a session off its home, with the adapter's hooks. The caller has the session's turn
-	// alone. It reports false if that has to be tried later, along with the error of a save hook that has failed.
-	LeaveHome func(context.Context, *Entry) (hasLeft bool, saveErr error)
-}
-
-// Keeper looks after the sessions whose memory is in a worker of this host.
+// Keeper looks after the sessions whose memory is in a worker of this host. It decides when a checkpoint is
+// taken, when a session sleeps, and what a session is told of a loss.
 type Keeper struct {
-	MemoryEngine
+	lifecycle *Lifecycle
+	records   checkpoint.Registry // nil: the host's registry can't keep them
+	log       hclog.Logger
 
 	store    checkpoint.Store // nil: there is none; set before Run
 	memories sync.Map         // SessionID to *memory
@@ -58,13 +36,13 @@ type Keeper struct {
 
 	isHurried atomic.Bool // the cluster's majority is ending, so each idle session goes to sleep at once
 
-	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run
+	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with run
 	end  context.CancelFunc
 }
 
-// NewKeeper makes a Keeper. It refuses all use of memory until it has a store.
-func NewKeeper(e MemoryEngine) *Keeper {
-	k := &Keeper{MemoryEngine: e, woken: make(chan struct{}, 1)}
+// newKeeper makes a Keeper. It refuses all use of memory until it has a store.
+func newKeeper(l *Lifecycle) *Keeper {
+	k := &Keeper{lifecycle: l, records: l.can.Memories, log: l.log, woken: make(chan struct{}, 1)}
 	k.life, k.end = context.WithCancel(context.Background())
 	return k
 }
@@ -72,9 +50,9 @@ func NewKeeper(e MemoryEngine) *Keeper {
 // UseStore gives the Keeper its store. It's called before Run.
 func (k *Keeper) UseStore(s checkpoint.Store) { k.store = s }
 
-// Run takes the checkpoints of idle sessions, puts sessions to sleep, and drops the dicts of those that
+// run takes the checkpoints of idle sessions, puts sessions to sleep, and drops the dicts of those that
 // have ended, until ctx ends. It uses no time while no session is awake.
-func (k *Keeper) Run(ctx context.Context) {
+func (k *Keeper) run(ctx context.Context) {
 	defer k.end()
 	for {
 		select {
@@ -93,7 +71,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// wake has Run look again, if it has found nothing the last time.
+// wake has run look again, if it has found nothing the last time.
 func (k *Keeper) wake() {
 	select {
 	case k.woken <- struct{}{}:
@@ -101,13 +79,13 @@ func (k *Keeper) wake() {
 	}
 }
 
-// Adopt tells the Keeper that the table takes a session's record over, and returns the record of its memory.
-// A worker that an earlier host has left may have the dict. Adopt doesn't block.
-func (k *Keeper) Adopt(s *Entry) checkpoint.Record {
-	if k.Registry == nil {
+// adopt tells the Keeper that the table takes a session's record over, and returns the record of its memory.
+// A worker that an earlier host has left may have the dict. adopt doesn't block.
+func (k *Keeper) adopt(s *Entry) checkpoint.Record {
+	if k.records == nil {
 		return checkpoint.Record{}
 	}
-	row, _ := k.Registry.Row(s.ID())
+	row, _ := k.records.Row(s.ID())
 	if !row.Exists() {
 		return row.Record
 	}

@@ -53,7 +53,7 @@ func (s *Entry) needsLastWakeLocked() bool {
 	if tools := s.pool.Tools(); tools != nil && !tools.HasOwnCloseHook() {
 		return false
 	}
-	return s.dueHook != "" || s.mayLackRestore || !s.pool.Alive(s.home)
+	return s.dueHook() != "" || s.homeIs == homeAwaitsLoad || !s.pool.Alive(s.home)
 }
 
 // lastWake restores a session that needs that before its end. The caller has the turn alone, and keeps it.
@@ -77,7 +77,7 @@ func (t *Table) lastWake(ctx context.Context, s *Entry, hurried <-chan struct{})
 	case errdefs.Draining, errdefs.Fenced, errdefs.NoQuorum, errdefs.NotLeader:
 		return err
 	}
-	if at := s.State(); at.mayLackRestore && errdefs.ReasonOf(err) == errdefs.QueueTimeout {
+	if at := s.State(); at.homeIs == homeAwaitsLoad && errdefs.ReasonOf(err) == errdefs.QueueTimeout {
 		return nil // Its home is only busy, and gets the hook later.
 	}
 	t.log.Error("a session ends without on_session_close, because it can't be restored", "session", s.id, "error", err)
@@ -97,7 +97,7 @@ func (t *Table) restoreUnlessGone(ctx context.Context, s *Entry, hurried <-chan 
 		case <-ctx.Done():
 		}
 	})
-	turn := &Turn{table: t, entry: s, req: &driver.Request{Session: s.id, MustExist: true}, isBorrowed: true}
+	turn := &Turn{table: t, entry: s, req: &driver.Request{Session: s.id, MustExist: true}, holding: borrowed}
 	if err := turn.prepare(ctx, s.pool); err != nil {
 		return err
 	}
@@ -139,11 +139,7 @@ func (t *Table) expireAfterWake(ctx context.Context, s *Entry, x *expiry) {
 func (s *Entry) markExpired() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.phase != phaseOpen {
-		return false
-	}
-	s.phase, s.ending = phaseExpired, true
-	return true
+	return s.phase == phaseOpen && s.transition(eventExpired) && s.transition(eventCloseBegun)
 }
 
 // sleeperSweeps ends the expired sessions that need a last wake. Each pool has at most one such wake at a time,

@@ -22,7 +22,7 @@ func (s State) IsAt(m *pool.Member) bool { return s.phase == phaseOpen && s.home
 // MayLeave reports whether the session can go on at another worker when its home ends in
 // order. Every session can, except a strict session that its adapter can't restore.
 func (s State) MayLeave() bool {
-	return s.homeUnused || s.Record.Affinity.Strict() == "" || s.home.HasHook(driver.HookRestore)
+	return s.hasNothingToLose() || s.Record.Affinity.Strict() == "" || s.home.HasHook(driver.HookRestore)
 }
 
 // LeaveHome takes the session off its home, which ends in order. The caller has the turn
@@ -49,12 +49,8 @@ func (s *Entry) LeaveHome(saved []byte) (n *CloseNotice, kept bool) {
 		n.saved = &saved
 	}
 	s.home = nil
-	s.isTakenOver = false
 	s.next = s.pool.Successor(old)
-	s.homeUnused = true
-	if s.opened {
-		s.dueHook = driver.HookRestore
-	}
+	s.transition(eventDeparted)
 	s.mu.Unlock()
 	s.pool.MoveHome(old, nil, record)
 	return n, kept
@@ -65,9 +61,13 @@ func (s *Entry) LeaveHome(saved []byte) (n *CloseNotice, kept bool) {
 func (s *Entry) NeedsHome() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	leftHome := s.phase == phaseOpen && s.home == nil && s.homeUnused
+	leftHome := s.phase == phaseOpen && s.homeIs == homeAwaited
 	return leftHome && (s.saved != nil || s.record.Affinity.Strict() != "")
 }
 
 // PassUnused is [Turn.Pass] for a turn that was no use of the session.
-func (t *Turn) PassUnused() { t.entry.passUnused(t.grant) }
+func (t *Turn) PassUnused() {
+	if t.holding != givenAway {
+		t.entry.passUnused(t.grant)
+	}
+}

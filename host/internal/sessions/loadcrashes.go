@@ -24,16 +24,16 @@ type loadCrashes struct {
 	until       time.Time
 }
 
-// CheckLoad fails for a session whose checkpoint has just killed workers, which other sessions share.
-func (k *Keeper) CheckLoad(s *Entry) error {
+// checkLoad fails for a session whose checkpoint has just killed workers, which other sessions share.
+func (k *Keeper) checkLoad(s *Entry) error {
 	if c := k.loadCrashesOf(s); c != nil && time.Now().Before(c.until) {
 		return c.err()
 	}
 	return nil
 }
 
-// LoadEnded takes the end of a session's load hook, and returns the error for the call that has waited for it.
-func (k *Keeper) LoadEnded(s *Entry, g *pool.Grant, err error) error {
+// loadEnded takes the end of a session's load hook, and returns the error for the call that has waited for it.
+func (k *Keeper) loadEnded(s *Entry, g *pool.Grant, err error) error {
 	if err == nil {
 		k.loadCrashes.Delete(s)
 		return nil
@@ -52,7 +52,7 @@ func (k *Keeper) LoadEnded(s *Entry, g *pool.Grant, err error) error {
 	if next.pause == 0 {
 		return err
 	}
-	k.Log.Error("workers die while they load a session's memory", "session", s.ID(), "deaths", next.count, "error", err)
+	k.log.Error("workers die while they load a session's memory", "session", s.ID(), "deaths", next.count, "error", err)
 	return next.err()
 }
 

@@ -94,12 +94,12 @@ func (s *Entry) NoteLoaded(m *pool.Member, result []byte) {
 	_ = msgpack.Unmarshal(result, &awaitsRestore) // Only a hint; an SDK may give nothing.
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.home != m || !s.mayLackRestore {
-		return
-	}
-	s.mayLackRestore = false
-	if awaitsRestore {
-		s.dueHook = driver.HookRestore
+	switch {
+	case s.home != m:
+	case awaitsRestore:
+		s.transition(eventLoadFoundUnrestored)
+	default:
+		s.transition(eventLoadFoundRestored)
 	}
 }
 
@@ -107,7 +107,7 @@ func (s *Entry) NoteLoaded(m *pool.Member, result []byte) {
 func (t *Turn) NoteLoaded(g *pool.Grant, result []byte) {
 	t.entry.NoteLoaded(g.Member(), result)
 	if at := t.entry.State(); at.home == g.Member() {
-		t.dueHook, t.takenOverAt = at.dueHook, 0
+		t.dueHook, t.takenOverAt = at.dueHook(), 0
 	}
 }
 

@@ -46,23 +46,23 @@ func (k *Keeper) Unanswered(s *Entry, call string) {
 		defer close(sent)
 		k.tellWithheld(k.life, d, w, call)
 	}
-	if k.AsCall(send) {
+	if k.lifecycle.life.Background(send) {
 		<-sent
 	}
 }
 
-// HookEnded takes the success of the hook before a call, which no tool may follow. A restore hook counts as a
+// hookEnded takes the success of the hook before a call, which no tool may follow. A restore hook counts as a
 // change only if there is no checkpoint. Otherwise the next home would run it again on that checkpoint.
-func (k *Keeper) HookEnded(turn *Turn) {
+func (k *Keeper) hookEnded(turn *Turn) {
 	d := k.dictOf(turn.Entry().ID())
 	if d == nil {
 		return
 	}
-	d.hasHadHook.Store(true)
-	if row, _ := k.Registry.Row(d.id); turn.HasOpened() || row.Manifest.IsZero() {
+	if row, _ := k.records.Row(d.id); turn.HasOpened() || row.Manifest.IsZero() {
+		d.noteFirstHook(hookCounted)
 		d.noteChange(0, time.Now())
 	} else {
-		d.hasUncountedRestore.Store(true)
+		d.noteFirstHook(hookUncounted)
 	}
 }
 
@@ -82,7 +82,7 @@ func (k *Keeper) Ended(s *Entry, c EndedCall) *Pending {
 	if d == nil || d.member != g.Member() {
 		return nil
 	}
-	if !mayHaveChanged(c.Run) && (!c.HasOpened || HasEnded(d.member)) {
+	if !mayHaveChanged(c.Run) && (!c.HasOpened || workerHasEnded(d.member)) {
 		return nil
 	}
 	now, settings := time.Now(), d.settings()
@@ -121,7 +121,7 @@ func (k *Keeper) saveForAnswer(s *Entry, d *dict, made progress, deadline time.T
 		defer close(p.done)
 		p.err = k.saveUntil(ctx, s, d, made, turnWait{await, deadline})
 	}
-	if !k.AsCall(func() { finish(k.life) }) {
+	if !k.lifecycle.life.Background(func() { finish(k.life) }) {
 		ended, cancel := context.WithCancelCause(k.life)
 		cancel(driver.Draining())
 		finish(ended)

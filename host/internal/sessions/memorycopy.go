@@ -7,13 +7,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// Copy records the session to with the state and the memory of s. The caller has the turn of s alone. Copy
+// copyTo records the session to with the state and the memory of s. The caller has the turn of s alone. It
 // copies no chunk. Errors: exists; session_quota; those of a checkpoint, and of a write.
 //
 // The copy begins asleep, and its restore hook gets no saved bytes. A loss that s hasn't been told of yet is
 // told to both sessions, and keys that can't be pickled are a loss of the copy.
-func (k *Keeper) Copy(ctx context.Context, s *Entry, to driver.SessionID) (driver.Session, error) {
-	if k.Registry == nil {
+func (k *Keeper) copyTo(ctx context.Context, s *Entry, to driver.SessionID) (driver.Session, error) {
+	if k.records == nil {
 		return driver.Session{}, errdefs.New(errdefs.Unimplemented, "this host's registry can't copy sessions")
 	}
 	at, err := s.Await(ctx)
@@ -21,7 +21,7 @@ func (k *Keeper) Copy(ctx context.Context, s *Entry, to driver.SessionID) (drive
 		err = k.awaitInherited(ctx, d)
 	}
 	if err == nil {
-		err = k.AwaitResumed(ctx, s.ID()) // Such a call may write the state of a session without memory too.
+		err = k.lifecycle.calls.AwaitAllResumed(ctx, s.ID()) // Such a call may write the state of a session without memory too.
 	}
 	switch {
 	case err != nil:
@@ -37,7 +37,7 @@ func (k *Keeper) Copy(ctx context.Context, s *Entry, to driver.SessionID) (drive
 	if err := m.prepareCopy(ctx, s, at.Record.Epoch); err != nil {
 		return driver.Session{}, err
 	}
-	return k.Registry.CopySession(ctx, s.ID(), at.Record.Epoch, to)
+	return k.records.CopySession(ctx, s.ID(), at.Record.Epoch, to)
 }
 
 // prepareCopy makes the record say all that a copy must know: a checkpoint with every call, or what is lost.
@@ -49,7 +49,7 @@ func (m *memory) prepareCopy(ctx context.Context, s *Entry, epoch uint64) error 
 		}
 		return m.seal(ctx, d, staysInWorker)
 	}
-	row, _ := m.keeper.Registry.Row(m.id)
+	row, _ := m.keeper.records.Row(m.id)
 	if row.LostUnknown || !hasUncountedCalls(row.Record) {
 		return nil
 	}
@@ -57,4 +57,9 @@ func (m *memory) prepareCopy(ctx context.Context, s *Entry, epoch uint64) error 
 	next := row.Record
 	next.LostUnknown = true
 	return m.write(ctx, row, next)
+}
+
+// CopyWithMemory is Table.Copy with the session's memory.
+func (l *Lifecycle) CopyWithMemory(ctx context.Context, from, to driver.SessionID) error {
+	return l.Copy(ctx, from, to, l.Memory.copyTo)
 }

@@ -50,7 +50,7 @@ func (k *Keeper) runJob(ctx context.Context, d *dict, work job) {
 	case <-ctx.Done():
 		return
 	}
-	k.Go(func() {
+	k.lifecycle.life.Go(func() {
 		defer func() { <-places }()
 		d.runAlone(ctx, work)
 	})
@@ -66,10 +66,10 @@ func (d *dict) runAlone(ctx context.Context, work job) {
 
 // admitCheckpoint reports whether a job may take a checkpoint of d now. If so, the job calls done at its end.
 func (k *Keeper) admitCheckpoint(d *dict) (done func(), ok bool) {
-	if k.RunsResumed(d.id) {
+	if k.lifecycle.calls.RunsResumed(d.id) {
 		return nil, false
 	}
-	if row, _ := k.Registry.Row(d.id); row.Size <= largeSize {
+	if row, _ := k.records.Row(d.id); row.Size <= largeSize {
 		return func() {}, true
 	}
 	large := &k.jobsOf(d.member).large

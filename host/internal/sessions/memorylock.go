@@ -86,7 +86,7 @@ func (m *memory) setDict(d *dict) {
 // row reads the session's record for work on d. It fails unless the record names d, and this node may
 // write it.
 func (m *memory) row(d *dict) (checkpoint.Row, error) {
-	row, ok := m.keeper.Registry.Row(m.id)
+	row, ok := m.keeper.records.Row(m.id)
 	at := d.entry.Load().State()
 	switch {
 	case !ok:
@@ -96,7 +96,7 @@ func (m *memory) row(d *dict) (checkpoint.Row, error) {
 	}
 	d.noteRecord(row.Record)
 	row.Epoch = at.Record.Epoch // The row's own may be that of a later owner.
-	return row, m.keeper.Sessions.Owns(at.Record)
+	return row, m.keeper.lifecycle.Owns(at.Record)
 }
 
 // nextNumber is the Number for the next write. It's above that of a write whose outcome is unknown, so
@@ -109,5 +109,5 @@ func (m *memory) nextNumber(row checkpoint.Row) uint64 {
 // write replaces the record of row.
 func (m *memory) write(ctx context.Context, row checkpoint.Row, next checkpoint.Record) error {
 	next.Number = m.nextNumber(row)
-	return m.keeper.Registry.SetMemory(ctx, m.id, row.Epoch, row.Manifest, next)
+	return m.keeper.records.SetMemory(ctx, m.id, row.Epoch, row.Manifest, next)
 }

@@ -33,11 +33,11 @@ func (k *Keeper) Stats() MemoryStats {
 		Checkpoints: k.count.checkpoints.Load(), FailedCheckpoints: k.count.failedCheckpoints.Load(), WrittenBytes: k.count.writtenBytes.Load(),
 		Wakes: k.count.wakes.Load(), LostCalls: k.count.lostCalls.Load(), UncountedLosses: k.count.uncountedLosses.Load(),
 	}
-	if k.Registry == nil {
+	if k.records == nil {
 		return s
 	}
-	for _, row := range k.Registry.Rows() {
-		if k.Sessions.Find(row.Session) == nil { // Another node has it.
+	for _, row := range k.records.Rows() {
+		if k.lifecycle.Find(row.Session) == nil { // Another node has it.
 			continue
 		}
 		s.Bytes += row.Size
@@ -78,10 +78,10 @@ type MemoryStatus struct {
 
 // Status describes the memory of a session of any node. It reports false if the session has never used its memory.
 func (k *Keeper) Status(s driver.Session) (MemoryStatus, bool) {
-	if k.Registry == nil {
+	if k.records == nil {
 		return MemoryStatus{}, false
 	}
-	row, _ := k.Registry.Row(s.ID)
+	row, _ := k.records.Row(s.ID)
 	if !row.Exists() {
 		return MemoryStatus{}, false
 	}
@@ -91,10 +91,19 @@ func (k *Keeper) Status(s driver.Session) (MemoryStatus, bool) {
 	}
 	// After a move, or a restart of the host, the record names a worker that doesn't have the dict any more.
 	status.Asleep = row.Worker == "" || s.Home == ""
-	if !k.Sessions.OwnsElsewhere(s.Owner) {
+	if !k.lifecycle.OwnsElsewhere(s.Owner) {
 		status.Asleep = k.dictOf(s.ID) == nil
 	}
 	status.MayHaveLostMore = row.LostUnknown || (status.Asleep && hasUncountedCalls(row.Record))
 	status.CheckpointsFail = row.Failing && !status.Asleep
 	return status, true
+}
+
+// SizeOf is the size of a session's last checkpoint; zero: it has none.
+func (k *Keeper) SizeOf(id driver.SessionID) int64 {
+	if k.records == nil {
+		return 0
+	}
+	row, _ := k.records.Row(id)
+	return row.Size
 }

@@ -119,7 +119,7 @@ func outlasting(ctx context.Context, grace time.Duration) (context.Context, cont
 }
 
 func (k *Keeper) readOpening(ctx context.Context, args []byte) (o opening, err error) {
-	if k.store == nil || k.Registry == nil {
+	if k.store == nil || k.records == nil {
 		return o, errdefs.New(errdefs.Unimplemented, "this host has no store for the memory of sessions")
 	}
 	if len(args) > maxRequest || msgpack.Unmarshal(args, &o) != nil || o.Stay > math.MaxInt64 {
@@ -133,7 +133,7 @@ func (k *Keeper) readOpening(ctx context.Context, args []byte) (o opening, err e
 		e.Hint = "call the tool in a session"
 		return o, e
 	}
-	if s := k.Sessions.Find(o.id); s != nil && slices.Contains(s.Grants(), o.grant) {
+	if s := k.lifecycle.Find(o.id); s != nil && slices.Contains(s.Grants(), o.grant) {
 		o.entry = s
 	}
 	return o, nil
@@ -149,7 +149,7 @@ func (k *Keeper) stayForCloseHook(o opening) uint64 {
 
 // rowFor reads the session's record for a call that asks, and takes over a dict that the record names.
 func (m *memory) rowFor(o opening) (checkpoint.Row, error) {
-	row, ok := m.keeper.Registry.Row(m.id)
+	row, ok := m.keeper.records.Row(m.id)
 	at := o.entry.State()
 	if !ok || !at.Open() {
 		return row, driver.SessionMoved(m.id)
@@ -157,7 +157,7 @@ func (m *memory) rowFor(o opening) (checkpoint.Row, error) {
 	row.Epoch = at.Record.Epoch
 	if d := m.dict.Load(); d != nil && d.stay != row.Stay {
 		m.dict.Store(nil)
-		m.keeper.Go(func() { d.drop(m.keeper.life) })
+		m.keeper.lifecycle.life.Go(func() { d.drop(m.keeper.life) })
 	}
 	m.inherit(o.entry, row)
 	if d := m.dict.Load(); d != nil {
@@ -244,7 +244,7 @@ func (m *memory) hold(ctx context.Context, o opening) error {
 // unseal records that calls use a dict again.
 func (m *memory) unseal(ctx context.Context, d *dict, row checkpoint.Row) error {
 	d.savedForMove = nil
-	if !d.isSealed.Load() {
+	if !d.is(dictSealed) {
 		return nil
 	}
 	next := row.Record
@@ -254,7 +254,7 @@ func (m *memory) unseal(ctx context.Context, d *dict, row checkpoint.Row) error 
 	if err := m.write(ctx, row, next); err != nil {
 		return err
 	}
-	d.isSealed.Store(false)
+	d.transition(dictAwake)
 	d.setPromisesSync(next.Sync)
 	return nil
 }
@@ -292,7 +292,7 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	}
 	if lost != nil && !lost.IsExact {
 		m.keeper.count.uncountedLosses.Add(1)
-		m.keeper.Log.Warn("a session goes on from its last checkpoint, and may have lost calls", "session", m.id)
+		m.keeper.log.Warn("a session goes on from its last checkpoint, and may have lost calls", "session", m.id)
 	}
 	m.setDict(d)
 	return nil
@@ -301,6 +301,6 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 // warnOfAsync logs, once for each pool, that a session's answers have stopped being durable.
 func (k *Keeper) warnOfAsync(pool string, id driver.SessionID) {
 	if _, hasWarned := k.asyncPools.LoadOrStore(pool, struct{}{}); !hasWarned {
-		k.Log.Error("a session that had session_durability sync goes on with async; unless that is meant, give the pool the same value on all nodes", "pool", pool, "session", id)
+		k.log.Error("a session that had session_durability sync goes on with async; unless that is meant, give the pool the same value on all nodes", "pool", pool, "session", id)
 	}
 }

@@ -18,7 +18,7 @@ import (
 const (
 	OpenTool = checkpoint.ToolPrefix + "open"
 	HoldTool = checkpoint.ToolPrefix + "hold"
-	LoadHook = checkpoint.LoadTool
+	loadHook = checkpoint.LoadTool
 
 	saveTool     = checkpoint.SaveTool
 	confirmTool  = checkpoint.ToolPrefix + "confirm"
@@ -30,8 +30,8 @@ const (
 // dropWait bounds the wait for a worker to drop a dict. A tool that holds the interpreter's lock delays that.
 const dropWait = 2 * time.Second
 
-// HasEnded reports whether a worker's process is gone. One that is still being reattached isn't.
-func HasEnded(m *pool.Member) bool {
+// workerHasEnded reports whether a worker's process is gone. One that is still being reattached isn't.
+func workerHasEnded(m *pool.Member) bool {
 	if w := m.Worker(); w != nil {
 		return pool.IsDone(w.Done())
 	}
@@ -75,11 +75,12 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 		saved = d.entry.Load().Saved()
 	}
 	r := dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved, Number: d.saves}
-	r.IsLast, r.IsUnused, r.HasLoss = d.isEnding.Load(), d.isUnused(), d.lacksHooks.Load()
+	unsaved, _ := d.unsaved()
+	r.IsLast, r.IsUnused, r.HasLoss = d.isEnding.Load(), d.isUnused(), unsaved.missedHooks > 0
 	r.IsSync = d.settings().Sync
 	_, err := ask(ctx, w, saveTool, r)
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
-		d.isMissing.Store(true)
+		d.transition(dictMissing)
 	}
 	return err
 }
@@ -102,7 +103,7 @@ func (k *Keeper) tellWithheld(ctx context.Context, d *dict, w driver.Worker, cal
 func (k *Keeper) tell(ctx context.Context, w driver.Worker, tool string, r dictRequest) {
 	run, err := start(ctx, w, tool, r)
 	if err == nil {
-		k.Go(func() { _, _ = callread.Result(k.life, run, nil) })
+		k.lifecycle.life.Go(func() { _, _ = callread.Result(k.life, run, nil) })
 	}
 }
 

@@ -38,7 +38,7 @@ func (k *Keeper) whenAtRest(ctx context.Context, s *Entry, work func(*memory) er
 // takeFrom unloads a dict because a worker that doesn't have it asks for the session's memory.
 func (m *memory) takeFrom(ctx context.Context, d *dict, o opening) error {
 	if d.member == o.grant.Member() { // The worker would have named the dict if it had it.
-		d.isMissing.Store(true)
+		d.transition(dictMissing)
 		return m.unload(ctx, d)
 	}
 	if o.entry.State().IsAt(d.member) && d.hasHooks() && !d.isLost() { // The home's resources may refer to objects of the dict.
@@ -76,9 +76,9 @@ func (d *dict) isWanted() bool {
 	return g != nil && slices.Contains(d.entry.Load().Grants(), g)
 }
 
-// AwaitMove holds a call in the slot g back while another worker waits for the dict of g's worker. A steady
+// awaitMove holds a call in the slot g back while another worker waits for the dict of g's worker. A steady
 // stream of concurrent calls would otherwise keep the dict in use for ever.
-func (k *Keeper) AwaitMove(ctx context.Context, s *Entry, g *pool.Grant) error {
+func (k *Keeper) awaitMove(ctx context.Context, s *Entry, g *pool.Grant) error {
 	d := k.dictOf(s.ID())
 	if d == nil || d.member != g.Member() || g.Lineage().Has(s.ID()) { // The move waits for a nested call's ancestor.
 		return nil
@@ -96,11 +96,11 @@ func (k *Keeper) AwaitMove(ctx context.Context, s *Entry, g *pool.Grant) error {
 	return nil
 }
 
-// StuckAt returns the worker that has a session's dict, if that dict can't go to the worker of g because its
+// stuckAt returns the worker that has a session's dict, if that dict can't go to the worker of g because its
 // checkpoint has failed. Otherwise it returns nil. The home of an adapter with hooks isn't changed for that.
-func (k *Keeper) StuckAt(s *Entry, g *pool.Grant) *pool.Member {
+func (k *Keeper) stuckAt(s *Entry, g *pool.Grant) *pool.Member {
 	d := k.dictOf(s.ID())
-	if d == nil || d.member == g.Member() || d.hasHooks() || !g.Pool().Alive(d.member) || !d.lastHasFailed() {
+	if d == nil || d.member == g.Member() || d.hasHooks() || !g.Pool().Alive(d.member) || !d.isFailing() {
 		return nil
 	}
 	return d.member

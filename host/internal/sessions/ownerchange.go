@@ -30,7 +30,7 @@ func (s *Entry) isOlderThan(c driver.OwnerChange) bool {
 	defer s.mu.Unlock()
 	gone := c.Owner == driver.Owner{}
 	if gone {
-		return !s.ending
+		return !s.isClosing
 	}
 	return s.record.Epoch < c.Session.Epoch
 }
@@ -111,10 +111,8 @@ func (t *Table) LastStay(record driver.Session) (home driver.WorkerID, epoch uin
 // lastEpoch is an epoch since which a session has had no other home than its last. It's the record's, unless the session has lost its
 // owner and has had no home since.
 func (t *Table) lastEpoch(record driver.Session) uint64 {
-	if registry, ok := t.registry.(interface {
-		LeftEpoch(id driver.SessionID) uint64
-	}); ok && record.Home == "" {
-		return cmp.Or(registry.LeftEpoch(record.ID), record.Epoch)
+	if t.can.LastEpochs != nil && record.Home == "" {
+		return cmp.Or(t.can.LastEpochs.LeftEpoch(record.ID), record.Epoch)
 	}
 	return record.Epoch
 }
@@ -137,7 +135,7 @@ func (t *Table) Owns(record driver.Session) error {
 		return nil
 	}
 	if t.awaitsOwner(record) {
-		return RefuseOwnerless(record.ID)
+		return errOwnerless(record.ID)
 	}
 	ownership := t.owners.Of(record.Owner)
 	if record.Local() && ownership.wasOwnedHere() {
@@ -177,11 +175,10 @@ func (t *Table) Admits(ctx context.Context, id driver.SessionID, epoch uint64) e
 // lastHome is the last home of a session that was moved here without one. The zero value
 // says that the session can't go on there.
 func (t *Table) lastHome(record driver.Session) driver.Left {
-	registry, ok := t.registry.(driver.LeftRegistry)
-	if !ok || record.Home != "" || t.lastHomesForgotten.Load() {
+	if t.can.LastHomes == nil || record.Home != "" || t.lastHomesForgotten.Load() {
 		return driver.Left{}
 	}
-	return registry.Left(record.ID)
+	return t.can.LastHomes.Left(record.ID)
 }
 
 // ForgetLastHomes makes sure that no session goes on with its last home from now on. This

@@ -1,26 +1,45 @@
 package sessions
 
 import (
+	"context"
+	"slices"
+
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// Node is the node that asks. Outside a cluster, Self returns the zero owner and true.
-type Node interface {
-	Self() (self driver.Owner, holdsLease bool)
-}
-
-// IsOwnerless reports whether a session with this owner is in a cluster, and belongs to no node.
-func IsOwnerless(owner driver.Owner, node Node) bool {
-	if owner != (driver.Owner{}) {
+// isNobody reports whether a session with this owner is in a cluster, and no node's. Such a session is from a
+// backup, or older than the cluster, and the leader hasn't given it to a node.
+func (o *Owners) isNobody(owner driver.Owner) bool {
+	if o == nil || owner != (driver.Owner{}) {
 		return false
 	}
-	self, holdsLease := node.Self()
+	self, holdsLease := o.Self() // outside a cluster: the zero owner and true
 	return self != owner || !holdsLease
 }
 
-// RefuseOwnerless returns the session_moved that makes a request wait for the session's first owner.
-func RefuseOwnerless(id driver.SessionID) error {
+// IsNobody reports whether a session with this owner waits for its first node.
+func (l *Lifecycle) IsNobody(owner driver.Owner) bool { return l.owners.isNobody(owner) }
+
+// RefuseOwnerless fails with session_moved for a session that is about to get its first owner, so that a request
+// waits for that node. A session whose pool no node has would wait in vain, so its requests are handled here.
+// The table refuses such a session too, since a request can reach it without being routed.
+func (l *Lifecycle) RefuseOwnerless(ctx context.Context, id driver.SessionID, owner driver.Owner) error {
+	if !l.IsNobody(owner) {
+		return nil
+	}
+	if record, err := l.registry.Session(ctx, id); err == nil && l.isOffered(record.Pool) {
+		return errOwnerless(id)
+	}
+	return nil
+}
+
+// isOffered reports whether any node has a pool.
+func (l *Lifecycle) isOffered(pool string) bool {
+	return l.pools.Named(pool) != nil || slices.ContainsFunc(l.cfg.Catalog.All(), func(t driver.NodeTool) bool { return t.Pool == pool })
+}
+
+func errOwnerless(id driver.SessionID) error {
 	return errdefs.Wrap(errdefs.SessionMoved, driver.ErrOwnedElsewhere, "session %q waits for a node that has room for it", names.Cut(string(id)))
 }

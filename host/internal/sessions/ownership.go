@@ -151,11 +151,6 @@ func (o *Owners) ownedElsewhere(owner driver.Owner) bool {
 	return ownership == PreviousStart || ownership == OwnedElsewhere
 }
 
-// isNobody reports whether a session with this owner is in a cluster, and no node's.
-func (o *Owners) isNobody(owner driver.Owner) bool {
-	return o != nil && IsOwnerless(owner, o)
-}
-
 // isOwnedHere reports whether this node owns a session, with a lease or without, by what
 // the registry knows now. An OwnerChange may be older than that.
 func (o *Owners) isOwnedHere(id driver.SessionID) bool {

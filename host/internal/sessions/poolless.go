@@ -46,7 +46,8 @@ func (t *Table) addAsExpired(ctx context.Context, id driver.SessionID) bool {
 		return false
 	}
 	s := newEntry(t, id, pool.New(pool.Config{Name: record.Pool}, pool.Env{Log: t.log})) // That pool never runs.
-	s.record, s.phase = record, phaseExpired
+	s.record = record
+	s.note(eventExpired)
 	if _, loaded := t.byID.LoadOrStore(id, s); !loaded {
 		t.count.Add(1)
 	}

@@ -23,10 +23,10 @@ const (
 	timeHint = "they keep their earlier checkpoints; if the time was too short, raise shutdown_timeout above 30s"
 )
 
-// Seal records a checkpoint that has all of a session's memory, so that the session can leave this node. The
+// seal records a checkpoint that has all of a session's memory, so that the session can leave this node. The
 // caller has the session's turn alone. If the session stays after all, its next call goes on with the dict.
 // saved is what the save hook has just given, for that checkpoint; nil: nothing.
-func (k *Keeper) Seal(ctx context.Context, s *Entry, saved []byte) error {
+func (k *Keeper) seal(ctx context.Context, s *Entry, saved []byte) error {
 	d := k.dictOfEntry(s)
 	if d == nil {
 		return nil
@@ -51,34 +51,32 @@ func (k *Keeper) dictOfEntry(s *Entry) *dict {
 	return d
 }
 
-// ExpectLastHooks says that a session is about to leave its worker by hooks which may write to its memory. From
+// expectLastHooks says that a session is about to leave its worker by hooks which may write to its memory. From
 // then until a checkpoint has their work, the worker's death gives the session a loss of unknown size.
-func (k *Keeper) ExpectLastHooks(s *Entry) {
+func (k *Keeper) expectLastHooks(s *Entry) {
 	if d := k.dictOfEntry(s); d != nil {
 		d.expectsHooks.Store(true)
 	}
 }
 
-// BeginLastHook is called before each such hook, in the session's turn.
-func (k *Keeper) BeginLastHook(s *Entry) {
+// beginLastHook is called when such a hook has begun, in the session's turn.
+func (k *Keeper) beginLastHook(s *Entry) {
 	if d := k.dictOfEntry(s); d != nil {
-		d.hasUnsavedHook.Store(true)
+		d.noteLastHooks(progress{lastHooks: 1})
 		d.expectsHooks.Store(false)
-		d.noteChange(0, time.Now()) // A checkpoint follows, even if the session stays.
 	}
 }
 
-// NoteMissedHook gives a session a loss of unknown size, because such a hook has failed or was skipped.
-func (k *Keeper) NoteMissedHook(s *Entry) {
+// noteMissedHook gives a session a loss of unknown size, because such a hook has failed or was skipped.
+func (k *Keeper) noteMissedHook(s *Entry) {
 	if d := k.dictOfEntry(s); d != nil {
-		d.lacksHooks.Store(true)
-		d.noteChange(0, time.Now())
+		d.noteLastHooks(progress{missedHooks: 1})
 	}
 }
 
-// SealAll seals the memory of all sessions, for a host that stops. It blocks until that's done or ctx ends.
+// sealAll seals the memory of all sessions, for a host that stops. It blocks until that's done or ctx ends.
 // With endsWorkers, no later host takes the workers over.
-func (k *Keeper) SealAll(ctx context.Context, endsWorkers bool) {
+func (k *Keeper) sealAll(ctx context.Context, endsWorkers bool) {
 	err := forEach(unsavedFirst(k.openDicts()), func(d *dict) error {
 		d.isEnding.Store(endsWorkers)
 		s := d.entry.Load()
@@ -87,32 +85,32 @@ func (k *Keeper) SealAll(ctx context.Context, endsWorkers bool) {
 			return err
 		}
 		defer s.PassUnused()
-		return k.Seal(ctx, s, nil)
+		return k.seal(ctx, s, nil)
 	})
 	if err != nil {
-		k.Log.Error("the host stops without the last checkpoints of sessions", "error", err, "hint", timeHint)
+		k.log.Error("the host stops without the last checkpoints of sessions", "error", err, "hint", timeHint)
 	}
 }
 
 // Evacuate takes the sessions' memory out of a worker that gets no more calls, and is about to be stopped.
 func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
 	if err := k.evacuate(ctx, func(d *dict) bool { return d.member == member }); err != nil {
-		k.Log.Error("a worker is stopped without the last checkpoints of sessions", "worker", member.ID(), "error", err)
+		k.log.Error("a worker is stopped without the last checkpoints of sessions", "worker", member.ID(), "error", err)
 	}
 }
 
-// EvacuateAll is Evacuate for workers that share the time of a stop.
-func (k *Keeper) EvacuateAll(ctx context.Context, members map[*pool.Member]bool) {
+// evacuateAll is Evacuate for workers that share the time of a stop.
+func (k *Keeper) evacuateAll(ctx context.Context, members map[*pool.Member]bool) {
 	if err := k.evacuate(ctx, func(d *dict) bool { return members[d.member] }); err != nil {
-		k.Log.Error("workers are stopped without the last checkpoints of sessions", "error", err, "hint", timeHint)
+		k.log.Error("workers are stopped without the last checkpoints of sessions", "error", err, "hint", timeHint)
 	}
 }
 
-// EvacuateNeighbours saves what the end of a call's worker would take from other sessions. What it can't save,
-// as the memory of that call's session, is left to EvacuateAll.
-func (k *Keeper) EvacuateNeighbours(ctx context.Context, members map[*pool.Member]bool) {
+// evacuateNeighbours saves what the end of a call's worker would take from other sessions. What it can't save,
+// as the memory of that call's session, is left to evacuateAll.
+func (k *Keeper) evacuateNeighbours(ctx context.Context, members map[*pool.Member]bool) {
 	sharesWorker := func(d *dict) bool { return members[d.member] && !d.hasOwnWorker() }
-	_ = k.evacuate(ctx, sharesWorker) // EvacuateAll tries again, and reports
+	_ = k.evacuate(ctx, sharesWorker) // evacuateAll tries again, and reports
 }
 
 func (k *Keeper) evacuate(ctx context.Context, leaves func(*dict) bool) error {
@@ -188,7 +186,7 @@ func (m *memory) isRebound(d *dict, epoch uint64, err error) bool {
 	if errdefs.ReasonOf(err) != errdefs.Fenced {
 		return false
 	}
-	row, ok := m.keeper.Registry.Row(m.id)
+	row, ok := m.keeper.records.Row(m.id)
 	return ok && row.Epoch != epoch && d.entry.Load().State().Open()
 }
 
@@ -228,10 +226,10 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 		return err
 	}
 	m.keeper.noteMissingFiles(d)
-	if d.isSealed.Load() && row.Asleep && d.isClean() && f == staysInWorker && !d.changesBetweenCalls() {
+	if d.is(dictSealed) && row.Asleep && d.isClean() && f == staysInWorker && !d.changesBetweenCalls() {
 		return nil
 	}
-	d.isSealed.Store(true)
+	d.transition(dictSealed)
 	if !d.isClean() || d.changesBetweenCalls() {
 		return m.saveAtRest(ctx, d, f)
 	}
@@ -241,7 +239,7 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 // noteMissingFiles counts it as a change if this node lacks files of a clean dict's checkpoint. The dict may be
 // the last copy, and the next checkpoint writes them again.
 func (k *Keeper) noteMissingFiles(d *dict) {
-	row, _ := k.Registry.Row(d.id)
+	row, _ := k.records.Row(d.id)
 	if d.isClean() && !row.Manifest.IsZero() && !k.store.Has(row.Manifest) {
 		d.noteChange(0, time.Now())
 	}
@@ -255,7 +253,7 @@ func (m *memory) sealClean(ctx context.Context, d *dict) error {
 		return err
 	}
 	d.entry.Load().SetMemoryAt(nil)
-	d.isSealed.Store(true)
+	d.transition(dictSealed)
 	return m.recordAsleep(ctx, row, staysInWorker)
 }
 
@@ -274,14 +272,14 @@ func (m *memory) recordLoss(ctx context.Context, d *dict) error {
 	lost, isExact := d.unsaved()
 	next := leavesWorker.of(row.Record)
 	next.Lost += lost.calls
-	next.LostUnknown = row.LostUnknown || !isExact || d.lacksHooks.Load() || d.hasUnsavedHook.Load() || d.expectsHooks.Load()
+	next.LostUnknown = row.LostUnknown || !isExact || lost.missedHooks > 0 || lost.lastHooks > 0 || d.expectsHooks.Load()
 	next.Asleep = true
 	if err := m.write(ctx, row, next); err != nil {
 		return err
 	}
 	m.keeper.count.lostCalls.Add(lost.calls)
 	if lost.calls > 0 {
-		m.keeper.Log.Error("a session has lost calls with its worker, and goes on from its last checkpoint", "session", m.id, "worker", d.member.ID(), "calls", lost.calls)
+		m.keeper.log.Error("a session has lost calls with its worker, and goes on from its last checkpoint", "session", m.id, "worker", d.member.ID(), "calls", lost.calls)
 	}
 	m.dict.Store(nil)
 	return nil

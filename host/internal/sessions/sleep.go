@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
@@ -36,7 +37,7 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 	if k.dictOf(d.id) != d { // It has slept while this job waited, and the hooks would be those of its next dict.
 		return
 	}
-	if s.Busy() || k.RunsResumed(d.id) { // A call of an earlier host may not have joined the turn yet.
+	if s.Busy() || k.lifecycle.calls.RunsResumed(d.id) { // A call of an earlier host may not have joined the turn yet.
 		return
 	}
 	if k.saveWithTurnKept(ctx, d) != nil { // This comes first, because the hooks can't be taken back if it fails.
@@ -46,18 +47,28 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 	if !d.maySleep() {
 		return
 	}
-	end, ok := k.BeginSleep()
-	if !ok {
+	k.departToSleep(ctx, s, d)
+}
+
+// departToSleep keeps a stop or an upgrade waiting, since the next host couldn't finish a sleep whose hooks have run.
+func (k *Keeper) departToSleep(ctx context.Context, s *Entry, d *dict) {
+	l := k.lifecycle
+	if l.life.Enter(lifetime.WhileServing) != nil {
 		d.postpone()
 		return
 	}
-	defer end()
-	hasLeft, saveErr := k.LeaveHome(ctx, s)
+	defer l.life.Exit()
+	if l.life.IsLeaving() {
+		d.postpone()
+		return
+	}
+	leaving := departure{lifecycle: l, reason: forSleep, session: s, home: l.pools.Member(s.State().Record.Home)}
+	v, err := leaving.run(ctx)
 	switch {
-	case saveErr != nil:
+	case v == refused:
 		d.keepAwake()
-		k.Log.Error("a session doesn't sleep before its next call, because its save hook has failed", "session", d.id, "error", saveErr)
-	case !hasLeft, k.unloadAtRest(ctx, d) != nil:
+		k.log.Error("a session doesn't sleep before its next call, because its save hook has failed", "session", d.id, "error", err)
+	case err != nil, k.unloadAtRest(ctx, d) != nil:
 		d.postpone()
 	case !d.isLost():
 		s.ForgetSaved()
@@ -96,7 +107,7 @@ func (k *Keeper) relieve(ctx context.Context, member *pool.Member, dicts []*dict
 	if isRelieving.Swap(true) {
 		return
 	}
-	k.Go(func() {
+	k.lifecycle.life.Go(func() {
 		defer isRelieving.Store(false)
 		guess := used / float64(len(dicts))
 		_ = forEach(k.longestIdle(dicts, used-wellBelow*limit, guess), func(d *dict) error {
@@ -124,7 +135,7 @@ func (k *Keeper) longestIdle(dicts []*dict, bytes, guess float64) (picked []*dic
 			break
 		}
 		picked = append(picked, d)
-		if row, _ := k.Registry.Row(d.id); row.Size > 0 {
+		if row, _ := k.records.Row(d.id); row.Size > 0 {
 			bytes -= float64(row.Size)
 		} else {
 			bytes -= guess

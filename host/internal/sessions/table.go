@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/abilities"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -26,7 +27,8 @@ var errClosed = errors.New("session was closed meanwhile")
 type Table struct {
 	engine   Engine
 	registry driver.Registry
-	ended    *EndedStates // nil: a close hook finds no state
+	can      abilities.Registry
+	ended    *endedStates // nil: a close hook finds no state
 	saved    *savedStore
 	departed departedStore
 	max      int64
@@ -46,7 +48,7 @@ type Table struct {
 	lease atomic.Pointer[leaseTerm]
 }
 
-// Engine is what the table needs of the engine that runs the calls.
+// Engine is what the table needs of its [Lifecycle]. It has functions, because host/session has released it so.
 type Engine struct {
 	// Pool finds a pool by its name; nil: there is none.
 	Pool func(name string) *pool.Pool
@@ -79,11 +81,7 @@ type Engine struct {
 // New returns an empty table for at most limit sessions. For each, another node may leave
 // at most saved bytes here before a move.
 func New(e Engine, r driver.Registry, o *Owners, limit, saved int, log hclog.Logger) *Table {
-	t := &Table{engine: e, registry: r, owners: o, saved: newSavedStore(saved, limit), max: int64(limit), log: log}
-	if keeper, ok := r.(*EndedStates); ok {
-		t.ended = keeper
-		t.registry = keeper.Registry // a Keeper hides the registry's further abilities
-	}
+	t := &Table{engine: e, registry: r, can: abilities.OfRegistry(r), owners: o, saved: newSavedStore(saved, limit), max: int64(limit), log: log}
 	t.lease.Store(newLeaseTerm())
 	t.LeaseEnded() // a node may begin without a lease
 	return t

@@ -28,11 +28,20 @@ type Turn struct {
 	hasOpened   bool            // the open hook has run for this call
 	leaseOver   <-chan struct{} // closed when other nodes may own the session; nil: they never do
 	isSearching bool            // it has begun the entry's search
-	isResumed   bool            // it's from JoinTurn
-	isBorrowed  bool            // the entry's turn stays with its holder when this one is passed
+	holding     holding
 
 	parked atomic.Pointer[time.Timer] // passes on a turn that PassAfter has kept
 }
+
+// holding is how a Turn has its entry's turn.
+type holding int
+
+const (
+	owned     holding = iota
+	joined            // it's from JoinTurn
+	borrowed          // the entry's turn stays with its holder when this one is passed
+	givenAway         // a hook that has outlasted the call has it now
+)
 
 // ErrHomeChanged says that a call which takes its session's home alone was granted another
 // worker, because the home has changed meanwhile. The caller tries again.
@@ -112,7 +121,7 @@ func (t *Turn) takeOver(record driver.Session, home *pool.Member, fresh bool) er
 	}
 	settled := t.entry.adopt(record, home, fresh, left)
 	t.table.rejoin(t.entry, record, left, settled)
-	if !t.isBorrowed {
+	if t.holding != borrowed {
 		t.entry.shareTurn()
 	}
 	return nil
@@ -125,8 +134,8 @@ func (t *Turn) Placement() pool.Placement {
 	}
 	s := t.entry.State()
 	x := pool.Placement{Home: s.home, Session: t.entry.id, Next: s.next, Concurrent: s.Record.Concurrent}
-	mayNeedHook := s.dueHook != "" || s.mayLackRestore || s.takenOverAt != 0
-	x.Settled = s.Open() && !s.homeUnused && !mayNeedHook && (s.memoryAt == s.home || !t.entry.UsesMemory())
+	mayNeedHook := s.dueHook() != "" || s.homeIs == homeAwaitsLoad || s.takenOverAt != 0
+	x.Settled = s.Open() && !s.hasNothingToLose() && !mayNeedHook && (s.memoryAt == s.home || !t.entry.UsesMemory())
 	switch {
 	case s.phase != phaseOpen:
 	case t.affinity == driver.AffinityHome:
@@ -143,7 +152,7 @@ func (t *Turn) mayMove(s State) bool {
 	if t.affinity.Strict() == "" {
 		return true
 	}
-	return s.homeUnused && !t.entry.pool.Alive(s.home)
+	return s.hasNothingToLose() && !t.entry.pool.Alive(s.home)
 }
 
 // FollowsHome reports whether err says that the session's home has gone while the call waited
@@ -269,7 +278,7 @@ func (t *Turn) homeOf(record driver.Session, m *pool.Member) *pool.Member {
 // home, it may keep something in memory from now on.
 func (t *Turn) MarkReached(atHome bool) {
 	if t != nil && atHome && t.homeUnused {
-		t.entry.markReached()
+		t.entry.note(eventCallStarted)
 	}
 }
 
@@ -283,12 +292,19 @@ func (t *Turn) CurrentEpoch() uint64 { return t.entry.State().Record.Epoch }
 // Pass ends the turn and hands it to the next call in the queue.
 func (t *Turn) Pass() {
 	switch {
-	case t == nil:
-	case t.isResumed:
+	case t == nil, t.holding == givenAway:
+	case t.holding == joined:
 		t.entry.passResumed()
-	case t.isBorrowed:
+	case t.holding == borrowed:
 		t.LeaveWorker()
 	default:
 		t.entry.passFrom(t.grant, time.Now())
 	}
+}
+
+// giveAway returns a Turn that has all that t had. Passing t does nothing from now on.
+func (t *Turn) giveAway() *Turn {
+	next := &Turn{table: t.table, entry: t.entry, grant: t.grant, leaseOver: t.leaseOver, holding: t.holding}
+	t.grant, t.holding = nil, givenAway
+	return next
 }

@@ -230,7 +230,7 @@ func (s *Entry) JoinTurn() *Turn {
 	}
 	s.holders++
 	s.resumed++
-	return &Turn{table: s.table, entry: s, isResumed: true}
+	return &Turn{table: s.table, entry: s, holding: joined}
 }
 
 // passResumed is Pass for a turn of JoinTurn.
@@ -346,7 +346,7 @@ func (s *Entry) passFrom(g *pool.Grant, lastUse time.Time) {
 	next := s.grantTurns()
 	abandoned := s.holders == 0 && s.phase == phaseNew
 	if abandoned {
-		s.phase = phaseClosed
+		s.transition(eventClosed)
 	}
 	s.mu.Unlock()
 	tellTurns(next)

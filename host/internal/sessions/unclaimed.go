@@ -22,7 +22,7 @@ func (k *Keeper) dropUnclaimed(ctx context.Context) (areLeft bool) {
 		areLeft = true
 		if o, _ := key.(offer); !k.mayClaim(o) {
 			k.offers.Delete(o)
-			k.Go(func() { k.dropOffer(ctx, o) })
+			k.lifecycle.life.Go(func() { k.dropOffer(ctx, o) })
 		}
 		return true
 	})
@@ -31,7 +31,7 @@ func (k *Keeper) dropUnclaimed(ctx context.Context) (areLeft bool) {
 
 // mayClaim reports whether a call of the offer's session is on the offer's worker.
 func (k *Keeper) mayClaim(o offer) bool {
-	s := k.Sessions.Find(o.id)
+	s := k.lifecycle.Find(o.id)
 	return s != nil && slices.ContainsFunc(s.Grants(), func(g *pool.Grant) bool { return g.Member() == o.member })
 }
 
@@ -58,18 +58,18 @@ func (k *Keeper) noteOffer(o offer) {
 
 // Reattached has the worker of an earlier host drop the dicts that no session here names. It doesn't block.
 func (k *Keeper) Reattached(w driver.Worker) {
-	if k.Registry == nil || len(k.Registry.Rows()) == 0 {
+	if k.records == nil || len(k.records.Rows()) == 0 {
 		return
 	}
-	k.Go(func() {
+	k.lifecycle.life.Go(func() {
 		stays, err := list(k.life, w)
 		// A dict that is being loaded isn't recorded yet, and a session may still come to this node.
-		if err != nil || len(stays) == 0 || !pool.Sleep(k.life, awayWait) || k.Registry.Consistent(k.life) != nil {
+		if err != nil || len(stays) == 0 || !pool.Sleep(k.life, awayWait) || k.records.Consistent(k.life) != nil {
 			return
 		}
 		for id, stay := range stays {
-			row, _ := k.Registry.Row(id)
-			if d := k.dictOf(id); (d == nil || d.stay != stay) && (row.Stay != stay || k.Sessions.Find(id) == nil) {
+			row, _ := k.records.Row(id)
+			if d := k.dictOf(id); (d == nil || d.stay != stay) && (row.Stay != stay || k.lifecycle.Find(id) == nil) {
 				drop(k.life, w, id, stay)
 			}
 		}

@@ -30,7 +30,7 @@ func (k *Keeper) look(ctx context.Context, awake []*dict) {
 	for member, dicts := range byWorker {
 		k.relieve(ctx, member, dicts)
 		if isLooking := &k.jobsOf(member).isLooking; !isLooking.Swap(true) {
-			k.Go(func() {
+			k.lifecycle.life.Go(func() {
 				defer isLooking.Store(false)
 				k.lookAt(ctx, member, dicts)
 			})
@@ -45,7 +45,7 @@ func (k *Keeper) look(ctx context.Context, awake []*dict) {
 }
 
 func (k *Keeper) lookAt(ctx context.Context, member *pool.Member, dicts []*dict) {
-	isDead := HasEnded(member)
+	isDead := workerHasEnded(member)
 	for _, d := range dicts {
 		if work := k.jobFor(d, time.Now(), isDead); work != nil {
 			k.runJob(ctx, d, work)
@@ -67,7 +67,7 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	k.checkForLoss(d, now)
 	use := s.Use(now)
 	isIdle := use.Running+use.Waiting == 0
-	isLost := isDead || d.isMissing.Load()
+	isLost := isDead || d.is(dictMissing)
 	idleBeforeSeal := sealAfter
 	if settings.Sync { // The changes are from before the knob was set.
 		settings.Interval = 0
@@ -84,7 +84,7 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	case at.Record.Local(): // Its next call must not need the registry.
 	case isIdle && settings.SleepAfter > 0 && now.Sub(use.UsedAt) >= settings.SleepAfter && d.maySleep():
 		return k.sleep
-	case isIdle && now.Sub(use.UsedAt) >= idleBeforeSeal && !d.isSealed.Load() && !settings.Sync:
+	case isIdle && now.Sub(use.UsedAt) >= idleBeforeSeal && !d.is(dictSealed) && !settings.Sync:
 		return k.sealIdle
 	}
 	return nil
@@ -96,7 +96,7 @@ func (k *Keeper) checkForLoss(d *dict, now time.Time) {
 		return
 	}
 	d.checkedAt = now
-	if row, _ := k.Registry.Row(d.id); slices.Contains(row.Nodes, checkpoint.NoNode) {
+	if row, _ := k.records.Row(d.id); slices.Contains(row.Nodes, checkpoint.NoNode) {
 		k.noteMissingFiles(d)
 	}
 }
@@ -120,7 +120,7 @@ func (k *Keeper) sealIdle(ctx context.Context, d *dict) {
 		return
 	}
 	defer s.PassUnused()
-	if s.Busy() || k.RunsResumed(d.id) {
+	if s.Busy() || k.lifecycle.calls.RunsResumed(d.id) {
 		return
 	}
 	m, _ := k.lockDict(ctx, d)
@@ -142,13 +142,13 @@ func (k *Keeper) noteLoss(ctx context.Context, d *dict) {
 
 // isAbandoned reports whether nothing needs the dict of a session that has ended or left this node.
 func (k *Keeper) isAbandoned(d *dict, s *Entry, now time.Time) bool {
-	if k.Sessions.Find(d.id) == s { // Its close hook still runs.
+	if k.lifecycle.Find(d.id) == s { // Its close hook still runs.
 		return false
 	}
 	if d.awaySince.IsZero() {
 		d.awaySince = now
 	}
-	row, _ := k.Registry.Row(d.id)
+	row, _ := k.records.Row(d.id)
 	var wait time.Duration
 	switch {
 	case row.Stay == d.stay && !row.Asleep, row.Exists() && d.hasHooks():

@@ -1,4 +1,4 @@
-package host
+package sessions
 
 import (
 	"slices"
@@ -23,7 +23,7 @@ func TestHandOverSendsSessionsToTheirCheckpointsWithinTheReservedRoom(t *testing
 	}
 	n2, n3, n4 := driver.Owner{Node: "n2"}, driver.Owner{Node: "n3"}, driver.Owner{Node: "n4"}
 	places := []driver.Owner{n3, n2, n4, n4}
-	preferCheckpointHolders(registry, []driver.SessionID{"ended", "on n3", "on n3 too", "on n2", "without a place"}, places)
+	preferCheckpointHolders(registry.Memories(), []driver.SessionID{"ended", "on n3", "on n3 too", "on n2", "without a place"}, places)
 	if want := []driver.Owner{n4, n3, n4, n2}; !slices.Equal(places, want) {
 		t.Errorf("the places are %v, want %v", places, want)
 	}

@@ -1,4 +1,4 @@
-package host
+package sessions
 
 import (
 	"context"
@@ -13,13 +13,6 @@ import (
 // maxStateCall is above the size of the largest change of a state.
 const maxStateCall = 512 << 10
 
-// registerStateTools adds the built-in tools by which tools read and change the state of
-// their sessions.
-func (h *Host) registerStateTools() {
-	h.tools.builtIn(driver.Tool{Name: driver.StateGet, Description: "Gives the state of the calling tool's session.", Idempotent: true}, h.getState)
-	h.tools.builtIn(driver.Tool{Name: driver.StateSet, Description: "Changes the state of the calling tool's session."}, h.setState)
-}
-
 // stateAccess is the session whose state a tool may reach, and its epoch. Both are those of
 // the call that the tool runs for, as the engine knows them. A session or epoch that the
 // worker names doesn't count.
@@ -31,13 +24,13 @@ type stateAccess struct {
 }
 
 // stateAccess returns the access of the tool that makes the call.
-func (h *Host) stateAccess(ctx context.Context) (stateAccess, error) {
-	r, ok := h.cfg.Registry.(driver.StateRegistry)
-	if !ok {
+func (l *Lifecycle) stateAccess(ctx context.Context) (stateAccess, error) {
+	r := l.can.States
+	if r == nil {
 		return stateAccess{}, errdefs.New(errdefs.Unimplemented, "this host's registry keeps no state of sessions")
 	}
 	if id, epoch := pool.LineageOf(ctx).Caller(); epoch != 0 {
-		if kept := h.endedStates.Find(id, epoch); kept != nil {
+		if kept := l.ended.find(id, epoch); kept != nil {
 			return stateAccess{registry: kept, session: id, epoch: epoch, ended: true}, nil
 		}
 		return stateAccess{registry: r, session: id, epoch: epoch}, nil
@@ -47,26 +40,26 @@ func (h *Host) stateAccess(ctx context.Context) (stateAccess, error) {
 	return stateAccess{}, e
 }
 
-// getState is the function of driver.StateGet.
-func (h *Host) getState(ctx context.Context, _ []byte) ([]byte, error) {
-	a, err := h.stateAccess(ctx)
+// GetState is the function of driver.StateGet.
+func (l *Lifecycle) GetState(ctx context.Context, _ []byte) ([]byte, error) {
+	a, err := l.stateAccess(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := h.awaitEarlierWrites(ctx, a.session); err != nil {
+	if err := l.awaitEarlierWrites(ctx, a.session); err != nil {
 		return nil, err
 	}
-	state, err := h.readState(ctx, a)
+	state, err := l.readState(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	h.stateReaders.noteRead(a.session)
+	l.stateReaders.noteRead(a.session)
 	return encodeState(state)
 }
 
-func (h *Host) readState(ctx context.Context, a stateAccess) (map[string]driver.StateValue, error) {
+func (l *Lifecycle) readState(ctx context.Context, a stateAccess) (map[string]driver.StateValue, error) {
 	if !a.ended {
-		record, err := h.cfg.Registry.Session(ctx, a.session)
+		record, err := l.registry.Session(ctx, a.session)
 		if err != nil {
 			return nil, err
 		}
@@ -91,9 +84,9 @@ func encodeState(state map[string]driver.StateValue) ([]byte, error) {
 	return msgpack.Marshal(out)
 }
 
-// setState is the function of driver.StateSet.
-func (h *Host) setState(ctx context.Context, args []byte) ([]byte, error) {
-	a, err := h.stateAccess(ctx)
+// SetState is the function of driver.StateSet.
+func (l *Lifecycle) SetState(ctx context.Context, args []byte) ([]byte, error) {
+	a, err := l.stateAccess(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +94,7 @@ func (h *Host) setState(ctx context.Context, args []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	version, err := h.stateWrites.run(ctx, a.session, func(ctx context.Context) (uint64, error) {
+	version, err := l.stateWrites.run(ctx, a.session, func(ctx context.Context) (uint64, error) {
 		return a.registry.SetState(ctx, a.session, a.epoch, changes...)
 	})
 	if err != nil {

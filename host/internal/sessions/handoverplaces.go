@@ -1,4 +1,4 @@
-package host
+package sessions
 
 import (
 	"slices"
@@ -9,14 +9,13 @@ import (
 
 // preferCheckpointHolders reorders places, of which ids[i] gets places[i], so that sessions go to nodes that
 // have their checkpoints. Each node gets as many sessions as before, because the leader has reserved that room.
-func preferCheckpointHolders(registry driver.Registry, ids []driver.SessionID, places []driver.Owner) {
-	r, ok := registry.(interface{ Memories() checkpoint.Registry })
-	if !ok {
+func preferCheckpointHolders(records checkpoint.Registry, ids []driver.SessionID, places []driver.Owner) {
+	if records == nil {
 		return
 	}
 	isSettled := make([]bool, len(places))
 	for i, id := range ids[:min(len(ids), len(places))] {
-		row, _ := r.Memories().Row(id) // a session that has ended has no nodes
+		row, _ := records.Row(id) // a session that has ended has no nodes
 		for j := range places {
 			if !isSettled[j] && slices.Contains(row.Nodes, places[j].Node) {
 				places[i], places[j] = places[j], places[i]

@@ -1,4 +1,4 @@
-package host
+package sessions
 
 import (
 	"context"
@@ -8,16 +8,15 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
 const (
-	// adoptWait is how long a session's calls wait for its last home to answer. That takes 50 ms,
+	// AdoptWait is how long a session's calls wait for its last home to answer. That takes 50 ms,
 	// but seconds on an overloaded machine, and the worker's calls are lost with it.
-	adoptWait = 5 * time.Second
-	// rejoinWait bounds the registry write that binds a session to its last home.
-	rejoinWait = 3 * time.Second
+	AdoptWait = 5 * time.Second
+	// RejoinWait bounds the registry write that binds a session to its last home.
+	RejoinWait = 3 * time.Second
 	// adoptBound bounds takeOver, which may wait for the dead owner's next start, and then
 	// seatAdopted. It doesn't include ending the workers that aren't taken over.
 	adoptBound = 5 * time.Second
@@ -28,8 +27,6 @@ const (
 
 // adoptions are the takeovers of workers from dead owners, done or under way.
 type adoptions struct {
-	rejoin func(*sessions.Entry, driver.Session, driver.Left) // set to Host.rejoin by New
-
 	mu sync.Mutex
 	by map[driver.Owner]*adoption
 }
@@ -43,60 +40,50 @@ type adoption struct {
 // rejoinInBackground binds a session that was moved here to its last home: a worker of this
 // node's earlier host, or one that is adopted from a neighbour. The session's calls wait
 // until settled is called.
-func (h *Host) rejoinInBackground(s *sessions.Entry, record driver.Session, left driver.Left, settled func()) {
-	started := h.background(func() {
+func (l *Lifecycle) rejoinInBackground(s *Entry, record driver.Session, left driver.Left, settled func()) {
+	started := l.life.Background(func() {
 		defer settled()
-		h.adoptions.rejoin(s, record, left)
+		l.rejoinLastHome(s, record, left)
 	})
 	if !started {
 		settled()
 	}
 }
 
-// rejoin binds a session to its last home, if that worker is here or is adopted in time.
-// When rejoin returns without having done so, the worker can't run the session's calls any
+// rejoinLastHome binds a session to its last home, if that worker is here or is adopted in time.
+// When it returns without having done so, the worker can't run the session's calls any
 // more: it has ended, or was sent its end.
-func (h *Host) rejoin(s *sessions.Entry, record driver.Session, left driver.Left) {
+func (l *Lifecycle) rejoinLastHome(s *Entry, record driver.Session, left driver.Left) {
 	m := s.Pool().Reattached(left.Home)
-	if m == nil && h.cfg.Adopt != nil {
-		<-h.adopt(left.Owner)
+	if m == nil && l.cfg.Adopt != nil {
+		<-l.adopt(left.Owner)
 		m = s.Pool().Reattached(left.Home)
 	}
 	if m == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), adoptWait)
+	ctx, cancel := context.WithTimeout(context.Background(), AdoptWait)
 	defer cancel()
 	if !s.Pool().AwaitStart(ctx, m) {
-		h.endStarting(m)
+		l.endStarting(m)
 		if ctx.Err() != nil {
-			h.log.Warn("a worker doesn't answer in time: its sessions are restored", "worker", m.ID(), "within", adoptWait)
+			l.log.Warn("a worker doesn't answer in time: its sessions are restored", "worker", m.ID(), "within", AdoptWait)
 		}
 		return
 	}
-	ctx, cancel = context.WithTimeout(context.Background(), rejoinWait) // all sessions of a lost node write at once
+	ctx, cancel = context.WithTimeout(context.Background(), RejoinWait) // all sessions of a lost node write at once
 	defer cancel()
-	bound, err := h.cfg.Registry.BindSession(ctx, record.ID, m.ID(), record.Epoch)
-	if err != nil || !h.sessions.MayGoOn() {
-		h.killFor(m, "a session that lived there can't go on there")
+	bound, err := l.registry.BindSession(ctx, record.ID, m.ID(), record.Epoch)
+	if err != nil || !l.MayGoOn() {
+		l.KillFor(m, "a session that lived there can't go on there")
 		return
 	}
 	s.GoOn(bound, m)
 }
 
 // endStarting ends a worker that hasn't taken up service, and waits until it's gone.
-func (h *Host) endStarting(m *pool.Member) {
-	m.Pool().EndStarting(h.stopping, m)
-}
-
-// Dislodge ends a worker that another host started, if it hasn't taken up service here, and
-// returns once it's gone. It does nothing to any other worker.
-func (h *Host) Dislodge(id driver.WorkerID) {
-	for _, m := range h.startingReattached() {
-		if m.ID() == id {
-			h.endStarting(m)
-		}
-	}
+func (l *Lifecycle) endStarting(m *pool.Member) {
+	m.Pool().EndStarting(l.life.Stopping(), m)
 }
 
 // adopt takes over the workers of a dead owner, once for all its sessions. It returns a
@@ -105,23 +92,23 @@ func (h *Host) Dislodge(id driver.WorkerID) {
 // An adopted worker has a seat beside those that the pool wants, and takes any call while
 // it's there. It goes when no session has its home there any more, but stays for 10 s at
 // least.
-func (h *Host) adopt(from driver.Owner) <-chan struct{} {
-	h.adoptions.mu.Lock()
-	defer h.adoptions.mu.Unlock()
-	if a := h.adoptions.by[from]; a != nil {
+func (l *Lifecycle) adopt(from driver.Owner) <-chan struct{} {
+	l.adoptions.mu.Lock()
+	defer l.adoptions.mu.Unlock()
+	if a := l.adoptions.by[from]; a != nil {
 		return a.seated
 	}
-	h.adoptions.makeRoom()
+	l.adoptions.makeRoom()
 	ctx, cancel := context.WithTimeout(context.Background(), adoptBound)
 	a := &adoption{seated: make(chan struct{}), cancel: cancel}
-	h.adoptions.by[from] = a
-	if !h.sessions.MayGoOn() {
+	l.adoptions.by[from] = a
+	if !l.MayGoOn() {
 		a.finish()
 		return a.seated
 	}
-	started := h.background(func() {
+	started := l.life.Background(func() {
 		defer a.finish()
-		h.seatAdopted(h.takeOver(ctx, from)) //nolint:contextcheck // the seating has a time of its own
+		l.seatAdopted(l.takeOver(ctx, from)) //nolint:contextcheck // the seating has a time of its own
 	})
 	if !started {
 		a.finish()
@@ -137,17 +124,17 @@ func (a *adoption) finish() {
 // abandonAdoptions stops all takeovers, and ends the workers of other hosts that haven't
 // taken up service here: a frozen worker may be in the middle of a call, which would go on
 // under the next lease.
-func (h *Host) abandonAdoptions() {
-	h.adoptions.mu.Lock()
-	under := slices.Collect(maps.Values(h.adoptions.by))
-	h.adoptions.mu.Unlock()
+func (l *Lifecycle) abandonAdoptions() {
+	l.adoptions.mu.Lock()
+	under := slices.Collect(maps.Values(l.adoptions.by))
+	l.adoptions.mu.Unlock()
 	for _, a := range under {
 		a.cancel()
 		<-a.seated
 	}
 	var ending sync.WaitGroup
-	for _, m := range h.startingReattached() {
-		ending.Go(func() { h.endStarting(m) })
+	for _, m := range l.StartingReattached() {
+		ending.Go(func() { l.endStarting(m) })
 	}
 	ending.Wait()
 }
@@ -160,22 +147,39 @@ func (a *adoptions) makeRoom() {
 }
 
 // takeOver asks Config.Adopt for the workers of a dead owner.
-func (h *Host) takeOver(ctx context.Context, from driver.Owner) []driver.Survivor {
-	if _, ok := h.cfg.Launcher.(driver.Reattacher); !ok {
+func (l *Lifecycle) takeOver(ctx context.Context, from driver.Owner) []driver.Survivor {
+	if l.cfg.Reattacher == nil {
 		return nil
 	}
-	return h.cfg.Adopt(ctx, from)
+	return l.cfg.Adopt(ctx, from)
 }
 
 // seatAdopted gives each adopted worker a seat in its pool, and ends those that get none.
-func (h *Host) seatAdopted(all []driver.Survivor) {
-	launcher, _ := h.cfg.Launcher.(driver.Reattacher)                    // without a Reattacher, all is empty
+func (l *Lifecycle) seatAdopted(all []driver.Survivor) {
 	ctx, cancel := context.WithTimeout(context.Background(), adoptBound) // takeOver may have used up its own time
 	defer cancel()
 	for _, s := range all {
-		p := h.pools.Named(s.Pool)
-		if p == nil || !h.sessions.MayGoOn() || p.SeatAdopted(ctx, h.stopping, s.Worker) != nil {
-			launcher.Forsake(s.Worker)
+		p := l.pools.Named(s.Pool)
+		if p == nil || !l.MayGoOn() || p.SeatAdopted(ctx, l.life.Stopping(), s.Worker) != nil {
+			l.cfg.Reattacher.Forsake(s.Worker)
+		}
+	}
+}
+
+// StartingReattached lists the workers of other hosts that have seats here, and aren't ready yet.
+func (l *Lifecycle) StartingReattached() (all []*pool.Member) {
+	for _, p := range l.pools.Serving() {
+		all = append(all, p.StartingReattached()...)
+	}
+	return all
+}
+
+// Dislodge ends a worker that another host started, if it hasn't taken up service here, and
+// returns once it's gone. It does nothing to any other worker.
+func (l *Lifecycle) Dislodge(id driver.WorkerID) {
+	for _, m := range l.StartingReattached() {
+		if m.ID() == id {
+			l.endStarting(m)
 		}
 	}
 }

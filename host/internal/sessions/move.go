@@ -1,4 +1,4 @@
-package host
+package sessions
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/host/internal/lossless"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -22,18 +22,68 @@ const (
 type destination struct {
 	driver.Owner
 
-	roomCheck sessions.RoomCheck
+	roomCheck roomCheck
 }
 
 // move is a planned move of a session. The move holds the session's turn alone.
 type move struct {
-	host      *Host
-	session   *sessions.Entry
+	lifecycle *Lifecycle
+	session   *Entry
 	to        destination
 	places    places // bounds the moves of a hand-over that work at once
 	hasPlace  atomic.Bool
 	from      driver.Session // the record before the move
 	savedSent bool           // the other node has, or may have, the saved bytes
+}
+
+// Move hands one session over to another node, as host.Host.HandOverSession says.
+func (l *Lifecycle) Move(ctx context.Context, id driver.SessionID, to driver.Owner) error {
+	return l.handOver(ctx, id, destination{to, sendCheckpoint}, make(places, 1))
+}
+
+// handOver takes the session's turn, ahead of all waiting calls, and moves the session once
+// it has one of the slots.
+func (l *Lifecycle) handOver(ctx context.Context, id driver.SessionID, to destination, slots places) error {
+	s, err := l.ownSession(ctx, id)
+	if err == nil && s.State().Record.Local() {
+		err = driver.SessionNeverMoves()
+	}
+	if err == nil { // Jobs that still come from the last owner would overtake those that leave.
+		err = l.calls.AwaitArrivals(ctx, &driver.Request{Session: id})
+	}
+	if err == nil {
+		err = l.calls.AwaitJoined(ctx, id)
+	}
+	if err == nil {
+		err = s.TakeFirst(ctx)
+	}
+	if err != nil {
+		return l.At(err, id)
+	}
+	m := &move{lifecycle: l, session: s, to: to, places: slots}
+	m.takePlace(ctx)
+	defer m.makeWay()
+	return l.At(m.run(ctx), id)
+}
+
+// ownSession returns the entry of a session that this node owns. A session that isn't in
+// use gets a new entry.
+func (l *Lifecycle) ownSession(ctx context.Context, id driver.SessionID) (*Entry, error) {
+	if err := driver.ValidateSessionID(id); err != nil {
+		return nil, err
+	}
+	record, err := l.registry.Session(ctx, id)
+	if err == nil {
+		err = l.Owns(record)
+	}
+	if err != nil {
+		return nil, err
+	}
+	l.Own(record)
+	if s := l.Find(id); s != nil {
+		return s, nil
+	}
+	return nil, errPoolIsMissing(record.Pool)
 }
 
 // takePlace gives up when ctx ends. The move then fails at its next step.
@@ -73,15 +123,15 @@ func (m *move) run(ctx context.Context) error {
 		m.session.Pass()
 		return err
 	}
-	finishJobs := m.host.callIDs.AnnounceJobs(ctx, m.from.ID, m.to.Node)
+	finishJobs := m.lifecycle.calls.AnnounceJobs(ctx, m.from.ID, m.to.Node)
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), moveWait)
 	defer cancel()
-	_, err = m.host.routes.owners.MoveSession(bounded, m.from.ID, m.from.Epoch, m.to.Owner)
+	_, err = m.lifecycle.owners.MoveSession(bounded, m.from.ID, m.from.Epoch, m.to.Owner)
 	switch {
 	case err == nil, errdefs.ReasonOf(err) == errdefs.Conflict:
 		m.done(err == nil)
 		finishJobs(ctx, err)
-	case !m.host.background(func() { m.settle(finishJobs) }): //nolint:contextcheck // it outlasts the caller
+	case !m.lifecycle.life.Background(func() { m.settle(finishJobs) }): //nolint:contextcheck // it outlasts the caller
 		m.done(perhapsNotMade) // the host ends, and starts no further call of the session
 		finishJobs(ctx, err)
 	}
@@ -99,47 +149,48 @@ func explainFenced(err error) error {
 }
 
 // prepare has the home save the session, and sends the saved bytes to the other node.
-func (m *move) prepare(ctx context.Context, s sessions.State) error {
+func (m *move) prepare(ctx context.Context, s State) error {
 	if err := ctx.Err(); err != nil {
 		return errdefs.Ended(ctx, "before the session was moved")
 	}
-	if err := m.host.sessions.Owns(s.Record); err != nil {
+	if err := m.lifecycle.Owns(s.Record); err != nil {
 		return err
 	}
-	saved, err := m.runHooks(ctx, s)
-	if err != nil {
+	d := departure{lifecycle: m.lifecycle, reason: forNodeStop, session: m.session, home: m.lifecycle.pools.Member(s.Record.Home), makeWay: m.makeWay}
+	if lossless.IsRequired(ctx) {
+		d.reason = forMoveByHand
+	}
+	if _, err := d.run(ctx); err != nil {
 		return err
 	}
+	saved := d.saved
 	m.takePlace(ctx) // It may have made way while it waited for its worker.
 	if m.session.Busy() {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}
-	if err := m.host.memory.Seal(ctx, m.session, saved); err != nil {
+	if err := m.lifecycle.Memory.seal(ctx, m.session, saved); err != nil {
 		return err
 	}
-	if err := m.host.memory.CheckRoom(ctx, m.from.ID, m.to.Node, m.to.roomCheck); err != nil {
+	if err := m.lifecycle.Memory.checkRoom(ctx, m.from.ID, m.to.Node, m.to.roomCheck); err != nil {
 		return err
 	}
 	if len(saved) == 0 {
 		return nil
 	}
-	bounded, cancel := context.WithTimeout(ctx, m.host.cfg.SaveTimeout)
+	bounded, cancel := context.WithTimeout(ctx, m.lifecycle.cfg.SaveTimeout)
 	defer cancel()
-	err = m.host.routes.peers.HandOver(bounded, m.to.Node, driver.SavedSession{ID: m.from.ID, Epoch: m.from.Epoch, Saved: saved})
+	err := m.lifecycle.cfg.Peers.HandOver(bounded, m.to.Node, driver.SavedSession{ID: m.from.ID, Epoch: m.from.Epoch, Saved: saved})
 	m.savedSent = err == nil || errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err)
 	if errdefs.ReasonOf(err) == errdefs.PayloadTooLarge {
 		m.savedSent = false
-		if refusal := m.refuseLoss(ctx, err); refusal != nil {
+		if refusal := d.refusal(err); refusal != nil {
 			return refusal
 		}
-		m.host.logStateLost(m.from.ID, s.Record.Home, err)
+		m.lifecycle.logStateLost(m.from.ID, s.Record.Home, err)
 		return nil
 	}
 	return err
 }
-
-// hasMoved is a value for the parameter moved of sessions.Table.Disown.
-const hasMoved = true
 
 // perhapsNotMade is a value for the parameter made of done.
 const perhapsNotMade = false
@@ -151,7 +202,7 @@ func (m *move) done(made bool) {
 	if !made {
 		m.withdrawSaved()
 	}
-	m.host.sessions.Disown(m.session, hasMoved)
+	m.lifecycle.Disown(m.session, hasMoved)
 	m.session.Pass()
 }
 
@@ -177,7 +228,7 @@ func (m *move) resumeHere() (hasStayed bool) {
 			m.session.Renew(record)
 			m.session.Pass()
 			return true
-		case errdefs.ReasonOf(err) == errdefs.Conflict, isGone(err), !m.host.sleep(context.Background(), moveRetry):
+		case errdefs.ReasonOf(err) == errdefs.Conflict, isGone(err), !m.lifecycle.life.Sleep(context.Background(), moveRetry):
 			m.done(perhapsNotMade)
 			return false
 		}
@@ -194,23 +245,23 @@ func isGone(err error) bool {
 func (m *move) renew() (driver.Session, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), moveWait)
 	defer cancel()
-	return m.host.cfg.Registry.BindSession(ctx, m.from.ID, m.from.Home, m.from.Epoch)
+	return m.lifecycle.registry.BindSession(ctx, m.from.ID, m.from.Home, m.from.Epoch)
 }
 
 // withdrawSaved removes the saved bytes from the other node after a move that wasn't made:
 // they would be out of date when the session does move there. If the node can't be told, it
-// forgets them after sessions.SavedKept; until then the session's calls wait.
+// forgets them after SavedKept; until then the session's calls wait.
 func (m *move) withdrawSaved() {
 	if !m.savedSent {
 		return
 	}
 	m.savedSent = false
-	until := time.Now().Add(sessions.SavedKept)
+	until := time.Now().Add(SavedKept)
 	for time.Now().Before(until) {
-		ctx, cancel := context.WithTimeout(context.Background(), m.host.cfg.SaveTimeout)
-		err := m.host.routes.peers.HandOver(ctx, m.to.Node, driver.SavedSession{ID: m.from.ID, Epoch: m.from.Epoch})
+		ctx, cancel := context.WithTimeout(context.Background(), m.lifecycle.cfg.SaveTimeout)
+		err := m.lifecycle.cfg.Peers.HandOver(ctx, m.to.Node, driver.SavedSession{ID: m.from.ID, Epoch: m.from.Epoch})
 		cancel()
-		if err == nil || !m.host.sleep(context.Background(), moveRetry) {
+		if err == nil || !m.lifecycle.life.Sleep(context.Background(), moveRetry) {
 			return
 		}
 	}

@@ -1,4 +1,4 @@
-package host
+package sessions
 
 import (
 	"context"
@@ -87,9 +87,9 @@ func (s *stateWrites) of(id driver.SessionID) (writes []*stateWrite) {
 
 // awaitEarlierWrites blocks until the writes of a session's earlier calls have ended. The calls of a concurrent
 // session don't wait for the writes of calls that still run.
-func (h *Host) awaitEarlierWrites(ctx context.Context, id driver.SessionID) error {
-	for _, w := range h.stateWrites.of(id) {
-		if h.sessions.Concurrent(id) && !pool.IsDone(w.givenUp) {
+func (l *Lifecycle) awaitEarlierWrites(ctx context.Context, id driver.SessionID) error {
+	for _, w := range l.stateWrites.of(id) {
+		if l.Concurrent(id) && !pool.IsDone(w.givenUp) {
 			continue
 		}
 		select {

@@ -1,4 +1,4 @@
-package host
+package sessions
 
 import (
 	"context"
@@ -36,20 +36,14 @@ func (r *stateReaders) expectsRead(id driver.SessionID) bool {
 	return left.Load() > 0 && left.Add(-1) >= 0
 }
 
-// carriedState returns the answer to driver.StateGet for a call that is about to start, or nil if the tool
+// CarriedState returns the answer to driver.StateGet for a call that is about to start, or nil if the tool
 // has to ask. The call holds its session's turn until its tool has stopped, so no other call writes
 // meanwhile, unless the session is concurrent or an earlier call has left a write under way.
-// A traced call asks, so that its trace shows the read.
-func (c *Call) carriedState(ctx context.Context, epoch uint64) []byte {
-	h, id := c.host, c.req.Session
-	if epoch == 0 || c.span != nil || !h.stateReaders.expectsRead(id) || h.sessions.Concurrent(id) || len(h.stateWrites.of(id)) > 0 {
+func (l *Lifecycle) CarriedState(ctx context.Context, id driver.SessionID, epoch uint64) []byte {
+	if epoch == 0 || l.can.States == nil || !l.stateReaders.expectsRead(id) || l.Concurrent(id) || len(l.stateWrites.of(id)) > 0 {
 		return nil
 	}
-	registry, ok := h.cfg.Registry.(driver.StateRegistry)
-	if !ok {
-		return nil
-	}
-	state, err := h.readState(ctx, stateAccess{registry: registry, session: id, epoch: epoch})
+	state, err := l.readState(ctx, stateAccess{registry: l.can.States, session: id, epoch: epoch})
 	if err != nil || sizeOfState(state) > maxCarriedState {
 		return nil // the tool gets the error when it asks
 	}

@@ -1,0 +1,111 @@
+// Package abilities finds out, once, what a host's backends can do beyond their contracts. A nil field is an
+// ability that the backend lacks.
+//
+// Each ability is a named interface, and the real backends are checked against it where they are wired together.
+// So a changed signature is a compiler's error, and turns no feature off.
+//
+// This package is internal to Snakepit.
+package abilities
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/sessionpage"
+)
+
+// MemoryRegistry keeps the records of sessions' memory.
+type MemoryRegistry interface {
+	driver.StateRegistry
+	Memories() checkpoint.Registry
+}
+
+// EpochRegistry knows the epoch under which a session without a home has had its last one.
+type EpochRegistry interface {
+	// LeftEpoch is zero if that isn't known.
+	LeftEpoch(id driver.SessionID) uint64
+}
+
+// PagingRegistry finds a page of sessions without listing them all.
+type PagingRegistry interface {
+	SessionPage(ctx context.Context, q sessionpage.Query) ([]driver.Session, sessionpage.Counts, error)
+}
+
+// DiskRegistry is on a disk that may be full.
+type DiskRegistry interface {
+	// DiskTrouble is nil while the registry takes new sessions.
+	DiskTrouble() error
+}
+
+// SessionCopier has another node copy a session that it owns.
+type SessionCopier interface {
+	CopySession(ctx context.Context, node string, from, to driver.SessionID) error
+}
+
+// Registry is what a registry can do.
+type Registry struct {
+	States   driver.StateRegistry
+	Memories checkpoint.Registry
+	Pages    PagingRegistry
+	Disk     DiskRegistry
+
+	// Only the registry of a cluster has these.
+	Current    driver.CurrentRegistry
+	Expiry     driver.ExpiryRegistry
+	LastHomes  driver.LeftRegistry
+	LastEpochs EpochRegistry
+	Nodes      driver.NodeRegistry
+	NodeList   driver.NodeLister
+	OwnerList  driver.OwnerLister
+	Tools      driver.ToolRegistry
+}
+
+// OfRegistry asks a registry.
+func OfRegistry(r driver.Registry) (can Registry) {
+	can.States, _ = r.(driver.StateRegistry)
+	if m, ok := r.(MemoryRegistry); ok {
+		can.Memories = m.Memories()
+	}
+	can.Pages, _ = r.(PagingRegistry)
+	can.Disk, _ = r.(DiskRegistry)
+	can.Current, _ = r.(driver.CurrentRegistry)
+	can.Expiry, _ = r.(driver.ExpiryRegistry)
+	can.LastHomes, _ = r.(driver.LeftRegistry)
+	can.LastEpochs, _ = r.(EpochRegistry)
+	can.Nodes, _ = r.(driver.NodeRegistry)
+	can.NodeList, _ = r.(driver.NodeLister)
+	can.OwnerList, _ = r.(driver.OwnerLister)
+	can.Tools, _ = r.(driver.ToolRegistry)
+	return can
+}
+
+// Launcher is what a launcher can do.
+type Launcher struct {
+	Reattacher driver.Reattacher
+	Losses     driver.LossRecorder
+}
+
+// OfLauncher asks a launcher, which may be nil.
+func OfLauncher(l driver.Launcher) (can Launcher) {
+	can.Reattacher, _ = l.(driver.Reattacher)
+	can.Losses, _ = l.(driver.LossRecorder)
+	return can
+}
+
+// Peers is what the other nodes can be asked.
+type Peers struct {
+	Copier     SessionCopier
+	Observer   driver.SessionObserver
+	Reacher    driver.PeerReacher
+	Terminator driver.SessionTerminator
+}
+
+// OfPeers asks the peers, which may be nil.
+func OfPeers(p driver.Peers) (can Peers) {
+	can.Copier, _ = p.(SessionCopier)
+	can.Observer, _ = p.(driver.SessionObserver)
+	can.Reacher, _ = p.(driver.PeerReacher)
+	can.Terminator, _ = p.(driver.SessionTerminator)
+	return can
+}

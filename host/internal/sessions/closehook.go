@@ -1,0 +1,110 @@
+package sessions
+
+import (
+	"context"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// maxCloseHooks is the number of close hooks that run at once.
+	maxCloseHooks = 32
+	// moveHookWait is the limit for close hooks that no call waits for.
+	moveHookWait = 30 * time.Second
+	// leaseRetry is the pause before a hook that couldn't start for want of a lease is tried again.
+	leaseRetry = 250 * time.Millisecond
+)
+
+// notifyMoved is Engine.NotifyMoved. No call waits for the hook, so a busy home has moveHookWait.
+func (l *Lifecycle) notifyMoved(n *CloseNotice) {
+	l.notifyEnded(context.Background(), n, moveHookWait, func() {})
+}
+
+// notifyClosed is Engine.NotifyClosed. The closer doesn't wait, but the next call under the session's id does, for
+// CloseHookWait at most. Otherwise the worker could get the new session's open hook first, and apply the close hook
+// to the new session.
+func (l *Lifecycle) notifyClosed(n *CloseNotice, rest func()) {
+	l.notifyEnded(context.Background(), n, CloseHookWait, rest)
+}
+
+// notifyExpired is Engine.NotifyExpired. Mostly no call waits for the hook. A call that does wait ends ctx.
+func (l *Lifecycle) notifyExpired(ctx context.Context, n *CloseNotice, rest func()) {
+	l.notifyEnded(ctx, n, moveHookWait, rest)
+}
+
+// notifyEnded runs a close hook in the background, if it's due, and calls rest after it.
+func (l *Lifecycle) notifyEnded(ctx context.Context, n *CloseNotice, timeout time.Duration, rest func()) {
+	hasBegun := n.Due() && l.life.Background(func() {
+		l.runCloseHook(ctx, n, timeout)
+		rest()
+	})
+	if !hasBegun {
+		rest()
+	}
+}
+
+// runCloseHook runs a close hook, if the home has a free slot within timeout, and logs a failure.
+func (l *Lifecycle) runCloseHook(ctx context.Context, n *CloseNotice, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if err := l.tellHome(ctx, n); err != nil {
+		l.logNotTold(n.Session, n.Home, err)
+	}
+}
+
+func (l *Lifecycle) tellHome(ctx context.Context, n *CloseNotice) error {
+	hook, err := n.Hook()
+	if err != nil {
+		return err
+	}
+	if held := n.TakeSlot(); held != nil {
+		return held.Run(ctx, hook)
+	}
+	select {
+	case l.closeHooks <- struct{}{}:
+		defer l.closeHooks.leave()
+	case <-ctx.Done():
+		return errdefs.Ended(ctx, "while the close hooks of other sessions ran")
+	case <-l.life.Stopping():
+		return nil
+	}
+	r := slotRequest{home: n.Home, session: n.Session, tool: hook.Name, admission: lifetime.WhileDraining, isLast: l.life.WasLeaving()}
+	for {
+		// A fenced that comes from the worker is final, because the session has a newer epoch.
+		hasStarted, err := l.tryCloseHook(ctx, r, hook)
+		if hasStarted || errdefs.ReasonOf(err) != errdefs.Fenced || !l.keepsWorkers() || !l.life.Sleep(ctx, leaseRetry) {
+			return err
+		}
+	}
+}
+
+func (l *Lifecycle) tryCloseHook(ctx context.Context, r slotRequest, hook Hook) (hasStarted bool, err error) {
+	s, err := l.acquire(ctx, r)
+	if err != nil {
+		return false, err
+	}
+	defer s.release()
+	run, err := s.start(ctx, hook.Call(ctx, s.call.ID))
+	if err != nil {
+		return false, err
+	}
+	ctx, cancel := s.untilCut(ctx)
+	defer cancel()
+	_, err = s.finish(ctx, hook.Name, run)
+	return true, err
+}
+
+// keepsWorkers is false once a stop has begun that ends the workers.
+func (l *Lifecycle) keepsWorkers() bool {
+	return l.life.Phase() == lifetime.Serving || l.life.IsLeaving()
+}
+
+// logNotTold logs that a close hook or a stop hook has failed. No caller gets that error, so the line has the
+// level that is shown by default.
+func (l *Lifecycle) logNotTold(id driver.SessionID, home *pool.Member, err error) {
+	l.log.Error("the end of a session on its worker has failed", "session", id, "worker", home.ID(), "error", err)
+}

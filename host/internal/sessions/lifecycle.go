@@ -1,0 +1,149 @@
+package sessions
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
+	"github.com/snakepit-go/snakepit/host/internal/poolset"
+	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Config has the fields of host.Config that concern sessions, with their defaults filled in.
+type Config struct {
+	Node       string
+	Log        hclog.Logger
+	Registry   driver.Registry
+	Owners     *Owners             // nil: there's only this node
+	Peers      driver.Peers        // set with Owners
+	Catalog    toolcatalog.Catalog // the tools of the other nodes
+	Reattacher driver.Reattacher   // nil: no worker outlives its host
+	Adopt      func(ctx context.Context, from driver.Owner) []driver.Survivor
+
+	MaxSessions, MaxSaved                     int
+	SaveTimeout, CallTimeout, ShutdownTimeout time.Duration
+}
+
+// Calls is all that sessions need of the layer above them. It knows the calls that have come from an earlier host or
+// from another node, which have no place in their sessions' queues yet. callids.Table explains the methods.
+type Calls interface {
+	AwaitArrivals(ctx context.Context, r *driver.Request) error
+	AwaitJoined(ctx context.Context, id driver.SessionID) error
+	AwaitAllResumed(ctx context.Context, id driver.SessionID) error
+	RunsResumed(id driver.SessionID) bool
+	AnnounceJobs(ctx context.Context, id driver.SessionID, node string) (finish func(context.Context, error))
+}
+
+// Lifecycle is a Table together with all that brings its sessions to workers and takes them away.
+type Lifecycle struct {
+	*Table
+
+	Memory *Keeper
+
+	cfg   Config
+	life  *lifetime.Lifetime
+	pools *poolset.Set
+	calls Calls
+
+	closeHooks   places
+	stateReaders stateReaders
+	stateWrites  stateWrites
+	adoptions    adoptions
+
+	homeless <-chan *Entry // the sessions of TakeDeparted; nil: there are none
+	stuck    stuckCalls
+	emptying sync.Once     // of EmptyEndingWorkers
+	emptied  chan struct{} // closed when that has ended
+}
+
+// NewLifecycle starts nothing. Its caller makes the pools and the calls, which need it, and then calls Connect.
+func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
+	l := &Lifecycle{
+		cfg: cfg, life: life, closeHooks: make(places, maxCloseHooks),
+		adoptions: adoptions{by: map[driver.Owner]*adoption{}}, emptied: make(chan struct{}),
+	}
+	l.Table = New(Engine{
+		Pool: func(name string) *pool.Pool { return l.pools.Named(name) },
+		Kill: l.KillFor, NotifyMoved: l.notifyMoved, NotifyClosed: l.notifyClosed, NotifyExpired: l.notifyExpired,
+		Rejoin: l.rejoinInBackground, Restore: l.restoreForEnd, Background: life.Background,
+	}, cfg.Registry, cfg.Owners, cfg.MaxSessions, cfg.MaxSaved, cfg.Log)
+	l.Memory = newKeeper(l)
+	l.engine.Memory = l.Memory.adopt
+	l.ended = &endedStates{states: l.can.States}
+	return l
+}
+
+// Connect completes NewLifecycle.
+func (l *Lifecycle) Connect(pools *poolset.Set, calls Calls) { l.pools, l.calls = pools, calls }
+
+// Start expires sessions, takes their checkpoints, and restores those of TakeDeparted, until ctx ends. It doesn't block.
+func (l *Lifecycle) Start(ctx context.Context) {
+	l.life.Go(func() { l.Sweep(ctx, l.shortestTTL()) })
+	l.life.Go(func() { l.Memory.run(ctx) })
+	l.life.Go(func() { l.restoreDeparted(ctx) })
+}
+
+// shortestTTL is the shortest time to live of any pool's sessions; zero: they never expire.
+func (l *Lifecycle) shortestTTL() (shortest time.Duration) {
+	for _, p := range l.pools.Serving() {
+		if ttl := p.Config().SessionTTL; ttl > 0 && (shortest == 0 || ttl < shortest) {
+			shortest = ttl
+		}
+	}
+	return shortest
+}
+
+// KillFor ends a worker that runs calls which this node may not run any more. It doesn't block.
+func (l *Lifecycle) KillFor(m *pool.Member, why string) {
+	if rest := m.Pool().KillFor(m, why); rest != nil {
+		l.life.Background(rest)
+	}
+}
+
+// GiveUp gives up all sessions except local ones, as host.Host.Disown says.
+//
+// The order matters: the sessions are taken out of service first, then the workers are killed, and only then are
+// the homes unpinned. A frozen worker that was unpinned before its end could be thawed and go on.
+func (l *Lifecycle) GiveUp() {
+	l.ForgetLastHomes()
+	l.abandonAdoptions()
+	forget := l.DisownAll()
+	for _, p := range l.pools.All() {
+		for _, m := range p.Bound() {
+			l.KillFor(m, "the node's lease is gone for good")
+		}
+	}
+	forget()
+}
+
+// At adds the node and a session to an error, unless that is nil.
+func (l *Lifecycle) At(err error, id driver.SessionID) error {
+	if err == nil {
+		return nil
+	}
+	return errdefs.Locate(err, errdefs.Where{Node: l.cfg.Node, Session: string(id)})
+}
+
+// places is a semaphore.
+type places chan struct{}
+
+// enter waits for a place, and reports whether it got one before ctx ended.
+func (p places) enter(ctx context.Context) bool {
+	if ctx.Err() != nil {
+		return false
+	}
+	select {
+	case p <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (p places) leave() { <-p }

@@ -1,0 +1,107 @@
+package sessions
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/internal/poolset"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// minStopHookRun is what the stop hooks have when calls have used up ShutdownTimeout.
+const minStopHookRun = 5 * time.Second
+
+// EndResources runs the stop hooks of the sessions whose homes are about to end with their pool or host.
+func (l *Lifecycle) EndResources(ctx context.Context, workers []pool.WorkerStatus, timeLeft time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, max(timeLeft, minStopHookRun))
+	defer cancel()
+	var homes sync.WaitGroup
+	for m := range l.membersOf(workers) {
+		if isCapable(m, capableStop) {
+			homes.Go(func() { l.endResourcesAt(ctx, m) })
+		}
+	}
+	homes.Wait()
+}
+
+func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
+	for _, s := range l.AtHome(m) {
+		if l.Owns(s.State().Record) != nil || l.calls.RunsResumed(s.id) || !takeUnlessBusy(ctx, s) {
+			continue // The session can't be written here, or its call is about to be cut short.
+		}
+		d := departure{lifecycle: l, reason: forStop, session: s, home: m}
+		_, _ = d.run(ctx) // It logs a hook that has failed, or found no slot.
+		s.PassUnused()
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// takeUnlessBusy takes the turn of a session that runs no call. It waits for a checkpoint that has the turn.
+func takeUnlessBusy(ctx context.Context, s *Entry) bool {
+	const checkpointWait = 2 * time.Second
+	if isFree := s.TakeIfFree(); isFree || !s.UsesMemory() || s.Busy() {
+		return isFree
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkpointWait)
+	defer cancel()
+	return s.TakeFirst(ctx) == nil
+}
+
+// EmptyPool lets the calls of a pool that has ceased to serve finish, and takes the sessions' memory out of its workers.
+func (l *Lifecycle) EmptyPool(ctx context.Context, p *pool.Pool) {
+	isIdle := poolset.AwaitIdle(ctx, p, l.cfg.ShutdownTimeout)
+	l.EndResources(ctx, p.Workers(), l.cfg.ShutdownTimeout)
+	if !isIdle {
+		l.cutCalls(ctx, p)
+	}
+	l.Evacuate(ctx, p.Workers())
+}
+
+// cutCalls cancels the calls of a removed pool, since a session gets no checkpoint while its call runs. A tool
+// that doesn't stop takes its worker with it, so the other sessions of that worker are saved first.
+func (l *Lifecycle) cutCalls(ctx context.Context, p *pool.Pool) {
+	p.CloseWith(func() *errdefs.Error { return poolset.Removed(p) })
+	saving, cancel := l.withSealTime(ctx)
+	defer cancel()
+	l.Memory.evacuateNeighbours(saving, l.membersOf(p.Workers()))
+	if busy := p.Status().Busy; busy > 0 {
+		l.log.Warn("calls are cut short", "pool", p.Name(), "busy_workers", busy, "after", l.cfg.ShutdownTimeout)
+	}
+	l.pools.CutCalls(p)
+	poolset.AwaitIdle(ctx, p, p.Config().CancelGrace)
+}
+
+// Evacuate takes the sessions' memory out of workers that get no more calls.
+func (l *Lifecycle) Evacuate(ctx context.Context, workers []pool.WorkerStatus) {
+	ctx, cancel := l.withSealTime(ctx)
+	defer cancel()
+	l.Memory.evacuateAll(ctx, l.membersOf(workers))
+}
+
+// SealMemory takes the last checkpoints of a host that stops.
+// If the time runs out, the remaining sessions go on from their earlier checkpoints, as after a lost machine.
+func (l *Lifecycle) SealMemory(ctx context.Context) {
+	ctx, cancel := l.withSealTime(ctx)
+	defer cancel()
+	l.Memory.sealAll(ctx, !l.life.IsLeaving())
+}
+
+// withSealTime bounds one round of last checkpoints.
+func (l *Lifecycle) withSealTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, checkpoint.SealTime(l.cfg.ShutdownTimeout))
+}
+
+func (l *Lifecycle) membersOf(workers []pool.WorkerStatus) map[*pool.Member]bool {
+	members := map[*pool.Member]bool{}
+	for _, w := range workers {
+		if m := l.pools.Member(w.ID); m != nil {
+			members[m] = true
+		}
+	}
+	return members
+}

@@ -1,0 +1,105 @@
+package sessions
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
+	"github.com/snakepit-go/snakepit/host/pool"
+)
+
+// minLastSaves is what the hooks of an upgrade have when calls have used up their time.
+const minLastSaves = 10 * time.Second
+
+// EndingWorkers are the workers that won't go on under the next host.
+func (l *Lifecycle) EndingWorkers() []pool.WorkerStatus {
+	goesOn := func(w pool.WorkerStatus) bool { return w.State != pool.WorkerDraining && !l.life.IsOutdated(w.Pool) }
+	return slices.DeleteFunc(l.pools.Workers(), goesOn)
+}
+
+// EmptyEndingWorkers takes the sessions and their memory out of the EndingWorkers, once. It first closes the pools
+// that the next host replaces, so that no call changes a session after its save hook.
+func (l *Lifecycle) EmptyEndingWorkers(ctx context.Context) {
+	l.emptying.Do(func() {
+		defer close(l.emptied)
+		for _, p := range l.pools.All() {
+			if l.life.IsOutdated(p.Name()) {
+				p.Close()
+			}
+		}
+		ending := l.EndingWorkers()
+		l.cutOverdueCalls(ctx)
+		l.emptyHomes(ctx, ending, max(l.life.UntilOverdue(), minLastSaves))
+		l.Evacuate(ctx, ending)
+	})
+}
+
+// HasWorkersToEmpty reports whether EmptyEndingWorkers still has anything to do.
+func (l *Lifecycle) HasWorkersToEmpty() bool {
+	return !pool.IsDone(l.emptied) && len(l.EndingWorkers()) > 0
+}
+
+// emptyHomes takes the sessions off the workers, and logs how many are left after timeout.
+func (l *Lifecycle) emptyHomes(ctx context.Context, workers []pool.WorkerStatus, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var homes sync.WaitGroup
+	defer homes.Wait()
+	for m := range l.membersOf(workers) {
+		if !takesPartInMoves(m) {
+			continue
+		}
+		homes.Go(func() {
+			ctx, giveUp := context.WithCancel(ctx)
+			defer giveUp()
+			homes.Go(func() { l.awaitOnlyStuck(ctx, m); giveUp() })
+			l.EmptyHome(ctx, m)
+			l.reportUnsaved(m)
+		})
+	}
+}
+
+// reportUnsaved tells the log, and their memories, of the sessions that an ending worker still has.
+func (l *Lifecycle) reportUnsaved(m *pool.Member) {
+	left := l.AtHome(m)
+	if len(left) == 0 {
+		return
+	}
+	l.log.Error("sessions go on under the next process without what their worker holds of them", "sessions", len(left), "worker", m.ID(),
+		"hint", "raise upgrade_wait if the worker's calls or hooks need longer; a strict session needs on_session_restore")
+	l.noteSkippedHooks(m)
+}
+
+// TakeDeparted takes the last host's ExportDeparted. It's called before Start.
+func (l *Lifecycle) TakeDeparted(data []byte) {
+	if len(data) == 0 {
+		return
+	}
+	homeless, err := l.ImportDeparted(data)
+	l.homeless = homeless
+	if err != nil {
+		l.log.Error("the sessions of replaced workers go on without what they have saved under the last process", "error", err)
+	}
+}
+
+// restoreDeparted gives the last host's departed sessions their homes, so that a crash of this host doesn't lose
+// what they have saved. It blocks until ctx ends.
+func (l *Lifecycle) restoreDeparted(ctx context.Context) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	restoring := make(places, MovesAtOnce)
+	for l.homeless != nil && restoring.enter(ctx) {
+		select {
+		case s := <-l.homeless:
+			all.Go(func() {
+				defer restoring.leave()
+				if s.Pool().AwaitWorkers(ctx, 0) == nil && l.life.Phase() == lifetime.Serving && s.NeedsHome() {
+					l.findHome(ctx, s)
+				}
+			})
+		case <-ctx.Done():
+		}
+	}
+}
