@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/balance"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -36,11 +37,7 @@ type departure struct {
 var departures = []departure{
 	{name: "reload", bring: func(d *departureRun) error { return d.Reload(d.Context(), "ml", host.ReloadOptions{}) }},
 	{name: "sleep", change: sleepAfter(8 * time.Second), bring: func(*departureRun) error { return nil }},
-	{name: "move by hand", inCluster: true, bring: func(d *departureRun) error {
-		other, _ := d.nodes.members["n2"].Self()
-		_, err := d.MoveSession(d.Context(), "s", balance.NodeRoom{Owner: other, Pools: map[string]uint32{"ml": 1}})
-		return err
-	}},
+	{name: "move by hand", inCluster: true, bring: (*departureRun).moveByHand},
 	{name: "node that stops", inCluster: true, bring: func(d *departureRun) error {
 		_, _, err := d.HandOver(d.Context())
 		return err
@@ -106,6 +103,43 @@ func TestEachWayToLeaveAWorkerDoesWhatIsRecorded(t *testing.T) {
 	}
 }
 
+func TestDepartNeedsNothingButAReason(t *testing.T) {
+	t.Parallel()
+	way := departure{bring: func(d *departureRun) error {
+		_, err := d.Depart(d.Context(), "s", sessions.ForSleep)
+		return err
+	}}
+	for _, c := range []struct{ tool, worker, trouble, want string }{
+		{"say", "idle", "nothing fails", "done in 0s | w1 save@0 close@0 restore@0 | carried abc |"},
+		{"say_to_memory", "idle", "nothing fails", "done in 0s | w1 save@0 close@0 restore@0 | carried abc, memory ab+closec |"},
+		{"say", "idle", "save fails", "python_exception in 0s | w1 save@0 | carried abc |"},
+		{"say", "busy", "nothing fails", "deadline in 1s | w1 | carried abc |"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d := &departureRun{departure: way, tool: c.tool, worker: c.worker, trouble: c.trouble}
+			if got := d.record(t); !strings.HasSuffix(got, c.want) {
+				t.Errorf("%s\n got %s\nwant %s", c.tool, got, c.want)
+			}
+		})
+	}
+}
+
+func TestMoveByHandSaysThatItsSaveHookHasCostTheWorker(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var err error
+		way := departure{inCluster: true, bring: func(d *departureRun) error {
+			err = d.moveByHand()
+			return err
+		}}
+		d := &departureRun{departure: way, tool: "say", worker: "idle", trouble: "save hangs"}
+		d.record(t)
+		if err == nil || !strings.Contains(err.Error(), "has lost its worker") {
+			t.Errorf("the move says: %v", err)
+		}
+	})
+}
+
 const departuresHead = `# What happens when a session leaves its worker. go test ./host -run EachWayToLeave -update rewrites this file.
 # worker, trouble | the command's result | hooks by worker, with their second, or for the next call | the next call's answer | what the log reports
 `
@@ -167,6 +201,12 @@ func (d *departureRun) configure(c *host.Config, l *hosttest.Launcher) {
 	if d.change != nil {
 		d.change(c)
 	}
+}
+
+func (d *departureRun) moveByHand() error {
+	other, _ := d.nodes.members["n2"].Self()
+	_, err := d.MoveSession(d.Context(), "s", balance.NodeRoom{Owner: other, Pools: map[string]uint32{"ml": 1}})
+	return err
 }
 
 // succeed starts the next host, with other code.

@@ -1,7 +1,18 @@
 package host
 
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
+)
+
 // MarkMemory lets a session with a home count as one that uses its memory, which takes a Python worker otherwise.
 func (h *Host) MarkMemory(id SessionID) {
 	s := h.sessions.Find(id)
 	s.SetMemoryAt(h.pools.Member(s.State().Record.Home))
+}
+
+// Depart has a session leave its worker, for a reason that no command of the host brings about.
+func (h *Host) Depart(ctx context.Context, id SessionID, why sessions.Reason) (hasLeft bool, err error) {
+	return h.sessions.Depart(ctx, id, why)
 }

@@ -2,7 +2,7 @@ package sessions
 
 import (
 	"context"
-	"sync"
+	"errors"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -18,28 +18,73 @@ import (
 const homeSlotWait = time.Second
 
 // departure is the one way in which a session leaves a worker that is alive. Its owner has the session's turn
-// alone, and takes the last checkpoint afterwards.
+// alone. That is Depart, unless there's more to do in the same turn.
 type departure struct {
 	lifecycle *Lifecycle
-	reason    reason
+	reason    Reason
 	session   *Entry
-	home      *pool.Member    // nil: the session has none
-	late      *sync.WaitGroup // runs a close hook for which there was no slot; nil: the departure is postponed instead
-	makeWay   func()          // called when a patient wait for a slot has lasted a while; may be nil
+	home      *pool.Member // nil: the session has none
+	makeWay   func()       // called when a patient wait for a slot has lasted a while; may be nil
 
 	saved []byte // for the next home's restore hook; nil: nothing
 }
 
-// verdict is how a departure has ended. After the last three, which come with an error, the session is still at its home.
+// verdict is how a departure has ended. After the last four, which come with an error, the session is still at its home.
 type verdict int
 
 const (
 	departed  verdict = iota
 	overtaken         // the session has ended, moved or lost its home, or can't go on at another worker
-	postponed         // there was no free slot or no lease; a later try may succeed
+	noSlot            // the home has granted no slot for the hooks
+	noLease           // the node has no lease now
 	calledOff         // the host or the context has ended
 	refused           // the save hook has failed, and the reason doesn't allow that
 )
+
+// Depart has a session of this node leave its worker, and reports whether it did. A session that was taken off its home
+// gets the next one at once if it has something to lose, and that may be the same worker. Depart blocks, so none of
+// the session's own calls may wait for it.
+//
+// There's no error if the session has no live home, is too busy for the reason, or is strict and can't be restored.
+// Errors: draining; fenced; those of the waits for the turn and a slot; those of a save hook that the reason requires.
+func (l *Lifecycle) Depart(ctx context.Context, id driver.SessionID, why Reason) (hasLeft bool, err error) {
+	if !why.homeEnds {
+		if !l.enterUnlessEnding() {
+			return false, driver.Draining()
+		}
+		defer l.life.Exit()
+	}
+	s := l.Find(id)
+	if s == nil {
+		return false, nil
+	}
+	switch err := l.takeTurn(ctx, s, why.turn); {
+	case errors.Is(err, errTooBusy):
+		return false, nil
+	case err != nil:
+		return false, err
+	}
+	d := departure{lifecycle: l, reason: why, session: s, home: s.State().home}
+	v, err := d.run(ctx)
+	s.PassUnused()
+	if v == departed && s.NeedsHome() {
+		l.findHome(ctx, s)
+	}
+	return v == departed, err
+}
+
+// enterUnlessEnding keeps a stop or an upgrade waiting until Lifetime.Exit, since the next host couldn't finish
+// a departure whose hooks have run. It returns false if either has begun.
+func (l *Lifecycle) enterUnlessEnding() bool {
+	if l.life.Enter(lifetime.WhileServing) != nil {
+		return false
+	}
+	if l.life.IsLeaving() {
+		l.life.Exit()
+		return false
+	}
+	return true
+}
 
 // run has the home save the session, and end it.
 func (d *departure) run(ctx context.Context) (verdict, error) {
@@ -47,24 +92,29 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 	if err != nil {
 		return calledOff, err
 	}
-	if at.dueHook() != "" { // What an earlier home has saved is passed on as it is.
-		d.saved = d.session.Saved()
-	}
-	if v, err := d.check(ctx, at); v != departed {
+	v, err := d.check(ctx, at)
+	saveHook, saver, unrestored := d.session.SaveHook(at)
+	d.saved = unrestored // What an earlier home has saved is passed on as it is, also by a session without a home.
+	if v != departed {
 		return v, err
 	}
-	save, hasEndHook := d.saveHook(at), d.hasEndHook()
-	if save == nil && !hasEndHook {
+	saves, hasEndHook := saver != nil && d.reason.save != saveSkipped, d.hasEndHook()
+	if !saves && !hasEndHook {
 		d.takeOff()
 		return departed, nil
 	}
 	s, err := d.acquire(ctx)
-	if err != nil {
-		return d.withoutSlot(ctx, save, err)
+	switch {
+	case err != nil && !d.session.State().IsAt(d.home):
+		return overtaken, nil
+	case err != nil:
+		return noSlot, err
 	}
 	defer s.release()
-	if v, err := d.save(ctx, s, save); v != departed {
-		return v, err
+	if saves {
+		if v, err := d.save(ctx, s, saveHook); v != departed {
+			return v, err
+		}
 	}
 	if d.reason.takesOff {
 		d.close(ctx, s, d.takeOff())
@@ -84,22 +134,13 @@ func (d *departure) check(ctx context.Context, at State) (verdict, error) {
 	}
 	switch err := d.lifecycle.Owns(at.Record); {
 	case errdefs.ReasonOf(err) == errdefs.Fenced:
-		return postponed, err
+		return noLease, err
 	case err != nil:
 		return calledOff, err
 	case d.reason.takesOff && !d.home.Pool().Alive(d.home):
 		return overtaken, nil
 	}
 	return departed, nil
-}
-
-// saveHook is nil if none is to run.
-func (d *departure) saveHook(at State) *Hook {
-	hook, saver, _ := d.session.SaveHook(at)
-	if saver == nil || d.reason.save == saveSkipped {
-		return nil
-	}
-	return &hook
 }
 
 // hasEndHook reports whether the close hook or the stop hook is to run. A session that moves gets its close hook
@@ -154,41 +195,12 @@ func (d *departure) mayQueueAgain(ctx context.Context, err error) bool {
 	return (reason == errdefs.QueueTimeout && ctx.Err() == nil) || (reason == errdefs.QueueFull && d.lifecycle.life.Sleep(ctx, moveRetry))
 }
 
-// withoutSlot is the rest of run after acquire has failed with err.
-func (d *departure) withoutSlot(ctx context.Context, save *Hook, err error) (verdict, error) {
-	l, s := d.lifecycle, d.session
-	isAwaited := save != nil || isCapable(d.home, capableWrites) || s.UsesMemory()
-	switch {
-	case !s.State().IsAt(d.home):
-		return overtaken, nil
-	case d.reason.takesOff && (isAwaited || d.late == nil):
-		return postponed, err
-	case d.reason.takesOff: // The close hook alone is left, and no call has to wait for that.
-		if n := d.takeOff(); n.Due() {
-			d.late.Go(func() { l.runCloseHook(ctx, n, moveHookWait) })
-		}
-		return departed, nil
-	case d.reason.homeEnds:
-		d.skipLastStop(err)
-		return calledOff, err
-	case errdefs.ReasonOf(err) == errdefs.SessionWorkerUnavailable:
-		l.logStateLost(s.id, d.home.ID(), err)
-		return overtaken, nil
-	}
-	// The mover may be a node that stops, and reports to nobody.
-	l.log.Error("a session isn't moved, because its worker has no free slot for its hooks", "session", s.id, "worker", d.home.ID(), "error", err)
-	return postponed, errdefs.Wrap(errdefs.ReasonOf(err), err, "the session stays, since its worker has had no free slot for its hooks")
-}
-
-// save runs the save hook, unless that is nil. It returns departed if the departure goes on.
-func (d *departure) save(ctx context.Context, s *slot, hook *Hook) (verdict, error) {
-	if hook == nil {
-		return departed, nil
-	}
+// save runs the save hook. It returns departed if the departure goes on.
+func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, error) {
 	l := d.lifecycle
 	bounded, cancel := context.WithTimeout(ctx, l.cfg.SaveTimeout)
 	defer cancel()
-	result, _, err := d.runHook(bounded, s, *hook)
+	result, _, err := d.runHook(bounded, s, hook)
 	if !d.session.State().IsAt(d.home) {
 		return overtaken, nil
 	}
@@ -196,25 +208,30 @@ func (d *departure) save(ctx context.Context, s *slot, hook *Hook) (verdict, err
 		d.saved, err = decodeSaved(result, l.cfg.MaxSaved)
 	}
 	why := errdefs.ReasonOf(err)
+	isLastChance := d.reason.homeEnds && why != errdefs.Cancelled // Out of time, a session that stayed would be lost with its home.
 	switch {
 	case err == nil:
 		return departed, nil
-	case outcome.EndedBy(ctx, err) && !d.reason.homeEnds, why == errdefs.Cancelled && d.reason.takesOff:
+	case outcome.EndedBy(ctx, err) && !isLastChance:
 		return calledOff, errdefs.Wrap(why, err, "the move has ended while the session's save hook ran")
 	case why == errdefs.Fenced:
-		return postponed, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")
+		return noLease, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")
 	case why == errdefs.Draining:
 		return calledOff, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")
-	case why == errdefs.WorkerCrashed && d.reason.takesOff: // The session loses its home, as in any crash.
-		l.Memory.noteMissedHook(d.session)
+	case why == errdefs.WorkerCrashed: // The session loses its home, as in any crash.
+		d.noteFailedSave(err)
 		return overtaken, nil
 	}
 	if refusal := d.refusal(err); refusal != nil {
 		return refused, refusal
 	}
-	l.logStateLost(d.session.id, d.home.ID(), err)
-	l.Memory.noteMissedHook(d.session)
+	d.noteFailedSave(err)
 	return departed, nil
+}
+
+func (d *departure) noteFailedSave(err error) {
+	d.lifecycle.logStateLost(d.session.id, d.home.ID(), err)
+	d.lifecycle.Memory.noteLastHook(d.session, hookMissed)
 }
 
 // refusal returns an error if the session must stay, because cause would drop what its save hook returns.
@@ -234,6 +251,9 @@ func (d *departure) refusal(cause error) error {
 		return nil
 	}
 	e := errdefs.Wrap(errdefs.Conflict, cause, "the session stays, since its on_session_save exceeds %s", knob)
+	if why == errdefs.Deadline && !d.home.Pool().Alive(d.home) {
+		e = errdefs.Wrap(errdefs.Conflict, cause, "the session isn't moved, and has lost its worker, since its on_session_save exceeds %s and didn't stop", knob)
+	}
 	e.Hint = "raise " + knob + ", or close the session; a node that stops moves it without what the hook saves"
 	return e
 }
@@ -265,8 +285,7 @@ func (d *departure) close(ctx context.Context, s *slot, n *CloseNotice) {
 		_, _, err = d.runHook(ctx, s, hook)
 	}
 	if err != nil {
-		d.lifecycle.logNotTold(d.session.id, d.home, err)
-		d.lifecycle.Memory.noteMissedHook(d.session)
+		d.noteFailedEnd(err)
 	}
 }
 
@@ -283,20 +302,15 @@ func (d *departure) endResources(ctx context.Context, s *slot, record driver.Ses
 	switch {
 	case err == nil:
 	case hasBegun, !d.reason.homeEnds:
-		d.lifecycle.logNotTold(d.session.id, d.home, err)
-		d.lifecycle.Memory.noteMissedHook(d.session)
+		d.noteFailedEnd(err)
 	default:
-		d.skipLastStop(err)
+		d.lifecycle.noteSkippedStop(d.session, d.home, err)
 	}
 }
 
-// skipLastStop reports a stop hook that couldn't begin on a worker that is about to end. If that worker is alive, its
-// last checkpoint says which resources haven't ended.
-func (d *departure) skipLastStop(err error) {
+func (d *departure) noteFailedEnd(err error) {
 	d.lifecycle.logNotTold(d.session.id, d.home, err)
-	if errdefs.ReasonOf(err) == errdefs.WorkerCrashed || workerHasEnded(d.home) {
-		d.lifecycle.Memory.noteMissedHook(d.session)
-	}
+	d.lifecycle.Memory.noteLastHook(d.session, hookMissed)
 }
 
 // runHook runs a hook. If that is cancelled, runHook also awaits its stop.
@@ -305,7 +319,7 @@ func (d *departure) runHook(ctx context.Context, s *slot, hook Hook) (result []b
 	if err != nil {
 		return nil, false, err
 	}
-	d.lifecycle.Memory.beginLastHook(d.session)
+	d.lifecycle.Memory.noteLastHook(d.session, hookBegun)
 	defer s.awaitStop()
 	result, err = s.finish(ctx, hook.Name, run)
 	return result, true, err

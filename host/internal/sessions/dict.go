@@ -13,13 +13,12 @@ import (
 
 // dict is what the host knows of a session's live dict in a worker.
 type dict struct {
-	id           driver.SessionID
-	member       *pool.Member
-	stay         uint64
-	entry        atomic.Pointer[Entry] // the table's latest entry of the session
-	hasJob       atomic.Bool
-	expectsHooks atomic.Bool // its worker hands its sessions over, and has yet to run such hooks for it
-	isEnding     atomic.Bool // its worker is about to be stopped, and runs no further hook
+	id       driver.SessionID
+	member   *pool.Member
+	stay     uint64
+	entry    atomic.Pointer[Entry] // the table's latest entry of the session
+	hasJob   atomic.Bool
+	isEnding atomic.Bool // its worker is about to be stopped, and runs no further hook
 
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
 	parked   sync.Map                   // the *pool.Grant of the calls in awaitMove
@@ -56,6 +55,7 @@ type progress struct {
 	changes     uint64 // these calls, and whatever else may have changed the dict
 	lastHooks   uint64 // the hooks of departures that have begun, and may write to it
 	missedHooks uint64 // such hooks that were cut short or skipped
+	expectsHook bool   // its worker hands its sessions over, and has yet to begin such a hook
 }
 
 // firstHook is how far the open hook or the restore hook has come on a dict.
@@ -141,16 +141,6 @@ func (d *dict) noteFirstHook(h firstHook) {
 	d.firstHook = max(d.firstHook, h)
 }
 
-// noteLastHooks counts hooks of a departure that have begun, and those that were missed. A checkpoint follows,
-// even if the session stays.
-func (d *dict) noteLastHooks(p progress) {
-	d.mu.Lock()
-	d.made.lastHooks += p.lastHooks
-	d.made.missedHooks += p.missedHooks
-	d.mu.Unlock()
-	d.noteChange(0, time.Now())
-}
-
 // isSaved reports whether a checkpoint has p.
 func (d *dict) isSaved(p progress) bool {
 	d.mu.Lock()
@@ -164,7 +154,7 @@ func (d *dict) unsaved() (p progress, isExact bool) {
 	defer d.mu.Unlock()
 	return progress{
 		calls: d.made.calls - d.saved.calls, changes: d.made.changes - d.saved.changes,
-		lastHooks: d.made.lastHooks - d.saved.lastHooks, missedHooks: d.made.missedHooks - d.saved.missedHooks,
+		lastHooks: d.made.lastHooks - d.saved.lastHooks, missedHooks: d.made.missedHooks - d.saved.missedHooks, expectsHook: d.made.expectsHook,
 	}, !d.isInherited
 }
 

@@ -81,7 +81,7 @@ func (l *Lifecycle) sessionsToHandOver(ctx context.Context, tried map[driver.Ses
 func (l *Lifecycle) handOverPools(ctx context.Context, pools map[string][]driver.SessionID) (moved, left int, err error) {
 	var all sync.WaitGroup
 	var mu sync.Mutex // guards the results
-	slots := make(chan struct{}, MovesAtOnce)
+	slots := make(places, MovesAtOnce)
 	for name, ids := range pools {
 		all.Go(func() {
 			n, failed := l.handOverPool(ctx, name, ids, slots)
@@ -98,26 +98,26 @@ func (l *Lifecycle) handOverPools(ctx context.Context, pools map[string][]driver
 
 // handOverPool moves the sessions of a pool, one batch after the other. Sessions that wait for a long call
 // don't hold up the next batch.
-func (l *Lifecycle) handOverPool(ctx context.Context, pool string, ids []driver.SessionID, slots chan struct{}) (int, error) {
+func (l *Lifecycle) handOverPool(ctx context.Context, pool string, ids []driver.SessionID, slots places) (int, error) {
 	var batches errgroup.Group
 	var moved atomic.Int64
 	var err error
 	for len(ids) > 0 && err == nil {
 		batch := ids[:min(len(ids), handOverBatch)]
 		ids = ids[len(batch):]
-		var places []driver.Owner
-		places, err = l.owners.Place(ctx, pool, len(batch))
+		var targets []driver.Owner
+		targets, err = l.owners.Place(ctx, pool, len(batch))
 		if err != nil {
 			break
 		}
-		if len(places) < len(batch) {
-			err = noRoom(pool, len(ids)+len(batch)-len(places))
+		if len(targets) < len(batch) {
+			err = noRoom(pool, len(ids)+len(batch)-len(targets))
 		}
-		preferCheckpointHolders(l.can.Memories, batch, places)
+		preferCheckpointHolders(l.can.Memories, batch, targets)
 		ended := make(chan struct{})
 		batches.Go(func() error {
 			defer close(ended)
-			n, failure := l.handOverBatch(ctx, pool, batch[:min(len(batch), len(places))], places, slots)
+			n, failure := l.handOverBatch(ctx, pool, batch[:min(len(batch), len(targets))], targets, slots)
 			moved.Add(int64(n))
 			return failure
 		})
@@ -128,7 +128,7 @@ func (l *Lifecycle) handOverPool(ctx context.Context, pool string, ids []driver.
 }
 
 // awaitFreePlace returns when a batch has ended, or none of its sessions waits for a place in slots.
-func awaitFreePlace(ended <-chan struct{}, slots chan struct{}) {
+func awaitFreePlace(ended <-chan struct{}, slots places) {
 	const lookEvery = 100 * time.Millisecond
 	for {
 		select {
@@ -146,14 +146,14 @@ func noRoom(pool string, sessions int) error {
 	return errdefs.New(errdefs.SessionQuota, "no other node has room for %d sessions of pool %s", sessions, names.Cut(pool))
 }
 
-// handOverBatch moves each session to the place of the same index, and returns the number
+// handOverBatch moves each session to the target of the same index, and returns the number
 // of sessions that have left this node.
-func (l *Lifecycle) handOverBatch(ctx context.Context, pool string, ids []driver.SessionID, places []driver.Owner, slots chan struct{}) (int, error) {
+func (l *Lifecycle) handOverBatch(ctx context.Context, pool string, ids []driver.SessionID, targets []driver.Owner, slots places) (int, error) {
 	var group errgroup.Group
 	var moved atomic.Int64
 	for i, id := range ids {
 		group.Go(func() error {
-			err := l.handOverAnywhere(ctx, pool, id, places[i], slots)
+			err := l.handOverAnywhere(ctx, pool, id, targets[i], slots)
 			switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest are failures
 			case errdefs.SessionNotFound, errdefs.SessionExpired, errdefs.SessionMoved:
 				moved.Add(1) // this node doesn't own it any more
@@ -171,7 +171,7 @@ func (l *Lifecycle) handOverBatch(ctx context.Context, pool string, ids []driver
 
 // handOverAnywhere tries the other nodes that have the pool, if the first one doesn't take a session. If no node
 // has room for the session's memory, the session moves all the same, as it would after this node's end.
-func (l *Lifecycle) handOverAnywhere(ctx context.Context, pool string, id driver.SessionID, first driver.Owner, slots chan struct{}) error {
+func (l *Lifecycle) handOverAnywhere(ctx context.Context, pool string, id driver.SessionID, first driver.Owner, slots places) error {
 	err := l.handOver(ctx, id, destination{first, askForRoom}, slots)
 	isSettled := func() bool {
 		return err == nil || isGone(err) || errdefs.ReasonOf(err) == errdefs.SessionMoved || ctx.Err() != nil

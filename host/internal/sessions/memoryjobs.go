@@ -23,17 +23,17 @@ type job func(context.Context, *dict)
 
 // workerJobs bounds the jobs of one worker. Each worker has its own, so that a stuck worker holds up no other.
 type workerJobs struct {
-	places      chan struct{} // has an element for each running job
-	hooked      chan struct{} // has an element for each session that goes to sleep with hooks
-	large       atomic.Int32  // the large checkpoints under way
-	isLooking   atomic.Bool   // a goroutine begins the jobs that are due
-	isRelieving atomic.Bool   // a goroutine puts sessions to sleep for max_memory
+	running     places       // has an element for each running job
+	hooked      places       // has an element for each session that goes to sleep with hooks
+	large       atomic.Int32 // the large checkpoints under way
+	isLooking   atomic.Bool  // a goroutine begins the jobs that are due
+	isRelieving atomic.Bool  // a goroutine puts sessions to sleep for max_memory
 }
 
 func (k *Keeper) jobsOf(m *pool.Member) *workerJobs {
 	v, ok := k.workers.Load(m)
 	if !ok {
-		v, _ = k.workers.LoadOrStore(m, &workerJobs{places: make(chan struct{}, maxJobs), hooked: make(chan struct{}, maxHookedSleeps)})
+		v, _ = k.workers.LoadOrStore(m, &workerJobs{running: make(places, maxJobs), hooked: make(places, maxHookedSleeps)})
 	}
 	jobs, _ := v.(*workerJobs)
 	return jobs
@@ -44,14 +44,12 @@ func (k *Keeper) runJob(ctx context.Context, d *dict, work job) {
 	if d.hasJob.Load() {
 		return
 	}
-	places := k.jobsOf(d.member).places
-	select {
-	case places <- struct{}{}:
-	case <-ctx.Done():
+	running := k.jobsOf(d.member).running
+	if !running.enter(ctx) {
 		return
 	}
 	k.lifecycle.life.Go(func() {
-		defer func() { <-places }()
+		defer running.leave()
 		d.runAlone(ctx, work)
 	})
 }

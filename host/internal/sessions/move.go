@@ -29,6 +29,7 @@ type destination struct {
 type move struct {
 	lifecycle *Lifecycle
 	session   *Entry
+	reason    Reason
 	to        destination
 	places    places // bounds the moves of a hand-over that work at once
 	hasPlace  atomic.Bool
@@ -44,6 +45,10 @@ func (l *Lifecycle) Move(ctx context.Context, id driver.SessionID, to driver.Own
 // handOver takes the session's turn, ahead of all waiting calls, and moves the session once
 // it has one of the slots.
 func (l *Lifecycle) handOver(ctx context.Context, id driver.SessionID, to destination, slots places) error {
+	why := ForNodeStop
+	if lossless.IsRequired(ctx) {
+		why = ForMoveByHand
+	}
 	s, err := l.ownSession(ctx, id)
 	if err == nil && s.State().Record.Local() {
 		err = driver.SessionNeverMoves()
@@ -55,12 +60,12 @@ func (l *Lifecycle) handOver(ctx context.Context, id driver.SessionID, to destin
 		err = l.calls.AwaitJoined(ctx, id)
 	}
 	if err == nil {
-		err = s.TakeFirst(ctx)
+		err = l.takeTurn(ctx, s, why.turn)
 	}
 	if err != nil {
 		return l.At(err, id)
 	}
-	m := &move{lifecycle: l, session: s, to: to, places: slots}
+	m := &move{lifecycle: l, session: s, reason: why, to: to, places: slots}
 	m.takePlace(ctx)
 	defer m.makeWay()
 	return l.At(m.run(ctx), id)
@@ -156,11 +161,8 @@ func (m *move) prepare(ctx context.Context, s State) error {
 	if err := m.lifecycle.Owns(s.Record); err != nil {
 		return err
 	}
-	d := departure{lifecycle: m.lifecycle, reason: forNodeStop, session: m.session, home: m.lifecycle.pools.Member(s.Record.Home), makeWay: m.makeWay}
-	if lossless.IsRequired(ctx) {
-		d.reason = forMoveByHand
-	}
-	if _, err := d.run(ctx); err != nil {
+	d := departure{lifecycle: m.lifecycle, reason: m.reason, session: m.session, home: m.lifecycle.pools.Member(s.Record.Home), makeWay: m.makeWay}
+	if err := m.depart(ctx, &d); err != nil {
 		return err
 	}
 	saved := d.saved
@@ -190,6 +192,21 @@ func (m *move) prepare(ctx context.Context, s State) error {
 		return nil
 	}
 	return err
+}
+
+// depart runs the move's departure, and fails if the session stays.
+func (m *move) depart(ctx context.Context, d *departure) error {
+	v, err := d.run(ctx)
+	if v != noSlot {
+		return err
+	}
+	if errdefs.ReasonOf(err) == errdefs.SessionWorkerUnavailable {
+		m.lifecycle.logStateLost(m.from.ID, d.home.ID(), err)
+		return nil
+	}
+	// The mover may be a node that stops, and reports to nobody.
+	m.lifecycle.log.Error("a session isn't moved, because its worker has no free slot for its hooks", "session", m.from.ID, "worker", d.home.ID(), "error", err)
+	return errdefs.Wrap(errdefs.ReasonOf(err), err, "the session stays, since its worker has had no free slot for its hooks")
 }
 
 // perhapsNotMade is a value for the parameter made of done.

@@ -1,12 +1,19 @@
 package sessions
 
-// A reason is why a session leaves its worker. It's a row of rules, which departure.run follows.
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// A Reason is why a session leaves its worker. It's a row of rules, which a departure follows.
 //
 // The rows differ because adapters rely on that: a stop saves nothing, and the close hook of a move comes after the
 // registry has the new owner.
-type reason struct {
-	save saveRule
+type Reason struct {
+	turn turnRule
 	wait slotWait
+	save saveRule
 	// takesOff says that the session stays on this node, and is taken off its home before the close hook. Otherwise
 	// it keeps its home for now, and the stop hook ends its resources.
 	takesOff bool
@@ -14,15 +21,65 @@ type reason struct {
 	homeEnds bool
 }
 
-// The reasons.
+// The reasons. A new reason is a row here, and a call of [Lifecycle.Depart] where it arises.
 //
 //nolint:gochecknoglobals // a table that never changes
 var (
-	forReplacement = reason{save: saveMayFail, wait: waitBriefly, takesOff: true, homeEnds: true} // a reload, recycling, a smaller pool, an upgrade
-	forSleep       = reason{save: saveRequired, wait: waitBriefly, takesOff: true}
-	forMoveByHand  = reason{save: saveWithinLimits, wait: waitPatiently}          // an operator's command, which can be called off
-	forNodeStop    = reason{save: saveMayFail, wait: waitPatiently}               // a move because the node stops, or loses the pool
-	forStop        = reason{save: saveSkipped, wait: waitAsACall, homeEnds: true} // the host stops, or the pool is removed
+	// ForReplacement is a reload, recycling, a smaller pool, an old sandbox or an upgrade.
+	ForReplacement = Reason{turn: turnNext, wait: waitBriefly, save: saveMayFail, takesOff: true, homeEnds: true}
+	// ForSleep frees a worker of an unused session's memory.
+	ForSleep = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired, takesOff: true}
+	// ForMoveByHand is an operator's move to another node, which can be called off.
+	ForMoveByHand = Reason{turn: turnNext, wait: waitPatiently, save: saveWithinLimits}
+	// ForNodeStop is a move because the node stops, or loses the pool.
+	ForNodeStop = Reason{turn: turnNext, wait: waitPatiently, save: saveMayFail}
+	// ForStop is the end of the host, or of the pool.
+	ForStop = Reason{turn: turnUnlessInCall, wait: waitAsACall, save: saveSkipped, homeEnds: true}
+)
+
+// turnRule says how a departure gets the turn of a session that is in use.
+type turnRule int
+
+const (
+	turnNext         turnRule = iota // after the running calls, ahead of those that wait
+	turnUnlessInCall                 // after a checkpoint; a session that runs a call stays
+	turnIfIdle                       // at once, or the session stays
+)
+
+// errTooBusy says that a turnRule leaves a session alone.
+var errTooBusy = errors.New("the session is in use")
+
+// takeTurn takes a session's turn alone. Errors: errTooBusy, or for turnNext those of Entry.TakeFirst.
+func (l *Lifecycle) takeTurn(ctx context.Context, s *Entry, rule turnRule) error {
+	const checkpointWait = 2 * time.Second
+	if rule == turnNext {
+		return s.TakeFirst(ctx)
+	}
+	// A call of an earlier host may not have joined the turn yet.
+	isInCall := func() bool { return s.Busy() || l.calls.RunsResumed(s.id) }
+	isTaken := s.TakeIfFree()
+	if !isTaken && rule == turnUnlessInCall && s.UsesMemory() && !isInCall() {
+		ctx, cancel := context.WithTimeout(ctx, checkpointWait)
+		defer cancel()
+		isTaken = s.TakeFirst(ctx) == nil
+	}
+	if !isTaken {
+		return errTooBusy
+	}
+	if isInCall() {
+		s.PassUnused()
+		return errTooBusy
+	}
+	return nil
+}
+
+// slotWait says how the hooks wait for a slot of a busy home. The session's calls wait meanwhile.
+type slotWait int
+
+const (
+	waitBriefly   slotWait = iota // ahead of waiting calls, for homeSlotWait
+	waitPatiently                 // ahead of waiting calls, for as long as the context lasts
+	waitAsACall                   // in line, for queue_timeout at most
 )
 
 // saveRule says whether the save hook runs, and what its failure means.
@@ -33,13 +90,4 @@ const (
 	saveMayFail               // the session goes on without what was to be saved
 	saveWithinLimits          // the same, but the session stays if the cause is save_timeout or max_saved
 	saveRequired              // the session stays
-)
-
-// slotWait says how the hooks wait for a slot of a busy home. The session's calls wait meanwhile.
-type slotWait int
-
-const (
-	waitBriefly   slotWait = iota // ahead of waiting calls, for homeSlotWait; then the departure is postponed
-	waitPatiently                 // ahead of waiting calls, for as long as the context lasts
-	waitAsACall                   // in line, for queue_timeout at most
 )

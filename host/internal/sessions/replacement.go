@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
@@ -38,7 +39,7 @@ func (l *Lifecycle) EmptyHome(ctx context.Context, m *pool.Member) {
 	all := l.AtHome(m)
 	if hasWritingHooks(m) {
 		for _, s := range all {
-			l.Memory.expectLastHooks(s)
+			l.Memory.noteLastHook(s, hookExpected)
 		}
 	}
 	h.beginAll(ctx, all)
@@ -71,7 +72,7 @@ func (h *leavingHome) beginAll(ctx context.Context, all []*Entry) {
 // take takes the session's turn alone, and a place in h.saving. It returns false when the session has ended or
 // moved, or ctx has ended. While there's no place, the session's own calls go on: none waits longer than homeSlotWait.
 func (h *leavingHome) take(ctx context.Context, s *Entry) bool {
-	for ctx.Err() == nil && s.TakeFirst(ctx) == nil {
+	for ctx.Err() == nil && h.lifecycle.takeTurn(ctx, s, ForReplacement.turn) == nil {
 		bounded, cancel := context.WithTimeout(ctx, homeSlotWait)
 		entered := h.saving.enter(bounded)
 		cancel()
@@ -86,8 +87,8 @@ func (h *leavingHome) take(ctx context.Context, s *Entry) bool {
 // handOver hands over a session that was taken. While long calls have all slots of the home, the session's own calls go on.
 func (h *leavingHome) handOver(ctx context.Context, s *Entry) {
 	l := h.lifecycle
-	d := &departure{lifecycle: l, reason: forReplacement, session: s, home: h.member, late: &h.all}
-	for h.try(ctx, *d) == postponed {
+	d := &departure{lifecycle: l, reason: ForReplacement, session: s, home: h.member}
+	for !h.try(ctx, d) {
 		if !h.awaitSlot(ctx, d.slotRequest()) || !h.take(ctx, s) {
 			return
 		}
@@ -99,12 +100,24 @@ func (h *leavingHome) handOver(ctx context.Context, s *Entry) {
 	}
 }
 
-// try runs a departure, and frees its session's turn and its place in h.saving.
-func (h *leavingHome) try(ctx context.Context, d departure) verdict {
+// try runs a departure, and frees its session's turn and its place in h.saving. It returns false if a later try may succeed.
+func (h *leavingHome) try(ctx context.Context, d *departure) (isOver bool) {
 	defer h.saving.leave()
 	defer d.session.PassUnused()
 	v, _ := d.run(ctx) // A session that stays is lost with its home.
-	return v
+	if v == noSlot && h.mayCloseLater(d.session) {
+		if n := d.takeOff(); n.Due() {
+			h.all.Go(func() { h.lifecycle.runCloseHook(ctx, n, moveHookWait) })
+		}
+		return true
+	}
+	return v != noSlot && v != noLease
+}
+
+// mayCloseLater reports whether only the close hook is due, and no call of the session has to wait for that.
+func (h *leavingHome) mayCloseLater(s *Entry) bool {
+	saves := h.member.HasHook(driver.HookSave) && s.State().dueHook() == ""
+	return !saves && !isCapable(h.member, capableWrites) && !s.UsesMemory()
 }
 
 // awaitSlot waits until the home has had a free slot, and reports whether ctx has lasted.
@@ -126,7 +139,7 @@ func (h *leavingHome) awaitSlot(ctx context.Context, r slotRequest) bool {
 func (l *Lifecycle) noteSkippedHooks(m *pool.Member) {
 	if hasOwnLeavingHook(m) { // The worker itself knows of resources that haven't ended.
 		for _, s := range l.AtHome(m) {
-			l.Memory.noteMissedHook(s)
+			l.Memory.noteLastHook(s, hookMissed)
 		}
 	}
 }

@@ -51,26 +51,35 @@ func (k *Keeper) dictOfEntry(s *Entry) *dict {
 	return d
 }
 
-// expectLastHooks says that a session is about to leave its worker by hooks which may write to its memory. From
-// then until a checkpoint has their work, the worker's death gives the session a loss of unknown size.
-func (k *Keeper) expectLastHooks(s *Entry) {
-	if d := k.dictOfEntry(s); d != nil {
-		d.expectsHooks.Store(true)
-	}
-}
+// lastHook is what has become of a hook by which a session leaves its worker, and which may write to its memory.
+type lastHook int
 
-// beginLastHook is called when such a hook has begun, in the session's turn.
-func (k *Keeper) beginLastHook(s *Entry) {
-	if d := k.dictOfEntry(s); d != nil {
-		d.noteLastHooks(progress{lastHooks: 1})
-		d.expectsHooks.Store(false)
-	}
-}
+const (
+	hookExpected lastHook = iota // until it begins, the worker's death is a loss of unknown size
+	hookBegun                    // the same holds until a checkpoint has its work
+	hookMissed                   // it has failed or was skipped, which is such a loss
+)
 
-// noteMissedHook gives a session a loss of unknown size, because such a hook has failed or was skipped.
-func (k *Keeper) noteMissedHook(s *Entry) {
-	if d := k.dictOfEntry(s); d != nil {
-		d.noteLastHooks(progress{missedHooks: 1})
+// noteLastHook tells a session's dict of such a hook. After a hook that has begun or was missed a checkpoint
+// follows, even if the session stays.
+func (k *Keeper) noteLastHook(s *Entry, h lastHook) {
+	d := k.dictOfEntry(s)
+	if d == nil {
+		return
+	}
+	d.mu.Lock()
+	switch h {
+	case hookExpected:
+		d.made.expectsHook = true
+	case hookBegun:
+		d.made.expectsHook = false
+		d.made.lastHooks++
+	case hookMissed:
+		d.made.missedHooks++
+	}
+	d.mu.Unlock()
+	if h != hookExpected {
+		d.noteChange(0, time.Now())
 	}
 }
 
@@ -272,7 +281,7 @@ func (m *memory) recordLoss(ctx context.Context, d *dict) error {
 	lost, isExact := d.unsaved()
 	next := leavesWorker.of(row.Record)
 	next.Lost += lost.calls
-	next.LostUnknown = row.LostUnknown || !isExact || lost.missedHooks > 0 || lost.lastHooks > 0 || d.expectsHooks.Load()
+	next.LostUnknown = row.LostUnknown || !isExact || lost.missedHooks > 0 || lost.lastHooks > 0 || lost.expectsHook
 	next.Asleep = true
 	if err := m.write(ctx, row, next); err != nil {
 		return err

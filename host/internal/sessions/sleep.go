@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
@@ -22,22 +21,20 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 	s := d.entry.Load()
 	usedAt := s.Use(time.Now()).UsedAt
 	if d.hasHooks() {
-		places := k.jobsOf(d.member).hooked
-		select {
-		case places <- struct{}{}:
-			defer func() { <-places }()
-		case <-ctx.Done():
+		hooked := k.jobsOf(d.member).hooked
+		if !hooked.enter(ctx) {
 			return
 		}
+		defer hooked.leave()
 	}
-	if s.Use(time.Now()).UsedAt.After(usedAt) || !s.TakeIfFree() {
+	if s.Use(time.Now()).UsedAt.After(usedAt) {
+		return
+	}
+	if k.lifecycle.takeTurn(ctx, s, ForSleep.turn) != nil {
 		return
 	}
 	defer s.PassUnused()
 	if k.dictOf(d.id) != d { // It has slept while this job waited, and the hooks would be those of its next dict.
-		return
-	}
-	if s.Busy() || k.lifecycle.calls.RunsResumed(d.id) { // A call of an earlier host may not have joined the turn yet.
 		return
 	}
 	if k.saveWithTurnKept(ctx, d) != nil { // This comes first, because the hooks can't be taken back if it fails.
@@ -50,19 +47,14 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 	k.departToSleep(ctx, s, d)
 }
 
-// departToSleep keeps a stop or an upgrade waiting, since the next host couldn't finish a sleep whose hooks have run.
 func (k *Keeper) departToSleep(ctx context.Context, s *Entry, d *dict) {
 	l := k.lifecycle
-	if l.life.Enter(lifetime.WhileServing) != nil {
+	if !l.enterUnlessEnding() {
 		d.postpone()
 		return
 	}
 	defer l.life.Exit()
-	if l.life.IsLeaving() {
-		d.postpone()
-		return
-	}
-	leaving := departure{lifecycle: l, reason: forSleep, session: s, home: l.pools.Member(s.State().Record.Home)}
+	leaving := departure{lifecycle: l, reason: ForSleep, session: s, home: l.pools.Member(s.State().Record.Home)}
 	v, err := leaving.run(ctx)
 	switch {
 	case v == refused:

@@ -160,8 +160,8 @@ func (s state) dueHook() string {
 	return ""
 }
 
-// dictState is the state of a session's memory in a worker. A memory without a dict is unused or asleep.
-// Only dict.transition changes it.
+// dictState is the state of a session's memory in a worker. Only dict.transition changes it. A memory without a dict
+// is unused or asleep: memory.wake makes a dict, and memory.unload and memory.recordLoss end it.
 type dictState int
 
 const (

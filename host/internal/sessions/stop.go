@@ -29,27 +29,25 @@ func (l *Lifecycle) EndResources(ctx context.Context, workers []pool.WorkerStatu
 
 func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
 	for _, s := range l.AtHome(m) {
-		if l.Owns(s.State().Record) != nil || l.calls.RunsResumed(s.id) || !takeUnlessBusy(ctx, s) {
-			continue // The session can't be written here, or its call is about to be cut short.
+		if l.Owns(s.State().Record) != nil { // The session can't be written here.
+			continue
 		}
-		d := departure{lifecycle: l, reason: forStop, session: s, home: m}
-		_, _ = d.run(ctx) // It logs a hook that has failed, or found no slot.
-		s.PassUnused()
+		if _, err := l.Depart(ctx, s.id, ForStop); err != nil {
+			l.noteSkippedStop(s, m, err)
+		}
 		if ctx.Err() != nil {
 			return
 		}
 	}
 }
 
-// takeUnlessBusy takes the turn of a session that runs no call. It waits for a checkpoint that has the turn.
-func takeUnlessBusy(ctx context.Context, s *Entry) bool {
-	const checkpointWait = 2 * time.Second
-	if isFree := s.TakeIfFree(); isFree || !s.UsesMemory() || s.Busy() {
-		return isFree
+// noteSkippedStop reports a stop hook that couldn't begin on a worker that is about to end. If that worker is alive, its
+// last checkpoint says which resources haven't ended.
+func (l *Lifecycle) noteSkippedStop(s *Entry, home *pool.Member, err error) {
+	l.logNotTold(s.id, home, err)
+	if errdefs.ReasonOf(err) == errdefs.WorkerCrashed || workerHasEnded(home) {
+		l.Memory.noteLastHook(s, hookMissed)
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkpointWait)
-	defer cancel()
-	return s.TakeFirst(ctx) == nil
 }
 
 // EmptyPool lets the calls of a pool that has ceased to serve finish, and takes the sessions' memory out of its workers.

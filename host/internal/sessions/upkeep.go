@@ -116,13 +116,10 @@ func (k *Keeper) saveIdle(ctx context.Context, d *dict) {
 // sealIdle seals the dict of a session that runs no call.
 func (k *Keeper) sealIdle(ctx context.Context, d *dict) {
 	s := d.entry.Load()
-	if !s.TakeIfFree() {
+	if k.lifecycle.takeTurn(ctx, s, turnIfIdle) != nil {
 		return
 	}
 	defer s.PassUnused()
-	if s.Busy() || k.lifecycle.calls.RunsResumed(d.id) {
-		return
-	}
 	m, _ := k.lockDict(ctx, d)
 	if m == nil {
 		return
