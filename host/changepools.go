@@ -44,7 +44,8 @@ func (h *Host) ChangePools(ctx context.Context, pools []pool.Config) error {
 	h.toolPublisher.Wake()
 	for _, p := range added {
 		h.tools.noteSameNames(p)
-		h.restoreSessionsOf(ctx, p)
+		// An earlier pool of that name may have left sessions. If they can't be read, each is restored by its next call.
+		_ = h.sessions.OwnRecorded(ctx, p.Name())
 		h.log.Info("pool added", "pool", p.Name())
 	}
 	var stopping errgroup.Group
@@ -72,16 +73,6 @@ func (h *Host) newPool(c pool.Config) *pool.Pool {
 		HandOver: h.sessions.EmptyHome, Evacuate: h.sessions.Memory.Evacuate, Resume: h.resumeWorker, ToolServer: tools,
 	})
 	return tools.pool
-}
-
-// restoreSessionsOf gives a new pool the sessions that an earlier pool of its name has left.
-func (h *Host) restoreSessionsOf(ctx context.Context, p *pool.Pool) {
-	records, _ := h.cfg.Registry.Sessions(ctx) // if they can't be read, each session is restored by its next call
-	for _, r := range records {
-		if r.Pool == p.Name() && !h.sessions.OwnsElsewhere(r.Owner) {
-			h.sessions.Own(r)
-		}
-	}
 }
 
 // stopPool lets the calls of a pool that has ceased to serve finish, and stops its workers.

@@ -8,14 +8,6 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// sessionEnd ends a session, on this node or on another.
-type sessionEnd struct {
-	here  func(ctx context.Context, id driver.SessionID) error
-	there func(ctx context.Context, node string, id driver.SessionID) error
-
-	isForced bool
-}
-
 // CloseSession ends a session once the calls that came before have ended; its id may be
 // used again. It's no error if there is no such session, or it has expired. It blocks for
 // at most queue_timeout. Among several nodes it also waits while the session has no owner,
@@ -24,16 +16,16 @@ type sessionEnd struct {
 // A host tool that runs for one of the session's own calls can't wait for that call. Given such
 // a tool's ctx, CloseSession returns at once, and the session ends after the call.
 func (h *Host) CloseSession(ctx context.Context, id driver.SessionID) error {
-	end := sessionEnd{here: h.sessions.End}
+	end := ownerRequest{session: id, here: h.sessions.End}
 	if h.routes != nil {
 		end.there = h.routes.peers.CloseSession
 	}
 	if !pool.LineageOf(ctx).Has(id) {
-		return h.endSession(ctx, id, end)
+		return h.endSession(ctx, end)
 	}
 	return h.endLater(ctx, id, func(ctx context.Context) error {
 		for {
-			err := h.endSession(ctx, id, end)
+			err := h.endSession(ctx, end)
 			if !stillBusy(err) || !h.life.Sleep(ctx, lookupPauseMax) {
 				return err
 			}
@@ -56,14 +48,14 @@ func stillBusy(err error) bool {
 // first, the session ends all the same. Called by one of the session's own calls, it
 // returns at once. A node of an earlier version waits for the calls.
 func (h *Host) TerminateSession(ctx context.Context, id driver.SessionID) error {
-	end := sessionEnd{here: h.sessions.EndWithCalls, isForced: true}
+	end := ownerRequest{session: id, here: h.sessions.EndWithCalls, isForced: true}
 	if h.routes != nil {
 		end.there = h.routes.terminate
 	}
 	if pool.LineageOf(ctx).Has(id) {
-		return h.endLater(ctx, id, func(ctx context.Context) error { return h.endSession(ctx, id, end) })
+		return h.endLater(ctx, id, func(ctx context.Context) error { return h.endSession(ctx, end) })
 	}
-	return h.endSession(ctx, id, end)
+	return h.endSession(ctx, end)
 }
 
 // endLater runs end in the background, for a caller that the session waits for.
@@ -85,43 +77,26 @@ func (h *Host) endLater(ctx context.Context, id driver.SessionID, end func(ctx c
 // Errors: session_moved when this node isn't its owner; fenced when it has no lease; those
 // of CloseSession.
 func (h *Host) CloseForwarded(ctx context.Context, id driver.SessionID) error {
-	return h.endForwarded(ctx, id, h.sessions.End)
+	return h.sessions.AsOwner(ctx, id, h.sessions.End)
 }
 
 // TerminateForwarded is CloseForwarded for TerminateSession.
 func (h *Host) TerminateForwarded(ctx context.Context, id driver.SessionID) error {
-	return h.endForwarded(ctx, id, h.sessions.EndWithCalls)
-}
-
-func (h *Host) endForwarded(ctx context.Context, id driver.SessionID, end func(context.Context, driver.SessionID) error) error {
-	if err := driver.ValidateSessionID(id); err != nil {
-		return err
-	}
-	ctx, cancel := h.withCallTimeout(ctx)
-	defer cancel()
-	err := h.sessions.Admits(ctx, id, 0)
-	if err == nil {
-		err = end(ctx, id)
-	}
-	return h.sessions.At(err, id)
+	return h.sessions.AsOwner(ctx, id, h.sessions.EndWithCalls)
 }
 
 // endSession ends a session on this node, or on the node that owns it.
-func (h *Host) endSession(ctx context.Context, id driver.SessionID, end sessionEnd) error {
+func (h *Host) endSession(ctx context.Context, end ownerRequest) error {
+	id := end.session
 	if err := driver.ValidateSessionID(id); err != nil {
 		return err
 	}
-	ctx, cancel := h.withCallTimeout(ctx)
+	ctx, cancel := h.sessions.WithCallTimeout(ctx)
 	defer cancel()
-	q := ownerRequest{
-		session: id, isForced: end.isForced,
-		here:  func() error { return end.here(ctx, id) },
-		there: func(node string) error { return end.there(ctx, node, id) },
-	}
 	if h.routes == nil {
-		return h.sessions.At(q.here(), id)
+		return h.sessions.At(end.here(ctx, id), id)
 	}
-	try := func() (string, error) { return h.routes.tryAtOwner(ctx, q) }
+	try := func() (string, error) { return h.routes.tryAtOwner(ctx, end) }
 	return h.sessions.At(h.routes.search(ctx, id, new(tries), try, unlessOwnerChanged), id)
 }
 

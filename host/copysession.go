@@ -4,10 +4,8 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // CopySession opens the session to with the settings, the state and the memory of the session from. The owner
@@ -18,75 +16,39 @@ import (
 // for a host tool that runs for a call of from; unimplemented or version_mismatch while a node runs an earlier
 // version; those of a checkpoint. After an error with may_have_run, the copy may exist.
 func (h *Host) CopySession(ctx context.Context, from, to driver.SessionID) error {
-	if err := checkCopy(ctx, from, to); err != nil {
+	if err := sessions.CheckCopy(ctx, from, to); err != nil {
 		return h.sessions.At(err, from)
 	}
-	ctx, cancel := h.withCallTimeout(ctx)
+	ctx, cancel := h.sessions.WithCallTimeout(ctx)
 	defer cancel()
 	if h.routes != nil {
 		return h.sessions.At(h.routes.copySession(ctx, from, to), from)
 	}
-	return h.sessions.At(h.copyHere(ctx, from, to), from)
+	return h.sessions.At(h.sessions.CopyWithMemory(ctx, from, to), from)
 }
 
 // CopyForwarded copies a session of this node on behalf of another node.
 //
 // Errors: session_moved when this node isn't its owner; fenced when it has no lease; those of CopySession.
 func (h *Host) CopyForwarded(ctx context.Context, from, to driver.SessionID) error {
-	if err := checkCopy(ctx, from, to); err != nil {
+	if err := sessions.CheckCopy(ctx, from, to); err != nil {
 		return err
 	}
-	ctx, cancel := h.withCallTimeout(ctx)
-	defer cancel()
-	err := h.sessions.Admits(ctx, from, 0)
-	if err == nil {
-		err = h.copyHere(ctx, from, to)
-	}
-	return h.sessions.At(err, from)
-}
-
-// checkCopy refuses a copy that can't succeed, whichever sessions exist.
-func checkCopy(ctx context.Context, from, to driver.SessionID) error {
-	if err := driver.ValidateSessionID(from); err != nil {
-		return err
-	}
-	if err := driver.ValidateSessionID(to); err != nil {
-		return errdefs.New(errdefs.InvalidArguments, "the copy needs another id: %s", errdefs.Of(err).Message)
-	}
-	if from == to {
-		return errdefs.New(errdefs.Conflict, "session %q can't be copied to its own id", names.Cut(string(from)))
-	}
-	if pool.LineageOf(ctx).Has(from) {
-		e := errdefs.New(errdefs.CallCycle, "session %q is copied between its calls, and one of them waits for this copy; nothing was copied", names.Cut(string(from)))
-		e.Hint = "copy the session after that call has returned"
-		return e
-	}
-	return nil
-}
-
-// copyHere copies a session of this node. A stop or an upgrade waits for the copy, as for a call.
-func (h *Host) copyHere(ctx context.Context, from, to driver.SessionID) error {
-	admitted := lifetime.WhileServing
-	if pool.LineageOf(ctx) != nil {
-		admitted = lifetime.WhileDraining
-	}
-	if err := h.life.Enter(admitted); err != nil {
-		return err
-	}
-	defer h.life.Exit()
-	return h.sessions.CopyWithMemory(ctx, from, to)
+	return h.sessions.AsOwner(ctx, from, func(ctx context.Context, id driver.SessionID) error { return h.sessions.CopyWithMemory(ctx, id, to) })
 }
 
 // copySession has the owner of a session copy it, and waits while there is no owner. An attempt that may have
 // made the copy is the last, because the next would fail with exists.
 func (r *routes) copySession(ctx context.Context, from, to driver.SessionID) error {
-	if err := r.host.awaitCurrentRegistry(ctx); err != nil {
+	if err := r.host.sessions.AwaitCurrentRegistry(ctx); err != nil {
 		return err
 	}
 	q := ownerRequest{
 		session: from,
-		here:    func() error { return r.host.copyHere(ctx, from, to) },
-		there:   func(node string) error { return r.copyAt(ctx, node, from, to) },
+		here: func(ctx context.Context, id driver.SessionID) error {
+			return r.host.sessions.CopyWithMemory(ctx, id, to)
+		},
+		there: func(ctx context.Context, node string, id driver.SessionID) error { return r.copyAt(ctx, node, id, to) },
 	}
 	try := func() (string, error) { return r.tryAtOwner(ctx, q) }
 	return r.search(ctx, from, new(tries), try, func(node string, err error) error {
@@ -108,6 +70,6 @@ func (r *routes) copyAt(ctx context.Context, node string, from, to driver.Sessio
 	if err := peers.CopySession(ctx, node, from, to); err != nil {
 		return err
 	}
-	_ = r.host.awaitCurrentRegistry(ctx) // The caller may name the copy here next. The copy exists even if this fails.
+	_ = r.host.sessions.AwaitCurrentRegistry(ctx) // The caller may name the copy here next. The copy exists even if this fails.
 	return nil
 }

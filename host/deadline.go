@@ -1,7 +1,6 @@
 package host
 
 import (
-	"context"
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -37,11 +36,3 @@ func (d deadlines) of(stream bool) deadline {
 
 // longestDeadline is the upper limit of call_timeout and stream_timeout.
 const longestDeadline = 100 * 365 * 24 * time.Hour
-
-// withCallTimeout gives ctx the deadline of call_timeout, unless it has a deadline already.
-func (h *Host) withCallTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	if _, hasOwn := ctx.Deadline(); hasOwn {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeoutCause(ctx, h.call.after, h.call.cause)
-}

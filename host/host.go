@@ -91,9 +91,9 @@ func New(cfg Config) (*Host, error) {
 		h.catalog.Registry = h.registryCan.Tools
 	}
 	h.sessions = sessions.NewLifecycle(sessions.Config{
-		Node: cfg.Node, Log: h.log, Registry: cfg.Registry, Owners: owners, Peers: cfg.Peers, Catalog: h.catalog,
-		Reattacher: h.launcherCan.Reattacher, Adopt: cfg.Adopt, MaxSessions: cfg.MaxSessions, MaxSaved: cfg.MaxSaved,
-		SaveTimeout: cfg.SaveTimeout, CallTimeout: cfg.CallTimeout, ShutdownTimeout: cfg.ShutdownTimeout,
+		Node: cfg.Node, Log: h.log, Registry: cfg.Registry, RegistryCan: h.registryCan, Owners: owners, Peers: cfg.Peers, Catalog: h.catalog,
+		Reattacher: h.launcherCan.Reattacher, Adopt: cfg.Adopt, Retires: cfg.Retires, MaxSessions: cfg.MaxSessions, MaxSaved: cfg.MaxSaved,
+		SaveTimeout: cfg.SaveTimeout, CallTimeout: cfg.CallTimeout, ShutdownTimeout: cfg.ShutdownTimeout, ResumeWait: cfg.ResumeWait,
 	}, h.life)
 	h.callIDs = h.newCallIDs()
 	h.offerSessionTools()

@@ -11,8 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// relocateWait bounds two waits of a move by hand: the search for the session's owner while
-// that changes, and the catching up with the majority.
+// relocateWait bounds the search of a move by hand for the session's owner, while that changes.
 const relocateWait = 2 * time.Second
 
 // MoveSession has the owner of a session, whichever node that is, hand it over to another
@@ -34,7 +33,7 @@ func (h *Host) MoveSession(ctx context.Context, id driver.SessionID, to balance.
 // majority. On a host without other nodes it's the zero Owner. Errors: no_quorum;
 // session_not_found; session_expired.
 func (h *Host) SessionOwner(ctx context.Context, id driver.SessionID) (driver.Owner, error) {
-	if err := h.awaitCurrentRegistry(ctx); err != nil {
+	if err := h.sessions.AwaitCurrentRegistry(ctx); err != nil {
 		return driver.Owner{}, err
 	}
 	record, err := h.cfg.Registry.Session(ctx, id)
@@ -48,7 +47,7 @@ func (h *Host) moveSession(ctx context.Context, id driver.SessionID, to balance.
 	if err := driver.ValidateSessionID(id); err != nil {
 		return driver.Owner{}, err
 	}
-	if err := h.awaitCurrentRegistry(ctx); err != nil {
+	if err := h.sessions.AwaitCurrentRegistry(ctx); err != nil {
 		return driver.Owner{}, err
 	}
 	record, err := h.cfg.Registry.Session(ctx, id)
@@ -61,23 +60,6 @@ func (h *Host) moveSession(ctx context.Context, id driver.SessionID, to balance.
 		}
 	}
 	return h.routes.relocate(ctx, id, to.Owner)
-}
-
-// awaitCurrentRegistry waits until this node knows every write that was acknowledged on any
-// node. An operator may name a session that was opened elsewhere just before, and such
-// requests are too rare for the wait to matter.
-func (h *Host) awaitCurrentRegistry(ctx context.Context) error {
-	r := h.registryCan.Current
-	if r == nil {
-		return nil
-	}
-	bounded, cancel := context.WithTimeout(ctx, relocateWait)
-	defer cancel()
-	err := r.Consistent(bounded)
-	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
-		return errdefs.Wrap(errdefs.NoQuorum, err, "this node couldn't catch up with a majority of the others in time")
-	}
-	return err
 }
 
 // errSingleNode refuses a request that needs other nodes.

@@ -221,7 +221,7 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 		return nil, err
 	}
 	for sandboxes := 1; ; sandboxes++ {
-		if turn, err = c.leaveOldHome(ctx, turn, t); err != nil {
+		if turn, err = sessions.LeaveOldHome(ctx, turn, t); err != nil {
 			return nil, err
 		}
 		a, err := c.place(ctx, turn, t)

@@ -67,7 +67,7 @@ func (h *Host) shift(ctx context.Context, s balance.Shift, wait time.Duration) e
 // by itself, because that would take sessions away from caches and neighbours that only the
 // operator knows of.
 func (h *Host) Balance(ctx context.Context, pool string, nodes []balance.NodeRoom) (balance.Balance, error) {
-	if err := h.awaitCurrentRegistry(ctx); err != nil {
+	if err := h.sessions.AwaitCurrentRegistry(ctx); err != nil {
 		return balance.Balance{}, err
 	}
 	records, err := h.cfg.Registry.Sessions(ctx)

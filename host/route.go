@@ -17,7 +17,6 @@ import (
 type routes struct {
 	host           *Host
 	owners         *sessions.Owners
-	nodes          driver.NodeRegistry // nil: a node serves while it offers tools
 	peers          driver.Peers
 	peersCan       abilities.Peers
 	nextOffer      atomic.Uint64  // rotates among nodes that offer the same tool
@@ -30,13 +29,13 @@ func newRoutes(h *Host, o *sessions.Owners) *routes {
 	if o == nil {
 		return nil
 	}
-	return &routes{host: h, owners: o, nodes: h.registryCan.Nodes, peers: h.cfg.Peers, peersCan: abilities.OfPeers(h.cfg.Peers)}
+	return &routes{host: h, owners: o, peers: h.cfg.Peers, peersCan: abilities.OfPeers(h.cfg.Peers)}
 }
 
-// serves reports whether another node may own sessions.
+// serves reports whether another node may own sessions. If the registry can't tell, a node serves while it offers tools.
 func (r *routes) serves(node string) bool {
-	if r.nodes != nil {
-		return r.nodes.Serves(node)
+	if nodes := r.host.registryCan.Nodes; nodes != nil {
+		return nodes.Serves(node)
 	}
 	return slices.ContainsFunc(r.host.catalog.All(), func(t driver.NodeTool) bool { return t.Node == node })
 }

@@ -44,8 +44,8 @@ func (r *routes) search(ctx context.Context, id driver.SessionID, t *tries, try 
 // ownerRequest is something that only the owner of a session can do.
 type ownerRequest struct {
 	session driver.SessionID
-	here    func() error
-	there   func(node string) error
+	here    func(ctx context.Context, id driver.SessionID) error
+	there   func(ctx context.Context, node string, id driver.SessionID) error
 	// isForced says that it doesn't wait for the session's first owner.
 	isForced bool
 }
@@ -60,9 +60,9 @@ func (r *routes) tryAtOwner(ctx context.Context, q ownerRequest) (node string, e
 	ownership := r.owners.OfSession(ctx, q.session, owner)
 	switch {
 	case unknown != nil, ownership == sessions.OwnedHere:
-		return "", q.here()
+		return "", q.here(ctx, q.session)
 	case ownership == sessions.OwnedElsewhere:
-		return owner.Node, located(q.there(owner.Node), owner.Node)
+		return owner.Node, located(q.there(ctx, owner.Node, q.session), owner.Node)
 	}
 	return "", ownership.Refuse(q.session, owner)
 }

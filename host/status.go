@@ -72,15 +72,7 @@ func (h *Host) Pools() []string { return h.pools.Names() }
 
 // Workers lists the workers of one pool, or with an empty name of all pools, sorted by
 // pool, then by seat. A dead worker is listed until it's replaced.
-func (h *Host) Workers(name string) []pool.WorkerStatus {
-	list := []pool.WorkerStatus{}
-	for _, p := range h.pools.All() {
-		if name == "" || name == p.Name() {
-			list = append(list, p.Workers()...)
-		}
-	}
-	return list
-}
+func (h *Host) Workers(name string) []pool.WorkerStatus { return h.pools.Workers(name) }
 
 // ToolCalls returns the ended calls by pool and tool.
 func (h *Host) ToolCalls() map[string]map[string]stats.ToolTotals {

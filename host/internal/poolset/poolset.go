@@ -191,12 +191,15 @@ func (s *Set) Member(id driver.WorkerID) *pool.Member {
 	return nil
 }
 
-// Workers lists the workers of All, sorted by pool, then by seat.
-func (s *Set) Workers() (all []pool.WorkerStatus) {
+// Workers lists the workers of one pool, or with an empty name of all pools.
+func (s *Set) Workers(name string) []pool.WorkerStatus {
+	list := []pool.WorkerStatus{}
 	for _, p := range s.All() {
-		all = append(all, p.Workers()...)
+		if name == "" || name == p.Name() {
+			list = append(list, p.Workers()...)
+		}
 	}
-	return all
+	return list
 }
 
 // Removed is the error of a call that is refused or cancelled because its pool was removed.

@@ -9,7 +9,27 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
 )
+
+// CheckCopy refuses a copy that can't succeed, whichever sessions exist.
+func CheckCopy(ctx context.Context, from, to driver.SessionID) error {
+	if err := driver.ValidateSessionID(from); err != nil {
+		return err
+	}
+	if err := driver.ValidateSessionID(to); err != nil {
+		return errdefs.New(errdefs.InvalidArguments, "the copy needs another id: %s", errdefs.Of(err).Message)
+	}
+	if from == to {
+		return errdefs.New(errdefs.Conflict, "session %q can't be copied to its own id", names.Cut(string(from)))
+	}
+	if pool.LineageOf(ctx).Has(from) {
+		e := errdefs.New(errdefs.CallCycle, "session %q is copied between its calls, and one of them waits for this copy; nothing was copied", names.Cut(string(from)))
+		e.Hint = "copy the session after that call has returned"
+		return e
+	}
+	return nil
+}
 
 // Copy opens the session to as a copy of the session from, after the calls of from that came before have ended.
 // The function write records the copy, while Copy has the turns of both ids. So no call or close of either id

@@ -95,11 +95,8 @@ func (l *Lifecycle) restoreForEnd(ctx context.Context, turn *Turn, hurried <-cha
 		return nil, err
 	}
 	defer l.life.Exit()
-	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, l.cfg.CallTimeout, errdefs.New(errdefs.Deadline, "call_timeout, %s, passed", l.cfg.CallTimeout))
-		defer cancel()
-	}
+	ctx, cancel := l.WithCallTimeout(ctx)
+	defer cancel()
 	c := l.newRestoreCall(turn.entry)
 	defer c.ticket.Close()
 	c.ticket.LeaveAtLeaseEnd(turn.LeaseOver())

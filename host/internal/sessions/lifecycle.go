@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/abilities"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
@@ -17,17 +18,19 @@ import (
 
 // Config has the fields of host.Config that concern sessions, with their defaults filled in.
 type Config struct {
-	Node       string
-	Log        hclog.Logger
-	Registry   driver.Registry
-	Owners     *Owners             // nil: there's only this node
-	Peers      driver.Peers        // set with Owners
-	Catalog    toolcatalog.Catalog // the tools of the other nodes
-	Reattacher driver.Reattacher   // nil: no worker outlives its host
-	Adopt      func(ctx context.Context, from driver.Owner) []driver.Survivor
+	Node        string
+	Log         hclog.Logger
+	Registry    driver.Registry
+	RegistryCan abilities.Registry
+	Owners      *Owners             // nil: there's only this node
+	Peers       driver.Peers        // set with Owners
+	Catalog     toolcatalog.Catalog // the tools of the other nodes
+	Reattacher  driver.Reattacher   // nil: no worker outlives its host
+	Adopt       func(ctx context.Context, from driver.Owner) []driver.Survivor
+	Retires     func(driver.WorkerID) bool
 
-	MaxSessions, MaxSaved                     int
-	SaveTimeout, CallTimeout, ShutdownTimeout time.Duration
+	MaxSessions, MaxSaved                                 int
+	SaveTimeout, CallTimeout, ShutdownTimeout, ResumeWait time.Duration
 }
 
 // Calls is all that sessions need of the layer above them. It knows the calls that have come from an earlier host or
@@ -68,11 +71,11 @@ func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 		cfg: cfg, life: life, closeHooks: make(places, maxCloseHooks),
 		adoptions: adoptions{by: map[driver.Owner]*adoption{}}, emptied: make(chan struct{}),
 	}
-	l.Table = New(Engine{
+	l.Table = newTable(Engine{
 		Pool: func(name string) *pool.Pool { return l.pools.Named(name) },
 		Kill: l.KillFor, NotifyMoved: l.notifyMoved, NotifyClosed: l.notifyClosed, NotifyExpired: l.notifyExpired,
 		Rejoin: l.rejoinInBackground, Restore: l.restoreForEnd, Background: life.Background,
-	}, cfg.Registry, cfg.Owners, cfg.MaxSessions, cfg.MaxSaved, cfg.Log)
+	}, cfg)
 	l.Memory = newKeeper(l)
 	l.engine.Memory = l.Memory.adopt
 	l.ended = &endedStates{states: l.can.States}
@@ -120,6 +123,28 @@ func (l *Lifecycle) GiveUp() {
 		}
 	}
 	forget()
+}
+
+// AsOwner does what another node has asked of a session's owner. Errors: those of Admits and of do.
+func (l *Lifecycle) AsOwner(ctx context.Context, id driver.SessionID, do func(context.Context, driver.SessionID) error) error {
+	if err := driver.ValidateSessionID(id); err != nil {
+		return err
+	}
+	ctx, cancel := l.WithCallTimeout(ctx)
+	defer cancel()
+	err := l.Admits(ctx, id, 0)
+	if err == nil {
+		err = do(ctx, id)
+	}
+	return l.At(err, id)
+}
+
+// WithCallTimeout gives ctx the deadline of call_timeout, unless it has a deadline already.
+func (l *Lifecycle) WithCallTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, hasOwn := ctx.Deadline(); hasOwn {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeoutCause(ctx, l.cfg.CallTimeout, errdefs.New(errdefs.Deadline, "call_timeout, %s, passed", l.cfg.CallTimeout))
 }
 
 // At adds the node and a session to an error, unless that is nil.

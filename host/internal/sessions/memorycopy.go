@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -59,7 +61,15 @@ func (m *memory) prepareCopy(ctx context.Context, s *Entry, epoch uint64) error 
 	return m.write(ctx, row, next)
 }
 
-// CopyWithMemory is Table.Copy with the session's memory.
+// CopyWithMemory copies a session of this node. A stop or an upgrade waits for the copy, as for a call.
 func (l *Lifecycle) CopyWithMemory(ctx context.Context, from, to driver.SessionID) error {
+	admitted := lifetime.WhileServing
+	if pool.LineageOf(ctx) != nil {
+		admitted = lifetime.WhileDraining
+	}
+	if err := l.life.Enter(admitted); err != nil {
+		return err
+	}
+	defer l.life.Exit()
 	return l.Copy(ctx, from, to, l.Memory.copyTo)
 }

@@ -161,3 +161,21 @@ func (o *Owners) isOwnedHere(id driver.SessionID) bool {
 	ownership := o.OfSession(context.Background(), id, owner)
 	return err == nil && (ownership == OwnedHere || ownership == LeaseExpired)
 }
+
+// AwaitCurrentRegistry waits until this node knows every write that was acknowledged on any
+// node. An operator may name a session that was opened elsewhere just before, and such
+// requests are too rare for the wait to matter.
+func (l *Lifecycle) AwaitCurrentRegistry(ctx context.Context) error {
+	const catchUpWait = 2 * time.Second
+	r := l.can.Current
+	if r == nil {
+		return nil
+	}
+	bounded, cancel := context.WithTimeout(ctx, catchUpWait)
+	defer cancel()
+	err := r.Consistent(bounded)
+	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
+		return errdefs.Wrap(errdefs.NoQuorum, err, "this node couldn't catch up with a majority of the others in time")
+	}
+	return err
+}

@@ -3,9 +3,40 @@ package sessions
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
+
+// oldHomePause is how long a call waits before it looks again whether its session has left a home with an old sandbox.
+const oldHomePause = 10 * time.Millisecond
+
+// LeaveOldHome waits until a call's session isn't bound to a worker whose sandbox has missed a replaced path.
+// The pool replaces that worker, so the session departs ForReplacement.
+// LeaveOldHome returns the turn that the call has then. After an error the call has none.
+func LeaveOldHome(ctx context.Context, turn *Turn, t *pool.Ticket) (*Turn, error) {
+	p := t.Pool()
+	if turn == nil || p.Config().Settings.Sandbox == "" {
+		return turn, nil
+	}
+	mustLeave, err := p.MustLeaveHome(ctx, turn.Placement(), t)
+	for mustLeave {
+		if turn, err = turn.StepBack(ctx, t); err != nil {
+			return nil, err
+		}
+		if !pool.Sleep(ctx, oldHomePause) {
+			err = errdefs.Ended(ctx, "while its session left a worker with an old sandbox")
+			break
+		}
+		mustLeave, err = p.MustLeaveHome(ctx, turn.Placement(), t)
+	}
+	if err != nil {
+		turn.Pass()
+		return nil, err
+	}
+	return turn, nil
+}
 
 // StepBack gives up a call's turn for a hand-over or a move that waits for it, and returns the call's next turn. The call
 // stays ahead of the session's other calls. The errors are those of Enter, and the call has no turn then.

@@ -81,7 +81,14 @@ type Engine struct {
 // New returns an empty table for at most limit sessions. For each, another node may leave
 // at most saved bytes here before a move.
 func New(e Engine, r driver.Registry, o *Owners, limit, saved int, log hclog.Logger) *Table {
-	t := &Table{engine: e, registry: r, can: abilities.OfRegistry(r), owners: o, saved: newSavedStore(saved, limit), max: int64(limit), log: log}
+	return newTable(e, Config{Registry: r, RegistryCan: abilities.OfRegistry(r), Owners: o, MaxSessions: limit, MaxSaved: saved, Log: log})
+}
+
+func newTable(e Engine, cfg Config) *Table {
+	t := &Table{
+		engine: e, registry: cfg.Registry, can: cfg.RegistryCan, owners: cfg.Owners, log: cfg.Log,
+		saved: newSavedStore(cfg.MaxSaved, cfg.MaxSessions), max: int64(cfg.MaxSessions),
+	}
 	t.lease.Store(newLeaseTerm())
 	t.LeaseEnded() // a node may begin without a lease
 	return t

@@ -16,7 +16,7 @@ const minLastSaves = 10 * time.Second
 // EndingWorkers are the workers that won't go on under the next host.
 func (l *Lifecycle) EndingWorkers() []pool.WorkerStatus {
 	goesOn := func(w pool.WorkerStatus) bool { return w.State != pool.WorkerDraining && !l.life.IsOutdated(w.Pool) }
-	return slices.DeleteFunc(l.pools.Workers(), goesOn)
+	return slices.DeleteFunc(l.pools.Workers(""), goesOn)
 }
 
 // EmptyEndingWorkers takes the sessions and their memory out of the EndingWorkers, once. It first closes the pools
