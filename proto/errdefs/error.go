@@ -25,6 +25,7 @@ type Error struct {
 	Ran        bool          // the tool has run, and this error is its outcome; MayHaveRun is for outcomes that nobody knows
 	Faults     *Faults       // for InvalidArguments; read it with FaultsOf
 	Response   *Response     // what the tool has chosen of an HTTP response
+	Origin     Origin        // what has failed, where Reason doesn't tell
 
 	class error // set for reasons that this program doesn't know
 	cause error // stays on this side of the wire

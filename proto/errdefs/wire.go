@@ -52,6 +52,7 @@ func ToProto(err error) *snakepitv1.Error {
 		HorizonUs:    Microseconds(e.Horizon),
 		Ran:          e.Ran,
 		Response:     e.Response.toProto(),
+		Origin:       string(e.Origin),
 	}
 	e.Faults.addTo(out)
 	if w := e.Where; w != (Where{}) {
@@ -85,6 +86,7 @@ func FromProto(in *snakepitv1.Error) *Error {
 		Ran:        in.GetRan(),
 		Faults:     faultsIn(in),
 		Response:   responseOf(in.GetResponse()),
+		Origin:     Origin(in.GetOrigin()),
 	}
 	if w := in.GetWhere(); w != nil {
 		e.Where = Where{Node: w.GetNode(), Pool: w.GetPool(), Worker: w.GetWorker(), Session: w.GetSession(), Tool: w.GetTool(), Call: w.GetCall()}

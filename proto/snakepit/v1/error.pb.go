@@ -57,7 +57,10 @@ type Error struct {
 	// The arguments may have further faults.
 	MoreFaults bool `protobuf:"varint,16,opt,name=more_faults,json=moreFaults,proto3" json:"more_faults,omitempty"`
 	// How the tool wants the error to be answered over HTTP; unset: as its reason says.
-	Response      *ErrorResponse `protobuf:"bytes,17,opt,name=response,proto3" json:"response,omitempty"`
+	Response *ErrorResponse `protobuf:"bytes,17,opt,name=response,proto3" json:"response,omitempty"`
+	// What has failed, where the reason doesn't tell: "hook" (one that prepares the call's session), "port" (the HTTP
+	// port, before it served the request) or "host_tool" (whose error's text is only in a log). Mostly empty.
+	Origin        string `protobuf:"bytes,18,opt,name=origin,proto3" json:"origin,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -209,6 +212,13 @@ func (x *Error) GetResponse() *ErrorResponse {
 		return x.Response
 	}
 	return nil
+}
+
+func (x *Error) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
 }
 
 // Fault is one argument, or one part of an argument, that doesn't fit. Strings are cut to 1 KiB.
@@ -745,7 +755,7 @@ var File_snakepit_v1_error_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_error_proto_rawDesc = "" +
 	"\n" +
-	"\x17snakepit/v1/error.proto\x12\vsnakepit.v1\"\xcf\x04\n" +
+	"\x17snakepit/v1/error.proto\x12\vsnakepit.v1\"\xe7\x04\n" +
 	"\x05Error\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12 \n" +
@@ -767,7 +777,8 @@ const file_snakepit_v1_error_proto_rawDesc = "" +
 	"\x06faults\x18\x0f \x03(\v2\x12.snakepit.v1.FaultR\x06faults\x12\x1f\n" +
 	"\vmore_faults\x18\x10 \x01(\bR\n" +
 	"moreFaults\x126\n" +
-	"\bresponse\x18\x11 \x01(\v2\x1a.snakepit.v1.ErrorResponseR\bresponse\"3\n" +
+	"\bresponse\x18\x11 \x01(\v2\x1a.snakepit.v1.ErrorResponseR\bresponse\x12\x16\n" +
+	"\x06origin\x18\x12 \x01(\tR\x06origin\"3\n" +
 	"\x05Fault\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\"\xd2\x01\n" +

@@ -2,13 +2,8 @@
 
 from __future__ import annotations
 
-import re
-from typing import Final
-
 from snakepit import errors
-
-# host/toolfunc writes this message. Nothing else on the wire tells it from other internal errors.
-_MESSAGE: Final = re.compile(r"host tool \S+ failed: internal error [0-9a-f]{12}")
+from snakepit._calls import origins
 
 
 class HiddenError(errors.InternalError, errors.ToolFailedError):
@@ -20,7 +15,7 @@ HiddenError.__name__ = errors.InternalError.__name__  # what tools print and com
 
 def is_hidden(error: errors.Error) -> bool:
     """Tells whether an error from the wire stands for a HiddenError."""
-    return type(error) is errors.InternalError and _MESSAGE.search(error.message) is not None
+    return type(error) is errors.InternalError and origins.is_from(error, origins.HOST_TOOL)
 
 
 def hidden(error: errors.Error) -> HiddenError:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 from google.protobuf import any_pb2, empty_pb2
 
 from snakepit import errors
-from snakepit._calls import pathhint, response, threadlimit
+from snakepit._calls import origins, pathhint, response, threadlimit
 from snakepit._calls.errordetails import details_of
 from snakepit._calls.hiddenerror import HiddenError, hidden, is_hidden
 from snakepit._tools.faults import MAX_FAULTS
@@ -245,6 +245,7 @@ def to_proto(e: errors.Error) -> error_pb2.Error:
         retry_after_us=int(min(max(e.retry_after, 0.0), 365 * 24 * 3600.0) * 1e6),
         ran=e.ran is True,
         response=response.to_proto(e),
+        origin=vars(e).get(origins.ATTRIBUTE, ""),
     )
     _add_faults(out, e)
     setattr(out, "class", e.class_name)
@@ -327,7 +328,12 @@ def from_proto(p: error_pb2.Error) -> errors.Error:
         exit=errors.Exit(end.code, end.signal, tuple(end.stderr)) if p.HasField("exit") else None,
         faults=[errors.Fault(fault.path, fault.detail) for fault in p.faults],
     )
-    further = {"ran": p.ran, "more_faults": p.more_faults, HORIZON: p.horizon_us / 1e6}
+    further = {
+        "ran": p.ran,
+        "more_faults": p.more_faults,
+        HORIZON: p.horizon_us / 1e6,
+        origins.ATTRIBUTE: p.origin,
+    }
     vars(error).update({name: value for name, value in further.items() if value})
     if p.HasField("response"):
         response.read_into(error, p.response)

@@ -13,7 +13,7 @@ import time
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
-from snakepit._calls import wire
+from snakepit._calls import origins, wire
 from snakepit.client import _failures
 from snakepit.v1 import host_pb2
 
@@ -198,8 +198,8 @@ class Attempts:
 
 
 def _is_of_a_run(error: errors.Error) -> bool:
-    """A hook before the tool fails with the same reasons, and only its hint says so."""
-    return error.reason in _OF_A_RUN and "the tool hasn't run" not in error.hint
+    """A hook before the tool fails with the same reasons as the tool."""
+    return error.reason in _OF_A_RUN and not origins.is_from(error, origins.HOOK)
 
 
 def _is_of_call(error: errors.Error) -> bool:

@@ -36,7 +36,7 @@ class Exchange:
             with self.connection.translating(runs=True):
                 answer = await self._waiter.request(self.connection.stub.Call, request, **options)
         except errors.PayloadTooLargeError as e:
-            if e.message == _failures.ABOVE_TOKENS_LIMIT:  # the host never had the whole request
+            if _failures.is_above_tokens_limit(e):  # the host never had the whole request
                 e.may_have_run = False
             raise
         result: bytes = answer.payload

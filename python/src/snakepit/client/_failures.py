@@ -6,7 +6,7 @@ import re
 from typing import Any, Final
 
 from snakepit import errors
-from snakepit._calls import wire
+from snakepit._calls import origins, wire
 
 # gRPC's words for a request that got no connection. With any other words it may have been sent.
 _NOT_SENT: Final = re.compile(r"\w+ to connect to all addresses|DNS resolution|errors resolving")
@@ -15,7 +15,7 @@ _REFUSALS: Final = {
     "PERMISSION_DENIED": "permission_denied",
     "UNIMPLEMENTED": "unimplemented",
 }
-ABOVE_TOKENS_LIMIT: Final = "the arguments or the input are larger than this token may send"
+_ABOVE_TOKENS_LIMIT: Final = "_above_tokens_limit"
 _OF_CONNECTION: Final = "_of_connection"
 # A host that leaves names a few milliseconds. One that can't check a token just now names seconds.
 _MAX_LEAVING_WAIT: Final = 0.5
@@ -42,8 +42,7 @@ def translate(failure: Any, address: str, *, runs: bool) -> errors.Error:
     if code == "RESOURCE_EXHAUSTED" and "larger than max" in details:
         return errors.PayloadTooLargeError(details, may_have_run=runs, hint="send it in chunks")
     if "request body too large" in details:  # the words of Go's HTTP server
-        hint = "`snakepit token create --help` says how to make a token with a higher limit"
-        return errors.PayloadTooLargeError(ABOVE_TOKENS_LIMIT, may_have_run=runs, hint=hint)
+        return _above_tokens_limit(runs=runs)
     return broken(address, details, sent=runs and not _NOT_SENT.match(details))
 
 
@@ -62,6 +61,11 @@ def is_of_connection(error: errors.Error) -> bool:
     return _OF_CONNECTION in vars(error)
 
 
+def is_above_tokens_limit(error: errors.Error) -> bool:
+    """Tells whether the HTTP port has cut a request off."""
+    return _ABOVE_TOKENS_LIMIT in vars(error)
+
+
 def is_leaving(error: errors.Error) -> bool:
     """Tells whether a host has left its calls to the next host."""
     is_soon = 0 < error.retry_after <= _MAX_LEAVING_WAIT
@@ -73,10 +77,20 @@ def closed(*, sent: bool) -> errors.Error:
     return errors.CallCancelledError("the client is closed", may_have_run=sent)
 
 
+def _above_tokens_limit(*, runs: bool) -> errors.Error:
+    error = errors.PayloadTooLargeError(
+        "the arguments or the input are larger than this token may send",
+        may_have_run=runs,
+        hint="`snakepit token create --help` says how to make a token with a higher limit",
+    )
+    vars(error)[_ABOVE_TOKENS_LIMIT] = True
+    return error
+
+
 def _is_turned_away(error: errors.Error) -> bool:
     """Recognizes what an HTTP port that is closing says of a request which it hasn't begun."""
     is_of_port = error.reason == "cancelled" and error.where == errors.Where()
-    return is_of_port and error.message.endswith("while the host started")
+    return is_of_port and origins.is_from(error, origins.PORT)
 
 
 def _completed(error: errors.Error) -> errors.Error:
