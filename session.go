@@ -3,7 +3,7 @@ package snakepit
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/internal/toolsession"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -32,4 +32,4 @@ func CopySession(ctx context.Context, sp Caller, from, to string) error {
 // CallerSession returns the session in which a host tool was called, given that tool's context. The id has the
 // name of the caller's token in front, as in "shop/cart-1". It's empty for a call without a session, and with a host
 // of an earlier version. An interpreter's cell can't choose it, so a tool can use it to decide whose data it gives out.
-func CallerSession(ctx context.Context) string { return toolsession.Of(ctx) }
+func CallerSession(ctx context.Context) string { return identity.SessionOf(ctx) }

@@ -11,7 +11,7 @@ import (
 	"io"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -153,8 +153,8 @@ func readBackupHeader(r *bufio.Reader) (header backupHeader, err error) {
 		e.Hint = "restore it with the program that wrote it, or a newer one"
 		return header, e
 	}
-	if header.Rules > ruleset.Latest {
-		return header, fsm.VersionMismatch(header.Rules, ruleset.Latest)
+	if header.Rules > replicated.LatestRules {
+		return header, fsm.VersionMismatch(header.Rules, replicated.LatestRules)
 	}
 	return header, nil
 }

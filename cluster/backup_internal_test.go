@@ -15,7 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -154,7 +154,7 @@ func TestWhatIsNoWholeBackupIsRefusedAndChangesNothing(t *testing.T) {
 	}
 	refused("more behind it", good+"x", errdefs.InvalidArguments)
 	refused("a newer format", with(func(h *backupHeader) { h.Format = formatWithMemory + 1 }), errdefs.VersionMismatch)
-	refused("newer rules", with(func(h *backupHeader) { h.Rules = ruleset.Latest + 1 }), errdefs.VersionMismatch)
+	refused("newer rules", with(func(h *backupHeader) { h.Rules = replicated.LatestRules + 1 }), errdefs.VersionMismatch)
 	_, err := Restore(dir, io.MultiReader(strings.NewReader(good[:len(good)-5]), iotest.ErrReader(errors.New("no"))), 0)
 	wantReason(t, err, errdefs.Internal)
 	if left, _ := os.ReadDir(filepath.Dir(dir)); len(left) != 0 {

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -77,7 +77,7 @@ func (b *memoryBackup) pin(ctx context.Context, row *fsm.Session) error {
 			b.snapshot.ReplaceSession(row.ID, nil)
 			return nil //nolint:nilerr // the session was closed, which is no failure of the backup
 		}
-		if try == maxPinTries || memoryrecord.OrZero(newer.Memory).Manifest == row.Memory.Manifest {
+		if try == maxPinTries || tables.MemoryOrZero(newer.Memory).Manifest == row.Memory.Manifest {
 			b.unpinned[row.ID] = pinErr
 			return nil
 		}

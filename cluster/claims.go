@@ -6,29 +6,27 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/claimtable"
-	"github.com/snakepit-go/snakepit/cluster/internal/claimwriter"
-	"github.com/snakepit-go/snakepit/internal/claims"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // Claims gives the engine the claims of call ids.
-func (n *Node) Claims() claims.Registry { return n.claims }
+func (n *Node) Claims() replicated.ClaimRegistry { return n.claims }
 
-// claimRegistry implements claims.Registry.
+// claimRegistry implements replicated.ClaimRegistry.
 type claimRegistry struct {
-	*claimwriter.Writer
+	*tables.ClaimWriter
 
 	node  *Node
-	table *claimtable.Table
+	table *tables.Claims
 }
 
 func newClaimRegistry(n *Node) *claimRegistry {
 	r := &claimRegistry{node: n, table: n.machine.Claims()}
-	self := claims.NewHolder(n.id, NewClock().Now())
-	r.Writer = claimwriter.New(claimwriter.Config{Self: self, Table: r.table, Propose: r.propose, Leads: r.leads, Ending: n.ending})
+	self := replicated.NewHolder(n.id, NewClock().Now())
+	r.ClaimWriter = tables.NewClaimWriter(tables.ClaimWriterConfig{Self: self, Table: r.table, Propose: r.propose, Leads: r.leads, Ending: n.ending})
 	return r
 }
 
@@ -53,18 +51,18 @@ func (r *claimRegistry) propose(c *snakepitv1.WriteClaims) (*snakepitv1.ClaimRef
 	return o.Claims, err
 }
 
-// Claim implements claims.Writer.
-func (r *claimRegistry) Claim(ctx context.Context, q claims.Request) (c claims.Claim, granted bool, err error) {
+// Claim implements replicated.ClaimWriter.
+func (r *claimRegistry) Claim(ctx context.Context, q replicated.ClaimRequest) (c replicated.Claim, granted bool, err error) {
 	if err := r.node.check(ctx); err != nil {
 		return c, false, err
 	}
 	if r.cannotRecord() {
-		return c, false, claims.ErrUnrecorded
+		return c, false, replicated.ErrUnrecorded
 	}
-	c, granted, err = r.Writer.Claim(ctx, q)
+	c, granted, err = r.ClaimWriter.Claim(ctx, q)
 	switch {
 	case err != nil && r.cannotRecord():
-		err = claims.ErrUnrecorded
+		err = replicated.ErrUnrecorded
 	case errdefs.ReasonOf(err) == errdefs.OutcomeUnknown: // the writer releases the claim, if it's there
 		err = errdefs.New(errdefs.NoQuorum, "the registry has lost its leader")
 	}
@@ -73,16 +71,16 @@ func (r *claimRegistry) Claim(ctx context.Context, q claims.Request) (c claims.C
 
 func (r *claimRegistry) cannotRecord() bool { return r.node.DiskTrouble() != nil && r.node.isAlone() }
 
-// Read implements claims.Writer.
-func (r *claimRegistry) Read(ctx context.Context, key claims.Key) (claims.Claim, error) {
+// Read implements replicated.ClaimWriter.
+func (r *claimRegistry) Read(ctx context.Context, key replicated.ClaimKey) (replicated.Claim, error) {
 	err := r.node.Consistent(ctx)
 	return r.Find(key), err
 }
 
-// Find implements claims.Reader.
-func (r *claimRegistry) Find(key claims.Key) claims.Claim { return r.table.Find(key) }
+// Find implements replicated.ClaimReader.
+func (r *claimRegistry) Find(key replicated.ClaimKey) replicated.Claim { return r.table.Find(key) }
 
-// Others implements claims.Reader.
+// Others implements replicated.ClaimReader.
 func (r *claimRegistry) Others() (ids []string) {
 	for _, m := range r.node.machine.Members() {
 		if m.ID != r.node.id && m.Status != StatusLeft {
@@ -92,7 +90,7 @@ func (r *claimRegistry) Others() (ids []string) {
 	return ids
 }
 
-// Label implements claims.Reader.
+// Label implements replicated.ClaimReader.
 func (r *claimRegistry) Label(id string) string {
 	if m := r.node.machine.Member(id); m != nil && m.Name != "" {
 		return m.Name
@@ -100,15 +98,15 @@ func (r *claimRegistry) Label(id string) string {
 	return id
 }
 
-// Supported implements claims.Reader. A node that hasn't caught up doesn't know the level, and must
+// Supported implements replicated.ClaimReader. A node that hasn't caught up doesn't know the level, and must
 // not run an id without a claim.
 func (r *claimRegistry) Supported() bool {
 	isBehind := r.node.isReady() != nil
 	level, _ := r.node.machine.Level()
-	return isBehind || level >= ruleset.Records
+	return isBehind || level >= replicated.RecordRules
 }
 
-// Covers implements claims.Reader.
+// Covers implements replicated.ClaimReader.
 func (r *claimRegistry) Covers(d time.Duration) bool {
 	if r.node.isReady() != nil || !r.Supported() {
 		return false

@@ -12,9 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/internal/claims"
-	"github.com/snakepit-go/snakepit/internal/records"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -22,7 +20,7 @@ const claimLife = 5 * time.Second
 
 func (r *rig) claim(on, id string) (granted bool) {
 	r.Helper()
-	_, granted, err := r.nodes[on].Claims().Claim(r.Context(), claims.Request{Key: claims.KeyOf(id), Life: claimLife, Limit: 1000})
+	_, granted, err := r.nodes[on].Claims().Claim(r.Context(), replicated.ClaimRequest{Key: replicated.ClaimKeyOf(id), Life: claimLife, Limit: 1000})
 	if err != nil {
 		r.Errorf("claim %s on %s: %v", id, on, err)
 	}
@@ -51,7 +49,7 @@ func TestEachIDIsGrantedOnceInFewWritesUntilItExpires(t *testing.T) {
 		}
 		survivor := r.others(leader)[0]
 		r.kill(leader)
-		r.eventually(3*claimLife, "the claim expires", func() bool { return !r.nodes[survivor].Claims().Find(claims.KeyOf("0")).Exists() })
+		r.eventually(3*claimLife, "the claim expires", func() bool { return !r.nodes[survivor].Claims().Find(replicated.ClaimKeyOf("0")).Exists() })
 		if lasted := time.Since(began); lasted < claimLife || !r.claim(survivor, "0") {
 			r.Errorf("the claim lasted %s", lasted)
 		}
@@ -77,7 +75,7 @@ func TestClaimsAndRecordsBeginWithTheLastUpgrade(t *testing.T) {
 	t.Parallel()
 	inPreparedBubble(t, 2, func(r *rig) { r.nodes["n1"].rules = fsm.RulesVersion }, func(r *rig) {
 		n := r.nodes["n2"].Node
-		_, err := n.Records().Put(r.Context(), "t", "k", nil, records.Any)
+		_, err := n.Records().Put(r.Context(), "t", "k", nil, replicated.AnyVersion)
 		wantReason(r, err, errdefs.VersionMismatch)
 		if n.Claims().Supported() {
 			r.Error("claims are supported beside an older node")
@@ -96,19 +94,19 @@ func TestRecordsAreComparedAnnouncedAndRestored(t *testing.T) {
 	inBubble(t, 2, func(r *rig) {
 		ctx, one, other := r.Context(), r.nodes["n1"].Records(), r.nodes["n2"].Records()
 		changed := other.Changed("t")
-		version, err := one.Put(ctx, "t", "k", []byte("v"), records.Absent)
+		version, err := one.Put(ctx, "t", "k", []byte("v"), replicated.Absent)
 		if err != nil {
 			r.Fatal(err)
 		}
 		<-changed
-		_, err = other.Put(ctx, "t", "k", nil, records.Absent)
+		_, err = other.Put(ctx, "t", "k", nil, replicated.Absent)
 		wantReason(r, err, errdefs.Conflict)
-		_, err = other.Put(ctx, "t", "k", make([]byte, records.MaxValue+1), version)
+		_, err = other.Put(ctx, "t", "k", make([]byte, replicated.MaxRecordValue+1), version)
 		wantReason(r, err, errdefs.PayloadTooLarge)
 
 		var saved bytes.Buffer
 		snapshot, _ := r.nodes["n2"].Node.machine.Copy()
-		copied := fsm.New(ruleset.Latest, func(error) {})
+		copied := fsm.New(replicated.LatestRules, func(error) {})
 		tables := copied.Records()
 		changed = tables.Changed("t")
 		if err := firstOf(other.Delete(ctx, "t", "k", version), snapshot.Write(&saved), copied.Restore(io.NopCloser(&saved))); err != nil {

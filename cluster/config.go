@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -95,7 +95,7 @@ func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
 	}
-	c.MaxRules = cmp.Or(c.MaxRules, ruleset.Latest)
+	c.MaxRules = cmp.Or(c.MaxRules, replicated.LatestRules)
 	if c.Clock == nil {
 		c.Clock = newClock()
 	}
@@ -118,8 +118,8 @@ func (c Config) validate() error {
 	if c.RemoveAfter < 0 {
 		return errdefs.New(errdefs.InvalidConfig, "RemoveAfter %s is negative", c.RemoveAfter)
 	}
-	if c.MaxRules > ruleset.Latest {
-		return errdefs.New(errdefs.InvalidConfig, "MaxRules %d is more than the %d that this program knows", c.MaxRules, ruleset.Latest)
+	if c.MaxRules > replicated.LatestRules {
+		return errdefs.New(errdefs.InvalidConfig, "MaxRules %d is more than the %d that this program knows", c.MaxRules, replicated.LatestRules)
 	}
 	if c.Join != nil && (c.Transport == nil || len(c.Join.Addresses) == 0) {
 		return errdefs.New(errdefs.InvalidConfig, "joining a cluster needs a transport and the address of a member")

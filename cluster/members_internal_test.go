@@ -11,7 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -40,7 +40,7 @@ func TestThreeNodesShareOneRegistry(t *testing.T) {
 func TestNodeThatIsDeadAtOnceStopsNobody(t *testing.T) {
 	t.Parallel()
 	inBubble(t, 1, func(r *rig) {
-		dead := fsm.MemberToWire(Member{ID: newUUID(), Address: "nowhere:1", Nonce: "x", MinVersion: 1, MaxVersion: ruleset.Latest})
+		dead := fsm.MemberToWire(Member{ID: newUUID(), Address: "nowhere:1", Nonce: "x", MinVersion: 1, MaxVersion: replicated.LatestRules})
 		ctx, cancel := soon()
 		defer cancel()
 		if err := join(ctx, r.nodes["n1"].Node, dead, ""); err != nil {
@@ -195,7 +195,7 @@ func TestCopyOfALiveNodeIsRefused(t *testing.T) {
 		defer cancel()
 		err := join(ctx, leader, fsm.MemberToWire(copied), leader.membership.cluster())
 		wantReason(r, err, errdefs.Exists)
-		taken := Member{ID: newUUID(), Address: "n3:1", Nonce: "x", MinVersion: 1, MaxVersion: ruleset.Latest}
+		taken := Member{ID: newUUID(), Address: "n3:1", Nonce: "x", MinVersion: 1, MaxVersion: replicated.LatestRules}
 		wantReason(r, join(ctx, leader, fsm.MemberToWire(taken), ""), errdefs.Exists)
 		for _, s := range serversOf(leader.raft) {
 			if s.ID == raft.ServerID(copied.ID) && s.Address != "n3:1" {
@@ -211,7 +211,7 @@ func TestStrangersAreRefused(t *testing.T) {
 	inBubble(t, 1, func(r *rig) {
 		n := r.nodes["n1"].Node
 		n.membership.leading.Load().Token = "secret"
-		one := Member{ID: newUUID(), Address: "x:1", MinVersion: 1, MaxVersion: ruleset.Latest}
+		one := Member{ID: newUUID(), Address: "x:1", MinVersion: 1, MaxVersion: replicated.LatestRules}
 		ctx, cancel := soon()
 		defer cancel()
 		wantReason(r, join(ctx, n, fsm.MemberToWire(one), ""), errdefs.PermissionDenied)
@@ -372,7 +372,7 @@ func TestNodeThatJoinsLateGetsASnapshot(t *testing.T) {
 				r.Errorf("%s has %v (%v)", id, values, err)
 			}
 		}
-		if level, cluster := r.nodes["n2"].Node.machine.Level(); level != ruleset.Latest || cluster != n.membership.cluster() {
+		if level, cluster := r.nodes["n2"].Node.machine.Level(); level != replicated.LatestRules || cluster != n.membership.cluster() {
 			r.Errorf("level %d of cluster %s", level, cluster)
 		}
 	})

@@ -14,7 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -46,7 +46,7 @@ func inStand(t *testing.T, test func(s *stand)) {
 
 func newStand(t *testing.T) *stand {
 	t.Helper()
-	s := &stand{T: t, machine: fsm.New(ruleset.Latest, func(error) {}), ending: make(chan struct{})}
+	s := &stand{T: t, machine: fsm.New(replicated.LatestRules, func(error) {}), ending: make(chan struct{})}
 	s.proposer = newProposer(func(data []byte) ([]fsm.Outcome, uint64, error) {
 		out, err := s.land(data)
 		return out, s.index, err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/boltfile"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -74,7 +74,7 @@ func (d *disk) leaveOthers() (Recovered, error) {
 	was := d.identity
 	cfg := (&Node{id: was.ID, log: d.log, timing: timing{TimingLAN, 1}}).raftConfig()
 	address, trans := raft.NewInmemTransport(raft.ServerAddress(was.ID))
-	servers, err := raft.GetConfiguration(cfg, fsm.New(ruleset.Latest, func(error) {}), d.logs, d.logs, d.snapshots, trans)
+	servers, err := raft.GetConfiguration(cfg, fsm.New(replicated.LatestRules, func(error) {}), d.logs, d.logs, d.snapshots, trans)
 	if err != nil {
 		return Recovered{}, err
 	}
@@ -90,7 +90,7 @@ func (d *disk) leaveOthers() (Recovered, error) {
 	if err := d.recordCluster(next, asMember); err != nil {
 		return Recovered{}, err
 	}
-	survivor := &recoveryMachine{Machine: fsm.New(ruleset.Latest, func(error) {}), id: d.identity}
+	survivor := &recoveryMachine{Machine: fsm.New(replicated.LatestRules, func(error) {}), id: d.identity}
 	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: cfg.LocalID, Address: address}}}
 	if err := raft.RecoverCluster(cfg, survivor, d.logs, d.logs, d.snapshots, trans, alone); err != nil {
 		return Recovered{}, err

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -111,7 +111,7 @@ func beginAnew(s *fsm.Snapshot, id identity, memory restoredMemory) (lacking int
 	s.BeginAnew(id.Cluster, id.Generation)
 	for session, record := range kept {
 		row := *s.Session(session)
-		row.Memory = memoryrecord.FromBackupWithMemory(record, checkpoint.Record{})
+		row.Memory = tables.FromBackupWithMemory(record, checkpoint.Record{})
 		s.ReplaceSession(session, &row)
 	}
 	return lacking

@@ -10,10 +10,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -118,7 +118,7 @@ func (n *Node) exceedEpochsOf(ctx context.Context, s *fsm.Snapshot) error {
 	}
 	raise := fsm.RaiseGeneration(s.Generation() + 1)
 	level, _ := n.machine.Level()
-	raise.GetRaiseGeneration().LogIsWhole = level >= ruleset.Memory // earlier rules have no such field
+	raise.GetRaiseGeneration().LogIsWhole = level >= replicated.MemoryRules // earlier rules have no such field
 	_, err := n.propose(ctx, raise)
 	return err
 }
@@ -210,7 +210,7 @@ func (r *sessionRestore) propose(ctx context.Context, row *fsm.Session) (*fsm.Se
 	defer cancel()
 	command := fsm.RestoreSession(row, r.node.cfg.MaxSessions, r.how.Replace)
 	if record := r.memory.recordOf(row); record != nil {
-		command.GetRestoreSession().Session.Memory = memoryrecord.ToWire(record)
+		command.GetRestoreSession().Session.Memory = tables.MemoryToWire(record)
 		command.GetRestoreSession().WithMemory = true
 	}
 	o, err := r.node.propose(ctx, command)

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -48,7 +48,7 @@ func (r memoryRegistry) SetMemory(ctx context.Context, id driver.SessionID, epoc
 	if err := firstOf(driver.ValidateSessionID(id), next.Validate()); err != nil {
 		return err
 	}
-	_, err := r.propose(ctx, memoryrecord.SetMemory(id, epoch, from, next))
+	_, err := r.propose(ctx, tables.SetMemory(id, epoch, from, next))
 	return err
 }
 
@@ -57,7 +57,7 @@ func (r memoryRegistry) SetNodes(ctx context.Context, id driver.SessionID, manif
 	if err := firstOf(driver.ValidateSessionID(id), checkpoint.Record{Nodes: nodes}.Validate()); err != nil {
 		return err
 	}
-	_, err := r.propose(ctx, memoryrecord.SetNodes(id, manifest, nodes))
+	_, err := r.propose(ctx, tables.SetMemoryNodes(id, manifest, nodes))
 	return err
 }
 
@@ -66,7 +66,7 @@ func (r memoryRegistry) CopySession(ctx context.Context, from driver.SessionID, 
 	if err := firstOf(driver.ValidateSessionID(from), driver.ValidateSessionID(to)); err != nil {
 		return driver.Session{}, err
 	}
-	o, err := r.propose(ctx, memoryrecord.OpenCopy(from, epoch, to, r.node.cfg.MaxSessions, time.Now()))
+	o, err := r.propose(ctx, tables.OpenCopy(from, epoch, to, r.node.cfg.MaxSessions, time.Now()))
 	if err != nil {
 		return driver.Session{}, err
 	}
@@ -75,7 +75,7 @@ func (r memoryRegistry) CopySession(ctx context.Context, from driver.SessionID, 
 
 // rowOf leaves out the owner on a sole host, as Node.callerCopy does.
 func (r memoryRegistry) rowOf(s *fsm.Session) checkpoint.Row {
-	row := checkpoint.Row{Record: memoryrecord.OrZero(s.Memory).Clone(), Session: s.ID, Pool: s.Pool, Home: s.Home, Epoch: s.Epoch}
+	row := checkpoint.Row{Record: tables.MemoryOrZero(s.Memory).Clone(), Session: s.ID, Pool: s.Pool, Home: s.Home, Epoch: s.Epoch}
 	if r.node.membership != nil {
 		row.Owner = s.Owner.Node
 	}
@@ -91,7 +91,7 @@ func (r memoryRegistry) propose(ctx context.Context, c *snakepitv1.RegistryComma
 
 // checkMemoryRules fails while a member runs a program that knows no records of memory.
 func (n *Node) checkMemoryRules() error {
-	if level, _ := n.machine.Level(); level >= ruleset.Memory {
+	if level, _ := n.machine.Level(); level >= replicated.MemoryRules {
 		return nil
 	}
 	e := errdefs.New(errdefs.VersionMismatch, "session memory needs all nodes upgraded, and a node runs an earlier program; nothing was written")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -153,7 +153,7 @@ func TestBackupWithMemoryChangesNothingUnderOlderRules(t *testing.T) {
 	t.Parallel()
 	var backup *bytes.Reader
 	inBubble(t, 1, func(r *rig) { backup = r.backupWithMemory("with memory") })
-	inPreparedBubble(t, 2, func(r *rig) { r.nodes["n1"].rules = ruleset.Memory - 1 }, func(r *rig) {
+	inPreparedBubble(t, 2, func(r *rig) { r.nodes["n1"].rules = replicated.MemoryRules - 1 }, func(r *rig) {
 		counts, err := r.nodes["n2"].RestoreSessions(r.Context(), backup, driver.SessionRestore{})
 		wantReason(r, err, errdefs.VersionMismatch)
 		if counts.Restored != 0 {

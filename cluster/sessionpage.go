@@ -5,15 +5,15 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/sessionpage"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // SessionPage is Sessions for one page. It copies only the sessions that it returns.
-func (n *Node) SessionPage(ctx context.Context, q sessionpage.Query) ([]driver.Session, sessionpage.Counts, error) {
+func (n *Node) SessionPage(ctx context.Context, q replicated.SessionQuery) ([]driver.Session, replicated.SessionCounts, error) {
 	if err := n.check(ctx); err != nil {
-		return nil, sessionpage.Counts{}, err
+		return nil, replicated.SessionCounts{}, err
 	}
-	rows, counts := sessionpage.Select(n.machine.Sessions(), q, func(s *fsm.Session) (id, pool string) { return string(s.ID), s.Pool })
+	rows, counts := replicated.SelectPage(n.machine.Sessions(), q, func(s *fsm.Session) (id, pool string) { return string(s.ID), s.Pool })
 	page := make([]driver.Session, len(rows))
 	for i, s := range rows {
 		page[i] = n.callerCopy(s)

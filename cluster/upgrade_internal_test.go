@@ -15,7 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -159,7 +159,7 @@ func memoryWrites(r *rig, on, id string) map[string]error {
 
 func TestSessionMemoryWaitsForTheLastNodesUpgrade(t *testing.T) {
 	t.Parallel()
-	inPreparedBubble(t, 3, func(r *rig) { r.nodes["n1"].rules = ruleset.Memory - 1 }, func(r *rig) {
+	inPreparedBubble(t, 3, func(r *rig) { r.nodes["n1"].rules = replicated.MemoryRules - 1 }, func(r *rig) {
 		r.voters(3)
 		for what, err := range memoryWrites(r, "n2", "before") {
 			if errdefs.ReasonOf(err) != errdefs.VersionMismatch || !strings.Contains(err.Error(), "session memory needs all nodes upgraded") {
@@ -172,7 +172,7 @@ func TestSessionMemoryWaitsForTheLastNodesUpgrade(t *testing.T) {
 			}
 		}
 		r.upgrade("n1")
-		r.eventually(5*time.Second, "the rules are raised", func() bool { return r.nodes["n2"].Overview().Level >= ruleset.Memory })
+		r.eventually(5*time.Second, "the rules are raised", func() bool { return r.nodes["n2"].Overview().Level >= replicated.MemoryRules })
 		for what, err := range memoryWrites(r, "n2", "after") {
 			if err != nil {
 				r.Errorf("%s, after the upgrade: %v", what, err)
@@ -186,7 +186,7 @@ func TestRulesAreRaisedWithoutAnotherElection(t *testing.T) {
 	t.Parallel()
 	inPreparedBubble(t, 3, func(r *rig) {
 		for _, name := range r.names {
-			r.nodes[name].rules = ruleset.Latest - 1
+			r.nodes[name].rules = replicated.LatestRules - 1
 		}
 	}, func(r *rig) {
 		for _, name := range []string{"n1", "n2"} {
@@ -205,7 +205,7 @@ func TestRulesAreRaisedWithoutAnotherElection(t *testing.T) {
 		leader := r.nodes[r.leader()].Node
 		term := leader.raft.CurrentTerm()
 		r.upgrade("n3")
-		r.eventually(time.Second, "the rules are raised", func() bool { level, _ := leader.machine.Level(); return level == ruleset.Latest })
+		r.eventually(time.Second, "the rules are raised", func() bool { level, _ := leader.machine.Level(); return level == replicated.LatestRules })
 		if now := leader.raft.CurrentTerm(); now != term {
 			r.Errorf("term %d after %d", now, term)
 		}
@@ -219,7 +219,7 @@ func (r *rig) upgrade(name string) {
 		r.Fatal(err)
 	}
 	r.nodes[name].Node = nil
-	r.nodes[name].rules = ruleset.Latest
+	r.nodes[name].rules = replicated.LatestRules
 	r.start(name)
 }
 

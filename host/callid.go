@@ -13,7 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -25,7 +25,7 @@ func (h *Host) newCallIDs() *callids.Table {
 		QuorumWait: h.cfg.QuorumWait, MaxIDs: h.cfg.MaxCallIDs, Nodes: h.routes.locator(),
 	}
 	if !h.cfg.IDsInMemory {
-		cfg.Claims = claims.Of(h.cfg.Registry)
+		cfg.Claims = replicated.ClaimsOf(h.cfg.Registry)
 	}
 	engine := callids.Engine{
 		Go: h.life.Go, Stopping: h.life.Stopping(), UntilStopping: h.life.UntilStopping,

@@ -15,8 +15,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/nearest"
 	"github.com/snakepit-go/snakepit/host/toolfunc"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
-	"github.com/snakepit-go/snakepit/internal/toolsession"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -204,7 +204,7 @@ func (t *hostTools) run(ctx context.Context, tool *HostTool, args []byte) (resul
 		f.RunHere(ctx, args, func(r []byte, e error) { result, err = r, e })
 		return result, err
 	}
-	return f.Run(toolsession.With(ctx, string(callerSession(ctx))), args)
+	return f.Run(identity.WithSession(ctx, string(callerSession(ctx))), args)
 }
 
 // callerSession returns the session of the innermost call that ctx is nested in.

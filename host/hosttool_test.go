@@ -17,7 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/internal/toolsession"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -39,7 +39,7 @@ func TestHostToolNeverGetsTheSessionOfAnotherCallWithTheSameID(t *testing.T) {
 	inBubble(t, oneWorker, func(r *rig) {
 		r.offer("whose", true, func(ctx context.Context, _ []byte) ([]byte, error) {
 			time.Sleep(time.Second)
-			return []byte(toolsession.Of(ctx)), nil
+			return []byte(identity.SessionOf(ctx)), nil
 		})
 		first := r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("whose"), Session: "ann", CallID: "a"})
 		if got := r.must(host.Request{Tool: "ask", Payload: []byte("whose"), Session: "bob", CallID: "a"}); string(got) != "bob" {

@@ -10,7 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -109,7 +109,7 @@ func (r *routes) locator() *callids.Locator {
 		return nil
 	}
 	l := &callids.Locator{Self: r.host.cfg.Node, Peers: r.peers, Others: r.others, Members: r.others, Serves: r.serves}
-	if registry := claims.Of(r.host.cfg.Registry); registry != nil {
+	if registry := replicated.ClaimsOf(r.host.cfg.Registry); registry != nil {
 		l.Members = registry.Others
 	}
 	return l

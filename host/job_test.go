@@ -12,7 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/callread"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -91,7 +91,7 @@ func TestJobThatItsHostsStopFindsWaitingSaysThatItHasNotRun(t *testing.T) {
 		if err := r.stop(); err != nil {
 			r.Fatal(err)
 		}
-		err := errdefs.FromProto(r.KeptResults().Find(claims.KeyOf("waiting")).GetError())
+		err := errdefs.FromProto(r.KeptResults().Find(replicated.ClaimKeyOf("waiting")).GetError())
 		if errdefs.ReasonOf(err) != errdefs.NoWorkers || errdefs.MayHaveRun(err) {
 			r.Error(err)
 		}
@@ -123,7 +123,7 @@ func TestOnlyAFetchedJobsResultMayGiveWay(t *testing.T) {
 			}
 		}
 		r.jobs().MarkDelivered(r.Context(), "fetched")
-		if got := r.KeptResults().Delivered(); !slices.Equal(got, []claims.Key{claims.KeyOf("fetched")}) {
+		if got := r.KeptResults().Delivered(); !slices.Equal(got, []replicated.ClaimKey{replicated.ClaimKeyOf("fetched")}) {
 			r.Errorf("delivered: %x", got)
 		}
 	})

@@ -12,8 +12,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
-	"github.com/snakepit-go/snakepit/internal/toolsession"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -327,7 +327,7 @@ func (c *Call) invocation(g *pool.Grant, turn *sessions.Turn, atHome bool) drive
 
 // runLocal runs a host tool for a Go caller.
 func (h *Host) runLocal(ctx context.Context, c *Call) *attempt {
-	ctx = toolsession.With(pool.WithNested(ctx), string(c.req.Session))
+	ctx = identity.WithSession(pool.WithNested(ctx), string(c.req.Session))
 	if c.span != nil || !trace.SpanContextFromContext(ctx).IsValid() { // else the caller's own span stays current
 		ctx = tracing.Extract(ctx, c.req.Metadata)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/internal/sessionpage"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // SessionStatus is the state of a session.
@@ -38,12 +38,12 @@ type SessionMemory struct {
 // SessionStatuses lists the sessions of one pool, or with an empty name of all pools,
 // sorted by id. A call under way counts as a use.
 func (h *Host) SessionStatuses(ctx context.Context, pool string) ([]SessionStatus, error) {
-	list, _, err := h.SessionPage(ctx, sessionpage.Query{Pool: pool})
+	list, _, err := h.SessionPage(ctx, replicated.SessionQuery{Pool: pool})
 	return list, err
 }
 
 // SessionPage is SessionStatuses for one page. It's for the doors of this module.
-func (h *Host) SessionPage(ctx context.Context, q sessionpage.Query) ([]SessionStatus, sessionpage.Counts, error) {
+func (h *Host) SessionPage(ctx context.Context, q replicated.SessionQuery) ([]SessionStatus, replicated.SessionCounts, error) {
 	records, counts, err := h.findSessions(ctx, q)
 	if err != nil {
 		return nil, counts, err
@@ -56,12 +56,12 @@ func (h *Host) SessionPage(ctx context.Context, q sessionpage.Query) ([]SessionS
 	return list, counts, nil
 }
 
-func (h *Host) findSessions(ctx context.Context, q sessionpage.Query) ([]driver.Session, sessionpage.Counts, error) {
+func (h *Host) findSessions(ctx context.Context, q replicated.SessionQuery) ([]driver.Session, replicated.SessionCounts, error) {
 	if r := h.registryCan.Pages; r != nil && q.Limit > 0 {
 		return r.SessionPage(ctx, q)
 	}
 	all, err := h.cfg.Registry.Sessions(ctx)
-	page, counts := sessionpage.Select(all, q, func(s driver.Session) (id, pool string) { return string(s.ID), s.Pool })
+	page, counts := replicated.SelectPage(all, q, func(s driver.Session) (id, pool string) { return string(s.ID), s.Pool })
 	return page, counts, err
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/internal/codetrial"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -37,7 +37,7 @@ func (m *fullMachine) change(c *host.Config, l *hosttest.Launcher) {
 			return m.failure("RuntimeError") // as an adapter that finds no GPU
 		}
 		if !m.take(l) {
-			return errdefs.Wrap(errdefs.StartFailed, codetrial.ShortageError{Missing: 1}, "no GPU")
+			return errdefs.Wrap(errdefs.StartFailed, adaptercode.ShortageError{Missing: 1}, "no GPU")
 		}
 		defer m.started()
 		if err := m.failure(""); err != nil {

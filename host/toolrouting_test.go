@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/internal/toolsession"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -296,7 +296,7 @@ func TestWorkerCallsAHostToolOfAnotherNode(t *testing.T) {
 		var chain []host.SessionID
 		var session string
 		n.offer("n2", "lookup", func(ctx context.Context, args []byte) ([]byte, error) {
-			chain, session = host.Ancestors(ctx), toolsession.Of(ctx)
+			chain, session = host.Ancestors(ctx), identity.SessionOf(ctx)
 			return append([]byte("n2:"), args...), nil
 		})
 		if got := string(n.rigs["n1"].must(host.Request{Tool: "ask", Payload: []byte("lookup"), Session: "s"})); got != "n2:" {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/importlist"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 )
 
@@ -58,9 +58,9 @@ func (p *process) environ(spec driver.Spec, more ...string) []string {
 	if p.private != "" {
 		env = append(env, "SNAKEPIT_WORKER_FOLDER="+p.private.Files(), "TMPDIR="+p.private.Temp())
 	}
-	imports := importlist.Folder(p.l.cfg.Dir, spec.Pool)
+	imports := adaptercode.ImportList(p.l.cfg.Dir, spec.Pool)
 	if _, err := os.Stat(imports); err == nil && p.sandbox == nil { // The host watches the pool's files.
-		env = append(env, importlist.Variable+"="+imports)
+		env = append(env, adaptercode.ImportListVariable+"="+imports)
 	}
 	if p.l.cfg.Debugger != "" && p.sandbox == nil {
 		env = append(env, "SNAKEPIT_WORKER_DEBUGGER="+p.l.cfg.Debugger)

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/specdigest"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 )
 
 // commandWith is a worker with variables of its own.
@@ -83,7 +83,7 @@ func TestAdapterArgumentsReachTheWorkerAndMakeItAnotherOne(t *testing.T) {
 	}
 	large := small
 	large.Settings.AdapterArgs = `{"name":"large"}`
-	if specdigest.Of(small) == specdigest.Of(large) || specdigest.Of(small) == specdigest.Of(commandWith(small.Command.Env...)) {
+	if adaptercode.Digest(small) == adaptercode.Digest(large) || adaptercode.Digest(small) == adaptercode.Digest(commandWith(small.Command.Env...)) {
 		t.Error("a host takes over workers that have other arguments")
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/specdigest"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -85,7 +85,7 @@ func newForkserver(of *forkservers, spec driver.Spec, same string) *forkserver {
 	cmd := exec.Command(spec.Command.Path, spec.Command.Args...) //nolint:noctx,gosec // it outlives the launch; the command is the operator's
 	cmd.Dir = spec.Command.Dir
 	f.proc = newProcess(id, cmd, of.l.workerLog(id), of.l) // its own token also marks a child that hasn't got one yet
-	f.proc.base = ledger.Record{Pool: spec.Pool, Fingerprint: specdigest.Of(spec)}
+	f.proc.base = ledger.Record{Pool: spec.Pool, Fingerprint: adaptercode.Digest(spec)}
 	f.proc.isForkserver = true
 	f.proc.takeLine = f.takeLine
 	return f
@@ -337,7 +337,7 @@ func (fs *forkservers) supported() bool {
 // current returns the pool's forkserver, and starts a new forkserver if the pool has none that is
 // usable. It returns nil if the launcher is closed.
 func (fs *forkservers) current(spec driver.Spec) *forkserver {
-	same := specdigest.Of(spec)
+	same := adaptercode.Digest(spec)
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	if fs.closed {

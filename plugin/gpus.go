@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/codetrial"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -57,7 +57,7 @@ func (g *gpus) take(ctx context.Context, id driver.WorkerID, n int, env []string
 
 // tooFew makes the error, which lists the holder of each device.
 func (g *gpus) tooFew(n int, all []string, free int) error {
-	e := errdefs.Wrap(errdefs.StartFailed, codetrial.ShortageError{Missing: n - free}, "")
+	e := errdefs.Wrap(errdefs.StartFailed, adaptercode.ShortageError{Missing: n - free}, "")
 	e.Message = fmt.Sprintf("a worker needs %d GPUs, and of %d there are %d free", n, len(all), free)
 	var holders []string
 	for _, d := range slices.Sorted(maps.Keys(g.held)) {

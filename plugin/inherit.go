@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/internal/servicelinks"
+	"github.com/snakepit-go/snakepit/internal/container"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
@@ -21,7 +21,7 @@ func inherit(host, patterns []string, secret string) []string {
 	for _, kv := range host {
 		key, value, ok := strings.Cut(kv, "=")
 		holdsSecret := len(secret) >= minSecret && strings.Contains(value, secret)
-		if !ok || key == "" || (isHostsOwn(key) && !servicelinks.Has(host, key)) || holdsSecret {
+		if !ok || key == "" || (isHostsOwn(key) && !container.IsServiceLink(host, key)) || holdsSecret {
 			continue
 		}
 		if isNeeded(key) || selects(patterns, key) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/snakepit-go/snakepit/internal/specdigest"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 )
 
 func TestWorkersInheritAllButWhatIsTheHostsOwn(t *testing.T) {
@@ -66,10 +66,10 @@ func TestPatternsSelectTheInheritedVariables(t *testing.T) {
 func TestANarrowerEnvironmentMakesAnotherWorker(t *testing.T) {
 	t.Parallel()
 	spec := commandWith("A=1")
-	same := specdigest.Of(spec)
+	same := adaptercode.Digest(spec)
 	narrowed := spec
 	narrowed.Command.Inherit = []string{}
-	if specdigest.Of(narrowed) == same {
+	if adaptercode.Digest(narrowed) == same {
 		t.Error("a worker that has inherited everything is taken for one that hasn't")
 	}
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/hashicorp/go-plugin/runner"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/specdigest"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 	"github.com/snakepit-go/snakepit/plugin/internal/confined"
@@ -264,7 +264,7 @@ func (l *Launcher) prepare(spec driver.Spec) (*startup, error) {
 	p := newProcess(spec.Worker, cmd, log, l)
 	p.private = private
 	p.setLimits(spec, policy)
-	p.base = ledger.Record{Pool: spec.Pool, Fingerprint: specdigest.Of(spec), Dir: dir}
+	p.base = ledger.Record{Pool: spec.Pool, Fingerprint: adaptercode.Digest(spec), Dir: dir}
 	return &startup{l: l, spec: spec, dir: dir, logger: log.logger, proc: p}, nil
 }
 

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/snakepit-go/snakepit/internal/fdpass"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 )
 
 const (
@@ -58,10 +58,10 @@ func (l *storeLink) run(ctx context.Context) {
 func (l *storeLink) answer(ctx context.Context, ticket []byte) error {
 	file, err := l.connect(ctx, ticket)
 	if err != nil {
-		return fdpass.Write(l.worker, ticket, nil) // the worker's checkpoint fails, and says so
+		return sockets.WriteWithFiles(l.worker, ticket, nil) // the worker's checkpoint fails, and says so
 	}
 	defer func() { _ = file.Close() }() // the worker has its own descriptor
-	return fdpass.Write(l.worker, ticket, []*os.File{file})
+	return sockets.WriteWithFiles(l.worker, ticket, []*os.File{file})
 }
 
 func (l *storeLink) connect(ctx context.Context, ticket []byte) (*os.File, error) {

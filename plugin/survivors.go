@@ -19,8 +19,8 @@ import (
 	"github.com/hashicorp/go-plugin/runner"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
-	"github.com/snakepit-go/snakepit/internal/specdigest"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/plugin/proc"
@@ -303,7 +303,7 @@ func (outdatedError) Error() string {
 func (outdatedError) IsOutdated() bool { return true }
 
 func (s *startup) reattach(ctx context.Context, rec ledger.Record, serve driver.ToolServer) (driver.Worker, error) {
-	if !specdigest.Matches(s.spec, rec.Fingerprint) {
+	if !adaptercode.MatchesDigest(s.spec, rec.Fingerprint) {
 		return nil, outdatedError{}
 	}
 	addr, err := rec.Reattach.Addr()

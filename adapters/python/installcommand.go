@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/program"
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
-	"github.com/snakepit-go/snakepit/internal/samefile"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // This module, and its program.
@@ -55,7 +55,7 @@ func snakepit(build *debug.BuildInfo, executable string) string {
 // named returns a program's name if PATH leads to that program, and otherwise its path.
 func named(executable string) string {
 	name := filepath.Base(executable)
-	if found, ok := program.OnPath(name); ok && samefile.Is(found, executable) {
+	if found, ok := program.OnPath(name); ok && files.Same(found, executable) {
 		return venv.Quote(name)
 	}
 	return venv.Quote(executable)

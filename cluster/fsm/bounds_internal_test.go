@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -15,7 +15,7 @@ import (
 func TestOfferThatCameToNothingLeavesNothing(t *testing.T) {
 	t.Parallel()
 	b := newBench()
-	n1 := Owner{Node: "n1", Incarnation: b.apply(t, RegisterNode(Member{ID: "n1", MaxVersion: ruleset.Latest}, 0))[0].Node.Incarnation}
+	n1 := Owner{Node: "n1", Incarnation: b.apply(t, RegisterNode(Member{ID: "n1", MaxVersion: replicated.LatestRules}, 0))[0].Node.Incarnation}
 	for i := range 2 * maxToolSets {
 		if o := b.apply(t, StoreTools(n1, toolsOf(t, "ml", fmt.Sprint("t", i))))[0]; o.Err != nil {
 			t.Fatal(o.Err)
@@ -42,7 +42,7 @@ func TestSetsOfAllNodesAreBounded(t *testing.T) {
 	refused := 0
 	for i := range 6 {
 		id := fmt.Sprint("n", i)
-		by := Owner{Node: id, Incarnation: b.apply(t, RegisterNode(Member{ID: id, MaxVersion: ruleset.Latest}, 0))[0].Node.Incarnation}
+		by := Owner{Node: id, Incarnation: b.apply(t, RegisterNode(Member{ID: id, MaxVersion: replicated.LatestRules}, 0))[0].Node.Incarnation}
 		for j := range maxOffered {
 			if o := b.apply(t, StoreTools(by, toolsOf(t, "ml", fmt.Sprint(i, "-", j))))[0]; o.Err != nil {
 				refused++
@@ -74,7 +74,7 @@ func TestNewClusterHasNoOffersOfGoneNodes(t *testing.T) {
 	t.Parallel()
 	b := newBench()
 	for _, id := range []string{"n1", "n2"} {
-		by := Owner{Node: id, Incarnation: b.apply(t, RegisterNode(Member{ID: id, MaxVersion: ruleset.Latest}, 0))[0].Node.Incarnation}
+		by := Owner{Node: id, Incarnation: b.apply(t, RegisterNode(Member{ID: id, MaxVersion: replicated.LatestRules}, 0))[0].Node.Incarnation}
 		set := toolsOf(t, "ml", "of-"+id)
 		b.apply(t, StoreTools(by, set))
 		if o := b.apply(t, OfferTools(by, []Sum{sha256.Sum256(set)}))[0]; o.Err != nil {
@@ -114,7 +114,7 @@ func TestToolsOfAThousandPoolsAreOffered(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := newBench()
-	by := Owner{Node: "n1", Incarnation: b.apply(t, RegisterNode(Member{ID: "n1", MaxVersion: ruleset.Latest}, 0))[0].Node.Incarnation}
+	by := Owner{Node: "n1", Incarnation: b.apply(t, RegisterNode(Member{ID: "n1", MaxVersion: replicated.LatestRules}, 0))[0].Node.Incarnation}
 	var sums []Sum
 	for _, content := range sets {
 		if o := b.apply(t, StoreTools(by, content))[0]; o.Err != nil {
@@ -123,7 +123,7 @@ func TestToolsOfAThousandPoolsAreOffered(t *testing.T) {
 		sums = append(sums, sha256.Sum256(content))
 	}
 	wantReason(t, b.apply(t, OfferTools(by, sums))[0].Err, errdefs.PayloadTooLarge) // not all nodes know the higher limit
-	b.apply(t, SetFeatureLevel(ruleset.Latest, "c", 0))
+	b.apply(t, SetFeatureLevel(replicated.LatestRules, "c", 0))
 	if o := b.apply(t, OfferTools(by, sums))[0]; o.Err != nil {
 		t.Fatal(o.Err)
 	}

@@ -4,7 +4,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -77,7 +77,7 @@ func DecodeEntry(data []byte) (*snakepitv1.RegistryEntry, error) {
 	}
 	for _, c := range e.GetCommands() {
 		if c.GetCommand() == nil {
-			return nil, VersionMismatch(ruleset.Latest+1, ruleset.Latest)
+			return nil, VersionMismatch(replicated.LatestRules+1, replicated.LatestRules)
 		}
 	}
 	return e, nil
@@ -95,12 +95,12 @@ func knownTo(knows, version uint32) error {
 // its version says so or only its content.
 func checkVersion(version uint32, m proto.Message) error {
 	switch {
-	case version > ruleset.Latest:
-		return VersionMismatch(version, ruleset.Latest)
+	case version > replicated.LatestRules:
+		return VersionMismatch(version, replicated.LatestRules)
 	case version == 0:
 		return errdefs.New(errdefs.Internal, "it has no version")
 	case unknown(m.ProtoReflect()):
-		return VersionMismatch(ruleset.Latest+1, ruleset.Latest)
+		return VersionMismatch(replicated.LatestRules+1, replicated.LatestRules)
 	}
 	return nil
 }

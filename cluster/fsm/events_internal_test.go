@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -15,7 +15,7 @@ func TestEventsTellOfNodesAndMovesSinceTheNodesStart(t *testing.T) {
 	watch := b.WatchNode("n1")
 	watch.Nonce = "now"
 	register := func(id, nonce string) Owner {
-		return Owner{Node: id, Incarnation: b.apply(t, RegisterNode(Member{ID: id, Name: "name-" + id, Nonce: nonce, MaxVersion: ruleset.Latest}, 0))[0].Node.Incarnation}
+		return Owner{Node: id, Incarnation: b.apply(t, RegisterNode(Member{ID: id, Name: "name-" + id, Nonce: nonce, MaxVersion: replicated.LatestRules}, 0))[0].Node.Incarnation}
 	}
 	register("n1", "earlier")
 	n2 := register("n2", "x")
@@ -71,7 +71,7 @@ func TestNodeThatDrainedAndLeftNoProcessHasStoppedAndIsNotLost(t *testing.T) {
 			watch := b.WatchNode("n1")
 			watch.Nonce = "now"
 			register := func(id string) Owner {
-				return Owner{Node: id, Incarnation: b.apply(t, RegisterNode(Member{ID: id, Nonce: "now", MaxVersion: ruleset.Latest}, 0))[0].Node.Incarnation}
+				return Owner{Node: id, Incarnation: b.apply(t, RegisterNode(Member{ID: id, Nonce: "now", MaxVersion: replicated.LatestRules}, 0))[0].Node.Incarnation}
 			}
 			n1, n2 := register("n1"), register("n2")
 			s := named("a")

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -28,7 +28,7 @@ type bench struct {
 
 func newBench() *bench {
 	b := &bench{}
-	b.Machine = New(ruleset.Latest, func(err error) { b.halted = err })
+	b.Machine = New(replicated.LatestRules, func(err error) { b.halted = err })
 	return b
 }
 

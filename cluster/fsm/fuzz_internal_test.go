@@ -9,11 +9,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -33,10 +33,10 @@ func FuzzEntry(f *testing.F) {
 	f.Add(b.entry(f, SetLeaseLength(n1, time.Second, 0), RestoreSession(&Session{Session: named("a"), Values: map[string]Value{"k": {}}}, 10, true)))
 	f.Add(b.entry(f, PauseNode(n1, time.Second)))
 	f.Add(b.entry(f, SetRehomeAfter(n1, time.Second, 0)))
-	f.Add(b.entry(f, RegisterNode(Member{ID: "n1", Nonce: "x", MaxVersion: ruleset.Latest}, 0)))
+	f.Add(b.entry(f, RegisterNode(Member{ID: "n1", Nonce: "x", MaxVersion: replicated.LatestRules}, 0)))
 	first, second := checkpointtest.Sample(1), checkpointtest.Sample(2)
-	f.Add(b.entry(f, memoryrecord.SetMemory("a", 2, first.Manifest, second), memoryrecord.SetMemory("c", 1, checkpoint.Hash{}, first)))
-	f.Add(b.entry(f, memoryrecord.SetNodes("a", first.Manifest, []string{"n3"}), memoryrecord.OpenCopy("a", 2, "z", 10, timeOf(1, 0))))
+	f.Add(b.entry(f, tables.SetMemory("a", 2, first.Manifest, second), tables.SetMemory("c", 1, checkpoint.Hash{}, first)))
+	f.Add(b.entry(f, tables.SetMemoryNodes("a", first.Manifest, []string{"n3"}), tables.OpenCopy("a", 2, "z", 10, timeOf(1, 0))))
 	f.Add(b.entry(f, RestoreSession(&Session{Session: named("a"), Memory: &second}, 10, true)))
 	for _, data := range future(f) {
 		f.Add(data)

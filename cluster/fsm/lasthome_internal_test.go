@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -22,7 +22,7 @@ func TestSessionKeepsItsLastHomeOnlyOnTheDirectWayBack(t *testing.T) {
 	} {
 		b := newBench()
 		register := func(id string) Owner {
-			return Owner{Node: id, Incarnation: b.apply(t, RegisterNode(Member{ID: id, MaxVersion: ruleset.Latest}, 0))[0].Node.Incarnation}
+			return Owner{Node: id, Incarnation: b.apply(t, RegisterNode(Member{ID: id, MaxVersion: replicated.LatestRules}, 0))[0].Node.Incarnation}
 		}
 		epoch := func() uint64 { return b.state.sessions["a"].Epoch }
 		lost, neighbour := register("lost"), register("neighbour")

@@ -11,13 +11,13 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestSnapshotOfEachLevelIsReadByTheNext(t *testing.T) {
 	t.Parallel()
-	for level := uint32(1); level < ruleset.Latest; level++ {
+	for level := uint32(1); level < replicated.LatestRules; level++ {
 		saved, err := os.ReadFile(fmt.Sprintf("testdata/level%d.snapshot", level))
 		if err != nil {
 			t.Fatal(err)
@@ -35,7 +35,7 @@ func TestSnapshotOfEachLevelIsReadByTheNext(t *testing.T) {
 		}
 	}
 	old, now := newBench(), furnished(t).written(t)
-	old.knows = ruleset.Latest - 1
+	old.knows = replicated.LatestRules - 1
 	err := old.Restore(closer{bytes.NewReader(now)})
 	wantReason(t, err, errdefs.VersionMismatch)
 }

@@ -15,11 +15,11 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -33,13 +33,13 @@ func furnished(tb testing.TB) *bench {
 	b.apply(tb, forgetSession("b", true), BindSession("a", "w2", 1), BindSession("c", "w2", 77))
 	b.apply(tb, RaiseGeneration(3), ClaimProcess(driver.ProcessRecord{Worker: "w1", Node: "n1", Process: driver.Process{PID: 7, StartTime: 8}}))
 	b.apply(tb, openSession(named("d"), 10), ClaimProcess(driver.ProcessRecord{Worker: "w2"}), ReleaseProcess("w9"))
-	b.apply(tb, SetFeatureLevel(ruleset.Latest, "c1", 0))
-	m := b.apply(tb, RegisterNode(Member{ID: "n1", Nonce: "x", MinVersion: 1, MaxVersion: ruleset.Latest, RehomeAfter: time.Minute}, 0))[0].Node
-	b.apply(tb, RegisterNode(Member{ID: "n2", MinVersion: 1, MaxVersion: ruleset.Latest}, 0))
+	b.apply(tb, SetFeatureLevel(replicated.LatestRules, "c1", 0))
+	m := b.apply(tb, RegisterNode(Member{ID: "n1", Nonce: "x", MinVersion: 1, MaxVersion: replicated.LatestRules, RehomeAfter: time.Minute}, 0))[0].Node
+	b.apply(tb, RegisterNode(Member{ID: "n2", MinVersion: 1, MaxVersion: replicated.LatestRules}, 0))
 	o := b.apply(tb, OpenSession(named("e"), Owner{Node: "n1", Incarnation: m.Incarnation}, 10))[0].Session
 	b.apply(tb, SetState("e", o.Epoch, []*snakepitv1.StateChange{{Key: "k", Value: []byte("v")}, {Key: "l", Value: []byte{}}}))
 	furnishMembers(tb, b, Owner{Node: "n1", Incarnation: m.Incarnation})
-	b.apply(tb, memoryrecord.SetMemory("a", 2, checkpoint.Hash{}, checkpointtest.Sample(1)), memoryrecord.OpenCopy("a", 2, "copy", 10, timeOf(1, 0)))
+	b.apply(tb, tables.SetMemory("a", 2, checkpoint.Hash{}, checkpointtest.Sample(1)), tables.OpenCopy("a", 2, "copy", 10, timeOf(1, 0)))
 	return b
 }
 
@@ -162,18 +162,18 @@ func TestProcessesAreBounded(t *testing.T) {
 // future are entries that a later program may write.
 func future(tb testing.TB) map[string][]byte {
 	tb.Helper()
-	newer := marshalled(tb, &snakepitv1.RegistryEntry{Version: ruleset.Latest + 1, Origin: "x"})
+	newer := marshalled(tb, &snakepitv1.RegistryEntry{Version: replicated.LatestRules + 1, Origin: "x"})
 	field := protowire.AppendVarint(protowire.AppendTag(nil, 99, protowire.VarintType), 1)
 	inside := func(in []byte) []byte { return append(slices.Clone(in), field...) }
 	nested := func(body []byte, path ...protowire.Number) []byte {
 		for _, number := range path {
 			body = protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), body)
 		}
-		return append(protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), ruleset.Latest), body...)
+		return append(protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), replicated.LatestRules), body...)
 	}
 	return map[string][]byte{
 		"a newer version":                newer,
-		"a field of the entry":           inside(marshalled(tb, &snakepitv1.RegistryEntry{Version: ruleset.Latest})),
+		"a field of the entry":           inside(marshalled(tb, &snakepitv1.RegistryEntry{Version: replicated.LatestRules})),
 		"a command":                      nested(field, 4),
 		"an empty command":               nested(nil, 4),
 		"a field of a command's content": nested(field, 6, 4),
@@ -198,7 +198,7 @@ func TestUnknownEntryStopsTheMachineAndChangesNothing(t *testing.T) {
 		if got := errdefs.ReasonOf(b.halted); (got == errdefs.VersionMismatch) != wantVersion {
 			t.Errorf("%s: %v", name, b.halted)
 		}
-		if wantVersion && !strings.Contains(b.halted.Error(), fmt.Sprintf("version %d of the registry's rules is needed", ruleset.Latest+1)) {
+		if wantVersion && !strings.Contains(b.halted.Error(), fmt.Sprintf("version %d of the registry's rules is needed", replicated.LatestRules+1)) {
 			t.Errorf("%s: %v doesn't say which version is needed", name, b.halted)
 		}
 		if out := b.applied(t, good); out != nil {
@@ -349,8 +349,8 @@ func TestWhereSessionsLivedIsKnownOnlyOfLossesThatWereSeen(t *testing.T) {
 	t.Parallel()
 	for _, missed := range []bool{false, true} {
 		b := newBench()
-		one := b.apply(t, RegisterNode(Member{ID: "n1", Nonce: "x", MinVersion: 1, MaxVersion: ruleset.Latest}, 0))[0].Node
-		two := b.apply(t, RegisterNode(Member{ID: "n2", Nonce: "y", MinVersion: 1, MaxVersion: ruleset.Latest}, 0))[0].Node
+		one := b.apply(t, RegisterNode(Member{ID: "n1", Nonce: "x", MinVersion: 1, MaxVersion: replicated.LatestRules}, 0))[0].Node
+		two := b.apply(t, RegisterNode(Member{ID: "n2", Nonce: "y", MinVersion: 1, MaxVersion: replicated.LatestRules}, 0))[0].Node
 		from, to := Owner{Node: "n1", Incarnation: one.Incarnation}, Owner{Node: "n2", Incarnation: two.Incarnation}
 		s := b.apply(t, OpenSession(driver.Session{ID: "a", Pool: "ml", Home: "w"}, from, 10))[0].Session
 		b.apply(t, SetNodeStatus("n1", one.Incarnation, StatusDown, 0))

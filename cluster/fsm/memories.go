@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -32,15 +32,15 @@ func (s *state) setMemory(c *snakepitv1.SetMemory) error {
 	if err != nil {
 		return err
 	}
-	from, err := memoryrecord.HashFromWire(c.GetFromManifest())
+	from, err := tables.HashFromWire(c.GetFromManifest())
 	if err != nil {
 		return err
 	}
-	next, err := memoryrecord.FromWire(c.GetMemory())
+	next, err := tables.MemoryFromWire(c.GetMemory())
 	if err != nil {
 		return err
 	}
-	record, err := memoryrecord.OrZero(known.Memory).Replace(known.ID, from, next)
+	record, err := tables.MemoryOrZero(known.Memory).Replace(known.ID, from, next)
 	if err != nil {
 		return err
 	}
@@ -53,11 +53,11 @@ func (s *state) setMemoryNodes(c *snakepitv1.SetMemoryNodes) error {
 	if missing != nil {
 		return missing
 	}
-	manifest, err := memoryrecord.HashFromWire(c.GetManifest())
+	manifest, err := tables.HashFromWire(c.GetManifest())
 	if err != nil {
 		return err
 	}
-	record, err := memoryrecord.OrZero(known.Memory).WithNodes(known.ID, manifest, c.GetNodes())
+	record, err := tables.MemoryOrZero(known.Memory).WithNodes(known.ID, manifest, c.GetNodes())
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func withVersion(values map[string]Value, version uint64) map[string]Value {
 func (s *state) noteLostWrites() {
 	for _, row := range s.sessions {
 		if row.Memory != nil {
-			s.putMemory(row, memoryrecord.AfterLostWrites(*row.Memory))
+			s.putMemory(row, tables.MemoryAfterLostWrites(*row.Memory))
 		}
 	}
 }

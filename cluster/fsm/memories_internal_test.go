@@ -9,10 +9,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -31,7 +31,7 @@ func TestRecordOfMemoryCrossesTheWire(t *testing.T) {
 func TestOpenSessionBringsNoRecordOfMemory(t *testing.T) {
 	t.Parallel()
 	open := openSession(named("a"), 10)
-	open.GetOpenSession().Session.Memory = memoryrecord.ToWire(new(checkpointtest.Sample(1)))
+	open.GetOpenSession().Session.Memory = tables.MemoryToWire(new(checkpointtest.Sample(1)))
 	if got := newBench().apply(t, open)[0].Session; got.Memory != nil {
 		t.Errorf("the session has %+v", got.Memory)
 	}
@@ -47,7 +47,7 @@ func TestRecordBeyondItsLimitsGetsInByNoWay(t *testing.T) {
 	} {
 		b := newBench()
 		a := b.apply(t, openSession(named("a"), 10))[0].Session
-		set, restore := memoryrecord.SetMemory("a", a.Epoch, checkpoint.Hash{}, checkpoint.Record{}), RestoreSession(&Session{Session: named("b")}, 10, true)
+		set, restore := tables.SetMemory("a", a.Epoch, checkpoint.Hash{}, checkpoint.Record{}), RestoreSession(&Session{Session: named("b")}, 10, true)
 		set.GetSetMemory().Memory, restore.GetRestoreSession().Session.Memory = record, record
 		for _, o := range b.apply(t, set, restore) {
 			if o.Err == nil || o.Err.Reason != errdefs.InvalidArguments {
@@ -65,14 +65,14 @@ func TestOnlyWhatConcernsMemoryNeedsItsRules(t *testing.T) {
 	whole := RaiseGeneration(1)
 	whole.GetRaiseGeneration().LogIsWhole = true
 	for _, c := range []*snakepitv1.RegistryCommand{
-		memoryrecord.SetMemory("a", 1, checkpoint.Hash{}, checkpoint.Record{}), memoryrecord.SetNodes("a", checkpoint.Hash{}, nil),
-		memoryrecord.OpenCopy("a", 1, "b", 1, time.Time{}), RestoreSession(&Session{Memory: &checkpoint.Record{Number: 1}}, 1, true), whole,
+		tables.SetMemory("a", 1, checkpoint.Hash{}, checkpoint.Record{}), tables.SetMemoryNodes("a", checkpoint.Hash{}, nil),
+		tables.OpenCopy("a", 1, "b", 1, time.Time{}), RestoreSession(&Session{Memory: &checkpoint.Record{Number: 1}}, 1, true), whole,
 	} {
-		if got := RulesFor(c); got != ruleset.Memory {
+		if got := RulesFor(c); got != replicated.MemoryRules {
 			t.Errorf("%v needs version %d", c, got)
 		}
 	}
-	if got := RulesFor(RestoreSession(&Session{Session: named("a")}, 1, true)); got >= ruleset.Memory {
+	if got := RulesFor(RestoreSession(&Session{Session: named("a")}, 1, true)); got >= replicated.MemoryRules {
 		t.Errorf("a session without memory is restored only under version %d", got)
 	}
 }
@@ -81,10 +81,10 @@ func TestFullDiskLetsSessionsWakeAndSleep(t *testing.T) {
 	t.Parallel()
 	record := checkpointtest.Sample(1)
 	for c, want := range map[*snakepitv1.RegistryCommand]bool{
-		memoryrecord.SetMemory("a", 1, record.Manifest, record):   false,
-		memoryrecord.SetNodes("a", record.Manifest, nil):          false,
-		memoryrecord.SetMemory("a", 1, checkpoint.Hash{}, record): true,
-		memoryrecord.OpenCopy("a", 1, "b", 10, time.Time{}):       true,
+		tables.SetMemory("a", 1, record.Manifest, record):   false,
+		tables.SetMemoryNodes("a", record.Manifest, nil):    false,
+		tables.SetMemory("a", 1, checkpoint.Hash{}, record): true,
+		tables.OpenCopy("a", 1, "b", 10, time.Time{}):       true,
 	} {
 		if Grows(c) != want {
 			t.Errorf("Grows(%v) isn't %t", c, want)
@@ -95,11 +95,11 @@ func TestFullDiskLetsSessionsWakeAndSleep(t *testing.T) {
 func TestLeaderLooksAgainAfterACopyForALostOwner(t *testing.T) {
 	t.Parallel()
 	b := newBench()
-	n1 := b.apply(t, RegisterNode(Member{ID: "n1", MaxVersion: ruleset.Latest}, 0))[0].Node
+	n1 := b.apply(t, RegisterNode(Member{ID: "n1", MaxVersion: replicated.LatestRules}, 0))[0].Node
 	a := b.apply(t, OpenSession(named("a"), Owner{Node: "n1", Incarnation: n1.Incarnation}, 10))[0].Session
 	b.apply(t, SetNodeStatus("n1", n1.Incarnation, StatusDown, 0))
 	watch := b.WatchNode("n2")
-	b.apply(t, memoryrecord.OpenCopy("a", a.Epoch, "b", 10, time.Time{}))
+	b.apply(t, tables.OpenCopy("a", a.Epoch, "b", 10, time.Time{}))
 	if len(watch.NodesChanged) == 0 || len(b.Orphans()) != 2 {
 		t.Errorf("%d signals for the orphans %+v", len(watch.NodesChanged), b.Orphans())
 	}

@@ -5,7 +5,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -17,17 +17,17 @@ import (
 func drawMemoryCommand(rt *rapid.T, m *registryModel, id driver.SessionID) *snakepitv1.RegistryCommand {
 	seldom := rapid.SampledFrom([]uint8{0, 0, 0, 0, 1})
 	epoch := m.sessions[id].Epoch + uint64(seldom.Draw(rt, "stale epoch"))
-	has := memoryrecord.OrZero(m.memories[id])
+	has := tables.MemoryOrZero(m.memories[id])
 	has.Manifest[0] += seldom.Draw(rt, "stale manifest")
 	nodes := rapid.SliceOfN(rapid.SampledFrom([]string{"n1", "n2"}), 0, 2).Draw(rt, "nodes")
 	switch rapid.IntRange(0, 3).Draw(rt, "memory verb") {
 	case 0:
-		return memoryrecord.SetNodes(id, has.Manifest, nodes)
+		return tables.SetMemoryNodes(id, has.Manifest, nodes)
 	case 1:
 		to := driver.SessionID(rapid.SampledFrom([]string{"a", "b", "c", "d"}).Draw(rt, "to"))
-		return memoryrecord.OpenCopy(id, epoch, to, rapid.IntRange(2, 4).Draw(rt, "limit"), time.Unix(1, 0))
+		return tables.OpenCopy(id, epoch, to, rapid.IntRange(2, 4).Draw(rt, "limit"), time.Unix(1, 0))
 	}
-	return memoryrecord.SetMemory(id, epoch, has.Manifest, checkpoint.Record{
+	return tables.SetMemory(id, epoch, has.Manifest, checkpoint.Record{
 		Number: has.Number + rapid.Uint64Range(0, 3).Draw(rt, "step"), Manifest: checkpoint.Hash{rapid.ByteRange(0, 2).Draw(rt, "manifest")},
 		Nodes: nodes, Worker: "w1", Stay: 7, Asleep: rapid.Bool().Draw(rt, "asleep"), Lost: rapid.Uint64Range(0, 1).Draw(rt, "lost"),
 	})
@@ -46,8 +46,8 @@ func (m *registryModel) missing(id driver.SessionID) errdefs.Reason {
 
 func (m *registryModel) setMemory(rt *rapid.T, c *snakepitv1.SetMemory) errdefs.Reason {
 	id := driver.SessionID(c.GetId())
-	has, from := memoryrecord.OrZero(m.memories[id]), hashOf(c.GetFromManifest())
-	next, err := memoryrecord.FromWire(c.GetMemory())
+	has, from := tables.MemoryOrZero(m.memories[id]), hashOf(c.GetFromManifest())
+	next, err := tables.MemoryFromWire(c.GetMemory())
 	switch {
 	case err != nil:
 		rt.Fatal(err)
@@ -71,7 +71,7 @@ func (m *registryModel) setNodes(c *snakepitv1.SetMemoryNodes) errdefs.Reason {
 		return m.missing(id)
 	case len(c.GetManifest()) == 0:
 		return errdefs.InvalidArguments
-	case memoryrecord.OrZero(m.memories[id]).Manifest != hashOf(c.GetManifest()):
+	case tables.MemoryOrZero(m.memories[id]).Manifest != hashOf(c.GetManifest()):
 		return errdefs.Conflict
 	}
 	m.memories[id].Nodes = c.GetNodes()

@@ -6,7 +6,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -24,7 +24,7 @@ func drawNodeCommand(rt *rapid.T, m *registryModel) *snakepitv1.RegistryCommand 
 		return ForgetNode(id)
 	}
 	start := rapid.SampledFrom([]string{"x", "y"}).Draw(rt, "start")
-	return RegisterNode(Member{ID: id, Nonce: start, MinVersion: 1, MaxVersion: ruleset.Latest}, term)
+	return RegisterNode(Member{ID: id, Nonce: start, MinVersion: 1, MaxVersion: replicated.LatestRules}, term)
 }
 
 func drawOwner(rt *rapid.T, m *registryModel) Owner {

@@ -3,7 +3,7 @@ package fsm
 import (
 	"slices"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
@@ -25,7 +25,7 @@ func (s *state) beginAnew(cluster string, generation uint64) {
 	for name, row := range s.sessions {
 		homeless := *row
 		homeless.Owner, homeless.Home = Owner{}, ""
-		homeless.Memory = memoryrecord.FromBackup(memoryrecord.OrZero(row.Memory), checkpoint.Record{})
+		homeless.Memory = tables.MemoryFromBackup(tables.MemoryOrZero(row.Memory), checkpoint.Record{})
 		s.sessions[name] = &homeless
 	}
 }

@@ -3,7 +3,7 @@ package fsm
 import (
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -117,7 +117,7 @@ func (s *state) setFeatureLevel(c *snakepitv1.SetFeatureLevel, at position) Outc
 			return refused(errdefs.New(errdefs.VersionMismatch, "not all nodes know version %d of the registry's rules", c.GetLevel()))
 		}
 	}
-	beginsClaims := s.raised != 0 && s.raised < ruleset.Records && c.GetLevel() >= ruleset.Records
+	beginsClaims := s.raised != 0 && s.raised < replicated.RecordRules && c.GetLevel() >= replicated.RecordRules
 	if beginsClaims && len(s.nodes) > 1 {
 		s.claims.MarkMigrated()
 	}

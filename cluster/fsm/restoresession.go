@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -17,7 +17,7 @@ func (s *state) restoreSession(c *snakepitv1.RestoreSession, epoch uint64) Outco
 	if err != nil {
 		return refused(err)
 	}
-	saved, invalid := memoryrecord.FromWire(c.GetSession().GetMemory())
+	saved, invalid := tables.MemoryFromWire(c.GetSession().GetMemory())
 	if invalid != nil {
 		return refused(errdefs.Of(invalid))
 	}
@@ -27,7 +27,7 @@ func (s *state) restoreSession(c *snakepitv1.RestoreSession, epoch uint64) Outco
 	case known != nil && !c.GetReplace():
 		return refused(errdefs.New(errdefs.Exists, "session %q is open", names.Cut(string(session.ID))))
 	case known != nil:
-		session, replaced = known.Session, memoryrecord.OrZero(known.Memory)
+		session, replaced = known.Session, tables.MemoryOrZero(known.Memory)
 		s.watch.noteOwner(session.ID, session.Owner, session.Owner)
 	case uint64(len(s.sessions)) >= c.GetLimit():
 		return refused(errdefs.Of(driver.SessionQuota(int(c.GetLimit())))) //nolint:gosec // Config bounds it
@@ -38,10 +38,10 @@ func (s *state) restoreSession(c *snakepitv1.RestoreSession, epoch uint64) Outco
 	session.Home = ""
 	delete(s.lastHomes, session.ID)
 	s.expired.Remove(session.ID)
-	memory := memoryrecord.FromBackup(saved, replaced)
+	memory := tables.MemoryFromBackup(saved, replaced)
 	isSamePool := session.Pool == c.GetSession().GetPool() // A checkpoint is code, which only its own pool loads.
 	if c.GetWithMemory() && isSamePool {
-		memory = memoryrecord.FromBackupWithMemory(saved, replaced)
+		memory = tables.FromBackupWithMemory(saved, replaced)
 	}
 	return s.put(Session{Session: session, Values: values, Memory: memory}, epoch)
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -184,12 +184,12 @@ func parsed(t *testing.T, line string) *snakepitv1.RegistryCommand {
 		raise.GetRaiseGeneration().LogIsWhole = args["whole"] != ""
 		return raise
 	case "memory":
-		return memoryrecord.SetMemory(driver.SessionID(words[1]), number("epoch", 0), checkpoint.Hash{byte(number("from", 0))}, parsedRecord(args, number))
+		return tables.SetMemory(driver.SessionID(words[1]), number("epoch", 0), checkpoint.Hash{byte(number("from", 0))}, parsedRecord(args, number))
 	case "holders":
 		record := parsedRecord(args, number)
-		return memoryrecord.SetNodes(driver.SessionID(words[1]), record.Manifest, record.Nodes)
+		return tables.SetMemoryNodes(driver.SessionID(words[1]), record.Manifest, record.Nodes)
 	case "copy":
-		return memoryrecord.OpenCopy(driver.SessionID(args["source"]), number("epoch", 0), driver.SessionID(words[1]), int(number("limit", 100)), time.Time{})
+		return tables.OpenCopy(driver.SessionID(args["source"]), number("epoch", 0), driver.SessionID(words[1]), int(number("limit", 100)), time.Time{})
 	}
 	return parsedMember(t, words, args, number)
 }

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -261,7 +261,7 @@ func (r *recordReader) read() *snakepitv1.RegistryRecord {
 	case err != nil:
 		r.err = errdefs.Wrap(errdefs.Internal, err, "a snapshot of the registry can't be read")
 	case record.GetRecord() == nil || unknown(record.ProtoReflect()):
-		r.err = VersionMismatch(ruleset.Latest+1, ruleset.Latest)
+		r.err = VersionMismatch(replicated.LatestRules+1, replicated.LatestRules)
 	}
 	r.got++
 	return record

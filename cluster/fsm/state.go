@@ -3,8 +3,7 @@ package fsm
 import (
 	"maps"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/claimtable"
-	"github.com/snakepit-go/snakepit/cluster/internal/recordtables"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -39,8 +38,8 @@ type state struct {
 	overrides  map[string]map[string]string // knobs by pool, never changed, only replaced
 	expired    *driver.ExpiredSessions
 	origins    origins
-	records    *recordtables.Tables
-	claims     *claimtable.Table
+	records    *tables.Records
+	claims     *tables.Claims
 
 	// What follows is no part of the state.
 	watch      *Watch        // nil: changes aren't reported
@@ -89,8 +88,8 @@ func newState() *state {
 		overrides: map[string]map[string]string{},
 		expired:   driver.NewExpiredSessions(maxExpired),
 		origins:   origins{},
-		records:   recordtables.New(),
-		claims:    claimtable.New(),
+		records:   tables.NewRecords(),
+		claims:    tables.NewClaims(),
 		lastHomes: lastHomes{},
 		lostNodes: lostNodes{},
 	}

@@ -1,8 +1,7 @@
 package fsm
 
 import (
-	"github.com/snakepit-go/snakepit/cluster/internal/claimtable"
-	"github.com/snakepit-go/snakepit/cluster/internal/recordtables"
+	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -10,14 +9,14 @@ import (
 // same tables for its whole life, so their readers don't take the machine's lock.
 
 // Records returns the machine's records, for reading.
-func (m *Machine) Records() *recordtables.Tables {
+func (m *Machine) Records() *tables.Records {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.records
 }
 
 // Claims returns the machine's claims, for reading.
-func (m *Machine) Claims() *claimtable.Table {
+func (m *Machine) Claims() *tables.Claims {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.claims

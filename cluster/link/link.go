@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/internal/rawtcp"
 	"github.com/snakepit-go/snakepit/internal/sleep"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -152,7 +152,7 @@ func (l *Link) Run(ctx context.Context) error {
 
 func (l *Link) accept(ctx context.Context, handshakes *sync.WaitGroup) error {
 	for {
-		conn, err := rawtcp.Listener{Listener: l.tcpListener}.Accept()
+		conn, err := sockets.RawTCPListener{Listener: l.tcpListener}.Accept()
 		if err != nil {
 			if !errors.Is(err, net.ErrClosed) && sleep.For(ctx, acceptRetryDelay) {
 				continue // such as too many open files
@@ -180,7 +180,7 @@ func (l *Link) dial(ctx context.Context, p protocol, addr, node string) (net.Con
 	if err != nil {
 		return nil, err
 	}
-	raw = rawtcp.Wrap(raw)
+	raw = sockets.RawTCP(raw)
 	if !l.track(raw) {
 		_ = raw.Close()
 		return nil, net.ErrClosed

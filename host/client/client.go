@@ -17,7 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/internal/putbuffer"
-	"github.com/snakepit-go/snakepit/internal/socketdir"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -160,7 +160,7 @@ func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 		grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList),
 		grpc.WithUnaryInterceptor(calls.unary), grpc.WithStreamInterceptor(calls.stream),
 	}
-	if dialer := socketdir.DialerFor(path); isSocket && dialer != nil {
+	if dialer := sockets.DialerFor(path); isSocket && dialer != nil {
 		opts = append(opts, grpc.WithContextDialer(dialer))
 	}
 	if o.token != "" {

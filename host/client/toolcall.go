@@ -7,7 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/toolfunc"
 	"github.com/snakepit-go/snakepit/host/tracing"
-	"github.com/snakepit-go/snakepit/internal/toolsession"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -15,7 +15,7 @@ import (
 // begin runs a function of this client for the host, and sends the result. stream is the
 // context of the Serve stream.
 func (s *toolStream) begin(stream context.Context, call *snakepitv1.ServeCall) {
-	ctx := tracing.Extract(toolsession.With(stream, call.GetSession()), call.GetMetadata())
+	ctx := tracing.Extract(identity.WithSession(stream, call.GetSession()), call.GetMetadata())
 	ctx, cancel := deadline(withParent(ctx, call.GetParent()), call.GetTimeoutUs())
 	tool := s.offers.find(call.GetTool())
 	s.mu.Lock()

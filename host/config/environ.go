@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/internal/servicelinks"
+	"github.com/snakepit-go/snakepit/internal/container"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
@@ -31,7 +31,7 @@ func (r *reader) readEnviron() {
 	for _, pair := range environ {
 		name, value, _ := strings.Cut(pair, "=")
 		knob, ok := strings.CutPrefix(name, envPrefix)
-		if !ok || value == "" || isForeign(name) || servicelinks.Has(environ, name) {
+		if !ok || value == "" || isForeign(name) || container.IsServiceLink(environ, name) {
 			continue
 		}
 		at := Origin{Kind: FromEnviron, Name: name}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/internal/credentials"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -83,12 +83,12 @@ func (r *reader) fault(at Origin, key, format string, args ...any) {
 			text += " (" + why + ")"
 		}
 	}
-	r.faults = append(r.faults, Fault{at, credentials.Hide(key), credentials.Hide(text)})
+	r.faults = append(r.faults, Fault{at, safetext.HideCredentials(key), safetext.HideCredentials(text)})
 }
 
 // warn notes a warning about the value at an origin.
 func (r *reader) warn(at Origin, key, format string, args ...any) {
 	if len(r.odd) < maxFaults {
-		r.odd = append(r.odd, Warning{at, credentials.Hide(key), credentials.Hide(fmt.Sprintf(format, args...))})
+		r.odd = append(r.odd, Warning{at, safetext.HideCredentials(key), safetext.HideCredentials(fmt.Sprintf(format, args...))})
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/internal/credentials"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 )
 
 // parseCounts reads "a:1,b:2", or a JSON object. A name may have colons.
@@ -32,7 +32,7 @@ func parseCounts(text string) (map[string]int, error) {
 			return nil, fmt.Errorf("%q isn't name:value", clip(part))
 		}
 		n, err := parseInt(part[i+1:])
-		if err != nil && len(credentials.In(part)) > 0 { // err quotes a piece of the URL, which clip doesn't recognize.
+		if err != nil && len(safetext.CredentialsIn(part)) > 0 { // err quotes a piece of the URL, which clip doesn't recognize.
 			return nil, fmt.Errorf("%q isn't name:value", clip(part))
 		}
 		if err != nil {

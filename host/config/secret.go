@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/internal/credentials"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 )
 
 // masked stands in the place of a secret where a configuration is shown.
-const masked = credentials.Mask
+const masked = safetext.Mask
 
 // hide masks the value of a secret knob, and the credentials in the URLs of any knob.
 func hide(k Knob, v any) any {
@@ -22,11 +22,11 @@ func hide(k Knob, v any) any {
 	}
 	switch v := v.(type) {
 	case string:
-		return credentials.Hide(v)
+		return safetext.HideCredentials(v)
 	case []string:
 		shown := slices.Clone(v)
 		for i, text := range v {
-			shown[i] = credentials.Hide(text)
+			shown[i] = safetext.HideCredentials(text)
 		}
 		return shown
 	case map[string]string:
@@ -43,7 +43,7 @@ func hideNamed(k Knob, named map[string]string) map[string]string {
 			shown[name] = masked
 			continue
 		}
-		shown[name] = hidePassword(credentials.Hide(value))
+		shown[name] = hidePassword(safetext.HideCredentials(value))
 	}
 	return shown
 }
@@ -60,7 +60,7 @@ func (c *Config) Secrets(environ []string) []string {
 	sources := []map[string]string{inherited}
 	for _, p := range c.Pools {
 		sources = append(sources, p.Settings.Env, p.Settings.AdapterArgs)
-		all = append(all, credentials.In(strings.Join(p.Settings.Packages, " "))...)
+		all = append(all, safetext.CredentialsIn(strings.Join(p.Settings.Packages, " "))...)
 	}
 	for _, named := range sources {
 		for name, value := range named {
@@ -166,7 +166,7 @@ func checkMaskedURLs(v any) error {
 	if text, ok := v.(string); ok {
 		texts = []string{text}
 	}
-	if slices.Contains(credentials.In(strings.Join(texts, " ")), masked) {
+	if slices.Contains(safetext.CredentialsIn(strings.Join(texts, " ")), masked) {
 		return checkMask(masked)
 	}
 	return nil

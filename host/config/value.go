@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/snakepit-go/snakepit/internal/credentials"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 )
 
 // Values without a bound: what the words infinity and unlimited stand for.
@@ -139,7 +139,7 @@ func floats(ints func(func(int) bool)) []float64 {
 // clip shortens a text for a message. It hides credentials first, because a URL that is cut can't be recognized.
 func clip(s string) string {
 	const most = 64
-	s = credentials.Hide(s)
+	s = safetext.HideCredentials(s)
 	if len(s) > most {
 		return s[:most] + "…"
 	}

@@ -10,15 +10,15 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/snakepit-go/snakepit/host/internal/preface"
+	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/rawio"
 )
 
 const (
 	// TicketSize is the length of a ticket in bytes.
-	TicketSize = preface.TicketSize
-	magic      = preface.Magic("SNAKEPIT")
+	TicketSize = mux.TicketSize
+	magic      = mux.Magic("SNAKEPIT")
 	// CallNumber is the number by which a stream cancels the call on its direct connection.
 	CallNumber = 0
 	// MaxCall is the size of the largest encoded call, in bytes.

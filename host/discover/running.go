@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/socketdir"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 )
 
 // Host is a running host on this machine.
@@ -66,10 +66,10 @@ func runBases(getenv func(string) string) []string {
 	uid := strconv.Itoa(os.Getuid())
 	session := filepath.Join("/run/user", uid)
 	if xdg := getenv("XDG_RUNTIME_DIR"); xdg != "" && filepath.Clean(xdg) != session {
-		return append(socketdir.BasesFor(xdg), filepath.Join(xdg, "snakepit"))
+		return append(sockets.ShortBasesFor(xdg), filepath.Join(xdg, "snakepit"))
 	}
 	all := []string{filepath.Join(session, "snakepit"), filepath.Join(os.TempDir(), "snakepit-"+uid)}
-	all = append(all, socketdir.Bases()...)
+	all = append(all, sockets.ShortBases()...)
 	if uid == "0" {
 		all = append(all, "/run/snakepit")
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
 	"github.com/snakepit-go/snakepit/host/internal/socket"
 	"github.com/snakepit-go/snakepit/host/rpc"
-	"github.com/snakepit-go/snakepit/internal/socketdir"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 )
 
 // openSharedSocket opens the socket of the knob socket; nil: the host has none.
@@ -36,7 +36,7 @@ func (h *Host) listen() error {
 	if err != nil {
 		return err
 	}
-	h.listener = socketdir.NewListener(l)
+	h.listener = sockets.NewListener(l)
 	if h.cfg.DataDir == "" {
 		return nil
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/rpc"
-	"github.com/snakepit-go/snakepit/internal/safejson"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -70,6 +70,6 @@ func appendAudit(path string, line auditLine) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(append(safejson.Escape(text), '\n'))
+	_, err = f.Write(append(safetext.EscapeJSON(text), '\n'))
 	return errors.Join(err, f.Close())
 }

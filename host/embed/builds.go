@@ -10,7 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/python/environment"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
-	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -19,7 +19,7 @@ func ensureObserved(ctx context.Context, pool string, spec environment.Spec, pro
 	if env, err := spec.Find(ctx); !env.Missing {
 		return env, err
 	}
-	ended := buildwatch.Of(ctx)(pool)
+	ended := envbuilder.ObserverOf(ctx)(pool)
 	defer ended()
 	return spec.Ensure(ctx, progress)
 }
@@ -33,7 +33,7 @@ func buildAtStart(ctx context.Context, cfg Config, set settings) (settings, erro
 	building, cancel := context.WithCancel(ctx)
 	defer cancel()
 	predecessor := upgrade.Predecessor{Files: cfg.Inherit, Started: time.Now(), Gone: cancel}
-	building = buildwatch.With(building, func(pool string) (ended func()) {
+	building = envbuilder.WithObserver(building, func(pool string) (ended func()) {
 		if predecessorAwaitsBuilds(cfg, set) {
 			return predecessor.AnnounceBuild(pool)
 		}
@@ -58,13 +58,13 @@ func predecessorAwaitsBuilds(cfg Config, set settings) bool {
 // runningBuilds are the builds that a running host waits for: those of a reload of its
 // configuration, and those of its successor.
 type runningBuilds struct {
-	observer buildwatch.Observer // that of the context of Start
+	observer envbuilder.Observer // that of the context of Start
 
 	mu    sync.Mutex // guards pools
 	pools []string
 }
 
-// begin is a buildwatch.Observer.
+// begin is a envbuilder.Observer.
 func (b *runningBuilds) begin(pool string) (ended func()) {
 	b.mu.Lock()
 	b.pools = append(b.pools, pool)
@@ -84,7 +84,7 @@ func (b *runningBuilds) notices() (all []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, pool := range b.pools {
-		all = append(all, buildwatch.Notice(pool))
+		all = append(all, envbuilder.Notice(pool))
 	}
 	return all
 }
@@ -92,7 +92,7 @@ func (b *runningBuilds) notices() (all []string) {
 // untilShutdown returns a context that also ends when the host begins to stop. The host's builds
 // observe the builds of that context.
 func (h *Host) untilShutdown(ctx context.Context) (_ context.Context, release func()) {
-	ctx, cancel := context.WithCancel(buildwatch.With(ctx, h.builds.begin))
+	ctx, cancel := context.WithCancel(envbuilder.WithObserver(ctx, h.builds.begin))
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
 		select {

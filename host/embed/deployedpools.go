@@ -15,8 +15,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
-	"github.com/snakepit-go/snakepit/internal/buildwatch"
-	"github.com/snakepit-go/snakepit/internal/codetrial"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
@@ -54,7 +54,7 @@ func (d *deployedPools) Inspect(dir string) (names []string, err error) {
 
 // Prepare implements deploy.Pools.
 func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func(string)) (warnings []string, err error) {
-	building := buildwatch.With(ctx, func(pool string) (ended func()) {
+	building := envbuilder.WithObserver(ctx, func(pool string) (ended func()) {
 		step("building the environment of pool " + pool)
 		return func() {}
 	})
@@ -68,11 +68,11 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 			continue
 		}
 		step("trying a worker of pool " + p.Name)
-		spec := codetrial.SpecOf(driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout})
+		spec := adaptercode.TrialSpec(driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout})
 		tools, err := d.try(ctx, spec)
-		if _, isShort := errors.AsType[codetrial.ShortageError](err); isShort {
-			tools, err = d.try(ctx, codetrial.WithoutDevices(spec))
-			if err != nil && ctx.Err() == nil && !codetrial.IsBroken(err) {
+		if _, isShort := errors.AsType[adaptercode.ShortageError](err); isShort {
+			tools, err = d.try(ctx, adaptercode.WithoutDevices(spec))
+			if err != nil && ctx.Err() == nil && !adaptercode.IsBroken(err) {
 				warnings = append(warnings, fmt.Sprintf("no GPU is free, and without one a worker of pool %s doesn't start: %v", p.Name, err))
 				continue
 			}

@@ -7,8 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/internal/edge"
-	"github.com/snakepit-go/snakepit/host/internal/oidc"
-	"github.com/snakepit-go/snakepit/internal/records"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // edgeConfig reads the knobs about proxies, browsers and JWTs. The loader has checked them with the same parsers.
@@ -18,7 +17,7 @@ func (h *Host) edgeConfig() edge.Config {
 	cfg.Proxies.Trusted, _ = arrival.ParseNetworks(k.HTTPTrustedProxies)
 	cfg.Proxies.Origin, cfg.Proxies.Prefix, _ = arrival.ParsePublic(k.HTTPPublicURL)
 	cfg.Origins, _ = arrival.ParseOrigins(k.HTTPCORSOrigins)
-	cfg.JWT = oidc.Config{
+	cfg.JWT = edge.JWTConfig{
 		Issuer: k.JWTIssuer, Audiences: k.JWTAudience, RoleClaims: k.JWTRoleClaim, Roles: k.JWTRoles, DefaultRole: k.JWTDefaultRole,
 		Scopes: k.JWTScopes, Rate: k.JWTRate, MaxRequests: k.JWTMaxRequests, MaxBody: k.JWTMaxBody,
 		AudienceClaims: k.JWTAudienceClaim,
@@ -36,7 +35,7 @@ func (h *Host) edgeConfig() edge.Config {
 		cfg.JWT.Audiences = []string{public, public + "/", public + "/mcp"}
 	}
 	if k.ClusterListen != "" {
-		cfg.Records = func() records.Store { return h.registry.Records() }
+		cfg.Records = func() replicated.RecordStore { return h.registry.Records() }
 	}
 	return cfg
 }

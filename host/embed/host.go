@@ -27,10 +27,10 @@ import (
 	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/host/web"
-	"github.com/snakepit-go/snakepit/internal/buildwatch"
 	"github.com/snakepit-go/snakepit/internal/clustersecret"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/internal/putbuffer"
-	"github.com/snakepit-go/snakepit/internal/socketdir"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -48,8 +48,8 @@ type Host struct {
 	record   Record
 
 	launcher *restoringLauncher
-	listener *socketdir.Listener // nil: no API
-	shared   *socket.Shared      // the socket of the knob socket; nil: none
+	listener *sockets.Listener // nil: no API
+	shared   *socket.Shared    // the socket of the knob socket; nil: none
 	watchers []watched
 	builds   runningBuilds
 	deploys  *deploy.Reconciler   // nil: the host takes no deploys
@@ -221,7 +221,7 @@ func prepare(ctx context.Context, cfg Config, set settings) (*Host, error) {
 		configLock: make(chan struct{}, 1), overridesChanged: make(chan struct{}, 1), addedWatchers: make(chan watched),
 	}
 	h.keepRecentLog()
-	h.builds.observer = buildwatch.Of(ctx)
+	h.builds.observer = envbuilder.ObserverOf(ctx)
 	identify(&h.record)
 	if h.shared, err = h.openSharedSocket(); err != nil {
 		if in != nil {

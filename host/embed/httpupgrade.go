@@ -10,7 +10,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
-	"github.com/snakepit-go/snakepit/host/internal/porthandover"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -25,7 +24,7 @@ const (
 
 // httpUpgrade is what a host with an HTTP listener needs for upgrades. host/internal/carry/DESIGN.md has the steps.
 type httpUpgrade struct {
-	port      *porthandover.Port    // nil: the host has no such listener, or can't be upgraded
+	port      *upgrade.Port         // nil: the host has no such listener, or can't be upgraded
 	handsOn   bool                  // the successor takes the port; set before Host.successor
 	end       context.CancelFunc    // cancels the running requests
 	forced    <-chan struct{}       // closed when the workers are to be killed at once
@@ -46,7 +45,7 @@ func (h *Host) askForPort(ctx context.Context) error {
 	if !h.inherited.WantsPort {
 		return nil
 	}
-	if err := porthandover.CheckAddress(ctx, h.set.loaded.HTTPAddress(), datadir.HTTPPort(h.dirs.Data())); err != nil {
+	if err := upgrade.CheckPortAddress(ctx, h.set.loaded.HTTPAddress(), datadir.HTTPPort(h.dirs.Data())); err != nil {
 		return errdefs.Wrap(errdefs.InvalidConfig, err, "http_listen")
 	}
 	return nil
@@ -60,7 +59,7 @@ func (h *Host) openPort() (err error) {
 	if h.inherited != nil {
 		parcel, h.inherited.Port = h.inherited.Port, upgrade.Parcel{}
 	}
-	h.http.port, err = porthandover.New(h.dirs.Run(), parcel)
+	h.http.port, err = upgrade.NewPort(h.dirs.Run(), parcel)
 	return err
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/internal/credentials"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 )
 
 // poolConfig translates a pool's settings into the engine's. In the engine's, zero
@@ -159,7 +159,7 @@ func commandOf(p config.Pool, folder string, besideAdapter bool) (host.Command, 
 	if err != nil {
 		return host.Command{}, err
 	}
-	cmd.Adapter = credentials.Hide(cmd.Adapter) // Statuses and errors show it, and an exec: adapter has arguments.
+	cmd.Adapter = safetext.HideCredentials(cmd.Adapter) // Statuses and errors show it, and an exec: adapter has arguments.
 	if cmd.Former == nil {
 		former := cmd
 		cmd.Former = &former

@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/exec"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/watch"
-	"github.com/snakepit-go/snakepit/internal/importlist"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -62,7 +62,7 @@ type watched struct {
 func (h *Host) openWatchers() error {
 	for _, p := range h.set.pools {
 		if !h.cfg.Watch {
-			_ = os.RemoveAll(importlist.Folder(h.dirs.Run(), p.Name)) // An earlier host may have watched. A list that stays is only written in vain.
+			_ = os.RemoveAll(adaptercode.ImportList(h.dirs.Run(), p.Name)) // An earlier host may have watched. A list that stays is only written in vain.
 			continue
 		}
 		w, err := h.openWatcher(p)
@@ -78,7 +78,7 @@ func (h *Host) openWatcher(p host.PoolConfig) (watched, error) {
 	if strings.HasPrefix(p.Command.Adapter, exec.Prefix) {
 		return watched{}, errInstalled(p)
 	}
-	list := importlist.Folder(h.dirs.Run(), p.Name)
+	list := adaptercode.ImportList(h.dirs.Run(), p.Name)
 	if err := os.MkdirAll(list, 0o700); err != nil {
 		return watched{}, errdefs.Wrap(errdefs.InvalidConfig, err, "pool %s: the adapter's files can't be watched", p.Name)
 	}
@@ -117,7 +117,7 @@ func (h *Host) refuseUnwatched() error {
 	if !h.cfg.Watch || h.inherited != nil {
 		return nil
 	}
-	exists := func(e importlist.Entry) bool {
+	exists := func(e adaptercode.Import) bool {
 		_, err := os.Stat(e.Path)
 		return err == nil
 	}
@@ -125,7 +125,7 @@ func (h *Host) refuseUnwatched() error {
 		if len(p.Command.Sources) > 0 {
 			continue
 		}
-		entries, _ := importlist.All(importlist.Folder(h.dirs.Run(), p.Name)) // A list that can't be read has no entries.
+		entries, _ := adaptercode.AllImports(adaptercode.ImportList(h.dirs.Run(), p.Name)) // A list that can't be read has no entries.
 		if !slices.ContainsFunc(entries, exists) {
 			return errInstalled(p)
 		}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/importlist"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -58,7 +58,7 @@ func (h *Host) restoreImportLists() {
 		return
 	}
 	for _, pool := range h.poolNames() {
-		_ = os.Mkdir(importlist.Folder(h.dirs.Run(), pool), 0o700) // Without a list, the adapter's own folder is still watched.
+		_ = os.Mkdir(adaptercode.ImportList(h.dirs.Run(), pool), 0o700) // Without a list, the adapter's own folder is still watched.
 	}
 }
 

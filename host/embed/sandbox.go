@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/userfile"
-	"github.com/snakepit-go/snakepit/internal/samefile"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -103,8 +103,8 @@ func splitPath(entries []string, own string, cmd *host.Command) (trusted, adapte
 			folder = filepath.Join(cmp.Or(cmd.Dir, own), entry)
 		}
 		switch {
-		case samefile.Is(folder, own):
-		case samefile.Is(folder, cmd.Dir), holdsAdapter(folder, cmd):
+		case files.Same(folder, own):
+		case files.Same(folder, cmd.Dir), holdsAdapter(folder, cmd):
 			adapters = append(adapters, folder)
 		default:
 			trusted = append(trusted, entry)
@@ -115,7 +115,7 @@ func splitPath(entries []string, own string, cmd *host.Command) (trusted, adapte
 
 // holdsAdapter reports whether a folder has the adapter's file, or the top of its module.
 func holdsAdapter(folder string, cmd *host.Command) bool {
-	if slices.ContainsFunc(cmd.Sources, func(source string) bool { return samefile.Is(folder, source) }) {
+	if slices.ContainsFunc(cmd.Sources, func(source string) bool { return files.Same(folder, source) }) {
 		return true
 	}
 	module, _, _ := strings.Cut(cmd.Adapter, ":")

@@ -13,7 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/userfile"
-	"github.com/snakepit-go/snakepit/internal/credentials"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -106,8 +106,8 @@ func (s *settings) knobsOf(i int) config.Pool {
 // credentials of URLs, because the error may quote the pool's knobs.
 func withPool(err error, p config.Pool, several bool) error {
 	e := *errdefs.Of(err)
-	e.Message = credentials.Hide(e.Message)
-	e.Hint = credentials.Hide(e.Hint)
+	e.Message = safetext.HideCredentials(e.Message)
+	e.Hint = safetext.HideCredentials(e.Hint)
 	if several {
 		e.Message = "pool " + p.Name + ": " + e.Message
 	}

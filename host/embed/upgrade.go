@@ -7,9 +7,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/internal/porthandover"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
-	"github.com/snakepit-go/snakepit/internal/specdigest"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -74,7 +73,7 @@ func (h *Host) outdatedPools(next *upgrade.Successor) (pools []string) {
 
 // digestOf is a word of upgrade.Inheritance.Pools.
 func digestOf(p host.PoolConfig) string {
-	sum := sha256.Sum256([]byte(p.Name + " " + specdigest.Of(host.Spec{Command: p.Command, Settings: p.Settings})))
+	sum := sha256.Sum256([]byte(p.Name + " " + adaptercode.Digest(host.Spec{Command: p.Command, Settings: p.Settings})))
 	return hex.EncodeToString(sum[:6])
 }
 
@@ -148,7 +147,7 @@ func (h *Host) releaseSuccessor() error {
 	if h.cfg.OnHandOver != nil {
 		h.cfg.OnHandOver(h.Heir())
 	}
-	passed := porthandover.Engine{Jobs: h.engine.PassedJobs(), HostTools: h.http.hostTools}
+	passed := upgrade.Engine{Jobs: h.engine.PassedJobs(), HostTools: h.http.hostTools}
 	if sessions := h.http.mcpSessions.Load(); sessions != nil {
 		passed.MCP = (*sessions)()
 	}

@@ -10,8 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
-	"github.com/snakepit-go/snakepit/internal/codetrial"
-	"github.com/snakepit-go/snakepit/internal/specdigest"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -30,7 +29,7 @@ func (h *Host) tryChangedPools(ctx context.Context) error {
 	var warnings []string
 	for _, p := range h.set.pools {
 		spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
-		isKept := func(r ledger.Record) bool { return r.Pool == p.Name && specdigest.Matches(spec, r.Fingerprint) }
+		isKept := func(r ledger.Record) bool { return r.Pool == p.Name && adaptercode.MatchesDigest(spec, r.Fingerprint) }
 		if slices.ContainsFunc(running, isKept) {
 			continue
 		}
@@ -43,7 +42,7 @@ func (h *Host) tryChangedPools(ctx context.Context) error {
 			warnings = append(warnings, warning)
 		}
 	}
-	codetrial.WriteWarnings(h.dirs.Data(), warnings)
+	adaptercode.WriteWarnings(h.dirs.Data(), warnings)
 	return nil
 }
 
@@ -69,12 +68,12 @@ func (h *Host) tryBeforeUpgrade(ctx context.Context, spec driver.Spec) (warning 
 	defer stop()
 	cfg := plugin.Config{Secret: h.set.host.JoinToken, NoCgroups: true}
 	err = withOwnLauncher(ctx, cfg, ownPaths(h.set.loaded, h.dirs.Data()), func(l *plugin.Launcher) error {
-		return codetrial.Run(ctx, l, spec, noHostTools{})
+		return adaptercode.Try(ctx, l, spec, noHostTools{})
 	})
 	switch {
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
-	case codetrial.IsBroken(err):
+	case adaptercode.IsBroken(err):
 		h.logger.Error("the upgrade ends, since a pool's workers can't start", "pool", spec.Pool, "error", err)
 		h.inherited.Refuse(spec.Pool, errdefs.Of(err))
 		return "", err

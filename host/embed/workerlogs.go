@@ -3,13 +3,13 @@ package embed
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/internal/workerlogs"
+	"github.com/snakepit-go/snakepit/host/internal/datadir"
 )
 
 // pruneWorkerLogs removes old logs of ended workers until ctx ends.
 func (h *Host) pruneWorkerLogs(ctx context.Context) {
 	if dir := h.dirs.Logs(); dir != "" {
-		workerlogs.Run(ctx, dir, h.livingWorkers)
+		datadir.KeepLogsPruned(ctx, dir, h.livingWorkers)
 	}
 }
 

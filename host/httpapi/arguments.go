@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
-	"github.com/snakepit-go/snakepit/host/internal/upload"
+	"github.com/snakepit-go/snakepit/host/internal/httptool"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/host/web"
@@ -17,7 +17,7 @@ import (
 )
 
 // findTool returns the tool that a request means, if the principal of ctx may call it.
-func (a API) findTool(ctx context.Context, req *request) (*upload.Tool, error) {
+func (a API) findTool(ctx context.Context, req *request) (*httptool.Tool, error) {
 	ctx, cancel := req.bound(ctx)
 	defer cancel()
 	defer req.spendSince(time.Now())
@@ -29,7 +29,7 @@ func (a API) findTool(ctx context.Context, req *request) (*upload.Tool, error) {
 	if err != nil {
 		return nil, p.Redact(err)
 	}
-	return upload.ToolOf(described), nil
+	return httptool.ToolOf(described), nil
 }
 
 // readArguments sets the request's payload, and c.upload if the arguments aren't JSON.
@@ -58,8 +58,8 @@ func (c *toolCall) readArguments(ctx context.Context) (err error) {
 	return c.readUpload(tool)
 }
 
-func (c *toolCall) readUpload(tool *upload.Tool) (err error) {
-	c.upload = upload.FromQuery(tool, c.query)
+func (c *toolCall) readUpload(tool *httptool.Tool) (err error) {
+	c.upload = httptool.FromQuery(tool, c.query)
 	// nginx stops sending a body once the answer has begun.
 	c.upload.WholeFirst = tool.InputStream != "" && c.Stream && c.r.ProtoMajor == 1 && arrival.IsForwarded(c.r)
 	if c.r.Method == http.MethodPost {
@@ -78,14 +78,14 @@ func (c *toolCall) isJSON() bool {
 }
 
 // isEmptyFile reports whether a request without a body is the upload of a file, which has a name or is required.
-func (c *toolCall) isEmptyFile(tool *upload.Tool) bool {
+func (c *toolCall) isEmptyFile(tool *httptool.Tool) bool {
 	mediaType := mediaTypeOf(c.r)
 	isNamed := strings.Contains(strings.ToLower(c.r.Header.Get("Content-Disposition")), "filename") && tool.RawParameter() != ""
 	return mediaType != typeJSON && (isNamed || (mediaType != "" && tool.NeedsFile()))
 }
 
 // checkTool refuses a request that would give the tool less than it asks for, or more than it allows.
-func (c *toolCall) checkTool(tool *upload.Tool) error {
+func (c *toolCall) checkTool(tool *httptool.Tool) error {
 	isGet := c.r.Method != http.MethodPost
 	switch {
 	case !tool.IsOffered():

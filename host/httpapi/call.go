@@ -8,7 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
-	"github.com/snakepit-go/snakepit/host/internal/upload"
+	"github.com/snakepit-go/snakepit/host/internal/httptool"
 	"github.com/snakepit-go/snakepit/host/web"
 )
 
@@ -20,8 +20,8 @@ type toolCall struct {
 	w      http.ResponseWriter
 	r      *http.Request
 	body   *web.BodyReader
-	yields bool              // the tool gives chunks
-	upload *upload.Arguments // nil: the arguments are JSON
+	yields bool                // the tool gives chunks
+	upload *httptool.Arguments // nil: the arguments are JSON
 }
 
 func (a API) call(w http.ResponseWriter, r *http.Request) (err error) {

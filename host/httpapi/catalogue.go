@@ -11,8 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
-	"github.com/snakepit-go/snakepit/host/internal/openapi"
-	"github.com/snakepit-go/snakepit/host/internal/upload"
+	"github.com/snakepit-go/snakepit/host/internal/httptool"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/web"
 )
@@ -27,14 +26,16 @@ const (
 type object = map[string]any
 
 // endpoints lists the tools that HTTP offers to the principal of ctx.
-func (a API) endpoints(ctx context.Context) []openapi.Endpoint {
-	isHidden := func(t driver.OfferedTool) bool { return !access.Of(ctx).Sees(t) || !upload.ToolOf(t.Tool).IsOffered() }
+func (a API) endpoints(ctx context.Context) []httptool.Endpoint {
+	isHidden := func(t driver.OfferedTool) bool {
+		return !access.Of(ctx).Sees(t) || !httptool.ToolOf(t.Tool).IsOffered()
+	}
 	return endpointsOf(slices.DeleteFunc(a.Engine.Tools(""), isHidden))
 }
 
-func endpointsOf(all []driver.OfferedTool) (endpoints []openapi.Endpoint) {
+func endpointsOf(all []driver.OfferedTool) (endpoints []httptool.Endpoint) {
 	for i, t := range all {
-		endpoints = append(endpoints, openapi.Endpoint{Tool: upload.ToolOf(t.Tool), Path: pathOf(all, i), Pool: t.Pool})
+		endpoints = append(endpoints, httptool.Endpoint{Tool: httptool.ToolOf(t.Tool), Path: pathOf(all, i), Pool: t.Pool})
 	}
 	return endpoints
 }
@@ -53,7 +54,7 @@ func pathOf(all []driver.OfferedTool, i int) string {
 
 // listed returns the endpoints for a list, and names the pools that it lacks in a header. A list that would
 // be empty waits for those pools first, so that a script can start a host and ask at once.
-func (a API) listed(w http.ResponseWriter, r *http.Request) []openapi.Endpoint {
+func (a API) listed(w http.ResponseWriter, r *http.Request) []httptool.Endpoint {
 	ctx, cancel := context.WithTimeout(r.Context(), startWait)
 	defer cancel()
 	starting := a.StartingPools(ctx)
@@ -86,7 +87,7 @@ func (a API) listTools(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a API) openAPI(w http.ResponseWriter, r *http.Request) error {
-	text, err := json.Marshal(openapi.Document(a.listed(w, r), a.Version, arrival.Base(r)))
+	text, err := json.Marshal(httptool.OpenAPI(a.listed(w, r), a.Version, arrival.Base(r)))
 	if err == nil {
 		web.WriteCached(w, r, typeJSON, text)
 	}

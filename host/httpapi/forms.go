@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/host/internal/openapi"
-	"github.com/snakepit-go/snakepit/host/internal/upload"
+	"github.com/snakepit-go/snakepit/host/internal/httptool"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/internal/tooltypes"
@@ -26,8 +25,8 @@ func (a API) listForms(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	all := a.endpoints(r.Context())
-	slices.SortStableFunc(all, func(a, b openapi.Endpoint) int { return cmp.Compare(a.Pool, b.Pool) })
-	isChosen := func(e openapi.Endpoint) bool { return e.Path == query.Get("chosen") }
+	slices.SortStableFunc(all, func(a, b httptool.Endpoint) int { return cmp.Compare(a.Pool, b.Pool) })
+	isChosen := func(e httptool.Endpoint) bool { return e.Path == query.Get("chosen") }
 	var chosen object
 	if len(all) > 0 {
 		chosen = formOf(all[max(slices.IndexFunc(all, isChosen), 0)])
@@ -46,15 +45,15 @@ func (a API) listForms(w http.ResponseWriter, r *http.Request) error {
 }
 
 // withWords keeps the tools that have each word in their name, title, pool or description.
-func withWords(all []openapi.Endpoint, search string) []openapi.Endpoint {
+func withWords(all []httptool.Endpoint, search string) []httptool.Endpoint {
 	words := slices.Compact(slices.Sorted(strings.FieldsSeq(strings.ToLower(search))))
-	return slices.DeleteFunc(all, func(e openapi.Endpoint) bool {
+	return slices.DeleteFunc(all, func(e httptool.Endpoint) bool {
 		text := strings.ToLower(e.Name + " " + e.Title + " " + e.Pool + " " + e.Description)
 		return slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 	})
 }
 
-func formOf(e openapi.Endpoint) object {
+func formOf(e httptool.Endpoint) object {
 	t := e.Tool.Tool
 	form := object{
 		"name": t.Name, "title": e.Title, "path": e.Path, "description": t.Description, "stream": t.Stream,
@@ -79,7 +78,7 @@ func kindOfChunks(t *tooltypes.Type) string {
 	switch {
 	case has("bytes"):
 		return "bytes"
-	case upload.TakesFile(t):
+	case httptool.TakesFile(t):
 		return "files"
 	case has(tooltypes.Str):
 		return "lines"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/openapi"
+	"github.com/snakepit-go/snakepit/host/internal/httptool"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -20,7 +20,7 @@ func FuzzAnyTextAsSchemaArgumentsOrHeader(f *testing.F) {
 			t.Error(err)
 		}
 		tool := driver.Tool{Name: "t", Description: text, InputSchema: text, OutputSchema: text, Stream: len(text)%2 == 0}
-		doc := openapi.Document(endpointsOf([]driver.OfferedTool{{Tool: tool}, {Tool: tool, Pool: "p"}}), "1", "")
+		doc := httptool.OpenAPI(endpointsOf([]driver.OfferedTool{{Tool: tool}, {Tool: tool, Pool: "p"}}), "1", "")
 		paths, _ := doc["paths"].(object)
 		if _, err := json.Marshal(doc); err != nil || len(paths) != 4 {
 			t.Errorf("%v: %v", err, doc["paths"])

@@ -11,8 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/web"
-	"github.com/snakepit-go/snakepit/internal/mediatype"
-	"github.com/snakepit-go/snakepit/internal/pixels"
+	"github.com/snakepit-go/snakepit/internal/media"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -61,8 +60,8 @@ func writeResult(w http.ResponseWriter, m driver.Message, wanted string) error {
 		return nil
 	}
 	if strings.HasPrefix(wanted, "image/") {
-		if picture := pixels.PNG(m.Payload); picture != nil {
-			web.Write(w, pixels.MediaType, picture)
+		if picture := media.PNG(m.Payload); picture != nil {
+			web.Write(w, media.PNGType, picture)
 			return nil
 		}
 	}
@@ -78,14 +77,14 @@ func writeFile(w http.ResponseWriter, payload []byte) bool {
 	var mediaType string
 	file, isNamed := values.FileOf(payload)
 	if isNamed {
-		mediaType = mediatype.Of(file.Name, file.Content)
+		mediaType = media.TypeOf(file.Name, file.Content)
 	} else {
 		file.Content, mediaType = jsontool.File(payload)
 	}
 	if mediaType == "" {
 		return false
 	}
-	if name := mediatype.BaseName(file.Name); name != "" {
+	if name := media.BaseName(file.Name); name != "" {
 		w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 	}
 	if strings.HasPrefix(mediaType, "text/") && utf8.Valid(file.Content) {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/numbertext"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -80,7 +80,7 @@ func (s *eventStream) send(m driver.Message) error {
 }
 
 func progressOf(p *driver.Progress) object {
-	return object{"done": numbertext.Finite(p.Done), "total": numbertext.Finite(p.Total), "message": p.Message}
+	return object{"done": tooltypes.Finite(p.Done), "total": tooltypes.Finite(p.Total), "message": p.Message}
 }
 
 // allowReconnect leaves the last event without an id, so that an EventSource comes back for the rest.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 
-	"github.com/snakepit-go/snakepit/internal/mediatype"
+	"github.com/snakepit-go/snakepit/internal/media"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -48,10 +48,10 @@ func Result(payload []byte) (json.RawMessage, error) {
 // For any other result the media type is empty. No content gets a type that a browser would run.
 func File(payload []byte) (content []byte, mediaType string) {
 	if f, ok := values.FileOf(payload); ok {
-		return f.Content, mediatype.Of(f.Name, f.Content)
+		return f.Content, media.TypeOf(f.Name, f.Content)
 	}
 	if len(payload) == 0 || !msgpcode.IsBin(payload[0]) || values.Decode(payload, &content) != nil {
 		return nil, ""
 	}
-	return content, mediatype.Of("", content)
+	return content, media.TypeOf("", content)
 }

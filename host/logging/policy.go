@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/logcategory"
-	"github.com/snakepit-go/snakepit/internal/credentials"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 )
 
 const (
@@ -61,7 +61,7 @@ func (p *Policy) Redact(text string) string {
 	if strings.Contains(text, "://") { // the expressions are slow, and few lines need them
 		text = p.inURL.ReplaceAllString(text, "${1}"+redacted+"@")
 	}
-	text = credentials.Replace(text, redacted)
+	text = safetext.ReplaceCredentials(text, redacted)
 	if p.hasWord(text, strings.Contains) {
 		text = p.assigned.ReplaceAllString(text, "${1}"+redacted)
 	}

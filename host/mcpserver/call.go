@@ -10,8 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/host/internal/mcpcontent"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -35,18 +34,18 @@ type invocation struct {
 
 // outcome is the end of a call, or else the questions for which it waits.
 type outcome struct {
-	*mcpjobs.End
+	*mcptool.End
 
 	questions mcp.InputRequestMap
 	state     string
 }
 
-func failed(err error) outcome { return outcome{End: mcpjobs.Failed(err)} }
+func failed(err error) outcome { return outcome{End: mcptool.Failed(err)} }
 
 func (s *server) callTool(ctx context.Context, t driver.OfferedTool, r *mcp.CallToolRequest) *mcp.CallToolResult {
 	in, err := invocationOf(clientOf(ctx), t, r.Params)
 	if err != nil {
-		return toolResult(t, mcpjobs.Failed(err))
+		return toolResult(t, mcptool.Failed(err))
 	}
 	out := s.call(ctx, in)
 	if out.End == nil {
@@ -56,13 +55,13 @@ func (s *server) callTool(ctx context.Context, t driver.OfferedTool, r *mcp.Call
 }
 
 // toolResult turns an error into a result with IsError, so that a model can read it.
-func toolResult(t driver.OfferedTool, end *mcpjobs.End) *mcp.CallToolResult {
+func toolResult(t driver.OfferedTool, end *mcptool.End) *mcp.CallToolResult {
 	if end.Reason != "" {
 		return &mcp.CallToolResult{IsError: true, Content: []mcp.Content{&mcp.TextContent{Text: end.Failure}}}
 	}
-	result, err := mcpcontent.ToolResult(t.Tool, end.Payload)
+	result, err := mcptool.Result(t.Tool, end.Payload)
 	if err != nil {
-		return toolResult(t, mcpjobs.Failed(err))
+		return toolResult(t, mcptool.Failed(err))
 	}
 	return result
 }
@@ -118,7 +117,7 @@ func (n *node) call(ctx context.Context, in invocation) outcome {
 // resume gives a waiting call its answers, on whichever node it is.
 func (n *node) resume(ctx context.Context, c *client, in invocation) outcome {
 	v := n.visitor(c, in.state, in.tool)
-	if isTaskID(in.state) || v.find(ctx, mcpjobs.Visit{Answers: answersOf(in.answers)}) == nil {
+	if isTaskID(in.state) || v.find(ctx, mcptool.Visit{Answers: answersOf(in.answers)}) == nil {
 		return failed(errCallGone())
 	}
 	out, err := v.follow(ctx)
@@ -126,7 +125,7 @@ func (n *node) resume(ctx context.Context, c *client, in invocation) outcome {
 		return out
 	}
 	if in.key == "" {
-		v.find(context.WithoutCancel(ctx), mcpjobs.Visit{Cancel: true})
+		v.find(context.WithoutCancel(ctx), mcptool.Visit{Cancel: true})
 	}
 	return failed(err)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -160,7 +160,7 @@ func (c *client) idempotencyKey() (string, error) {
 }
 
 // tell passes a note on. Notes for a lost client are dropped.
-func (c *client) tell(ctx context.Context, tool string, n mcpjobs.Note) {
+func (c *client) tell(ctx context.Context, tool string, n mcptool.Note) {
 	line := &mcp.LoggingMessageParams{Level: mcp.LoggingLevel(n.Level), Logger: tool, Data: n.Text} //nolint:staticcheck // deprecated, but clients use it
 	switch p := n.Progress; {
 	case p == nil && c.stateless:
@@ -174,7 +174,7 @@ func (c *client) tell(ctx context.Context, tool string, n mcpjobs.Note) {
 
 // ask sends a question to a client of an older revision. It returns false if the client has left, or ctx has
 // ended. The request's id is random, because the client may send its answer to any node.
-func (c *client) ask(ctx context.Context, q mcpjobs.Question) (mcpjobs.Answer, bool) {
+func (c *client) ask(ctx context.Context, q mcptool.Question) (mcptool.Answer, bool) {
 	id, _ := jsonrpc.MakeID(rand.Text()) // Every text is an id.
 	answer, forget := c.session.expect(requestKey(id.Raw()))
 	defer forget()
@@ -188,5 +188,5 @@ func (c *client) ask(ctx context.Context, q mcpjobs.Question) (mcpjobs.Answer, b
 			_ = c.out.Write(context.WithoutCancel(ctx), withdrawal) // It only closes the user's dialog.
 		}
 	}
-	return mcpjobs.Answer{Failure: "the connection to the client has ended"}, false
+	return mcptool.Answer{Failure: "the connection to the client has ended"}, false
 }

@@ -9,8 +9,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/mcpcontent"
-	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -21,7 +20,7 @@ const maxCompletions = 100
 
 func (s *server) addPrompt(name string, t driver.OfferedTool) {
 	prompt := &mcp.Prompt{Name: name, Title: toolhints.Of(t.Tool).Title, Description: t.Description}
-	for _, p := range mcpschema.Parameters(t.Tool) {
+	for _, p := range mcptool.Parameters(t.Tool) {
 		prompt.Arguments = append(prompt.Arguments, &mcp.PromptArgument{Name: p.Name, Description: p.Description, Required: p.Required})
 	}
 	s.mcp.AddPrompt(prompt, func(ctx context.Context, r *mcp.GetPromptRequest) (*mcp.GetPromptResult, error) {
@@ -37,12 +36,12 @@ func (s *server) getPrompt(ctx context.Context, t driver.OfferedTool, p *mcp.Get
 	case out.Reason != "":
 		return nil, protocolError(out.End)
 	}
-	messages, err := mcpcontent.Messages(t.Name, out.Payload)
+	messages, err := mcptool.Messages(t.Name, out.Payload)
 	return &mcp.GetPromptResult{Description: t.Description, Messages: messages}, err
 }
 
 func argumentsOf(t driver.OfferedTool, texts map[string]string) json.RawMessage {
-	return encode(mcpschema.Arguments(t.Tool, texts))
+	return encode(mcptool.Arguments(t.Tool, texts))
 }
 
 func completionName(pool, tool, argument string) string { return pool + "/" + tool + "/" + argument }
@@ -78,7 +77,7 @@ func subjectOf(ref *mcp.CompleteReference) (toolhints.Kind, string) {
 
 func choicesFor(t driver.OfferedTool, argument mcp.CompleteParamsArgument) []string {
 	typed := strings.ToLower(argument.Value)
-	for _, p := range mcpschema.Parameters(t.Tool) {
+	for _, p := range mcptool.Parameters(t.Tool) {
 		if p.Name == argument.Name {
 			return slices.DeleteFunc(p.Choices, func(choice string) bool { return !strings.HasPrefix(strings.ToLower(choice), typed) })
 		}
@@ -89,7 +88,7 @@ func choicesFor(t driver.OfferedTool, argument mcp.CompleteParamsArgument) []str
 // completionArguments gives a completion function the typed text, and the other arguments that it names.
 func completionArguments(function driver.OfferedTool, params *mcp.CompleteParams) json.RawMessage {
 	texts := map[string]string{}
-	for _, p := range mcpschema.Parameters(function.Tool) {
+	for _, p := range mcptool.Parameters(function.Tool) {
 		if params.Context != nil && params.Context.Arguments[p.Name] != "" {
 			texts[p.Name] = params.Context.Arguments[p.Name]
 		}

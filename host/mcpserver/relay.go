@@ -15,8 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
-	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -37,10 +36,10 @@ const (
 // Each message names its subject by a secret.
 type message struct {
 	Secret   string            `json:"secret,omitempty"` // of the job of a note or a question
-	Note     *mcpjobs.Note     `json:"note,omitempty"`
-	Question *mcpjobs.Question `json:"question,omitempty"`
+	Note     *mcptool.Note     `json:"note,omitempty"`
+	Question *mcptool.Question `json:"question,omitempty"`
 
-	Visit *mcpjobs.Visit `json:"visit,omitempty"`
+	Visit *mcptool.Visit `json:"visit,omitempty"`
 	Call  string         `json:"call,omitempty"` // asks for the jobs of a call with a key
 
 	Session string `json:"session,omitempty"`
@@ -50,8 +49,8 @@ type message struct {
 
 // reply is empty if the node doesn't know a message's subject.
 type reply struct {
-	Answer  *mcpjobs.Answer `json:"answer,omitempty"`
-	News    *mcpjobs.News   `json:"news,omitempty"`
+	Answer  *mcptool.Answer `json:"answer,omitempty"`
+	News    *mcptool.News   `json:"news,omitempty"`
 	Cancels []string        `json:"cancels,omitempty"`
 	Jobs    []string        `json:"jobs,omitempty"`
 	Session *change         `json:"session,omitempty"` // brings a new session to the state of this node's
@@ -86,7 +85,7 @@ func (n *node) offerRelay(ctx context.Context, name string) {
 
 // addressOf returns the value of metadataKey: the relay, the job's secret, the log's level and the client's
 // abilities. snakepit/_api/mcpclient.py reads it.
-func (n *node) addressOf(job *mcpjobs.Job, c *client, in invocation) string {
+func (n *node) addressOf(job *mcptool.Job, c *client, in invocation) string {
 	level, abilities := c.logLevel(), c.abilities
 	if job.Task || !readsLog(n.Knobs.MCPLog, c.principal) {
 		level = ""
@@ -133,26 +132,26 @@ func (n *node) serveRelay(ctx context.Context, args []byte) ([]byte, error) {
 	return seal(reply{Answer: &answer})
 }
 
-func (n *node) serveWorker(ctx context.Context, m message) mcpjobs.Answer {
+func (n *node) serveWorker(ctx context.Context, m message) mcptool.Answer {
 	job := n.jobs.OfSecret(m.Secret)
 	switch {
 	case job == nil:
-		return mcpjobs.Answer{Failure: "the connection to the client has ended"}
+		return mcptool.Answer{Failure: "the connection to the client has ended"}
 	case m.Note != nil:
 		job.Note(*m.Note)
-		return mcpjobs.Answer{}
+		return mcptool.Answer{}
 	case m.Question == nil || len(m.Question.Params) > maxQuestion:
-		return mcpjobs.Answer{Failure: "a question has at most 1 MiB"}
+		return mcptool.Answer{Failure: "a question has at most 1 MiB"}
 	}
 	answer := n.jobs.Ask(ctx, job, *m.Question)
 	if err := checkForm(*m.Question, answer); err != nil {
-		return mcpjobs.Answer{Failure: fmt.Sprintf("its answer doesn't fit the form: %.1000s", mcpschema.Misfit(err))}
+		return mcptool.Answer{Failure: fmt.Sprintf("its answer doesn't fit the form: %.1000s", mcptool.Misfit(err))}
 	}
 	return answer
 }
 
 // checkForm checks an accepted elicitation against its schema.
-func checkForm(q mcpjobs.Question, answer mcpjobs.Answer) error {
+func checkForm(q mcptool.Question, answer mcptool.Answer) error {
 	if q.Method != "elicitation/create" || answer.Failure != "" {
 		return nil
 	}

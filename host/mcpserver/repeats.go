@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
@@ -26,7 +26,7 @@ const (
 )
 
 // mirrorQuestions blocks until ctx ends.
-func (n *node) mirrorQuestions(ctx context.Context, c *client, own *mcpjobs.Job, t driver.OfferedTool) {
+func (n *node) mirrorQuestions(ctx context.Context, c *client, own *mcptool.Job, t driver.OfferedTool) {
 	var mirrors sync.WaitGroup
 	defer mirrors.Wait()
 	var mirrored sync.Map // the relays of the mirrored jobs, by their ids
@@ -46,7 +46,7 @@ func (n *node) mirrorQuestions(ctx context.Context, c *client, own *mcpjobs.Job,
 }
 
 // otherJobs returns the relays of the other jobs with the same call, by their ids. This node's relay is empty.
-func (n *node) otherJobs(ctx context.Context, own *mcpjobs.Job) map[string]string {
+func (n *node) otherJobs(ctx context.Context, own *mcptool.Job) map[string]string {
 	relays := map[string]string{}
 	for relay, r := range n.broadcast(ctx, message{Call: own.Call}) {
 		for _, id := range r.Jobs {
@@ -61,7 +61,7 @@ func (n *node) otherJobs(ctx context.Context, own *mcpjobs.Job) map[string]strin
 }
 
 // mirror poses the questions of another job for as long as they are open there.
-func (n *node) mirror(ctx context.Context, other *visitor, own *mcpjobs.Job) {
+func (n *node) mirror(ctx context.Context, other *visitor, own *mcptool.Job) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	ctx, stop := context.WithCancel(ctx)
@@ -72,12 +72,12 @@ func (n *node) mirror(ctx context.Context, other *visitor, own *mcpjobs.Job) {
 		if len(withdrawals) > 0 {
 			silence = own.Silence()
 		}
-		news := other.visit(ctx, mcpjobs.Visit{Silence: &silence})
+		news := other.visit(ctx, mcptool.Visit{Silence: &silence})
 		if news == nil || news.End != nil {
 			return
 		}
 		for number, withdraw := range withdrawals {
-			if !slices.ContainsFunc(news.Questions, func(q mcpjobs.Question) bool { return q.Number == number }) {
+			if !slices.ContainsFunc(news.Questions, func(q mcptool.Question) bool { return q.Number == number }) {
 				withdraw()
 				delete(withdrawals, number)
 			}
@@ -94,11 +94,11 @@ func (n *node) mirror(ctx context.Context, other *visitor, own *mcpjobs.Job) {
 }
 
 // askCopy passes the client's answer or refusal to the other job, whose question outlasts any other failure.
-func (n *node) askCopy(ctx context.Context, other *visitor, own *mcpjobs.Job, q mcpjobs.Question) {
+func (n *node) askCopy(ctx context.Context, other *visitor, own *mcptool.Job, q mcptool.Question) {
 	q.IsCopy = true
 	answer := n.jobs.Ask(ctx, own, q)
 	if answer.Failure == "" || strings.HasPrefix(answer.Failure, refusedByClient) {
-		other.visit(ctx, mcpjobs.Visit{Answers: map[int]mcpjobs.Answer{q.Number: answer}})
+		other.visit(ctx, mcptool.Visit{Answers: map[int]mcptool.Answer{q.Number: answer}})
 	}
 }
 

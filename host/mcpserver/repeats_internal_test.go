@@ -9,28 +9,28 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 )
 
 // askedCall has a job whose tool asks one question, and a job for each repeat of its call.
 type askedCall struct {
 	*node
 
-	answer chan mcpjobs.Answer
+	answer chan mcptool.Answer
 }
 
 func newAskedCall(t *testing.T, abilitiesOfRepeats ...string) askedCall {
 	t.Helper()
-	call := askedCall{newNode(Config{}), make(chan mcpjobs.Answer, 1)}
+	call := askedCall{newNode(Config{}), make(chan mcptool.Answer, 1)}
 	for i, abilities := range append([]string{canElicit}, abilitiesOfRepeats...) {
-		job, err := call.jobs.Start(t.Context(), mcpjobs.Spec{ID: strconv.Itoa(i), Call: "same"}, func(ctx context.Context, j *mcpjobs.Job) *mcpjobs.End {
+		job, err := call.jobs.Start(t.Context(), mcptool.JobSpec{ID: strconv.Itoa(i), Call: "same"}, func(ctx context.Context, j *mcptool.Job) *mcptool.End {
 			var asking sync.WaitGroup
 			defer asking.Wait()
 			if i == 0 {
-				asking.Go(func() { call.answer <- call.jobs.Ask(ctx, j, mcpjobs.Question{Method: "elicitation/create"}) })
+				asking.Go(func() { call.answer <- call.jobs.Ask(ctx, j, mcptool.Question{Method: "elicitation/create"}) })
 			}
 			call.mirrorQuestions(ctx, &client{abilities: abilities}, j, driver.OfferedTool{})
-			return &mcpjobs.End{}
+			return &mcptool.End{}
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -41,8 +41,8 @@ func newAskedCall(t *testing.T, abilitiesOfRepeats ...string) askedCall {
 	return call
 }
 
-func (c askedCall) questionsOf(job int) []mcpjobs.Question {
-	return c.jobs.Visit(context.Background(), mcpjobs.Visit{Job: strconv.Itoa(job)}).Questions
+func (c askedCall) questionsOf(job int) []mcptool.Question {
+	return c.jobs.Visit(context.Background(), mcptool.Visit{Job: strconv.Itoa(job)}).Questions
 }
 
 func TestEachRepeatThatCanAnswerGetsTheQuestionUntilOneHas(t *testing.T) {
@@ -57,7 +57,7 @@ func TestEachRepeatThatCanAnswerGetsTheQuestionUntilOneHas(t *testing.T) {
 		if len(call.questionsOf(1)) != 0 || len(call.questionsOf(2)) != 1 || len(call.questionsOf(last)) != 1 {
 			t.Fatal("only the clients that can elicit must have the question, and each once")
 		}
-		call.jobs.Visit(t.Context(), mcpjobs.Visit{Job: strconv.Itoa(last), Answers: map[int]mcpjobs.Answer{1: {Result: []byte("7")}}})
+		call.jobs.Visit(t.Context(), mcptool.Visit{Job: strconv.Itoa(last), Answers: map[int]mcptool.Answer{1: {Result: []byte("7")}}})
 		time.Sleep(time.Second)
 		if got := <-call.answer; string(got.Result) != "7" || len(call.questionsOf(2)) != 0 {
 			t.Errorf("the tool has got %+v, and another repeat still has %v", got, call.questionsOf(2))

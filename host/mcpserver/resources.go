@@ -15,8 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/mcpcontent"
-	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
@@ -30,7 +29,7 @@ const (
 // panic. The Python SDK refuses such an address where it's written.
 func (s *server) addResource(t driver.OfferedTool) {
 	hints := toolhints.Of(t.Tool)
-	template, err := mcpschema.NewTemplate(hints.URI)
+	template, err := mcptool.NewTemplate(hints.URI)
 	if err != nil {
 		return
 	}
@@ -76,7 +75,7 @@ func (s *server) rivalsOf(uri string) string {
 type reading struct {
 	uri      string
 	tool     driver.OfferedTool
-	template *mcpschema.Template
+	template *mcptool.Template
 }
 
 type readingKey struct{}
@@ -102,11 +101,11 @@ func (s *server) withResource(next mcp.MethodHandler) mcp.MethodHandler {
 }
 
 // templateFor returns the template that serves a URI, or nil.
-func (s *server) templateFor(uri string) *mcpschema.Template {
+func (s *server) templateFor(uri string) *mcptool.Template {
 	s.mu.Lock()
 	all := slices.Collect(maps.Values(s.templates))
 	s.mu.Unlock()
-	return mcpschema.MostSpecific(all, uri)
+	return mcptool.MostSpecific(all, uri)
 }
 
 func (s *server) readResource(ctx context.Context, r *mcp.ReadResourceRequest) (*mcp.ReadResourceResult, error) {
@@ -126,7 +125,7 @@ func (s *server) readResource(ctx context.Context, r *mcp.ReadResourceRequest) (
 	case out.End == nil:
 		return &mcp.ReadResourceResult{InputRequests: out.questions, RequestState: out.state}, nil
 	case out.Reason == "":
-		contents, err := mcpcontent.Resource(asked.uri, toolhints.Of(asked.tool.Tool).MediaType, out.Payload)
+		contents, err := mcptool.Resource(asked.uri, toolhints.Of(asked.tool.Tool).MediaType, out.Payload)
 		return &mcp.ReadResourceResult{Contents: contents}, err
 	case isNotFound(out.Reason) && !clientOf(ctx).stateless:
 		return nil, &jsonrpc.Error{Code: codeResourceNotFound, Message: out.Failure, Data: encode(object{"uri": asked.uri})}
@@ -144,11 +143,11 @@ func (r reading) arguments() (object, error) {
 			return nil, fmt.Errorf("the part {%s} of the URI has the segment .. or is an absolute path", name)
 		}
 	}
-	arguments, err := mcpschema.QueryArguments(r.tool.Tool, query)
+	arguments, err := mcptool.QueryArguments(r.tool.Tool, query)
 	if err != nil {
 		return nil, err
 	}
-	maps.Copy(arguments, mcpschema.Arguments(r.tool.Tool, path))
+	maps.Copy(arguments, mcptool.Arguments(r.tool.Tool, path))
 	return arguments, nil
 }
 

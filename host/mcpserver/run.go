@@ -11,20 +11,20 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
-	"github.com/snakepit-go/snakepit/host/internal/numbertext"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // start runs a call as a job. The call has the principal and the other values of ctx.
-func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Job, error) {
+func (n *node) start(ctx context.Context, c *client, in invocation) (*mcptool.Job, error) {
 	req, err := requestOf(c, in)
 	if err != nil {
 		return nil, err
 	}
-	spec := mcpjobs.Spec{ID: cmp.Or(in.task, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != ""}
+	spec := mcptool.JobSpec{ID: cmp.Or(in.task, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != ""}
 	spec.KeepsResult = in.hasOwnKey && n.stdio != nil // That door can't ask whether the key still means the task's call.
 	if in.hasOwnKey || (in.key != "" && in.task == "") {
 		spec.Call = digest(spec.Owner, in.key, req.Pool, req.Tool, string(req.Session), canonical(in.arguments))
@@ -32,7 +32,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Jo
 	if c.principal != nil { // Calls can outlast their requests, so the listener's count misses them.
 		spec.Limit = c.principal.MaxRequests
 	}
-	return n.jobs.Start(ctx, spec, func(ctx context.Context, job *mcpjobs.Job) *mcpjobs.End {
+	return n.jobs.Start(ctx, spec, func(ctx context.Context, job *mcptool.Job) *mcptool.End {
 		req.Metadata[metadataKey] = n.addressOf(job, c, in)
 		if req.Named && n.stdio == nil { // Over HTTP, a request ends alike for a cancel and for a lost connection.
 			ctx = callerloss.With(ctx, func() bool { return true })
@@ -55,9 +55,9 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Jo
 		}
 		payload, err := n.runInTurn(ctx, run, job, req)
 		if err != nil {
-			return mcpjobs.Failed(n.replaceExpired(ctx, c, req, err))
+			return mcptool.Failed(n.replaceExpired(ctx, c, req, err))
 		}
-		return &mcpjobs.End{Payload: payload}
+		return &mcptool.End{Payload: payload}
 	})
 }
 
@@ -84,13 +84,13 @@ func requestOf(c *client, in invocation) (req driver.Request, err error) {
 }
 
 // runInTurn makes a call, and queues it again while it waits behind its client's other calls.
-func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcpjobs.Job, req driver.Request) (payload []byte, err error) {
+func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcptool.Job, req driver.Request) (payload []byte, err error) {
 	began := time.Now()
 	for {
 		attempt, cancel := n.boundAttempt(ctx, job)
 		err = run(attempt, req, func(m driver.Message) error {
 			if p := m.Progress; p != nil {
-				job.Note(mcpjobs.Note{Progress: &driver.Progress{Done: numbertext.Finite(p.Done), Total: numbertext.Finite(p.Total), Message: p.Message}})
+				job.Note(mcptool.Note{Progress: &driver.Progress{Done: tooltypes.Finite(p.Done), Total: tooltypes.Finite(p.Total), Message: p.Message}})
 			}
 			if m.Last {
 				payload = m.Payload
@@ -112,7 +112,7 @@ func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcpjobs.Job, r
 
 // boundAttempt gives a call on the command's own host the time of the client's other calls too. An adapter with batches
 // takes more calls than it has slots, so a call may wait in its worker, where its deadline is running.
-func (n *node) boundAttempt(ctx context.Context, job *mcpjobs.Job) (context.Context, context.CancelFunc) {
+func (n *node) boundAttempt(ctx context.Context, job *mcptool.Job) (context.Context, context.CancelFunc) {
 	calls := n.jobs.Count(job.Owner)
 	if _, hasDeadline := ctx.Deadline(); hasDeadline || !n.OwnsHost || calls < 2 {
 		return ctx, func() {}
@@ -141,7 +141,7 @@ func detached(door jobs.Door, starts chan<- *jobs.State) jobs.Door {
 
 // patience is how long a call may wait for a slot beyond queue_timeout. That knob still sheds the load
 // that other callers cause over HTTP.
-func (n *node) patience(job *mcpjobs.Job) time.Duration {
+func (n *node) patience(job *mcptool.Job) time.Duration {
 	switch {
 	case n.stdio != nil:
 		return n.longTimeout()

@@ -11,8 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
-	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
@@ -49,7 +48,7 @@ type Config struct {
 type node struct {
 	Config
 
-	jobs     mcpjobs.Table
+	jobs     mcptool.Jobs
 	sessions sessionTable // of HTTP clients
 	relay    string       // the name of the host tool by which workers and other nodes reach this node; may be empty
 	stdio    *session     // the one client on standard input and output; nil over HTTP
@@ -76,12 +75,12 @@ type server struct {
 	mu            sync.Mutex // guards the fields below, and is held while mcp gets the changes
 	startingSince time.Time  // zero: the tools of all pools are known
 	offered       map[offerKey]driver.OfferedTool
-	templates     map[string]*mcpschema.Template // of all resources
-	rivals        map[string]string              // by the URIs that mean the same in several pools: which resources have them
+	templates     map[string]*mcptool.Template // of all resources
+	rivals        map[string]string            // by the URIs that mean the same in several pools: which resources have them
 }
 
 func newServer(n *node, rights *access.Principal) *server {
-	s := &server{node: n, rights: rights, templates: map[string]*mcpschema.Template{}}
+	s := &server{node: n, rights: rights, templates: map[string]*mcptool.Template{}}
 	capabilities := &mcp.ServerCapabilities{
 		Tools:      &mcp.ToolCapabilities{ListChanged: true},
 		Resources:  &mcp.ResourceCapabilities{ListChanged: true},

@@ -16,7 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 )
 
 // session is one node's record of a client. It keeps nothing whose size the client chooses.
@@ -33,7 +33,7 @@ type session struct {
 	hasEnded  bool
 	late      lateCancels
 	requests  map[*context.CancelFunc]string   // the keys of the client's running requests
-	questions map[string]chan<- mcpjobs.Answer // by the keys of their requests
+	questions map[string]chan<- mcptool.Answer // by the keys of their requests
 }
 
 // change is something that happens to a session, on any of the nodes that serve its client.
@@ -43,7 +43,7 @@ type change struct {
 	Idle    *time.Duration  `json:"idle,omitempty"` // the time since a request; the nodes' clocks may differ
 	End     bool            `json:"end,omitempty"`
 	Request string          `json:"request,omitempty"` // the key of the request that is answered, or else cancelled
-	Answer  *mcpjobs.Answer `json:"answer,omitempty"`
+	Answer  *mcptool.Answer `json:"answer,omitempty"`
 }
 
 func newSession(id string, owner *access.Principal) *session {
@@ -59,7 +59,7 @@ func requestKey(id any) string { return string(encode(id)) }
 const refusedByClient = "it has refused: "
 
 func answerChange(r *jsonrpc.Response) change {
-	answer := &mcpjobs.Answer{Result: r.Result}
+	answer := &mcptool.Answer{Result: r.Result}
 	if r.Error != nil {
 		answer.Failure = fmt.Sprintf("%s%.1000s", refusedByClient, r.Error)
 	}
@@ -105,13 +105,13 @@ func (s *session) enter(key string, cancel context.CancelFunc) (leave func()) {
 }
 
 // expect returns the channel for the answer to a question of a running request.
-func (s *session) expect(key string) (_ <-chan mcpjobs.Answer, forget func()) {
+func (s *session) expect(key string) (_ <-chan mcptool.Answer, forget func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.questions == nil {
-		s.questions = map[string]chan<- mcpjobs.Answer{}
+		s.questions = map[string]chan<- mcptool.Answer{}
 	}
-	answer := make(chan mcpjobs.Answer, 1)
+	answer := make(chan mcptool.Answer, 1)
 	s.questions[key] = answer
 	return answer, func() {
 		s.mu.Lock()

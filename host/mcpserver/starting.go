@@ -9,7 +9,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -47,7 +47,7 @@ func (s *server) withStarted(next mcp.MethodHandler) mcp.MethodHandler {
 			if time.Since(began) >= s.Knobs.CallTimeout {
 				e := errdefs.New(errdefs.PoolStarting, "a pool is still starting, so its tools aren't known yet; this request has done nothing")
 				e.Hint = "ask again"
-				return nil, protocolError(mcpjobs.Failed(e))
+				return nil, protocolError(mcptool.Failed(e))
 			}
 			select {
 			case <-time.After(startPoll):

@@ -14,7 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -120,7 +120,7 @@ func errNoTask() error {
 // look makes a visit. The task's call can outlive its job, as in an upgrade, so look then asks for that call.
 // A cancel ends the job first, and so reaches the call in the same way.
 // A task on standard input and output ends with its job.
-func (t task) look(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.News, error) {
+func (t task) look(ctx context.Context, visit mcptool.Visit) (*mcptool.News, error) {
 	news := t.find(ctx, visit)
 	if t.node.stdio == nil && (news == nil || mayGoOn(news.End)) {
 		ofCall, err := t.lookAtCall(ctx, visit)
@@ -135,12 +135,12 @@ func (t task) look(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.News, err
 }
 
 // mayGoOn reports whether a job may have ended only because it has lost its call.
-func mayGoOn(end *mcpjobs.End) bool {
+func mayGoOn(end *mcptool.End) bool {
 	losses := []errdefs.Reason{errdefs.Cancelled, errdefs.Draining, errdefs.HostUnreachable, errdefs.OutcomeUnknown}
 	return end != nil && slices.Contains(losses, end.Reason)
 }
 
-func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.News, error) {
+func (t task) lookAtCall(ctx context.Context, visit mcptool.Visit) (*mcptool.News, error) {
 	door := jobs.Door(t.node.Host.Run)
 	state, err := door.Look(ctx, t.id.callID())
 	if t.isOtherCall(state) {
@@ -149,7 +149,7 @@ func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.New
 	if err == nil && visit.Cancel {
 		state, err = door.Cancel(ctx, t.id.callID())
 	}
-	news := &mcpjobs.News{Updated: time.Now()}
+	news := &mcptool.News{Updated: time.Now()}
 	if state.Ended.After(time.UnixMilli(t.id.Created)) {
 		news.Updated = state.Ended
 	}
@@ -161,7 +161,7 @@ func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.New
 	case state.HasEnded():
 		news.End = t.fetch(ctx)
 	case visit.Cancel, state.IsStopping: // Its tool is slow to stop.
-		news.End = mcpjobs.Failed(errdefs.New(errdefs.Cancelled, "the task was cancelled"))
+		news.End = mcptool.Failed(errdefs.New(errdefs.Cancelled, "the task was cancelled"))
 	case state.Progress != nil:
 		news.Status = state.Progress.Message
 	}
@@ -175,8 +175,8 @@ func (t task) isOtherCall(state jobs.State) bool {
 }
 
 // fetch reads the end of the task's call by its id.
-func (t task) fetch(ctx context.Context) *mcpjobs.End {
-	end := &mcpjobs.End{}
+func (t task) fetch(ctx context.Context) *mcptool.End {
+	end := &mcptool.End{}
 	err := jobs.Door(t.node.Host.Run).Read(ctx, jobs.State{ID: t.id.callID()}, 0, func(m driver.Message) error {
 		end.Payload = m.Payload
 		return nil
@@ -185,13 +185,13 @@ func (t task) fetch(ctx context.Context) *mcpjobs.End {
 		return lost("the task's result was lost with its node, or had no room in result_memory")
 	}
 	if err != nil {
-		return mcpjobs.Failed(err)
+		return mcptool.Failed(err)
 	}
 	return end
 }
 
 // fetchOwn is fetch for a task whose job has ended. The job of a repeat outlives the key's first call.
-func (t task) fetchOwn(ctx context.Context) *mcpjobs.End {
+func (t task) fetchOwn(ctx context.Context) *mcptool.End {
 	if t.id.Digest == 0 {
 		return t.fetch(ctx)
 	}
@@ -200,22 +200,22 @@ func (t task) fetchOwn(ctx context.Context) *mcpjobs.End {
 	case t.isOtherCall(state), errdefs.ReasonOf(err) == errdefs.CallNotFound:
 		return lost("the task's result has expired, since the first call with its key has ended more than result_ttl ago")
 	case err != nil:
-		return mcpjobs.Failed(err)
+		return mcptool.Failed(err)
 	}
 	return t.fetch(ctx)
 }
 
 // lost is the end of a task whose outcome isn't known. The host's own error advises to repeat the call's
 // id, which a client of MCP doesn't have.
-func lost(why string) *mcpjobs.End {
+func lost(why string) *mcptool.End {
 	e := errdefs.New(errdefs.OutcomeUnknown, "%s", why)
 	e.MayHaveRun = true
 	e.Hint = "the tool may have run: check what it has done before you call it again"
-	return mcpjobs.Failed(e)
+	return mcptool.Failed(e)
 }
 
 // result returns the result of a task that has ended.
-func (t task) result(ctx context.Context, end *mcpjobs.End) *mcp.CallToolResult {
+func (t task) result(ctx context.Context, end *mcptool.End) *mcp.CallToolResult {
 	if end.Reason == "" && end.Payload == nil {
 		end = t.fetchOwn(ctx)
 	}
@@ -226,9 +226,9 @@ func (t task) result(ctx context.Context, end *mcpjobs.End) *mcp.CallToolResult 
 }
 
 // await blocks until the task has ended, and asks the client the task's questions meanwhile.
-func (t task) await(ctx context.Context) (*mcpjobs.End, error) {
+func (t task) await(ctx context.Context) (*mcptool.End, error) {
 	for {
-		news, err := t.look(ctx, mcpjobs.Visit{})
+		news, err := t.look(ctx, mcptool.Visit{})
 		if err != nil {
 			return nil, err
 		}
@@ -248,7 +248,7 @@ func (t task) await(ctx context.Context) (*mcpjobs.End, error) {
 }
 
 // describe returns a task's state in the words of the client's revision.
-func (t task) describe(news *mcpjobs.News) object {
+func (t task) describe(news *mcptool.News) object {
 	created := time.UnixMilli(t.id.Created)
 	kept := t.node.longTimeout()
 	if news.End != nil {
@@ -272,7 +272,7 @@ func (t task) describe(news *mcpjobs.News) object {
 	return state
 }
 
-func (t task) status(news *mcpjobs.News) string {
+func (t task) status(news *mcptool.News) string {
 	switch {
 	case len(news.Questions) > 0:
 		return "input_required"

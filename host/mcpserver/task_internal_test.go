@@ -7,7 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -24,11 +24,11 @@ func TestLostTaskDoesNotAdviseToRepeatAnID(t *testing.T) {
 	n := &node{}
 	n.Host = hostWithLostNode{}
 	lostTask := task{visitor: &visitor{node: n}}
-	news, err := lostTask.lookAtCall(t.Context(), mcpjobs.Visit{})
+	news, err := lostTask.lookAtCall(t.Context(), mcptool.Visit{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, end := range []*mcpjobs.End{news.End, lostTask.fetch(t.Context())} {
+	for _, end := range []*mcptool.End{news.End, lostTask.fetch(t.Context())} {
 		if end.Reason != errdefs.OutcomeUnknown || strings.Contains(end.Failure, " id") || !strings.Contains(end.Failure, "check what it has done") {
 			t.Errorf("%s: %s", end.Reason, end.Failure)
 		}
@@ -54,7 +54,7 @@ func TestEndedTaskNeverGivesTheResultOfALaterCallWithItsKey(t *testing.T) {
 		n := &node{}
 		n.Host = hostWithCall{state: state}
 		ended := task{&visitor{node: n, tool: driver.OfferedTool{Tool: driver.Tool{Name: "echo"}}}, taskID{Key: "k", Digest: 2}}
-		if got := ended.result(t.Context(), &mcpjobs.End{}); got.IsError == isOwn {
+		if got := ended.result(t.Context(), &mcptool.End{}); got.IsError == isOwn {
 			t.Errorf("beside the call %+v: %+v", state, got.Content[0])
 		}
 	}

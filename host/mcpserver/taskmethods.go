@@ -11,7 +11,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
@@ -101,9 +101,9 @@ func (s *server) createTask(ctx context.Context, p *mcp.CallToolParamsRaw) (mcp.
 	}
 	t, err := s.startTask(ctx, tool, p)
 	if err != nil {
-		return nil, protocolError(mcpjobs.Failed(err))
+		return nil, protocolError(mcptool.Failed(err))
 	}
-	state := t.describe(&mcpjobs.News{Updated: time.Now()})
+	state := t.describe(&mcptool.News{Updated: time.Now()})
 	if !t.client.stateless {
 		return &rawResult{members: object{"task": state}}, nil
 	}
@@ -134,7 +134,7 @@ func (s *server) addTaskMethods() {
 }
 
 func getTask(ctx context.Context, t task, _ *taskParams) (object, error) {
-	news, err := t.look(ctx, mcpjobs.Visit{})
+	news, err := t.look(ctx, mcptool.Visit{})
 	if err != nil {
 		return nil, err
 	}
@@ -150,19 +150,19 @@ func getTask(ctx context.Context, t task, _ *taskParams) (object, error) {
 }
 
 func updateTask(ctx context.Context, t task, p *taskParams) (object, error) {
-	_, err := t.look(ctx, mcpjobs.Visit{Answers: answersOf(p.InputResponses)})
+	_, err := t.look(ctx, mcptool.Visit{Answers: answersOf(p.InputResponses)})
 	return object{}, err
 }
 
 func cancelTask(ctx context.Context, t task, _ *taskParams) (object, error) {
-	before, err := t.look(ctx, mcpjobs.Visit{})
+	before, err := t.look(ctx, mcptool.Visit{})
 	if err != nil {
 		return nil, err
 	}
 	if before.End != nil && !t.client.stateless {
 		return nil, invalidParams("the task is %s already", t.status(before))
 	}
-	after, err := t.look(context.WithoutCancel(ctx), mcpjobs.Visit{Cancel: true})
+	after, err := t.look(context.WithoutCancel(ctx), mcptool.Visit{Cancel: true})
 	if err != nil || t.client.stateless {
 		return object{}, err
 	}

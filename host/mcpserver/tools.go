@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
@@ -116,7 +116,7 @@ func (s *server) remove(key offerKey) {
 }
 
 func describe(name string, t driver.Tool) *mcp.Tool {
-	input, hints := mcpschema.Input(t), toolhints.Of(t)
+	input, hints := mcptool.InputSchema(t), toolhints.Of(t)
 	properties, _ := input["properties"].(jsontool.Schema)
 	if properties[sessionArgument] == nil {
 		properties[sessionArgument] = jsontool.Schema{"type": "string", "description": "Optional. Calls with the same name here share their state."}
@@ -124,7 +124,7 @@ func describe(name string, t driver.Tool) *mcp.Tool {
 	tool := &mcp.Tool{Name: name, Title: hints.Title, Description: t.Description, InputSchema: input, Annotations: &mcp.ToolAnnotations{
 		Title: hints.Title, IdempotentHint: t.Idempotent, ReadOnlyHint: hints.ReadOnly, DestructiveHint: hints.Destructive, OpenWorldHint: hints.OpenWorld,
 	}}
-	if output := mcpschema.Output(t); output != nil {
+	if output := mcptool.OutputSchema(t); output != nil {
 		tool.OutputSchema = output
 	}
 	return tool

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -25,7 +25,7 @@ func (n *node) visitor(c *client, job string, t driver.OfferedTool) *visitor {
 }
 
 // find makes a visit that doesn't wait, and notes which node has the job. It returns nil if no node has it.
-func (v *visitor) find(ctx context.Context, visit mcpjobs.Visit) *mcpjobs.News {
+func (v *visitor) find(ctx context.Context, visit mcptool.Visit) *mcptool.News {
 	visit = v.signed(visit)
 	if news := v.node.jobs.Visit(ctx, visit); news != nil {
 		return news
@@ -40,7 +40,7 @@ func (v *visitor) find(ctx context.Context, visit mcpjobs.Visit) *mcpjobs.News {
 }
 
 // visit returns the job's news, or nil if the job or its node is gone.
-func (v *visitor) visit(ctx context.Context, visit mcpjobs.Visit) *mcpjobs.News {
+func (v *visitor) visit(ctx context.Context, visit mcptool.Visit) *mcptool.News {
 	visit = v.signed(visit)
 	if v.relay == "" {
 		return v.node.jobs.Visit(ctx, visit)
@@ -50,7 +50,7 @@ func (v *visitor) visit(ctx context.Context, visit mcpjobs.Visit) *mcpjobs.News 
 	return v.node.send(ctx, v.relay, message{Visit: &visit}).News
 }
 
-func (v *visitor) signed(visit mcpjobs.Visit) mcpjobs.Visit {
+func (v *visitor) signed(visit mcptool.Visit) mcptool.Visit {
 	visit.Job, visit.Owner, visit.Tool = v.job, v.client.owner(), v.tool.Name
 	return visit
 }
@@ -63,7 +63,7 @@ func (v *visitor) follow(ctx context.Context) (outcome, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for asked := 0; ; {
-		news := v.visit(ctx, mcpjobs.Visit{Follow: true, Asked: asked})
+		news := v.visit(ctx, mcptool.Visit{Follow: true, Asked: asked})
 		if ctx.Err() != nil {
 			return outcome{}, errdefs.Ended(ctx, "before the call's end")
 		}
@@ -89,12 +89,12 @@ func (v *visitor) follow(ctx context.Context) (outcome, error) {
 }
 
 // ask gives a job its client's answer. A task's question stays open for a client that comes back.
-func (v *visitor) ask(ctx context.Context, q mcpjobs.Question) {
+func (v *visitor) ask(ctx context.Context, q mcptool.Question) {
 	if v.task != "" {
 		q.Params = encode(extend(q.Params, object{"_meta": relatedTask(v.task)}))
 	}
 	answer, hasAnswered := v.client.ask(ctx, q)
 	if hasAnswered || v.task == "" {
-		v.visit(ctx, mcpjobs.Visit{Answers: map[int]mcpjobs.Answer{q.Number: answer}})
+		v.visit(ctx, mcptool.Visit{Answers: map[int]mcptool.Answer{q.Number: answer}})
 	}
 }

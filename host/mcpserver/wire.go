@@ -10,7 +10,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -53,7 +53,7 @@ func invalidParams(format string, args ...any) error {
 }
 
 // protocolError returns the error of a call whose method has no result for errors.
-func protocolError(end *mcpjobs.End) error {
+func protocolError(end *mcptool.End) error {
 	if end.Reason == errdefs.InvalidArguments || isNotFound(end.Reason) {
 		return invalidParams("%s", end.Failure)
 	}
@@ -65,7 +65,7 @@ func isNotFound(reason errdefs.Reason) bool {
 }
 
 // inputRequests returns questions by their numbers, in the form of the stateless revisions.
-func inputRequests(questions []mcpjobs.Question) object {
+func inputRequests(questions []mcptool.Question) object {
 	requests := object{}
 	for _, q := range questions {
 		requests[strconv.Itoa(q.Number)] = object{"method": q.Method, "params": q.Params}
@@ -73,11 +73,11 @@ func inputRequests(questions []mcpjobs.Question) object {
 	return requests
 }
 
-func answersOf(responses mcp.InputResponseMap) map[int]mcpjobs.Answer {
-	answers := map[int]mcpjobs.Answer{}
+func answersOf(responses mcp.InputResponseMap) map[int]mcptool.Answer {
+	answers := map[int]mcptool.Answer{}
 	for key, response := range responses {
 		if number, err := strconv.Atoi(key); err == nil {
-			answers[number] = mcpjobs.Answer{Result: encode(response)}
+			answers[number] = mcptool.Answer{Result: encode(response)}
 		}
 	}
 	return answers

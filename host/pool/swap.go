@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/codetrial"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -18,7 +18,7 @@ import (
 // launchAfter launches the worker that replaces the one in the seat old; nil: it replaces none.
 func (p *Pool) launchAfter(ctx context.Context, old, s *seat, m *Member, rt *Runtime) (driver.Worker, error) {
 	worker, err := p.launch(ctx, m, rt)
-	shortage, isShort := errors.AsType[codetrial.ShortageError](err)
+	shortage, isShort := errors.AsType[adaptercode.ShortageError](err)
 	if !isShort || p.devicesIn(old) < shortage.Missing {
 		return worker, err
 	}
@@ -53,8 +53,8 @@ func (p *Pool) tryCode(ctx context.Context, m *Member, rt *Runtime) error {
 		return err
 	}
 	defer rt.launches.Leave()
-	err := codetrial.Run(ctx, rt.launcher, p.spec(m), p.toolServer(rt, m))
-	if codetrial.IsBroken(err) {
+	err := adaptercode.Try(ctx, rt.launcher, p.spec(m), p.toolServer(rt, m))
+	if adaptercode.IsBroken(err) {
 		return err
 	}
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/rpc"
-	"github.com/snakepit-go/snakepit/internal/socketdir/socketdirtest"
+	"github.com/snakepit-go/snakepit/internal/sockets/socketstest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -30,7 +30,7 @@ func fullHost(t *testing.T, most int, tools ...hosttest.Tool) (connect func() *g
 	if err != nil {
 		t.Fatal(err)
 	}
-	socket := socketdirtest.Path(t)
+	socket := socketstest.Path(t)
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "unix", socket)
 	if err != nil {
 		t.Fatal(err)

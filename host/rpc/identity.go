@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/internal/identity"
-	"github.com/snakepit-go/snakepit/internal/unixpeer"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 )
 
 // clientIdentity is who is at the other end of a connection. It's found at the first call.
@@ -46,7 +46,7 @@ func identify(ctx context.Context, conn net.Conn) string {
 }
 
 func identifyUser(socket *net.UnixConn) string {
-	process, err := unixpeer.Of(socket)
+	process, err := sockets.PeerOf(socket)
 	if err != nil {
 		return identity.Unknown
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/internal/sessionpage"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -95,7 +95,7 @@ func workerOf(w host.WorkerStatus) *snakepitv1.WorkerStatus {
 
 // ListSessions implements snakepitv1.HostServer.
 func (a *api) ListSessions(ctx context.Context, req *snakepitv1.ListSessionsRequest) (*snakepitv1.ListSessionsResponse, error) {
-	q := sessionpage.Query{Pool: req.GetPool(), Search: req.GetSearch(), After: req.GetAfter(), Limit: int(req.GetLimit())}
+	q := replicated.SessionQuery{Pool: req.GetPool(), Search: req.GetSearch(), After: req.GetAfter(), Limit: int(req.GetLimit())}
 	list, n, err := a.engine.SessionPage(ctx, q)
 	if err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/tracing"
-	"github.com/snakepit-go/snakepit/internal/toolsession"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -163,7 +163,7 @@ func (c *toolClient) call(ctx context.Context, tool string, args []byte) ([]byte
 	}
 	defer c.unregister(id)
 	req := &snakepitv1.ServeCall{
-		Id: id, Tool: tool, Payload: args, Session: toolsession.Of(ctx), Parent: c.nesting.begin(ctx, id), Metadata: tracing.Inject(ctx, nil),
+		Id: id, Tool: tool, Payload: args, Session: identity.SessionOf(ctx), Parent: c.nesting.begin(ctx, id), Metadata: tracing.Inject(ctx, nil),
 	}
 	defer c.nesting.end(id)
 	if d, ok := ctx.Deadline(); ok {

@@ -3,7 +3,7 @@
 // complete: a save, a checkout or a deployment changes many files one after the other.
 //
 // Besides the folders of the adapter, it follows the files that workers have imported, which they
-// list as package importlist describes.
+// list as package adaptercode describes.
 //
 // This package isn't meant for use outside this module. Its names are kept, and none are added.
 //

@@ -12,7 +12,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
-	"github.com/snakepit-go/snakepit/internal/importlist"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 )
 
 // maxCompared bounds the bytes of an imported file that are compared.
@@ -48,15 +48,15 @@ func (w *Watcher) scanImports() {
 			in.edited = true
 		}
 	}
-	entries, err := importlist.All(in.list)
+	entries, err := adaptercode.AllImports(in.list)
 	if err != nil {
 		in.blind = err
 	}
 	for _, e := range entries {
 		w.addImport(e)
 	}
-	if len(in.contents) >= importlist.MaxEntries {
-		in.blind = fmt.Errorf("only %d imported files are watched", importlist.MaxEntries)
+	if len(in.contents) >= adaptercode.MaxImports {
+		in.blind = fmt.Errorf("only %d imported files are watched", adaptercode.MaxImports)
 	}
 }
 
@@ -70,7 +70,7 @@ func (w *Watcher) touchesImports(e fsnotify.Event) bool {
 	if filepath.Dir(e.Name) != in.list {
 		return in.near[e.Name]
 	}
-	if entry, ok := importlist.Read(e.Name); ok {
+	if entry, ok := adaptercode.ReadImport(e.Name); ok {
 		w.addImport(entry)
 	}
 	return in.edited
@@ -78,9 +78,9 @@ func (w *Watcher) touchesImports(e fsnotify.Event) bool {
 
 // addImport watches a listed file, unless it's known. The file counts as edited if it was saved
 // between the worker's import and now.
-func (w *Watcher) addImport(e importlist.Entry) {
+func (w *Watcher) addImport(e adaptercode.Import) {
 	in := &w.imports
-	if _, known := in.contents[e.Path]; known || len(in.contents) >= importlist.MaxEntries {
+	if _, known := in.contents[e.Path]; known || len(in.contents) >= adaptercode.MaxImports {
 		return
 	}
 	w.watchImport(e.Path)

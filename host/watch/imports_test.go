@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/importlist"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 )
 
 // beginWithImports watches a list that has the files.
 func beginWithImports(t *testing.T, files ...string) (list string, changes <-chan struct{}) {
 	t.Helper()
-	list = importlist.Folder(t.TempDir(), "default")
+	list = adaptercode.ImportList(t.TempDir(), "default")
 	if err := os.Mkdir(list, 0o700); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
-	"github.com/snakepit-go/snakepit/internal/importlist"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 )
 
 const (
@@ -41,7 +41,7 @@ type Watcher struct {
 // New watches the Python files and pyproject.toml of each root. For a folder it also
 // watches the packages in it, however deep. For a file it watches the folder with the
 // file. Symbolic links on the way to them are watched as well. A root that is a folder of
-// package importlist stands for the files in that list, wherever they are. New fails if a root
+// package adaptercode stands for the files in that list, wherever they are. New fails if a root
 // doesn't exist, or the system has no watches left.
 func New(roots []string) (*Watcher, error) {
 	notify, err := fsnotify.NewWatcher()
@@ -49,7 +49,7 @@ func New(roots []string) (*Watcher, error) {
 		return nil, err
 	}
 	w := &Watcher{roots: slices.Clone(roots), notify: notify}
-	if i := slices.IndexFunc(roots, importlist.IsFolder); i >= 0 {
+	if i := slices.IndexFunc(roots, adaptercode.IsImportList); i >= 0 {
 		w.imports = imports{list: filepath.Clean(roots[i]), contents: map[string]digest{}}
 		w.roots = slices.Delete(w.roots, i, i+1)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/internal/oidc"
+	"github.com/snakepit-go/snakepit/host/internal/edge"
 )
 
 // consoleName is the name of a browser that has signed in with a code.
@@ -58,12 +58,12 @@ func certificateOf(r *http.Request) (name string, found bool) {
 }
 
 func (s *Server) bySecret(ctx context.Context, secret string) (caller, error) {
-	if s.jwts != nil && oidc.IsJWT(secret) {
+	if s.jwts != nil && edge.IsJWT(secret) {
 		p, err := s.jwts.Verify(ctx, secret)
 		return caller{Principal: p, jwt: secret}, err
 	}
 	p, err := s.tokens.BySecret(ctx, secret)
-	if p == nil && oidc.IsJWT(secret) {
+	if p == nil && edge.IsJWT(secret) {
 		err = access.Unauthenticated("this host doesn't know the token, and takes no JWTs without the knob jwt_issuer")
 	}
 	return caller{Principal: p}, err

@@ -20,7 +20,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/internal/edge"
-	"github.com/snakepit-go/snakepit/host/internal/oidc"
 	"github.com/snakepit-go/snakepit/internal/testissuer"
 )
 
@@ -217,7 +216,7 @@ func TestAClientIsLedToTheIssuerAndLetInWithItsJWT(t *testing.T) {
 	issuer := testissuer.Start(t)
 	s := newSite(t, edge.Config{
 		Proxies: arrival.Proxies{Origin: "https://a.example", Prefix: "/api"},
-		JWT:     oidc.Config{Issuer: issuer.URL, Audiences: []string{testissuer.Audience}, RoleClaims: []string{"roles"}, Scopes: []string{"tools"}},
+		JWT:     edge.JWTConfig{Issuer: issuer.URL, Audiences: []string{testissuer.Audience}, RoleClaims: []string{"roles"}, Scopes: []string{"tools"}},
 	})
 	s.want(401, `[Bearer scope="tools", resource_metadata="https://a.example/api`+metadataPath+`/mcp"]`, "POST /mcp")
 	s.want(200, `"resource":"https://a.example/api/mcp"`, "GET /api"+metadataPath+"/mcp")

@@ -11,7 +11,7 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/internal/oidc"
+	"github.com/snakepit-go/snakepit/host/internal/edge"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -19,7 +19,7 @@ import (
 type memory struct {
 	TicketKey string         `json:"ticket_key"`
 	Logins    []passedLogin  `json:"logins"`
-	Keys      oidc.Published `json:"keys"`
+	Keys      edge.Published `json:"keys"`
 }
 
 type passedLogin struct {

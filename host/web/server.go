@@ -13,11 +13,10 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
-	"github.com/snakepit-go/snakepit/host/internal/oidc"
-	"github.com/snakepit-go/snakepit/host/internal/quota"
-	"github.com/snakepit-go/snakepit/host/internal/ticket"
-	"github.com/snakepit-go/snakepit/internal/rawtcp"
+	"github.com/snakepit-go/snakepit/host/internal/edge"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -57,10 +56,10 @@ type Server struct {
 	listener  net.Listener
 	tokens    *access.Store
 	logins    logins
-	tickets   ticket.Sealer
-	jwts      *oidc.Verifier // nil: no JWT is accepted
+	tickets   edge.TicketSealer
+	jwts      *edge.Verifier // nil: no JWT is accepted
 	cors      *cors.Cors     // nil: no other origin is allowed
-	addresses *quota.Table   // nil: addresses have no limits
+	addresses *arrival.Quota // nil: addresses have no limits
 	refusals  *rate.Limiter  // of lines in the log
 	mux       *http.ServeMux // set by Serve
 	fragile   fragileConnections
@@ -85,7 +84,7 @@ func Listen(ctx context.Context, cfg Config, log hclog.Logger) (_ *Server, err e
 		e.Hint = "name an address of this machine, and a port that nothing else uses"
 		return nil, e
 	}
-	l = callerloss.Listener{Listener: rawtcp.Listener{Listener: l}}
+	l = callerloss.Listener{Listener: sockets.RawTCPListener{Listener: l}}
 	if cfg.hasTLS() {
 		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return cfg.tls(own) }})
 	}
@@ -99,10 +98,10 @@ func newServer(cfg Config, log hclog.Logger) *Server {
 	s.tokens = access.NewStore(cfg.Tokens, func(err error) { log.Error("tokens are refused until their files are mended", "error", err) })
 	s.tickets.Own = rand.Text() + rand.Text()
 	if cfg.Edge.JWT.Issuer != "" {
-		s.jwts = oidc.New(cfg.Edge.JWT)
+		s.jwts = edge.NewVerifier(cfg.Edge.JWT)
 	}
 	if cfg.Edge.AddressRate > 0 || cfg.Edge.AddressRequests > 0 {
-		s.addresses = quota.New(cfg.Edge.AddressRate, cfg.Edge.AddressRequests)
+		s.addresses = arrival.NewQuota(cfg.Edge.AddressRate, cfg.Edge.AddressRequests)
 	}
 	if port := cfg.Edge.Port; port != nil {
 		port.Export = s.export

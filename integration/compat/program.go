@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/internal/socketdir"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 )
 
 // description is each command, flag, knob, route and so on of the program, with what it means.
@@ -38,7 +38,7 @@ func compareProgram(ctx context.Context, root string, olds []baseline) (findings
 // of knobs in the earlier description.
 func describeProgram(ctx context.Context, root, tree string, earlier description) (description, error) {
 	const belowRuntimeDir = 70 // bytes of a worker's socket, for which earlier releases find no shorter folder
-	scratch, err := socketdir.MkdirTemp("compat-", belowRuntimeDir)
+	scratch, err := sockets.MkdirTemp("compat-", belowRuntimeDir)
 	if err != nil {
 		return nil, err
 	}

@@ -1,11 +1,3 @@
-// Package bundle is the archive in which a deploy brings code to the nodes: its limits, and how a node unpacks it.
-//
-// A bundle is a plain tar archive of files and folders, without times, owners or links. So the same
-// content gives the same bytes, whose SHA-256 is the bundle's name.
-//
-// # Errors
-//
-// An archive that can't be a bundle gives invalid_arguments, or payload_too_large.
 package bundle
 
 import (

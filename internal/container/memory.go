@@ -1,5 +1,3 @@
-// Package container reads the limit that cgroups put on the memory of this process and its children, and how much of
-// it is left. It knows cgroup v1 and v2. Without them, as off Linux, it finds no limit.
 package container
 
 import (

@@ -1,5 +1,3 @@
-// Package identity says who has made a call, in the form that a tool gets as ctx.caller. Only a door
-// writes it: no message of a client has a field for it.
 package identity
 
 import (

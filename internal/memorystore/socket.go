@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/sleep"
-	"github.com/snakepit-go/snakepit/internal/socketdir"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -31,7 +31,7 @@ type socket struct {
 	listening chan struct{} // closed when listener is set
 
 	mu       sync.Mutex // held while the socket is bound or closed; guards all below
-	listener *socketdir.Listener
+	listener *sockets.Listener
 	isClosed bool
 }
 
@@ -62,7 +62,7 @@ func (s *socket) bind() error {
 	if err != nil {
 		return err
 	}
-	s.listener = socketdir.NewListener(listener)
+	s.listener = sockets.NewListener(listener)
 	close(s.listening)
 	return nil
 }

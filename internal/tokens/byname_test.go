@@ -36,12 +36,12 @@ func TestNodeThatWasAwayEndsOnlyTokensFromBeforeTheRevocation(t *testing.T) {
 		revoke(t, a, errdefs.InvalidArguments)
 		time.Sleep(time.Second)
 		check(t, os.Chtimes(b.file(), time.Now(), time.Now()))
-		b.start(t, a.link.Store)
+		b.start(t, a.link.RecordStore)
 		wantRoles(t, earlier, "- -", a, b)
 		b.stop()
 		revoke(t, a, "")
 		later := create(t, b.dir)
-		b.start(t, a.link.Store)
+		b.start(t, a.link.RecordStore)
 		wantRoles(t, later, "- call", a, b)
 	})
 }
@@ -70,7 +70,7 @@ func TestCertificateGetsRightsAgainWithoutTheRegistry(t *testing.T) {
 		a.stop()
 		revoke(t, a.dir, errdefs.HostUnreachable)
 		grant(a.dir, access.Call)
-		a.start(t, b.link.Store)
+		a.start(t, b.link.RecordStore)
 		want(a, access.Call)
 	})
 }

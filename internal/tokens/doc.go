@@ -25,5 +25,5 @@
 //
 // # Errors
 //
-// Changes fail with invalid_arguments, exists, and the errors of records.Store.
+// Changes fail with invalid_arguments, exists, and the errors of replicated.RecordStore.
 package tokens

@@ -12,14 +12,14 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/internal/records"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // Config describes the host of a [Set]. All fields must be set.
 type Config struct {
 	Dir      DataDir
 	Store    *access.Store // of Dir's folder; the caller runs it
-	Records  records.Store
+	Records  replicated.RecordStore
 	CaughtUp <-chan struct{} // closed once Records is at least as new as at the host's last end
 	IsNode   bool            // false: the host is by itself, and its new tokens are only files
 	Logger   hclog.Logger

@@ -16,7 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/internal/records"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/tokens"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -28,7 +28,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func newRegistry(t *testing.T) records.Store {
+func newRegistry(t *testing.T) replicated.RecordStore {
 	t.Helper()
 	n, err := cluster.Open(t.Context(), cluster.Config{Dir: t.TempDir(), Node: "n", Logger: hclog.NewNullLogger()})
 	check(t, err)
@@ -38,7 +38,7 @@ func newRegistry(t *testing.T) records.Store {
 
 // link is a node's way to the registry. Its writes fail while it has a fault.
 type link struct {
-	records.Store
+	replicated.RecordStore
 
 	fault atomic.Pointer[errdefs.Error]
 }
@@ -47,14 +47,14 @@ func (l *link) Put(ctx context.Context, table, key string, value []byte, expecte
 	if err := l.fault.Load(); err != nil {
 		return 0, err
 	}
-	return l.Store.Put(ctx, table, key, value, expected)
+	return l.RecordStore.Put(ctx, table, key, value, expected)
 }
 
 func (l *link) Delete(ctx context.Context, table, key string, expected uint64) error {
 	if err := l.fault.Load(); err != nil {
 		return err
 	}
-	return l.Store.Delete(ctx, table, key, expected)
+	return l.RecordStore.Delete(ctx, table, key, expected)
 }
 
 type node struct {
@@ -66,11 +66,11 @@ type node struct {
 	stop  func()
 }
 
-func (n *node) start(t *testing.T, registry records.Store) {
+func (n *node) start(t *testing.T, registry replicated.RecordStore) {
 	t.Helper()
 	caughtUp := make(chan struct{})
 	close(caughtUp)
-	n.link, n.store = &link{Store: registry}, access.NewStore(n.dir.Folder(), func(error) {})
+	n.link, n.store = &link{RecordStore: registry}, access.NewStore(n.dir.Folder(), func(error) {})
 	n.Set = tokens.Open(tokens.Config{
 		Dir: n.dir, Store: n.store, Records: n.link, CaughtUp: caughtUp, IsNode: true,
 		Logger: hclog.NewNullLogger(), OnFileRemoved: func(context.Context, string) {},
@@ -152,7 +152,7 @@ func TestCopyOnANodeThatWasDownIsRevokedToo(t *testing.T) {
 		b.stop()
 		check(t, os.CopyFS(b.dir.Folder(), os.DirFS(a.dir.Folder())))
 		revoke(t, a, "")
-		b.start(t, a.link.Store)
+		b.start(t, a.link.RecordStore)
 		if _, err := b.store.BySecret(t.Context(), secret); err == nil {
 			t.Error("the first request is accepted")
 		}
@@ -205,7 +205,7 @@ func TestOlderCopyOfADataDirectoryUndoesNoEdit(t *testing.T) {
 		wantRoles(t, secret, "read read", a, b)
 		a.stop()
 		a.dir = tokens.DataDir(older)
-		a.start(t, b.link.Store)
+		a.start(t, b.link.RecordStore)
 		wantRoles(t, secret, "read read", a, b)
 		if got := strings.Join(a.Warnings(), ""); !strings.Contains(got, "shop.json is ignored") {
 			t.Errorf("it warns: %s", got)
@@ -237,7 +237,7 @@ func TestChangesThatCannotBeWrittenHoldHereAndArePassedOnAfterARestart(t *testin
 				t.Errorf("warnings: %q", a.Warnings())
 			}
 			a.stop()
-			a.start(t, b.link.Store)
+			a.start(t, b.link.RecordStore)
 			wantRoles(t, first, "- -", a, b)
 			wantRoles(t, second, "call call", a, b)
 		})
@@ -250,7 +250,7 @@ func TestRevocationOnAStoppedNodeIsPassedOnAtItsStart(t *testing.T) {
 		secret := create(t, a)
 		b.stop()
 		revoke(t, b.dir, errdefs.HostUnreachable)
-		b.start(t, a.link.Store)
+		b.start(t, a.link.RecordStore)
 		wantRoles(t, secret, "- -", a, b)
 	})
 }
@@ -260,7 +260,7 @@ func TestRestoredBackupBringsNoRevokedTokenBack(t *testing.T) {
 		a, b := twoNodes(t)
 		secret, backup := create(t, a), newRegistry(t)
 		r, _ := a.link.Get("tokens", "shop")
-		_, err := backup.Put(t.Context(), "tokens", r.Key, r.Value, records.Absent)
+		_, err := backup.Put(t.Context(), "tokens", r.Key, r.Value, replicated.Absent)
 		check(t, err)
 		revoke(t, a, "")
 		b.stop()
@@ -297,7 +297,7 @@ func TestExpiredTokensAndTheirOldRevocationsLeaveTheRegistry(t *testing.T) {
 		a, b := twoNodes(t)
 		out, err := a.Create(t.Context(), access.Token{Name: "shop", Role: access.Call, Expires: time.Now().Add(-48 * time.Hour)})
 		check(t, err)
-		_, err = a.link.Put(t.Context(), "revoked-tokens", "old", []byte("1999-01-01T00:00:00Z"), records.Absent)
+		_, err = a.link.Put(t.Context(), "revoked-tokens", "old", []byte("1999-01-01T00:00:00Z"), replicated.Absent)
 		check(t, err)
 		revoke(t, b, "")
 		wantRoles(t, out.Secret, "- -", a, b)

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/records"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -19,7 +19,7 @@ const (
 )
 
 // tables reads and writes the registry's records of tokens.
-type tables struct{ records.Store }
+type tables struct{ replicated.RecordStore }
 
 func (t tables) entries() map[string]entry {
 	all := map[string]entry{}
@@ -31,7 +31,7 @@ func (t tables) entries() map[string]entry {
 	return all
 }
 
-func entryOf(r records.Record) (e entry, ok bool) {
+func entryOf(r replicated.Record) (e entry, ok bool) {
 	err := json.Unmarshal(r.Value, &e)
 	return e, err == nil
 }
@@ -51,11 +51,11 @@ func (t tables) share(ctx context.Context, e entry, s *state) error {
 		return err
 	}
 	for {
-		r, _ := t.Get(sharedTable, e.Token.Name) // a missing record has the version records.Absent
+		r, _ := t.Get(sharedTable, e.Token.Name) // a missing record has the version replicated.Absent
 		if old, ok := entryOf(r); ok && (old.ID != e.ID || old.Tie != e.Tie) && !s.hasEnded(old) {
 			return nameTaken(e.Token.Name)
 		}
-		err := t.put(ctx, sharedTable, records.Record{Key: e.Token.Name, Value: value, Version: r.Version})
+		err := t.put(ctx, sharedTable, replicated.Record{Key: e.Token.Name, Value: value, Version: r.Version})
 		if errdefs.ReasonOf(err) != errdefs.Conflict {
 			return err
 		}
@@ -69,7 +69,7 @@ func (t tables) revoke(ctx context.Context, all revocations) error {
 		if _, found := t.Get(revokedTable, string(token)); found {
 			continue
 		}
-		r := records.Record{Key: string(token), Value: []byte(expires.UTC().Format(time.RFC3339)), Version: records.Any}
+		r := replicated.Record{Key: string(token), Value: []byte(expires.UTC().Format(time.RFC3339)), Version: replicated.AnyVersion}
 		if err := t.put(ctx, revokedTable, r); err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func (t tables) sweep(ctx context.Context, s *state) error {
 		if needless := isObsolete(expires) || (isReplaced && isWritten); !needless {
 			continue
 		}
-		if err := t.Delete(ctx, revokedTable, string(token), records.Any); err != nil {
+		if err := t.Delete(ctx, revokedTable, string(token), replicated.AnyVersion); err != nil {
 			return err
 		}
 	}
@@ -105,7 +105,7 @@ func (t tables) sweep(ctx context.Context, s *state) error {
 }
 
 // put writes r if the record has r's version.
-func (t tables) put(ctx context.Context, table string, r records.Record) error {
+func (t tables) put(ctx context.Context, table string, r replicated.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	_, err := t.Put(ctx, table, r.Key, r.Value, r.Version)

@@ -1,6 +1,3 @@
-// Package tooltypes reads the types of a tool's arguments and result, in the form that proto/TYPES.md
-// describes, and compares two versions of them. The generator of Go clients writes code from these
-// types, and a generated client checks the running tools against them.
 package tooltypes
 
 import (

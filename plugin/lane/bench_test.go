@@ -6,14 +6,14 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/internal/socketdir/socketdirtest"
+	"github.com/snakepit-go/snakepit/internal/sockets/socketstest"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 )
 
 // unixPair is a connected pair of real sockets.
 func unixPair(tb testing.TB) (net.Conn, net.Conn) {
 	tb.Helper()
-	at := socketdirtest.Path(tb)
+	at := socketstest.Path(tb)
 	var lc net.ListenConfig
 	lis, err := lc.Listen(tb.Context(), "unix", at)
 	if err != nil {

@@ -3,7 +3,7 @@ package lane
 import (
 	"net"
 
-	"github.com/snakepit-go/snakepit/internal/unixpeer"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 )
 
 // Peer is the process at the other end of a socket, as the kernel names it.
@@ -15,6 +15,6 @@ type Peer struct {
 // PeerOf asks the kernel which process has connected or listened at the other end of a Unix socket.
 // It works on Linux and macOS.
 func PeerOf(conn *net.UnixConn) (Peer, error) {
-	peer, err := unixpeer.Of(conn)
+	peer, err := sockets.PeerOf(conn)
 	return Peer(peer), err
 }

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/snakepit-go/snakepit/internal/fdpass"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 )
 
 // lostFD stands for a descriptor that the kernel couldn't pass on, since too many files are
@@ -31,7 +31,7 @@ func (r *rightsReader) Read(p []byte) (int, error) {
 	if n == 0 {
 		return 0, io.EOF
 	}
-	fds, err := fdpass.Descriptors(rights[:m])
+	fds, err := sockets.Descriptors(rights[:m])
 	r.fds = append(r.fds, fds...)
 	if flags&unix.MSG_CTRUNC != 0 {
 		r.fds = append(r.fds, lostFD) // one message is read at a time

@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
 
-	"github.com/snakepit-go/snakepit/internal/socketdir/socketdirtest"
+	"github.com/snakepit-go/snakepit/internal/sockets/socketstest"
 )
 
 func TestMemoryRanOutBetweenTwoLooks(t *testing.T) {
@@ -242,7 +242,7 @@ func TestHostThatCannotBeSeenIsNoProcessZero(t *testing.T) {
 // TestShimWithoutAdoptionIsLeftAgain: it takes an adopter for its own host.
 func TestShimWithoutAdoptionIsLeftAgain(t *testing.T) {
 	t.Parallel()
-	socket := socketdirtest.Path(t)
+	socket := socketstest.Path(t)
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket, Net: "unix"})
 	if err != nil {
 		t.Fatal(err)
@@ -278,7 +278,7 @@ func TestShimWithoutAdoptionIsLeftAgain(t *testing.T) {
 // TestAdopterDoesNotWaitLongForAShimThatHangs: the sessions of a dead host wait for it.
 func TestAdopterDoesNotWaitLongForAShimThatHangs(t *testing.T) {
 	t.Parallel()
-	socket := socketdirtest.Path(t)
+	socket := socketstest.Path(t)
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket, Net: "unix"})
 	if err != nil {
 		t.Fatal(err)

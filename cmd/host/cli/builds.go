@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 )
 
 // lookForBuilds is how often a command that waits for a host asks whether a build is the reason.
@@ -46,7 +46,7 @@ func (p *program) showNewBuilds(ctx context.Context, h backend.Host, shown []str
 		return shown // The command's own request reports what is wrong with the host.
 	}
 	for _, warning := range st.Warnings {
-		if buildwatch.IsNotice(warning) && !slices.Contains(shown, warning) {
+		if envbuilder.IsNotice(warning) && !slices.Contains(shown, warning) {
 			shown = append(shown, warning)
 			_, _ = fmt.Fprintf(p.stderr, "%s; the host goes on serving, and its log shows the progress …\n", output.Clean(warning))
 		}

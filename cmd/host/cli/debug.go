@@ -19,7 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/internal/input"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/internal/socketdir"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 )
 
 // debugPdb is the value of --debug without a port.
@@ -66,7 +66,7 @@ type debugTerminal struct {
 
 func (p *program) openDebugTerminal(ctx context.Context) (t *debugTerminal, socket string, err error) {
 	t = &debugTerminal{}
-	if t.dir, err = socketdir.MkdirTemp("pdb", len("s")); err != nil {
+	if t.dir, err = sockets.MkdirTemp("pdb", len("s")); err != nil {
 		return nil, "", err
 	}
 	socket = filepath.Join(t.dir, "s")

@@ -12,7 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/internal/deploying"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/internal/rollout"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -91,7 +91,7 @@ func (p *program) deployFolder(ctx context.Context, args []string) error {
 	if err := p.checkDeployConfig(string(file)); err != nil {
 		return err
 	}
-	return file.NameIn(p.rollOut(ctx, file, func(c deploying.Client) (*rollout.Version, error) { return c.Upload(ctx, source) }))
+	return file.NameIn(p.rollOut(ctx, file, func(c deploying.Client) (*bundle.Version, error) { return c.Upload(ctx, source) }))
 }
 
 func (p *program) rollBackDeploy(ctx context.Context, args []string) error {
@@ -103,21 +103,21 @@ func (p *program) rollBackDeploy(ctx context.Context, args []string) error {
 		}
 		request.Number = number
 	}
-	return p.rollOut(ctx, "", func(c deploying.Client) (*rollout.Version, error) {
+	return p.rollOut(ctx, "", func(c deploying.Client) (*bundle.Version, error) {
 		answer, err := c.RollBackDeploy(ctx, request)
 		return answer.GetVersion(), err
 	})
 }
 
 func (p *program) removeDeploy(ctx context.Context, pools []string) error {
-	return p.rollOut(ctx, "", func(c deploying.Client) (*rollout.Version, error) {
+	return p.rollOut(ctx, "", func(c deploying.Client) (*bundle.Version, error) {
 		answer, err := c.RemoveDeploy(ctx, &snakepitv1.RemoveDeployRequest{Pools: pools})
 		return answer.GetVersion(), err
 	})
 }
 
 // rollOut begins a rollout, follows it, and prints its result.
-func (p *program) rollOut(ctx context.Context, file deploying.ConfigFile, begin func(deploying.Client) (*rollout.Version, error)) error {
+func (p *program) rollOut(ctx context.Context, file deploying.ConfigFile, begin func(deploying.Client) (*bundle.Version, error)) error {
 	if err := p.checkDeploySet(); err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/internal/samefile"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // checkDeploySet refuses a --set that is meant for the deployed pools, which it wouldn't reach.
@@ -35,7 +35,7 @@ func (p *program) checkDeployConfig(deployed string) error {
 	const advice = "-c only finds the host, and the knobs of pools in %s aren't deployed; " +
 		"to deploy a file, put it at the top of the folder and run `snakepit deploy FOLDER/FILE.yaml`"
 	file := p.opts.config
-	if file == "" || samefile.Is(file, deployed) {
+	if file == "" || files.Same(file, deployed) {
 		return nil
 	}
 	c, err := p.configuration(file, hostFlags{}) // It may need variables that only the host has.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/internal/buildwatch"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 )
 
 // notifier talks to the service manager that started the host and wants to know the host's state, in
@@ -91,10 +91,10 @@ func (m notifier) stopping(atMost time.Duration) { m.tell("STOPPING=1", extensio
 
 // extendForBuilds returns an observer that asks for more time as long as an environment is built,
 // and then for the time afterwards, which the rest of a start, reload or upgrade may take.
-func (m notifier) extendForBuilds(afterwards time.Duration) buildwatch.Observer {
+func (m notifier) extendForBuilds(afterwards time.Duration) envbuilder.Observer {
 	return func(pool string) (ended func()) {
-		status := "STATUS=" + output.Cell(buildwatch.Notice(pool))
-		stop := buildwatch.Repeat(extendEvery, func() { m.tell(extension(extendBy), status) })
+		status := "STATUS=" + output.Cell(envbuilder.Notice(pool))
+		stop := envbuilder.Repeat(extendEvery, func() { m.tell(extension(extendBy), status) })
 		return func() {
 			stop()
 			m.tell(extension(afterwards), "STATUS=")

@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -132,7 +132,7 @@ func (p *program) runHost(ctx context.Context, l backend.LaunchOptions, c *confi
 	if l.Inherit == nil {
 		life.begin()
 	}
-	h, err := p.launch(buildwatch.With(ctx, m.extendForBuilds(upgradeTime(c))), l)
+	h, err := p.launch(envbuilder.WithObserver(ctx, m.extendForBuilds(upgradeTime(c))), l)
 	if err != nil && ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		_, _ = fmt.Fprintln(p.stderr, "snakepit: stopped before it was ready")
 		return nil

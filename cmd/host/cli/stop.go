@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/embed"
-	"github.com/snakepit-go/snakepit/internal/samefile"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -188,7 +188,7 @@ func (s *stopping) isClear(r embed.Record) error {
 	case r.DataDir == "":
 		e.Message = fmt.Sprintf("the host, process %d, is of an earlier version, which doesn't say enough to be stopped from outside", r.PID)
 		e.Hint = "`snakepit upgrade` lets this version take over, or press Ctrl-C where the host runs"
-	case !samefile.Is(r.DataDir, s.dir):
+	case !files.Same(r.DataDir, s.dir):
 		e.Message = fmt.Sprintf("%s is a copy: its host.json is that of %s", s.dir, r.DataDir)
 		e.Hint = "name the directory of the host with --data-dir"
 	case r.PIDNamespace != proc.PIDNamespace():

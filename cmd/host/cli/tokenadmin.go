@@ -9,8 +9,8 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/joining"
-	"github.com/snakepit-go/snakepit/internal/samefile"
 	"github.com/snakepit-go/snakepit/internal/tokens"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -98,7 +98,7 @@ func (run tokenAction) onHost(ctx context.Context, h backend.Host, args []string
 // directory has the original's host.json, but isn't that host's.
 func (p *program) hostOfDataDir(ctx context.Context, dir string) backend.Host {
 	r, err := discover.ReadRecord(dir)
-	if err != nil || r.Socket == "" || !samefile.Is(dir, r.DataDir) {
+	if err != nil || r.Socket == "" || !files.Same(dir, r.DataDir) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, tokenHostWait)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/internal/codetrial"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -55,7 +55,7 @@ func (p *program) upgrade(ctx context.Context, e backend.Host) error {
 	if err != nil {
 		return err
 	}
-	for _, warning := range codetrial.ReadWarnings(before.DataDir, pid) {
+	for _, warning := range adaptercode.ReadWarnings(before.DataDir, pid) {
 		_, _ = fmt.Fprintln(p.stderr, "warning:", output.Clean(warning))
 	}
 	_, _ = fmt.Fprintf(p.stderr, "process %d takes over once the running calls have ended or can be handed over …\n", pid)

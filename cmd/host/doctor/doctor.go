@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/container"
-	"github.com/snakepit-go/snakepit/internal/credentials"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -89,7 +89,7 @@ func (d Doctor) okf(check, format string, args ...any) {
 }
 
 func (d Doctor) report(status Status, check, found, hint string) {
-	d.Report(Finding{Check: check, Pool: d.pool, Status: status, Found: credentials.Hide(found), Hint: credentials.Hide(hint)})
+	d.Report(Finding{Check: check, Pool: d.pool, Status: status, Found: safetext.HideCredentials(found), Hint: safetext.HideCredentials(hint)})
 }
 
 // failed reports an error. It uses hint unless the error has a hint of its own.

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/internal/pixels"
+	"github.com/snakepit-go/snakepit/internal/media"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -32,7 +32,7 @@ func filesOf(payload []byte) (all []values.File) {
 func (p *Printer) save(files []values.File, payload []byte) error {
 	if content, ok := plain(payload).([]byte); ok {
 		files = []values.File{{Name: "result", Content: content}}
-	} else if picture := pixels.PNG(payload); picture != nil {
+	} else if picture := media.PNG(payload); picture != nil {
 		files = []values.File{{Name: "result.png", Content: picture}}
 	}
 	if len(files) == 0 {

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"io"
 
-	"github.com/snakepit-go/snakepit/internal/safejson"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -20,7 +20,7 @@ func writeIndented(w io.Writer, payload []byte) error {
 		return err
 	}
 	b.WriteByte('\n')
-	_, err = w.Write(safejson.Escape(b.Bytes()))
+	_, err = w.Write(safetext.EscapeJSON(b.Bytes()))
 	return err
 }
 
@@ -30,7 +30,7 @@ func writeLine(w io.Writer, payload []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = w.Write(safejson.Escape(append(text, '\n')))
+	_, err = w.Write(safetext.EscapeJSON(append(text, '\n')))
 	return err
 }
 
@@ -64,6 +64,6 @@ func encode(w io.Writer, v any, indent string) error {
 	if err := enc.Encode(v); err != nil {
 		return err
 	}
-	_, err := w.Write(safejson.Escape(b.Bytes()))
+	_, err := w.Write(safetext.EscapeJSON(b.Bytes()))
 	return err
 }

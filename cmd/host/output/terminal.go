@@ -6,7 +6,7 @@ import (
 	"os"
 	"unicode/utf8"
 
-	"github.com/snakepit-go/snakepit/internal/safejson"
+	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
@@ -30,7 +30,7 @@ func (l LogWriter) Write(entry []byte) (int, error) {
 	switch {
 	case !bytes.ContainsFunc(entry, names.DrivesTerminal) && utf8.Valid(entry):
 	case entry[0] == '{':
-		safe = safejson.Escape(entry)
+		safe = safetext.EscapeJSON(entry)
 	default:
 		safe = []byte(Clean(string(entry)))
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/internal/sessionpage"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // MemoryRegistry keeps the records of sessions' memory.
@@ -29,7 +29,7 @@ type EpochRegistry interface {
 
 // PagingRegistry finds a page of sessions without listing them all.
 type PagingRegistry interface {
-	SessionPage(ctx context.Context, q sessionpage.Query) ([]driver.Session, sessionpage.Counts, error)
+	SessionPage(ctx context.Context, q replicated.SessionQuery) ([]driver.Session, replicated.SessionCounts, error)
 }
 
 // DiskRegistry is on a disk that may be full.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -33,19 +33,19 @@ func (t *Table) ClaimsSuffice() bool {
 	return t.cfg.Claims != nil && t.cfg.Claims.Covers(t.cfg.ResultTTL)
 }
 
-func (t *Table) knownClaim(key claims.Key) claims.Claim {
+func (t *Table) knownClaim(key replicated.ClaimKey) replicated.Claim {
 	if t.cfg.Claims == nil {
-		return claims.Claim{}
+		return replicated.Claim{}
 	}
 	return t.cfg.Claims.Find(key)
 }
 
 // claim gets the right to run the call, or the claim that stands in the way. The right has no ticket
 // if nothing was written.
-func (l *lookup) claim(ctx context.Context, replaces uint64) (c claims.Claim, granted bool, err error) {
+func (l *lookup) claim(ctx context.Context, replaces uint64) (c replicated.Claim, granted bool, err error) {
 	if l.claimed {
 		c, granted, err = l.writeClaim(ctx, replaces)
-		if !errors.Is(err, claims.ErrUnrecorded) {
+		if !errors.Is(err, replicated.ErrUnrecorded) {
 			return c, granted, err
 		}
 	}
@@ -54,13 +54,13 @@ func (l *lookup) claim(ctx context.Context, replaces uint64) (c claims.Claim, gr
 		return c, false, nil
 	}
 	if l.kept.Len()+int(l.runCount.Load()) >= l.cfg.MaxIDs {
-		return claims.Claim{}, false, claims.TooMany(l.cfg.MaxIDs)
+		return replicated.Claim{}, false, replicated.TooManyClaims(l.cfg.MaxIDs)
 	}
-	return claims.Claim{}, true, nil
+	return replicated.Claim{}, true, nil
 }
 
-func (l *lookup) writeClaim(ctx context.Context, replaces uint64) (c claims.Claim, granted bool, err error) {
-	r := claims.Request{Key: l.key, Digest: l.Digest, Replaces: replaces, Limit: l.cfg.MaxIDs}
+func (l *lookup) writeClaim(ctx context.Context, replaces uint64) (c replicated.Claim, granted bool, err error) {
+	r := replicated.ClaimRequest{Key: l.key, Digest: l.Digest, Replaces: replaces, Limit: l.cfg.MaxIDs}
 	r.Life = l.claimLife(l.Deadline)
 	if l.inPool {
 		r.Digest |= onWorker
@@ -116,22 +116,22 @@ func (l *lookup) noQuorum(ctx context.Context) error {
 }
 
 // readClaim returns the id's claim as a majority has it.
-func (l *lookup) readClaim(ctx context.Context) (claims.Claim, error) {
+func (l *lookup) readClaim(ctx context.Context) (replicated.Claim, error) {
 	if err := l.awaitMajority(ctx); err != nil {
-		return claims.Claim{}, err
+		return replicated.Claim{}, err
 	}
 	bounded, cancel := context.WithTimeout(ctx, l.cfg.QuorumWait)
 	defer cancel()
 	c, err := l.cfg.Claims.Read(bounded, l.key)
 	if err != nil {
-		return claims.Claim{}, l.noQuorum(ctx)
+		return replicated.Claim{}, l.noQuorum(ctx)
 	}
 	return c, nil
 }
 
 // isUnused reports whether a claim is this node's, and protects nothing: its call never began, or its
 // result has expired. The id's lock is held, and the table doesn't have the id.
-func (l *lookup) isUnused(c claims.Claim) bool {
+func (l *lookup) isUnused(c replicated.Claim) bool {
 	self := l.cfg.Claims.Self()
 	if c.Holder == self {
 		return true
@@ -140,12 +140,12 @@ func (l *lookup) isUnused(c claims.Claim) bool {
 }
 
 // claimedAt is on the clock of the claim's holder.
-func claimedAt(c claims.Claim) time.Time {
+func claimedAt(c replicated.Claim) time.Time {
 	return time.Unix(0, int64(c.Ticket)) //nolint:gosec // it was made of such a number
 }
 
 // readOrRelease joins this host's call with the id. If there is none, it releases an unused claim.
-func (l *lookup) readOrRelease(ctx context.Context, c claims.Claim) (Reading, error) {
+func (l *lookup) readOrRelease(ctx context.Context, c replicated.Claim) (Reading, error) {
 	unlock, err := l.lock(ctx, l.key)
 	if err != nil {
 		return Reading{}, err
@@ -164,7 +164,7 @@ func (l *lookup) readOrRelease(ctx context.Context, c claims.Claim) (Reading, er
 }
 
 // lock waits until no other caller decides about an id.
-func (t *Table) lock(ctx context.Context, key claims.Key) (unlock func(), err error) {
+func (t *Table) lock(ctx context.Context, key replicated.ClaimKey) (unlock func(), err error) {
 	mine := make(chan struct{})
 	for {
 		found, isTaken := t.locks.LoadOrStore(key, mine)

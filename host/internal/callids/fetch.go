@@ -9,7 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/results"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -23,7 +23,7 @@ const (
 // collect takes the end of a named call from the worker that has kept it, so that the result outlives
 // that worker. What doesn't come in time or doesn't fit stays with the worker.
 func (t *Table) collect(ctx context.Context, left leftCall) {
-	key := claims.KeyOf(left.ID)
+	key := replicated.ClaimKeyOf(left.ID)
 	if own := t.kept.Find(key); !keptresults.IsMissing(own) && (own.GetError() == nil || isLaterVerdict(own, left)) {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -26,7 +26,7 @@ var errClaimChanged = errors.New("the id's claim has changed")
 
 // follow reads the call that holds a claim. It waits for nodes that are away, for as long as their
 // workers may live. Then it fails with outcome_unknown.
-func (l *lookup) follow(ctx context.Context, held claims.Claim) (Reading, error) {
+func (l *lookup) follow(ctx context.Context, held replicated.Claim) (Reading, error) {
 	holderWasAway := false
 	for end := time.Now().Add(l.cfg.ResumeWait + startWait); ; {
 		mayExpire := time.Now().Add(held.Left - time.Second)
@@ -68,7 +68,7 @@ func (l *lookup) followBegun(ctx context.Context) (Reading, error) {
 }
 
 // isWorthWaiting is false for an idempotent call once the cluster has given its node up.
-func (l *lookup) isWorthWaiting(held claims.Claim, away []string) bool {
+func (l *lookup) isWorthWaiting(held replicated.Claim, away []string) bool {
 	if l.idempotent {
 		return slices.Contains(away, held.Holder.Node) && l.cfg.Nodes.Serves(held.Holder.Node)
 	}
@@ -96,7 +96,7 @@ func (l *lookup) label(node string) string {
 
 // search looks for the call here, at the holder of its claim, and then at the other nodes, which may have
 // taken the holder's workers or results over. It lists the nodes that didn't answer. held may be empty.
-func (l *lookup) search(ctx context.Context, held claims.Claim) (found Reading, away []string, err error) {
+func (l *lookup) search(ctx context.Context, held replicated.Claim) (found Reading, away []string, err error) {
 	found, err = l.readOrRelease(ctx, held)
 	if found.Running != nil || err != nil || l.cfg.Nodes == nil {
 		return found, nil, err
@@ -118,7 +118,7 @@ func (l *lookup) search(ctx context.Context, held claims.Claim) (found Reading, 
 }
 
 // ask reads the call from another node, which compares it with the caller's.
-func (l *lookup) ask(ctx context.Context, node string, held claims.Claim) (Reading, error) {
+func (l *lookup) ask(ctx context.Context, node string, held replicated.Claim) (Reading, error) {
 	r := l.Request
 	question := driver.Request{
 		Tool: driver.Result, CallID: r.CallID, Payload: []byte(toRead), Named: !l.owns(),
@@ -172,7 +172,7 @@ func (l *lookup) findUnclaimed(ctx context.Context) (Reading, error) {
 		e.Horizon = l.cfg.ResultTTL // had the call run since then, its id would be claimed
 		return Reading{}, e
 	}
-	reading, away, err := l.search(ctx, claims.Claim{})
+	reading, away, err := l.search(ctx, replicated.Claim{})
 	switch {
 	case reading.Running != nil || err != nil:
 		return reading, err
@@ -185,7 +185,7 @@ func (l *lookup) findUnclaimed(ctx context.Context) (Reading, error) {
 // answerPeer answers another node's search. If that node has seen a claim which is this node's and
 // unused, the claim is gone when it gets the answer.
 func (l *lookup) answerPeer(ctx context.Context) (_ Reading, err error) {
-	var held claims.Claim
+	var held replicated.Claim
 	if l.claimed && l.Request.ResumedNamed {
 		if held, err = l.readClaim(ctx); err != nil {
 			return Reading{}, err

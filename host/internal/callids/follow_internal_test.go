@@ -11,26 +11,26 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // returningHolder is away until back, and has released its claim then.
 type returningHolder struct {
-	claims.Registry
+	replicated.ClaimRegistry
 	driver.Peers
 
-	claim claims.Claim
+	claim replicated.Claim
 	back  time.Time
 }
 
-func (h returningHolder) Self() claims.Holder { return claims.Holder{Node: "asker"} }
+func (h returningHolder) Self() replicated.Holder { return replicated.Holder{Node: "asker"} }
 
-func (h returningHolder) Read(context.Context, claims.Key) (claims.Claim, error) {
+func (h returningHolder) Read(context.Context, replicated.ClaimKey) (replicated.Claim, error) {
 	if time.Now().Before(h.back) {
 		return h.claim, nil
 	}
-	return claims.Claim{}, nil
+	return replicated.Claim{}, nil
 }
 
 func (h returningHolder) Open(context.Context, string, driver.Forwarded) (driver.Running, driver.Place, error) {
@@ -45,7 +45,7 @@ func TestRepeatThatHasWaitedBeyondAResultsLifeDoesNotRun(t *testing.T) {
 	for away, isFree := range map[time.Duration]bool{time.Second: true, 8 * time.Second: false} {
 		synctest.Test(t, func(t *testing.T) {
 			h := returningHolder{back: time.Now().Add(away)}
-			h.claim = claims.Claim{Holder: claims.Holder{Node: "holder"}, Ticket: uint64(max(time.Now().UnixNano(), 0)), Left: time.Minute}
+			h.claim = replicated.Claim{Holder: replicated.Holder{Node: "holder"}, Ticket: uint64(max(time.Now().UnixNano(), 0)), Left: time.Minute}
 			nodes := &Locator{Peers: h, Members: func() []string { return []string{"holder"} }}
 			sessions := sessions.New(sessions.Engine{}, driver.NewMemoryRegistry(1), nil, 1, 0, hclog.NewNullLogger())
 			table := New(Config{ResultTTL: 3 * time.Second, ResumeWait: time.Minute, Claims: h, Nodes: nodes}, Engine{}, sessions)

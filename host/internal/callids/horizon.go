@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -24,9 +24,9 @@ type horizon struct {
 	unlisted atomic.Int64            // survivors that haven't listed their calls
 	seen     atomic.Pointer[seenIDs] // nil: nothing can be proven
 
-	mu    sync.Mutex          // guards all below
-	since time.Time           // the survivors know every call that was sent later
-	named map[claims.Key]bool // the named calls that they have listed; nil: no survivors are expected
+	mu    sync.Mutex                   // guards all below
+	since time.Time                    // the survivors know every call that was sent later
+	named map[replicated.ClaimKey]bool // the named calls that they have listed; nil: no survivors are expected
 }
 
 // seenIDs are hashes of the ids that this host has got.
@@ -45,7 +45,7 @@ func (t *Table) ExpectSurvivors(n int, lastLoss time.Time) {
 	}
 	t.horizon.unlisted.Store(int64(n))
 	t.horizon.since = lastLoss
-	t.horizon.named = map[claims.Key]bool{}
+	t.horizon.named = map[replicated.ClaimKey]bool{}
 	if t.cfg.Nodes == nil { // in a cluster, a call without a claim may have run anywhere
 		t.horizon.seen.Store(&seenIDs{seed: maphash.MakeSeed()})
 	}
@@ -93,14 +93,14 @@ func (z *horizon) addWorker(kept pool.Kept) {
 	}
 	for _, c := range kept.Calls {
 		if c.Named {
-			z.named[claims.KeyOf(c.ID)] = true
+			z.named[replicated.ClaimKeyOf(c.ID)] = true
 		}
 	}
 	z.unlisted.Add(-1)
 }
 
 // neverBegan reports whether a named call that an earlier host claimed at a time has reached no worker.
-func (z *horizon) neverBegan(key claims.Key, claimed time.Time) bool {
+func (z *horizon) neverBegan(key replicated.ClaimKey, claimed time.Time) bool {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	return z.named != nil && z.unlisted.Load() == 0 && claimed.After(z.since) && !z.named[key]

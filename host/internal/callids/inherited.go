@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 const (
@@ -36,12 +36,12 @@ func (t *Table) claimInherited(ctx context.Context) {
 func (t *Table) claimAll(ctx context.Context) error {
 	claiming, ctx := errgroup.WithContext(ctx)
 	claiming.SetLimit(maxLateClaims)
-	claim := func(key claims.Key, life time.Duration) {
+	claim := func(key replicated.ClaimKey, life time.Duration) {
 		if ctx.Err() != nil || t.knownClaim(key).Exists() {
 			return
 		}
 		claiming.Go(func() error {
-			_, _, err := t.cfg.Claims.Claim(ctx, claims.Request{Key: key, Life: life, Limit: t.cfg.MaxIDs})
+			_, _, err := t.cfg.Claims.Claim(ctx, replicated.ClaimRequest{Key: key, Life: life, Limit: t.cfg.MaxIDs})
 			return err
 		})
 	}

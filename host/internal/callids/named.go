@@ -8,7 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -31,7 +31,7 @@ type lookup struct {
 	*Table
 	Caller
 
-	key     claims.Key
+	key     replicated.ClaimKey
 	held    uint64      // the ticket that a majority has last named; this node may not have heard of it yet
 	claimed bool        // the id is claimed before its call runs
 	isLost  func() bool // reports whether the caller has left without a cancel
@@ -50,7 +50,7 @@ type lookup struct {
 // claimed and started first. Open blocks until then, and while a worker of the last host or a node that is
 // away may have the id. ctx bounds that.
 func (t *Table) Open(ctx context.Context, c Caller) (Reading, error) {
-	l := &lookup{Table: t, Caller: c, key: claims.KeyOf(c.Request.CallID), claimed: t.Claims(ctx, c.Request)}
+	l := &lookup{Table: t, Caller: c, key: replicated.ClaimKeyOf(c.Request.CallID), claimed: t.Claims(ctx, c.Request)}
 	l.isLost = func() bool { return callerloss.IsLost(ctx) }
 	if c.Request.Job == expectJobs || c.Request.Job == expectNoJobs {
 		return l.takeAnnouncement(), nil
@@ -114,9 +114,9 @@ func (l *lookup) runOrFollow(ctx context.Context) (Reading, error) {
 
 // admission is what has become of a caller's bid for its id.
 type admission struct {
-	reading Reading      // of this host's call with the id
-	run     *namedRun    // that call, if it's new
-	held    claims.Claim // if this host has no such call: the claim that stands in the way
+	reading Reading          // of this host's call with the id
+	run     *namedRun        // that call, if it's new
+	held    replicated.Claim // if this host has no such call: the claim that stands in the way
 }
 
 // admit claims the id and gives it an entry, in one step for all who hold the id's lock. So an id that

@@ -5,7 +5,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // Passed is what the next host gets of the jobs in an upgrade. The HTTP port waits while it's encoded and
@@ -13,7 +13,7 @@ import (
 type Passed struct {
 	Jobs []QueuedJob
 	// Delivered are the kept results that may give way to those of jobs.
-	Delivered []claims.Key
+	Delivered []replicated.ClaimKey
 }
 
 // Encode returns the bytes for [DecodePassed].

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -74,7 +74,7 @@ func (t *Table) AdoptJob(job QueuedJob, start func(context.Context, Detached) (R
 	}
 	job.Request.Job, job.Request.MaxJobs = driver.JobStart, 0
 	l := &lookup{
-		Table: t, key: claims.KeyOf(job.Request.CallID), inPool: true, isLost: func() bool { return false },
+		Table: t, key: replicated.ClaimKeyOf(job.Request.CallID), inPool: true, isLost: func() bool { return false },
 		Caller: Caller{Request: job.Request, Deadline: job.Deadline, Whole: context.Background(), Digest: job.Digest, Start: start},
 	}
 	a, err := l.addRun(job.Ticket)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 func TestOnlyQuickCallsWithRoomForTheirResultsStayOnTheirNode(t *testing.T) {
@@ -33,6 +33,6 @@ func TestOnlyQuickCallsWithRoomForTheirResultsStayOnTheirNode(t *testing.T) {
 	table.quick.note(echo, 3*time.Millisecond, 600*time.Millisecond)
 	expect("after a slow call", echo, false)
 	runQuickly()
-	table.kept.Add(claims.KeyOf("a"), &keptresults.Result{Result: make([]byte, 300)}, time.Minute)
+	table.kept.Add(replicated.ClaimKeyOf("a"), &keptresults.Result{Result: make([]byte, 300)}, time.Minute)
 	expect("with little room", echo, false)
 }

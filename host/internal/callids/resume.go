@@ -15,7 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/results"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -134,7 +134,7 @@ func (t *Table) claimWaitOf(id string) time.Duration {
 // addRunning returns the entry of a resumed call, and the function that ends it. If two workers run an
 // idempotent call with the same id, the second run gets an entry that no caller finds.
 func (t *Table) addRunning(call results.Call, d Detached, w driver.Worker) (_ *results.Entry, end func([]byte, error)) {
-	run := &namedRun{Detached: d, table: t, key: claims.KeyOf(call.ID), hasBegun: true}
+	run := &namedRun{Detached: d, table: t, key: replicated.ClaimKeyOf(call.ID), hasBegun: true}
 	run.idempotent = slices.ContainsFunc(w.Description().Tools, func(tool driver.Tool) bool { return tool.Name == call.Tool && tool.Idempotent })
 	if call.IsJob {
 		run.answer.Store(accepted)

@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/results"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -26,7 +26,7 @@ type namedRun struct {
 	ctx         context.Context //nolint:containedctx // the run's own, which no caller bounds
 	table       *Table
 	entry       *results.Entry
-	key         claims.Key
+	key         replicated.ClaimKey
 	ticket      uint64 // of its claim; zero: this host has made none
 	since       time.Time
 	place       uint64 // in the order of arrival
@@ -261,7 +261,7 @@ func forWaiters(err error) error {
 }
 
 // shorten lets a claim end with its result. Without a ticket, it means the claim of an earlier host.
-func (t *Table) shorten(key claims.Key, ticket uint64, life time.Duration) {
+func (t *Table) shorten(key replicated.ClaimKey, ticket uint64, life time.Duration) {
 	if ticket == 0 {
 		ticket = t.knownClaim(key).Ticket
 	}

@@ -3,7 +3,7 @@ package callids
 import (
 	"math/rand/v2"
 
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // unclaimed is set in the number of a run without a claim. No ticket has this bit.
@@ -20,7 +20,7 @@ func runNumber(ticket uint64) uint64 {
 // isReplaced reports whether the id's claim is for another run, as when an idempotent call has run again
 // while this node was cut off. All nodes then answer with that run.
 func (l *lookup) isReplaced(run uint64) bool {
-	if !claims.IsTicket(run) || run == l.held {
+	if !replicated.IsTicket(run) || run == l.held {
 		return false
 	}
 	claim := l.knownClaim(l.key)

@@ -10,7 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/results"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -29,8 +29,8 @@ type Config struct {
 	// QuorumWait bounds the wait for a majority.
 	QuorumWait time.Duration
 	MaxIDs     int
-	Claims     claims.Registry // nil: ids are only in memory
-	Nodes      *Locator        // nil: there's only this node
+	Claims     replicated.ClaimRegistry // nil: ids are only in memory
+	Nodes      *Locator                 // nil: there's only this node
 }
 
 // Table remembers the calls of one host by their ids.
@@ -47,7 +47,7 @@ type Table struct {
 	doubts   sync.Map           // the Doubt of each named call whose end is with its worker, by its id
 	runCount atomic.Int64
 	places   atomic.Uint64 // numbers the runs in their order of arrival
-	locks    sync.Map      // by claims.Key: a channel that is closed when the id's lock is free
+	locks    sync.Map      // by replicated.ClaimKey: a channel that is closed when the id's lock is free
 	horizon  horizon
 	running  runningCalls
 	joining  runningCalls // those of them that have yet to join their turn
@@ -98,7 +98,7 @@ func (t *Table) Has(ctx context.Context, id string) (bool, error) {
 	for {
 		isLastLook := t.isSettled()
 		listed := t.callsListed.Next() // taken before the lookup, so that no listing is missed
-		if found := t.results.Find(id) != nil || t.kept.Has(claims.KeyOf(id)); found || isLastLook {
+		if found := t.results.Find(id) != nil || t.kept.Has(replicated.ClaimKeyOf(id)); found || isLastLook {
 			return found, nil
 		}
 		select {

@@ -15,7 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -254,7 +254,7 @@ func TestCopyOfAResultStandsInForItsReplacedWorker(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		kept := driver.KeptCall{ID: "order", Tool: "charge", Named: true, Until: time.Now().Add(time.Minute)}
 		r.Resume(pool.Kept{Worker: stoppedWorker{}, Calls: []driver.KeptCall{kept}, Grants: []*pool.Grant{nil}})
-		r.Kept().Add(claims.KeyOf("order"), &keptresults.Result{Tool: "charge", Result: []byte("paid"), Copy: true}, time.Minute)
+		r.Kept().Add(replicated.ClaimKeyOf("order"), &keptresults.Result{Tool: "charge", Result: []byte("paid"), Copy: true}, time.Minute)
 		if got, err := r.call(driver.Request{Tool: driver.Result, CallID: "order"}); got != "paid" {
 			r.Errorf("%q, %v", got, err)
 		}
@@ -263,19 +263,19 @@ func TestCopyOfAResultStandsInForItsReplacedWorker(t *testing.T) {
 
 // oneClaim is a registry that knows one claim, and takes no others.
 type oneClaim struct {
-	claims.Registry
+	replicated.ClaimRegistry
 
-	claim claims.Claim
+	claim replicated.Claim
 }
 
-func (c oneClaim) Supported() bool              { return false }
-func (c oneClaim) Find(claims.Key) claims.Claim { return c.claim }
+func (c oneClaim) Supported() bool                           { return false }
+func (c oneClaim) Find(replicated.ClaimKey) replicated.Claim { return c.claim }
 
 func TestResultOfARunWhoseClaimWasReplacedIsNotGiven(t *testing.T) {
 	inBubble(t, func(r *rig) {
-		for claim, want := range map[claims.Claim]string{{}: "first", {Ticket: 7, Digest: 2}: "first", {Ticket: 8}: "first", {Ticket: 8, Digest: 2}: ""} {
+		for claim, want := range map[replicated.Claim]string{{}: "first", {Ticket: 7, Digest: 2}: "first", {Ticket: 8}: "first", {Ticket: 8, Digest: 2}: ""} {
 			r.Table = callids.New(callids.Config{ResultMemory: 1 << 20, Claims: oneClaim{claim: claim}}, callids.Engine{}, r.sessions)
-			r.Kept().Add(claims.KeyOf("order"), &keptresults.Result{Result: []byte("first"), Run: 7}, time.Hour)
+			r.Kept().Add(replicated.ClaimKeyOf("order"), &keptresults.Result{Result: []byte("first"), Run: 7}, time.Hour)
 			if got, err := r.call(driver.Request{Tool: driver.Result, CallID: "order"}); got != want {
 				r.Errorf("with %+v: %q, %v", claim, got, err)
 			}

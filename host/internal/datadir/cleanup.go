@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/internal/workerlogs"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
@@ -257,7 +256,7 @@ func (c *cleanup) sweep(f *Folder, r leftovers) error {
 		return nil
 	}
 	if r.data != "" {
-		workerlogs.Prune(LogDir(r.data), workerlogs.None)
+		PruneLogs(LogDir(r.data), NoWorkers)
 	}
 	return r.remove()
 }

@@ -9,9 +9,8 @@ import (
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/internal/durablefile"
-	"github.com/snakepit-go/snakepit/host/internal/filelock"
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -106,7 +105,7 @@ func (d *Dirs) nameInstance() error {
 		d.instance = name
 		return nil
 	}
-	return durablefile.Replace(filepath.Join(d.data, instanceFile), []byte(d.instance+"\n"+d.data+"\n"))
+	return files.Replace(filepath.Join(d.data, instanceFile), []byte(d.instance+"\n"+d.data+"\n"))
 }
 
 // instanceOfData reads a data directory's instance; empty: it has none, or is a copy.
@@ -160,7 +159,7 @@ func (d *Dirs) release() error {
 	d.dropHold()
 	var errs []error
 	for _, f := range d.locks {
-		errs = append(errs, filelock.Release(f))
+		errs = append(errs, files.ReleaseLock(f))
 	}
 	return errors.Join(errs...)
 }

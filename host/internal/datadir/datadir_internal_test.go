@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/snakepit-go/snakepit/host/internal/filelock"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -51,7 +51,7 @@ func TestDataDirectoryMayBeginWithTheHomeFolder(t *testing.T) {
 func (d *Dirs) crash(t *testing.T) {
 	t.Helper()
 	for _, f := range d.locks {
-		if err := filelock.Release(f); err != nil {
+		if err := files.ReleaseLock(f); err != nil {
 			t.Error(err)
 		}
 	}
@@ -234,7 +234,7 @@ func TestRunFolderStaysWhileWorkersLiveInIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := filelock.Try(guard); err != nil {
+	if err := files.TryLock(guard); err != nil {
 		t.Fatal(err)
 	}
 	mustClose(t, d)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/internal/filelock"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -40,7 +40,7 @@ func (d *Dirs) lockData() error {
 func awaitDataLock(f *os.File) error {
 	deadline := time.Now().Add(cleanupWait)
 	for {
-		err := filelock.Try(f)
+		err := files.TryLock(f)
 		if err == nil || !heldByCleanup(filepath.Dir(f.Name())) || time.Now().After(deadline) {
 			return err
 		}
@@ -80,7 +80,7 @@ func lockDataDir(data string) (*folderLock, error) {
 	if err != nil {
 		return nil, err
 	}
-	if filelock.Try(f) != nil {
+	if files.TryLock(f) != nil {
 		_ = f.Close() // nothing was written
 		return nil, errLocked
 	}

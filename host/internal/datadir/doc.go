@@ -7,6 +7,9 @@
 // A locked folder belongs to a live host. [Open], [SweepHost] and [Cleanup] end the processes of
 // a run folder only if neither a host nor a shim has its lock.
 //
+// [PruneLogs] bounds the logs that ended workers leave in a data directory. It keeps the latest ones, and
+// touches no file that isn't named like a worker's log.
+//
 // # Concurrency
 //
 // The package starts no goroutine. Any number of processes and goroutines may use the same folders

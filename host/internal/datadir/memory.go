@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/snakepit-go/snakepit/host/internal/filelock"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -56,14 +56,14 @@ func unlockedUnder(base string) (all []string) {
 	}
 	defer release()
 	for _, dir := range runFolders(base) {
-		f, err := filelock.OpenFolder(dir)
+		f, err := files.OpenFolder(dir)
 		if err != nil {
 			continue
 		}
-		if filelock.Try(f) == nil {
+		if files.TryLock(f) == nil {
 			all = append(all, dir)
 		}
-		_ = filelock.Release(f) // nothing was written
+		_ = files.ReleaseLock(f) // nothing was written
 	}
 	return all
 }
@@ -104,7 +104,7 @@ func (d *Dirs) makePrivateMemory() error {
 	if err := os.Mkdir(d.memory, 0o700); err != nil {
 		return err
 	}
-	f, err := filelock.OpenFolder(d.memory)
+	f, err := files.OpenFolder(d.memory)
 	if err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (d *Dirs) makePrivateMemory() error {
 		_ = d.locks[1].Close() // its folder is gone
 	}
 	d.locks = append(d.locks[:1], f)
-	return filelock.Try(f)
+	return files.TryLock(f)
 }
 
 // KeepMemory makes a second folder with hard links to the files of the checkpoints, and returns its path;

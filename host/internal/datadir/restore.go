@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/internal/filelock"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // Restore makes the run folder and its lock again if a cleaner of the temporary folder has removed them.
@@ -71,7 +71,7 @@ func (d *Dirs) refillRun() error {
 		if err != nil {
 			return err
 		}
-		if err := filelock.Try(f); err != nil {
+		if err := files.TryLock(f); err != nil {
 			return errors.Join(err, f.Close())
 		}
 		_ = d.locks[d.runLock()].Close() // its file is gone

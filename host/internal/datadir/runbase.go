@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/internal/socketdir"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -32,13 +32,13 @@ func runBaseOf(data string) string {
 	xdg := os.Getenv("XDG_RUNTIME_DIR")
 	switch {
 	case xdg != "" && writable(xdg):
-		return shortEnough(filepath.Join(xdg, "snakepit"), socketdir.BasesFor(xdg))
+		return shortEnough(filepath.Join(xdg, "snakepit"), sockets.ShortBasesFor(xdg))
 	case os.Getuid() == 0 && writable("/run"):
 		return "/run/snakepit"
 	case data != "":
-		return shortEnough(filepath.Join(data, "run"), socketdir.Bases())
+		return shortEnough(filepath.Join(data, "run"), sockets.ShortBases())
 	default:
-		return shortEnough(filepath.Join(os.TempDir(), fmt.Sprintf("snakepit-%d", os.Getuid())), socketdir.Bases())
+		return shortEnough(filepath.Join(os.TempDir(), fmt.Sprintf("snakepit-%d", os.Getuid())), sockets.ShortBases())
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/internal/socketdir"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -35,7 +35,7 @@ func TestShortFolderThatIsNotPrivateIsNeverUsed(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Setenv("XDG_RUNTIME_DIR", long)
-			bases := socketdir.BasesFor(long)
+			bases := sockets.ShortBasesFor(long)
 			base := bases[0]
 			for _, planted := range bases {
 				if got := runBaseOf(""); got != planted {

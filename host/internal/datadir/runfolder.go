@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/internal/filelock"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
@@ -58,7 +58,7 @@ func (d *Dirs) takeRun(run string) error {
 		return runError(run, err)
 	}
 	d.locks = append(d.locks, f)
-	if err := filelock.Try(f); err != nil {
+	if err := files.TryLock(f); err != nil {
 		return runError(run, err)
 	}
 	d.run = run
@@ -88,7 +88,7 @@ func (d *Dirs) fillRun(base, fresh, run string) error {
 		return runError(base, err)
 	}
 	d.locks = append(d.locks, f)
-	if err := filelock.Try(f); err != nil {
+	if err := files.TryLock(f); err != nil {
 		return runError(base, err)
 	}
 	if err := d.describeRun(fresh, f); err != nil {

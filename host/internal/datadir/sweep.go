@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/internal/filelock"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -78,15 +78,15 @@ func abandoned(dir string) bool {
 // lockBase locks the parent of the run folders. A folder that a sweep found abandoned
 // could otherwise belong to a new host under the same name a moment later.
 func lockBase(base string) (release func(), err error) {
-	f, err := filelock.OpenFolder(base)
+	f, err := files.OpenFolder(base)
 	if err != nil {
 		return nil, runError(base, err)
 	}
-	if err := filelock.Await(f); err != nil {
+	if err := files.AwaitLock(f); err != nil {
 		_ = f.Close() // nothing was written
 		return nil, runError(base, err)
 	}
-	return func() { _ = filelock.Release(f) }, nil // nothing was written
+	return func() { _ = files.ReleaseLock(f) }, nil // nothing was written
 }
 
 func anyAlive(orphans []plugin.Orphan) bool {
@@ -118,7 +118,7 @@ func (c *folderLock) release() error {
 	if c == nil {
 		return nil
 	}
-	return filelock.Release(c.lock)
+	return files.ReleaseLock(c.lock)
 }
 
 // claim locks a run folder if it's abandoned, and returns its state. An empty state
@@ -141,7 +141,7 @@ func claimLocked(dir string) (*folderLock, State) {
 	if err != nil {
 		return nil, ""
 	}
-	if filelock.Try(f) != nil {
+	if files.TryLock(f) != nil {
 		_ = f.Close() // Nothing was written.
 		return nil, Live
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/bundle"
-	"github.com/snakepit-go/snakepit/internal/rollout"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -48,7 +47,7 @@ func (b bundlesServer) FetchBundle(req *snakepitv1.FetchBundleRequest, stream sn
 }
 
 // fetchPatiently is fetch, repeated for fetchPatience.
-func (r *Reconciler) fetchPatiently(ctx context.Context, s rollout.State, v *rollout.Version) (Release, error) {
+func (r *Reconciler) fetchPatiently(ctx context.Context, s bundle.Rollout, v *bundle.Version) (Release, error) {
 	for until := time.Now().Add(fetchPatience); ; {
 		release, err := r.fetch(ctx, s, v)
 		mayPass := errdefs.ReasonOf(err) == errdefs.StartFailed && len(s.GetNodes()) > 1
@@ -60,7 +59,7 @@ func (r *Reconciler) fetchPatiently(ctx context.Context, s rollout.State, v *rol
 
 // fetch returns the release of a version. If the store lacks the bundle, each other node is asked once.
 // With an error, the release is withheld.
-func (r *Reconciler) fetch(ctx context.Context, s rollout.State, v *rollout.Version) (Release, error) {
+func (r *Reconciler) fetch(ctx context.Context, s bundle.Rollout, v *bundle.Version) (Release, error) {
 	store := r.cfg.Store
 	runsIt := r.runs.Dir != "" && r.runs.Dir == store.code(v.GetBundle())
 	if v.GetBundle() == "" || runsIt || store.canRestore(v.GetBundle()) || store.unpackAgain(v.GetBundle()) == nil {
@@ -69,7 +68,7 @@ func (r *Reconciler) fetch(ctx context.Context, s rollout.State, v *rollout.Vers
 	return r.fetchFromPeers(ctx, s, v)
 }
 
-func (r *Reconciler) fetchFromPeers(ctx context.Context, s rollout.State, v *rollout.Version) (Release, error) {
+func (r *Reconciler) fetchFromPeers(ctx context.Context, s bundle.Rollout, v *bundle.Version) (Release, error) {
 	store := r.cfg.Store
 	answers := []string{"this node lacks it"}
 	for _, n := range r.peers(s) {
@@ -88,9 +87,9 @@ func (r *Reconciler) fetchFromPeers(ctx context.Context, s rollout.State, v *rol
 }
 
 // peers lists the other nodes, the live ones first. A node that counts as down may be starting.
-func (r *Reconciler) peers(s rollout.State) []*rollout.Node {
-	down := slices.DeleteFunc(slices.Clone(s.GetNodes()), func(n *rollout.Node) bool { return !n.GetDown() })
-	return slices.DeleteFunc(append(s.Live(), down...), func(n *rollout.Node) bool { return n.GetId() == r.record.ID() })
+func (r *Reconciler) peers(s bundle.Rollout) []*bundle.Node {
+	down := slices.DeleteFunc(slices.Clone(s.GetNodes()), func(n *bundle.Node) bool { return !n.GetDown() })
+	return slices.DeleteFunc(append(s.Live(), down...), func(n *bundle.Node) bool { return n.GetId() == r.record.ID() })
 }
 
 func (r *Reconciler) fetchFrom(ctx context.Context, node, hash string) error {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/internal/bundle"
-	"github.com/snakepit-go/snakepit/internal/rollout"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
@@ -23,14 +22,14 @@ const (
 )
 
 // deployOrCheck is s.Deploy. If that has nothing to roll out, it asks the live nodes to check their files.
-func deployOrCheck(s rollout.State, hash string, pools []string) (*rollout.Version, error) {
+func deployOrCheck(s bundle.Rollout, hash string, pools []string) (*bundle.Version, error) {
 	for _, n := range s.GetNodes() {
 		if n.GetStep() == checkStep { // A node that only checks isn't behind.
 			n.Step = ""
 		}
 	}
 	v, err := s.Deploy(hash, pools)
-	if err != nil || v.GetOutcome() != rollout.Done {
+	if err != nil || v.GetOutcome() != bundle.Done {
 		return v, err
 	}
 	v.Warnings = slices.DeleteFunc(v.GetWarnings(), func(text string) bool { return strings.HasPrefix(text, filesWarning) })
@@ -41,7 +40,7 @@ func deployOrCheck(s rollout.State, hash string, pools []string) (*rollout.Versi
 }
 
 // answerCheck adds what checkFiles finds to the warnings of the version in force.
-func (r *Reconciler) answerCheck(ctx context.Context, s rollout.State) {
+func (r *Reconciler) answerCheck(ctx context.Context, s bundle.Rollout) {
 	v := s.InForce()
 	warnings := r.checkFiles(ctx, s, v)
 	for _, pool := range r.cfg.FailingPools() {
@@ -49,7 +48,7 @@ func (r *Reconciler) answerCheck(ctx context.Context, s rollout.State) {
 			warnings = append(warnings, filesWarning+s.Node(r.record.ID()).GetName()+" keep no worker running in pool "+pool+": `snakepit pools` there says why")
 		}
 	}
-	_ = r.record.update(ctx, func(s rollout.State) error { // After an error the step stays, and the node checks again.
+	_ = r.record.update(ctx, func(s bundle.Rollout) error { // After an error the step stays, and the node checks again.
 		self, now := s.Node(r.record.ID()), s.Version(v.GetNumber())
 		if self.GetStep() != checkStep {
 			return nil
@@ -65,7 +64,7 @@ func (r *Reconciler) answerCheck(ctx context.Context, s rollout.State) {
 
 // checkFiles puts back the missing code of v's bundle, if the node runs it, and warns of changed files.
 // Those stay, since a worker may have them open.
-func (r *Reconciler) checkFiles(ctx context.Context, s rollout.State, v *rollout.Version) (warnings []string) {
+func (r *Reconciler) checkFiles(ctx context.Context, s bundle.Rollout, v *bundle.Version) (warnings []string) {
 	if v.GetBundle() == "" || v.GetBundle() != r.runs.Bundle {
 		return nil
 	}
@@ -84,7 +83,7 @@ func (r *Reconciler) checkFiles(ctx context.Context, s rollout.State, v *rollout
 }
 
 // changedFiles lists the files that differ once the missing code is back.
-func (r *Reconciler) changedFiles(ctx context.Context, s rollout.State, v *rollout.Version) (changed []string, err error) {
+func (r *Reconciler) changedFiles(ctx context.Context, s bundle.Rollout, v *bundle.Version) (changed []string, err error) {
 	compare := func(archive io.ReadSeeker, dir string, built []string) (err error) {
 		if err := bundle.RestoreMissing(archive, dir); err != nil {
 			return err

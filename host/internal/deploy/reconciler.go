@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/internal/rollout"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 )
 
 // lookAgain is the time between two looks at the members, whose changes aren't announced.
@@ -38,7 +38,7 @@ type Config struct {
 	// FailingPools lists the pools whose workers don't start, or keep crashing.
 	FailingPools func() []string
 	// OnEnd is called for each rollout that ends while Run runs; may be nil.
-	OnEnd func(*rollout.Version)
+	OnEnd func(*bundle.Version)
 }
 
 // Reconciler does one node's part of each rollout, and brings the node to the version in force.
@@ -59,7 +59,7 @@ type Reconciler struct {
 // goal is the part of the state that tells the nodes what to do.
 type goal struct{ current, rollout, newest uint64 }
 
-func goalOf(s rollout.State) goal { return goal{s.GetCurrent(), s.GetRollout(), s.Newest()} }
+func goalOf(s bundle.Rollout) goal { return goal{s.GetCurrent(), s.GetRollout(), s.Newest()} }
 
 // NewReconciler starts nothing.
 func NewReconciler(cfg Config) *Reconciler {
@@ -93,7 +93,7 @@ func (r *Reconciler) Start(ctx context.Context, load func(context.Context, Relea
 
 // Run follows the record until ctx ends. The registry must have caught up, and the engine must run.
 func (r *Reconciler) Run(ctx context.Context) {
-	r.ended = lastEnded(rollout.State{DeployState: r.State()})
+	r.ended = lastEnded(bundle.Rollout{DeployState: r.State()})
 	for ctx.Err() == nil {
 		changed := r.record.Records().Changed(table)
 		s, _, err := r.record.read()
@@ -123,7 +123,7 @@ func (r *Reconciler) MustGiveWay(runs Release) bool {
 }
 
 // wanted is the version that this node should run now.
-func (r *Reconciler) wanted(s rollout.State) *rollout.Version {
+func (r *Reconciler) wanted(s bundle.Rollout) *bundle.Version {
 	if v := s.UnderWay(); v != nil && r.runs.is(v) {
 		return v
 	}
@@ -132,7 +132,7 @@ func (r *Reconciler) wanted(s rollout.State) *rollout.Version {
 
 // act takes the node's next step. A node that can't run the version in force still takes part in a
 // rollout, which may bring the correction.
-func (r *Reconciler) act(ctx context.Context, s rollout.State) {
+func (r *Reconciler) act(ctx context.Context, s bundle.Rollout) {
 	wanted, next := r.wanted(s), s.UnderWay()
 	isSettled := r.runs.is(wanted) && !r.mixed
 	isAwaited := next != nil && !r.runs.is(next)

@@ -15,8 +15,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/internal/bundle/packing"
-	"github.com/snakepit-go/snakepit/internal/rollout"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -86,10 +86,10 @@ func TestRolloutFailsWhenItsBundleIsLostOrItsBuildHangs(t *testing.T) {
 		hash, archive := packed(t)
 		failsWithin := func(limit time.Duration, want string) {
 			server := Server{Reconciler: r, Who: func(context.Context) string { return "ann" }}
-			v, err := server.change(ctx, func(s rollout.State) (*rollout.Version, error) { return s.Deploy(hash, []string{"default"}) })
+			v, err := server.change(ctx, func(s bundle.Rollout) (*bundle.Version, error) { return s.Deploy(hash, []string{"default"}) })
 			check(t, err)
 			time.Sleep(limit + 2*time.Second)
-			if s := (rollout.State{DeployState: r.State()}); s.GetRollout() != 0 || !strings.Contains(s.Version(v.GetNumber()).GetError(), want) {
+			if s := (bundle.Rollout{DeployState: r.State()}); s.GetRollout() != 0 || !strings.Contains(s.Version(v.GetNumber()).GetError(), want) {
 				t.Errorf("%v, want a failure with %q", s, want)
 			}
 		}

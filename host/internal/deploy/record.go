@@ -9,8 +9,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/internal/records"
-	"github.com/snakepit-go/snakepit/internal/rollout"
+	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -26,7 +26,7 @@ const (
 // Registry is the part of a cluster.Node that deploys need.
 type Registry interface {
 	ID() string
-	Records() records.Store
+	Records() replicated.RecordStore
 	Members() []cluster.Member
 	Consistent(ctx context.Context) error
 	Dial(ctx context.Context, id string) (grpc.ClientConnInterface, error)
@@ -40,17 +40,17 @@ type record struct {
 }
 
 // read returns a copy of the state from memory, with a node for each present member.
-func (r record) read() (s rollout.State, version uint64, err error) {
-	s = rollout.State{DeployState: &snakepitv1.DeployState{}}
+func (r record) read() (s bundle.Rollout, version uint64, err error) {
+	s = bundle.Rollout{DeployState: &snakepitv1.DeployState{}}
 	stored, _ := r.Records().Get(table, key) // without a record, nothing was ever deployed
 	if err := proto.Unmarshal(stored.Value, s.DeployState); err != nil {
 		return s, 0, errdefs.Wrap(errdefs.Internal, err, "read the record of deploys")
 	}
-	var nodes []*rollout.Node
+	var nodes []*bundle.Node
 	for _, m := range r.members() {
 		n := s.Node(m.ID)
 		if n == nil {
-			n = &rollout.Node{Id: m.ID}
+			n = &bundle.Node{Id: m.ID}
 		}
 		n.Name, n.Down = m.Name, !m.Serves()
 		if m.Status != fsm.StatusLeft {
@@ -70,7 +70,7 @@ func (r record) members() []cluster.Member {
 
 // update applies change to the state, and writes the result if it differs. If another node has written
 // meanwhile, change runs again.
-func (r record) update(ctx context.Context, change func(rollout.State) error) error {
+func (r record) update(ctx context.Context, change func(bundle.Rollout) error) error {
 	for {
 		s, version, err := r.read()
 		if err != nil {
@@ -89,7 +89,7 @@ func (r record) update(ctx context.Context, change func(rollout.State) error) er
 	}
 }
 
-func (r record) write(ctx context.Context, s rollout.State, expected uint64) error {
+func (r record) write(ctx context.Context, s bundle.Rollout, expected uint64) error {
 	s.Trim()
 	value, err := proto.Marshal(s.DeployState)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/internal/rollout"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 )
 
 const runningFile = "running.json"
@@ -36,7 +36,7 @@ func (r Release) Withheld() Release {
 }
 
 // is compares the content too, because numbers are used again after a backup was restored.
-func (r Release) is(v *rollout.Version) bool {
+func (r Release) is(v *bundle.Version) bool {
 	return r.Number == v.GetNumber() && r.Bundle == v.GetBundle() && slices.Equal(r.Pools, v.GetPools()) && !r.IsWithheld()
 }
 
@@ -85,7 +85,7 @@ func writeDurably(path string, content []byte) error {
 	return renameDurably(file.Name(), path)
 }
 
-func (s *Store) release(v *rollout.Version) Release {
+func (s *Store) release(v *bundle.Version) Release {
 	return Release{Number: v.GetNumber(), Bundle: v.GetBundle(), Pools: v.GetPools(), Dir: s.code(v.GetBundle())}
 }
 

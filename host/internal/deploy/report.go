@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/internal/rollout"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// The record has to stay below records.MaxValue. The node's log has the whole texts.
+// The record has to stay below replicated.MaxRecordValue. The node's log has the whole texts.
 const (
 	maxFailure  = 2000 // bytes of the reason why a version has failed
 	maxRemark   = 400  // bytes of a warning, and of a node's error
@@ -26,7 +26,7 @@ func (r *Reconciler) report(ctx context.Context, step string) {
 	if step == "" && r.mixed {
 		step = "returning to the version in force"
 	}
-	err := r.record.update(ctx, func(s rollout.State) error {
+	err := r.record.update(ctx, func(s bundle.Rollout) error {
 		self := s.Node(r.record.ID())
 		if self == nil || s.Newest() == 0 {
 			return nil
@@ -48,7 +48,7 @@ func (r *Reconciler) report(ctx context.Context, step string) {
 	}
 }
 
-func (r *Reconciler) reportAttempt(s rollout.State, self *rollout.Node) {
+func (r *Reconciler) reportAttempt(s bundle.Rollout, self *bundle.Node) {
 	v := s.UnderWay()
 	if v == nil || v.GetNumber() != r.attempt.number {
 		return
@@ -64,7 +64,7 @@ func (r *Reconciler) reportAttempt(s rollout.State, self *rollout.Node) {
 	}
 }
 
-func (r *Reconciler) announceEnds(s rollout.State) {
+func (r *Reconciler) announceEnds(s bundle.Rollout) {
 	last := lastEnded(s)
 	for _, v := range s.GetVersions() {
 		if r.cfg.OnEnd != nil && r.ended < v.GetNumber() && v.GetNumber() <= last {
@@ -74,7 +74,7 @@ func (r *Reconciler) announceEnds(s rollout.State) {
 	r.ended = last
 }
 
-func lastEnded(s rollout.State) uint64 {
+func lastEnded(s bundle.Rollout) uint64 {
 	if s.GetRollout() != 0 {
 		return s.GetRollout() - 1
 	}
@@ -123,7 +123,7 @@ func (r *Reconciler) State() *snakepitv1.DeployState {
 func (r *Reconciler) Summary() *snakepitv1.DeployState {
 	s := r.State()
 	if s != nil {
-		s.Versions = slices.DeleteFunc(s.GetVersions(), func(v *rollout.Version) bool {
+		s.Versions = slices.DeleteFunc(s.GetVersions(), func(v *bundle.Version) bool {
 			return v.GetNumber() != s.GetCurrent() && v.GetNumber() != s.GetRollout()
 		})
 	}
@@ -132,7 +132,7 @@ func (r *Reconciler) Summary() *snakepitv1.DeployState {
 
 // Warnings has a sentence for each live node that can't run the version in force.
 func (r *Reconciler) Warnings() (all []string) {
-	s := rollout.State{DeployState: r.State()}
+	s := bundle.Rollout{DeployState: r.State()}
 	for _, n := range s.Live() {
 		if n.GetError() != "" {
 			all = append(all, fmt.Sprintf("node %s can't run the deployed version %d: %s", n.GetName(), s.GetCurrent(), n.GetError()))

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/snakepit-go/snakepit/internal/bundle"
-	"github.com/snakepit-go/snakepit/internal/rollout"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -43,7 +42,7 @@ func (d Server) Deploy(stream snakepitv1.Deploys_DeployServer) error {
 	if err != nil {
 		return uploadError(err)
 	}
-	v, err := d.change(stream.Context(), func(s rollout.State) (*rollout.Version, error) { return deployOrCheck(s, hash, pools) })
+	v, err := d.change(stream.Context(), func(s bundle.Rollout) (*bundle.Version, error) { return deployOrCheck(s, hash, pools) })
 	if err != nil {
 		return err
 	}
@@ -52,13 +51,13 @@ func (d Server) Deploy(stream snakepitv1.Deploys_DeployServer) error {
 
 // RollBackDeploy implements snakepitv1.DeploysServer.
 func (d Server) RollBackDeploy(ctx context.Context, req *snakepitv1.RollBackDeployRequest) (*snakepitv1.RollBackDeployResponse, error) {
-	v, err := d.change(ctx, func(s rollout.State) (*rollout.Version, error) { return s.RollBack(req.GetNumber()) })
+	v, err := d.change(ctx, func(s bundle.Rollout) (*bundle.Version, error) { return s.RollBack(req.GetNumber()) })
 	return &snakepitv1.RollBackDeployResponse{Version: v}, err
 }
 
 // RemoveDeploy implements snakepitv1.DeploysServer.
 func (d Server) RemoveDeploy(ctx context.Context, req *snakepitv1.RemoveDeployRequest) (*snakepitv1.RemoveDeployResponse, error) {
-	v, err := d.change(ctx, func(s rollout.State) (*rollout.Version, error) { return s.Remove(req.GetPools()) })
+	v, err := d.change(ctx, func(s bundle.Rollout) (*bundle.Version, error) { return s.Remove(req.GetPools()) })
 	return &snakepitv1.RemoveDeployResponse{Version: v}, err
 }
 
@@ -85,7 +84,7 @@ func (d Server) inspect(dir string) ([]string, error) {
 }
 
 // change records an admin's request, and returns the version that it's about.
-func (d Server) change(ctx context.Context, apply func(rollout.State) (*rollout.Version, error)) (v *rollout.Version, err error) {
+func (d Server) change(ctx context.Context, apply func(bundle.Rollout) (*bundle.Version, error)) (v *bundle.Version, err error) {
 	if d.Reconciler == nil {
 		return nil, errNoDeploys()
 	}
@@ -94,7 +93,7 @@ func (d Server) change(ctx context.Context, apply func(rollout.State) (*rollout.
 		e.Message += ", and nothing has changed"
 		return nil, &e
 	}
-	err = d.Reconciler.record.update(ctx, func(s rollout.State) (err error) {
+	err = d.Reconciler.record.update(ctx, func(s bundle.Rollout) (err error) {
 		v, err = apply(s)
 		if err == nil && v.GetAt() == nil {
 			v.By, v.At = names.Line(d.Who(ctx), names.MaxName), timestamppb.Now()

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/rollout"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 )
 
 const (
@@ -35,12 +35,12 @@ type retry struct {
 	at     time.Time
 }
 
-func (t retry) isDue(v *rollout.Version) bool {
+func (t retry) isDue(v *bundle.Version) bool {
 	return t.number != v.GetNumber() || !time.Now().Before(t.at)
 }
 
 // prepare fetches, builds and tries the version under way.
-func (r *Reconciler) prepare(ctx context.Context, s rollout.State) {
+func (r *Reconciler) prepare(ctx context.Context, s bundle.Rollout) {
 	bounded, cancel := context.WithTimeout(ctx, prepareWait)
 	defer cancel()
 	v := s.UnderWay()
@@ -63,7 +63,7 @@ func (r *Reconciler) prepare(ctx context.Context, s rollout.State) {
 }
 
 // takeTurn switches to the version under way.
-func (r *Reconciler) takeTurn(ctx context.Context, s rollout.State) {
+func (r *Reconciler) takeTurn(ctx context.Context, s bundle.Rollout) {
 	release, err := r.fetch(ctx, s, s.UnderWay())
 	if err == nil {
 		err = r.switchTo(ctx, release)
@@ -82,7 +82,7 @@ func (r *Reconciler) failRollout(release Release, err error) {
 }
 
 // catchUp switches to a version whose rollout the node has missed, or returns to it after a failed rollout.
-func (r *Reconciler) catchUp(ctx context.Context, s rollout.State, v *rollout.Version) {
+func (r *Reconciler) catchUp(ctx context.Context, s bundle.Rollout, v *bundle.Version) {
 	hasMissed := r.runs.Number < v.GetNumber()
 	release, err := r.reach(ctx, s, v, func(ctx context.Context, release Release) error {
 		if hasMissed && r.shouldWithhold(s, v, r.runs) {
@@ -115,7 +115,7 @@ func (r *Reconciler) withholdUntilBuilt(ctx context.Context, release Release) er
 
 // reach fetches a version and passes it to run. It's bounded, since a build may hang, and the rollout
 // that would correct it waits for this node.
-func (r *Reconciler) reach(ctx context.Context, s rollout.State, v *rollout.Version, run func(context.Context, Release) error) (Release, error) {
+func (r *Reconciler) reach(ctx context.Context, s bundle.Rollout, v *bundle.Version, run func(context.Context, Release) error) (Release, error) {
 	limit := prepareWait
 	if s.UnderWay() != nil {
 		limit = catchUpWait
@@ -134,11 +134,11 @@ func (r *Reconciler) reach(ctx context.Context, s rollout.State, v *rollout.Vers
 
 // shouldWithhold reports whether this node answers with other code than that of v, although it
 // could forward its calls to a node that runs v. If no node does, other code is better than none.
-func (r *Reconciler) shouldWithhold(s rollout.State, v *rollout.Version, runs Release) bool {
+func (r *Reconciler) shouldWithhold(s bundle.Rollout, v *bundle.Version, runs Release) bool {
 	if v.GetBundle() == "" || runs.Bundle == v.GetBundle() {
 		return false
 	}
-	return slices.ContainsFunc(s.Live(), func(n *rollout.Node) bool {
+	return slices.ContainsFunc(s.Live(), func(n *bundle.Node) bool {
 		return n.GetId() != r.record.ID() && n.GetRuns() == v.GetNumber() && n.GetError() == ""
 	})
 }
@@ -170,7 +170,7 @@ func (r *Reconciler) switchTo(ctx context.Context, release Release) error {
 
 // tidy removes old bundles. It also fetches the bundle that a rollback would need, which would
 // otherwise be lost when all nodes are replaced in turn.
-func (r *Reconciler) tidy(ctx context.Context, s rollout.State) {
+func (r *Reconciler) tidy(ctx context.Context, s bundle.Rollout) {
 	if r.tidied == goalOf(s) && !r.uploaded.Load() {
 		return
 	}

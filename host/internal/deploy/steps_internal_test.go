@@ -13,7 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/internal/rollout"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 )
 
 // withPeer is a registry with a second member.
@@ -57,8 +57,8 @@ func lateNode(t *testing.T, peer cluster.Member, build func(context.Context) err
 	})
 	hash, archive := packed(t)
 	check(t, r.cfg.Store.add(hash, bytes.NewReader(archive)))
-	check(t, r.record.update(t.Context(), func(s rollout.State) error {
-		s.Versions = []*rollout.Version{{Number: 1, Bundle: hash, Pools: []string{"default"}, Outcome: rollout.Done}}
+	check(t, r.record.update(t.Context(), func(s bundle.Rollout) error {
+		s.Versions = []*bundle.Version{{Number: 1, Bundle: hash, Pools: []string{"default"}, Outcome: bundle.Done}}
 		s.Current, s.Node(peer.ID).Runs = 1, 1
 		return nil
 	}))

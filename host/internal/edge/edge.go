@@ -1,12 +1,9 @@
-// Package edge has the settings of an HTTP listener that faces proxies, browsers and an issuer of JWTs.
-// Package embed fills them in from the knobs, and package web follows them.
 package edge
 
 import (
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
-	"github.com/snakepit-go/snakepit/host/internal/oidc"
-	"github.com/snakepit-go/snakepit/host/internal/porthandover"
-	"github.com/snakepit-go/snakepit/internal/records"
+	"github.com/snakepit-go/snakepit/host/internal/upgrade"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // Config is the part of web.Config that isn't promised to other programs. The zero value turns everything off.
@@ -16,9 +13,9 @@ type Config struct {
 	// AddressRate and AddressRequests limit one IP address: per second, and at once.
 	AddressRate     float64
 	AddressRequests int
-	JWT             oidc.Config
+	JWT             JWTConfig
 	// Records returns what the cluster's nodes share. It's asked once the listener serves. Nil: the host is by itself.
-	Records func() records.Store
+	Records func() replicated.RecordStore
 	// Port passes the listener from process to process. Nil: the host can't be upgraded.
-	Port *porthandover.Port
+	Port *upgrade.Port
 }

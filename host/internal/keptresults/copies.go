@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -22,7 +22,7 @@ const (
 
 // backlog lists the results that one other node hasn't got yet. The store's mutex guards it.
 type backlog struct {
-	keys []claims.Key
+	keys []replicated.ClaimKey
 	most int
 }
 
@@ -62,7 +62,7 @@ func (s *Store) removeBacklog(b *backlog) {
 }
 
 // advance drops the keys that were sent, and returns the next ones.
-func (s *Store) advance(b *backlog, sent int) []claims.Key {
+func (s *Store) advance(b *backlog, sent int) []replicated.ClaimKey {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b.keys = b.keys[sent:]
@@ -77,7 +77,7 @@ func (s *Store) advance(b *backlog, sent int) []claims.Key {
 	return b.keys[:n]
 }
 
-func (s *Store) sendCopies(ctx context.Context, dial func(context.Context) (snakepitv1.ResultsClient, error), keys []claims.Key) error {
+func (s *Store) sendCopies(ctx context.Context, dial func(context.Context) (snakepitv1.ResultsClient, error), keys []replicated.ClaimKey) error {
 	ctx, cancel := context.WithTimeout(ctx, copyWait)
 	defer cancel()
 	to, err := dial(ctx)

@@ -5,18 +5,18 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // AddForJob is Add for a result that no caller waits for. If it doesn't fit, results that were delivered
 // give way, in the order of their delivery. Their ids stay used. None gives way in vain.
-func (s *Store) AddForJob(key claims.Key, r *Result, keep time.Duration) (fits bool) {
+func (s *Store) AddForJob(key replicated.ClaimKey, r *Result, keep time.Duration) (fits bool) {
 	const makesRoom = true
 	return s.add(key, r, keep, makesRoom)
 }
 
 // MarkDelivered says that a caller has got a result, which may give way to a job's from now on.
-func (s *Store) MarkDelivered(key claims.Key) {
+func (s *Store) MarkDelivered(key replicated.ClaimKey) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.rows[key]
@@ -30,7 +30,7 @@ func (s *Store) MarkDelivered(key claims.Key) {
 }
 
 // Delivered lists the results that may give way, in that order.
-func (s *Store) Delivered() (keys []claims.Key) {
+func (s *Store) Delivered() (keys []replicated.ClaimKey) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, key := range s.delivered {
@@ -59,7 +59,7 @@ func (s *Store) makeRoom() bool {
 }
 
 // drop keeps only the fact that a call has run. The mutex is held.
-func (s *Store) drop(key claims.Key, r row) {
+func (s *Store) drop(key replicated.ClaimKey, r row) {
 	whole := &Result{}
 	_ = proto.Unmarshal(r.data, whole)         // Add has encoded it
 	data, _ := proto.Marshal(droppedOf(whole)) // It has no field that wasn't encoded before.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 const (
@@ -111,7 +111,7 @@ func (j *Journal) removeExpired() {
 }
 
 // add does nothing for a nil journal.
-func (j *Journal) add(key claims.Key, data []byte, keep time.Duration) {
+func (j *Journal) add(key replicated.ClaimKey, data []byte, keep time.Duration) {
 	if j == nil {
 		return
 	}

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 const (
@@ -31,7 +31,7 @@ func (s *Store) Export(to io.Writer) error {
 	return s.write(to, keys, asTheyAre)
 }
 
-func (s *Store) write(to io.Writer, keys []claims.Key, asCopies bool) error {
+func (s *Store) write(to io.Writer, keys []replicated.ClaimKey, asCopies bool) error {
 	w := bufio.NewWriterSize(to, bufferSize)
 	for _, key := range keys {
 		r, isKept := s.find(key)
@@ -83,7 +83,7 @@ func (s *Store) read(from io.Reader, nowMs int64) error {
 		if err != nil {
 			return err
 		}
-		key, keep := claims.Key(r.GetKey()), time.Duration(r.GetKeepMs()-nowMs)*time.Millisecond
+		key, keep := replicated.ClaimKey(r.GetKey()), time.Duration(r.GetKeepMs()-nowMs)*time.Millisecond
 		r.Key, r.KeepMs = nil, 0
 		if keep > 0 && replaces(r, s.Find(key)) {
 			s.Add(key, r, keep)
@@ -96,7 +96,7 @@ func replaces(r, old *Result) bool {
 	if IsMissing(old) {
 		return true
 	}
-	return claims.IsTicket(r.GetRun()) && claims.IsTicket(old.GetRun()) && r.GetRun() > old.GetRun()
+	return replicated.IsTicket(r.GetRun()) && replicated.IsTicket(old.GetRun()) && r.GetRun() > old.GetRun()
 }
 
 // readFrame returns io.EOF only between two results. It allocates no more than it has read.
@@ -113,7 +113,7 @@ func readFrame(from io.Reader, scratch *bytes.Buffer) (*Result, error) {
 		return nil, errDamaged
 	}
 	r := &Result{}
-	if err := proto.Unmarshal(scratch.Bytes(), r); err != nil || len(r.GetKey()) != len(claims.Key{}) {
+	if err := proto.Unmarshal(scratch.Bytes(), r); err != nil || len(r.GetKey()) != len(replicated.ClaimKey{}) {
 		return nil, errDamaged
 	}
 	return r, nil

@@ -12,7 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -34,12 +34,12 @@ type Store struct {
 	journal  atomic.Pointer[Journal]
 
 	mu       sync.Mutex // guards all below
-	rows     map[claims.Key]row
+	rows     map[replicated.ClaimKey]row
 	expiring map[time.Duration]*bucket // by the second in which they are removed
 	backlogs map[*backlog]bool
 	stopped  bool
 
-	delivered      []claims.Key // in the order of their delivery; some rows may be gone
+	delivered      []replicated.ClaimKey // in the order of their delivery; some rows may be gone
 	deliveredBytes int64
 }
 
@@ -52,13 +52,13 @@ type row struct {
 }
 
 type bucket struct {
-	keys  []claims.Key
+	keys  []replicated.ClaimKey
 	timer *time.Timer
 }
 
 // New makes a store for so many bytes of chunks, results and errors, and as many bytes of copies.
 func New(bytes int64) *Store {
-	s := &Store{began: time.Now(), rows: map[claims.Key]row{}, expiring: map[time.Duration]*bucket{}, backlogs: map[*backlog]bool{}}
+	s := &Store{began: time.Now(), rows: map[replicated.ClaimKey]row{}, expiring: map[time.Duration]*bucket{}, backlogs: map[*backlog]bool{}}
 	s.room.Store(bytes)
 	s.copyRoom.Store(bytes)
 	return s
@@ -66,12 +66,12 @@ func New(bytes int64) *Store {
 
 // Add keeps a result for a time, in place of an earlier one. If the result doesn't fit, Add
 // reports false, and keeps only the fact that the call has run. Of a copy it then keeps nothing.
-func (s *Store) Add(key claims.Key, r *Result, keep time.Duration) (fits bool) {
+func (s *Store) Add(key replicated.ClaimKey, r *Result, keep time.Duration) (fits bool) {
 	const makesRoom = false
 	return s.add(key, r, keep, makesRoom)
 }
 
-func (s *Store) add(key claims.Key, r *Result, keep time.Duration, makesRoom bool) (fits bool) {
+func (s *Store) add(key replicated.ClaimKey, r *Result, keep time.Duration, makesRoom bool) (fits bool) {
 	charge, room := sizeOf(r), s.roomFor(r.GetCopy())
 	fits = room.Add(-charge) >= 0 && !r.GetDropped()
 	if !fits && makesRoom {
@@ -114,8 +114,8 @@ func (s *Store) roomFor(isCopy bool) *atomic.Int64 {
 }
 
 // keys lists all results. The mutex is held.
-func (s *Store) keys() []claims.Key {
-	return slices.AppendSeq(make([]claims.Key, 0, len(s.rows)), maps.Keys(s.rows))
+func (s *Store) keys() []replicated.ClaimKey {
+	return slices.AppendSeq(make([]replicated.ClaimKey, 0, len(s.rows)), maps.Keys(s.rows))
 }
 
 func sizeOf(r *Result) int64 {
@@ -127,7 +127,7 @@ func sizeOf(r *Result) int64 {
 	return int64(size)
 }
 
-func (s *Store) put(key claims.Key, r row) {
+func (s *Store) put(key replicated.ClaimKey, r row) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.release(s.rows[key])
@@ -161,11 +161,11 @@ func (s *Store) expire(second time.Duration) {
 	delete(s.expiring, second)
 	s.trimDelivered()
 	if len(s.rows) == 0 {
-		s.rows = map[claims.Key]row{} // a map never shrinks
+		s.rows = map[replicated.ClaimKey]row{} // a map never shrinks
 	}
 }
 
-func (s *Store) find(key claims.Key) (r row, isKept bool) {
+func (s *Store) find(key replicated.ClaimKey) (r row, isKept bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r = s.rows[key]
@@ -173,13 +173,13 @@ func (s *Store) find(key claims.Key) (r row, isKept bool) {
 }
 
 // Has reports whether an id has ended within its time.
-func (s *Store) Has(key claims.Key) bool {
+func (s *Store) Has(key replicated.ClaimKey) bool {
 	_, isKept := s.find(key)
 	return isKept
 }
 
 // Find returns a copy of a result, or nil.
-func (s *Store) Find(key claims.Key) *Result {
+func (s *Store) Find(key replicated.ClaimKey) *Result {
 	found, isKept := s.find(key)
 	if !isKept {
 		return nil
@@ -190,13 +190,13 @@ func (s *Store) Find(key claims.Key) *Result {
 }
 
 // Expiry returns when a result that is kept will be dropped.
-func (s *Store) Expiry(key claims.Key) time.Time {
+func (s *Store) Expiry(key replicated.ClaimKey) time.Time {
 	found, _ := s.find(key)
 	return s.began.Add(found.expires)
 }
 
 // EachOwn calls f with the time that is left for each result that is no copy. f may block.
-func (s *Store) EachOwn(f func(claims.Key, time.Duration)) {
+func (s *Store) EachOwn(f func(replicated.ClaimKey, time.Duration)) {
 	s.mu.Lock()
 	keys := s.keys()
 	s.mu.Unlock()

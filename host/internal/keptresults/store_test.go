@@ -13,15 +13,15 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
-	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 func add(s *keptresults.Store, id string, keep time.Duration) bool {
-	return s.Add(claims.KeyOf(id), &keptresults.Result{Result: []byte(id)}, keep)
+	return s.Add(replicated.ClaimKeyOf(id), &keptresults.Result{Result: []byte(id)}, keep)
 }
 
 func has(s *keptresults.Store, id string) bool {
-	return string(s.Find(claims.KeyOf(id)).GetResult()) == id
+	return string(s.Find(replicated.ClaimKeyOf(id)).GetResult()) == id
 }
 
 func TestResultsAreBoundedAndKeepTheirTimeWhenTheyMove(t *testing.T) {
@@ -34,7 +34,7 @@ func TestResultsAreBoundedAndKeepTheirTimeWhenTheyMove(t *testing.T) {
 		time.Sleep(59 * time.Second)
 		var list bytes.Buffer
 		_ = from.Export(&list)
-		if err := to.Import(&list); err != nil || !has(to, "first") || !to.Find(claims.KeyOf("second")).GetDropped() {
+		if err := to.Import(&list); err != nil || !has(to, "first") || !to.Find(replicated.ClaimKeyOf("second")).GetDropped() {
 			t.Errorf("after the move: %v", err)
 		}
 		time.Sleep(3 * time.Second)
@@ -95,7 +95,7 @@ func TestJournalIsReadByTheNextStoreAndRemovedInTime(t *testing.T) {
 
 func TestResultOfALaterRunReplacesThatOfAnEarlierOne(t *testing.T) {
 	t.Parallel()
-	key, taker := claims.KeyOf("a"), keptresults.New(100)
+	key, taker := replicated.ClaimKeyOf("a"), keptresults.New(100)
 	defer taker.Stop()
 	for _, run := range []uint64{7, 8, 7} {
 		giver := keptresults.New(100)
@@ -116,17 +116,17 @@ func TestDeliveredResultsGiveWayOnlyToAJobAndNeverInVain(t *testing.T) {
 	s := keptresults.New(9)
 	defer s.Stop()
 	addJob := func(id string) bool {
-		return s.AddForJob(claims.KeyOf(id), &keptresults.Result{Result: []byte(id)}, time.Hour)
+		return s.AddForJob(replicated.ClaimKeyOf(id), &keptresults.Result{Result: []byte(id)}, time.Hour)
 	}
 	for _, id := range []string{"one", "two", "six"} {
 		add(s, id, time.Hour)
 	}
-	s.MarkDelivered(claims.KeyOf("two"))
-	s.MarkDelivered(claims.KeyOf("one"))
+	s.MarkDelivered(replicated.ClaimKeyOf("two"))
+	s.MarkDelivered(replicated.ClaimKeyOf("one"))
 	if add(s, "ten", time.Hour) || addJob("too long") || !has(s, "one") || !has(s, "two") {
 		t.Error("a result has given way to a plain call's, or in vain")
 	}
-	if !addJob("job") || !s.Find(claims.KeyOf("two")).GetDropped() || !has(s, "one") || !has(s, "six") || s.Room() != 0 {
+	if !addJob("job") || !s.Find(replicated.ClaimKeyOf("two")).GetDropped() || !has(s, "one") || !has(s, "six") || s.Room() != 0 {
 		t.Error("want the result that was delivered first to give way, and its id to stay")
 	}
 }

@@ -9,6 +9,9 @@
 // A [Dialer] opens streams, and [Serve] runs them. A mux lives within a gRPC stream, which gives it
 // its identity, its rights and its end.
 //
+// A client's second connection to a host begins with a [Magic] and a ticket, which each side writes. They are
+// as long as HTTP/2's preface, in whose place they stand.
+//
 // # Concurrency
 //
 // A [Dialer] is safe for concurrent use. On a stream one goroutine at a time sends, and one receives.

@@ -25,7 +25,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
-	"github.com/snakepit-go/snakepit/host/internal/preface"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -111,7 +110,7 @@ func newRig(t *testing.T, carrier string, run func(*ServerStream) error) *rig {
 		r.Socket = l.Addr().String()
 	}
 	server.Socket = func(ctx context.Context) ([]byte, func() net.Conn) {
-		return make([]byte, preface.TicketSize), func() net.Conn {
+		return make([]byte, TicketSize), func() net.Conn {
 			var socket net.Conn
 			select {
 			case c := <-l.later:
@@ -120,7 +119,7 @@ func newRig(t *testing.T, carrier string, run func(*ServerStream) error) *rig {
 				return nil
 			}
 			context.AfterFunc(ctx, func() { _ = socket.Close() })
-			_, _ = io.ReadFull(socket, make([]byte, len(magic)+preface.TicketSize))
+			_, _ = io.ReadFull(socket, make([]byte, len(magic)+TicketSize))
 			return socket
 		}
 	}

@@ -12,15 +12,13 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
 
-	"github.com/snakepit-go/snakepit/host/internal/preface"
-	"github.com/snakepit-go/snakepit/internal/fdpass"
-	"github.com/snakepit-go/snakepit/internal/rawtcp"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/rawio"
 )
 
 const (
 	// magic begins with the same letter as HTTP/2's preface, by which a node's port knows the connections of clients.
-	magic = preface.Magic("PITMUX/1")
+	magic = Magic("PITMUX/1")
 	// socketHeader is the gRPC header by which a client asks for a ticket.
 	socketHeader = "snakepit-mux-socket"
 	// localWait bounds the wait for a host's answer to a ticket on a Unix socket. During an upgrade the
@@ -71,7 +69,7 @@ func (d *Dialer) dialSocket(ctx context.Context, ticket []byte) (*conn, net.Conn
 	if err != nil {
 		return nil, nil, err
 	}
-	raw = rawtcp.Wrap(raw)
+	raw = sockets.RawTCP(raw)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // showTicket then fails
 	socket := raw
 	if secured, ok := host.AuthInfo.(credentials.TLSInfo); ok {
@@ -97,7 +95,7 @@ func showTicket(socket net.Conn, ticket []byte) (*arenas, error) {
 	if _, err := socket.Write(magic.With(ticket)); err != nil {
 		return nil, err
 	}
-	answer := &fdpass.Reader{Conn: socket, Most: 2}
+	answer := &sockets.FileReader{Conn: socket, Most: 2}
 	err := magic.Await(answer, ticket)
 	defer closeFiles(answer.Files)
 	return mapArenas(answer.Files), err
@@ -111,7 +109,7 @@ func acceptSocket(socket net.Conn, ticket []byte, mayShare bool) (*conn, error) 
 		a, files, _ = newArenas() // without them large messages take the socket
 		defer closeFiles(files)
 	}
-	err := fdpass.Write(socket, magic.With(ticket), files)
+	err := sockets.WriteWithFiles(socket, magic.With(ticket), files)
 	if err != nil && len(files) > 0 { // the system may refuse only the files
 		_, err = socket.Write(magic.With(ticket))
 	}

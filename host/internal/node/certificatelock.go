@@ -4,7 +4,7 @@ import (
 	"os"
 
 	"github.com/snakepit-go/snakepit/cluster/link"
-	"github.com/snakepit-go/snakepit/host/internal/filelock"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -17,14 +17,14 @@ type certificateLock struct{ file *os.File }
 // lockCertificates locks a folder of certificates. Errors: exists when another node uses
 // the folder.
 func lockCertificates(dir string, lock func(*os.File) error) (*certificateLock, error) {
-	f, err := filelock.OpenFolder(dir)
+	f, err := files.OpenFolder(dir)
 	if err != nil {
 		return nil, nil //nolint:nilerr,nilnil // link reports what's wrong with the folder when it reads it
 	}
 	switch err := lock(f); {
 	case err == nil:
 		return &certificateLock{f}, nil
-	case !filelock.IsHeld(err):
+	case !files.IsLockHeld(err):
 		_ = f.Close()   // nothing was written
 		return nil, nil //nolint:nilnil // this file system has no locks
 	}
@@ -37,7 +37,7 @@ func lockCertificates(dir string, lock func(*os.File) error) (*certificateLock, 
 // release may be called more than once, and on nil.
 func (l *certificateLock) release() {
 	if l != nil && l.file != nil {
-		_ = filelock.Release(l.file) // the end of the process unlocks it too
+		_ = files.ReleaseLock(l.file) // the end of the process unlocks it too
 		l.file = nil
 	}
 }
@@ -48,7 +48,7 @@ func replaceForeign(dir, id string, obtain func() error) error {
 	if !link.NamesAnother(dir, id) {
 		return obtain()
 	}
-	exclusive, err := lockCertificates(dir, filelock.Try)
+	exclusive, err := lockCertificates(dir, files.TryLock)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/internal/filelock"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -25,7 +25,7 @@ func (n *Node) loadIdentity(ctx context.Context, id string) (_ *link.Identity, e
 	if err := replaceForeign(dir, id, func() error { return n.obtainCertificate(ctx, id) }); err != nil {
 		return nil, err
 	}
-	if n.certificates, err = lockCertificates(dir, filelock.TryShared); err != nil {
+	if n.certificates, err = lockCertificates(dir, files.TryLockShared); err != nil {
 		return nil, err
 	}
 	return link.LoadIdentity(link.NodeFiles(dir), func(err error) {

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/snakepit-go/snakepit/host/internal/filelock"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 const isWindows = false
@@ -30,18 +30,18 @@ const folderLockWait = 5 * time.Second
 // socket refuses connections until it listens. If the folder can't be locked, or stays locked for
 // folderLockWait, it's used without the lock.
 func lockFolder(dir string) (release func()) {
-	f, err := filelock.OpenFolder(dir)
+	f, err := files.OpenFolder(dir)
 	if err != nil {
 		return func() {}
 	}
 	deadline := time.Now().Add(folderLockWait)
-	for filelock.Try(f) != nil {
+	for files.TryLock(f) != nil {
 		if time.Now().After(deadline) {
 			return func() { _ = f.Close() } // nothing was written
 		}
 		time.Sleep(lockPoll)
 	}
-	return func() { _ = filelock.Release(f) } // nothing was written
+	return func() { _ = files.ReleaseLock(f) } // nothing was written
 }
 
 // listenWith listens at a path. The access holds before the first client can connect.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 )
 
 // Predecessor is the host that this process is to take over from, before [Inherit] is called.
@@ -18,7 +18,7 @@ type Predecessor struct {
 // AnnounceBuild asks the predecessor to wait until ended is called. The predecessor must be of a
 // version that awaits builds: any other version gives up at the first line.
 func (p Predecessor) AnnounceBuild(pool string) (ended func()) {
-	stop := buildwatch.Repeat(buildingEvery, func() { p.send(buildingPrefix + pool + "\n") })
+	stop := envbuilder.Repeat(buildingEvery, func() { p.send(buildingPrefix + pool + "\n") })
 	return func() {
 		stop()
 		p.send(builtLine)

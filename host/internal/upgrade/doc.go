@@ -24,10 +24,16 @@
 //
 // A [Successor] owns the new process until Release, and the connection to it.
 //
+// A [Port] has the listeners that pass from process to process with the HTTP port. Beside the port, those are
+// two Unix sockets in the run folder. By these, earlier processes that still have connections reach the process
+// that serves: one takes whole requests, and the other calls.
+//
 // # Concurrency
 //
 // A Successor is safe for concurrent use: End may race with Claim and Release, and exactly one of
 // the two processes then stops the workers. An [Inheritance] is for one goroutine.
+//
+// On a Port, Listen comes first. Prepare, Parcel and Close are then for one goroutine.
 //
 // # Errors
 //

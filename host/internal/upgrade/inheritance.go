@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/socket"
-	"github.com/snakepit-go/snakepit/internal/fdpass"
-	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/replicated"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -110,13 +110,13 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 		prepared = preparedForPortLine
 	}
 	pools := strings.Join(append([]string{poolsPrefix, takesSessionsWord}, in.Pools...), " ")
-	if _, err := fmt.Fprintf(in.control, "%s"+rulesFormat+"%s\n", prepared, ruleset.Latest, pools); err != nil {
+	if _, err := fmt.Fprintf(in.control, "%s"+rulesFormat+"%s\n", prepared, replicated.LatestRules, pools); err != nil {
 		return fmt.Errorf("the old process is gone: %w", err)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = in.control.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
 	// An error is the old process's death: what it left is ours all the same.
-	received := &fdpass.Reader{Conn: in.control, Most: maxParcelFiles}
+	received := &sockets.FileReader{Conn: in.control, Most: maxParcelFiles}
 	from := bufio.NewReader(received)
 	line, _ := from.ReadString('\n')
 	if ctx.Err() != nil && !isGo(line) {

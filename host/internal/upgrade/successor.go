@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/socket"
-	"github.com/snakepit-go/snakepit/internal/buildwatch"
-	"github.com/snakepit-go/snakepit/internal/fdpass"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
+	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -47,7 +47,7 @@ const (
 )
 
 // Start starts the new process and waits until it's prepared, for at most prepareTimeout beyond
-// the time of its builds, which the buildwatch.Observer of ctx hears of. ctx bounds the whole wait.
+// the time of its builds, which the envbuilder.Observer of ctx hears of. ctx bounds the whole wait.
 // start gets the files that the new process passes to [Inherit]. A process that isn't prepared in
 // time is killed.
 func Start(ctx context.Context, with Handover, start func(files []*os.File) (*os.Process, error)) (*Successor, error) {
@@ -157,7 +157,7 @@ func statedPools(lines *bufio.Reader) []string {
 
 // awaitBuilt waits for builtLine.
 func (s *Successor) awaitBuilt(ctx context.Context, lines *bufio.Reader, pool string) error {
-	ended := buildwatch.Of(ctx)(pool)
+	ended := envbuilder.ObserverOf(ctx)(pool)
 	defer ended()
 	s.building = true
 	for {
@@ -229,7 +229,7 @@ func (s *Successor) Release(port Parcel, sessions []byte, results func(io.Writer
 	if slices.Contains(s.pools, takesSessionsWord) {
 		line = goWithSessionsLine
 	}
-	err := fdpass.Write(s.control, []byte(line), port.Files)
+	err := sockets.WriteWithFiles(s.control, []byte(line), port.Files)
 	port.Close()
 	if err != nil {
 		err = fmt.Errorf("the process that was to take over, %d, has ended: the workers wait for another host: %w", s.pid, err)

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -44,7 +44,7 @@ func awaitScript(t *testing.T, script func(send func(line string))) (observed []
 		ours, theirs := net.Pipe()
 		var successor sync.WaitGroup
 		successor.Go(func() { script(func(line string) { _, _ = io.WriteString(theirs, line) }) })
-		ctx := buildwatch.With(t.Context(), func(pool string) func() {
+		ctx := envbuilder.WithObserver(t.Context(), func(pool string) func() {
 			observed = append(observed, pool)
 			return func() { observed = append(observed, "ended") }
 		})
@@ -61,7 +61,7 @@ func TestUpgradeWaitsAsLongAsTheSuccessorBuilds(t *testing.T) {
 	t.Parallel()
 	observed, took, err := awaitScript(t, func(send func(string)) {
 		for _, pool := range []string{"ml", "web"} {
-			stop := buildwatch.Repeat(buildingEvery, func() { send(buildingPrefix + pool + "\n") })
+			stop := envbuilder.Repeat(buildingEvery, func() { send(buildingPrefix + pool + "\n") })
 			<-time.After(10 * time.Minute) // in the bubble of awaitScript
 			stop()
 			send(builtLine)

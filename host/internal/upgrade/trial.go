@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -14,7 +14,7 @@ import (
 // must await builds: each version that does so waits anew after a build, so KeepWaiting reports builds that take no time.
 // gone is called if the old process has ended or given up.
 func (in *Inheritance) KeepWaiting(pool string, gone func()) (stop func()) {
-	return buildwatch.Repeat(keepWaitingEvery, func() {
+	return envbuilder.Repeat(keepWaitingEvery, func() {
 		if _, err := io.WriteString(in.control, buildingPrefix+pool+"\n"+builtLine); err != nil {
 			gone()
 		}

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/socketdir/socketdirtest"
+	"github.com/snakepit-go/snakepit/internal/sockets/socketstest"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/plugin/lane/lanetest"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -64,7 +64,7 @@ func TestGoWorkerConformsOverASocket(t *testing.T) {
 
 func sockets(t *testing.T) (net.Conn, net.Conn) {
 	t.Helper()
-	at := socketdirtest.Path(t)
+	at := socketstest.Path(t)
 	var lc net.ListenConfig
 	lis, err := lc.Listen(t.Context(), "unix", at)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/rollout"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -19,7 +19,7 @@ const (
 
 // Follow shows a rollout's progress, and blocks until it has ended and the live nodes have settled. The
 // rollout goes on if ctx ends. Follow fails unless the version has come into force, or had ended before.
-func (c Client) Follow(ctx context.Context, begun *rollout.Version) (Result, error) {
+func (c Client) Follow(ctx context.Context, begun *bundle.Version) (Result, error) {
 	shown := map[string]string{}
 	for {
 		s, err := c.ask(ctx)
@@ -36,13 +36,13 @@ func (c Client) Follow(ctx context.Context, begun *rollout.Version) (Result, err
 }
 
 // leave says what goes on without the command, and returns its error.
-func (c Client) leave(ctx context.Context, begun *rollout.Version, cause error) error {
+func (c Client) leave(ctx context.Context, begun *bundle.Version, cause error) error {
 	what := fmt.Sprintf("the rollout of version %d goes on", begun.GetNumber())
 	hint := "`snakepit deploy history` shows its outcome"
 	if begun.GetAction() != "rollback" {
 		hint += ", and `snakepit deploy --rollback` undoes it"
 	}
-	if begun.GetOutcome() == rollout.Cancelled {
+	if begun.GetOutcome() == bundle.Cancelled {
 		what = fmt.Sprintf("version %d is cancelled, and the nodes switch back", begun.GetNumber())
 		hint = "`snakepit status` shows what each node runs"
 	}
@@ -56,13 +56,13 @@ func (c Client) leave(ctx context.Context, begun *rollout.Version, cause error) 
 }
 
 // ask reads the state, and waits for a host that restarts or has lost its majority.
-func (c Client) ask(ctx context.Context) (rollout.State, error) {
+func (c Client) ask(ctx context.Context) (bundle.Rollout, error) {
 	for until := time.Now().Add(patience); ; sleep(ctx) {
 		bounded, cancel := context.WithTimeout(ctx, patience/2)
 		answer, err := c.ListDeploys(bounded, &snakepitv1.ListDeploysRequest{Consistent: true})
 		cancel()
 		if err == nil || ctx.Err() != nil || time.Now().After(until) {
-			return rollout.State{DeployState: answer.GetState()}, err
+			return bundle.Rollout{DeployState: answer.GetState()}, err
 		}
 	}
 }
@@ -75,8 +75,8 @@ func sleep(ctx context.Context) {
 }
 
 // hasEnded also waits for the nodes that return to the version in force, unless they can't.
-func hasEnded(s rollout.State, v *rollout.Version) bool {
-	if v.GetOutcome() == rollout.Rolling {
+func hasEnded(s bundle.Rollout, v *bundle.Version) bool {
+	if v.GetOutcome() == bundle.Rolling {
 		return false
 	}
 	isLatest := s.Newest() == v.GetNumber() || (s.GetCurrent() == v.GetNumber() && s.GetRollout() == 0)
@@ -84,14 +84,14 @@ func hasEnded(s rollout.State, v *rollout.Version) bool {
 }
 
 // show prints the lines that differ from those in shown, which has the last line about each subject.
-func (c Client) show(s rollout.State, v *rollout.Version, shown map[string]string) {
+func (c Client) show(s bundle.Rollout, v *bundle.Version, shown map[string]string) {
 	say := func(subject, line string) {
 		if shown[subject] != line {
 			shown[subject] = line
 			c.sayf("%s", line)
 		}
 	}
-	if v.GetOutcome() == rollout.Rolling {
+	if v.GetOutcome() == bundle.Rolling {
 		for _, pool := range s.InForce().GetPools() {
 			if !slices.Contains(v.GetPools(), pool) {
 				say("pool "+pool, "pool "+pool+" won't be deployed any more")
@@ -108,8 +108,8 @@ func (c Client) show(s rollout.State, v *rollout.Version, shown map[string]strin
 	}
 }
 
-func progressOf(n *rollout.Node, v *rollout.Version) string {
-	isRolling := v.GetOutcome() == rollout.Rolling
+func progressOf(n *bundle.Node, v *bundle.Version) string {
+	isRolling := v.GetOutcome() == bundle.Rolling
 	switch {
 	case n.GetDown():
 		return "is down, and catches up when it's back"
@@ -132,17 +132,17 @@ func versionText(number uint64) string {
 	return fmt.Sprintf("version %d", number)
 }
 
-func resultOf(s rollout.State, v, begun *rollout.Version) (Result, error) {
+func resultOf(s bundle.Rollout, v, begun *bundle.Version) (Result, error) {
 	stays := versionText(s.GetCurrent()) + " stays"
 	if s.GetCurrent() == 0 {
 		stays = "the nodes keep their own pools"
 	}
 	switch v.GetOutcome() {
-	case rollout.Done, begun.GetOutcome():
-		return Result{Version: versionOf(s, v), Unchanged: begun.GetOutcome() == rollout.Done, Nodes: nodesOf(s)}, nil
-	case rollout.Failed:
+	case bundle.Done, begun.GetOutcome():
+		return Result{Version: versionOf(s, v), Unchanged: begun.GetOutcome() == bundle.Done, Nodes: nodesOf(s)}, nil
+	case bundle.Failed:
 		return Result{}, errdefs.New(errdefs.StartFailed, "version %d has failed, and %s; %s", v.GetNumber(), stays, v.GetError())
-	case rollout.Cancelled:
+	case bundle.Cancelled:
 		return Result{}, errdefs.New(errdefs.Conflict, "a rollback has cancelled version %d, and %s", v.GetNumber(), stays)
 	}
 	return Result{}, errdefs.New(errdefs.OutcomeUnknown, "the history doesn't have version %d any more", begun.GetNumber())

@@ -13,7 +13,6 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/internal/bundle/packing"
-	"github.com/snakepit-go/snakepit/internal/rollout"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -28,7 +27,7 @@ type Client struct {
 }
 
 // Upload sends a folder, and returns the version that has it.
-func (c Client) Upload(ctx context.Context, source string) (*rollout.Version, error) {
+func (c Client) Upload(ctx context.Context, source string) (*bundle.Version, error) {
 	folder, err := packing.Scan(source)
 	if err != nil {
 		return nil, err

@@ -11,7 +11,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/internal/bundle"
-	"github.com/snakepit-go/snakepit/internal/rollout"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -60,7 +59,7 @@ type Summary struct {
 func History(state *snakepitv1.DeployState) []Version {
 	all := []Version{}
 	for _, v := range state.GetVersions() {
-		all = append(all, versionOf(rollout.State{DeployState: state}, v))
+		all = append(all, versionOf(bundle.Rollout{DeployState: state}, v))
 	}
 	return all
 }
@@ -70,19 +69,19 @@ func SummaryOf(state *snakepitv1.DeployState) *Summary {
 	if state == nil {
 		return nil
 	}
-	s := rollout.State{DeployState: state}
+	s := bundle.Rollout{DeployState: state}
 	v := s.InForce()
 	return &Summary{Version: v.GetNumber(), Bundle: v.GetBundle(), Pools: output.Filled(v.GetPools()), Rollout: s.GetRollout(), Nodes: nodesOf(s)}
 }
 
-func versionOf(s rollout.State, v *rollout.Version) Version {
+func versionOf(s bundle.Rollout, v *bundle.Version) Version {
 	return Version{
 		Number: v.GetNumber(), Action: v.GetAction(), Bundle: v.GetBundle(), Pools: output.Filled(v.GetPools()), By: v.GetBy(), At: v.GetAt().AsTime(),
 		Outcome: v.GetOutcome(), Current: v.GetNumber() == s.GetCurrent(), Error: v.GetError(), Warnings: output.Filled(v.GetWarnings()),
 	}
 }
 
-func nodesOf(s rollout.State) []Node {
+func nodesOf(s bundle.Rollout) []Node {
 	all := []Node{}
 	for _, n := range s.GetNodes() {
 		all = append(all, Node{ID: n.GetId(), Name: n.GetName(), Version: n.GetRuns(), Down: n.GetDown(), Step: n.GetStep(), Error: n.GetError()})
@@ -95,7 +94,7 @@ func nodesOf(s rollout.State) []Node {
 func (r Result) String() string {
 	word := map[string]string{"rollback": "rolled back", "remove": "removed"}[r.Action]
 	switch {
-	case r.Outcome == rollout.Cancelled:
+	case r.Outcome == bundle.Cancelled:
 		return fmt.Sprintf("cancelled version=%d", r.Number)
 	case r.Unchanged:
 		word = "unchanged"

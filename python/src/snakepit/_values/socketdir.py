@@ -1,6 +1,6 @@
 """Short folders for Unix sockets whose usual folder has too long a path.
 
-The host's side is internal/socketdir.
+The host's side is internal/sockets.
 """
 
 from __future__ import annotations

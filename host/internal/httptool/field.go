@@ -1,0 +1,191 @@
+package httptool
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+// field is one value of a query or a form, or a raw body.
+type field struct {
+	content  []byte
+	fileName string // empty: it isn't a file
+	charset  string // of its Content-Type; empty: none is named
+	inQuery  bool
+	isJSON   bool // its part says so
+}
+
+// valueOfAll returns the argument for the fields that have one name. Several fields make a list.
+func valueOfAll(t *tooltypes.Type, fields []field) (any, error) {
+	if _, nullable := t.Options(); nullable && len(fields) == 1 && fields[0].isNoFile(t) {
+		return nil, nil //nolint:nilnil // the argument is None
+	}
+	list := optionOf(t, tooltypes.List, tooltypes.Tuple, tooltypes.Array, tooltypes.Any)
+	if len(fields) == 1 && (list == nil || fields[0].isWhole(t, list)) {
+		return fields[0].valueOf(t)
+	}
+	if list == nil {
+		return nil, fmt.Errorf("it's given %d times, and takes one value", len(fields))
+	}
+	items := make([]any, len(fields))
+	for i, f := range fields {
+		item, err := f.valueOf(itemType(list, i))
+		if err != nil {
+			return nil, err
+		}
+		items[i] = item
+	}
+	return items, nil
+}
+
+// isNoFile reports whether a field is the empty text that forms send for a parameter without its file.
+func (f field) isNoFile(t *tooltypes.Type) bool {
+	return len(f.content) == 0 && f.fileName == "" && takesFiles(t) && !has(t, tooltypes.Str, tooltypes.Any)
+}
+
+func itemType(list *tooltypes.Type, i int) *tooltypes.Type {
+	switch {
+	case len(list.Of) > 0:
+		return list.Of[min(i, len(list.Of)-1)]
+	case list.Kind == tooltypes.Array:
+		return &tooltypes.Type{Kind: "float"}
+	}
+	return anyType()
+}
+
+// isWhole reports whether a single field is the whole value of t, instead of the only item of its option list.
+func (f field) isWhole(t, list *tooltypes.Type) bool {
+	options, nullable := t.Options()
+	item := itemType(list, 0)
+	switch {
+	case len(options) > 1 || list.Kind == tooltypes.Any:
+		return true
+	case TakesFile(item) || (has(item, tooltypes.Str) && !f.isJSON):
+		return false
+	}
+	text, _ := f.text() // valueOf reports the error
+	text = strings.TrimSpace(text)
+	return strings.HasPrefix(text, "[") || (nullable && isNull(text))
+}
+
+func (f field) valueOf(t *tooltypes.Type) (any, error) {
+	isText := f.fileName == "" && (f.inQuery || has(t, tooltypes.Str))
+	switch {
+	case f.fileName != "" && has(t, kindFile, tooltypes.Any):
+		return values.File{Name: f.fileName, Content: f.content}, nil
+	case !isText && has(t, kindBytes, tooltypes.Image):
+		return f.content, nil
+	case !isText && has(t, kindFile):
+		return nil, errors.New("it takes a file, and its part has no filename; with curl, write -F NAME=@FILE")
+	}
+	text, err := f.text()
+	if err != nil {
+		return nil, err
+	}
+	if f.fileName != "" && has(t, tooltypes.Frame) && !has(t, tooltypes.Str) && !json.Valid([]byte(text)) {
+		return nil, errors.New("it takes a data frame as JSON; for a CSV file, let the tool take a File and read that")
+	}
+	options, _ := t.Options()
+	takesOnlyText := len(options) == 1 && has(t, tooltypes.Str)
+	if f.isJSON && !takesOnlyText && json.Valid([]byte(text)) {
+		return json.RawMessage(text), nil
+	}
+	return valueOfText(t, text), nil
+}
+
+// text decodes a part or a body as the lines of a stream are decoded. A query is always UTF-8.
+func (f field) text() (string, error) {
+	if f.fileName != "" && f.charset == "" {
+		text, err := userfile.Text(f.content)
+		return string(text), err
+	}
+	if !f.inQuery {
+		decoded, err := source{Reader: bytes.NewReader(f.content), charset: f.charset}.decoded()
+		if err != nil {
+			return "", err
+		}
+		whole, err := source{Reader: decoded}.hold(maxHeld)
+		if err != nil {
+			return "", err
+		}
+		f.content = whole.content
+	}
+	if !utf8.Valid(f.content) {
+		return "", fmt.Errorf("its text isn't %.40s", cmp.Or(f.charset, "UTF-8"))
+	}
+	return string(f.content), nil
+}
+
+func isNull(text string) bool { return text == "" || text == "null" }
+
+// valueOfText returns what a text means for a type. If the type takes any text, the text stays as it is.
+func valueOfText(t *tooltypes.Type, text string) any {
+	if has(t, tooltypes.Str, tooltypes.Any) {
+		return text
+	}
+	options, nullable := t.Options()
+	if slices.ContainsFunc(options, func(option *tooltypes.Type) bool { return isChoiceOf(option, text) }) {
+		return text
+	}
+	isBool := func(option *tooltypes.Type) bool { return option.Kind == "bool" }
+	if slices.ContainsFunc(options, isBool) { // For bool | int, 1 is the number.
+		options = append(slices.DeleteFunc(slices.Clone(options), isBool), &tooltypes.Type{Kind: "bool"})
+	}
+	for _, option := range options {
+		if value, ok := parse(option, text); ok {
+			return value
+		}
+	}
+	if nullable && isNull(text) {
+		return nil
+	}
+	return text
+}
+
+// isChoiceOf reports whether an enum of texts has the text.
+func isChoiceOf(t *tooltypes.Type, text string) bool {
+	isMember := func(m tooltypes.Member) bool { return m.Value == text }
+	return t.Kind == tooltypes.Enum && has(t.Of[0], tooltypes.Str) && slices.ContainsFunc(t.Members, isMember)
+}
+
+func parse(t *tooltypes.Type, text string) (_ any, ok bool) {
+	switch t.Kind {
+	case "bool":
+		return parseBool(text)
+	case tooltypes.Enum:
+		if !has(t.Of[0], tooltypes.Str) {
+			return parse(t.Of[0].Resolved(), text)
+		}
+		return text, isChoiceOf(t, text)
+	case tooltypes.List, tooltypes.Tuple, tooltypes.Map, tooltypes.Struct, tooltypes.Array, tooltypes.Frame, tooltypes.Any, "table", "arrow", "complex":
+		return json.RawMessage(text), json.Valid([]byte(text))
+	case kindBytes, tooltypes.Image, "decimal", "uuid", "date", "time", "datetime", "naive_datetime": // JSON has these as text too
+		return nil, false
+	}
+	if number, isNumber := tooltypes.ParseNumber(text); isNumber || !strings.HasPrefix(t.Kind, "float") {
+		return number, isNumber
+	}
+	number, err := strconv.ParseFloat(text, 64) // nan and inf, as Python writes them
+	return number, err == nil && (math.IsNaN(number) || math.IsInf(number, 0))
+}
+
+func parseBool(text string) (value, ok bool) {
+	switch strings.ToLower(text) {
+	case "true", "1", "on", "yes":
+		return true, true
+	case "false", "0", "off", "no":
+		return false, true
+	}
+	return false, false
+}

@@ -1,0 +1,12 @@
+package replicated
+
+const (
+	// RecordRules is the version that has records and the claims of call ids. What it stores is format 3.
+	RecordRules = 5
+	// MemoryRules is the version that has the records of sessions' memory, and copies of sessions. What it
+	// stores is format 4.
+	MemoryRules = 6
+	// LatestRules is the version that this program knows. It grows with each command, field or limit that a
+	// program of the version before doesn't know.
+	LatestRules = MemoryRules
+)
