@@ -82,6 +82,7 @@ var (
 	_ driver.Prober   = (*worker)(nil)
 	_ driver.Revoker  = (*worker)(nil)
 	_ driver.Gatherer = (*worker)(nil)
+	_ driver.Freezer  = (*worker)(nil)
 	_ driver.Pinner   = (*worker)(nil)
 
 	_ driver.DeviceHolder = (*worker)(nil)

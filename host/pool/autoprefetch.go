@@ -3,7 +3,6 @@ package pool
 import (
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
 )
 
@@ -160,9 +159,9 @@ func (p *Pool) noteEnd(g *Grant) {
 // for a run with a slot too, since a prefetched call may reach the worker before it.
 func (g *Grant) Revocable() bool { return g.revocable }
 
-func canRevoke(w driver.Worker) bool {
-	r, ok := w.(driver.Revoker)
-	return ok && r.CanRevoke()
+func (m *Member) canRevoke() bool {
+	r := m.can().Revoker
+	return r != nil && r.CanRevoke()
 }
 
 // countHeld counts a grant that begins (1) or ceases (-1) to wait in its worker.

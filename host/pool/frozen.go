@@ -1,12 +1,12 @@
 package pool
 
-import "github.com/snakepit-go/snakepit/host/driver"
+import "github.com/snakepit-go/snakepit/internal/abilities"
 
 // WithdrawFrozen keeps calls away from the workers that the end of the lease has frozen. These
 // workers keep what they hold in memory, and ReturnFrozen puts them back.
 func (p *Pool) WithdrawFrozen() {
-	for m, worker := range p.workersInService() {
-		if f, ok := worker.(driver.Freezer); ok && f.Frozen() {
+	for m, can := range p.workersInService() {
+		if can.Freezer != nil && can.Freezer.Frozen() {
 			p.setFrozen(m, withdrawn)
 		}
 	}
@@ -19,12 +19,12 @@ func (p *Pool) ReturnFrozen() {
 	}
 }
 
-func (p *Pool) workersInService() map[*Member]driver.Worker {
+func (p *Pool) workersInService() map[*Member]*abilities.Worker {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	all := make(map[*Member]driver.Worker, len(p.serving))
+	all := make(map[*Member]*abilities.Worker, len(p.serving))
 	for _, m := range p.serving {
-		all[m] = m.worker
+		all[m] = m.can()
 	}
 	return all
 }

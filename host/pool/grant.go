@@ -101,7 +101,7 @@ func (p *Pool) grant(m *Member, t *Ticket) *Grant {
 	g.place.Value = g
 	m.enter()
 	m.claimFor(t)
-	g.revocable = t.revocable && canRevoke(m.worker)
+	g.revocable = t.revocable && m.canRevoke()
 	if g.revocable {
 		m.revocable++
 	}

@@ -61,18 +61,17 @@ func (p *Pool) check(ctx context.Context) error {
 // findWorking reports whether a worker runs a call that is still wanted. Otherwise it lists the
 // workers that have a free slot.
 func (p *Pool) findWorking() (working bool, free []driver.Prober) {
-	for m, worker := range p.workersInService() {
-		if f, ok := worker.(driver.Freezer); ok && f.Frozen() {
+	for m, can := range p.workersInService() {
+		if can.Freezer != nil && can.Freezer.Frozen() {
 			continue
 		}
 		wanted, hasRoom := p.slotUse(m)
-		prober, ok := worker.(driver.Prober)
-		presumedWell := hasRoom && !ok // the worker can't be probed
+		presumedWell := hasRoom && can.Prober == nil
 		if wanted || presumedWell {
 			return true, nil
 		}
 		if hasRoom {
-			free = append(free, prober)
+			free = append(free, can.Prober)
 		}
 	}
 	return false, free

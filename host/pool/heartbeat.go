@@ -35,8 +35,8 @@ type heartbeat struct {
 
 // startHeartbeat begins to probe a worker. end returns once the last probe is over.
 func (p *Pool) startHeartbeat(ctx context.Context, m *Member, worker driver.Worker) (end func()) {
-	prober, ok := worker.(driver.Prober)
-	if !ok {
+	prober := m.can().Prober
+	if prober == nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)

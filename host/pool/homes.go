@@ -57,9 +57,9 @@ func (m *Member) countSession(n int, b binding) {
 // lease's end a pinned worker is frozen, whether it runs a call or not. All such sessions share one
 // pin. The pool's mutex is held.
 func (m *Member) syncPin() {
-	pinner, ok := m.worker.(driver.Pinner)
+	pinner := m.can().Pinner
 	switch {
-	case !ok || m.isPinned == (m.leasedSessions > 0):
+	case pinner == nil || m.isPinned == (m.leasedSessions > 0):
 	case m.isPinned:
 		m.isPinned = false
 		pinner.Unpin()
@@ -74,8 +74,7 @@ func (p *Pool) HomeIsPinned(m *Member) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m.syncPin()
-	_, ok := m.worker.(driver.Pinner)
-	return m.leasedSessions == 0 || m.isPinned || !ok
+	return m.leasedSessions == 0 || m.isPinned || m.can().Pinner == nil
 }
 
 // Bound lists the workers that run a session's call or are the home of a strict session.
@@ -110,7 +109,7 @@ func (p *Pool) KillFor(m *Member, why string) (rest func()) {
 		return nil
 	}
 	cause := errdefs.New(errdefs.WorkerCrashed, "%s, and the worker may run a call of a session", why)
-	if k, atOnce := worker.(driver.Killer); atOnce {
+	if k := m.can().Killer; k != nil {
 		if !p.killOnce(context.Background(), m, worker, cause) {
 			k.Kill(cause) // it's being stopped, which leaves its calls time
 		}

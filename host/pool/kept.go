@@ -23,8 +23,8 @@ type Kept struct {
 // takeKept gives the running calls of a reattached worker their slots, before the worker is ready
 // and other calls get them.
 func (p *Pool) takeKept(ctx context.Context, m *Member, worker driver.Worker) {
-	keeper, ok := worker.(driver.Keeper)
-	if !ok || !keeper.Keeps() || p.env.Resume == nil {
+	keeper := m.can().Keeper
+	if keeper == nil || !keeper.Keeps() || p.env.Resume == nil {
 		return
 	}
 	k := Kept{ID: m.id, Worker: worker, Adopted: m.adopted && !m.retiring && m.surplusStay == 0}

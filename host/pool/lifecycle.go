@@ -29,6 +29,7 @@ func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	p.mu.Lock()
 	m.transition(WorkerReady)
 	m.worker = worker
+	m.findAbilities(worker)
 	m.done = worker.Done()
 	m.process = d.Process
 	m.slots = min(max(d.Slots, 1), maxSlots)
@@ -81,7 +82,7 @@ func (p *Pool) supervise(hostCtx, seatCtx context.Context, s *seat, worker drive
 	case <-seatCtx.Done():
 		retired, grace := p.retirement(s)
 		if !retired && hostCtx.Err() != nil && rt.Leaving() {
-			if left := p.leaveRunning(m, worker); left {
+			if left := p.leaveRunning(m); left {
 				return nil
 			}
 		}
@@ -107,9 +108,9 @@ func (p *Pool) retirement(s *seat) (retired bool, grace time.Duration) {
 // worker is left, because a worker that drains or is being killed would be a second worker for its
 // seat. It must also be without calls, unless LeaveCalls was called, because a call that doesn't
 // stop would keep a slot.
-func (p *Pool) leaveRunning(m *Member, worker driver.Worker) bool {
-	leaver, ok := worker.(driver.Leaver)
-	if !ok {
+func (p *Pool) leaveRunning(m *Member) bool {
+	leaver := m.can().Leaver
+	if leaver == nil {
 		return false
 	}
 	mayBeLeft := func() bool { return m.state == WorkerReady && (m.busy == 0 || p.leavesCalls.Load()) }
@@ -211,7 +212,7 @@ func (p *Pool) killOnce(ctx context.Context, m *Member, worker driver.Worker, ca
 	p.log.Warn("worker killed", "worker", m.id, "error", cause)
 	p.event.emit(EventWorkerKilled, m.id, errdefs.ReasonOf(cause), cause.Error())
 	p.countKill(m, cause)
-	if k, ok := worker.(driver.Killer); ok {
+	if k := m.can().Killer; k != nil {
 		k.Kill(cause)
 		return true
 	}
@@ -235,6 +236,7 @@ func (p *Pool) markDead(m *Member) {
 	p.withdraw(m, WorkerDead)
 	p.mu.Lock()
 	m.worker, m.successor = nil, nil
+	m.abilities.Store(nil)
 	p.mu.Unlock()
 }
 

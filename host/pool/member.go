@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 )
 
@@ -107,6 +108,8 @@ type Member struct {
 	successor       *Member       // the worker that replaces it; nil: none does
 	isSwapped       bool          // it starts after the end of the worker that it replaces
 	probe           *sharedProbe  // the latest probe on behalf of cancelled calls; nil: there has been none
+
+	abilities atomic.Pointer[abilities.Worker] // see can
 
 	age      age    // when it's due for recycling
 	maxCalls uint64 // the number of calls at which the reconciler is woken; zero: never, or not again
@@ -209,4 +212,19 @@ func (m *Member) Worker() driver.Worker {
 	m.pool.mu.Lock()
 	defer m.pool.mu.Unlock()
 	return m.worker
+}
+
+// findAbilities asks a worker that has started, unless it was asked as a spare or when it was reattached.
+func (m *Member) findAbilities(worker driver.Worker) {
+	if m.abilities.Load() == nil {
+		m.abilities.Store(abilities.OfWorker(worker))
+	}
+}
+
+// can is what the worker can do beyond driver.Worker: nothing before it has started, and once it's dead.
+func (m *Member) can() *abilities.Worker {
+	if can := m.abilities.Load(); can != nil {
+		return can
+	}
+	return &abilities.Worker{}
 }

@@ -96,8 +96,8 @@ func (g *Grant) isStuck(ctx context.Context, run driver.Running) bool {
 // probes, or when it has given no sign of life for patience and answerPerCall, which means that
 // C code holds the interpreter. It reports whether the worker has an excuse, as isStuck lists them.
 func (g *Grant) awaitTurns(ctx context.Context, run driver.Running, patience time.Duration) (excused bool) {
-	prober, ok := g.worker.(driver.Prober)
-	if !ok {
+	prober := g.member.can().Prober
+	if prober == nil {
 		return false
 	}
 	for range cancelProbes {

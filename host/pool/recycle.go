@@ -181,7 +181,7 @@ func (p *Pool) weighers() map[*Member]driver.Weigher {
 	defer p.mu.Unlock()
 	all := map[*Member]driver.Weigher{}
 	for _, m := range p.members {
-		if w, ok := m.worker.(driver.Weigher); ok && m.state == WorkerReady {
+		if w := m.can().Weigher; w != nil && m.state == WorkerReady {
 			all[m] = w
 		}
 	}

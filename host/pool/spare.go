@@ -134,6 +134,7 @@ func (p *Pool) offerSpare(s *spare, worker driver.Worker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.worker = worker
+	s.member.findAbilities(worker)
 	s.member.process = d.Process
 	s.member.slots = min(max(d.Slots, 1), maxSlots)
 	s.member.transition(WorkerSpare)
@@ -180,7 +181,7 @@ func (p *Pool) watchSpare(ctx context.Context, s *spare) error {
 			return s.worker.Err()
 		case <-time.After(every):
 		}
-		if conf.Interval < 0 || p.answers(ctx, s.worker, conf.Timeout) {
+		if conf.Interval < 0 || p.answers(ctx, s.member, conf.Timeout) {
 			missed = 0
 			continue
 		}
@@ -192,9 +193,9 @@ func (p *Pool) watchSpare(ctx context.Context, s *spare) error {
 }
 
 // answers probes a worker that has nothing to do.
-func (p *Pool) answers(ctx context.Context, worker driver.Worker, within time.Duration) bool {
-	prober, ok := worker.(driver.Prober)
-	if !ok {
+func (p *Pool) answers(ctx context.Context, m *Member, within time.Duration) bool {
+	prober := m.can().Prober
+	if prober == nil {
 		return true
 	}
 	probe, cancel := context.WithTimeout(ctx, within)

@@ -144,14 +144,12 @@ func (p *Pool) Workers() []WorkerStatus {
 	var list []WorkerStatus
 	var weighers []driver.Weigher
 	for _, m := range p.members {
-		w, _ := m.worker.(driver.Weigher)
 		list = append(list, m.status(m.worker))
-		weighers = append(weighers, w)
+		weighers = append(weighers, m.can().Weigher)
 	}
 	for _, s := range p.spares {
-		w, _ := s.worker.(driver.Weigher)
 		list = append(list, s.member.status(s.worker))
-		weighers = append(weighers, w)
+		weighers = append(weighers, s.member.can().Weigher)
 	}
 	p.mu.Unlock()
 	for i, w := range weighers {
@@ -174,7 +172,7 @@ func (m *Member) status(worker driver.Worker) WorkerStatus {
 		s.Runtime, s.SDK, s.Executable = d.Runtime, d.SDK, d.Executable
 		s.NotForked, s.BufferScope, s.Sandbox = d.NotForked, d.BufferScope, d.Sandbox
 	}
-	if d, ok := worker.(driver.DeviceHolder); ok {
+	if d := m.can().Devices; d != nil {
 		s.Devices = d.Devices()
 	}
 	return s

@@ -4,23 +4,13 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// A recaller is a worker that knows which of its calls have begun, even while it answers nothing.
-type recaller interface {
-	// Recall ends the calls that haven't begun with driver.ErrRevoked. They never run on this worker.
-	Recall()
-	// RunsWantedCall reports whether a call has begun, is still open, and isn't cancelled.
-	RunsWantedCall() bool
-}
-
-// A waitingRun can tell that its worker hasn't begun it.
-type waitingRun interface{ IsWaiting() bool }
-
 // recallWaiting sends the calls that wait in the grant's worker back to the queue.
 func (g *Grant) recallWaiting() {
-	if w, ok := g.worker.(recaller); ok {
+	if w := g.member.can().Recaller; w != nil {
 		w.Recall()
 	}
 }
@@ -49,8 +39,8 @@ func (g *Grant) TakeBack() bool {
 
 // mayShareBatch reports whether the grant's worker may be running a batch that a caller waits for.
 func (g *Grant) mayShareBatch() bool {
-	w, ok := g.worker.(recaller)
-	return ok && g.worker.Description().BatchSlots > 0 && w.RunsWantedCall()
+	w := g.member.can().Recaller
+	return w != nil && g.worker.Description().BatchSlots > 0 && w.RunsWantedCall()
 }
 
 // TimeLeft is how long a run may still take by its tool's own limit, after it has had its slot for ran.
@@ -58,7 +48,7 @@ func (g *Grant) mayShareBatch() bool {
 //
 // A call that waits for a batch has a slot, too. Its time counts from when it's first seen running.
 func (g *Grant) TimeLeft(run driver.Running, limit, ran time.Duration) time.Duration {
-	w, ok := run.(waitingRun)
+	w, ok := run.(abilities.WaitingRun)
 	isWaiting := ok && w.IsWaiting()
 	if isWaiting || g.wasWaiting {
 		g.waitedFor = ran

@@ -1,7 +1,7 @@
 // Package abilities finds out, once, what a host's backends can do beyond their contracts. A nil field is an
 // ability that the backend lacks.
 //
-// Each ability is a named interface, and the real backends are checked against it where they are wired together.
+// Each ability is a named interface, and the real backends are checked against it by `var _ =`.
 // So a changed signature is a compiler's error, and turns no feature off.
 //
 // This package is internal to Snakepit.
