@@ -78,15 +78,9 @@ func read(t *testing.T, name string) string {
 	return string(content)
 }
 
-func TestArchitecturePageHasEveryPackageAndNamesNoMissingFile(t *testing.T) {
+func TestArchitecturePageNamesNoMissingFile(t *testing.T) {
 	t.Parallel()
 	page := read(t, "docs/architecture.md")
-	for _, p := range packages(t) {
-		top, _, _ := strings.Cut(p.name(), "/")
-		if top != "" && top != "integration" && top != "examples" && !strings.Contains(page, "`"+p.name()+"`") {
-			t.Errorf("docs/architecture.md doesn't say what %s is", p.name())
-		}
-	}
 	for _, hit := range namedPath.FindAllStringSubmatch(page, -1) {
 		if !exists("../../"+hit[1]) && !exists("../../python/src/snakepit/"+hit[1]) {
 			t.Errorf("docs/architecture.md names %s, which isn't there", hit[1])

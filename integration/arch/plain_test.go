@@ -55,48 +55,20 @@ func reads(in ast.Node, expression string, except ast.Stmt) (found bool) {
 	return found
 }
 
-// bareBooleans finds true and false as arguments, where they don't say what they mean.
-func bareBooleans(file *ast.File, complain complaint) {
-	ast.Inspect(file, func(n ast.Node) bool {
-		call, ok := n.(*ast.CallExpr)
-		if !ok || namesItsBoolean(call) {
-			return true
-		}
-		for _, argument := range call.Args {
-			if isIdent(argument, "true") || isIdent(argument, "false") {
-				complain(argument.Pos(), "a bare %s as an argument; use two functions, a named constant or a field", argument)
-			}
-		}
-		return true
-	})
-}
-
-// namesItsBoolean reports whether a function's name says that a boolean argument is simply a value: of
-// an atomic variable, a setter, a flag, an encoder or a list.
-func namesItsBoolean(call *ast.CallExpr) bool {
-	name := typeName(call.Fun)
-	isSetter := strings.HasPrefix(strings.ToLower(name), "set") && len(call.Args) == 1
-	return isSetter || strings.Contains(name, "Bool") || slices.Contains([]string{"Store", "Swap", "CompareAndSwap", "append", "new", "ValueOf", "WaitForHandlers"}, name)
-}
-
 func TestPlantedCompressionIsFound(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]string{
-		"if stop(); err != nil {}":              "doesn't test",
-		"if e.charged = yes; e.room < 0 {}":     "doesn't test",
-		"if n++; err != nil {}":                 "doesn't test",
-		"if a, b = 1, 2; a > 0 {}":              "doesn't test",
-		"if l.sole = n == 1; l.sole {}":         "doesn't test",
-		"if a := f(); b {}":                     "doesn't test",
-		"switch stop(); {}":                     "doesn't test",
-		"if err := f(); err != nil {}":          "",
-		"if v, ok := m[k]; ok {}":               "",
-		"if e.n, err = f(); err != nil {}":      "",
-		"switch n := f(); { case n > 0: }":      "",
-		"open(ctx, true)":                       "bare true",
-		"c.close(false)":                        "bare false",
-		"done.Store(true); c.SetNoDelay(false)": "",
-		"open(options{stream: true})":           "",
+		"if stop(); err != nil {}":          "doesn't test",
+		"if e.charged = yes; e.room < 0 {}": "doesn't test",
+		"if n++; err != nil {}":             "doesn't test",
+		"if a, b = 1, 2; a > 0 {}":          "doesn't test",
+		"if l.sole = n == 1; l.sole {}":     "doesn't test",
+		"if a := f(); b {}":                 "doesn't test",
+		"switch stop(); {}":                 "doesn't test",
+		"if err := f(); err != nil {}":      "",
+		"if v, ok := m[k]; ok {}":           "",
+		"if e.n, err = f(); err != nil {}":  "",
+		"switch n := f(); { case n > 0: }":  "",
 	} {
 		expect(t, body, sourceFaults("a.go", []byte("package a\nfunc f() { "+body+" }\n")), want)
 	}

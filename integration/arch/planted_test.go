@@ -9,20 +9,26 @@ import (
 // the fault it's there for, and stays silent on what only looks like it.
 func TestPlantedImportFaultsAreFound(t *testing.T) {
 	t.Parallel()
-	may := map[string][]string{"host": {"proto/errdefs"}, "": {}}
+	may := []layer{
+		{name: "wire", folders: []string{"proto"}},
+		{name: "engine", uses: []string{"wire"}, folders: []string{"host"}},
+		{name: "others", uses: []string{"engine"}, folders: []string{"", "plugin", "host/web"}},
+	}
 	mustNot := map[string][]string{"host": {"os/exec", "github.com/hashicorp"}}
 	for name, tt := range map[string]struct {
 		pkg  pkg
 		want string // part of the only fault; empty: none
 	}{
-		"a package without a row":    {pkg{ImportPath: module + "/web"}, "no row"},
-		"an import out of its row":   {pkg{ImportPath: module + "/host", Imports: []string{module + "/plugin"}}, `imports "plugin"`},
-		"the root, out of its row":   {pkg{ImportPath: module + "/host", Imports: []string{module}}, `imports ""`},
-		"a package far down":         {pkg{ImportPath: module + "/host", Deps: []string{"os/exec"}}, "reaches os/exec"},
-		"a whole tree far down":      {pkg{ImportPath: module + "/host", Deps: []string{"github.com/hashicorp/raft"}}, "reaches github.com/hashicorp/raft"},
-		"a name that starts alike":   {pkg{ImportPath: module + "/host", Deps: []string{"os/execute"}, Imports: []string{module + "x"}}, ""},
-		"an import in its row":       {pkg{ImportPath: module + "/host", Imports: []string{"fmt", module + "/proto/errdefs"}}, ""},
-		"the root, importing nobody": {pkg{ImportPath: module, Imports: []string{"context"}}, ""},
+		"a package without a layer":   {pkg{ImportPath: module + "/web"}, "no row"},
+		"an import out of its layers": {pkg{ImportPath: module + "/host", Imports: []string{module + "/plugin"}}, `imports "plugin"`},
+		"the root, out of its layers": {pkg{ImportPath: module + "/host", Imports: []string{module}}, `imports ""`},
+		"a new package in a folder":   {pkg{ImportPath: module + "/host/internal/new", Imports: []string{module + "/host/pool"}}, ""},
+		"a nearer folder's layer":     {pkg{ImportPath: module + "/host/pool", Imports: []string{module + "/host/web/new"}}, `imports "host/web/new"`},
+		"a package far down":          {pkg{ImportPath: module + "/host", Deps: []string{"os/exec"}}, "reaches os/exec"},
+		"a whole tree far down":       {pkg{ImportPath: module + "/host", Deps: []string{"github.com/hashicorp/raft"}}, "reaches github.com/hashicorp/raft"},
+		"a name that starts alike":    {pkg{ImportPath: module + "/host", Deps: []string{"os/execute"}, Imports: []string{module + "x"}}, ""},
+		"an import in its layers":     {pkg{ImportPath: module + "/host", Imports: []string{"fmt", module + "/proto/errdefs"}}, ""},
+		"the root, importing nobody":  {pkg{ImportPath: module, Imports: []string{"context"}}, ""},
 	} {
 		expect(t, name, importFaults(tt.pkg, may, mustNot), tt.want)
 	}

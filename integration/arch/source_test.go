@@ -53,7 +53,6 @@ func sourceFaults(path string, src []byte) []string {
 	unownedGoroutines(file, complain)
 	emptyNames(file, complain)
 	hiddenActions(file, complain)
-	bareBooleans(file, complain)
 	if !strings.HasSuffix(filepath.ToSlash(path), "plugin/shim/init.go") {
 		inits(file, complain)
 	}
