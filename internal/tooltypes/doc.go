@@ -2,6 +2,5 @@
 // describes, and compares two versions of them. The generator of Go clients writes code from these types, and a
 // generated client checks the running tools against them.
 //
-// [ParseNumber] and [Finite] deal with the numbers that JSON doesn't allow: those that people write in queries,
-// forms and URIs, and those that aren't finite.
+// [TextType.Read] turns a text into a value of its parameter's type, for HTTP, MCP and the command line.
 package tooltypes

@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"math/big"
 	"regexp"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
 )
 
 // spelled reads a text that isn't JSON of an allowed kind as people write such values:
@@ -48,37 +48,27 @@ func (a Argument) spelled(text string, s Schema, allowed kinds) (any, error) {
 
 // spelledScalar reads a boolean, a number or Python's None, and reports whether it was one.
 func spelledScalar(text string, allowed kinds) (v any, read bool, err error) {
-	if allowed&kindNull != 0 && text == "None" {
-		return nil, true, nil
+	as := tooltypes.TextType{Bool: allowed&kindBool != 0, Null: allowed&kindNull != 0, Shorthand: true}
+	if v, read = as.Read(text); read || allowed&(kindInt|kindNumber) == 0 {
+		return v, read, nil
 	}
-	if allowed&kindBool != 0 {
-		switch strings.ToLower(text) {
-		case "true", "yes", "on", "1", "y", "t":
-			return true, true, nil
-		case "false", "no", "off", "0", "n", "f":
-			return false, true, nil
-		}
-	}
-	if allowed&(kindInt|kindNumber) != 0 {
-		return spelledNumber(text, allowed)
-	}
-	return nil, false, nil
+	return spelledNumber(text, allowed)
 }
 
-// maxDigits is how long a number may be that isn't JSON, as in Python.
-const maxDigits = 4300
-
-// spelledNumber reads +3, 1_000, .5, 0x10 and, for an integer, 1e3.
+// spelledNumber reads a number of an allowed kind. 5. is an integer, and so is 1e3 where floats aren't allowed.
 func spelledNumber(text string, allowed kinds) (v any, read bool, err error) {
-	if len(text) > maxDigits {
+	if len(text) > tooltypes.MaxDigits {
 		return nil, false, nil
 	}
-	if err := doubtful(text, allowed); err != nil {
+	if err := doubtful(text, allowed); err != nil || padded.MatchString(text) {
 		return nil, false, err
 	}
-	v, err = decodeJSON([]byte(plainNumber(text)))
-	if err != nil {
-		return nil, false, nil //nolint:nilerr // it's no number, and the worker says so
+	text = finalDot.ReplaceAllString(strings.TrimPrefix(text, "+"), "$1")
+	v, _ = tooltypes.TextType{Number: true, Shorthand: true}.Read(text)
+	if digits, isJSON := v.(json.RawMessage); isJSON {
+		if v, err = decodeJSON(digits); err != nil {
+			return nil, false, nil //nolint:nilerr // it has too many digits, and the worker refuses the text
+		}
 	}
 	if f, isFloat := v.(float64); isFloat && allowed&kindNumber == 0 && f == math.Trunc(f) && math.Abs(f) <= maxExact {
 		v = int64(f)
@@ -86,25 +76,10 @@ func spelledNumber(text string, allowed kinds) (v any, read bool, err error) {
 	return asNumber(v, allowed), kindOfValue(v)&allowed != 0, nil
 }
 
-// plainNumber is a number as JSON has it.
-func plainNumber(text string) string {
-	if n, ok := new(big.Int).SetString(text, 0); ok {
-		return n.String()
-	}
-	text = strings.TrimPrefix(text, "+")
-	if grouped.MatchString(text) {
-		text = strings.ReplaceAll(text, "_", "")
-	}
-	if bareDot.MatchString(text) {
-		text = strings.Replace(strings.TrimSuffix(text, "."), ".", "0.", 1)
-	}
-	return text
-}
-
 // Spellings of numbers. They are compiled once, because a list may have millions.
 var (
-	grouped         = regexp.MustCompile(`^-?\d+(_\d+)+(\.\d+)?([eE][+-]?\d+)?$`)
-	bareDot         = regexp.MustCompile(`^-?(\.\d+|\d+\.)$`)
+	padded          = regexp.MustCompile(`^(\+\+|[+-]?0\d)`) // ++3 and 01.30 stay texts
+	finalDot        = regexp.MustCompile(`^(-?\d+)\.$`)
 	withComma       = regexp.MustCompile(`^([+-]?\d+),(\d+)$`)
 	leadingZero     = regexp.MustCompile(`^[+-]?0[\d_]+$`)
 	dottedThousands = regexp.MustCompile(`^[+-]?\d{1,3}(\.\d{3})+$`)

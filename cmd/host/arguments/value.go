@@ -1,10 +1,10 @@
 package arguments
 
 import (
-	"math"
 	"math/big"
 	"slices"
-	"strings"
+
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
 )
 
 // interpret reads text as the first of these that is allowed and fits: a listed
@@ -18,10 +18,9 @@ func interpret(text string, allowed kinds, enum []any) any {
 	if fits {
 		return asNumber(parsed, allowed)
 	}
-	if allowed&kindNumber != 0 && allowed&kindString == 0 {
-		if f, ok := special(text); ok {
-			return f
-		}
+	as := tooltypes.TextType{NonFinite: allowed&(kindNumber|kindString) == kindNumber}
+	if f, ok := as.Read(text); ok {
+		return f
 	}
 	if allowed&kindBytes != 0 && allowed&kindString == 0 {
 		return []byte(text)
@@ -45,19 +44,6 @@ func asNumber(v any, allowed kinds) any {
 
 // maxExact is the limit up to which a float64 holds every whole number exactly.
 const maxExact = 1 << 53
-
-func special(text string) (float64, bool) {
-	switch strings.ToLower(text) {
-	case "nan":
-		return math.NaN(), true
-	case "inf", "+inf", "infinity", "+infinity":
-		return math.Inf(1), true
-	case "-inf", "-infinity":
-		return math.Inf(-1), true
-	default:
-		return 0, false
-	}
-}
 
 func listed(v any, enum []any) bool {
 	text := compact(v)

@@ -6,9 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -129,63 +126,12 @@ func (f field) text() (string, error) {
 
 func isNull(text string) bool { return text == "" || text == "null" }
 
-// valueOfText returns what a text means for a type. If the type takes any text, the text stays as it is.
+// valueOfText returns what a text means for a type. A form sends an empty text for None.
 func valueOfText(t *tooltypes.Type, text string) any {
-	if has(t, tooltypes.Str, tooltypes.Any) {
-		return text
-	}
-	options, nullable := t.Options()
-	if slices.ContainsFunc(options, func(option *tooltypes.Type) bool { return isChoiceOf(option, text) }) {
-		return text
-	}
-	isBool := func(option *tooltypes.Type) bool { return option.Kind == "bool" }
-	if slices.ContainsFunc(options, isBool) { // For bool | int, 1 is the number.
-		options = append(slices.DeleteFunc(slices.Clone(options), isBool), &tooltypes.Type{Kind: "bool"})
-	}
-	for _, option := range options {
-		if value, ok := parse(option, text); ok {
-			return value
-		}
-	}
-	if nullable && isNull(text) {
+	as := tooltypes.TextTypeOf(t)
+	value, ok := as.Read(text)
+	if !ok && as.Null && text == "" {
 		return nil
 	}
-	return text
-}
-
-// isChoiceOf reports whether an enum of texts has the text.
-func isChoiceOf(t *tooltypes.Type, text string) bool {
-	isMember := func(m tooltypes.Member) bool { return m.Value == text }
-	return t.Kind == tooltypes.Enum && has(t.Of[0], tooltypes.Str) && slices.ContainsFunc(t.Members, isMember)
-}
-
-func parse(t *tooltypes.Type, text string) (_ any, ok bool) {
-	switch t.Kind {
-	case "bool":
-		return parseBool(text)
-	case tooltypes.Enum:
-		if !has(t.Of[0], tooltypes.Str) {
-			return parse(t.Of[0].Resolved(), text)
-		}
-		return text, isChoiceOf(t, text)
-	case tooltypes.List, tooltypes.Tuple, tooltypes.Map, tooltypes.Struct, tooltypes.Array, tooltypes.Frame, tooltypes.Any, "table", "arrow", "complex":
-		return json.RawMessage(text), json.Valid([]byte(text))
-	case kindBytes, tooltypes.Image, "decimal", "uuid", "date", "time", "datetime", "naive_datetime": // JSON has these as text too
-		return nil, false
-	}
-	if number, isNumber := tooltypes.ParseNumber(text); isNumber || !strings.HasPrefix(t.Kind, "float") {
-		return number, isNumber
-	}
-	number, err := strconv.ParseFloat(text, 64) // nan and inf, as Python writes them
-	return number, err == nil && (math.IsNaN(number) || math.IsInf(number, 0))
-}
-
-func parseBool(text string) (value, ok bool) {
-	switch strings.ToLower(text) {
-	case "true", "1", "on", "yes":
-		return true, true
-	case "false", "0", "off", "no":
-		return false, true
-	}
-	return false, false
+	return value
 }

@@ -31,7 +31,7 @@ func QueryArguments(t driver.Tool, query Query) (map[string]any, error) {
 	parameters, single, lists := parametersByName(t), map[string]string{}, map[string][]any{}
 	for name, texts := range query {
 		p := parameters[name]
-		if first := unescaped(texts[0]); len(texts) == 1 && (p.item == nil || p.takesText || isWholeList(first)) {
+		if first := unescaped(texts[0]); len(texts) == 1 && (p.item == nil || p.takes.Text || isWholeList(first)) {
 			single[name] = first
 			continue
 		}
@@ -51,7 +51,7 @@ func QueryArguments(t driver.Tool, query Query) (map[string]any, error) {
 
 // items reads one value of a query for a list.
 func (p *Parameter) items(escaped string) (items []any) {
-	if whole := unescaped(escaped); !p.item.takesText && json.Valid([]byte(whole)) { // such as an object with commas
+	if whole := unescaped(escaped); !p.item.takes.Text && json.Valid([]byte(whole)) { // such as an object with commas
 		return []any{p.item.value(whole)}
 	}
 	for part := range strings.SplitSeq(escaped, ",") {
@@ -79,23 +79,14 @@ func parametersByName(t driver.Tool) map[string]Parameter {
 
 // value turns a text into JSON. A text that can't fit stays a text, which the worker refuses.
 func (p *Parameter) value(text string) any {
-	if p.takesText && !slices.Contains(p.otherChoices, text) {
+	as := p.takes
+	as.Text = as.Text && !slices.Contains(p.otherChoices, text)
+	if as.Text {
 		return text
 	}
-	isJSON := json.Valid([]byte(text))
-	if p.takesBool && (!p.takesNumber || !isJSON) {
-		switch strings.ToLower(strings.TrimSpace(text)) {
-		case "true", "yes", "on", "1":
-			return true
-		case "false", "no", "off", "0":
-			return false
-		}
+	if value, ok := as.Read(strings.TrimSpace(text)); ok {
+		return value
 	}
-	if isJSON {
-		return json.RawMessage(text)
-	}
-	if number, isNumber := tooltypes.ParseNumber(text); isNumber && p.takesNumber {
-		return number
-	}
-	return text
+	value, _ := tooltypes.TextType{JSON: true}.Read(text) // The schema may refer to types that takes leaves out.
+	return value
 }

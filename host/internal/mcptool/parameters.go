@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
 )
 
 // Parameter is a parameter of a prompt or a resource. MCP passes their arguments as texts.
@@ -16,7 +17,8 @@ type Parameter struct {
 	Required    bool
 	Choices     []string // of an enum or a bool
 
-	takesText, takesEmpty, takesBool, takesNumber bool
+	takes      tooltypes.TextType // without NonFinite, since the arguments travel as JSON
+	takesEmpty bool
 
 	otherChoices []string   // those of an enum that are no texts, and that no text among them resembles
 	item         *Parameter // of a list
@@ -47,10 +49,10 @@ func (p *Parameter) read(part schema) {
 	}
 	takesAnything := !isUnion && part["type"] == nil && part["$ref"] == nil && part["oneOf"] == nil
 	isText := takesAnything || hasType(part, "string")
-	p.takesText = p.takesText || isText
+	p.takes.Text = p.takes.Text || isText
 	p.takesEmpty = p.takesEmpty || (isText && allowsEmpty(part))
-	p.takesBool = p.takesBool || hasType(part, "boolean")
-	p.takesNumber = p.takesNumber || hasType(part, "integer") || hasType(part, "number")
+	p.takes.Bool = p.takes.Bool || hasType(part, "boolean")
+	p.takes.Number = p.takes.Number || hasType(part, "integer") || hasType(part, "number")
 	if items, isList := part["items"].(schema); isList {
 		p.item = cmp.Or(p.item, &Parameter{})
 		p.item.read(items)
