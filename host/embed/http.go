@@ -85,7 +85,9 @@ func (h *Host) httpRoutes() (routes []web.Route, background []func(context.Conte
 			case <-h.engine.Seated():
 				return route.Serve(w, r)
 			case <-r.Context().Done():
-				return errdefs.Ended(r.Context(), "while the host started")
+				e := errdefs.Ended(r.Context(), "while the host started") // Python's clients up to release f07f940c read these words.
+				e.Origin = errdefs.OriginPort
+				return e
 			}
 		}
 	}

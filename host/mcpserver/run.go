@@ -168,9 +168,12 @@ func (n *node) replaceExpired(ctx context.Context, c *client, req driver.Request
 	return &told
 }
 
-// mayBeAbout reports false for the error of another session, which a tool has passed on. A message
-// names a session as its token's name and its id, and shortens a long name with "…".
+// mayBeAbout reports false for the error of another session, which a tool or a hook has passed on.
 func mayBeAbout(err error, id driver.SessionID) bool {
-	message := errdefs.Of(err).Message
-	return strings.Contains(message, string(id)) || strings.Contains(message, "…")
+	e := errdefs.Of(err)
+	if e.Ran || e.Origin == errdefs.OriginHook {
+		return false
+	}
+	// A node of an earlier release may set neither field. Its message names the session, or shortens a long name with "…".
+	return strings.Contains(e.Message, string(id)) || strings.Contains(e.Message, "…")
 }

@@ -18,7 +18,8 @@ const maxLogged = 16 << 10
 // concealed is an error whose text only the log gets.
 type concealed struct {
 	reason errdefs.Reason // empty: internal
-	what   string         // what the function did: "failed"
+	origin errdefs.Origin
+	what   string // what the function did: "failed"
 	text   string
 	stack  string // empty: none
 	cause  error  // nil: none
@@ -37,7 +38,7 @@ func (f Function) visible(ctx context.Context, err error) error {
 	if reason != errdefs.Internal && !errdefs.FromContext(err) {
 		return err // of a class of errdefs
 	}
-	return f.conceal(concealed{reason: reason, what: "failed", text: err.Error(), cause: err})
+	return f.conceal(concealed{reason: reason, origin: errdefs.OriginHostTool, what: "failed", text: err.Error(), cause: err})
 }
 
 // conceal logs an error under a new id, and returns the error that has only the id.
@@ -51,8 +52,9 @@ func (f Function) conceal(c concealed) error {
 		fields = append(fields, "stack", c.stack)
 	}
 	f.Log("host tool "+c.what, fields...)
-	// The Python SDK knows the error by this text: see _calls/hiddenerror.py.
+	// Python's SDKs up to release f07f940c know the error by this text.
 	e := errdefs.New(c.reason, "host tool %s %s: internal error %s", names.Cut(f.Tool), c.what, id)
+	e.Origin = c.origin
 	e.Hint = "the log of the program that offers the tool has the cause under this id"
 	return e.Because(c.cause)
 }

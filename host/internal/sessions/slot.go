@@ -247,9 +247,12 @@ func hookFailed(hook string, g *pool.Grant, err error) error {
 		e.Message = driver.HookMethod(hook) + ": " + e.Message
 	}
 	e.MayHaveRun, e.Ran = false, false
-	const notRun = "the tool hasn't run" // Python's client reads these words.
-	precedesTool := hook == driver.HookOpen || hook == driver.HookRestore || hook == loadHook
-	if precedesTool && !strings.Contains(e.Hint, notRun) {
+	if hook != driver.HookOpen && hook != driver.HookRestore && hook != loadHook {
+		return &e
+	}
+	e.Origin = errdefs.OriginHook
+	const notRun = "the tool hasn't run" // Python's clients up to release f07f940c read these words.
+	if !strings.Contains(e.Hint, notRun) {
 		e.Hint = strings.TrimPrefix(e.Hint+"; "+notRun, "; ")
 	}
 	return &e
