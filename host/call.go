@@ -10,10 +10,10 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -24,6 +24,7 @@ type Call struct {
 	host               *Host
 	id                 string
 	req                driver.Request
+	op                 calls.Op // what req did when it arrived
 	target             target
 	ctx                callContext        // of a detached call, only its deadline counts
 	hasDefaultDeadline bool               // the deadline is call_timeout's or stream_timeout's
@@ -63,7 +64,6 @@ type attempt struct {
 	outlasts   bool                        // it's a carried leg on another node, which needs nothing of this engine
 	onRelease  func()                      // called by release; may be nil
 	reopen     func(context.Context) error // set for a caller that has joined another caller's named call
-	isReader   bool                        // its caller only asks for a result, so reopen only follows a job that has moved
 	wasCut     atomic.Bool                 // the host has ended its stream for an old sandbox
 	released   sync.Once
 	checkpoint *sessions.Pending // what the answer waits for; set by release; nil: nothing
@@ -170,7 +170,7 @@ func (c *Call) afterError(ctx context.Context, a *attempt, err error) error {
 		return nil
 	}
 	if !a.isRemote() { // the node that has the tool has marked its error
-		err = outcome.MarkRun(a.markOwnRefusal(err))
+		err = calls.MarkRun(a.markOwnRefusal(err))
 	}
 	err = c.failure(ctx, c.markFenced(ctx, c.host.resumables.Explain(err)))
 	a.run.Cancel(err)
@@ -261,7 +261,7 @@ func (c *Call) count(err error) {
 
 // isLookup reports whether another node asks for the result of a call id. Most nodes don't have
 // the id, so count doesn't take a failed lookup for a refusal.
-func (c *Call) isLookup() bool { return c.isForwarded && c.req.Tool == driver.Result }
+func (c *Call) isLookup() bool { return c.isForwarded && !c.op.MayRun() }
 
 // Send hands one chunk to a tool that takes them, and blocks while the tool doesn't read.
 // It fails with invalid_arguments when the request didn't set Input, and after the call has

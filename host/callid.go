@@ -10,9 +10,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -30,7 +30,7 @@ func (h *Host) newCallIDs() *callids.Table {
 	engine := callids.Engine{
 		Go: h.life.Go, Stopping: h.life.Stopping(), UntilStopping: h.life.UntilStopping,
 		Leaving: h.life.IsLeaving, Describe: h.describe, Yields: h.yields, IsLocal: h.isLocal, RunsElsewhere: h.runsElsewhere, Resume: h.takeResumed,
-		SendJob: h.sendJob, AwaitStop: h.awaitStop, Explain: h.resumables.Explain, Doubt: h.doubt,
+		AwaitOwnSession: h.awaitOwnSession, SendJob: h.routes.sendJob, AwaitStop: h.awaitStop, Explain: h.resumables.Explain, Doubt: h.doubt,
 	}
 	return callids.New(cfg, engine, h.sessions.Table)
 }
@@ -73,7 +73,7 @@ func (h *Host) runsElsewhere(ctx context.Context, id driver.SessionID) bool {
 
 // openByID is openHere for a call whose caller has given it an id.
 func (h *Host) openByID(o opening, c *Call) error {
-	if c.req.Tool != driver.Result && !c.req.Named {
+	if c.op == calls.Run {
 		h.callIDs.Note(c.id)
 		return h.openRun(o, c)
 	}
@@ -91,19 +91,17 @@ func (h *Host) openByID(o opening, c *Call) error {
 		return err
 	}
 	a := &attempt{call: c, run: reading.Running, place: &reading.Place, atHome: reading.Place.Home, resumable: resumable}
-	a.isReader = c.req.Tool == driver.Result
+	isReader, askedTool := !c.op.MayRun(), c.req.Tool
 	watched := make(chan struct{})
-	hasJoined := !a.isReader && c.poolOfRun.Load() == nil
-	if hasJoined || (a.isReader && !c.isForwarded) {
+	hasJoined := !isReader && c.poolOfRun.Load() == nil
+	if hasJoined || (isReader && !c.isForwarded) {
 		a.reopen = func(ctx context.Context) error {
 			select { // The next attempt changes what this attempt's watcher reads.
 			case <-watched:
 			case <-ctx.Done():
 				return c.locate(errdefs.Ended(ctx, "while the call was looked for again"))
 			}
-			if a.isReader {
-				c.req.Tool = driver.Result
-			}
+			c.req.Tool = askedTool
 			again, cancel := furtherOpening(ctx, o.whole)
 			defer cancel()
 			if err := h.openByID(again, c); err != nil {
@@ -134,8 +132,8 @@ func (a *attempt) mayTakeOver(err error) bool {
 	if a.reopen == nil {
 		return false
 	}
-	if a.isReader {
-		return callids.HasMoved(err)
+	if !a.call.op.MayRun() {
+		return calls.HasJobMoved(err)
 	}
 	e := errdefs.Of(err)
 	return e.Reason == errdefs.Deadline && e.NotBegun && !e.MayHaveRun && time.Now().Before(a.call.ctx.deadline)
@@ -150,7 +148,7 @@ func (h *Host) readByID(o opening, c *Call) (callids.Reading, error) {
 		run := h.newDetached(d)
 		run.hasDefaultDeadline = c.hasDefaultDeadline
 		run.span, run.borrowsSpan = c.span, true
-		err := h.openRun(opening{wait: ctx, whole: ctx, admission: lifetime.WhileDraining}, run)
+		err := h.openRun(acceptedOpening(ctx), run)
 		c.poolOfRun.Store(run.target.pool)
 		return run.opened(err)
 	}
@@ -187,7 +185,7 @@ func (h *Host) awaitStop(run callids.Run) {
 func (h *Host) newDetached(d callids.Detached) *Call {
 	return &Call{
 		host: h, id: d.Request.CallID, req: d.Request, arrived: h.clock(), ctx: callContext{deadline: d.Deadline}, endDetached: d.Cancel, isForwarded: true,
-		digest: d.Digest, runNumber: d.Number,
+		op: calls.OpOf(&d.Request), digest: d.Digest, runNumber: d.Number,
 	}
 }
 
@@ -199,14 +197,14 @@ func (a *attempt) distrustRefusal(err error) error {
 		return err
 	}
 	if errdefs.Of(err).NotBegun && (c.target.host != nil || c.tries.reruns > 0) {
-		return outcome.HasBegun(err)
+		return calls.HasBegun(err)
 	}
 	if a.grant == nil || marksRuns(a.grant.Worker().Description()) {
 		return err
 	}
-	metDeadWorker := outcome.NeverReached(err) && errdefs.ReasonOf(err) != errdefs.Draining && pool.IsDone(a.grant.Worker().Done())
-	if outcome.Refused(err) && !metDeadWorker {
-		return outcome.HasBegun(err)
+	metDeadWorker := calls.NeverReached(err) && errdefs.ReasonOf(err) != errdefs.Draining && pool.IsDone(a.grant.Worker().Done())
+	if calls.Refused(err) && !metDeadWorker {
+		return calls.HasBegun(err)
 	}
 	return err
 }
@@ -215,7 +213,7 @@ func (a *attempt) distrustRefusal(err error) error {
 // would otherwise send the call again.
 func (a *attempt) markOwnRefusal(err error) error {
 	isUnmarked := a.call.target.host != nil || (a.grant != nil && !marksRuns(a.grant.Worker().Description()))
-	if !isUnmarked || !outcome.Refused(err) || outcome.NeverReached(err) {
+	if !isUnmarked || !calls.Refused(err) || calls.NeverReached(err) {
 		return err
 	}
 	e := *errdefs.Of(err)

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -98,4 +99,29 @@ func (a *attempt) node(here string) string {
 		return a.place.Node
 	}
 	return here
+}
+
+// sendJob gives a waiting job to the node that owns its session now. A session that has ended is opened here.
+func (r *routes) sendJob(ctx context.Context, job driver.Request) error {
+	owner, epoch, err := r.owners.Find(ctx, job.Session)
+	if err != nil && !sessions.MayOpen(&job, err) {
+		return err
+	}
+	node := owner.Node
+	if self, _ := r.owners.Self(); node == self.Node {
+		node = ""
+		if err := r.owners.OfSession(ctx, job.Session, owner).Refuse(job.Session, owner); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watchdog := r.watchOwner(ctx, cancel, job.Session, node)
+	defer watchdog.stop()
+	run, _, err := r.start(ctx, node, driver.Forwarded{Request: job, ID: job.CallID, From: r.host.cfg.Node, Epoch: epoch})
+	if err != nil {
+		return forwardError(firstOpening(ctx), node, err)
+	}
+	run.Cancel(context.Canceled) // The answer is only the job's state.
+	return nil
 }

@@ -6,10 +6,10 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -106,10 +106,10 @@ func (h *Host) servePeer(ctx context.Context, inv driver.Invocation) ([]byte, er
 // hasRun sets MayHaveRun on the error of a tool that did run, where the error looks as if
 // the tool had been refused. Such an error comes from a call that the tool made itself.
 func hasRun(err error) error {
-	if err == nil || !outcome.MayTryNextNode(err) {
+	if err == nil || !calls.MayTryNextNode(err) {
 		return err
 	}
-	return outcome.HasBegun(err)
+	return calls.HasBegun(err)
 }
 
 // until returns ctx with a deadline, unless that is zero.

@@ -8,8 +8,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -20,7 +20,7 @@ const maxRepeats = 4
 // routeByID is routeByTool for a call that must meet the first call with its id. Only if the id is
 // claimed may another node take a call that the chosen node refuses.
 func (r *routes) routeByID(o opening, c *Call) (node string, err error) {
-	if c.req.Tool == driver.Result {
+	if !c.op.MayRun() {
 		return "", r.findResult(o, c)
 	}
 	node, err = r.nodeForID(o, c)
@@ -31,7 +31,7 @@ func (r *routes) routeByID(o opening, c *Call) (node string, err error) {
 		return "", r.runHere(o, c)
 	}
 	err = r.forward(o, c, forwardTarget{node: node, pool: c.req.Pool})
-	if err != nil && c.isClaimed && (outcome.MayTryNextNode(err) || errdefs.ReasonOf(err) == errdefs.NoQuorum) {
+	if err != nil && c.isClaimed && (calls.MayTryNextNode(err) || errdefs.ReasonOf(err) == errdefs.NoQuorum) {
 		if _, missing := r.host.resolve(o.wait, c.req); missing == nil {
 			return "", r.runHere(o, c)
 		}
@@ -119,7 +119,7 @@ func (r *routes) locator() *callids.Locator {
 // of its id keeps it from running twice, so it's sent only while that claim can't have expired.
 func (c *Call) mayRepeatID(err error) bool {
 	h := c.host
-	if !c.isClaimed || !outcome.Interrupted(err) || c.tries.reruns >= maxRepeats || c.mayOutlastClaim() || h.life.Phase() != lifetime.Serving {
+	if !c.isClaimed || !calls.Interrupted(err) || c.tries.reruns >= maxRepeats || c.mayOutlastClaim() || h.life.Phase() != lifetime.Serving {
 		return false
 	}
 	c.tries.reruns++
@@ -143,9 +143,9 @@ func (c *Call) repeatID(ctx context.Context, a *attempt, err error) error {
 		return nil
 	}
 	now := c.Place().Run
-	refusal := outcome.CheckSameRun(former, now)
+	refusal := calls.CheckSameRun(former, now)
 	if c.idempotent() && (former == 0 || now == 0) { // A worker with an earlier SDK doesn't say which run it has.
-		refusal = outcome.HasBegun(err)
+		refusal = calls.HasBegun(err)
 	}
 	if refusal == nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -23,7 +23,7 @@ func (r *rig) jobs() jobs.Door {
 			return err
 		}
 		defer c.Close()
-		return callread.Each(ctx, c, each)
+		return calls.ReadEach(ctx, c, each)
 	}
 }
 

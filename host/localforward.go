@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -14,7 +13,7 @@ func (h *Host) runForwardedLocally(ctx context.Context, f driver.Forwarded) (dri
 	ctx, c := h.newCall(ctx, f.Request)
 	c.id = f.ID
 	c.isForwarded = true
-	if _, err := c.opened(h.openHere(opening{wait: ctx, whole: ctx, admission: lifetime.WhileDraining}, c)); err != nil {
+	if _, err := c.opened(h.openHere(acceptedOpening(ctx), c)); err != nil {
 		return nil, driver.Place{}, err
 	}
 	return localForward{c}, c.Place(), nil

@@ -8,10 +8,10 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -51,7 +51,7 @@ func (h *Host) start(ctx context.Context, c *Call) (*Call, error) {
 
 // newCall makes a call and the context that bounds it.
 func (h *Host) newCall(ctx context.Context, req driver.Request) (context.Context, *Call) {
-	c := &Call{host: h, req: req, arrived: h.clock()}
+	c := &Call{host: h, req: req, op: calls.OpOf(&req), arrived: h.clock()}
 	c.ctx.bound(ctx, h.epoch.Add(c.arrived), h.of(c.isLong())) // the host's clock was read for arrived already
 	c.hasDefaultDeadline = c.ctx.cause != nil
 	return &c.ctx, c
@@ -60,7 +60,7 @@ func (h *Host) newCall(ctx context.Context, req driver.Request) (context.Context
 // isLong reports whether the call's default deadline is stream_timeout.
 func (c *Call) isLong() bool {
 	isUpload := c.req.Input && c.req.Declared
-	return c.req.Stream || isUpload || c.req.Job == driver.JobStart
+	return c.req.Stream || isUpload || c.op == calls.StartJob
 }
 
 // opened returns a call that has started, or ends it with the error that prevented the
@@ -262,7 +262,7 @@ func (c *Call) place(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (
 			c.tries.offers-- // the call never reached the worker, so the offer doesn't count
 			continue
 		}
-		if !outcome.NeverReached(err) || !c.pause(ctx, g.Member().ID(), err, c.tries.offers == 1) {
+		if !calls.NeverReached(err) || !c.pause(ctx, g.Member().ID(), err, c.tries.offers == 1) {
 			return nil, err
 		}
 	}

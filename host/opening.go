@@ -26,6 +26,11 @@ func firstOpening(ctx context.Context) opening {
 	return o
 }
 
+// acceptedOpening is the opening of a run whose call was accepted before, and so may begin while the host drains.
+func acceptedOpening(ctx context.Context) opening {
+	return opening{wait: ctx, whole: ctx, admission: lifetime.WhileDraining}
+}
+
 // furtherOpening is the opening of a further attempt. Its wait ends with the call's context whole, and
 // with ctx, the context of the Recv that has found the last attempt's error.
 func furtherOpening(ctx, whole context.Context) (opening, context.CancelFunc) {

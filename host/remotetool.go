@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -68,7 +68,7 @@ func (r *routes) serveTool(ctx context.Context, inv driver.Invocation, offers []
 			return result, nil
 		}
 		err = errdefs.Locate(err, errdefs.Where{Node: node})
-		if !outcome.MayTryNextNode(err) || ctx.Err() != nil {
+		if !calls.MayTryNextNode(err) || ctx.Err() != nil {
 			break
 		}
 	}

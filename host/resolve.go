@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/nearest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -60,7 +60,7 @@ func (h *Host) FindTool(ctx context.Context, r driver.Request) (driver.Tool, err
 	if missing == nil {
 		return *t.tool, nil
 	}
-	if !outcome.MayBeElsewhere(missing) {
+	if !calls.MayBeElsewhere(missing) {
 		return driver.Tool{}, missing
 	}
 	offers, err := h.catalog.Offers(r)

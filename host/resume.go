@@ -7,7 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/internal/calls"
 )
 
 // takeResumed is callids.Engine.Resume. The call gets an attempt in the slot that it has already.
@@ -33,7 +33,7 @@ func (a *attempt) beginResumed(ctx context.Context, reopen func(context.Context)
 		h.sessions.KillFor(a.grant.Member(), "a call of the last host can't go on there")
 		a.release()
 		c.end(err)
-		return c.locate(outcome.HasBegun(err))
+		return c.locate(calls.HasBegun(err))
 	}
 	a.run = run
 	h.life.Go(func() { a.watch(ctx) })

@@ -8,8 +8,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -115,7 +115,7 @@ func (c *Call) lastTurn() *sessions.Turn {
 // mayRetryElsewhere reports whether err says that the call should be tried on another node.
 // A forwarded call is never forwarded again.
 func (c *Call) mayRetryElsewhere(err error) bool {
-	return c.host.routes != nil && !c.isForwarded && outcome.OwnerChanged(err)
+	return c.host.routes != nil && !c.isForwarded && calls.OwnerChanged(err)
 }
 
 // mayRerun reports whether the call may run again after err, and counts a rerun. A node
@@ -123,9 +123,9 @@ func (c *Call) mayRetryElsewhere(err error) bool {
 // or of the session there, is a reason.
 func (c *Call) mayRerun(a *attempt, err error) bool {
 	if a.isRemote() {
-		return outcome.OwnerChanged(err) && c.idempotent() && c.rerun()
+		return calls.OwnerChanged(err) && c.idempotent() && c.rerun()
 	}
-	if outcome.NeverReached(err) {
+	if calls.NeverReached(err) {
 		return true
 	}
 	if c.mayRetryElsewhere(err) && !errdefs.MayHaveRun(err) {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/abilities"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -57,10 +57,10 @@ func (r *routes) forwarded() uint64 {
 
 // open runs a call on the node that it belongs to, and waits while there is none.
 func (r *routes) open(ctx context.Context, c *Call) error {
-	if err := r.host.callIDs.CheckJob(c.req); err != nil {
+	if err := r.host.callIDs.CheckJob(c.op); err != nil {
 		return err
 	}
-	c.isClaimed = c.req.Named && c.req.Tool != driver.Result && r.host.callIDs.ClaimsSuffice() && r.host.callIDs.Claims(ctx, c.req)
+	c.isClaimed = c.op.RunsOnce() && r.host.callIDs.ClaimsSuffice() && r.host.callIDs.Claims(ctx, c.req)
 	if !c.req.Input {
 		c.retryStart = func(recv context.Context) error { return r.openAgain(recv, ctx, c) }
 	}
@@ -133,7 +133,7 @@ func (c *Call) withEarlierRuns(err error) error {
 	if c.tries.reruns == 0 || errdefs.MayHaveRun(err) {
 		return err
 	}
-	return outcome.HasBegun(err)
+	return calls.HasBegun(err)
 }
 
 // try gives the call to its session's owner, and a call without a session to a node that

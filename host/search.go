@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -79,7 +79,7 @@ func unlessOwnerChanged(node string, err error) error {
 // because that node drains. The draining of this node, whose name is empty here, doesn't count.
 // A host that shuts down passes no new calls on, or its shutdown wouldn't end.
 func shouldLookAgain(node string, err error) bool {
-	if outcome.OwnerChanged(err) {
+	if calls.OwnerChanged(err) {
 		return true
 	}
 	return node != "" && errdefs.ReasonOf(err) == errdefs.Draining

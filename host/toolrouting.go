@@ -4,15 +4,15 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 )
 
 // routeByTool runs a call without a session, or one whose session doesn't exist yet. If
 // this node has the tool, the call runs here, even while the pool is starting. Otherwise it
 // runs on a node that offers the tool.
 func (r *routes) routeByTool(o opening, c *Call) (node string, err error) {
-	if c.req.Named || c.req.Tool == driver.Result {
+	if c.op != calls.Run {
 		return r.routeByID(o, c)
 	}
 	if c.wasRemote() {
@@ -24,7 +24,7 @@ func (r *routes) routeByTool(o opening, c *Call) (node string, err error) {
 		return r.spill(o, c)
 	case missing == nil:
 		return "", r.host.openHere(o, c)
-	case !outcome.MayBeElsewhere(missing):
+	case !calls.MayBeElsewhere(missing):
 		return "", missing
 	}
 	return r.routeToOthers(o, c, missing)
@@ -53,7 +53,7 @@ func (r *routes) tryEachOffer(o opening, c *Call, offers []driver.NodeTool) (nod
 		t := offers[(first+uint64(i))%uint64(len(offers))]
 		node = t.Node
 		err = r.forward(o, c, forwardTarget{node: t.Node, pool: t.Pool})
-		if err == nil || !outcome.MayTryNextNode(err) || o.wait.Err() != nil {
+		if err == nil || !calls.MayTryNextNode(err) || o.wait.Err() != nil {
 			return node, err
 		}
 	}
@@ -94,7 +94,7 @@ func (r *routes) spill(o opening, c *Call) (node string, err error) {
 	if len(offers) > 0 {
 		t := offers[r.nextOffer.Add(1)%uint64(len(offers))]
 		err = r.forward(o, c, forwardTarget{node: t.Node, pool: t.Pool})
-		if err == nil || !outcome.MayTryNextNode(err) || o.wait.Err() != nil {
+		if err == nil || !calls.MayTryNextNode(err) || o.wait.Err() != nil {
 			return t.Node, err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -217,7 +218,7 @@ func (p *Principal) admit(r *driver.Request, address string, tools func(pool str
 	if r.Pool == "" && len(p.Pools) > 0 {
 		r.Pool = p.poolOf(cmp.Or(r.ResumedTool, r.Tool), tools)
 	}
-	if r.Tool != driver.Result && (!p.HasPool(r.Pool) || !Matches(p.Tools, r.Tool)) {
+	if calls.OpOf(r).MayRun() && (!p.HasPool(r.Pool) || !Matches(p.Tools, r.Tool)) {
 		return errdefs.New(errdefs.PermissionDenied, "token %s is narrowed to other pools or tools", p.Name)
 	}
 	if toolhints.IsRelay(r.Tool) {

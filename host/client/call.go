@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/input"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -155,7 +155,7 @@ func (c *Client) streamOnce(ctx context.Context, r *callRequest, yield func([]by
 		if err != nil {
 			return err
 		}
-		if err := outcome.CheckSameRun(r.run, m.GetRun()); err != nil {
+		if err := calls.CheckSameRun(r.run, m.GetRun()); err != nil {
 			return err
 		}
 		r.run = cmp.Or(r.run, m.GetRun())
@@ -217,7 +217,7 @@ func (c *Client) openWithRetry(ctx context.Context, r *callRequest, chunks bool)
 			}
 			s.close()
 		}
-		mayRunTwice := r.Idempotent || r.lost != nil
+		mayRunTwice := r.Idempotent || r.MayHaveBegun()
 		if !retryable(err, mayRunTwice) || nodes.givesUp(err, began) {
 			return nil, withEarlierRuns(s.explain(err), ran) //nolint:contextcheck // the stream has its own
 		}

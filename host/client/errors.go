@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -95,5 +96,5 @@ func unreachableHint(sent bool, message string) string {
 // another reason, say where they come from, or name a time to wait.
 func isLocal(e *errdefs.Error) bool {
 	mine := []errdefs.Reason{errdefs.HostUnreachable, errdefs.Deadline, errdefs.Cancelled}
-	return slices.Contains(mine, e.Reason) && e.Where == (errdefs.Where{}) && e.RetryAfter <= maxLeavingWait
+	return slices.Contains(mine, e.Reason) && e.Where == (errdefs.Where{}) && e.RetryAfter <= calls.MaxLeavingWait
 }

@@ -42,8 +42,8 @@ func TestARefusalThatNamesSecondsIsNoLossOfTheCall(t *testing.T) {
 		refusal := errdefs.New(errdefs.HostUnreachable, "the issuer is away")
 		refusal.RetryAfter = time.Second
 		err := r.resume(t.Context(), fromStatus(wasSent, errdefs.ToStatus(refusal)))
-		if errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err) || r.losses > 0 {
-			t.Errorf("after %d losses: %v", r.losses, err)
+		if errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err) || r.Losses > 0 {
+			t.Errorf("after %d losses: %v", r.Losses, err)
 		}
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -23,7 +23,7 @@ func (c *Client) ToolsFor(ctx context.Context, tool string, isStream bool, opts 
 	defer cancel()
 	var lostAt time.Time
 	for {
-		call := withTimeout(request, callrequest.ToWire(callrequest.FromOptions(tool, o)))
+		call := withTimeout(request, calls.ToWire(calls.FromOptions(tool, o)))
 		tools, err := c.listTools(request, &snakepitv1.ListToolsRequest{ForCall: call, ForStream: isStream})
 		if errdefs.ReasonOf(err) != errdefs.HostUnreachable || errors.Is(err, ErrClosed) || !c.ids.mayResume(o) {
 			return tools, err

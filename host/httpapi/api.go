@@ -12,7 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/host/web"
-	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/calls"
 )
 
 // API serves one host.
@@ -62,7 +62,7 @@ func (a API) Run(ctx context.Context, r driver.Request, each func(driver.Message
 		return err
 	}
 	defer c.Close()
-	return callread.Each(ctx, c, each)
+	return calls.ReadEach(ctx, c, each)
 }
 
 func (a API) open(ctx context.Context, r driver.Request) (*host.Call, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/web"
-	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -36,7 +36,7 @@ func (c *toolCall) runWithChunks(ctx context.Context, r driver.Request, each fun
 	}
 	var sending errgroup.Group
 	sending.Go(func() error { return c.sendChunks(ctx, call) })
-	err = callread.Each(ctx, call, each)
+	err = calls.ReadEach(ctx, call, each)
 	call.Close()
 	c.body.Abandon()
 	if failure := sending.Wait(); failure != nil && errdefs.ReasonOf(err) == errdefs.Cancelled {

@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/web"
@@ -62,7 +63,7 @@ func requestOf(r *http.Request) (_ *request, err error) {
 		return nil, web.Refusal(http.StatusBadRequest, "the query: %v; percent-encode its values", err)
 	}
 	req.Request = driver.Request{
-		Tool: cmp.Or(r.PathValue("tool"), driver.Result), Pool: cmp.Or(r.PathValue("pool"), h.Get(headerPool)),
+		Tool: cmp.Or(r.PathValue("tool"), snakepit.ResultTool), Pool: cmp.Or(r.PathValue("pool"), h.Get(headerPool)),
 		Session: driver.SessionID(req.option(h, headerSession, "snakepit_session")),
 		CallID:  cmp.Or(r.PathValue("id"), strings.Trim(h.Get(headerKey), `"`)), Metadata: metadataOf(h, req.wanted), Declared: true,
 		Stream: req.wanted == typeEvents || req.wanted == typeLines,

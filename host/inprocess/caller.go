@@ -8,8 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/input"
-	"github.com/snakepit-go/snakepit/internal/callread"
-	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -48,14 +47,14 @@ func (h *Caller) Call(ctx context.Context, tool string, in, out any, opts ...sna
 	o.Input = input.Within(ctx, o.Input)
 	ctx, cancel := bound(ctx, o)
 	defer cancel()
-	r := callrequest.FromOptions(tool, o)
+	r := calls.FromOptions(tool, o)
 	r.InPlace = o.Loan != nil
 	c, err := h.open(ctx, r, in, o)
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	m, err := callread.Result(ctx, c.Call, c.report)
+	m, err := calls.ReadResult(ctx, c.Call, c.report)
 	if err != nil {
 		return c.withInputError(err)
 	}
@@ -69,7 +68,7 @@ func (h *Caller) Stream(ctx context.Context, tool string, in any, opts ...snakep
 		o.Input = input.Within(ctx, o.Input)
 		ctx, cancel := bound(ctx, o)
 		defer cancel()
-		r := callrequest.FromOptions(tool, o)
+		r := calls.FromOptions(tool, o)
 		r.Stream = true
 		c, err := h.open(ctx, r, in, o)
 		if err != nil {
@@ -185,7 +184,7 @@ var errLoopLeft = errors.New("the caller has left its loop")
 // each yields the chunks. The result of a tool that returns instead of yielding is the
 // only chunk.
 func (c *call) each(ctx context.Context, rules values.Rules, yield func(snakepit.Chunk, error) bool) {
-	err := callread.Each(ctx, c.Call, func(m host.Message) error {
+	err := calls.ReadEach(ctx, c.Call, func(m host.Message) error {
 		if m.Progress != nil {
 			c.report(*m.Progress)
 			return nil

@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -53,7 +53,7 @@ func (a *api) call(ctx context.Context, req *snakepitv1.HostCallRequest, door un
 		return nil, m, err
 	}
 	defer call.Close()
-	m, err = callread.Result(ctx, call, nil) // a unary call has no place for progress reports
+	m, err = calls.ReadResult(ctx, call, nil) // a unary call has no place for progress reports
 	if err == nil {
 		m.Payload, err = codec.out(m.Payload)
 	}
@@ -137,7 +137,7 @@ func (a *api) relay(ss hostStream, call *host.Call, codec codec, r host.Request)
 		a.readers.Go(func() { relayInput(ss, call, codec, &inputErr) })
 	}
 	defer call.Close()
-	err := callread.Each(ss.Context(), call, func(m host.Message) error {
+	err := calls.ReadEach(ss.Context(), call, func(m host.Message) error {
 		resp, err := responseOf(m, codec)
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -17,7 +18,7 @@ import (
 const cancelWait = 200 * time.Millisecond
 
 // readsByID reports whether a request may read a call that outlives its caller's connection.
-func readsByID(r driver.Request) bool { return r.Named || r.Tool == driver.Result }
+func readsByID(r driver.Request) bool { return calls.OpOf(&r) != calls.Run }
 
 // watchClient lets the engine tell whether a client has cancelled a request, or has lost its connection.
 func watchClient(ctx context.Context, r driver.Request) (_ context.Context, release func()) {

@@ -13,7 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/lossless"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
-	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -104,7 +104,7 @@ func (s *PeerServer) relay(ss peerStream, call *host.Call, input bool) error {
 	if input {
 		s.readers.Go(func() { relayPeerInput(ss, call, &inputErr) })
 	}
-	err := callread.Each(ss.Context(), call, func(m host.Message) error { return sendToPeer(ss, m) })
+	err := calls.ReadEach(ss.Context(), call, func(m host.Message) error { return sendToPeer(ss, m) })
 	return inputErr.replace(err)
 }
 

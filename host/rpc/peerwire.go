@@ -5,7 +5,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -14,7 +14,7 @@ func peerCallOf(f driver.Forwarded) *snakepitv1.PeerCall {
 	// This node tells the caller to try others. The node that gets the call has no such caller.
 	f.OtherNodes = false
 	return &snakepitv1.PeerCall{
-		Invocation: callrequest.ToWire(f.Request),
+		Invocation: calls.ToWire(f.Request),
 		Stream:     f.Stream, Input: f.Input, Id: f.ID, From: f.From, Epoch: f.Epoch,
 		Ancestors: stringIDs(f.Ancestors), Callers: callersToWire(f.Callers), Digest: f.Digest, Identity: &f.Identity,
 		Job: string(f.Job), MaxJobs: f.MaxJobs,
@@ -22,7 +22,7 @@ func peerCallOf(f driver.Forwarded) *snakepitv1.PeerCall {
 }
 
 func forwardedOf(w *snakepitv1.PeerCall, payload []byte) driver.Forwarded {
-	r := callrequest.FromWire(w.GetInvocation(), payload)
+	r := calls.FromWire(w.GetInvocation(), payload)
 	r.Stream, r.Input = w.GetStream(), w.GetInput()
 	r.Job, r.MaxJobs = driver.JobAction(w.GetJob()), w.GetMaxJobs()
 	r.Identity = identity.Unknown

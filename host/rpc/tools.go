@@ -6,7 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -40,12 +40,12 @@ func admittedAs(method string, req any) string {
 // awaitTool waits for the pool of the call that a list is for. It returns only what has gone wrong with
 // that pool's start. The call itself reports the rest.
 func (a *api) awaitTool(ctx context.Context, req *snakepitv1.ListToolsRequest) error {
-	r := callrequest.FromWire(req.GetForCall(), nil)
+	r := calls.FromWire(req.GetForCall(), nil)
 	r.Stream = req.GetForStream()
 	mayCall := access.Of(ctx).AdmitFrom(ctx, &r, a.engine.Tools) == nil && r.Validate() == nil
 	isNamed := func(t driver.OfferedTool) bool { return t.Name == r.Tool }
 	// Every token may ask for results, which are in no pool.
-	if !mayCall || r.Tool == driver.Result || slices.ContainsFunc(a.engine.Tools(r.Pool), isNamed) {
+	if !mayCall || !calls.OpOf(&r).MayRun() || slices.ContainsFunc(a.engine.Tools(r.Pool), isNamed) {
 		return nil
 	}
 	ctx, cancel := bounded(ctx, req.GetForCall())

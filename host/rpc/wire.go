@@ -6,7 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -15,7 +15,7 @@ func (a *api) requestOf(ctx context.Context, inv *snakepitv1.Invocation, payload
 	if err != nil {
 		return driver.Request{}, err
 	}
-	r := callrequest.FromWire(inv, args)
+	r := calls.FromWire(inv, args)
 	r.Identity = identityOf(ctx)
 	if r.Caller == "" && r.Session == "" {
 		r.Caller = connectionOf(ctx)

@@ -8,8 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/embed"
-	"github.com/snakepit-go/snakepit/internal/callread"
-	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/calls"
 )
 
 // embedded is a host that runs in this process.
@@ -63,7 +62,7 @@ func (h embedded) Call(ctx context.Context, inv Invocation) ([]byte, error) {
 		ctx, cancel = context.WithTimeout(ctx, inv.Timeout)
 		defer cancel()
 	}
-	r := callrequest.FromOptions(inv.Tool, snakepit.Apply(inv.options()))
+	r := calls.FromOptions(inv.Tool, snakepit.Apply(inv.options()))
 	r.Payload = payload
 	r.Awaited = true
 	if r.Session == "" {
@@ -74,7 +73,7 @@ func (h embedded) Call(ctx context.Context, inv Invocation) ([]byte, error) {
 		return nil, err
 	}
 	defer c.Close()
-	m, err := callread.Result(ctx, c, func(p host.Progress) {
+	m, err := calls.ReadResult(ctx, c, func(p host.Progress) {
 		if inv.OnProgress != nil {
 			inv.OnProgress(snakepit.Progress{Done: p.Done, Total: p.Total, Message: p.Message})
 		}

@@ -8,13 +8,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-)
-
-// These actions come before and after the jobs of a session that moves. The request's id is the session's.
-const (
-	expectJobs   driver.JobAction = "expect"
-	expectNoJobs driver.JobAction = "expect none"
 )
 
 // arrivalWait is how long a session's calls wait for the next of its announced jobs.
@@ -77,7 +72,7 @@ func (t *Table) AwaitArrivals(ctx context.Context, r *driver.Request) error {
 		return nil
 	}
 	found := t.arrivals.find(r.Session)
-	if _, isMove := movedTicket(r.Job); found == nil || isMove {
+	if found == nil || calls.OpOf(r) == calls.TakeJob {
 		return nil
 	}
 	select {
@@ -88,10 +83,10 @@ func (t *Table) AwaitArrivals(ctx context.Context, r *driver.Request) error {
 	}
 }
 
-// takeAnnouncement answers a request with the action expectJobs or expectNoJobs.
+// takeAnnouncement answers calls.ExpectJobs and calls.ExpectNoJobs.
 func (l *lookup) takeAnnouncement() Reading {
-	id := driver.SessionID(l.Request.CallID)
-	if l.Request.Job == expectJobs {
+	id := calls.Announced(&l.Request)
+	if l.op == calls.ExpectJobs {
 		l.arrivals.begin(id)
 	} else {
 		l.arrivals.end(id)
@@ -99,31 +94,10 @@ func (l *lookup) takeAnnouncement() Reading {
 	return l.answerWith(jobs.State{})
 }
 
-// expectMovedJob turns the request into the start of a job that replaces the claim with a ticket.
-func (l *lookup) expectMovedJob(ticket uint64) {
-	l.Request.Job = driver.JobStart
-	l.isMove, l.movedTicket = true, ticket
-	l.placed = jobs.NewPlaced()
-	l.Whole = jobs.WithPlaced(l.Whole, l.placed)
-}
-
-// queueMovedJob takes a job from another node. No limit refuses the job, since it was accepted there. The
-// answer comes when the job has its place in its session's queue, so that the next job gets behind it.
-func (l *lookup) queueMovedJob(a admission) Reading {
-	run := a.run
-	run.answer.Store(accepted)
-	a.reading.Cancel(context.Canceled) // Nobody reads here.
-	l.arrivals.prolong(run.Request.Session)
-	l.jobs.count(run.Request)
-	l.waiting.count(run.Request)
-	l.engine.Go(func() {
-		defer l.jobs.remove(run.Request)
-		l.runJob(run)
-	})
-	select {
-	case <-l.placed.Done:
-	case <-run.ctx.Done():
-	case <-time.After(lookupWait):
-	}
-	return l.answerWith(l.stateOfEntry(run.entry))
+// takeMovedJob answers when the job has its place in its session's queue, so that the next job gets behind it.
+func (l *lookup) takeMovedJob(a admission) Reading {
+	l.arrivals.prolong(l.Request.Session)
+	l.inheritJob(a)
+	await(l.queueJob(a.run), placeWait)
+	return l.answerWith(l.stateOfEntry(a.run.entry))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/replicated"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -103,7 +104,7 @@ func (l *lookup) awaitMajority(ctx context.Context) error {
 // pause waits before the next look. It reports false at end, and shortly before the caller's deadline.
 func (l *lookup) pause(ctx context.Context, end time.Time) bool {
 	left := min(time.Until(end), time.Until(l.Deadline)-answerMargin)
-	return left > 0 && !pool.IsDone(l.engine.Stopping) && pool.Sleep(ctx, min(left, recheckAfter))
+	return left > 0 && !pool.IsDone(l.engine.Stopping) && sleep.For(ctx, min(left, recheckAfter))
 }
 
 func (l *lookup) noQuorum(ctx context.Context) error {

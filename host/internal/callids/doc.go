@@ -2,7 +2,7 @@
 //
 // A caller gives a call an id for one of two reasons. The id of a named call is an idempotency key:
 // a second call with that id gets the result of the first one, and doesn't run. The id of a
-// resumable call lets its caller ask the next host for the result, with the tool driver.Result.
+// resumable call lets its caller ask the next host for the result. calls.Op lists what a request can do with an id.
 // Calls without an id never come here.
 //
 // A [Table] has the ids of one host. It claims a named call's id in the registry, runs the call through

@@ -27,6 +27,8 @@ type Engine struct {
 	IsLocal func(context.Context, driver.Request) bool
 	// RunsElsewhere reports whether another node has begun to run a session's calls.
 	RunsElsewhere func(context.Context, driver.SessionID) bool
+	// AwaitOwnSession blocks until this node has a request's session, or fails with session_moved.
+	AwaitOwnSession func(context.Context, driver.Request) error
 	// SendJob gives a request to the owner of its session, which may be this node, and blocks until that
 	// node has answered.
 	SendJob func(context.Context, driver.Request) error

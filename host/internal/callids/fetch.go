@@ -7,8 +7,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/results"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -41,7 +41,7 @@ func (t *Table) collect(ctx context.Context, left leftCall) {
 		add = t.kept.AddForJob
 	}
 	keep := func() bool { return add(key, kept, time.Until(left.until)) }
-	isOwnEnd := ctx.Err() == nil && !outcome.Interrupted(err)
+	isOwnEnd := ctx.Err() == nil && !calls.Interrupted(err)
 	switch {
 	case isOwnEnd && err == nil && left.doubt != nil: // Other nodes, the disk and the next host take a kept result for final.
 		left.Call, left.collected = whole, kept
@@ -104,7 +104,7 @@ func (t *Table) fetch(left leftCall, e *results.Entry) {
 	defer cancel()
 	run, err := left.open(ctx)
 	if err != nil {
-		e.End(nil, t.explainLostResult(outcome.HasBegun(err)))
+		e.End(nil, t.explainLostResult(calls.HasBegun(err)))
 		return
 	}
 	defer run.Cancel(context.Canceled)

@@ -7,19 +7,13 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // startWait is how long a node may take from its start until it answers for its workers' calls.
 const startWait = 5 * time.Second
-
-// The payloads of a node's question for an id. Each is a value in both encodings.
-const (
-	toLocate = "0" // the node only wants to know who has the id
-	toRead   = "1"
-)
 
 // errClaimChanged says that an id was freed or claimed anew while its call was looked for.
 var errClaimChanged = errors.New("the id's claim has changed")
@@ -36,7 +30,7 @@ func (l *lookup) follow(ctx context.Context, held replicated.Claim) (Reading, er
 		}
 		now, err := l.readClaim(ctx)
 		if err != nil {
-			return Reading{}, outcome.HasBegun(err)
+			return Reading{}, calls.HasBegun(err)
 		}
 		holderWasAway = holderWasAway || slices.Contains(away, held.Holder.Node)
 		isOldEnough := time.Now().After(mayExpire) || time.Since(claimedAt(held)) > l.cfg.ResultTTL // A holder that is back releases an expired id.
@@ -77,7 +71,7 @@ func (l *lookup) isWorthWaiting(held replicated.Claim, away []string) bool {
 
 func (l *lookup) lost(ctx context.Context, away []string) error {
 	if ctx.Err() != nil {
-		return outcome.HasBegun(errdefs.Ended(ctx, "while the first call with this id was looked for"))
+		return calls.HasBegun(errdefs.Ended(ctx, "while the first call with this id was looked for"))
 	}
 	if len(away) == 0 {
 		return unknown("a call with this id was accepted before, and its result was lost with a host or a worker")
@@ -120,11 +114,7 @@ func (l *lookup) search(ctx context.Context, held replicated.Claim) (found Readi
 // ask reads the call from another node, which compares it with the caller's.
 func (l *lookup) ask(ctx context.Context, node string, held replicated.Claim) (Reading, error) {
 	r := l.Request
-	question := driver.Request{
-		Tool: driver.Result, CallID: r.CallID, Payload: []byte(toRead), Named: !l.owns(),
-		Stream: r.Stream, Skip: r.Skip, Resumable: r.Resumable, ResumedTool: r.ResumedTool, ResumedNamed: held.Exists(),
-	}
-	question.Job = r.Job
+	question := calls.Search(&r, held.Exists())
 	patience, stop := context.WithTimeout(ctx, lookupWait)
 	defer stop()
 	whole, cancel := context.WithCancelCause(l.Whole)
@@ -186,7 +176,7 @@ func (l *lookup) findUnclaimed(ctx context.Context) (Reading, error) {
 // unused, the claim is gone when it gets the answer.
 func (l *lookup) answerPeer(ctx context.Context) (_ Reading, err error) {
 	var held replicated.Claim
-	if l.claimed && l.Request.ResumedNamed {
+	if l.claimed && calls.HasSeenClaim(&l.Request) {
 		if held, err = l.readClaim(ctx); err != nil {
 			return Reading{}, err
 		}

@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/replicated"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 const (
@@ -26,7 +26,7 @@ func (t *Table) claimInherited(ctx context.Context) {
 		return
 	}
 	for t.sessions.LeaseLost() || !t.cfg.Claims.Covers(0) || t.claimAll(ctx) != nil {
-		if !pool.Sleep(ctx, lateClaimsRetry) {
+		if !sleep.For(ctx, lateClaimsRetry) {
 			return
 		}
 	}

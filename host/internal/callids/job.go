@@ -8,8 +8,10 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/results"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -18,6 +20,8 @@ const (
 	refusalWait = 100 * time.Millisecond
 	// cancelWait is how long a cancel waits for its job's end.
 	cancelWait = lookupWait / 2
+	// placeWait is how long an inherited job waits for the job before it to reach its session's queue.
+	placeWait = 2 * time.Second
 )
 
 // The values of namedRun.answer.
@@ -64,9 +68,9 @@ func (c *jobCounts) remove(r driver.Request) {
 	}
 }
 
-// CheckJob refuses a job's action while a node may ignore it.
-func (t *Table) CheckJob(r driver.Request) error {
-	if r.Job == "" || t.cfg.Claims == nil || t.cfg.Claims.Supported() {
+// CheckJob refuses an operation on a job while a node may ignore it.
+func (t *Table) CheckJob(op calls.Op) error {
+	if !op.GivesState() || t.cfg.Claims == nil || t.cfg.Claims.Supported() {
 		return nil
 	}
 	return errdefs.New(errdefs.Unimplemented, "jobs need all nodes of the cluster to be upgraded; this request has done nothing")
@@ -81,11 +85,8 @@ func (l *lookup) startJob(a admission) (Reading, error) {
 		run.free(err)
 		return Reading{}, err
 	}
-	l.engine.Go(func() {
-		defer l.jobs.remove(run.Request)
-		l.runJob(run)
-	})
-	awaitEnd(run.entry, refusalWait)
+	l.queueJob(run)
+	await(run.entry.Ended(), refusalWait)
 	l.awaitUnannouncedMove(run.Request.Session)
 	run.answer.CompareAndSwap(unanswered, accepted)
 	if run.answer.Load() == refused {
@@ -108,9 +109,26 @@ func (t *Table) admitJob(r driver.Request) error {
 	return err
 }
 
-// runJob blocks until a job has ended. The job's arguments were counted in Table.waiting.
-func (l *lookup) runJob(run *namedRun) {
-	call, err := l.Start(run.ctx, run.Detached)
+// inheritJob is admitJob for a job that another node or the last host has accepted. No limit refuses it.
+func (t *Table) inheritJob(a admission) {
+	a.run.answer.Store(accepted)
+	a.reading.Cancel(context.Canceled) // Nobody reads here.
+	t.jobs.count(a.run.Request)
+	t.waiting.count(a.run.Request)
+}
+
+// queueJob runs an admitted or inherited job in the background. The channel is closed when later calls of its
+// session can't overtake the job.
+func (l *lookup) queueJob(run *namedRun) <-chan struct{} {
+	placed := make(chan struct{})
+	l.engine.Go(func() { l.runJob(run, sync.OnceFunc(func() { close(placed) })) })
+	return placed
+}
+
+func (l *lookup) runJob(run *namedRun, notePlaced func()) {
+	defer l.jobs.remove(run.Request)
+	call, err := l.Start(sessions.WhenPlaced(run.ctx, notePlaced), run.Detached)
+	notePlaced()
 	if err != nil {
 		run.free(forWaiters(err))
 		l.waiting.giveBack(run.Request)
@@ -133,20 +151,23 @@ func (t *Table) recordRun(ctx context.Context, e *results.Entry, call Run) ([]by
 	return result, err
 }
 
-func awaitEnd(e *results.Entry, most time.Duration) {
+// await reports whether done was closed in time.
+func await(done <-chan struct{}, most time.Duration) bool {
 	select {
-	case <-e.Ended():
+	case <-done:
+		return true
 	case <-time.After(most):
+		return false
 	}
 }
 
-// actOnEntry answers a request with a job's action for a call that has an entry.
+// actOnEntry answers an operation on a job for a call that has an entry.
 func (l *lookup) actOnEntry(e *results.Entry) Reading {
-	if run := l.runOf(e); run != nil && l.Request.Job == driver.JobCancel {
+	if run := l.runOf(e); run != nil && l.op == calls.Cancel {
 		run.isCancelled.Store(true)
 		run.Cancel()
-		awaitEnd(e, cancelWait)
-	} else if run != nil && l.Request.Job == driver.JobStart {
+		await(e.Ended(), cancelWait)
+	} else if run != nil && l.op.Owns() {
 		run.answer.CompareAndSwap(unanswered, accepted)
 	}
 	return l.answerWith(l.stateOfEntry(e))
@@ -155,7 +176,7 @@ func (l *lookup) actOnEntry(e *results.Entry) Reading {
 func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
 	state := jobs.State{Phase: jobs.Running, Tool: e.Tool, Stream: e.Stream, Progress: e.Progress(), Digest: e.Digest}
 	ended, err := e.Outcome()
-	if HasMoved(err) {
+	if calls.HasJobMoved(err) {
 		state.Phase = jobs.Queued
 	} else if doubt := l.doubtOf(e.ID); doubt != nil && e.Fetch != nil && !ended {
 		if pool.IsDone(doubt.Settled()) {
@@ -172,9 +193,9 @@ func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
 	return state
 }
 
-// actOnKept answers a request with a job's action for a call that has ended.
+// actOnKept answers an operation on a job for a call that has ended.
 func (l *lookup) actOnKept(kept *keptresults.Result) Reading {
-	if l.Request.Job == jobs.Delivered {
+	if l.op == calls.MarkDelivered {
 		l.kept.MarkDelivered(l.key)
 	}
 	return l.answerWith(l.stateOfKept(kept))

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 const (
@@ -58,17 +58,17 @@ func (l Locator) Find(ctx context.Context, id string) string {
 // has asks a node for an id. It asks again while a node that serves can't be reached, because the
 // connection to a restarted node comes a moment after its start.
 func (l Locator) has(ctx context.Context, node, id string) bool {
-	question := driver.Request{Tool: driver.Result, CallID: id, Named: true, Stream: true, Payload: []byte(toLocate)}
+	question := calls.Ask(calls.Locate, id)
 	for {
 		run, _, err := l.Peers.Open(ctx, node, driver.Forwarded{Request: question, ID: id, From: l.Self})
 		if err == nil {
 			run.Cancel(context.Canceled) // a request for a result never cancels the call
 			return true
 		}
-		if !outcome.OwnerChanged(err) || !l.Serves(node) {
+		if !calls.OwnerChanged(err) || !l.Serves(node) {
 			return false
 		}
-		if !pool.Sleep(ctx, lookupRetry) {
+		if !sleep.For(ctx, lookupRetry) {
 			return false
 		}
 	}

@@ -4,39 +4,15 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // A waiting job follows its session to the next owner. That node replaces the job's claim in one write. So
 // the id is never free, and only one node gets the job, however often it's sent.
-
-// moveAction begins the action of a job that one node sends to another. The ticket of its claim follows.
-const moveAction = "move "
-
-// hasMovedMessage tells the error of [HasMoved] from other errors with the reason session_moved.
-const hasMovedMessage = "the job has moved to another node with its session"
-
-// HasMoved reports whether the reader of a job must look for the job again. The job has given nothing yet.
-func HasMoved(err error) bool {
-	return errdefs.ReasonOf(err) == errdefs.SessionMoved && errdefs.Of(err).Message == hasMovedMessage
-}
-
-// movedTicket returns the ticket in the action of a job that another node sends.
-func movedTicket(action driver.JobAction) (ticket uint64, isMove bool) {
-	text, isMove := strings.CutPrefix(string(action), moveAction)
-	if !isMove {
-		return 0, false
-	}
-	ticket, err := strconv.ParseUint(text, 10, 64)
-	return ticket, err == nil
-}
 
 // followsSession reports whether err has refused a waiting job that its session's owner must run. Such a
 // job counts as accepted from then on, because a new start would overtake the jobs before it.
@@ -75,8 +51,7 @@ func (r *namedRun) move() {
 
 // send offers the job to its session's owner until that node has answered.
 func (r *namedRun) send(ctx context.Context) error {
-	request := r.Request
-	request.Job = driver.JobAction(moveAction + strconv.FormatUint(r.ticket, 10))
+	request := calls.AsMovedJob(r.Request, r.ticket)
 	mayHaveArrived := false
 	for ctx.Err() == nil {
 		if r.isCancelled.Load() && !mayHaveArrived {
@@ -87,19 +62,19 @@ func (r *namedRun) send(ctx context.Context) error {
 			return nil
 		}
 		mayHaveArrived = mayHaveArrived || errdefs.MayHaveRun(err)
-		isPassing := outcome.Interrupted(err) || errdefs.ReasonOf(err) == errdefs.NoQuorum
+		isPassing := calls.Interrupted(err) || errdefs.ReasonOf(err) == errdefs.NoQuorum
 		mayRunTwice := mayHaveArrived && r.ticket == 0 // only a claim keeps two nodes from taking the job
 		if !isPassing || mayRunTwice {
 			return withArrival(err, mayHaveArrived)
 		}
-		pool.Sleep(ctx, recheckAfter)
+		sleep.For(ctx, recheckAfter)
 	}
 	return withArrival(errdefs.Ended(ctx, "while the job followed its session to another node"), mayHaveArrived)
 }
 
 func withArrival(err error, mayHaveArrived bool) error {
 	if mayHaveArrived {
-		return outcome.HasBegun(err)
+		return calls.HasBegun(err)
 	}
 	return err
 }
@@ -109,13 +84,13 @@ func (r *namedRun) leave() {
 	r.endMove.Do(func() {
 		r.remove()
 		r.entry.Forget()
-		r.entry.End(nil, errdefs.New(errdefs.SessionMoved, hasMovedMessage))
+		r.entry.End(nil, calls.JobMoved())
 	})
 }
 
 // passCancelOn cancels a job that was on its way to another node when its cancel came.
 func (r *namedRun) passCancelOn(ctx context.Context) {
-	request := driver.Request{Tool: driver.Result, CallID: r.Request.CallID, Named: true, Job: driver.JobCancel}
+	request := calls.Ask(calls.Cancel, r.Request.CallID)
 	reading, err := r.table.Open(ctx, Caller{Request: request, Deadline: r.Deadline, Whole: ctx})
 	if err == nil { // Otherwise the job's state tells its caller that it goes on.
 		reading.Cancel(context.Canceled)
@@ -159,7 +134,7 @@ func (t *Table) AnnounceJobs(ctx context.Context, id driver.SessionID, node stri
 	isAnnounced := len(t.waitingJobs(id)) > 0
 	over := make(chan struct{})
 	if isAnnounced {
-		t.tell(ctx, node, id, expectJobs)
+		t.tell(ctx, node, id, calls.ExpectJobs)
 	} else {
 		t.unannounced.Store(id, over)
 	}
@@ -170,7 +145,7 @@ func (t *Table) AnnounceJobs(ctx context.Context, id driver.SessionID, node stri
 			t.awaitDeparture(ctx, id)
 		}
 		if isAnnounced {
-			t.tell(context.WithoutCancel(ctx), node, id, expectNoJobs)
+			t.tell(context.WithoutCancel(ctx), node, id, calls.ExpectNoJobs)
 		}
 	}
 }
@@ -180,10 +155,7 @@ func (t *Table) AnnounceJobs(ctx context.Context, id driver.SessionID, node stri
 func (t *Table) awaitUnannouncedMove(id driver.SessionID) {
 	found, _ := t.unannounced.Load(id)
 	if over, isMoving := found.(chan struct{}); isMoving {
-		select {
-		case <-over:
-		case <-time.After(arrivalWait):
-		}
+		await(over, arrivalWait)
 	}
 }
 
@@ -199,11 +171,11 @@ func (t *Table) awaitDeparture(ctx context.Context, id driver.SessionID) {
 	}
 }
 
-// tell sends an action for a session. The action only keeps calls in order, so a failure is ignored.
-func (t *Table) tell(ctx context.Context, node string, id driver.SessionID, action driver.JobAction) {
+// tell sends an announcement. That only keeps calls in order, so a failure is ignored.
+func (t *Table) tell(ctx context.Context, node string, id driver.SessionID, op calls.Op) {
 	ctx, cancel := context.WithTimeout(ctx, lookupWait)
 	defer cancel()
-	r := driver.Request{Tool: driver.Result, CallID: string(id), Named: true, Payload: []byte(toLocate), Job: action}
+	r := calls.Announce(op, id)
 	if run, _, err := t.cfg.Nodes.Peers.Open(ctx, node, driver.Forwarded{Request: r, ID: r.CallID, From: t.cfg.Node}); err == nil {
 		run.Cancel(context.Canceled)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
-	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -31,6 +31,7 @@ type lookup struct {
 	*Table
 	Caller
 
+	op      calls.Op
 	key     replicated.ClaimKey
 	held    uint64      // the ticket that a majority has last named; this node may not have heard of it yet
 	claimed bool        // the id is claimed before its call runs
@@ -40,27 +41,24 @@ type lookup struct {
 	inPool     bool // its tool is a pool's
 	idempotent bool
 
-	// These are set only for a job that follows its session to this node.
-	isMove      bool
-	movedTicket uint64
-	placed      jobs.Placed
+	movedTicket uint64 // of the claim that calls.TakeJob replaces
 }
 
 // Open joins the call that has the caller's id, on whichever node that is. A named call with a new id is
 // claimed and started first. Open blocks until then, and while a worker of the last host or a node that is
 // away may have the id. ctx bounds that.
 func (t *Table) Open(ctx context.Context, c Caller) (Reading, error) {
-	l := &lookup{Table: t, Caller: c, key: replicated.ClaimKeyOf(c.Request.CallID), claimed: t.Claims(ctx, c.Request)}
+	l := &lookup{Table: t, Caller: c, op: calls.OpOf(&c.Request), key: replicated.ClaimKeyOf(c.Request.CallID), claimed: t.Claims(ctx, c.Request)}
 	l.isLost = func() bool { return callerloss.IsLost(ctx) }
-	if c.Request.Job == expectJobs || c.Request.Job == expectNoJobs {
+	if l.op == calls.ExpectJobs || l.op == calls.ExpectNoJobs {
 		return l.takeAnnouncement(), nil
 	}
-	if ticket, isMove := movedTicket(c.Request.Job); isMove {
-		l.expectMovedJob(ticket)
+	if l.op == calls.TakeJob {
+		l.Request, l.movedTicket = calls.MovedJob(c.Request)
 	}
-	if !l.asksForResult() || (c.Request.ResumedNamed && !l.isSearch()) {
+	if l.op.MayRun() || (c.Request.ResumedNamed && !l.isSearch()) {
 		meant := c.Request
-		meant.Tool = l.meantTool()
+		meant.Tool = calls.MeantTool(&c.Request)
 		l.Digest = digest(meant)
 	}
 	if _, err := t.Has(ctx, c.Request.CallID); err != nil {
@@ -69,7 +67,7 @@ func (t *Table) Open(ctx context.Context, c Caller) (Reading, error) {
 	if reading, err := l.readHere(); reading.Running != nil || err != nil {
 		return reading, err
 	}
-	if l.asksForResult() {
+	if !l.op.MayRun() {
 		return l.findResult(ctx)
 	}
 	if c.Request.Skip > 0 {
@@ -89,9 +87,9 @@ func (l *lookup) runOrFollow(ctx context.Context) (Reading, error) {
 		began := time.Now()
 		a, err := l.admit(ctx, replaces)
 		switch {
-		case a.run != nil && l.isMove:
-			return l.queueMovedJob(a), nil //nolint:contextcheck // a job outlives its caller
-		case a.run != nil && l.Request.Job == driver.JobStart:
+		case a.run != nil && l.op == calls.TakeJob:
+			return l.takeMovedJob(a), nil //nolint:contextcheck // a job outlives its caller
+		case a.run != nil && l.op == calls.StartJob:
 			return l.startJob(a) //nolint:contextcheck // a job outlives its caller
 		case a.run != nil:
 			return l.start(ctx, a, time.Since(began))
@@ -145,7 +143,7 @@ func (l *lookup) admit(ctx context.Context, replaces uint64) (a admission, err e
 // all of them claimed ids. Such a node can't compare the arguments for a session that has left it.
 func (l *lookup) refuseUnclaimedRepeat(ctx context.Context) error {
 	r := l.Request
-	if r.Session == "" || l.isMove || l.cfg.Nodes == nil || l.cfg.Claims == nil || l.ClaimsSuffice() || l.engine.IsLocal(ctx, r) {
+	if r.Session == "" || l.op == calls.TakeJob || l.cfg.Nodes == nil || l.cfg.Claims == nil || l.ClaimsSuffice() || l.engine.IsLocal(ctx, r) {
 		return nil
 	}
 	node := l.cfg.Nodes.Find(ctx, r.CallID)

@@ -8,9 +8,14 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
+
+// adoptPause lets a job without a session reach its pool's queue before the next job does.
+const adoptPause = time.Millisecond
 
 // QueuedJob is a job that waits for a worker. No worker and no caller would bring it to the next host, so
 // an upgrade passes it on. That host may be of another version, so the fields keep their names.
@@ -66,27 +71,49 @@ func (r *namedRun) passOn(err error) bool {
 	return true
 }
 
-// AdoptJob enters a job of the last host, which callers find from then on. run blocks until the job has ended.
-func (t *Table) AdoptJob(job QueuedJob, start func(context.Context, Detached) (Run, error)) (run func()) {
-	if job.Running != nil {
-		t.backlogs.Store(job.Request.CallID, job.Running)
-		return func() {}
+// adoptedJob is a job of the last host that has yet to be queued.
+type adoptedJob struct {
+	*lookup
+
+	run *namedRun
+}
+
+// Succeed says that the last host will ask for the calls of its HTTP callers, and enters that host's jobs, which
+// callers find from then on. It's called before any worker is reattached. queue has start run the jobs.
+func (t *Table) Succeed(passed Passed, start func(context.Context, Detached) (Run, error)) (queue func(context.Context)) {
+	t.hasCarriers = true
+	for _, key := range passed.Delivered {
+		t.kept.MarkDelivered(key)
 	}
-	job.Request.Job, job.Request.MaxJobs = driver.JobStart, 0
-	l := &lookup{
-		Table: t, key: replicated.ClaimKeyOf(job.Request.CallID), inPool: true, isLost: func() bool { return false },
-		Caller: Caller{Request: job.Request, Deadline: job.Deadline, Whole: context.Background(), Digest: job.Digest, Start: start},
+	var adopted []adoptedJob
+	for _, job := range passed.Jobs {
+		if job.Running != nil {
+			t.backlogs.Store(job.Request.CallID, job.Running)
+			continue
+		}
+		l := &lookup{
+			Table: t, op: calls.StartJob, key: replicated.ClaimKeyOf(job.Request.CallID), inPool: true, isLost: func() bool { return false },
+			Caller: Caller{Request: calls.AsJob(job.Request), Deadline: job.Deadline, Whole: context.Background(), Digest: job.Digest, Start: start},
+		}
+		if a, err := l.addRun(job.Ticket); err == nil { // Otherwise the id has a call already.
+			t.inheritJob(a)
+			adopted = append(adopted, adoptedJob{l, a.run})
+		}
 	}
-	a, err := l.addRun(job.Ticket)
-	if err != nil { // The id has a call already.
-		return func() {}
-	}
-	a.run.answer.Store(accepted)
-	a.reading.Cancel(context.Canceled) // Nobody reads here.
-	t.jobs.count(job.Request)
-	t.waiting.count(job.Request)
-	return func() {
-		defer t.jobs.remove(job.Request)
-		l.runJob(a.run)
+	return func(ctx context.Context) { t.queueInOrder(ctx, adopted) }
+}
+
+// queueInOrder starts the jobs. The HTTP port waits meanwhile, so after one job has been stuck for
+// placeWait, the others follow each other after adoptPause.
+func (t *Table) queueInOrder(ctx context.Context, adopted []adoptedJob) {
+	wasStuck := false
+	for _, job := range adopted {
+		_ = t.engine.AwaitOwnSession(ctx, job.Request) // A job whose session has moved follows it.
+		placed := job.queueJob(job.run)                //nolint:contextcheck // a job has its own
+		if job.Request.Session == "" || wasStuck {
+			sleep.For(ctx, adoptPause)
+		} else {
+			wasStuck = !await(placed, placeWait)
+		}
 	}
 }

@@ -8,9 +8,9 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
-	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/results"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -50,19 +50,19 @@ func (l *lookup) readHere() (Reading, error) {
 		if err := l.compare(describe(e.Call)); err != nil {
 			return Reading{}, err
 		}
-		if l.Request.Job != "" {
+		if l.op.GivesState() {
 			return l.actOnEntry(e), nil
 		}
-		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.Request.Skip, l.owns()))
+		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.Request.Skip, l.op.Owns()))
 		reading.Place.Run = e.Run
 	} else if kept := l.kept.Find(l.key); kept != nil && !l.isReplaced(kept.GetRun()) {
-		if l.Request.Job == jobs.Delivered && kept.GetCopy() { // The room is that of the result's own node.
+		if l.op == calls.MarkDelivered && kept.GetCopy() { // The room is that of the result's own node.
 			return reading, nil
 		}
 		if err := l.compare(kept); err != nil {
 			return Reading{}, err
 		}
-		if l.Request.Job != "" {
+		if l.op.GivesState() {
 			return l.actOnKept(kept), nil
 		}
 		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.Request.Skip)
@@ -72,28 +72,17 @@ func (l *lookup) readHere() (Reading, error) {
 }
 
 // isOwnSender reports whether a job comes to the node that is still sending that job away.
-func (l *lookup) isOwnSender() bool { return l.isMove && l.movingRun(l.Request.CallID) != nil }
+func (l *lookup) isOwnSender() bool {
+	return l.op == calls.TakeJob && l.movingRun(l.Request.CallID) != nil
+}
 
 // hasCopyOf reports whether a result that was left with its worker, which may be gone, has come from another node.
 func (l *lookup) hasCopyOf(e *results.Entry) bool {
 	return e.Fetch != nil && !keptresults.IsMissing(l.kept.Find(l.key))
 }
 
-// owns reports whether the caller may cancel the call. One that only fetches a named call's result may not.
-func (l *lookup) owns() bool { return !l.asksForResult() || !l.Request.Named }
-
-func (l *lookup) asksForResult() bool { return l.Request.Tool == driver.Result }
-
 // isSearch reports whether another node looks for the call, and has forwarded no caller's request.
 func (l *lookup) isSearch() bool { return l.FromPeer && l.Request.Session == "" }
-
-// meantTool is the tool of the call that the caller means; empty: any.
-func (l *lookup) meantTool() string {
-	if l.asksForResult() {
-		return l.Request.ResumedTool
-	}
-	return l.Request.Tool
-}
 
 func describe(c results.Call) *keptresults.Result {
 	return &keptresults.Result{Tool: c.Tool, Session: sessionDigest(c.Session), Digest: c.Digest, Stream: c.Stream, Run: c.Run}
@@ -105,12 +94,13 @@ func (l *lookup) compare(first *keptresults.Result) error {
 	if sum == 0 { // the call is from an earlier host or SDK, whose worker keeps no digest
 		sum = l.knownClaim(l.key).Digest
 	}
-	isOtherTool := l.meantTool() != "" && l.meantTool() != first.GetTool()
-	isOtherSession := !l.asksForResult() && first.GetSession() != sessionDigest(r.Session)
+	tool := calls.MeantTool(&r)
+	isOtherTool := tool != "" && tool != first.GetTool()
+	isOtherSession := l.op.MayRun() && first.GetSession() != sessionDigest(r.Session)
 	if isOtherTool || isOtherSession || l.differsFrom(sum) {
 		return errOtherCall()
 	}
-	if r.Job != "" { // the state says how the result is read
+	if l.op.GivesState() { // the state says how the result is read
 		return nil
 	}
 	return l.compareReading(first)
@@ -124,7 +114,7 @@ func (l *lookup) compareReading(first *keptresults.Result) error {
 		err.Hint = "read it as one, as with --stream, `Accept: application/x-ndjson` or Python's result_stream"
 		return err
 	}
-	asksOnlyWhether := l.asksForResult() && l.isSearch() && string(r.Payload) == toLocate
+	asksOnlyWhether := l.op == calls.Locate && l.isSearch()
 	if r.Stream && !first.GetStream() && !asksOnlyWhether && l.engine.Yields(first.GetTool()) {
 		err := errdefs.New(errdefs.Conflict, "the call with this id has gathered its chunks into one list")
 		err.Hint = "read it as a plain call, without --stream or a header Accept for streams"
@@ -148,7 +138,7 @@ func errOtherCall() error {
 // follower wraps the reader of a named call that runs, so that its caller's loss is no cancel.
 func (l *lookup) follower(e *results.Entry, r *results.Reader) driver.Running {
 	run := l.runOf(e)
-	if run == nil || !l.owns() {
+	if run == nil || !l.op.Owns() {
 		return r
 	}
 	if l.Request.ResumedTool != "" {

@@ -11,11 +11,12 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/results"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -117,10 +118,6 @@ func (t *Table) resumeRunning(left leftCall, g *pool.Grant) {
 		end(t.unlessDoubted(ctx, left, result, err))
 	})
 }
-
-// ExpectCarriers says that an earlier process will ask for the calls of its HTTP callers. It's called
-// before any worker is reattached.
-func (t *Table) ExpectCarriers() { t.hasCarriers = true }
 
 // claimWaitOf is zero for a call whose HTTP connection has ended with a crash of the last host.
 // Such a call is cancelled at once. If its tool doesn't stop, its worker is killed only after claimWait.
@@ -235,7 +232,7 @@ func startWhenThawed(ctx context.Context, w driver.Worker, inv driver.Invocation
 		if errdefs.ReasonOf(err) != errdefs.Fenced || !time.Now().Before(end) {
 			return run, err
 		}
-		if !pool.Sleep(ctx, thawRetry) {
+		if !sleep.For(ctx, thawRetry) {
 			return nil, err
 		}
 	}
@@ -260,8 +257,8 @@ func (r begunRun) Recv(ctx context.Context) (driver.Message, error) {
 }
 
 func asBegun(err error) error {
-	if outcome.NeverReached(err) {
-		return outcome.HasBegun(err)
+	if calls.NeverReached(err) {
+		return calls.HasBegun(err)
 	}
 	return err
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/results"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -50,13 +50,13 @@ func (l *lookup) addRun(ticket uint64) (admission, error) {
 	run.place = l.places.Add(1)
 	run.isQueued.Store(true)
 	call := results.Call{ID: r.CallID, Tool: r.Tool, Session: r.Session, Stream: r.Stream, Named: true, Digest: l.Digest, Run: run.Number}
-	call.IsJob = r.Job == driver.JobStart
+	call.IsJob = run.isJob()
 	if !run.add(call) {
 		run.Cancel() // an adopted worker has just listed the id
 		return admission{}, unknown("a worker of a lost node has a call with this id; repeat the id for its result")
 	}
 	l.Note(r.CallID)
-	reader := run.entry.Read(0, l.owns())
+	reader := run.entry.Read(0, l.op.Owns())
 	reader.EndsWithCall = true
 	reading := Reading{Running: l.follower(run.entry, reader), Tool: r.Tool, patientUntil: l.Deadline.Add(l.cfg.DeadlineMargin)}
 	return admission{reading: reading, run: run}, nil
@@ -105,7 +105,7 @@ func (r *namedRun) lastCallerLeft(cause error) {
 
 // isJob reports whether the run goes on without callers.
 func (r *namedRun) isJob() bool {
-	return r.Request.Job == driver.JobStart || r.answer.Load() == accepted
+	return calls.OpOf(&r.Request) == calls.StartJob || r.answer.Load() == accepted
 }
 
 func (r *namedRun) callerIsBack() {
@@ -144,9 +144,9 @@ func (l *lookup) start(ctx context.Context, a admission, claiming time.Duration)
 	cause := errdefs.Ended(ctx, "while the call waited for a worker")
 	reader.Cancel(cause)
 	if runIsOver := a.run.ctx.Err() != nil || !time.Now().Before(l.Deadline); runIsOver {
-		return Reading{}, cmp.Or(<-started, outcome.HasBegun(cause))
+		return Reading{}, cmp.Or(<-started, calls.HasBegun(cause))
 	}
-	return Reading{}, outcome.HasBegun(cause)
+	return Reading{}, calls.HasBegun(cause)
 }
 
 // end gives the run its result or error.
@@ -154,11 +154,11 @@ func (r *namedRun) end(result []byte, err error) {
 	switch {
 	case isRefusal(err) && !r.hasBegun:
 		r.free(err)
-	case outcome.Interrupted(err) && r.table.engine.Leaving(): // the next host gets the end from the worker
+	case calls.Interrupted(err) && r.table.engine.Leaving(): // the next host gets the end from the worker
 		r.passRunning()
 		r.remove()
 		r.entry.End(nil, err)
-	case outcome.Interrupted(err) && r.idempotent:
+	case calls.Interrupted(err) && r.idempotent:
 		r.free(err)
 	default:
 		r.keep(result, err)
@@ -170,7 +170,7 @@ func isRefusal(err error) bool {
 	if err == nil || errdefs.MayHaveRun(err) {
 		return false
 	}
-	return errdefs.Of(err).NotBegun || outcome.Refused(err)
+	return errdefs.Of(err).NotBegun || calls.Refused(err)
 }
 
 // free ends a run whose id may be used again. An accepted job keeps its id and its error, which its
@@ -199,7 +199,7 @@ func (r *namedRun) endUnstarted(err error) {
 	if r.passOn(err) {
 		return
 	}
-	if outcome.Interrupted(err) && !errdefs.MayHaveRun(err) { // Its caller would ask again and again after that error.
+	if calls.Interrupted(err) && !errdefs.MayHaveRun(err) { // Its caller would ask again and again after that error.
 		e := errdefs.New(errdefs.NoWorkers, "the job hasn't run, and won't: %s", errdefs.Of(err).Message)
 		e.Hint = "start it again, with a new key if it had one"
 		err = e
@@ -241,7 +241,7 @@ func (r *namedRun) store(kept *keptresults.Result) (fits bool) {
 
 // forRepeats is the error that later callers of an id get for the first call's.
 func forRepeats(err error) error {
-	if outcome.Interrupted(err) {
+	if calls.Interrupted(err) {
 		return unknown("the first call with this id was cut short (%s)", errdefs.Of(err).Message)
 	}
 	if errdefs.ReasonOf(err) == errdefs.Deadline {

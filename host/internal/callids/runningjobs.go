@@ -33,7 +33,7 @@ func (t *Table) countInherited(r *driver.Request) (uncount func()) {
 		return func() {}
 	}
 	r.Caller = backlog.Caller
-	_ = t.jobs.add(*r) // It has no limit.
+	t.jobs.count(*r)
 	return func() { t.jobs.remove(*r) }
 }
 

@@ -7,8 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/sleep"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/internal/calls"
 )
 
 // Call is one call as its caller sees it, whichever hosts run it.
@@ -27,9 +26,10 @@ type Call struct {
 	chunks atomic.Uint64 // how many the caller has got
 
 	// Only Open and Recv use these.
-	losses losses
-	run    uint64 // the run that has given the chunks; zero: not known
-	err    error  // what Recv returns after the end
+	resumer      calls.Resumer
+	isAtNextHost bool   // the present leg is another process's
+	run          uint64 // the run that has given the chunks; zero: not known
+	err          error  // what Recv returns after the end
 }
 
 // Open is host.Open for a call that goes on under later hosts.
@@ -47,7 +47,7 @@ func (c *Carrier) open(ctx context.Context, call *Call) (*Call, error) {
 		return nil, err
 	}
 	call.carrier, call.ctx, call.began = c, ctx, time.Now()
-	call.losses.sent = call.began
+	call.resumer.Sent = call.began
 	c.calls.Store(call, nil)
 	if err := call.goOn(ctx, call.openLeg()); err != nil {
 		call.end(err)
@@ -61,7 +61,7 @@ func (c *Carrier) open(ctx context.Context, call *Call) (*Call, error) {
 func resumable(r driver.Request, engine Engine) driver.Request {
 	switch {
 	case r.Input || engine.ResumeWait() == 0:
-	case r.Named || r.Tool == driver.Result:
+	case calls.OpOf(&r) != calls.Run:
 		r.Resumable = true
 	case r.CallID == "":
 		r.Resumable, r.CallID = true, idPrefix+engine.NewCallID()
@@ -131,67 +131,5 @@ func (c *Call) abandon() {
 
 // isOnlyOurs reports whether the call outlives its host, and no caller but this one can ask for it.
 func (c *Call) isOnlyOurs() bool {
-	return !c.isVisitor && c.req.Resumable && !c.req.Named && c.req.Tool != driver.Result
-}
-
-// goOn opens further legs after an error, until one runs or the call has failed.
-func (c *Call) goOn(ctx context.Context, err error) error {
-	for err != nil {
-		if c.isVisitor || c.closed.Load() {
-			return err
-		}
-		if !c.mayGoOn(errdefs.Of(err)) {
-			return c.failure(err)
-		}
-		if !sleep.For(ctx, c.losses.retryWait()) {
-			return c.failure(errdefs.Ended(ctx, "while its host was away"))
-		}
-		err = c.openLeg()
-	}
-	return nil
-}
-
-// openLeg starts the call or asks for it, at the host that serves now.
-func (c *Call) openLeg() error {
-	r := c.req
-	if c.losses.first != nil || c.chunks.Load() > 0 {
-		r = c.resumption()
-	}
-	open := c.engine.Open
-	c.losses.isAtNextHost = c.carrier.HasLeft()
-	if c.losses.isAtNextHost && c.isVisitor {
-		return errLeft()
-	}
-	if c.losses.isAtNextHost {
-		open = c.carrier.openNext
-	}
-	leg, err := open(c.ctx, r)
-	if err != nil {
-		return err
-	}
-	if c.run != 0 && leg.Place().Run != 0 && leg.Place().Run != c.run {
-		leg.Close()
-		return errOtherRun()
-	}
-	c.queued.Store(int64(time.Since(c.began)))
-	c.leg.Store(&leg)
-	if c.closed.Load() { // Close may have found the last leg.
-		leg.Close()
-	}
-	return nil
-}
-
-// resumption is the request that asks for the call, and never runs it.
-func (c *Call) resumption() driver.Request {
-	r := c.req
-	r.Skip += c.chunks.Load()
-	if r.Tool == driver.Result || r.Job != "" { // These can be repeated as they are.
-		return r
-	}
-	r.ResumedTool, r.ResumedNamed = r.Tool, r.Named
-	r.Tool, r.Named, r.Idempotent = driver.Result, false, true
-	if !r.ResumedNamed { // Only a named call's arguments are compared.
-		r.Payload, r.MorePayload = []byte("0"), nil
-	}
-	return r
+	return !c.isVisitor && c.req.Resumable && calls.OpOf(&c.req) == calls.Run
 }

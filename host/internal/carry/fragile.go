@@ -1,9 +1,8 @@
 package carry
 
 import (
-	"cmp"
-
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/calls"
 )
 
 // maxKeptResult is the size of the largest result that a worker keeps after sending it.
@@ -31,20 +30,12 @@ func (c *Carrier) AddFragileTools(tools ...string) {
 func (c *Call) learnFrom(result driver.Message) {
 	leg, isOwn := c.Leg().(ownLeg)
 	isFragile := len(result.Payload) > maxKeptResult || (isOwn && leg.NeedsHost())
-	if tool := c.meantTool(); isFragile && tool != driver.Result {
+	if tool := calls.MeantTool(&c.req); isFragile && tool != "" {
 		c.carrier.AddFragileTools(tool)
 	}
 }
 
 func (c *Call) isFragile() bool {
-	_, found := c.carrier.fragile.Load(c.meantTool())
+	_, found := c.carrier.fragile.Load(calls.MeantTool(&c.req))
 	return found
-}
-
-// meantTool is the tool that runs, also if the request only resumes its call.
-func (c *Call) meantTool() string {
-	if c.req.Tool == driver.Result {
-		return cmp.Or(c.req.ResumedTool, driver.Result)
-	}
-	return c.req.Tool
 }

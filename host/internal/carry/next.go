@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -38,9 +38,7 @@ func (c *Carrier) Tend(ctx context.Context) {
 	}
 	for _, call := range members(&c.calls) {
 		if call.req.Stream && call.isOnlyOurs() {
-			r := call.resumption()
-			r.Named = true // The call goes on when this reader leaves.
-			c.touch(ctx, r)
+			c.touch(ctx, calls.AsOnlooker(call.resumption()))
 		}
 	}
 }
@@ -90,7 +88,7 @@ func (l *nextLeg) Recv(ctx context.Context) (driver.Message, error) {
 func (l *nextLeg) Send(ctx context.Context, payload []byte) error {
 	defer context.AfterFunc(ctx, func() { _ = l.conn.SetWriteDeadline(time.Now()) })()
 	if l.write(frame{Payload: payload}) != nil {
-		return outcome.HasBegun(errdefs.New(errdefs.InvalidArguments, "the call has ended, and takes no more chunks"))
+		return calls.HasBegun(errdefs.New(errdefs.InvalidArguments, "the call has ended, and takes no more chunks"))
 	}
 	return nil
 }
@@ -114,9 +112,9 @@ func (l *nextLeg) next(ctx context.Context) (frame, error) {
 	case err == nil:
 		err = f.err()
 	case ctx.Err() != nil:
-		err = outcome.HasBegun(gone(ctx))
+		err = calls.HasBegun(gone(ctx))
 	default:
-		err = outcome.HasBegun(gone(l.ctx)) //nolint:contextcheck // Either context may have ended the call.
+		err = calls.HasBegun(gone(l.ctx)) //nolint:contextcheck // Either context may have ended the call.
 	}
 	if err != nil || f.Last {
 		l.unwatch()

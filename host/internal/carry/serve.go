@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
-	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -96,7 +96,7 @@ func (v *visit) answer(ctx context.Context, leg Leg) error {
 	if err := send(frame{Place: &place}); err != nil {
 		return err
 	}
-	return callread.Each(ctx, leg, func(m driver.Message) error {
+	return calls.ReadEach(ctx, leg, func(m driver.Message) error {
 		return send(frame{Payload: m.Payload, Last: m.Last, Progress: m.Progress})
 	})
 }

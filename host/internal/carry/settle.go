@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
@@ -99,7 +99,7 @@ func (s *settling) holdSuccessors(pinned []*Call) {
 		return
 	}
 	for _, c := range pinned {
-		if !s.heldTools[c.req.Tool] && c.req.Tool != driver.Result {
+		if !s.heldTools[c.req.Tool] && calls.OpOf(&c.req).MayRun() {
 			s.heldTools = maps.Clone(s.heldTools)
 			s.heldTools[c.req.Tool] = true
 			s.holdBack(s.heldTools)
@@ -114,18 +114,18 @@ func (s *settling) try(ctx context.Context) bool {
 	began := time.Now()
 	lastYoung := began
 	for time.Since(lastYoung) < shortCall && time.Since(began) < longestTry && sleep.For(ctx, pollEvery) {
-		calls := members(&s.calls)
-		if slices.ContainsFunc(calls, (*Call).isYoung) {
+		running := members(&s.calls)
+		if slices.ContainsFunc(running, (*Call).isYoung) {
 			lastYoung = time.Now()
-		} else if s.isFree(calls) {
+		} else if s.isFree(running) {
 			return true
 		}
 	}
 	return s.isFree(members(&s.calls))
 }
 
-func (s *settling) isFree(calls []*Call) bool {
-	return s.requests.Load() == 0 && !slices.ContainsFunc(calls, (*Call).isPinned) && s.CanLeave()
+func (s *settling) isFree(running []*Call) bool {
+	return s.requests.Load() == 0 && !slices.ContainsFunc(running, (*Call).isPinned) && s.CanLeave()
 }
 
 // isYoung reports whether the call has just come, or just left its queue.

@@ -1,5 +1,5 @@
 // Package jobs lets a door start a call without waiting for it, ask for its state, and cancel it. A job
-// is a named call, so every node finds it by its id, and the tool driver.Result reads its result.
+// is a named call, so every node finds it by its id.
 // Package callids runs jobs.
 package jobs
 
@@ -13,6 +13,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -30,9 +31,6 @@ const (
 
 // lookTimeout bounds a request for a state. It outlasts the wait for a node that is away.
 const lookTimeout = 50 * time.Second
-
-// Delivered is the action of [Door.MarkDelivered].
-const Delivered driver.JobAction = "delivered"
 
 // markTimeout bounds [Door.MarkDelivered].
 const markTimeout = time.Second
@@ -55,7 +53,7 @@ type State struct {
 // HasEnded reports whether the job's result or error can be read without waiting.
 func (s State) HasEnded() bool { return s.Phase != Queued && s.Phase != Running }
 
-// Encode returns the payload that answers a request with a driver.JobAction.
+// Encode returns the payload that answers an operation on a job.
 func (s State) Encode() []byte {
 	data, _ := msgpack.Marshal(s) // every field has an encoding
 	return append([]byte(stateMark), data...)
@@ -79,24 +77,24 @@ type Door func(ctx context.Context, r driver.Request, each func(driver.Message) 
 // deadline of ctx, or else stream_timeout, and outlives ctx. A refusal that comes at once is returned.
 // The job keeps r.Payload, which the caller must never change again.
 func (run Door) Start(ctx context.Context, r driver.Request) (State, error) {
-	r.Job, r.Named, r.CallID = driver.JobStart, true, cmp.Or(r.CallID, rand.Text())
-	return run.ask(ctx, r)
+	r.CallID = cmp.Or(r.CallID, rand.Text())
+	return run.ask(ctx, calls.AsJob(r))
 }
 
 // Look returns a job's state. It fails with call_not_found.
 func (run Door) Look(ctx context.Context, id string) (State, error) {
-	return run.act(ctx, id, driver.JobLook)
+	return run.act(ctx, id, calls.Look)
 }
 
 // Cancel stops a job, and returns its state. It leaves a job that has ended as it is.
 func (run Door) Cancel(ctx context.Context, id string) (State, error) {
-	return run.act(ctx, id, driver.JobCancel)
+	return run.act(ctx, id, calls.Cancel)
 }
 
 // Read passes on a job's progress, its chunks after the first skip, and its result. It blocks until the
 // job or ctx ends, and never cancels the job.
 func (run Door) Read(ctx context.Context, job State, skip uint64, each func(driver.Message) error) error {
-	r := resultOf(job.ID)
+	r := calls.Ask(calls.Fetch, job.ID)
 	r.Stream, r.Skip = job.Stream, skip
 	return run(ctx, r, each)
 }
@@ -106,20 +104,13 @@ func (run Door) Read(ctx context.Context, job State, skip uint64, each func(driv
 func (run Door) MarkDelivered(ctx context.Context, id string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)
 	defer cancel()
-	_, _ = run.act(ctx, id, Delivered)
+	_, _ = run.act(ctx, id, calls.MarkDelivered)
 }
 
-func (run Door) act(ctx context.Context, id string, action driver.JobAction) (State, error) {
+func (run Door) act(ctx context.Context, id string, op calls.Op) (State, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	r := resultOf(id)
-	r.Job = action
-	return run.ask(ctx, r)
-}
-
-func resultOf(id string) driver.Request {
-	const noArguments = "\x80"
-	return driver.Request{Tool: driver.Result, CallID: id, Named: true, Payload: []byte(noArguments)}
+	return run.ask(ctx, calls.Ask(op, id))
 }
 
 func (run Door) ask(ctx context.Context, r driver.Request) (State, error) {

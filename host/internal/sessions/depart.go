@@ -9,8 +9,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -212,7 +212,7 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 	switch {
 	case err == nil:
 		return departed, nil
-	case outcome.EndedBy(ctx, err) && !isLastChance:
+	case calls.EndedBy(ctx, err) && !isLastChance:
 		return calledOff, errdefs.Wrap(why, err, "the move has ended while the session's save hook ran")
 	case why == errdefs.Fenced:
 		return noLease, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")

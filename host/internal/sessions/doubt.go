@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -67,7 +67,7 @@ func (d *Doubt) Await(ctx context.Context) error {
 		case <-d.settled:
 		case <-time.After(lookEvery):
 		case <-ctx.Done():
-			return outcome.HasBegun(errdefs.Ended(ctx, "while the checkpoint of the session's memory was awaited"))
+			return calls.HasBegun(errdefs.Ended(ctx, "while the checkpoint of the session's memory was awaited"))
 		}
 	}
 	return d.err

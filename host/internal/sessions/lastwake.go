@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -70,7 +70,7 @@ func (t *Table) lastWake(ctx context.Context, s *Entry, hurried <-chan struct{})
 		return nil
 	case ctx.Err() != nil:
 		return errdefs.Ended(ctx, doing)
-	case outcome.EndedBy(ctx, err):
+	case calls.EndedBy(ctx, err):
 		return errdefs.New(errdefs.Deadline, "the deadline was near %s", doing)
 	}
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // these say that this node can't wake any session now

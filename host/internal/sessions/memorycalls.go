@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -110,7 +110,7 @@ func mayHaveChanged(run driver.Running) bool {
 	case reason == errdefs.WorkerCrashed, reason == errdefs.WorkerHung:
 		return errdefs.Of(err).Ran // A tool may pass on the error of another worker.
 	}
-	return !errors.Is(err, driver.ErrRevoked) && !outcome.NeverReached(err) && !errdefs.Of(err).NotBegun
+	return !errors.Is(err, driver.ErrRevoked) && !calls.NeverReached(err) && !errdefs.Of(err).NotBegun
 }
 
 // saveForAnswer begins a checkpoint that has made.

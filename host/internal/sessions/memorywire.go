@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -103,7 +103,7 @@ func (k *Keeper) tellWithheld(ctx context.Context, d *dict, w driver.Worker, cal
 func (k *Keeper) tell(ctx context.Context, w driver.Worker, tool string, r dictRequest) {
 	run, err := start(ctx, w, tool, r)
 	if err == nil {
-		k.lifecycle.life.Go(func() { _, _ = callread.Result(k.life, run, nil) })
+		k.lifecycle.life.Go(func() { _, _ = calls.ReadResult(k.life, run, nil) })
 	}
 }
 
@@ -134,7 +134,7 @@ func drop(ctx context.Context, w driver.Worker, id driver.SessionID, stay uint64
 	}
 	ctx, cancel := context.WithTimeout(ctx, dropWait)
 	defer cancel()
-	_, _ = callread.Result(ctx, run, nil)
+	_, _ = calls.ReadResult(ctx, run, nil)
 }
 
 // list returns the stays of a worker's dicts.
@@ -161,7 +161,7 @@ func ask(ctx context.Context, w driver.Worker, tool string, args any) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	m, err := callread.Result(ctx, run, nil)
+	m, err := calls.ReadResult(ctx, run, nil)
 	if err != nil {
 		run.Cancel(err)
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 )
 
 // parkTime is how long a turn is kept for the next attempt of its call. The call may make none, or go
@@ -31,7 +31,7 @@ func neverBegan(run driver.Running) bool {
 		return false
 	}
 	err := ender.End()
-	return err != nil && (errors.Is(err, driver.ErrRevoked) || outcome.NeverReached(err))
+	return err != nil && (errors.Is(err, driver.ErrRevoked) || calls.NeverReached(err))
 }
 
 // Reenter is Enter, unless the turn of the call's last attempt is still kept. last may be nil.

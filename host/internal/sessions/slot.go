@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -227,7 +227,7 @@ func NotStarted(ctx context.Context, g *pool.Grant, err error) error {
 
 // lastOf returns the result of a run. When ctx ends first, it cancels the run, which may go on for a while.
 func lastOf(ctx context.Context, run driver.Running) ([]byte, error) {
-	m, err := callread.Result(ctx, run, nil)
+	m, err := calls.ReadResult(ctx, run, nil)
 	if err != nil {
 		var own *errdefs.Error
 		if errdefs.FromContext(err) && !errors.As(err, &own) {

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -144,7 +143,7 @@ func (t *Table) Enter(ctx context.Context, r *driver.Request, p *pool.Pool, tk *
 			return nil, err
 		}
 		if r.Job != "" {
-			jobs.NotePlaced(ctx)
+			notePlaced(ctx)
 		}
 		return t.beginTurn(ctx, s, r, p, tk)
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
-	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -40,7 +39,7 @@ func (s *Entry) take(ctx context.Context, t *pool.Ticket, alone bool) error {
 	if w == nil {
 		return err
 	}
-	jobs.NotePlaced(ctx)
+	notePlaced(ctx)
 	return s.awaitTurn(ctx, t, w)
 }
 

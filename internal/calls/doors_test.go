@@ -1,6 +1,6 @@
 //go:build unix
 
-package callrequest_test
+package calls_test
 
 import (
 	"context"
@@ -29,7 +29,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/inprocess"
 	"github.com/snakepit-go/snakepit/host/mcpserver"
 	"github.com/snakepit-go/snakepit/host/rpc"
-	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -208,7 +208,7 @@ func hostClient(t *testing.T, n *node) snakepitv1.HostClient {
 
 func sendUnary(t *testing.T, n *node) error {
 	t.Helper()
-	_, err := hostClient(t, n).Call(t.Context(), &snakepitv1.HostCallRequest{Invocation: callrequest.ToWire(full), Payload: full.Payload})
+	_, err := hostClient(t, n).Call(t.Context(), &snakepitv1.HostCallRequest{Invocation: calls.ToWire(full), Payload: full.Payload})
 	return err
 }
 
@@ -216,7 +216,7 @@ func sendStream(t *testing.T, n *node) error {
 	t.Helper()
 	stream, err := hostClient(t, n).Stream(t.Context())
 	must(t, err)
-	open := &snakepitv1.HostStreamOpen{Invocation: callrequest.ToWire(full), Payload: full.Payload}
+	open := &snakepitv1.HostStreamOpen{Invocation: calls.ToWire(full), Payload: full.Payload}
 	must(t, stream.Send(&snakepitv1.HostStreamRequest{Kind: &snakepitv1.HostStreamRequest_Open{Open: open}}))
 	_, err = stream.Recv()
 	return err

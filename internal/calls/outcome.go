@@ -1,5 +1,4 @@
-// Package outcome reads from the error of an attempt whether its call may be tried again, and where.
-package outcome
+package calls
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package callread_test
+package calls_test
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/calls"
 )
 
 var errBroken = errors.New("broken")
@@ -27,7 +27,7 @@ func TestResultDropsChunksAndReportsProgress(t *testing.T) {
 	t.Parallel()
 	call := &script{{Payload: []byte("chunk")}, {Progress: &driver.Progress{Done: 1}}, {Payload: []byte("result"), Last: true}}
 	var done float64
-	m, err := callread.Result(t.Context(), call, func(p driver.Progress) { done += p.Done })
+	m, err := calls.ReadResult(t.Context(), call, func(p driver.Progress) { done += p.Done })
 	if string(m.Payload) != "result" || done != 1 || err != nil {
 		t.Errorf("result %q, progress %v, error %v", m.Payload, done, err)
 	}
@@ -35,7 +35,7 @@ func TestResultDropsChunksAndReportsProgress(t *testing.T) {
 
 func TestFailedCallHasNoResult(t *testing.T) {
 	t.Parallel()
-	m, err := callread.Result(t.Context(), &script{{Payload: []byte("chunk")}, {Progress: &driver.Progress{}}}, nil)
+	m, err := calls.ReadResult(t.Context(), &script{{Payload: []byte("chunk")}, {Progress: &driver.Progress{}}}, nil)
 	if m.Payload != nil || !errors.Is(err, errBroken) {
 		t.Errorf("result %q, error %v", m.Payload, err)
 	}
@@ -44,7 +44,7 @@ func TestFailedCallHasNoResult(t *testing.T) {
 func TestEachReadsNothingAfterAnErrorOfItsFunction(t *testing.T) {
 	t.Parallel()
 	call, refused := &script{{}, {Last: true}}, errors.New("refused")
-	err := callread.Each(t.Context(), call, func(driver.Message) error { return refused })
+	err := calls.ReadEach(t.Context(), call, func(driver.Message) error { return refused })
 	if !errors.Is(err, refused) || len(*call) != 1 {
 		t.Errorf("error %v, %d messages left", err, len(*call))
 	}

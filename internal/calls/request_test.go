@@ -1,4 +1,4 @@
-package callrequest_test
+package calls_test
 
 import (
 	"iter"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/calls"
 )
 
 // withEachField gives a value of T for each of its fields, in which only that field is set.
@@ -57,7 +57,7 @@ func TestEachFieldOfARequestCrossesTheWire(t *testing.T) {
 	// The others are about the memory of one process.
 	notInTheInvocation := []string{"Stream", "Input", "Awaited", "InPlace", "MorePayload", "Identity", "Job", "MaxJobs"}
 	for name, r := range withEachField[driver.Request](t) {
-		back := callrequest.FromWire(callrequest.ToWire(r), r.Payload)
+		back := calls.FromWire(calls.ToWire(r), r.Payload)
 		if crosses := reflect.DeepEqual(back, r); crosses == slices.Contains(notInTheInvocation, name) {
 			t.Errorf("%s: sent %+v, and got %+v", name, r, back)
 		}
@@ -76,7 +76,7 @@ func TestEachOptionReachesTheFieldOfItsName(t *testing.T) {
 			}
 			fill(t, field)
 		}
-		if got := callrequest.FromOptions("tool", o); !reflect.DeepEqual(got, want) {
+		if got := calls.FromOptions("tool", o); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, want)
 		}
 	}
@@ -85,7 +85,7 @@ func TestEachOptionReachesTheFieldOfItsName(t *testing.T) {
 func TestPriorityOutOfRangeDoesNotWrapIntoIt(t *testing.T) {
 	t.Parallel()
 	for _, priority := range []driver.Priority{1 << 32, -1 << 32} {
-		r := callrequest.FromWire(callrequest.ToWire(driver.Request{Tool: "tool", Priority: priority}), nil)
+		r := calls.FromWire(calls.ToWire(driver.Request{Tool: "tool", Priority: priority}), nil)
 		if r.Validate() == nil {
 			t.Errorf("%d arrives as %d", priority, r.Priority)
 		}

@@ -1,13 +1,12 @@
-// Package callrequest has the only copies of a driver.Request's fields: from a Go caller's options, to
-// the wire, and from the wire. Its test follows each field through each door, and fails for a new
-// field until that is listed there.
-package callrequest
+package calls
 
 import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/driver"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
+
+// A test follows each field of a driver.Request through each door, and fails for a new field until that is listed there.
 
 // FromOptions returns the request of a Go caller. The door adds the payload, and how it reads the call.
 func FromOptions(tool string, o snakepit.CallOptions) driver.Request {
