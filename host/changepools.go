@@ -43,7 +43,7 @@ func (h *Host) ChangePools(ctx context.Context, pools []pool.Config) error {
 	h.pools.Swap(added, removed)
 	h.toolPublisher.Wake()
 	for _, p := range added {
-		h.tools.noteSameNames(p)
+		h.tools.NoteSameNames(p)
 		// An earlier pool of that name may have left sessions. If they can't be read, each is restored by its next call.
 		_ = h.sessions.OwnRecorded(ctx, p.Name())
 		h.log.Info("pool added", "pool", p.Name())

@@ -9,7 +9,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
-	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -94,22 +93,7 @@ func (h *Host) servePeer(ctx context.Context, inv driver.Invocation) ([]byte, er
 		ctx = pool.WithLineage(ctx, pool.SessionLineage(inv.Session))
 	}
 	ctx = tracing.Extract(h.findCallers(ctx), inv.Metadata)
-	tool, err := h.tools.claim(inv.Tool)
-	if err != nil {
-		return nil, err
-	}
-	defer h.tools.unclaim()
-	result, err := h.tools.run(ctx, tool, inv.Payload)
-	return result, hasRun(err)
-}
-
-// hasRun sets MayHaveRun on the error of a tool that did run, where the error looks as if
-// the tool had been refused. Such an error comes from a call that the tool made itself.
-func hasRun(err error) error {
-	if err == nil || !calls.MayTryNextNode(err) {
-		return err
-	}
-	return calls.HasBegun(err)
+	return h.tools.ServePeer(ctx, inv.Tool, inv.Payload)
 }
 
 // until returns ctx with a deadline, unless that is zero.

@@ -21,7 +21,6 @@ import (
 	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // Host runs pools of workers and the calls to them.
@@ -33,7 +32,7 @@ type Host struct {
 	launcherCan abilities.Launcher
 
 	pools         *poolset.Set
-	tools         *hostTools
+	tools         *toolcatalog.HostTools
 	sessions      *sessions.Lifecycle
 	records       *procrecords.Records
 	routes        *routes             // nil: there's only this node
@@ -70,7 +69,6 @@ func New(cfg Config) (*Host, error) {
 		life:          lifetime.New(),
 		registryCan:   abilities.OfRegistry(cfg.Registry),
 		launcherCan:   abilities.OfLauncher(cfg.Launcher),
-		tools:         newHostTools(cfg.HostToolLimit, cfg.Logger),
 		records:       procrecords.New(cfg.Registry, cfg.Node, cfg.Machine, cfg.Logger),
 		deadlines:     newDeadlines(cfg),
 		started:       time.Now(),
@@ -81,7 +79,6 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.unwatched.added = make(chan struct{}, 1)
 	h.unwatched.stopping = h.life.Stopping()
-	h.tools.onSameName = h.expectLoss
 	var owners *sessions.Owners
 	if cfg.Peers != nil {
 		owners = sessions.NewOwners(cfg.Registry)
@@ -90,6 +87,8 @@ func New(cfg Config) (*Host, error) {
 	if h.routes != nil {
 		h.catalog.Registry = h.registryCan.Tools
 	}
+	h.toolPublisher = toolcatalog.NewPublisher(cfg.Registry, func() []driver.OfferedTool { return h.ownTools("") }, h.log)
+	h.tools = toolcatalog.NewHostTools(cfg.HostToolLimit, h.catalog, h.toolPublisher.Wake, h.expectLoss, h.log)
 	h.sessions = sessions.NewLifecycle(sessions.Config{
 		Node: cfg.Node, Log: h.log, Registry: cfg.Registry, RegistryCan: h.registryCan, Owners: owners, Peers: cfg.Peers, Catalog: h.catalog,
 		Reattacher: h.launcherCan.Reattacher, Adopt: cfg.Adopt, Retires: cfg.Retires, MaxSessions: cfg.MaxSessions, MaxSaved: cfg.MaxSaved,
@@ -103,18 +102,10 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.pools = poolset.New(pools, cfg.Launcher)
 	h.sessions.Connect(h.pools, h.callIDs)
-	h.publishTools()
-	return h, nil
-}
-
-// publishTools connects the host's tools with the registry's catalogue, when there are several nodes.
-func (h *Host) publishTools() {
-	h.tools.others = h.catalog.All
-	h.toolPublisher = toolcatalog.NewPublisher(h.cfg.Registry, func() []driver.OfferedTool { return h.ownTools("") }, h.log)
-	h.tools.changed = h.toolPublisher.Wake
-	if len(h.pools.Serving()) == 0 {
+	if len(pools) == 0 {
 		h.toolPublisher.Wake() // an earlier start of this node may have offered tools
 	}
+	return h, nil
 }
 
 // Run starts the workers and keeps every pool at its size until ctx ends. From then on new
@@ -260,42 +251,6 @@ func (h *Host) ReadyPool(ctx context.Context, pool string, n int) error {
 		return h.poolNotFound(pool)
 	}
 	return p.AwaitWorkers(ctx, n)
-}
-
-// Offer makes a function callable as a host tool, until remove is called. It fails with
-// exists when the name is taken by another host tool; with invalid_tool_name; and with
-// invalid_arguments.
-//
-// When a pool has a tool of the same name, now or later, calls that don't name the pool get
-// the host tool, and the log says so. A tool that Yields leaves them to the pool's.
-func (h *Host) Offer(tool HostTool) (remove func(), err error) {
-	if err := h.checkNameIsFree(&tool); err != nil {
-		return nil, err
-	}
-	if remove, err = h.tools.offer(tool); err != nil {
-		return nil, err
-	}
-	for _, p := range h.pools.Serving() {
-		if added := h.tools.find(tool.Name); added != nil { // nil: it was removed already
-			h.tools.noteSameName(added, p)
-		}
-	}
-	return remove, nil
-}
-
-// ServeTool implements [ToolServer]. It runs an exposed host tool for a worker: on another
-// node when this one has no such tool. Calls that the tool makes with its context share its
-// deadline and may run while the host drains.
-func (h *Host) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.Invocation) ([]byte, error) {
-	ctx, cancel := until(ctx, inv.Deadline)
-	defer cancel()
-	result, err := h.traceTool(ctx, h.callerLineage(from, inv), inv)
-	if err != nil {
-		return nil, errdefs.Locate(err, errdefs.Where{
-			Node: h.cfg.Node, Worker: string(from), Session: string(inv.Session), Tool: names.Cut(inv.Tool), Call: inv.ID,
-		})
-	}
-	return result, nil
 }
 
 // Sessions lists the sessions that the registry has, sorted by id.

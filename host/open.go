@@ -334,6 +334,6 @@ func (h *Host) runLocal(ctx context.Context, c *Call) *attempt {
 	ctx, stop := context.WithCancelCause(ctx)
 	run := newLocalRun(stop)
 	args := c.req.Joined().Payload
-	h.life.Go(func() { h.tools.function(c.target.host).RunHere(ctx, args, run.finish) })
+	h.life.Go(func() { h.tools.Function(c.target.host).RunHere(ctx, args, run.finish) })
 	return &attempt{call: c, run: run, atHome: true}
 }

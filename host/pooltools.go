@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -68,8 +69,8 @@ func (t *poolTools) serve(ctx context.Context, conf *pool.Config, from driver.Wo
 	switch {
 	case conf.HostTools == nil:
 		return t.host.ServeTool(ctx, from, inv)
-	case inv.Tool == listTool:
-		return t.host.tools.listOf(func(name string) bool { return allows(conf.HostTools, name) })
+	case inv.Tool == toolcatalog.ListTool:
+		return t.host.tools.ListOf(func(name string) bool { return allows(conf.HostTools, name) })
 	case driver.IsReserved(inv.Tool), toolhints.IsRelay(inv.Tool): // These reach only the call's own session and client.
 		return t.host.ServeTool(ctx, from, inv)
 	case !allows(conf.HostTools, inv.Tool):

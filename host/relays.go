@@ -1,7 +1,7 @@
 package host
 
 import (
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
@@ -9,14 +9,12 @@ import (
 // such tools out. Relays reads memory alone.
 func (h *Host) Relays() (names []string) {
 	for _, t := range h.catalog.All() {
-		if isRelay(t.OfferedTool) {
+		if toolcatalog.IsRelay(t.OfferedTool) {
 			names = append(names, t.Name)
 		}
 	}
 	return names
 }
-
-func isRelay(t driver.OfferedTool) bool { return t.Pool == "" && toolhints.IsRelay(t.Name) }
 
 // namesRelay reports whether the call is a message to an MCP server. Users haven't made such a call, and its
 // sender cancels it as soon as another node has answered. So no figure, list or trace has it.

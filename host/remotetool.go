@@ -2,8 +2,6 @@ package host
 
 import (
 	"context"
-	"iter"
-	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -14,47 +12,12 @@ import (
 // serveTool runs a host tool for a worker. A tool of this node comes before one of another
 // node. Names that begin with "snakepit." are always this node's own.
 func (h *Host) serveTool(ctx context.Context, line *pool.Lineage, inv driver.Invocation) ([]byte, error) {
-	if h.routes != nil && !driver.IsReserved(inv.Tool) && !h.tools.exposes(inv.Tool) {
+	if h.routes != nil && !driver.IsReserved(inv.Tool) && !h.tools.Exposes(inv.Tool) {
 		if offers := h.catalog.Exposed(inv.Tool); len(offers) > 0 {
 			return h.routes.serveTool(pool.WithLineage(ctx, line), inv, offers)
 		}
 	}
-	return h.tools.serve(pool.WithLineage(ctx, line), inv.Tool, inv.Payload)
-}
-
-// exposes reports whether workers may call a tool of this node by this name.
-func (t *hostTools) exposes(name string) bool {
-	tool := t.find(name)
-	return tool != nil && tool.Exposed
-}
-
-// callable lists the host tools that workers may call, on this node and others, each name
-// once.
-func (t *hostTools) callable() []driver.OfferedTool {
-	var list []driver.OfferedTool
-	known := map[string]bool{}
-	for _, x := range t.exposed() {
-		list = append(list, driver.OfferedTool{Tool: x.Tool, Exposed: true})
-		known[x.Name] = true
-	}
-	for _, x := range t.others() {
-		if x.Pool == "" && x.Exposed && !known[x.Name] {
-			list = append(list, x.OfferedTool)
-			known[x.Name] = true
-		}
-	}
-	sortTools(list)
-	return slices.DeleteFunc(list, isRelay)
-}
-
-func (t *hostTools) callableNames() iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for _, x := range t.callable() {
-			if !yield(x.Name) {
-				return
-			}
-		}
-	}
+	return h.tools.Serve(pool.WithLineage(ctx, line), inv.Tool, inv.Payload)
 }
 
 // serveTool asks the nodes that offer a host tool, one after the other, until one runs it.

@@ -20,8 +20,8 @@ import (
 // target is the tool that a call runs: one of a pool, or of the host.
 type target struct {
 	tool *driver.Tool
-	pool *pool.Pool // nil: it's a host tool
-	host *HostTool  // nil: it's a tool of a pool
+	pool *pool.Pool            // nil: it's a host tool
+	host *toolcatalog.HostTool // nil: it's a tool of a pool
 }
 
 // resolve finds the tool that a request means: in the pool that it names; else among the
@@ -159,7 +159,7 @@ func (h *Host) inStarting(ctx context.Context, starting []*pool.Pool, name strin
 
 // nearby lists the names that a mistyped name is compared with.
 func (h *Host) nearby(pools ...*pool.Pool) iter.Seq[string] {
-	seqs := []iter.Seq[string]{namesOf(h.tools.all())}
+	seqs := []iter.Seq[string]{h.tools.Names()}
 	for _, p := range pools {
 		if t := p.Tools(); t != nil {
 			seqs = append(seqs, t.Names())
@@ -175,7 +175,7 @@ func (h *Host) nearby(pools ...*pool.Pool) iter.Seq[string] {
 // Among several nodes it's one catalogue of them all. It lists each pool's tools once: as
 // this node has them, if it does.
 func (h *Host) Tools(pool string) []driver.OfferedTool {
-	list := slices.DeleteFunc(h.ownTools(pool), isRelay)
+	list := slices.DeleteFunc(h.ownTools(pool), toolcatalog.IsRelay)
 	others := h.catalog.All()
 	if len(others) == 0 {
 		return list
@@ -185,12 +185,12 @@ func (h *Host) Tools(pool string) []driver.OfferedTool {
 		known[[2]string{t.Name, t.Pool}] = true
 	}
 	for _, t := range others {
-		if key := [2]string{t.Name, t.Pool}; (pool == "" || pool == t.Pool) && !known[key] && !isRelay(t.OfferedTool) {
+		if key := [2]string{t.Name, t.Pool}; (pool == "" || pool == t.Pool) && !known[key] && !toolcatalog.IsRelay(t.OfferedTool) {
 			list = append(list, t.OfferedTool)
 			known[key] = true
 		}
 	}
-	sortTools(list)
+	toolcatalog.Sort(list)
 	return list
 }
 
@@ -198,7 +198,7 @@ func (h *Host) Tools(pool string) []driver.OfferedTool {
 func (h *Host) ownTools(pool string) []driver.OfferedTool {
 	list := []driver.OfferedTool{}
 	if pool == "" {
-		for _, t := range h.tools.all() {
+		for _, t := range h.tools.All() {
 			list = append(list, driver.OfferedTool{Tool: t.Tool, Exposed: t.Exposed, Override: !t.Yields})
 		}
 	}
@@ -209,7 +209,7 @@ func (h *Host) ownTools(pool string) []driver.OfferedTool {
 			}
 		}
 	}
-	sortTools(list)
+	toolcatalog.Sort(list)
 	return list
 }
 
@@ -224,10 +224,4 @@ func chain[T any](seqs ...iter.Seq[T]) iter.Seq[T] {
 			}
 		}
 	}
-}
-
-func sortTools(tools []driver.OfferedTool) {
-	slices.SortFunc(tools, func(a, b driver.OfferedTool) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Pool, b.Pool))
-	})
 }

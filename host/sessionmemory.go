@@ -17,10 +17,10 @@ func (h *Host) UseMemoryStore(store checkpoint.Store) { h.sessions.Memory.UseSto
 // offerSessionTools adds the built-in tools by which workers reach the state and the memory of their sessions.
 func (h *Host) offerSessionTools() {
 	s := h.sessions
-	h.tools.builtIn(driver.Tool{Name: driver.StateGet, Description: "Gives the state of the calling tool's session.", Idempotent: true}, s.GetState)
-	h.tools.builtIn(driver.Tool{Name: driver.StateSet, Description: "Changes the state of the calling tool's session."}, s.SetState)
-	h.tools.builtIn(driver.Tool{Name: sessions.OpenTool, Description: "Says where the memory of the calling tool's session is."}, s.Memory.Open)
-	h.tools.builtIn(driver.Tool{Name: sessions.HoldTool, Description: "Records that the calling worker has its session's memory."}, s.Memory.Hold)
+	h.tools.BuiltIn(driver.Tool{Name: driver.StateGet, Description: "Gives the state of the calling tool's session.", Idempotent: true}, s.GetState)
+	h.tools.BuiltIn(driver.Tool{Name: driver.StateSet, Description: "Changes the state of the calling tool's session."}, s.SetState)
+	h.tools.BuiltIn(driver.Tool{Name: sessions.OpenTool, Description: "Says where the memory of the calling tool's session is."}, s.Memory.Open)
+	h.tools.BuiltIn(driver.Tool{Name: sessions.HoldTool, Description: "Records that the calling worker has its session's memory."}, s.Memory.Hold)
 }
 
 // resumeWorker takes over what a reattached worker has kept.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -19,7 +20,7 @@ func (h *Host) checkNameIsFree(tool *HostTool) error {
 		return nil
 	}
 	for _, p := range h.pools.Serving() {
-		if hasTool(p, tool.Name) {
+		if toolcatalog.InPool(p, tool.Name) {
 			e := errdefs.New(errdefs.Exists, "pool %s has a tool %s", p.Name(), tool.Name)
 			e.Hint = "choose another name; or set the host tool's option Override, and calls that name no pool will run it in place of the pool's"
 			return e
@@ -35,18 +36,13 @@ func (h *Host) checkNameIsFree(tool *HostTool) error {
 	return nil
 }
 
-func hasTool(p *pool.Pool, name string) bool {
-	tools := p.Tools()
-	return tools != nil && tools.Find(name) != nil
-}
-
 // hostTool finds the host tool that a request means; nil: there's none, or the request means
 // a pool's tool.
-func (h *Host) hostTool(ctx context.Context, r driver.Request) *HostTool {
+func (h *Host) hostTool(ctx context.Context, r driver.Request) *toolcatalog.HostTool {
 	if r.Pool != "" {
 		return nil
 	}
-	t := h.tools.find(r.Tool)
+	t := h.tools.Find(r.Tool)
 	if t == nil || !t.Yields || h.poolWith(ctx, r) == nil {
 		return t
 	}
@@ -58,7 +54,7 @@ func (h *Host) hostTool(ctx context.Context, r driver.Request) *HostTool {
 func (h *Host) poolWith(ctx context.Context, r driver.Request) *pool.Pool {
 	var having []*pool.Pool
 	for _, p := range h.pools.Serving() {
-		if hasTool(p, r.Tool) {
+		if toolcatalog.InPool(p, r.Tool) {
 			having = append(having, p)
 		}
 	}
@@ -86,38 +82,6 @@ func (h *Host) sessionPool(ctx context.Context, id driver.SessionID) *pool.Pool 
 func (h *Host) toolsChanged(name string) {
 	h.toolPublisher.Wake()
 	if p := h.pools.Named(name); p != nil {
-		h.tools.noteSameNames(p)
+		h.tools.NoteSameNames(p)
 	}
-}
-
-// noteSameNames logs, once for each host tool, that a pool has a tool of its name.
-func (t *hostTools) noteSameNames(p *pool.Pool) {
-	for _, tool := range t.all() {
-		t.noteSameName(tool, p)
-	}
-}
-
-func (t *hostTools) noteSameName(tool *HostTool, p *pool.Pool) {
-	if !hasTool(p, tool.Name) || !t.noteOnce(tool, p.Name()) {
-		return
-	}
-	if t.onSameName != nil {
-		t.onSameName()
-	}
-	run := "run the host tool"
-	if tool.Yields {
-		run = "run the pool's, and workers the host tool"
-	}
-	t.log.Warn("a pool has a tool of a host tool's name: calls that name no pool "+run, "tool", tool.Name, "pool", p.Name())
-}
-
-// noteOnce reports whether the log hasn't named the pool for this tool yet.
-func (t *hostTools) noteOnce(tool *HostTool, pool string) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.byName[tool.Name] != tool || slices.Contains(t.noted[tool], pool) {
-		return false
-	}
-	t.noted[tool] = append(t.noted[tool], pool)
-	return true
 }

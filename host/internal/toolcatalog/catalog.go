@@ -1,10 +1,13 @@
 package toolcatalog
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
 // Catalog lists the tools that the other nodes offer. The zero value is empty.
@@ -95,3 +98,19 @@ func (c Catalog) Exposed(name string) (found []driver.NodeTool) {
 	}
 	return found
 }
+
+// InPool reports whether a pool is known to have a tool.
+func InPool(p *pool.Pool, name string) bool {
+	tools := p.Tools()
+	return tools != nil && tools.Find(name) != nil
+}
+
+// Sort sorts tools by name, and then by pool.
+func Sort(tools []driver.OfferedTool) {
+	slices.SortFunc(tools, func(a, b driver.OfferedTool) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Pool, b.Pool))
+	})
+}
+
+// IsRelay reports whether a tool is the one by which an MCP server is reached.
+func IsRelay(t driver.OfferedTool) bool { return t.Pool == "" && toolhints.IsRelay(t.Name) }

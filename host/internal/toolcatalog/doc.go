@@ -1,10 +1,10 @@
-// Package toolcatalog knows which node of a cluster offers which tool. A [Catalog] reads the tools of
-// the other nodes from the registry's copy in memory, and a [Publisher] writes this node's tools to
-// the registry.
+// Package toolcatalog has the tools beside those of this node's pools. [HostTools] are the Go functions that
+// this node offers. A [Catalog] reads the tools of the other nodes from the registry's copy in memory, and a
+// [Publisher] writes this node's tools to the registry.
 //
 // # Concurrency
 //
-// Both types are safe for concurrent use. [Publisher.Run] is the only method that blocks.
+// All types are safe for concurrent use. Only [Publisher.Run] and the methods that run a tool block.
 //
 // # Errors
 //
