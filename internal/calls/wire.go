@@ -169,13 +169,21 @@ func MeantTool(r *driver.Request) string {
 // isOfAsking reports whether a host has failed to find a call. The error of the call itself names its own tool.
 func isOfAsking(e *errdefs.Error) bool { return e.Where.Tool == driver.Result }
 
-// jobMovedText is how nodes spell the error of [JobMoved].
-const jobMovedText = "the job has moved to another node with its session"
+// These mark the error of [JobMoved]. Released nodes know no origin: they send and compare only the text.
+const (
+	originJob    errdefs.Origin = "job"
+	jobMovedText                = "the job has moved to another node with its session"
+)
 
 // JobMoved returns the error that has the readers of a job look for it again. The job has given nothing yet.
-func JobMoved() error { return errdefs.New(errdefs.SessionMoved, jobMovedText) }
+func JobMoved() error {
+	e := errdefs.New(errdefs.SessionMoved, jobMovedText)
+	e.Origin = originJob
+	return e
+}
 
 // HasJobMoved reports whether err is that of [JobMoved], from this node or another.
 func HasJobMoved(err error) bool {
-	return errdefs.ReasonOf(err) == errdefs.SessionMoved && errdefs.Of(err).Message == jobMovedText
+	e := errdefs.Of(err)
+	return e != nil && e.Reason == errdefs.SessionMoved && (e.Origin == originJob || e.Message == jobMovedText)
 }

@@ -55,7 +55,12 @@ func TestEachOperationIsSpelledAsReleasedNodesReadIt(t *testing.T) {
 
 func TestMoveOfAJobIsToldFromThatOfASessionAcrossTheWire(t *testing.T) {
 	released := errdefs.New(errdefs.SessionMoved, "the job has moved to another node with its session")
-	for err, want := range map[error]bool{calls.JobMoved(): true, released: true, driver.SessionMoved("s"): false} {
+	reworded := errdefs.Of(calls.JobMoved())
+	if reworded.Message != released.Message {
+		t.Errorf("a released node wouldn't know %q", reworded.Message)
+	}
+	reworded.Message = "gone"
+	for err, want := range map[error]bool{reworded: true, released: true, driver.SessionMoved("s"): false} {
 		if got := calls.HasJobMoved(errdefs.FromProto(errdefs.ToProto(err))); got != want {
 			t.Errorf("%v: %t", err, got)
 		}
