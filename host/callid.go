@@ -13,7 +13,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
-	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -25,7 +24,7 @@ func (h *Host) newCallIDs() *callids.Table {
 		QuorumWait: h.cfg.QuorumWait, MaxIDs: h.cfg.MaxCallIDs, Nodes: h.routes.locator(),
 	}
 	if !h.cfg.IDsInMemory {
-		cfg.Claims = replicated.ClaimsOf(h.cfg.Registry)
+		cfg.Claims = h.registryCan.Claims
 	}
 	engine := callids.Engine{
 		Go: h.life.Go, Stopping: h.life.Stopping(), UntilStopping: h.life.UntilStopping,

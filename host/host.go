@@ -87,7 +87,7 @@ func New(cfg Config) (*Host, error) {
 	if h.routes != nil {
 		h.catalog.Registry = h.registryCan.Tools
 	}
-	h.toolPublisher = toolcatalog.NewPublisher(cfg.Registry, func() []driver.OfferedTool { return h.ownTools("") }, h.log)
+	h.toolPublisher = toolcatalog.NewPublisher(h.registryCan, func() []driver.OfferedTool { return h.ownTools("") }, h.log)
 	h.tools = toolcatalog.NewHostTools(cfg.HostToolLimit, h.catalog, h.toolPublisher.Wake, h.expectLoss, h.log)
 	h.sessions = sessions.NewLifecycle(sessions.Config{
 		Node: cfg.Node, Log: h.log, Registry: cfg.Registry, RegistryCan: h.registryCan, Owners: owners, Peers: cfg.Peers, Catalog: h.catalog,
@@ -100,7 +100,7 @@ func New(cfg Config) (*Host, error) {
 	for _, c := range cfg.Pools {
 		pools = append(pools, h.newPool(c))
 	}
-	h.pools = poolset.New(pools, cfg.Launcher)
+	h.pools = poolset.New(pools, h.launcherCan.Releaser)
 	h.sessions.Connect(h.pools, h.callIDs)
 	if len(pools) == 0 {
 		h.toolPublisher.Wake() // an earlier start of this node may have offered tools

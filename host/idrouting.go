@@ -10,7 +10,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/calls"
-	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -109,7 +108,7 @@ func (r *routes) locator() *callids.Locator {
 		return nil
 	}
 	l := &callids.Locator{Self: r.host.cfg.Node, Peers: r.peers, Others: r.others, Members: r.others, Serves: r.serves}
-	if registry := replicated.ClaimsOf(r.host.cfg.Registry); registry != nil {
+	if registry := r.host.registryCan.Claims; registry != nil {
 		l.Members = registry.Others
 	}
 	return l

@@ -6,7 +6,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/balance"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/lossless"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -98,5 +97,5 @@ func (r *routes) tryRelocate(ctx context.Context, id driver.SessionID, to driver
 		err = r.peers.MoveSession(ctx, from.Node, id, to)
 		return from, located(err, from.Node)
 	}
-	return from, r.host.HandOverSession(lossless.Require(ctx), id, to)
+	return from, r.host.HandOverSession(sessions.ByHand(ctx), id, to)
 }

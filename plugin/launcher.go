@@ -132,8 +132,9 @@ type Launcher struct {
 }
 
 var (
-	_ driver.Launcher   = (*Launcher)(nil)
-	_ driver.Reattacher = (*Launcher)(nil)
+	_ driver.Launcher     = (*Launcher)(nil)
+	_ driver.PoolReleaser = (*Launcher)(nil)
+	_ driver.Reattacher   = (*Launcher)(nil)
 )
 
 // NewLauncher returns a launcher that can launch while its Run runs.

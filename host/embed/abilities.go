@@ -12,6 +12,7 @@ var (
 	_ abilities.MemoryRegistry = (*checkpoint.Local)(nil)
 	_ interface {
 		abilities.MemoryRegistry
+		abilities.ClaimingRegistry
 		abilities.EpochRegistry
 		abilities.PagingRegistry
 		abilities.DiskRegistry

@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/httpapi"
 	"github.com/snakepit-go/snakepit/host/mcpserver"
+	"github.com/snakepit-go/snakepit/internal/abilities"
 )
 
 // newMCP makes the endpoint behind the route /mcp.
@@ -26,6 +27,13 @@ type mcpHost struct {
 
 	host *Host
 }
+
+var _ interface {
+	abilities.StartingHost
+	abilities.OfferingHost
+	abilities.NodeHost
+	abilities.RelayingHost
+} = mcpHost{}
 
 func (m mcpHost) Tools(ctx context.Context) ([]driver.OfferedTool, error) {
 	isHidden := func(t driver.OfferedTool) bool { return !access.Of(ctx).Sees(t) }

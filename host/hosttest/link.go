@@ -7,7 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/lossless"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -192,7 +192,7 @@ func (n *Node) movePeerSession(ctx context.Context, node string, id driver.Sessi
 	}
 	there, end := detached(ctx)
 	defer end(nil)
-	return engine.HandOverSession(lossless.Require(there), id, to)
+	return engine.HandOverSession(sessions.ByHand(there), id, to)
 }
 
 // serveTool runs a host tool on another node.

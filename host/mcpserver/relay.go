@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcptool"
+	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -74,9 +75,7 @@ func unseal(payload []byte, value any) error {
 // offerRelay offers the host tool by which workers and other nodes reach this node. If the host refuses
 // it, clients get no log, and a tool's question fails with that reason.
 func (n *node) offerRelay(ctx context.Context, name string) {
-	offerer, ok := n.Host.(interface {
-		Offer(ctx context.Context, tool snakepit.HostTool) error
-	})
+	offerer, ok := n.Host.(abilities.OfferingHost)
 	tool := snakepit.HostTool{Name: name, Description: "Internal: passes messages to MCP clients.", Func: n.serveRelay}
 	if ok && offerer.Offer(ctx, tool) == nil {
 		n.relay = tool.Name
@@ -86,14 +85,14 @@ func (n *node) offerRelay(ctx context.Context, name string) {
 // addressOf returns the value of metadataKey: the relay, the job's secret, the log's level and the client's
 // abilities. snakepit/_api/mcpclient.py reads it.
 func (n *node) addressOf(job *mcptool.Job, c *client, in invocation) string {
-	level, abilities := c.logLevel(), c.abilities
+	level, can := c.logLevel(), c.abilities
 	if job.Task || !readsLog(n.Knobs.MCPLog, c.principal) {
 		level = ""
 	}
 	if in.asksNothing {
-		abilities = ""
+		can = ""
 	}
-	return strings.Join([]string{strings.TrimPrefix(n.relay, toolhints.RelayPrefix), job.Secret, level, abilities}, ",")
+	return strings.Join([]string{strings.TrimPrefix(n.relay, toolhints.RelayPrefix), job.Secret, level, can}, ",")
 }
 
 // readsLog applies the knob mcp_log.
@@ -186,7 +185,7 @@ func (n *node) send(ctx context.Context, relay string, m message) (r reply) {
 // broadcast sends a message to all other nodes that serve HTTP, and returns their replies by relay. Only
 // one node has a job, so a reply with news ends the wait for the others.
 func (n *node) broadcast(ctx context.Context, m message) map[string]reply {
-	cluster, ok := n.Host.(interface{ Relays() []string })
+	cluster, ok := n.Host.(abilities.RelayingHost)
 	if !ok {
 		return nil
 	}

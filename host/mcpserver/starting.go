@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcptool"
+	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -26,9 +27,7 @@ const (
 func (s *server) list(ctx context.Context) (all []driver.OfferedTool, isStarting bool, err error) {
 	var starting []string
 	// A pool may get ready between the two questions, so this one comes first.
-	if host, ok := s.Host.(interface {
-		StartingPools(ctx context.Context) []string
-	}); ok {
+	if host, ok := s.Host.(abilities.StartingHost); ok {
 		starting = host.StartingPools(ctx)
 	}
 	all, err = s.Host.Tools(ctx)

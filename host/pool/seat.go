@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/procrecords"
 	"github.com/snakepit-go/snakepit/host/throttle"
+	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -223,14 +224,9 @@ func (p *Pool) batch() (int, time.Duration) {
 	return size, cfg.StartDelay
 }
 
-// workerTools is an ability of Env.ToolServer: to judge a worker by the configuration with which it began.
-type workerTools interface {
-	ForWorker(began *Config) driver.ToolServer
-}
-
 // toolServer answers the calls that m makes to the host. It's called after spec.
 func (p *Pool) toolServer(rt *Runtime, m *Member) driver.ToolServer {
-	if tools, ok := p.env.ToolServer.(workerTools); ok {
+	if tools, ok := p.env.ToolServer.(abilities.WorkerTools[*Config]); ok {
 		return tools.ForWorker(m.conf.Load())
 	}
 	if p.env.ToolServer != nil {

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/internal/lossless"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -233,7 +233,7 @@ func (s *PeerServer) MoveSession(ctx context.Context, req *snakepitv1.PeerMoveSe
 	ctx, cancel := beforeDeadline(ctx)
 	defer cancel()
 	to := host.Owner{Node: req.GetNode(), Incarnation: req.GetIncarnation()}
-	if err := engine.HandOverSession(lossless.Require(ctx), host.SessionID(req.GetSession()), to); err != nil {
+	if err := engine.HandOverSession(sessions.ByHand(ctx), host.SessionID(req.GetSession()), to); err != nil {
 		return nil, err
 	}
 	return &snakepitv1.PeerMoveSessionResponse{}, nil

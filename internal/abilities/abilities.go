@@ -21,6 +21,11 @@ type MemoryRegistry interface {
 	Memories() checkpoint.Registry
 }
 
+// ClaimingRegistry keeps the claims of call ids.
+type ClaimingRegistry interface {
+	Claims() replicated.ClaimRegistry
+}
+
 // EpochRegistry knows the epoch under which a session without a home has had its last one.
 type EpochRegistry interface {
 	// LeftEpoch is zero if that isn't known.
@@ -47,6 +52,7 @@ type SessionCopier interface {
 type Registry struct {
 	States   driver.StateRegistry
 	Memories checkpoint.Registry
+	Claims   replicated.ClaimRegistry
 	Pages    PagingRegistry
 	Disk     DiskRegistry
 
@@ -57,6 +63,7 @@ type Registry struct {
 	LastEpochs EpochRegistry
 	Nodes      driver.NodeRegistry
 	NodeList   driver.NodeLister
+	Owners     driver.OwnerRegistry
 	OwnerList  driver.OwnerLister
 	Tools      driver.ToolRegistry
 }
@@ -67,6 +74,9 @@ func OfRegistry(r driver.Registry) (can Registry) {
 	if m, ok := r.(MemoryRegistry); ok {
 		can.Memories = m.Memories()
 	}
+	if c, ok := r.(ClaimingRegistry); ok {
+		can.Claims = c.Claims()
+	}
 	can.Pages, _ = r.(PagingRegistry)
 	can.Disk, _ = r.(DiskRegistry)
 	can.Current, _ = r.(driver.CurrentRegistry)
@@ -75,6 +85,7 @@ func OfRegistry(r driver.Registry) (can Registry) {
 	can.LastEpochs, _ = r.(EpochRegistry)
 	can.Nodes, _ = r.(driver.NodeRegistry)
 	can.NodeList, _ = r.(driver.NodeLister)
+	can.Owners, _ = r.(driver.OwnerRegistry)
 	can.OwnerList, _ = r.(driver.OwnerLister)
 	can.Tools, _ = r.(driver.ToolRegistry)
 	return can
@@ -84,12 +95,14 @@ func OfRegistry(r driver.Registry) (can Registry) {
 type Launcher struct {
 	Reattacher driver.Reattacher
 	Losses     driver.LossRecorder
+	Releaser   driver.PoolReleaser
 }
 
 // OfLauncher asks a launcher, which may be nil.
 func OfLauncher(l driver.Launcher) (can Launcher) {
 	can.Reattacher, _ = l.(driver.Reattacher)
 	can.Losses, _ = l.(driver.LossRecorder)
+	can.Releaser, _ = l.(driver.PoolReleaser)
 	return can
 }
 

@@ -42,3 +42,8 @@ func OfWorker(w driver.Worker) *Worker {
 	can.Weigher, _ = w.(driver.Weigher)
 	return &can
 }
+
+// WorkerTools is a pool's server of host tools that judges a worker by the configuration with which that began.
+type WorkerTools[Config any] interface {
+	ForWorker(began Config) driver.ToolServer
+}

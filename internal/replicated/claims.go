@@ -75,14 +75,6 @@ type ClaimRegistry interface {
 	ClaimWriter
 }
 
-// ClaimsOf returns the claims of an engine's registry, or nil if it has none.
-func ClaimsOf(registry any) ClaimRegistry {
-	if r, ok := registry.(interface{ Claims() ClaimRegistry }); ok {
-		return r.Claims()
-	}
-	return nil
-}
-
 // ClaimReader answers from this node's memory, and never blocks.
 type ClaimReader interface {
 	// Self is the holder of this node's claims.

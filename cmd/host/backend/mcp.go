@@ -5,11 +5,17 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 // ForMCP is a host as host/mcpserver needs it.
 type ForMCP struct{ Host }
+
+var _ interface {
+	abilities.StartingHost
+	abilities.OfferingHost
+} = ForMCP{}
 
 // Tools implements mcpserver.Host.
 func (h ForMCP) Tools(ctx context.Context) (all []driver.OfferedTool, err error) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/host/internal/lossless"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -83,7 +83,7 @@ func (a admin) Leave(ctx context.Context, force bool, step func(rpc.LeaveStep)) 
 // vacate gives other nodes the sessions, and the last copies of their memory. force lets sessions stay
 // behind, and never gives up their memory.
 func (a admin) vacate(ctx context.Context, force bool, step func(rpc.LeaveStep)) error {
-	left, err := a.moveSessions(lossless.Require(ctx), step)
+	left, err := a.moveSessions(sessions.ByHand(ctx), step)
 	if left > 0 && !force {
 		return errNoRoom(left, err)
 	}

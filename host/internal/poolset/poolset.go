@@ -26,7 +26,7 @@ import (
 
 // Set is the pools of one host.
 type Set struct {
-	launcher driver.Launcher
+	releaser driver.PoolReleaser // may be nil
 	lists    atomic.Pointer[lists]
 	begun    chan struct{} // closed by Run
 
@@ -50,8 +50,8 @@ type run struct {
 }
 
 // New returns a set in which the given pools serve. It starts nothing.
-func New(pools []*pool.Pool, launcher driver.Launcher) *Set {
-	s := &Set{launcher: launcher, begun: make(chan struct{}), runs: map[*pool.Pool]run{}}
+func New(pools []*pool.Pool, releaser driver.PoolReleaser) *Set {
+	s := &Set{releaser: releaser, begun: make(chan struct{}), runs: map[*pool.Pool]run{}}
 	s.store(pools, pools)
 	return s
 }
@@ -133,8 +133,8 @@ func (s *Set) Stop(p *pool.Pool) error {
 	if err := r.seats.Wait(); err != nil {
 		return err // The pool stays in the set, so that Wait reports its worker too.
 	}
-	if l, ok := s.launcher.(driver.PoolReleaser); ok {
-		l.ReleasePool(p.Name())
+	if s.releaser != nil {
+		s.releaser.ReleasePool(p.Name())
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/lossless"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -46,7 +45,7 @@ func (l *Lifecycle) Move(ctx context.Context, id driver.SessionID, to driver.Own
 // it has one of the slots.
 func (l *Lifecycle) handOver(ctx context.Context, id driver.SessionID, to destination, slots places) error {
 	why := ForNodeStop
-	if lossless.IsRequired(ctx) {
+	if isByHand(ctx) {
 		why = ForMoveByHand
 	}
 	s, err := l.ownSession(ctx, id)

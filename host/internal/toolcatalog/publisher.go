@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -30,10 +31,8 @@ type Publisher struct {
 }
 
 // NewPublisher makes a publisher for the tools that a function lists. It starts nothing.
-func NewPublisher(r driver.Registry, tools func() []driver.OfferedTool, log hclog.Logger) *Publisher {
-	registry, _ := r.(driver.ToolRegistry)
-	owners, _ := r.(driver.OwnerRegistry)
-	return &Publisher{registry: registry, owners: owners, tools: tools, log: log, changed: make(chan struct{}, 1)}
+func NewPublisher(can abilities.Registry, tools func() []driver.OfferedTool, log hclog.Logger) *Publisher {
+	return &Publisher{registry: can.Tools, owners: can.Owners, tools: tools, log: log, changed: make(chan struct{}, 1)}
 }
 
 // Wake says that the tools may have changed; it doesn't block.
