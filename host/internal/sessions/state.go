@@ -2,7 +2,7 @@ package sessions
 
 import "github.com/snakepit-go/snakepit/host/driver"
 
-// This file has all states of a session on this node, and all changes between them. DESIGN.md has a drawing.
+// This file has all states of a session on this node, and all changes between them. host/DESIGN.md has a drawing.
 
 // state is where a session is in its life. Only Entry.transition changes it.
 type state struct {
