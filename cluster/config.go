@@ -84,7 +84,7 @@ type Config struct {
 	// Clock stamps leases; nil: CLOCK_BOOTTIME where there is one.
 	Clock Clock
 
-	memory *memory // instead of Dir
+	openDisk func() *disk // a test's disk, instead of Dir
 }
 
 const mostSessions = 1_000_000
@@ -103,7 +103,7 @@ func (c Config) withDefaults() Config {
 }
 
 func (c Config) validate() error {
-	if c.Dir == "" && c.memory == nil {
+	if c.Dir == "" && c.openDisk == nil {
 		return errdefs.New(errdefs.InvalidConfig, "the registry has no directory")
 	}
 	if c.MaxSessions < 0 || c.MaxSessions > mostSessions {

@@ -31,10 +31,10 @@ type disk struct {
 	fail      func(error) // called when the log can't be written or read any more
 	health    diskHealth
 	bolt      *store        // nil: in memory
-	logs      logStore      // bolt, or memory's
+	logs      logStore      // bolt, or a test's
 	size      *logSize      // of the log, in bytes
 	watchdog  *diskWatchdog // what Raft uses: logs, and how long they take
-	memory    *memory       // nil: on disk
+	inMemory  *identity     // stands in for the identity's file; nil: on disk
 	snapshots raft.SnapshotStore
 	newest    *raft.SnapshotMeta // nil: there is none
 	aside     []string           // what was set aside now, for people
@@ -128,7 +128,7 @@ func (d *disk) makeDir() error {
 
 // probe fails when no file can be written.
 func (d *disk) probe() error {
-	if d.memory != nil {
+	if d.inMemory != nil {
 		return nil
 	}
 	probe := d.path("probe")
@@ -190,8 +190,8 @@ func (d *disk) change(do func(*identity)) error {
 	if next == d.identity {
 		return nil
 	}
-	if d.memory != nil {
-		d.memory.identity = next
+	if d.inMemory != nil {
+		*d.inMemory = next
 	} else if err := next.write(d.dir); err != nil {
 		return err
 	}

@@ -142,8 +142,8 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 }
 
 func (n *Node) openDisk() (*disk, error) {
-	if n.cfg.memory != nil {
-		return n.cfg.memory.open(), nil
+	if n.cfg.openDisk != nil {
+		return n.cfg.openDisk(), nil
 	}
 	return openDisk(n.cfg.Dir, n.log, n.fail)
 }

@@ -127,7 +127,7 @@ func TestSoleHostIsNobodyAndOwnsAll(t *testing.T) {
 	t.Parallel()
 	place := newMemory()
 	inPreparedBubble(t, 1, func(r *rig) { r.nodes["n1"].memory = place }, func(r *rig) { r.open("n1", "a") })
-	n, err := Open(t.Context(), Config{memory: place})
+	n, err := Open(t.Context(), Config{openDisk: place.open})
 	if err != nil {
 		t.Fatal(err)
 	}

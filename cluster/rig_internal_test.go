@@ -101,14 +101,14 @@ func (r *rig) config(name string) Config {
 	node := r.nodes[name]
 	node.owned, node.first = map[driver.SessionID]uint64{}, time.Time{}
 	cfg := Config{
-		Node: name, memory: node.memory, Dir: node.dir, Transport: r.net.transport(name, node.address),
+		Node: name, Dir: node.dir, Transport: r.net.transport(name, node.address),
 		Machine: driver.MachineID{Machine: node.machine, Boot: "b", PIDNamespace: "p"}, Clock: rated{time.Now(), node.rate},
 		Pools:   func() map[string]uint32 { return map[string]uint32{"ml": node.room} },
 		OnLease: node.leased, OnOwner: node.owns, OnEvents: node.happened, Logger: logger(r.T), MaxRules: node.rules, RehomeAfter: node.rehomeAfter, OnOverrides: node.onOverrides, Timing: r.timing,
 		Gone: node.gone, StallAllowance: r.stallAllowance, RemoveAfter: r.removeAfter,
 	}
 	if node.memory != nil {
-		cfg.Dir = ""
+		cfg.Dir, cfg.openDisk = "", node.memory.open
 	}
 	if name != r.names[0] {
 		cfg.Join = &Join{Addresses: r.addresses()}

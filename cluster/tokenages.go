@@ -51,7 +51,7 @@ func newTokenAges(path string, clock Clock, log hclog.Logger) *tokenAges {
 
 // tokenAgesPath is the path of the file; empty for a node in memory.
 func (n *Node) tokenAgesPath() string {
-	if n.cfg.memory != nil {
+	if n.cfg.Dir == "" {
 		return ""
 	}
 	return filepath.Join(n.cfg.Dir, tokenAgesFile)

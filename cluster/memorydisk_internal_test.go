@@ -16,5 +16,5 @@ func newMemory() *memory {
 
 // open returns a disk that uses the contents of m.
 func (m *memory) open() *disk {
-	return &disk{memory: m, identity: m.identity, logs: m.logs, size: newLogSize(), snapshots: m.snapshots}
+	return &disk{inMemory: &m.identity, identity: m.identity, logs: m.logs, size: newLogSize(), snapshots: m.snapshots}
 }
