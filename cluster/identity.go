@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -106,32 +107,8 @@ func (id identity) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	next := filepath.Join(dir, identityFile+".next")
-	if err := writeSynced(next, append(content, '\n')); err != nil {
-		return err
-	}
-	if err := os.Rename(next, filepath.Join(dir, identityFile)); err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-func writeSynced(path string, content []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	return errors.Join(err, f.Sync(), f.Close())
-}
-
-// syncDir makes the names in a directory durable.
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	path := filepath.Join(dir, identityFile)
+	return files.Replace(path, append(content, '\n'), files.Options{Temp: path + ".next"})
 }
 
 // newUUID returns a random UUID of version 4.

@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -146,7 +147,7 @@ func beginLog(dir string) error {
 	if err := d.openBolt(); err != nil {
 		return err
 	}
-	return errors.Join(d.bolt.bolt.SetUint64([]byte(currentTerm), restoredTerm), d.close(), syncDir(dir))
+	return errors.Join(d.bolt.bolt.SetUint64([]byte(currentTerm), restoredTerm), d.close(), files.SyncDir(dir))
 }
 
 // writeAtomically has a directory written beside its place, and moves it there.
@@ -178,5 +179,5 @@ func writeAtomically(dir string, write func(to string) error) (err error) {
 	if err := os.Rename(next, dir); err != nil {
 		return err
 	}
-	return syncDir(parent)
+	return files.SyncDir(parent)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/cluster/leader"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 const (
@@ -136,10 +137,7 @@ func (a *tokenAges) save() {
 	a.mu.Unlock()
 	content, err := json.Marshal(ages)
 	if err == nil {
-		err = os.WriteFile(a.path+".next", content, 0o600)
-	}
-	if err == nil {
-		err = os.Rename(a.path+".next", a.path)
+		err = files.Replace(a.path, content, files.Options{Temp: a.path + ".next", Sync: files.SyncNothing})
 	}
 	if err != nil {
 		a.log.Warn("the age of the join tokens isn't saved: after a restart their day begins anew", "error", err)

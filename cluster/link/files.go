@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -210,21 +211,11 @@ func writeNew(path string, content []byte) error {
 
 // replace writes a file with mode 0600, atomically and durably.
 func replace(path string, content []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".next-*") // its mode is 0600
-	if err != nil {
+	if err := files.Replace(path, content, files.Options{Temp: path + ".next-", Unique: true, Sync: files.SyncContent}); err != nil {
 		return errdefs.Wrap(errdefs.InvalidConfig, err, "a file of certificates")
 	}
-	_, err = f.Write(content)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name()) // the first error is the one to report
-		return errdefs.Wrap(errdefs.InvalidConfig, err, "a file of certificates")
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
+	if err := files.SyncDir(filepath.Dir(path)); err != nil {
 		return errdefs.Wrap(errdefs.InvalidConfig, err, "the folder of certificates")
 	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return nil
 }

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"os"
 	"path/filepath"
+
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 const (
@@ -22,29 +23,22 @@ var ErrPartial = errors.New("the backup is partial")
 // disk, or as it was before. If write returns [ErrPartial], so does WriteFile, and the backup is in
 // the file path + [PartialSuffix].
 func WriteFile(path string, write func(io.Writer) error) (size int64, err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+unfinished+"*")
+	var counted countingWriter
+	var partial error
+	options := files.Options{Temp: filepath.Join(filepath.Dir(path), filepath.Base(path)+unfinished), Unique: true, Sync: files.SyncContent}
+	err = files.ReplaceFunc(options, func(w io.Writer) (string, error) {
+		counted.to = w
+		err := write(&counted)
+		if errors.Is(err, ErrPartial) {
+			partial = err
+			return path + PartialSuffix, nil
+		}
+		return path, err
+	})
 	if err != nil {
 		return 0, err
 	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(f.Name()) // if the file stays, its name shows that it's unfinished
-		}
-	}()
-	c := &countingWriter{to: f}
-	var partial error
-	writeErr := write(c)
-	if errors.Is(writeErr, ErrPartial) {
-		partial, writeErr = writeErr, nil
-		path += PartialSuffix
-	}
-	if err := errors.Join(writeErr, f.Sync(), f.Close()); err != nil {
-		return 0, err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return 0, err
-	}
-	return c.n, cmp.Or(syncFolder(filepath.Dir(path)), partial)
+	return counted.n, cmp.Or(files.SyncDirIfAble(filepath.Dir(path)), partial)
 }
 
 // countingWriter counts what is written.
@@ -58,14 +52,4 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 	n, err := c.to.Write(b)
 	c.n += int64(n)
 	return n, err
-}
-
-// syncFolder makes a new name in a folder durable.
-func syncFolder(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	_ = d.Sync() // some systems can't sync a folder; the file itself is on disk
-	return d.Close()
 }

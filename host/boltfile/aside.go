@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // keepAside is how many torn files are kept. That's enough to examine what happened,
@@ -60,3 +62,6 @@ func asideNumbers(path string) ([]int, error) {
 	slices.Sort(taken)
 	return taken, nil
 }
+
+// SyncDir makes durable what was made, renamed and removed in a folder.
+func SyncDir(dir string) error { return files.SyncDir(dir) }

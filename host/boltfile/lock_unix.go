@@ -28,13 +28,3 @@ func tryLock(f *os.File, mode lockMode) (bool, error) {
 func unlock(f *os.File) {
 	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // It fails only for a closed file.
 }
-
-// SyncDir makes durable what was made, renamed and removed in a folder.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close() //nolint:errcheck // nothing was written through it
-	return d.Sync()
-}

@@ -29,6 +29,3 @@ func tryLock(f *os.File, mode lockMode) (bool, error) {
 
 // unlock does nothing: no child process shares the handle, so closing it is enough.
 func unlock(*os.File) {}
-
-// SyncDir does nothing: NTFS keeps a journal of names.
-func SyncDir(string) error { return nil }

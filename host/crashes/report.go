@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/stacks"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 const (
@@ -67,10 +68,7 @@ func Write(dir string, r Report) error {
 	}
 	defer prune(dir)
 	path := filepath.Join(dir, fmt.Sprintf("%s-%d", r.At.UTC().Format("20060102T150405.000000"), r.PID))
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return os.Rename(path, path+".json")
+	return files.Replace(path+".json", text, files.Options{Temp: path, Sync: files.SyncNothing})
 }
 
 // first copies up to n items. The copy is never nil, so that it's a list in JSON.

@@ -63,11 +63,11 @@ func createAuthority(certFile, keyFile string) error {
 	if err != nil {
 		return err
 	}
-	if err := files.Replace(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})); err != nil {
+	if err := files.Replace(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), files.Options{}); err != nil {
 		return err
 	}
 	// The certificate comes last: a start that finds none makes both files anew.
-	return files.Replace(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]}))
+	return files.Replace(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]}), files.Options{})
 }
 
 func machineNames() []string {

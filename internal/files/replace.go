@@ -1,28 +1,76 @@
 package files
 
 import (
+	"cmp"
 	"errors"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
 )
 
-// Replace replaces a file in one step by one that only this user can read. The file is on the disk when
-// Replace returns. Errors are those of the file system, and name a path.
-func Replace(path string, data []byte) error {
-	next := path + ".new"
-	f, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+// Sync says what is on the disk when [Replace] returns.
+type Sync int
+
+// The levels of [Sync].
+const (
+	SyncAll     Sync = iota // the content and the name
+	SyncContent             // the content; the name is durable once the caller has synced the folder
+	SyncNothing             // readers see a whole file, but a power cut may leave an empty one
+)
+
+// Options say how a file is replaced. The zero value writes durably a file that only this user can read.
+type Options struct {
+	// Temp is the file's path while it's written. Empty: the final path with ".new".
+	Temp string
+	// Unique adds random digits to Temp, so that several writers may replace a file at once. Without it they
+	// must take turns, and their crashes leave one temporary file at most.
+	Unique bool
+	// Mode is the file's mode before the umask. Zero, or with Unique: 0600.
+	Mode fs.FileMode
+	Sync Sync
+}
+
+// Replace writes a file in one step, so that the path has either its former content or all of data. A failed
+// write leaves no temporary file. Errors are those of the file system, and name a path.
+func Replace(path string, data []byte, o Options) error {
+	o.Temp = cmp.Or(o.Temp, path+".new")
+	return ReplaceFunc(o, func(w io.Writer) (string, error) {
+		_, err := w.Write(data)
+		return path, err
+	})
+}
+
+// ReplaceFunc is [Replace] for a stream: write gives the content, and then returns the file's path.
+// o.Temp must be set.
+func ReplaceFunc(o Options, write func(io.Writer) (path string, err error)) error {
+	f, err := o.create()
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(data)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(next))
+	path, err := write(f)
+	if err == nil && o.Sync != SyncNothing {
+		err = f.Sync()
 	}
-	if err := os.Rename(next, path); err != nil {
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err != nil {
+		_ = os.Remove(f.Name()) // the first error is the one to report
 		return err
 	}
+	if o.Sync != SyncAll {
+		return nil
+	}
 	return SyncDir(filepath.Dir(path))
+}
+
+func (o Options) create() (*os.File, error) {
+	if o.Unique {
+		return os.CreateTemp(filepath.Dir(o.Temp), filepath.Base(o.Temp)+"*")
+	}
+	return os.OpenFile(o.Temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, cmp.Or(o.Mode, 0o600))
 }
 
 // SyncDir makes durable what was made, renamed and removed in a folder.
@@ -34,6 +82,15 @@ func SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	defer d.Close() //nolint:errcheck // nothing was written through it
-	return d.Sync()
+	return errors.Join(d.Sync(), d.Close())
+}
+
+// SyncDirIfAble is [SyncDir] without an error for a folder that can't be synced, as on some network file systems.
+func SyncDirIfAble(dir string) error {
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	_ = d.Sync() // the files themselves are on the disk
+	return d.Close()
 }

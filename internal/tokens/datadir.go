@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -121,14 +122,11 @@ func (d DataDir) isMember() bool {
 
 // save replaces the state in one step. Only the host writes it.
 func (d DataDir) save(s *state) error {
-	f, err := os.OpenFile(d.statePath()+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	content, err := json.Marshal(s)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(json.NewEncoder(f).Encode(s), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), d.statePath()); err != nil {
+	if err := files.Replace(d.statePath(), append(content, '\n'), files.Options{Sync: files.SyncContent}); err != nil {
 		return err
 	}
 	syncFolder(string(d))
@@ -163,7 +161,5 @@ func (d DataDir) posted() revocations {
 
 // syncFolder makes a folder's names durable, where the system can.
 func syncFolder(path string) {
-	if f, err := os.Open(path); err == nil {
-		_ = errors.Join(f.Sync(), f.Close()) // Windows can't
-	}
+	_ = files.SyncDir(path) // the change has taken effect either way
 }

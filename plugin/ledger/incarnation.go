@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 
 	bolt "go.etcd.io/bbolt"
 
-	"github.com/snakepit-go/snakepit/host/boltfile"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // incarnationKey holds the counter in the meta bucket, 8 bytes, big-endian. A second file
@@ -70,23 +69,9 @@ func readCounterFile(path string) (uint64, error) {
 
 // writeCounterFile replaces the file whole or not at all.
 func writeCounterFile(path string, n uint64, sync bool) error {
-	fresh := path + ".new" // the ledger's lock allows a fixed name, so crashes leave one such file at most
-	f, err := os.OpenFile(fresh, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintln(f, n)
-	if err == nil && sync {
-		err = f.Sync()
-	}
-	if err := errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(fresh, path); err != nil {
-		return err
-	}
+	var options files.Options // the ledger's lock allows a fixed temporary name
 	if !sync {
-		return nil
+		options.Sync = files.SyncNothing
 	}
-	return boltfile.SyncDir(filepath.Dir(path))
+	return files.Replace(path, fmt.Appendln(nil, n), options)
 }

@@ -105,7 +105,7 @@ func (d *Dirs) nameInstance() error {
 		d.instance = name
 		return nil
 	}
-	return files.Replace(filepath.Join(d.data, instanceFile), []byte(d.instance+"\n"+d.data+"\n"))
+	return files.Replace(filepath.Join(d.data, instanceFile), []byte(d.instance+"\n"+d.data+"\n"), files.Options{})
 }
 
 // instanceOfData reads a data directory's instance; empty: it has none, or is a copy.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/snakepit-go/snakepit/host/boltfile"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // WithRegistry calls do with the folder of a data directory's registry. It locks the directory
@@ -67,7 +67,7 @@ func swap(old, next Folders) (aside Folders, err error) {
 	if err := ignoreMissing(os.Rename(next.Memory, old.Memory)); err != nil {
 		return Folders{}, errors.Join(err, os.Rename(old.Registry, next.Registry), putBack(aside.Registry, old.Registry), putBack(aside.Memory, old.Memory))
 	}
-	return aside, boltfile.SyncDir(filepath.Dir(old.Registry))
+	return aside, files.SyncDir(filepath.Dir(old.Registry))
 }
 
 // setAside renames a folder to a free name, if it exists.

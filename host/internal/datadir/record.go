@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // WriteRecord replaces host.json in one step.
@@ -14,11 +15,7 @@ func (d *Dirs) WriteRecord(r discover.Record) error {
 	if err != nil {
 		return err
 	}
-	tmp := filepath.Join(d.data, recordFile+".new")
-	if err := os.WriteFile(tmp, append(b, '\n'), 0o600); err != nil {
-		return dirError(d.data, err)
-	}
-	if err := os.Rename(tmp, filepath.Join(d.data, recordFile)); err != nil {
+	if err := files.Replace(filepath.Join(d.data, recordFile), append(b, '\n'), files.Options{Sync: files.SyncNothing}); err != nil {
 		return dirError(d.data, err)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 const runningFile = "running.json"
@@ -74,15 +75,10 @@ func (s *Store) setRunning(r Release) error {
 }
 
 func writeDurably(path string, content []byte) error {
-	file, err := os.Create(path + ".new")
-	if err != nil {
+	if err := files.Replace(path, content, files.Options{Mode: 0o666, Sync: files.SyncContent}); err != nil {
 		return err
 	}
-	_, err = file.Write(content)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	return renameDurably(file.Name(), path)
+	return files.SyncDirIfAble(filepath.Dir(path))
 }
 
 func (s *Store) release(v *bundle.Version) Release {
@@ -93,10 +89,5 @@ func renameDurably(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	dir, err := os.Open(filepath.Dir(to))
-	if err != nil {
-		return err
-	}
-	_ = dir.Sync() // Windows and some network file systems can't sync a folder.
-	return dir.Close()
+	return files.SyncDirIfAble(filepath.Dir(to))
 }
