@@ -12,7 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/arrival"
+	"github.com/snakepit-go/snakepit/host/internal/quota"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -49,7 +49,7 @@ type Principal struct {
 	revoked atomic.Bool
 	// suspended is set while the token's file can't be read. The principal stays valid meanwhile.
 	suspended    atomic.Bool
-	subject      *arrival.Subject // nil: the principal isn't a JWT's
+	subject      *quota.Subject // nil: the principal isn't a JWT's
 	lastIdentity atomic.Pointer[encodedIdentity]
 }
 
@@ -65,7 +65,7 @@ func NewPrincipal(t Token) *Principal {
 }
 
 // NewSubject makes the principal of a verified JWT, with the rights of t.
-func NewSubject(t Token, s arrival.Subject) *Principal {
+func NewSubject(t Token, s quota.Subject) *Principal {
 	p := NewPrincipal(t)
 	p.subject = &s
 	return p

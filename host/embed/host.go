@@ -27,8 +27,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/host/web"
-	"github.com/snakepit-go/snakepit/internal/clustersecret"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
+	"github.com/snakepit-go/snakepit/internal/joining"
 	"github.com/snakepit-go/snakepit/internal/putbuffer"
 	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
@@ -190,7 +190,7 @@ func prepare(ctx context.Context, cfg Config, set settings) (*Host, error) {
 		return nil, err
 	}
 	if path := set.loaded.ClusterSecretPath(); path != "" { // an upgrade fails here, while the former host still serves
-		if _, err := clustersecret.Read(path); err != nil {
+		if _, err := joining.ReadSecret(path); err != nil {
 			return nil, err
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/edge"
+	"github.com/snakepit-go/snakepit/host/internal/quota"
 	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -59,7 +59,7 @@ type Server struct {
 	tickets   edge.TicketSealer
 	jwts      *edge.Verifier // nil: no JWT is accepted
 	cors      *cors.Cors     // nil: no other origin is allowed
-	addresses *arrival.Quota // nil: addresses have no limits
+	addresses *quota.Table   // nil: addresses have no limits
 	refusals  *rate.Limiter  // of lines in the log
 	mux       *http.ServeMux // set by Serve
 	fragile   fragileConnections
@@ -101,7 +101,7 @@ func newServer(cfg Config, log hclog.Logger) *Server {
 		s.jwts = edge.NewVerifier(cfg.Edge.JWT)
 	}
 	if cfg.Edge.AddressRate > 0 || cfg.Edge.AddressRequests > 0 {
-		s.addresses = arrival.NewQuota(cfg.Edge.AddressRate, cfg.Edge.AddressRequests)
+		s.addresses = quota.New(cfg.Edge.AddressRate, cfg.Edge.AddressRequests)
 	}
 	if port := cfg.Edge.Port; port != nil {
 		port.Export = s.export

@@ -1,5 +1,3 @@
-// Package joining records which process has a data directory while that node waits for its cluster.
-// host.json can't say so, because clients and scripts take that file for a host that listens.
 package joining
 
 import (

@@ -13,7 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/internal/clustersecret"
+	"github.com/snakepit-go/snakepit/internal/joining"
 )
 
 const (
@@ -53,7 +53,7 @@ func (d Doctor) certificates() {
 }
 
 func (d Doctor) clusterSecret(path string) {
-	if _, err := clustersecret.Read(path); err != nil {
+	if _, err := joining.ReadSecret(path); err != nil {
 		d.failed("certificates", err, "mend the file before the node starts")
 		return
 	}

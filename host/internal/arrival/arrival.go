@@ -1,3 +1,5 @@
+// Package arrival says where an HTTP request comes from, and under which address its client knows
+// the host. Both differ from what the connection shows if a proxy stands in front.
 package arrival
 
 import (

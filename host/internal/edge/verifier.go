@@ -12,7 +12,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/internal/arrival"
+	"github.com/snakepit-go/snakepit/host/internal/quota"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -40,7 +40,7 @@ type JWTConfig struct {
 // Verifier checks the JWTs of one issuer.
 type Verifier struct {
 	cfg       JWTConfig
-	quota     *arrival.Quota
+	quota     *quota.Table
 	fetchKeys func(ctx context.Context, cfg JWTConfig) ([]json.RawMessage, error)
 
 	keys    atomic.Pointer[keySet]
@@ -59,7 +59,7 @@ func NewVerifier(cfg JWTConfig) *Verifier {
 	if len(cfg.AudienceClaims) == 0 {
 		cfg.AudienceClaims = []string{"aud"}
 	}
-	v := &Verifier{cfg: cfg, quota: arrival.NewQuota(cfg.Rate, cfg.MaxRequests), fetchKeys: fetchKeys, missed: make(chan struct{}, 1)}
+	v := &Verifier{cfg: cfg, quota: quota.New(cfg.Rate, cfg.MaxRequests), fetchKeys: fetchKeys, missed: make(chan struct{}, 1)}
 	v.keys.Store(&keySet{replaced: make(chan struct{})})
 	return v
 }
@@ -116,7 +116,7 @@ func (v *Verifier) verifyAnew(ctx context.Context, text string) (*access.Princip
 		Name: ownerOf(claims, payload), Role: roles[0], Expires: claims.Expiry.Time(),
 		Rate: v.cfg.Rate, MaxRequests: int64(v.cfg.MaxRequests), MaxBody: v.cfg.MaxBody,
 	}
-	return access.NewSubject(rights, arrival.Subject{
+	return access.NewSubject(rights, quota.Subject{
 		Caller: identity.Caller{Kind: identity.JWT, Name: claims.Subject, Role: string(roles[0]), Issuer: claims.Issuer, Claims: payload},
 		Reads:  slices.Contains(roles, access.Read), Quota: v.quota, Withdrawn: &signer.withdrawn,
 	}), nil

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/snakepit-go/snakepit/internal/clustersecret"
+	"github.com/snakepit-go/snakepit/internal/joining"
 )
 
 // stretching is the number of PBKDF2's rounds. It makes each guess dear for a server that has seen a
@@ -34,7 +34,7 @@ type secretFile struct {
 
 // key returns the key of the secret that the file has now.
 func (f *secretFile) key() (key, error) {
-	secret, err := clustersecret.Read(f.path)
+	secret, err := joining.ReadSecret(f.path)
 	if err != nil {
 		return nil, err
 	}

@@ -1,5 +1,4 @@
-// Package clustersecret reads the file of the knob cluster_secret_file.
-package clustersecret
+package joining
 
 import (
 	"bytes"
@@ -18,8 +17,8 @@ const (
 	maxSecret   = 64 << 10 // bytes
 )
 
-// Read returns the secret in a file. Errors: invalid_config for a file that can't be read, and for a weak secret.
-func Read(path string) ([]byte, error) {
+// ReadSecret returns the secret in a file. Errors: invalid_config for a file that can't be read, and for a weak secret.
+func ReadSecret(path string) ([]byte, error) {
 	secret, err := readSecret(path)
 	if err != nil {
 		e := errdefs.Wrap(errdefs.InvalidConfig, err, "cluster_secret_file %s", path)

@@ -1,4 +1,8 @@
-package arrival
+// Package quota limits the requests of callers that aren't known in advance, such as the subjects of
+// JWTs and IP addresses. Its memory is bounded however many callers there are.
+//
+// A [Subject] ties the bearer of a JWT to its quota.
+package quota
 
 import (
 	"hash/maphash"
@@ -17,8 +21,8 @@ const (
 	shardSize = 1024
 )
 
-// Quota gives each caller the same limits. It's safe for concurrent use.
-type Quota struct {
+// Table gives each caller the same limits. It's safe for concurrent use.
+type Table struct {
 	perSecond float64
 	atOnce    int
 	seed      maphash.Seed
@@ -35,9 +39,9 @@ type usage struct {
 	running int
 }
 
-// NewQuota makes a table. A limit of zero is no limit.
-func NewQuota(perSecond float64, atOnce int) *Quota {
-	t := &Quota{perSecond: perSecond, atOnce: atOnce, seed: maphash.MakeSeed()}
+// New makes a table. A limit of zero is no limit.
+func New(perSecond float64, atOnce int) *Table {
+	t := &Table{perSecond: perSecond, atOnce: atOnce, seed: maphash.MakeSeed()}
 	for i := range t.shards {
 		t.shards[i].callers = map[string]*usage{}
 	}
@@ -45,7 +49,7 @@ func NewQuota(perSecond float64, atOnce int) *Quota {
 }
 
 // Enter counts a request until Leave, or fails with rate_limited.
-func (t *Quota) Enter(caller string) error {
+func (t *Table) Enter(caller string) error {
 	s := t.shardOf(caller)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,18 +72,18 @@ func (t *Quota) Enter(caller string) error {
 }
 
 // Leave ends a request that Enter has counted.
-func (t *Quota) Leave(caller string) {
+func (t *Table) Leave(caller string) {
 	s := t.shardOf(caller)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.callers[caller].running--
 }
 
-func (t *Quota) shardOf(caller string) *shard {
+func (t *Table) shardOf(caller string) *shard {
 	return &t.shards[maphash.String(t.seed, caller)%shards]
 }
 
-func (t *Quota) newUsage() *usage {
+func (t *Table) newUsage() *usage {
 	if t.perSecond == 0 {
 		return &usage{}
 	}

@@ -1,4 +1,4 @@
-package arrival
+package quota
 
 import (
 	"sync/atomic"
@@ -10,6 +10,6 @@ import (
 type Subject struct {
 	Caller    identity.Caller // what a tool is told, without the address
 	Reads     bool            // the JWT has the role read, perhaps beside the role call
-	Quota     *Quota          // counts all JWTs of one subject together
+	Quota     *Table          // counts all JWTs of one subject together
 	Withdrawn *atomic.Bool    // set when the issuer has withdrawn the key of the signature
 }

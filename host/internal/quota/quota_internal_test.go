@@ -1,4 +1,4 @@
-package arrival
+package quota
 
 import (
 	"strconv"
@@ -7,7 +7,7 @@ import (
 
 func TestManyCallersNeitherGrowTheTableNorFreeABusyCaller(t *testing.T) {
 	t.Parallel()
-	table := NewQuota(0, 1)
+	table := New(0, 1)
 	for i := range 3 * shards * shardSize {
 		if err := table.Enter(strconv.Itoa(i)); err != nil {
 			t.Fatal(err)

@@ -1,4 +1,4 @@
-package clustersecret_test
+package joining_test
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/internal/clustersecret"
+	"github.com/snakepit-go/snakepit/internal/joining"
 )
 
 const sample = "0123456789abcdef"
@@ -27,14 +27,14 @@ func TestSecretIsReadAsPeopleSaveIt(t *testing.T) {
 	for content, want := range map[string]string{
 		sample + "\n": sample, "\xef\xbb\xbf" + sample + "\r\n": sample, utf16: sample, "\x80 " + sample: "\x80 " + sample,
 	} {
-		if got, err := clustersecret.Read(saved(t, content)); string(got) != want {
+		if got, err := joining.ReadSecret(saved(t, content)); string(got) != want {
 			t.Errorf("%q: %q, %v", content, got, err)
 		}
 	}
 	for content, want := range map[string]string{
 		"": "too short", "changeme\n": "too short", strings.Repeat("ab", 20): "too easy", strings.Repeat(sample, 5000): "64 KiB",
 	} {
-		if _, err := clustersecret.Read(saved(t, content)); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := joining.ReadSecret(saved(t, content)); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%.20q: %v", content, err)
 		}
 	}
