@@ -166,7 +166,7 @@ func MeantTool(r *driver.Request) string {
 	return r.Tool
 }
 
-// isOfAsking reports whether a host has failed to find a call. The error of the call itself names its own tool.
+// isOfAsking reports whether e is the error of the search for a call. The error of the call itself names its own tool.
 func isOfAsking(e *errdefs.Error) bool { return e.Where.Tool == driver.Result }
 
 // These mark the error of [JobMoved]. Released nodes know no origin: they send and compare only the text.
