@@ -130,10 +130,7 @@ func (c *Call) withEarlierRuns(err error) error {
 	if c.isClaimed && c.tries.reruns > 0 && errdefs.ReasonOf(err) == errdefs.NoQuorum {
 		return lostWithMajority()
 	}
-	if c.tries.reruns == 0 || errdefs.MayHaveRun(err) {
-		return err
-	}
-	return calls.HasBegun(err)
+	return calls.AfterEarlierRuns(err, c.tries.reruns > 0)
 }
 
 // try gives the call to its session's owner, and a call without a session to a node that

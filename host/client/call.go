@@ -219,11 +219,11 @@ func (c *Client) openWithRetry(ctx context.Context, r *callRequest, chunks bool)
 		}
 		mayRunTwice := r.Idempotent || r.MayHaveBegun()
 		if !retryable(err, mayRunTwice) || nodes.givesUp(err, began) {
-			return nil, withEarlierRuns(s.explain(err), ran) //nolint:contextcheck // the stream has its own
+			return nil, calls.AfterEarlierRuns(s.explain(err), ran) //nolint:contextcheck // the stream has its own
 		}
 		ran = ran || errdefs.MayHaveRun(err)
 		if !sleep.For(seeking, wait) {
-			return nil, withEarlierRuns(errNoNodeTook(seeking, err), ran)
+			return nil, calls.AfterEarlierRuns(errNoNodeTook(seeking, err), ran)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -184,11 +185,11 @@ func (c *clusterConn) try(ctx context.Context, session string, again bool, ask f
 	defer cancel()
 	for wait := minRetryWait; err != nil && retryable(err, again) && !c.givesUp(err, began); wait = min(2*wait, maxRetryWait) {
 		if !sleep.For(ctx, wait) {
-			return withEarlierRuns(errNoNodeTook(ctx, err), ran)
+			return calls.AfterEarlierRuns(errNoNodeTook(ctx, err), ran)
 		}
 		err = c.round(ctx, session, again, &ran, ask)
 	}
-	return withEarlierRuns(err, ran)
+	return calls.AfterEarlierRuns(err, ran)
 }
 
 // round asks each node at most once. If none accepts the call, the error is the one that
@@ -233,17 +234,6 @@ func (c *clusterConn) givesUp(err error, began time.Time) bool {
 		return c.preferred != nil && (isLocal(errdefs.Of(err)) || time.Since(began) >= quorumWait)
 	}
 	return false
-}
-
-// withEarlierRuns turns the error of the last attempt into that of a call, which may have
-// run in an earlier attempt.
-func withEarlierRuns(err error, ran bool) error {
-	if err == nil || !ran || errdefs.MayHaveRun(err) {
-		return err
-	}
-	e := *errdefs.Of(err)
-	e.MayHaveRun = true
-	return &e
 }
 
 // retryable reports whether the call may succeed on another node, or later, and may be

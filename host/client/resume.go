@@ -103,7 +103,7 @@ func (r *callRequest) payload() (first []byte, more [][]byte) {
 // next request, and otherwise the error of the whole call.
 func (r *callRequest) resume(ctx context.Context, err error) error {
 	if !r.resumable || errors.Is(err, ErrClosed) {
-		return withEarlierRuns(err, r.MayHaveBegun())
+		return calls.AfterEarlierRuns(err, r.MayHaveBegun())
 	}
 	step := r.Next(calls.Setback{Err: err, Wait: r.client.ids.wait, HasChunks: r.chunks > 0, MayReconnect: isLocal(errdefs.Of(err))})
 	if step == calls.SendNow {

@@ -36,7 +36,7 @@ const (
 	ExpectNoJobs
 )
 
-// MayRun reports whether the operation may start a tool. All others are about a call that exists.
+// MayRun reports whether the operation may start a tool.
 func (op Op) MayRun() bool { return op == Run || op.RunsOnce() }
 
 // RunsOnce reports whether the operation starts a tool unless its id is used.

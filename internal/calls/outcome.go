@@ -70,6 +70,14 @@ func HasBegun(err error) error {
 	return &e
 }
 
+// AfterEarlierRuns turns the error of a call's last attempt, which may be nil, into that of the whole call.
+func AfterEarlierRuns(err error, mayHaveRun bool) error {
+	if err == nil || !mayHaveRun || errdefs.MayHaveRun(err) {
+		return err
+	}
+	return HasBegun(err)
+}
+
 // MarkRun sets Ran on an error that only a tool's run can have caused. Host tools and the workers of
 // earlier releases don't set it themselves.
 func MarkRun(err error) error {

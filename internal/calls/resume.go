@@ -97,10 +97,10 @@ func (r *Resumer) Failure(err error, told ...errdefs.Reason) error {
 // isLoss reports whether a host had the request, and has died or left the call to the next host.
 func (r *Resumer) isLoss(e *errdefs.Error, s Setback) bool {
 	switch {
-	case e.Exception != nil || e.Ran: // The tool has raised it.
+	case e.Exception != nil, e.Ran && !e.MayHaveRun: // It's the tool's own outcome.
 		return false
-	case e.Reason == errdefs.HostUnreachable && e.RetryAfter > 0:
-		return e.RetryAfter <= MaxLeavingWait
+	case e.Reason == errdefs.HostUnreachable && e.RetryAfter > 0 && e.RetryAfter <= MaxLeavingWait && !e.Ran:
+		return true
 	case e.Reason == errdefs.Draining:
 		return s.HostHasLeft
 	}

@@ -140,7 +140,7 @@ func Resumption(r driver.Request) driver.Request {
 	return r
 }
 
-// AsOnlooker changes a Resume so that the call goes on when this reader leaves.
+// AsOnlooker turns a Resume into a Fetch or a Locate, so that the call goes on when this reader leaves.
 func AsOnlooker(resumption driver.Request) driver.Request {
 	resumption.Named = true
 	return resumption

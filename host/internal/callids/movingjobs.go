@@ -65,18 +65,11 @@ func (r *namedRun) send(ctx context.Context) error {
 		isPassing := calls.Interrupted(err) || errdefs.ReasonOf(err) == errdefs.NoQuorum
 		mayRunTwice := mayHaveArrived && r.ticket == 0 // only a claim keeps two nodes from taking the job
 		if !isPassing || mayRunTwice {
-			return withArrival(err, mayHaveArrived)
+			return calls.AfterEarlierRuns(err, mayHaveArrived)
 		}
 		sleep.For(ctx, recheckAfter)
 	}
-	return withArrival(errdefs.Ended(ctx, "while the job followed its session to another node"), mayHaveArrived)
-}
-
-func withArrival(err error, mayHaveArrived bool) error {
-	if mayHaveArrived {
-		return calls.HasBegun(err)
-	}
-	return err
+	return calls.AfterEarlierRuns(errdefs.Ended(ctx, "while the job followed its session to another node"), mayHaveArrived)
 }
 
 // leave ends the run of a job that another run has taken over. The claim is that run's now.

@@ -110,7 +110,7 @@ func (t *Table) queueInOrder(ctx context.Context, adopted []adoptedJob) {
 	for _, job := range adopted {
 		_ = t.engine.AwaitOwnSession(ctx, job.Request) // A job whose session has moved follows it.
 		placed := job.queueJob(job.run)                //nolint:contextcheck // a job has its own
-		if job.Request.Session == "" || wasStuck {
+		if job.Request.Session == "" || wasStuck || ctx.Err() != nil {
 			sleep.For(ctx, adoptPause)
 		} else {
 			wasStuck = !await(placed, placeWait)
