@@ -103,6 +103,20 @@ func TestEachWayToLeaveAWorkerDoesWhatIsRecorded(t *testing.T) {
 	}
 }
 
+func TestDepartRefusesAReasonThatWouldDropWhatIsSaved(t *testing.T) {
+	t.Parallel()
+	way := departure{bring: func(d *departureRun) error {
+		_, err := d.Depart(d.Context(), "s", sessions.ForNodeStop)
+		return err
+	}}
+	synctest.Test(t, func(t *testing.T) {
+		d := &departureRun{departure: way, tool: "say", worker: "idle", trouble: "nothing fails"}
+		if got := d.record(t); !strings.HasSuffix(got, "internal in 0s | w1 | carried abc |") {
+			t.Error(got)
+		}
+	})
+}
+
 func TestDepartNeedsNothingButAReason(t *testing.T) {
 	t.Parallel()
 	way := departure{bring: func(d *departureRun) error {

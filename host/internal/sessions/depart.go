@@ -26,10 +26,11 @@ type departure struct {
 	home      *pool.Member // nil: the session has none
 	makeWay   func()       // called when a patient wait for a slot has lasted a while; may be nil
 
+	saves bool   // the save hook is due
 	saved []byte // for the next home's restore hook; nil: nothing
 }
 
-// verdict is how a departure has ended. After the last four, which come with an error, the session is still at its home.
+// verdict is how a departure has ended. After the last four, which come with an error, the session hasn't left its home.
 type verdict int
 
 const (
@@ -48,6 +49,9 @@ const (
 // There's no error if the session has no live home, is too busy for the reason, or is strict and can't be restored.
 // Errors: draining; fenced; those of the waits for the turn and a slot; those of a save hook that the reason requires.
 func (l *Lifecycle) Depart(ctx context.Context, id driver.SessionID, why Reason) (hasLeft bool, err error) {
+	if why.save != saveSkipped && !why.takesOff { // Only a move has a place for those bytes.
+		return false, errdefs.New(errdefs.Internal, "a reason that saves a session must take it off its home")
+	}
 	if !why.homeEnds {
 		if !l.enterUnlessEnding() {
 			return false, driver.Draining()
@@ -98,8 +102,9 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 	if v != departed {
 		return v, err
 	}
-	saves, hasEndHook := saver != nil && d.reason.save != saveSkipped, d.hasEndHook()
-	if !saves && !hasEndHook {
+	d.saves = saver != nil && d.reason.save != saveSkipped
+	hasEndHook := d.hasEndHook()
+	if !d.saves && !hasEndHook {
 		d.takeOff()
 		return departed, nil
 	}
@@ -111,7 +116,7 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 		return noSlot, err
 	}
 	defer s.release()
-	if saves {
+	if d.saves {
 		if v, err := d.save(ctx, s, saveHook); v != departed {
 			return v, err
 		}
@@ -208,30 +213,26 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 		d.saved, err = decodeSaved(result, l.cfg.MaxSaved)
 	}
 	why := errdefs.ReasonOf(err)
-	isLastChance := d.reason.homeEnds && why != errdefs.Cancelled // Out of time, a session that stayed would be lost with its home.
 	switch {
 	case err == nil:
 		return departed, nil
-	case calls.EndedBy(ctx, err) && !isLastChance:
+	// Out of time, a session goes on if it would be lost with its home.
+	case calls.EndedBy(ctx, err) && !d.reason.homeEnds, why == errdefs.Cancelled && d.reason.takesOff:
 		return calledOff, errdefs.Wrap(why, err, "the move has ended while the session's save hook ran")
 	case why == errdefs.Fenced:
 		return noLease, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")
 	case why == errdefs.Draining:
 		return calledOff, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")
-	case why == errdefs.WorkerCrashed: // The session loses its home, as in any crash.
-		d.noteFailedSave(err)
+	case why == errdefs.WorkerCrashed && d.reason.takesOff: // The session loses its home, as in any crash.
+		l.Memory.noteLastHook(d.session, hookMissed)
 		return overtaken, nil
 	}
 	if refusal := d.refusal(err); refusal != nil {
 		return refused, refusal
 	}
-	d.noteFailedSave(err)
+	l.logStateLost(d.session.id, d.home.ID(), err)
+	l.Memory.noteLastHook(d.session, hookMissed)
 	return departed, nil
-}
-
-func (d *departure) noteFailedSave(err error) {
-	d.lifecycle.logStateLost(d.session.id, d.home.ID(), err)
-	d.lifecycle.Memory.noteLastHook(d.session, hookMissed)
 }
 
 // refusal returns an error if the session must stay, because cause would drop what its save hook returns.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
@@ -105,7 +104,7 @@ func (h *leavingHome) try(ctx context.Context, d *departure) (isOver bool) {
 	defer h.saving.leave()
 	defer d.session.PassUnused()
 	v, _ := d.run(ctx) // A session that stays is lost with its home.
-	if v == noSlot && h.mayCloseLater(d.session) {
+	if v == noSlot && d.mayCloseLater() {
 		if n := d.takeOff(); n.Due() {
 			h.all.Go(func() { h.lifecycle.runCloseHook(ctx, n, moveHookWait) })
 		}
@@ -115,9 +114,8 @@ func (h *leavingHome) try(ctx context.Context, d *departure) (isOver bool) {
 }
 
 // mayCloseLater reports whether only the close hook is due, and no call of the session has to wait for that.
-func (h *leavingHome) mayCloseLater(s *Entry) bool {
-	saves := h.member.HasHook(driver.HookSave) && s.State().dueHook() == ""
-	return !saves && !isCapable(h.member, capableWrites) && !s.UsesMemory()
+func (d *departure) mayCloseLater() bool {
+	return !d.saves && !isCapable(d.home, capableWrites) && !d.session.UsesMemory()
 }
 
 // awaitSlot waits until the home has had a free slot, and reports whether ctx has lasted.

@@ -29,7 +29,8 @@ func (l *Lifecycle) EndResources(ctx context.Context, workers []pool.WorkerStatu
 
 func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
 	for _, s := range l.AtHome(m) {
-		if l.Owns(s.State().Record) != nil { // The session can't be written here.
+		at := s.State()
+		if !at.IsAt(m) || l.Owns(at.Record) != nil { // The session has left meanwhile, or can't be written here.
 			continue
 		}
 		if _, err := l.Depart(ctx, s.id, ForStop); err != nil {
