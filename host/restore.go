@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/procrecords"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -33,7 +33,7 @@ func (h *Host) restoreSessions(ctx context.Context) error {
 // restoreLater calls restoreSessions until the registry can tell the sessions, or ctx ends.
 // Until then no call of a session runs here.
 func (h *Host) restoreLater(ctx context.Context) {
-	for pool.Sleep(ctx, procrecords.ReadRetry) {
+	for sleep.For(ctx, procrecords.ReadRetry) {
 		err := h.restoreSessions(ctx)
 		if err == nil || ctx.Err() != nil {
 			return

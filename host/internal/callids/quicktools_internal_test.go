@@ -6,11 +6,12 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 func TestOnlyQuickCallsWithRoomForTheirResultsStayOnTheirNode(t *testing.T) {
-	table := New(Config{ResultMemory: 1000}, Engine{}, nil)
+	table := New(Config{ResultMemory: 1000}, Engine{}, new(sessions.Table))
 	defer table.Close()
 	echo := driver.Request{Tool: "echo"}
 	expect := func(when string, r driver.Request, want bool) {

@@ -80,8 +80,8 @@ func (t *Table) resumeRunning(left leftCall, g *pool.Grant) {
 	call := left.Call
 	r := driver.Request{CallID: call.ID, Tool: call.Tool, Session: call.Session, Stream: call.Stream, Named: call.Named, Resumable: true}
 	ctx, detached := detach(context.Background(), r, left.until.Add(t.cfg.DeadlineMargin))
-	resumed := &resumedCall{table: t, request: r, grant: g, uncount: t.running.add(call.Session), cancel: detached.Cancel}
-	resumed.endJoining = sync.OnceFunc(t.joining.add(call.Session))
+	resumed := &resumedCall{table: t, request: r, grant: g, uncount: t.running.Add(call.Session), cancel: detached.Cancel}
+	resumed.endJoining = sync.OnceFunc(t.joining.Add(call.Session))
 	resumed.join(t.sessions.Find(call.Session))
 	taken := Resumed{Detached: detached, Grant: g, Reopen: resumed.reopen, Released: resumed.released}
 	if !call.Named && t.claimWaitOf(call.ID) == 0 { // The crash, not its caller, has given up on it.

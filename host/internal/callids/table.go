@@ -49,8 +49,8 @@ type Table struct {
 	places   atomic.Uint64 // numbers the runs in their order of arrival
 	locks    sync.Map      // by replicated.ClaimKey: a channel that is closed when the id's lock is free
 	horizon  horizon
-	running  runningCalls
-	joining  runningCalls // those of them that have yet to join their turn
+	running  *sessions.ResumedCalls
+	joining  sessions.ResumedCalls // those of them that have yet to join their turn
 	quick    quickTools
 	jobs     jobCounts
 	waiting  jobBytes
@@ -69,9 +69,9 @@ type Table struct {
 }
 
 // New makes an empty table. Lookups of unknown ids wait until [Table.Settle] is called.
-func New(cfg Config, engine Engine, sessions *sessions.Table) *Table {
+func New(cfg Config, engine Engine, table *sessions.Table) *Table {
 	return &Table{
-		cfg: cfg, engine: engine, sessions: sessions, started: time.Now(),
+		cfg: cfg, engine: engine, sessions: table, running: sessions.ResumedIn(table), started: time.Now(),
 		results: results.NewTable(cfg.ResultMemory),
 		kept:    keptresults.New(cfg.ResultMemory),
 		settled: make(chan struct{}),

@@ -9,8 +9,8 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -51,7 +51,7 @@ func (r *Reconciler) fetchPatiently(ctx context.Context, s bundle.Rollout, v *bu
 	for until := time.Now().Add(fetchPatience); ; {
 		release, err := r.fetch(ctx, s, v)
 		mayPass := errdefs.ReasonOf(err) == errdefs.StartFailed && len(s.GetNodes()) > 1
-		if !mayPass || time.Now().After(until) || !pool.Sleep(ctx, lookAgain) {
+		if !mayPass || time.Now().After(until) || !sleep.For(ctx, lookAgain) {
 			return release, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -48,7 +49,7 @@ func awaitWorkers(ctx context.Context, p *pool.Pool) error {
 func AwaitIdle(ctx context.Context, p *pool.Pool, most time.Duration) (isIdle bool) {
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	for pool.Sleep(ctx, idleCheck) {
+	for sleep.For(ctx, idleCheck) {
 		if s := p.Status(); s.Open == 0 && s.Busy == 0 {
 			return true
 		}

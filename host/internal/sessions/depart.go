@@ -134,7 +134,7 @@ func (d *departure) check(ctx context.Context, at State) (verdict, error) {
 	if d.home == nil || !at.IsAt(d.home) || (d.reason.takesOff && !at.MayLeave()) {
 		return overtaken, nil
 	}
-	if err := d.lifecycle.calls.AwaitAllResumed(ctx, d.session.id); err != nil { // Such a call may not have joined the turn yet.
+	if err := d.lifecycle.resumed.Await(ctx, d.session.id); err != nil { // Such a call may not have joined the turn yet.
 		return calledOff, err
 	}
 	switch err := d.lifecycle.Owns(at.Record); {

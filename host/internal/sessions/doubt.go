@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -82,7 +83,7 @@ func (d *Doubt) isBeingSaved() bool {
 func (d *Doubt) watch(ctx context.Context, w driver.Worker) {
 	k := d.keeper
 	for k.records.Consistent(ctx) != nil { // A node that has just started may have an older record.
-		if !pool.Sleep(ctx, lookEvery) {
+		if !sleep.For(ctx, lookEvery) {
 			return
 		}
 	}
@@ -98,7 +99,7 @@ func (d *Doubt) watch(ctx context.Context, w driver.Worker) {
 			}
 			m.unlock()
 			d.settle(errLacksCall())
-		case !pool.Sleep(ctx, lookEvery):
+		case !sleep.For(ctx, lookEvery):
 			return
 		}
 	}

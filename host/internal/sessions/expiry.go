@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -175,7 +176,7 @@ func (t *Table) Sweep(ctx context.Context, shortest time.Duration) {
 	}
 	var sweeps sleeperSweeps
 	defer sweeps.all.Wait()
-	for pool.Sleep(ctx, every) {
+	for sleep.For(ctx, every) {
 		now := time.Now()
 		t.saved.purge(now)
 		t.expirePoolless(ctx, now)

@@ -44,5 +44,5 @@ func (k *Keeper) awaitInherited(ctx context.Context, d *dict) error {
 		return nil
 	}
 	d.member.Pool().AwaitStart(ctx, d.member) // A worker lists its calls before it's ready.
-	return k.lifecycle.calls.AwaitAllResumed(ctx, d.id)
+	return k.lifecycle.resumed.Await(ctx, d.id)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 // lookEvery is how often run looks at the sessions that are awake.
@@ -61,7 +61,7 @@ func (k *Keeper) run(ctx context.Context) {
 			return
 		}
 		k.store.Prepare()
-		for pool.Sleep(ctx, lookEvery) {
+		for sleep.For(ctx, lookEvery) {
 			awake := k.dicts()
 			k.look(ctx, awake)
 			if hasOffers := k.dropUnclaimed(ctx); !hasOffers && len(awake) == 0 {

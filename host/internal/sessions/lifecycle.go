@@ -33,13 +33,11 @@ type Config struct {
 	SaveTimeout, CallTimeout, ShutdownTimeout, ResumeWait time.Duration
 }
 
-// Calls is all that sessions need of the layer above them. It knows the calls that have come from an earlier host or
+// Calls is what sessions need of the call ids above them. It knows the calls that have come from an earlier host or
 // from another node, which have no place in their sessions' queues yet. callids.Table explains the methods.
 type Calls interface {
 	AwaitArrivals(ctx context.Context, r *driver.Request) error
 	AwaitJoined(ctx context.Context, id driver.SessionID) error
-	AwaitAllResumed(ctx context.Context, id driver.SessionID) error
-	RunsResumed(id driver.SessionID) bool
 	AnnounceJobs(ctx context.Context, id driver.SessionID, node string) (finish func(context.Context, error))
 }
 

@@ -23,7 +23,7 @@ func (k *Keeper) copyTo(ctx context.Context, s *Entry, to driver.SessionID) (dri
 		err = k.awaitInherited(ctx, d)
 	}
 	if err == nil {
-		err = k.lifecycle.calls.AwaitAllResumed(ctx, s.ID()) // Such a call may write the state of a session without memory too.
+		err = k.lifecycle.resumed.Await(ctx, s.ID()) // Such a call may write the state of a session without memory too.
 	}
 	switch {
 	case err != nil:

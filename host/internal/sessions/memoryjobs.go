@@ -64,7 +64,7 @@ func (d *dict) runAlone(ctx context.Context, work job) {
 
 // admitCheckpoint reports whether a job may take a checkpoint of d now. If so, the job calls done at its end.
 func (k *Keeper) admitCheckpoint(d *dict) (done func(), ok bool) {
-	if k.lifecycle.calls.RunsResumed(d.id) {
+	if k.lifecycle.resumed.Has(d.id) {
 		return nil, false
 	}
 	if row, _ := k.records.Row(d.id); row.Size <= largeSize {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -29,7 +30,7 @@ func (k *Keeper) whenAtRest(ctx context.Context, s *Entry, work func(*memory) er
 		if !errors.Is(err, errInUse) {
 			return err
 		}
-		if !pool.Sleep(ctx, restPoll) {
+		if !sleep.For(ctx, restPoll) {
 			return errdefs.Ended(ctx, "while another call of the session used its memory on another worker")
 		}
 	}
@@ -89,7 +90,7 @@ func (k *Keeper) awaitMove(ctx context.Context, s *Entry, g *pool.Grant) error {
 		if now := k.dictOf(s.ID()); now != nil && now != d {
 			break
 		}
-		if !pool.Sleep(ctx, restPoll) {
+		if !sleep.For(ctx, restPoll) {
 			return errdefs.Ended(ctx, "while the session's memory went to another worker")
 		}
 	}

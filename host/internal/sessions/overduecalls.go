@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 // stuckPoll is the time between two looks at the stuck calls.
@@ -68,7 +69,7 @@ func (l *Lifecycle) cutOverdueCalls(ctx context.Context) {
 func (l *Lifecycle) awaitStopped(ctx context.Context, p *pool.Pool) {
 	ctx, cancel := context.WithTimeout(ctx, p.Config().CancelGrace)
 	defer cancel()
-	for pool.Sleep(ctx, stuckPoll) {
+	for sleep.For(ctx, stuckPoll) {
 		stuck := slices.DeleteFunc(l.stuck.list(), func(c *OverdueCall) bool { return c.Grant.Pool() != p })
 		if p.Status().Busy <= len(stuck) {
 			return
@@ -116,7 +117,7 @@ func (l *Lifecycle) AwaitCallsUnlessStuck(ctx context.Context, timeout time.Dura
 
 // awaitOnlyStuck returns when ctx ends, or when stuck calls keep a home from handing over any further session.
 func (l *Lifecycle) awaitOnlyStuck(ctx context.Context, m *pool.Member) {
-	for pool.Sleep(ctx, stuckPoll) {
+	for sleep.For(ctx, stuckPoll) {
 		stuck := slices.DeleteFunc(l.stuck.list(), func(c *OverdueCall) bool { return c.Grant.Member() != m })
 		if len(stuck) == 0 {
 			continue

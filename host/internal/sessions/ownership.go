@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -127,7 +127,7 @@ func (o *Owners) admits(ctx context.Context, id driver.SessionID, epoch uint64) 
 		default:
 			return o.OfSession(ctx, id, owner).Refuse(id, owner)
 		}
-		if !pool.Sleep(ctx, catchUpEvery) {
+		if !sleep.For(ctx, catchUpEvery) {
 			return errdefs.Ended(ctx, "while the node waited to hear of the session")
 		}
 	}

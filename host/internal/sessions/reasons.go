@@ -56,7 +56,7 @@ func (l *Lifecycle) takeTurn(ctx context.Context, s *Entry, rule turnRule) error
 		return s.TakeFirst(ctx)
 	}
 	// A call of an earlier host may not have joined the turn yet.
-	isInCall := func() bool { return s.Busy() || l.calls.RunsResumed(s.id) }
+	isInCall := func() bool { return s.Busy() || l.resumed.Has(s.id) }
 	isTaken := s.TakeIfFree()
 	if !isTaken && rule == turnUnlessInCall && s.UsesMemory() && !isInCall() {
 		ctx, cancel := context.WithTimeout(ctx, checkpointWait)

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 // leavingHome is a worker that is about to be stopped in order, and hands its sessions over
@@ -130,7 +131,7 @@ func (h *leavingHome) awaitSlot(ctx context.Context, r slotRequest) bool {
 			return ctx.Err() == nil
 		}
 	}
-	return pool.Sleep(ctx, leaseRetry)
+	return sleep.For(ctx, leaseRetry)
 }
 
 // noteSkippedHooks gives a loss to the memories of the sessions that a worker still has after its hand-over.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -25,7 +26,7 @@ func LeaveOldHome(ctx context.Context, turn *Turn, t *pool.Ticket) (*Turn, error
 		if turn, err = turn.StepBack(ctx, t); err != nil {
 			return nil, err
 		}
-		if !pool.Sleep(ctx, oldHomePause) {
+		if !sleep.For(ctx, oldHomePause) {
 			err = errdefs.Ended(ctx, "while its session left a worker with an old sandbox")
 			break
 		}

@@ -33,6 +33,7 @@ type Table struct {
 	max      int64
 	log      hclog.Logger
 	owners   *Owners // nil: there's only this node, which owns all sessions
+	resumed  ResumedCalls
 
 	byID  sync.Map // SessionID to *Entry
 	count atomic.Int64

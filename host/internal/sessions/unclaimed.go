@@ -6,6 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 // offer is a dict that a worker has been told to load. It ends when Hold records that dict.
@@ -64,7 +65,7 @@ func (k *Keeper) Reattached(w driver.Worker) {
 	k.lifecycle.life.Go(func() {
 		stays, err := list(k.life, w)
 		// A dict that is being loaded isn't recorded yet, and a session may still come to this node.
-		if err != nil || len(stays) == 0 || !pool.Sleep(k.life, awayWait) || k.records.Consistent(k.life) != nil {
+		if err != nil || len(stays) == 0 || !sleep.For(k.life, awayWait) || k.records.Consistent(k.life) != nil {
 			return
 		}
 		for id, stay := range stays {

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/abilities"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -52,7 +52,7 @@ func (p *Publisher) Run(ctx context.Context) {
 	}
 	var published []driver.OfferedTool
 	var publishedAs driver.Owner
-	for p.await(ctx, publishedAs) && pool.Sleep(ctx, offerDelay) {
+	for p.await(ctx, publishedAs) && sleep.For(ctx, offerDelay) {
 		p.drainWakeups()
 		list, self := p.tools(), p.self()
 		if self == publishedAs && slices.Equal(list, published) {
@@ -60,7 +60,7 @@ func (p *Publisher) Run(ctx context.Context) {
 		}
 		if err := p.publish(ctx, list); err == nil {
 			published, publishedAs = list, self
-		} else if pool.Sleep(ctx, offerRetry) {
+		} else if sleep.For(ctx, offerRetry) {
 			p.Wake()
 		}
 	}
