@@ -30,6 +30,8 @@ type Options struct {
 	// Mode is the file's mode before the umask. Zero, or with Unique: 0600.
 	Mode fs.FileMode
 	Sync Sync
+	// SyncFile syncs the content; nil: the method Sync of the file.
+	SyncFile func(*os.File) error
 }
 
 // Replace writes a file in one step, so that the path has either its former content or all of data. A failed
@@ -45,25 +47,57 @@ func Replace(path string, data []byte, o Options) error {
 // ReplaceFunc is [Replace] for a stream: write gives the content, and then returns the file's path.
 // o.Temp must be set.
 func ReplaceFunc(o Options, write func(io.Writer) (path string, err error)) error {
-	f, err := o.create()
+	var path string
+	temp, err := Stage(o, func(w io.Writer) (err error) {
+		path, err = write(w)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	path, err := write(f)
-	if err == nil && o.Sync != SyncNothing {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name()) // the first error is the one to report
+	if err := Publish(temp, path); err != nil {
 		return err
 	}
 	if o.Sync != SyncAll {
 		return nil
 	}
 	return SyncDir(filepath.Dir(path))
+}
+
+// Stage is the slow half of [ReplaceFunc], for a caller that has other work to finish before the file may appear.
+// It returns the path of the temporary file.
+func Stage(o Options, write func(io.Writer) error) (temp string, err error) {
+	f, err := o.create()
+	if err != nil {
+		return "", err
+	}
+	if err = write(f); err == nil {
+		err = o.sync(f)
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		_ = os.Remove(f.Name()) // the first error is the one to report
+		return "", err
+	}
+	return f.Name(), nil
+}
+
+// Publish gives a file of [Stage] its name, or removes it. The name is durable once the folder is synced.
+func Publish(temp, path string) error {
+	err := os.Rename(temp, path)
+	if err != nil {
+		_ = os.Remove(temp) // the first error is the one to report
+	}
+	return err
+}
+
+func (o Options) sync(f *os.File) error {
+	switch {
+	case o.Sync == SyncNothing:
+		return nil
+	case o.SyncFile != nil:
+		return o.SyncFile(f)
+	}
+	return f.Sync()
 }
 
 func (o Options) create() (*os.File, error) {

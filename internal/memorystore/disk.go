@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -130,32 +131,16 @@ func (d *disk) write(path string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	return publish(temp, path)
+	return files.Publish(temp, path)
 }
 
 // stage writes a temporary file durably, and returns its path.
 func (d *disk) stage(data []byte) (string, error) {
-	f, err := os.CreateTemp(filepath.Join(d.dir, tempFolder), "")
-	if err != nil {
-		return "", err
-	}
-	_, err = f.Write(data)
-	if err == nil {
-		err = d.fsync(f)
-	}
-	err = errors.Join(err, f.Close())
-	if err != nil {
-		return "", errors.Join(err, os.Remove(f.Name()))
-	}
-	return f.Name(), nil
-}
-
-// publish gives a temporary file its name, or removes it.
-func publish(temp, path string) error {
-	if err := os.Rename(temp, path); err != nil {
-		return errors.Join(err, os.Remove(temp))
-	}
-	return nil
+	options := files.Options{Temp: filepath.Join(d.dir, tempFolder, "new"), Unique: true, SyncFile: d.fsync}
+	return files.Stage(options, func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	})
 }
 
 // syncFolder makes the names in a folder durable.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -83,7 +84,7 @@ func (w *writer) publishManifest() error {
 	}
 	staged := w.staged
 	w.staged = ""
-	if err := publish(staged, w.s.disk.manifestPath(w.m.hash)); err != nil {
+	if err := files.Publish(staged, w.s.disk.manifestPath(w.m.hash)); err != nil {
 		return w.s.diskError(err)
 	}
 	w.s.index.markStored(w.m.hash)
