@@ -24,7 +24,12 @@ import (
 // releasedProgram builds e02d026, the last release without claims of call ids.
 func releasedProgram(tb testing.TB) string {
 	tb.Helper()
-	tree, err := release.All()[1].Tree(tb.Context(), program.Root(tb))
+	return programOf(tb, release.All()[1])
+}
+
+func programOf(tb testing.TB, r release.Release) string {
+	tb.Helper()
+	tree, err := r.Tree(tb.Context(), program.Root(tb))
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -51,7 +56,18 @@ func (n *node) install(program string) {
 
 func TestReleasedClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 	slow.System(t)
-	s, old := newSite(t), releasedProgram(t)
+	upgradeNodeByNode(t, releasedProgram(t))
+}
+
+func TestClusterOfTheLastReleaseIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
+	slow.System(t)
+	all := release.All()
+	upgradeNodeByNode(t, programOf(t, all[len(all)-1]))
+}
+
+func upgradeNodeByNode(t *testing.T, old string) {
+	t.Helper()
+	s := newSite(t)
 	for _, n := range s.nodes {
 		n.install(old)
 	}
