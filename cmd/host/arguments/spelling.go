@@ -49,7 +49,8 @@ func (a Argument) spelled(text string, s Schema, allowed kinds) (any, error) {
 // spelledScalar reads a boolean, a number or Python's None, and reports whether it was one.
 func spelledScalar(text string, allowed kinds) (v any, read bool, err error) {
 	as := tooltypes.TextType{Bool: allowed&kindBool != 0, Null: allowed&kindNull != 0, Shorthand: true}
-	if v, read = as.Read(text); read || allowed&(kindInt|kindNumber) == 0 {
+	v, read = as.Read(text)
+	if read || allowed&(kindInt|kindNumber) == 0 {
 		return v, read, nil
 	}
 	return spelledNumber(text, allowed)
