@@ -82,7 +82,8 @@ const (
 	waitAsACall                   // in line, for queue_timeout at most
 )
 
-// saveRule says whether the save hook runs, and what its failure means.
+// saveRule says whether the save hook runs, and what its failure means. Under each rule, a hook that doesn't
+// stop after save_timeout costs its worker.
 type saveRule int
 
 const (
