@@ -58,7 +58,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 		h.engine.TakeDeparted(h.inherited.TakeSessions())
 	}
 	h.openMemory()
-	h.attachPort() //nolint:contextcheck // The jobs that it adopts outlive the start.
+	h.attachPort()
 	h.caller = h.newCaller()
 	if h.node != nil {
 		if err := h.node.Bind(ctx, h.engine); err != nil {

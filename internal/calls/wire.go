@@ -172,7 +172,7 @@ func isOfAsking(e *errdefs.Error) bool { return e.Where.Tool == driver.Result }
 // These mark the error of [JobMoved]. Released nodes know no origin: they send and compare only the text.
 const (
 	originJob    errdefs.Origin = "job"
-	jobMovedText                = "the job has moved to another node with its session"
+	jobMovedText string         = "the job has moved to another node with its session"
 )
 
 // JobMoved returns the error that has the readers of a job look for it again. The job has given nothing yet.
