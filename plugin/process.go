@@ -136,7 +136,7 @@ func (p *process) setChild(c child) {
 	p.child = c
 	doomed := p.killedEarly
 	p.mu.Unlock()
-	if sender, ok := c.(interface{ Logged(bytes int) }); ok {
+	if sender, ok := c.(childOfShim); ok {
 		p.output.confirmTo(sender.Logged)
 	}
 	if doomed {
@@ -297,7 +297,7 @@ func (p *process) forkedChild() child {
 // setNote stores a note for a later host with the shim. It fails when the shim is gone, in which case
 // the process is gone too.
 func (p *process) setNote(text string) error {
-	if keeper, ok := p.forkedChild().(interface{ SetNote(note string) error }); ok {
+	if keeper, ok := p.forkedChild().(childOfShim); ok {
 		return keeper.SetNote(text)
 	}
 	return nil
@@ -305,7 +305,7 @@ func (p *process) setNote(text string) error {
 
 // mark returns the process's mark in the shim's page. It reports false if there is no shim.
 func (p *process) mark() (shim.Mark, bool) {
-	marked, ok := p.forkedChild().(interface{ Mark() shim.Mark })
+	marked, ok := p.forkedChild().(childOfShim)
 	if !ok {
 		return shim.Mark{}, false
 	}

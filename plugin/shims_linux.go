@@ -363,6 +363,8 @@ func (g goneSink) Exited(shim.Exit) { close(g.exited) }
 // shimChild is a child process of the shim.
 type shimChild struct{ *shim.Child }
 
+var _ childOfShim = shimChild{}
+
 func (c shimChild) identity() driver.Process {
 	id := c.ID()
 	return driver.Process{PID: id.PID, StartTime: id.Start}

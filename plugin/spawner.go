@@ -6,6 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
+	"github.com/snakepit-go/snakepit/plugin/shim"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -47,6 +48,13 @@ type child interface {
 	identity() driver.Process
 	signal(sig signal) // signals its group
 	kill()             // sends SIGKILL to its group and to whatever else is known to descend from it
+}
+
+// childOfShim is a child whose parent is the shim. shim.Child explains the methods.
+type childOfShim interface {
+	Logged(bytes int)
+	SetNote(note string) error
+	Mark() shim.Mark
 }
 
 // The streams of a process.

@@ -25,7 +25,7 @@
 //
 // A new command needs: its message in registry.proto, with field numbers from 180 on for
 // version 7; replicated.LatestRules + 1; [RulesFor], [Subject], [Grows] and state.run; a constructor in a
-// private package, as memoryrecord has them; what a snapshot must hold of it, in snapshot.go; a
+// private package, as internal/tables has them; what a snapshot must hold of it, in snapshot.go; a
 // script under testdata, the model, and a seed of FuzzEntry; a line in package cluster's test of an
 // upgrade; and a snapshot of the new level, under testdata. A new field of a row needs its
 // message, wire.go with the test of its round trip, and the same steps for the rules.

@@ -24,8 +24,11 @@ const module = "github.com/snakepit-go/snakepit"
 // mustNotReach limits what a package may pull in, however far down.
 func mustNotReach() map[string][]string {
 	return map[string][]string{
-		"host":        {"os/exec", "github.com/hashicorp/raft", "github.com/hashicorp/go-plugin", "go.etcd.io"},
-		"host/client": {"github.com/hashicorp", "go.etcd.io"},
+		"host":           {"os/exec", "github.com/hashicorp/raft", "github.com/hashicorp/go-plugin", "go.etcd.io"},
+		"host/client":    {"github.com/hashicorp", "go.etcd.io"},
+		"":               {"os/exec", "github.com/hashicorp", "go.etcd.io"},
+		"host/httpapi":   {module + "/cluster/fsm", "github.com/hashicorp/go-plugin", "go.etcd.io"},
+		"host/mcpserver": {module + "/cluster", "github.com/hashicorp/go-plugin", "go.etcd.io"},
 		// Users' tests import it, and shouldn't get what our own tests need.
 		"host/snakepittest": {"github.com/google/go-cmp", "pgregory.net/rapid", "github.com/hashicorp/raft", "go.etcd.io"},
 		// It's executed again as a process that must stay small.

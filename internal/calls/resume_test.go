@@ -26,6 +26,7 @@ func TestOnlyTheLossOfAHostSendsACallOn(t *testing.T) {
 	}{
 		"a crash":                {calls.Setback{Err: crash()}, calls.SendLater, true},
 		"a checkpoint in doubt":  {calls.Setback{Err: &errdefs.Error{Reason: errdefs.SessionMoved, Ran: true, MayHaveRun: true}}, calls.SendLater, true},
+		"a loss with a pause":    {calls.Setback{Err: &errdefs.Error{Reason: unreachable, RetryAfter: time.Second, MayHaveRun: true}}, calls.SendLater, true},
 		"a host that leaves":     {calls.Setback{Err: &errdefs.Error{Reason: unreachable, RetryAfter: time.Millisecond}}, calls.SendLater, false},
 		"a host that has left":   {calls.Setback{Err: driver.Draining(), HostHasLeft: true}, calls.SendLater, false},
 		"a host that stops":      {calls.Setback{Err: driver.Draining()}, calls.GiveUp, false},

@@ -14,13 +14,13 @@ func TryLock(f *os.File) error {
 	return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 }
 
-// TryLockShared locks a file against Try, and not against other shared locks. It fails at once if
+// TryLockShared locks a file against TryLock, and not against other shared locks. It fails at once if
 // another process has the exclusive lock.
 func TryLockShared(f *os.File) error {
 	return unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB)
 }
 
-// IsLockHeld reports whether Try or TryShared failed since another process has the lock.
+// IsLockHeld reports whether TryLock or TryLockShared failed since another process has the lock.
 func IsLockHeld(err error) bool { return errors.Is(err, unix.EWOULDBLOCK) }
 
 // OpenFolder opens the file whose lock stands for a folder.

@@ -17,14 +17,14 @@ func TryLock(f *os.File) error {
 		windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, all, all, &windows.Overlapped{})
 }
 
-// TryLockShared locks a file against Try, and not against other shared locks. It fails at once if
+// TryLockShared locks a file against TryLock, and not against other shared locks. It fails at once if
 // another process has the exclusive lock.
 func TryLockShared(f *os.File) error {
 	const all = ^uint32(0)
 	return windows.LockFileEx(windows.Handle(f.Fd()), windows.LOCKFILE_FAIL_IMMEDIATELY, 0, all, all, &windows.Overlapped{})
 }
 
-// IsLockHeld reports whether Try or TryShared failed since another process has the lock.
+// IsLockHeld reports whether TryLock or TryLockShared failed since another process has the lock.
 func IsLockHeld(err error) bool { return errors.Is(err, windows.ERROR_LOCK_VIOLATION) }
 
 // OpenFolder opens the file whose lock stands for a folder.

@@ -60,7 +60,7 @@ func NewClaimWriter(cfg ClaimWriterConfig) *ClaimWriter {
 // Self implements replicated.ClaimReader.
 func (w *ClaimWriter) Self() replicated.Holder { return w.cfg.Self }
 
-// Claim implements replicated.ClaimWriter, with the errors of Config.Propose.
+// Claim implements replicated.ClaimWriter, with the errors of ClaimWriterConfig.Propose.
 func (w *ClaimWriter) Claim(ctx context.Context, r replicated.ClaimRequest) (c replicated.Claim, granted bool, err error) {
 	wanted := &snakepitv1.NewClaim{Key: r.Key[:], Ticket: w.newTicket(), Digest: r.Digest, Seconds: seconds(r.Life), Replaces: r.Replaces}
 	a := w.ask(ctx, &request{claim: wanted, limit: r.Limit})
@@ -141,7 +141,7 @@ func (w *ClaimWriter) takeEnds() []*snakepitv1.EndClaim {
 // Flush implements replicated.ClaimWriter.
 func (w *ClaimWriter) Flush(ctx context.Context) { w.ask(ctx, &request{}) }
 
-// Run writes until Config.Ending is closed. The node has caught up before.
+// Run writes until ClaimWriterConfig.Ending is closed. The node has caught up before.
 func (w *ClaimWriter) Run() {
 	w.write(nil, w.downtime())
 	seen, _ := w.cfg.Table.Clock()

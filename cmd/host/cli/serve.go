@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -263,7 +264,7 @@ func (s serving) upgradeAfterSignal(ctx context.Context) {
 // ends too.
 func (s serving) drain(ctx context.Context) error {
 	s.manager.stopping(stopTime(s.config))
-	if h, ok := s.host.(interface{ StopHeir() }); ok {
+	if h, ok := s.host.(embeddedHost); ok {
 		h.StopHeir()
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -332,11 +333,17 @@ func printReady(w io.Writer, h backend.LocalHost, st backend.Status, asJSON bool
 	return err
 }
 
+// embeddedHost is what a real backend.LocalHost can do beyond that released interface.
+type embeddedHost interface {
+	StopHeir()
+	URL() string
+	PageURL() string
+}
+
+var _ embeddedHost = (*embed.Host)(nil)
+
 func urlsOf(h backend.LocalHost) (url, page string) {
-	if listening, ok := h.(interface {
-		URL() string
-		PageURL() string
-	}); ok {
+	if listening, ok := h.(embeddedHost); ok {
 		return listening.URL(), listening.PageURL()
 	}
 	return "", ""

@@ -216,7 +216,7 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 	switch {
 	case err == nil:
 		return departed, nil
-	// Out of time, a session goes on if it would be lost with its home.
+	// The end of the time calls a departure off, unless the session would then be lost with its home.
 	case calls.EndedBy(ctx, err) && !d.reason.homeEnds, why == errdefs.Cancelled && d.reason.takesOff:
 		return calledOff, errdefs.Wrap(why, err, "the move has ended while the session's save hook ran")
 	case why == errdefs.Fenced:

@@ -20,7 +20,7 @@ type ResumedCalls struct {
 	ended map[driver.SessionID][]chan struct{} // each is closed when its call has ended
 }
 
-// ResumedIn returns the resumed calls of a table's sessions.
+// ResumedIn returns the resumed calls of a table's sessions. A method would be promised by the alias in host/session.
 func ResumedIn(t *Table) *ResumedCalls { return &t.resumed }
 
 // Add counts a call until the returned function is called.

@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/abilities"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -143,7 +144,7 @@ func (t *Table) Enter(ctx context.Context, r *driver.Request, p *pool.Pool, tk *
 		if err != nil {
 			return nil, err
 		}
-		if r.Job != "" {
+		if calls.OpOf(r) == calls.StartJob {
 			notePlaced(ctx)
 		}
 		return t.beginTurn(ctx, s, r, p, tk)

@@ -60,6 +60,7 @@ type Error struct {
 	Response *ErrorResponse `protobuf:"bytes,17,opt,name=response,proto3" json:"response,omitempty"`
 	// What has failed, where the reason doesn't tell: "hook" (one that prepares the call's session), "port" (the HTTP
 	// port, before it served the request) or "host_tool" (whose error's text is only in a log). Mostly empty.
+	// Between nodes, "job" says that a job has followed its session.
 	Origin        string `protobuf:"bytes,18,opt,name=origin,proto3" json:"origin,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -16,6 +16,7 @@ HOST_TOOL: Final = "host_tool"
 ATTRIBUTE: Final = "_origin"
 
 # Hosts up to release f07f940c don't send the field, and drop it when they forward an error.
+# An error has one origin, so only its words show a host tool's error that a hook has passed on.
 _WORDS_OF_OLD_HOSTS: Final = {
     HOOK: ("hint", r"the tool hasn't run"),
     PORT: ("message", r"while the host started\Z"),
