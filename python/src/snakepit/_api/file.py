@@ -15,11 +15,7 @@ from snakepit._api.pickling import pickled_in
 
 @pickled_in("snakepit._file")
 class File(msgspec.Struct, frozen=True, rename={"name": "$file"}):
-    """Bytes with a name. The command line saves them; HTTP and MCP deliver them as a file.
-
-    It can be a field of any pydantic model. ``model_dump()`` keeps the File, and
-    ``model_dump_json()`` writes ``{"$file": NAME, "content": BASE64}``.
-    """
+    """Bytes with a name. The command line saves them; HTTP and MCP deliver them as a file."""
 
     name: str
     content: bytes
