@@ -111,6 +111,9 @@ func (a Argument) value(s Schema, in *Inputs) (any, error) {
 	if a.file && !a.json && allowed&kindBytes != 0 {
 		return in.Read(a.text)
 	}
+	if a.file && !a.json && s.isFile() {
+		return a.namedFile(s, in)
+	}
 	text, err := a.content(allowed, in)
 	switch {
 	case err != nil:
