@@ -16,6 +16,7 @@ type Settings struct {
 	SocketGroup     string
 	SocketMode      string
 	MachineID       string
+	Zone            string
 	LogLevel        string
 	TimeoutProfile  string
 	CallTimeout     time.Duration
@@ -40,6 +41,7 @@ type Settings struct {
 	ReloadPools     bool
 	Cgroups         string
 	MaxMemoryStore  int64
+	MemoryCopies    int
 
 	// Of the host: its cluster.
 	ClusterListen    string // empty: the host isn't a node of a cluster

@@ -144,6 +144,11 @@ func hostKnobs() []Knob {
 			slot: in(func(s *Settings) *string { return &s.MachineID }),
 		},
 		{
+			Name: "zone", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart, check: checkName,
+			Text: "The name of the machines that may fail together with this node's, such as a rack or an availability zone. A cluster spreads its voters and the copies of each checkpoint over its zones.",
+			slot: in(func(s *Settings) *string { return &s.Zone }),
+		},
+		{
 			Name: "log_level", Kind: Choice, Default: "error", Choices: []string{"trace", "debug", "info", "warn", "error", "off"}, Words: []Word{{"warning", "warn"}, {"none", "off"}}, Scope: OfHost, Layer: layer, Effect: Live,
 			Text: "The lowest level of log lines that the host writes. It also applies to the lines of workers.",
 			slot: in(func(s *Settings) *string { return &s.LogLevel }),

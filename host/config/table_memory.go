@@ -7,7 +7,7 @@ func memoryKnobs() []Knob {
 	return []Knob{
 		{
 			Name: "session_durability", Kind: Choice, Default: "async", Choices: []string{"async", "sync"}, Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "When a call that uses ctx.session.memory is answered. With async, it's answered at once, and a failure loses the calls since the last checkpoint. With sync, it's answered when its checkpoint is on this node's disk, and in a cluster also on a second node's.",
+			Text: "When a call that uses ctx.session.memory is answered. With async, it's answered at once, and a failure loses the calls since the last checkpoint. With sync, it's answered when its checkpoint is on this node's disk, and in a cluster also on those of other nodes, as `memory_copies` says.",
 			slot: in(func(s *Settings) *string { return &s.SessionDurability }),
 		},
 		{
@@ -29,6 +29,11 @@ func memoryKnobs() []Knob {
 			Name: "max_memory_store", Kind: Bytes, Default: "64GiB", Min: "1KiB", Max: "1024TiB", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How much disk space the checkpoints of all sessions may take on this node, including the copies that it keeps for other nodes. A checkpoint that doesn't fit is refused with disk_full.",
 			slot: in(func(s *Settings) *int64 { return &s.MaxMemoryStore }),
+		},
+		{
+			Name: "memory_copies", Kind: Int, Default: "2", Min: "2", Max: "5", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "How many nodes of a cluster keep each checkpoint of a session's memory. To survive the loss of two nodes at once, a cluster needs three copies and five nodes. Give all nodes the same value.",
+			slot: in(func(s *Settings) *int { return &s.MemoryCopies }),
 		},
 	}
 }

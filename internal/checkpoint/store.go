@@ -17,9 +17,9 @@ type Store interface {
 	// Errors: that of Upload.Ask; payload_too_large above Upload.Limit; disk_full, also above the store's
 	// own limit; protocol for a chunk that doesn't have its hash; those of ctx.
 	Receive(ctx context.Context, u Upload) (Stored, error)
-	// Replicate blocks until a second node has the checkpoint on its disk. It prefers the nodes of the
-	// row, and then nodes that have the row's pool. It returns the value for Record.Nodes, also with an
-	// error. A node that is its cluster's only member needs no copy.
+	// Replicate blocks until the checkpoint has all its copies on the disks of other nodes, or no node takes a further
+	// one. It fails if no other node has taken any. It prefers the nodes of the row, and then nodes that have the
+	// row's pool. It returns the value for Record.Nodes, also with an error. A cluster's only member needs no copy.
 	Replicate(ctx context.Context, manifest Hash, of Row) (nodes []string, err error)
 	// CheckRoom asks another node whether its store has room for a row's checkpoint. It sends no chunk.
 	//

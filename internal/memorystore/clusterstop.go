@@ -56,7 +56,8 @@ func lacksMajority(members []Member, without string) bool {
 			continue
 		}
 		voters++
-		if (m.State == Up || m.IsPausing) && m.ID != without {
+		isParked := m.HasDrain && m.State != Down
+		if (m.State == Up || m.IsPausing || isParked) && m.ID != without {
 			up++
 		}
 	}

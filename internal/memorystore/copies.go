@@ -26,16 +26,16 @@ type group struct {
 
 func groupRows(rows []checkpoint.Row, isWanted func(*checkpoint.Row) bool) []group {
 	var groups []group
-	places := map[hash]int{}
+	indices := map[hash]int{}
 	for i := range rows {
 		row := &rows[i]
 		if row.Manifest.IsZero() || !isWanted(row) {
 			continue
 		}
-		place, isKnown := places[row.Manifest]
+		place, isKnown := indices[row.Manifest]
 		if !isKnown {
 			place = len(groups)
-			places[row.Manifest] = place
+			indices[row.Manifest] = place
 			groups = append(groups, group{manifest: row.Manifest})
 		}
 		groups[place].rows = append(groups[place].rows, row)
@@ -154,14 +154,12 @@ func (c *copies) copyHere(ctx context.Context) error {
 	return err
 }
 
-// copyElsewhere makes one further copy on another node. A third copy must be on a new machine.
+// copyElsewhere makes one further copy on another node.
 func (c *copies) copyElsewhere(ctx context.Context) error {
-	counted := slices.Concat(c.holders, c.unsure)
-	_, others, down := c.s.peers.members()
-	others = slices.DeleteFunc(others, func(m Member) bool {
-		return !hasNode(c.view.members, m.ID) || (len(counted) >= 2 && hasMachine(counted, m.Machine))
-	})
-	node, err := c.s.copyTo(ctx, c.manifest, *c.rows[0], c.s.targets(*c.rows[0], counted, others), down)
+	_, _, down := c.s.peers.members()
+	targets := c.s.targets(*c.rows[0], slices.Concat(c.holders, c.unsure), c.view)
+	targets = slices.DeleteFunc(targets, func(m Member) bool { return c.s.peers.isDown(m.ID) }) // The view may be some seconds old.
+	node, err := c.s.copyTo(ctx, c.manifest, *c.rows[0], targets, down)
 	if err == nil {
 		c.add(node)
 	}
@@ -171,8 +169,17 @@ func (c *copies) copyElsewhere(ctx context.Context) error {
 func (c *copies) add(node string) {
 	isNode := func(m Member) bool { return m.ID == node }
 	c.unsure = slices.DeleteFunc(c.unsure, isNode)
+	holder := Member{ID: node} // The registry may not know this node yet.
 	if i := slices.IndexFunc(c.view.members, isNode); i >= 0 {
-		c.holders = append(c.holders, c.view.members[i])
+		holder = c.view.members[i]
+	}
+	c.holders = append(c.holders, holder)
+}
+
+// releaseDrained stops counting the copies of drained nodes, once enough other nodes have said that they have theirs.
+func (c *copies) releaseDrained() {
+	if c.view.releasesDrained(c.holders) {
+		c.holders, c.unsure = staying(c.holders), staying(c.unsure)
 	}
 }
 
@@ -182,10 +189,7 @@ func (c *copies) record(ctx context.Context, nodes []Member) error {
 	if len(c.holders) == 0 {
 		return nil
 	}
-	var ids []string
-	for _, m := range nodes[:min(len(nodes), checkpoint.MaxNodes)] {
-		ids = append(ids, m.ID)
-	}
+	ids := idsOf(nodes[:min(len(nodes), checkpoint.MaxNodes)])
 	slices.Sort(ids)
 	return c.s.recordNodes(ctx, c.group, ids)
 }

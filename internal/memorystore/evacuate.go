@@ -26,9 +26,9 @@ func (s *Store) Evacuate(ctx context.Context) error {
 		return err
 	}
 	groups := groupRows(s.cfg.Registry.Rows(), func(*checkpoint.Row) bool { return true })
-	view := clusterView{self: s.peers.ID()}
+	view := s.view()
 	// A node that is stopping may be leaving too, and count on this node's copy.
-	view.members = slices.DeleteFunc(s.peers.Members(), func(m Member) bool { return m.State == Stopping && m.ID != view.self })
+	view.members = slices.DeleteFunc(view.members, func(m Member) bool { return m.State == Stopping && m.ID != view.self })
 	var (
 		mu     sync.Mutex // guards failed
 		failed []error

@@ -1,6 +1,10 @@
 package memorystore
 
-import "github.com/snakepit-go/snakepit/internal/checkpoint"
+import (
+	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
 
 // hold keeps chunks that no known manifest names, until release.
 func (x *index) hold(chunks []hash) {
@@ -48,6 +52,17 @@ func (x *index) isDamaged(h hash) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.damaged[h]
+}
+
+// isSound reports whether a manifest is stored, and none of its files is known to be damaged.
+func (x *index) isSound(h hash) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	e := x.manifests[h]
+	if e == nil || !e.isStored || e.bytes == 0 {
+		return false
+	}
+	return len(x.damaged) == 0 || !slices.ContainsFunc(e.chunks, func(chunk hash) bool { return x.damaged[chunk] })
 }
 
 // idleExcept returns the origins of the manifests that are neither pinned nor in named.

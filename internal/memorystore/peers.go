@@ -33,10 +33,12 @@ type Member struct {
 	ID          string
 	Name        string // for people
 	Machine     string // nodes with the same value may lose their disks together
+	Zone        string // likewise; empty: unknown
 	Incarnation uint64 // changes with each start
 	State       State
 	IsVoter     bool
 	IsPausing   bool // it stops for an upgrade, and is back at once
+	HasDrain    bool // an operator is about to switch it off, so other nodes are to get its copies
 }
 
 // State says whether a node can be asked.

@@ -167,11 +167,15 @@ func (s *Store) readChunk(chunk ref) (buffer, error) {
 		return b, nil
 	}
 	b.free()
+	if s.index.isDamaged(chunk.hash) {
+		return buffer{}, err // It was told before.
+	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		s.log.Error("a chunk of a checkpoint can't be read", "file", s.disk.chunkPath(chunk.hash), "error", err)
 	}
 	if errors.Is(err, errDamaged) || errors.Is(err, syscall.EIO) { // Other errors, such as EMFILE, say nothing of the file.
 		s.index.markDamaged(chunk.hash)
+		s.damagedChunks.Add(1)
 	}
 	return buffer{}, err
 }

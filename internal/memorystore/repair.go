@@ -1,10 +1,12 @@
 package memorystore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -24,13 +26,16 @@ const (
 	firstCheckAfter = 10 * time.Second
 	// checkEvery is how often the nodes of a record are asked whether they have the checkpoint.
 	checkEvery = 5 * time.Minute
-	// retryAfter follows a visit that has left a checkpoint without a second copy.
+	// retryAfter follows a visit that has left a checkpoint with too few copies.
 	retryAfter = 10 * time.Second
 )
 
-// repair keeps two copies of the checkpoints that [clusterView.repairs] gives to this node. One goroutine runs its rounds.
+// repair keeps up the copies of the checkpoints that [clusterView.repairs] gives to this node. One goroutine runs its rounds.
 type repair struct {
 	s *Store
+
+	visiting slots                 // capacity 1: held while a round visits checkpoints
+	trouble  atomic.Pointer[error] // why the last visit of some checkpoint has failed; nil: none has
 
 	nodes  map[string]nodeHistory
 	visits map[hash]*visit
@@ -44,11 +49,12 @@ type nodeHistory struct {
 // visit is what repair remembers of a checkpoint.
 type visit struct {
 	due          time.Time
-	failingSince time.Time // zero: the last visit has found or made two copies
-	isShort      bool      // fewer than two nodes have answered that they have it
+	failingSince time.Time // zero: the last visit has found or made all copies
+	isShort      bool      // too few nodes have answered that they have it
+	err          error     // of the last visit
 }
 
-func newRepair(s *Store) *repair { return &repair{s: s} }
+func newRepair(s *Store) *repair { return &repair{s: s, visiting: make(slots, 1)} }
 
 func (r *repair) run(ctx context.Context) {
 	surplusDue := time.Now().Add(surplusEvery)
@@ -70,22 +76,25 @@ func (r *repair) round(ctx context.Context, now time.Time) {
 		groups = nil
 	}
 	due := r.schedule(groups, view, now)
-	r.s.unreplicated.Store(r.countShort(groups, view))
+	r.publish(groups, view)
+	if len(due) == 0 || r.visiting.take(ctx) != nil {
+		return
+	}
+	defer r.visiting.release()
 	began := time.Now()
 	inParallel(ctx, due, func(g group) {
 		if time.Since(began) < roundLength {
 			r.visit(ctx, g, view, now)
 		}
 	})
-	if len(due) > 0 {
-		r.s.unreplicated.Store(r.countShort(groups, view))
-	}
+	r.publish(groups, view)
 }
 
 // observe notes which nodes are down. A node that has started again may have lost its disk, so all
 // checks are then due.
 func (r *repair) observe(now time.Time) clusterView {
-	view := clusterView{self: r.s.peers.ID(), members: r.s.peers.Members(), isAbsent: map[string]bool{}}
+	view := r.s.view()
+	view.isAbsent = map[string]bool{}
 	nodes := make(map[string]nodeHistory, len(view.members))
 	for _, m := range view.members {
 		was, isKnown := r.nodes[m.ID]
@@ -115,7 +124,7 @@ func (r *repair) schedule(groups []group, view clusterView, now time.Time) []gro
 			v = &visit{due: now.Add(firstCheckAfter)}
 		}
 		visits[g.manifest] = v
-		lacksCopy := slices.ContainsFunc(g.rows, func(row *checkpoint.Row) bool { return !view.isEnough(view.present(row.Nodes)) })
+		lacksCopy := slices.ContainsFunc(g.rows, func(row *checkpoint.Row) bool { return !view.isSettled(view.present(row.Nodes)) })
 		switch {
 		case lacksCopy && v.failingSince.IsZero():
 			urgent = append(urgent, g)
@@ -128,17 +137,42 @@ func (r *repair) schedule(groups []group, view clusterView, now time.Time) []gro
 	return append(urgent, due...)
 }
 
-// countShort counts the rows whose checkpoint isn't on two nodes that are up.
-func (r *repair) countShort(groups []group, view clusterView) (count int64) {
+// publish tells other goroutines how many rows have too few live copies, and why a repair fails.
+func (r *repair) publish(groups []group, view clusterView) {
+	var short int64
+	var trouble error
 	for _, g := range groups {
+		v := r.visits[g.manifest]
 		for _, row := range g.rows {
-			up := slices.DeleteFunc(view.present(row.Nodes), func(m Member) bool { return m.State == Down })
-			if len(up) < 2 || r.visits[g.manifest].isShort {
-				count++
+			live := view.live(row.Nodes)
+			if len(live) < view.wanted() || v.isShort {
+				short++
+			}
+			if len(live) > 0 && !view.isSettled(live) {
+				trouble = cmp.Or(trouble, v.err)
 			}
 		}
 	}
-	return count
+	r.s.unreplicated.Store(short)
+	r.trouble.Store(&trouble)
+}
+
+// RepairTrouble says why this node fails to make a copy that a checkpoint needs, or is nil. It doesn't block.
+func (s *Store) RepairTrouble() error {
+	if s.repair == nil {
+		return nil
+	}
+	if trouble := s.repair.trouble.Load(); trouble != nil {
+		return *trouble
+	}
+	return nil
+}
+
+// awaitRound returns when the round that is under way has ended, or ctx has.
+func (r *repair) awaitRound(ctx context.Context) {
+	if r.visiting.take(ctx) == nil {
+		r.visiting.release()
+	}
 }
 
 // visit asks who has a checkpoint, makes the copies that are missing, and records the result.
@@ -149,19 +183,23 @@ func (r *repair) visit(ctx context.Context, g group, view clusterView, now time.
 		c.distrustSilent()
 	}
 	copyErr := c.complete(ctx)
-	v.isShort = len(c.holders) < 2
+	c.releaseDrained()
+	v.isShort, v.err = len(c.holders) < view.wanted(), nil
 	if c.isNowhere(copyErr) {
 		r.s.recordLoss(ctx, g, copyErr)
 		v.due, v.failingSince = now.Add(retryAfter), firstTime(v.failingSince, now)
 		return
 	}
 	err := errors.Join(copyErr, c.record(ctx, slices.Concat(c.holders, c.unsure)))
-	if err == nil && view.isEnough(c.holders) {
+	if err == nil && view.isSettled(c.holders) {
 		v.due, v.failingSince = now.Add(checkEvery), time.Time{}
 		return
 	}
-	if err != nil && v.failingSince.IsZero() && ctx.Err() == nil && r.s.isNamedBy(g) {
-		r.s.log.Warn("the memory of a session lacks a second copy", "session", g.rows[0].Session, "error", err)
+	if ctx.Err() == nil && r.s.isNamedBy(g) {
+		v.err = err
+	}
+	if v.err != nil && v.failingSince.IsZero() {
+		r.s.log.Warn("the memory of a session lacks a copy", "session", g.rows[0].Session, "error", err)
 	}
 	v.due, v.failingSince = now.Add(retryAfter), firstTime(v.failingSince, now)
 }

@@ -22,28 +22,33 @@ func (s *Store) Replicate(ctx context.Context, manifest checkpoint.Hash, of chec
 	if s.peers == nil {
 		return nil, nil
 	}
-	nodes := []string{s.peers.ID()}
-	self, others, down := s.peers.members()
-	if self.ID != "" && len(others)+len(down) == 0 {
-		return nodes, nil
+	c := &copies{group: group{manifest, []*checkpoint.Row{&of}}, s: s, view: s.view()}
+	c.add(c.view.self)
+	if len(c.view.members) == 1 && c.view.members[0].ID == c.view.self {
+		return idsOf(c.holders), nil
 	}
-	node, err := s.copyTo(ctx, manifest, of, s.targets(of, []Member{self}, others), down)
-	if err != nil {
-		return nodes, err
+	err := c.complete(ctx)
+	if len(c.holders) >= minCopies && ctx.Err() == nil {
+		err = nil // The census shows the copies that are missing, and repair makes them.
 	}
-	return append(nodes, node), nil
+	return idsOf(c.holders), err
 }
 
-// targets sorts the nodes that could get a further copy of a row's checkpoint, best first. Among equal
+// targets lists the other nodes that should get a further copy of a row's checkpoint, best first. Among equal
 // nodes each session has its own order, which spreads the copies.
-func (s *Store) targets(of checkpoint.Row, holders, others []Member) []Member {
-	nodes := slices.DeleteFunc(slices.Clone(others), func(m Member) bool { return hasNode(holders, m.ID) })
+func (s *Store) targets(of checkpoint.Row, holders []Member, view clusterView) []Member {
+	nodes := slices.DeleteFunc(slices.Clone(view.members), func(m Member) bool { return m.ID == view.self || !view.needs(holders, m) })
 	slices.SortFunc(nodes, func(a, b Member) int {
 		rankA, rankB := sha256.Sum256([]byte(a.ID+string(of.Session))), sha256.Sum256([]byte(b.ID+string(of.Session)))
 		return bytes.Compare(rankA[:], rankB[:])
 	})
+	kept := staying(holders)
 	sortBy(nodes, func(m Member) []bool {
-		return []bool{m.State == Up && !hasMachine(holders, m.Machine), s.peers.isHealthy(m), slices.Contains(of.Nodes, m.ID), s.peers.HasPool(m.ID, of.Pool)}
+		stays := m.State == Up && !m.HasDrain
+		return []bool{
+			stays && view.widens(kept, m, zoneOf), stays && view.widens(kept, m, machineOf),
+			s.peers.isHealthy(m), slices.Contains(of.Nodes, m.ID), s.peers.HasPool(m.ID, of.Pool),
+		}
 	})
 	return nodes
 }
@@ -144,7 +149,9 @@ func hasNode(nodes []Member, id string) bool {
 	return slices.ContainsFunc(nodes, func(m Member) bool { return m.ID == id })
 }
 
-// hasMachine reports whether one of the nodes is known to run on a machine.
-func hasMachine(nodes []Member, machine string) bool {
-	return machine != "" && slices.ContainsFunc(nodes, func(m Member) bool { return m.Machine == machine })
+func idsOf(nodes []Member) (ids []string) {
+	for _, m := range nodes {
+		ids = append(ids, m.ID)
+	}
+	return ids
 }

@@ -62,6 +62,16 @@ func (v *Server) Check(_ context.Context, request *snakepitv1.MemoryCheckRequest
 	return &snakepitv1.MemoryCheckResponse{Complete: isComplete}, errdefs.ToStatus(err)
 }
 
+// AwaitRepair implements snakepitv1.MemoryServer.
+func (v *Server) AwaitRepair(ctx context.Context, _ *snakepitv1.MemoryAwaitRepairRequest) (*snakepitv1.MemoryAwaitRepairResponse, error) {
+	s, err := v.bound()
+	if err != nil {
+		return nil, errdefs.ToStatus(err)
+	}
+	s.repair.awaitRound(ctx)
+	return &snakepitv1.MemoryAwaitRepairResponse{}, nil
+}
+
 // ReadManifest implements snakepitv1.MemoryServer.
 func (v *Server) ReadManifest(_ context.Context, request *snakepitv1.MemoryReadManifestRequest) (*snakepitv1.MemoryReadManifestResponse, error) {
 	s, h, err := v.find(request.GetManifest())

@@ -16,6 +16,7 @@ type Config struct {
 	Dir      string // the store's folder, which is made at its first use; its parent exists
 	Socket   string // the path of the socket for workers, in a folder that only this user can open
 	Limit    int64  // bytes of all files; zero: only the disk limits them
+	Copies   int    // how many nodes should have each checkpoint; at least two are
 	NoSync   bool   // the checkpoints needn't outlast this process
 	Registry checkpoint.Registry
 	Prepare  func() error // makes the parent of Socket, and may make Dir; it runs before each use, on any goroutine; nil: none
@@ -43,14 +44,17 @@ type Store struct {
 	loaded  chan struct{} // closed when each manifest was read, or tried, once
 	backlog backlog       // set before opened is closed; then only the collector's goroutine uses it
 
-	collecting   slots         // capacity 1: held during a collection
-	changed      chan struct{} // capacity 1: there may be something new to collect
-	unreplicated atomic.Int64
+	collecting    slots         // capacity 1: held during a collection
+	changed       chan struct{} // capacity 1: there may be something new to collect
+	unreplicated  atomic.Int64
+	damagedChunks atomic.Uint64
+	lastCensus    atomic.Pointer[census]
+	isNewcomer    atomic.Bool // see newcomer.go
 }
 
 var _ checkpoint.Store = (*Store)(nil)
 
-// New makes a store. It touches no file. Workers are served only while [Store.Run] runs.
+// New makes a store. It changes no file. Workers are served only while [Store.Run] runs.
 func New(cfg Config) *Store {
 	s := &Store{
 		cfg: cfg, log: cfg.Logger, disk: newDisk(cfg.Dir, cfg.NoSync), socket: newSocket(cfg.Socket), tickets: newTickets(),
@@ -68,6 +72,7 @@ func New(cfg Config) *Store {
 	if cfg.Cluster != nil {
 		s.peers = newPeers(cfg.Cluster)
 		s.repair = newRepair(s)
+		s.isNewcomer.Store(s.startsAsNewcomer())
 	}
 	return s
 }
@@ -78,8 +83,10 @@ func (s *Store) Run(ctx context.Context) {
 	var duties sync.WaitGroup
 	duties.Go(func() { s.keepCollecting(ctx) })
 	duties.Go(func() { s.keepCheckingAlone(ctx) })
+	duties.Go(func() { s.keepScrubbing(ctx) })
 	if s.repair != nil {
 		duties.Go(func() { s.repair.run(ctx) })
+		duties.Go(func() { s.settleIn(ctx) })
 	}
 	s.socket.serve(ctx, s.tickets)
 	duties.Wait()
@@ -88,17 +95,20 @@ func (s *Store) Run(ctx context.Context) {
 
 // Usage is what a store holds. Right after a start, the figures grow while the manifests are read.
 type Usage struct {
-	Bytes        int64 // of all files, each rounded up to 4 KiB, with the room for transfers under way
-	Limit        int64 // Config.Limit
-	Chunks       int
-	Checkpoints  int
-	Unreplicated int // sessions that this node repairs, and whose checkpoint lacks a second copy on a node that is up
+	Bytes         int64 // of all files, each rounded up to 4 KiB, with the room for transfers under way
+	Limit         int64 // Config.Limit
+	Chunks        int
+	Checkpoints   int
+	Unreplicated  int    // sessions that this node repairs, and whose checkpoint has too few live copies
+	Missing       int    // Census.Missing; Store.Usage leaves it to its caller
+	DamagedChunks uint64 // how often a read has found a chunk newly damaged
 }
 
 // Usage reads a few counters.
 func (s *Store) Usage() Usage {
 	u := s.index.usage()
 	u.Limit, u.Unreplicated = s.cfg.Limit, int(s.unreplicated.Load())
+	u.DamagedChunks = s.damagedChunks.Load()
 	return u
 }
 

@@ -17,7 +17,7 @@ func (s *Store) removeSurplus(ctx context.Context) {
 	if len(s.surplus()) == 0 || s.catchUp(ctx, consistentWait) != nil {
 		return
 	}
-	view := clusterView{self: s.peers.ID(), members: s.peers.Members()}
+	view := s.view()
 	began := time.Now()
 	inParallel(ctx, s.surplus(), func(g group) {
 		if time.Since(began) < roundLength {

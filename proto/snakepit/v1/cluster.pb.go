@@ -108,8 +108,14 @@ type ClusterStatusResponse struct {
 	// Names of clients that have connected with a certificate that has no role, and so
 	// allows everything.
 	ClientsWithoutRole []string `protobuf:"bytes,95,rep,name=clients_without_role,json=clientsWithoutRole,proto3" json:"clients_without_role,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// The copies of the sessions' memory; absent: the node's version doesn't count them.
+	Memory *ClusterMemory `protobuf:"bytes,17,opt,name=memory,proto3" json:"memory,omitempty"`
+	// How many nodes may be lost at once, whichever they are.
+	Survives uint32 `protobuf:"varint,18,opt,name=survives,proto3" json:"survives,omitempty"`
+	// Any one zone may be lost.
+	SurvivesZone  bool `protobuf:"varint,19,opt,name=survives_zone,json=survivesZone,proto3" json:"survives_zone,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterStatusResponse) Reset() {
@@ -261,6 +267,118 @@ func (x *ClusterStatusResponse) GetClientsWithoutRole() []string {
 	return nil
 }
 
+func (x *ClusterStatusResponse) GetMemory() *ClusterMemory {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
+func (x *ClusterStatusResponse) GetSurvives() uint32 {
+	if x != nil {
+		return x.Survives
+	}
+	return 0
+}
+
+func (x *ClusterStatusResponse) GetSurvivesZone() bool {
+	if x != nil {
+		return x.SurvivesZone
+	}
+	return false
+}
+
+// ClusterMemory counts sessions by the live copies of their checkpoints.
+type ClusterMemory struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many copies a checkpoint should have.
+	Wanted uint32 `protobuf:"varint,1,opt,name=wanted,proto3" json:"wanted,omitempty"`
+	// Sessions that have a checkpoint.
+	Sessions uint32 `protobuf:"varint,2,opt,name=sessions,proto3" json:"sessions,omitempty"`
+	// The live copies of the checkpoint that has the fewest.
+	Fewest uint32 `protobuf:"varint,3,opt,name=fewest,proto3" json:"fewest,omitempty"`
+	// Sessions with a live copy, and with fewer than wanted.
+	Short uint32 `protobuf:"varint,4,opt,name=short,proto3" json:"short,omitempty"`
+	// Sessions without a live copy.
+	Missing uint32 `protobuf:"varint,5,opt,name=missing,proto3" json:"missing,omitempty"`
+	// Sessions whose live copies aren't known to be in two zones.
+	InOneZone     uint32 `protobuf:"varint,6,opt,name=in_one_zone,json=inOneZone,proto3" json:"in_one_zone,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterMemory) Reset() {
+	*x = ClusterMemory{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterMemory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterMemory) ProtoMessage() {}
+
+func (x *ClusterMemory) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterMemory.ProtoReflect.Descriptor instead.
+func (*ClusterMemory) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ClusterMemory) GetWanted() uint32 {
+	if x != nil {
+		return x.Wanted
+	}
+	return 0
+}
+
+func (x *ClusterMemory) GetSessions() uint32 {
+	if x != nil {
+		return x.Sessions
+	}
+	return 0
+}
+
+func (x *ClusterMemory) GetFewest() uint32 {
+	if x != nil {
+		return x.Fewest
+	}
+	return 0
+}
+
+func (x *ClusterMemory) GetShort() uint32 {
+	if x != nil {
+		return x.Short
+	}
+	return 0
+}
+
+func (x *ClusterMemory) GetMissing() uint32 {
+	if x != nil {
+		return x.Missing
+	}
+	return 0
+}
+
+func (x *ClusterMemory) GetInOneZone() uint32 {
+	if x != nil {
+		return x.InOneZone
+	}
+	return 0
+}
+
 // ClusterLease is a node's right to own sessions.
 type ClusterLease struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -276,7 +394,7 @@ type ClusterLease struct {
 
 func (x *ClusterLease) Reset() {
 	*x = ClusterLease{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[2]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -288,7 +406,7 @@ func (x *ClusterLease) String() string {
 func (*ClusterLease) ProtoMessage() {}
 
 func (x *ClusterLease) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[2]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -301,7 +419,7 @@ func (x *ClusterLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterLease.ProtoReflect.Descriptor instead.
 func (*ClusterLease) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ClusterLease) GetHeld() bool {
@@ -371,13 +489,19 @@ type ClusterNode struct {
 	Timing string `protobuf:"bytes,20,opt,name=timing,proto3" json:"timing,omitempty"`
 	// How long its leases last, in microseconds; 0: unknown.
 	LeaseLengthUs uint64 `protobuf:"varint,21,opt,name=lease_length_us,json=leaseLengthUs,proto3" json:"lease_length_us,omitempty"`
+	// Its knob zone.
+	Zone string `protobuf:"bytes,22,opt,name=zone,proto3" json:"zone,omitempty"`
+	// For how many sessions it keeps a live copy of the checkpoint.
+	Copies uint32 `protobuf:"varint,23,opt,name=copies,proto3" json:"copies,omitempty"`
+	// How far its drain has come: "moving", "blocked" or "done"; empty: it has none.
+	Drain         string `protobuf:"bytes,24,opt,name=drain,proto3" json:"drain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterNode) Reset() {
 	*x = ClusterNode{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[3]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -389,7 +513,7 @@ func (x *ClusterNode) String() string {
 func (*ClusterNode) ProtoMessage() {}
 
 func (x *ClusterNode) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[3]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -402,7 +526,7 @@ func (x *ClusterNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterNode.ProtoReflect.Descriptor instead.
 func (*ClusterNode) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ClusterNode) GetId() string {
@@ -552,6 +676,27 @@ func (x *ClusterNode) GetLeaseLengthUs() uint64 {
 	return 0
 }
 
+func (x *ClusterNode) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
+func (x *ClusterNode) GetCopies() uint32 {
+	if x != nil {
+		return x.Copies
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetDrain() string {
+	if x != nil {
+		return x.Drain
+	}
+	return ""
+}
+
 // ClusterDisk is the disk under a registry.
 type ClusterDisk struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -567,7 +712,7 @@ type ClusterDisk struct {
 
 func (x *ClusterDisk) Reset() {
 	*x = ClusterDisk{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[4]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -579,7 +724,7 @@ func (x *ClusterDisk) String() string {
 func (*ClusterDisk) ProtoMessage() {}
 
 func (x *ClusterDisk) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[4]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -592,7 +737,7 @@ func (x *ClusterDisk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterDisk.ProtoReflect.Descriptor instead.
 func (*ClusterDisk) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ClusterDisk) GetFreeBytes() uint64 {
@@ -633,7 +778,7 @@ type ClusterWarning struct {
 
 func (x *ClusterWarning) Reset() {
 	*x = ClusterWarning{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[5]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -645,7 +790,7 @@ func (x *ClusterWarning) String() string {
 func (*ClusterWarning) ProtoMessage() {}
 
 func (x *ClusterWarning) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[5]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -658,7 +803,7 @@ func (x *ClusterWarning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterWarning.ProtoReflect.Descriptor instead.
 func (*ClusterWarning) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ClusterWarning) GetKind() string {
@@ -702,7 +847,7 @@ type ClusterNewTokenRequest struct {
 
 func (x *ClusterNewTokenRequest) Reset() {
 	*x = ClusterNewTokenRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[6]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -714,7 +859,7 @@ func (x *ClusterNewTokenRequest) String() string {
 func (*ClusterNewTokenRequest) ProtoMessage() {}
 
 func (x *ClusterNewTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[6]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -727,7 +872,7 @@ func (x *ClusterNewTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterNewTokenRequest.ProtoReflect.Descriptor instead.
 func (*ClusterNewTokenRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ClusterNewTokenRequest) GetUses() uint32 {
@@ -755,7 +900,7 @@ type ClusterNewTokenResponse struct {
 
 func (x *ClusterNewTokenResponse) Reset() {
 	*x = ClusterNewTokenResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[7]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -767,7 +912,7 @@ func (x *ClusterNewTokenResponse) String() string {
 func (*ClusterNewTokenResponse) ProtoMessage() {}
 
 func (x *ClusterNewTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[7]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -780,7 +925,7 @@ func (x *ClusterNewTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterNewTokenResponse.ProtoReflect.Descriptor instead.
 func (*ClusterNewTokenResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ClusterNewTokenResponse) GetToken() string {
@@ -802,7 +947,7 @@ type ClusterLeaveRequest struct {
 
 func (x *ClusterLeaveRequest) Reset() {
 	*x = ClusterLeaveRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[8]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -814,7 +959,7 @@ func (x *ClusterLeaveRequest) String() string {
 func (*ClusterLeaveRequest) ProtoMessage() {}
 
 func (x *ClusterLeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[8]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -827,7 +972,7 @@ func (x *ClusterLeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterLeaveRequest.ProtoReflect.Descriptor instead.
 func (*ClusterLeaveRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ClusterLeaveRequest) GetForce() bool {
@@ -850,7 +995,7 @@ type ClusterLeaveResponse struct {
 
 func (x *ClusterLeaveResponse) Reset() {
 	*x = ClusterLeaveResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[9]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -862,7 +1007,7 @@ func (x *ClusterLeaveResponse) String() string {
 func (*ClusterLeaveResponse) ProtoMessage() {}
 
 func (x *ClusterLeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[9]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -875,7 +1020,7 @@ func (x *ClusterLeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterLeaveResponse.ProtoReflect.Descriptor instead.
 func (*ClusterLeaveResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ClusterLeaveResponse) GetStep() string {
@@ -903,7 +1048,7 @@ type ClusterRemoveRequest struct {
 
 func (x *ClusterRemoveRequest) Reset() {
 	*x = ClusterRemoveRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[10]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +1060,7 @@ func (x *ClusterRemoveRequest) String() string {
 func (*ClusterRemoveRequest) ProtoMessage() {}
 
 func (x *ClusterRemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[10]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1073,7 @@ func (x *ClusterRemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRemoveRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRemoveRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ClusterRemoveRequest) GetNode() string {
@@ -947,7 +1092,7 @@ type ClusterRemoveResponse struct {
 
 func (x *ClusterRemoveResponse) Reset() {
 	*x = ClusterRemoveResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[11]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -959,7 +1104,7 @@ func (x *ClusterRemoveResponse) String() string {
 func (*ClusterRemoveResponse) ProtoMessage() {}
 
 func (x *ClusterRemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[11]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -972,7 +1117,7 @@ func (x *ClusterRemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRemoveResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRemoveResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 // ClusterForgetRequest names a node.
@@ -986,7 +1131,7 @@ type ClusterForgetRequest struct {
 
 func (x *ClusterForgetRequest) Reset() {
 	*x = ClusterForgetRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[12]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -998,7 +1143,7 @@ func (x *ClusterForgetRequest) String() string {
 func (*ClusterForgetRequest) ProtoMessage() {}
 
 func (x *ClusterForgetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[12]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1011,7 +1156,7 @@ func (x *ClusterForgetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterForgetRequest.ProtoReflect.Descriptor instead.
 func (*ClusterForgetRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ClusterForgetRequest) GetNode() string {
@@ -1030,7 +1175,7 @@ type ClusterForgetResponse struct {
 
 func (x *ClusterForgetResponse) Reset() {
 	*x = ClusterForgetResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[13]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1042,7 +1187,7 @@ func (x *ClusterForgetResponse) String() string {
 func (*ClusterForgetResponse) ProtoMessage() {}
 
 func (x *ClusterForgetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[13]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1055,7 +1200,99 @@ func (x *ClusterForgetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterForgetResponse.ProtoReflect.Descriptor instead.
 func (*ClusterForgetResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{14}
+}
+
+// ClusterDrainRequest names a node.
+type ClusterDrainRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its id.
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// The node is to get sessions and copies again.
+	Undo          bool `protobuf:"varint,2,opt,name=undo,proto3" json:"undo,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterDrainRequest) Reset() {
+	*x = ClusterDrainRequest{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterDrainRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterDrainRequest) ProtoMessage() {}
+
+func (x *ClusterDrainRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterDrainRequest.ProtoReflect.Descriptor instead.
+func (*ClusterDrainRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ClusterDrainRequest) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *ClusterDrainRequest) GetUndo() bool {
+	if x != nil {
+		return x.Undo
+	}
+	return false
+}
+
+// ClusterDrainResponse says that the cluster has recorded the request.
+type ClusterDrainResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterDrainResponse) Reset() {
+	*x = ClusterDrainResponse{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterDrainResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterDrainResponse) ProtoMessage() {}
+
+func (x *ClusterDrainResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterDrainResponse.ProtoReflect.Descriptor instead.
+func (*ClusterDrainResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 // ClusterTransferRequest names the next leader.
@@ -1069,7 +1306,7 @@ type ClusterTransferRequest struct {
 
 func (x *ClusterTransferRequest) Reset() {
 	*x = ClusterTransferRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[14]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1081,7 +1318,7 @@ func (x *ClusterTransferRequest) String() string {
 func (*ClusterTransferRequest) ProtoMessage() {}
 
 func (x *ClusterTransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[14]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1094,7 +1331,7 @@ func (x *ClusterTransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterTransferRequest.ProtoReflect.Descriptor instead.
 func (*ClusterTransferRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ClusterTransferRequest) GetNode() string {
@@ -1113,7 +1350,7 @@ type ClusterTransferResponse struct {
 
 func (x *ClusterTransferResponse) Reset() {
 	*x = ClusterTransferResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[15]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1125,7 +1362,7 @@ func (x *ClusterTransferResponse) String() string {
 func (*ClusterTransferResponse) ProtoMessage() {}
 
 func (x *ClusterTransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[15]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1138,7 +1375,7 @@ func (x *ClusterTransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterTransferResponse.ProtoReflect.Descriptor instead.
 func (*ClusterTransferResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 // ClusterBackupRequest asks for the registry.
@@ -1152,7 +1389,7 @@ type ClusterBackupRequest struct {
 
 func (x *ClusterBackupRequest) Reset() {
 	*x = ClusterBackupRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[16]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1164,7 +1401,7 @@ func (x *ClusterBackupRequest) String() string {
 func (*ClusterBackupRequest) ProtoMessage() {}
 
 func (x *ClusterBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[16]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1177,7 +1414,7 @@ func (x *ClusterBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterBackupRequest.ProtoReflect.Descriptor instead.
 func (*ClusterBackupRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ClusterBackupRequest) GetMemory() bool {
@@ -1200,7 +1437,7 @@ type ClusterBackupResponse struct {
 
 func (x *ClusterBackupResponse) Reset() {
 	*x = ClusterBackupResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[17]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1449,7 @@ func (x *ClusterBackupResponse) String() string {
 func (*ClusterBackupResponse) ProtoMessage() {}
 
 func (x *ClusterBackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[17]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1462,7 @@ func (x *ClusterBackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterBackupResponse.ProtoReflect.Descriptor instead.
 func (*ClusterBackupResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ClusterBackupResponse) GetData() []byte {
@@ -1257,7 +1494,7 @@ type ClusterBackupMemory struct {
 
 func (x *ClusterBackupMemory) Reset() {
 	*x = ClusterBackupMemory{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1269,7 +1506,7 @@ func (x *ClusterBackupMemory) String() string {
 func (*ClusterBackupMemory) ProtoMessage() {}
 
 func (x *ClusterBackupMemory) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1282,7 +1519,7 @@ func (x *ClusterBackupMemory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterBackupMemory.ProtoReflect.Descriptor instead.
 func (*ClusterBackupMemory) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ClusterBackupMemory) GetIncluded() uint64 {
@@ -1321,7 +1558,7 @@ type ClusterRestoreRequest struct {
 
 func (x *ClusterRestoreRequest) Reset() {
 	*x = ClusterRestoreRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1333,7 +1570,7 @@ func (x *ClusterRestoreRequest) String() string {
 func (*ClusterRestoreRequest) ProtoMessage() {}
 
 func (x *ClusterRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1346,7 +1583,7 @@ func (x *ClusterRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRestoreRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ClusterRestoreRequest) GetData() []byte {
@@ -1387,7 +1624,7 @@ type ClusterRestoreResponse struct {
 
 func (x *ClusterRestoreResponse) Reset() {
 	*x = ClusterRestoreResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1399,7 +1636,7 @@ func (x *ClusterRestoreResponse) String() string {
 func (*ClusterRestoreResponse) ProtoMessage() {}
 
 func (x *ClusterRestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1412,7 +1649,7 @@ func (x *ClusterRestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRestoreResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRestoreResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ClusterRestoreResponse) GetTotal() uint64 {
@@ -1456,7 +1693,7 @@ type ClusterMoveSessionRequest struct {
 
 func (x *ClusterMoveSessionRequest) Reset() {
 	*x = ClusterMoveSessionRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1468,7 +1705,7 @@ func (x *ClusterMoveSessionRequest) String() string {
 func (*ClusterMoveSessionRequest) ProtoMessage() {}
 
 func (x *ClusterMoveSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1481,7 +1718,7 @@ func (x *ClusterMoveSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMoveSessionRequest.ProtoReflect.Descriptor instead.
 func (*ClusterMoveSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ClusterMoveSessionRequest) GetSession() string {
@@ -1509,7 +1746,7 @@ type ClusterMoveSessionResponse struct {
 
 func (x *ClusterMoveSessionResponse) Reset() {
 	*x = ClusterMoveSessionResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1521,7 +1758,7 @@ func (x *ClusterMoveSessionResponse) String() string {
 func (*ClusterMoveSessionResponse) ProtoMessage() {}
 
 func (x *ClusterMoveSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1534,7 +1771,7 @@ func (x *ClusterMoveSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMoveSessionResponse.ProtoReflect.Descriptor instead.
 func (*ClusterMoveSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ClusterMoveSessionResponse) GetFrom() string {
@@ -1559,7 +1796,7 @@ type ClusterRebalanceRequest struct {
 
 func (x *ClusterRebalanceRequest) Reset() {
 	*x = ClusterRebalanceRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1571,7 +1808,7 @@ func (x *ClusterRebalanceRequest) String() string {
 func (*ClusterRebalanceRequest) ProtoMessage() {}
 
 func (x *ClusterRebalanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1584,7 +1821,7 @@ func (x *ClusterRebalanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRebalanceRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRebalanceRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ClusterRebalanceRequest) GetPool() string {
@@ -1624,7 +1861,7 @@ type ClusterRebalanceResponse struct {
 
 func (x *ClusterRebalanceResponse) Reset() {
 	*x = ClusterRebalanceResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1636,7 +1873,7 @@ func (x *ClusterRebalanceResponse) String() string {
 func (*ClusterRebalanceResponse) ProtoMessage() {}
 
 func (x *ClusterRebalanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1649,7 +1886,7 @@ func (x *ClusterRebalanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRebalanceResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRebalanceResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ClusterRebalanceResponse) GetKind() isClusterRebalanceResponse_Kind {
@@ -1710,7 +1947,7 @@ type ClusterBalance struct {
 
 func (x *ClusterBalance) Reset() {
 	*x = ClusterBalance{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1722,7 +1959,7 @@ func (x *ClusterBalance) String() string {
 func (*ClusterBalance) ProtoMessage() {}
 
 func (x *ClusterBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1735,7 +1972,7 @@ func (x *ClusterBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterBalance.ProtoReflect.Descriptor instead.
 func (*ClusterBalance) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ClusterBalance) GetMoves() uint64 {
@@ -1776,7 +2013,7 @@ type ClusterKept struct {
 
 func (x *ClusterKept) Reset() {
 	*x = ClusterKept{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1788,7 +2025,7 @@ func (x *ClusterKept) String() string {
 func (*ClusterKept) ProtoMessage() {}
 
 func (x *ClusterKept) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1801,7 +2038,7 @@ func (x *ClusterKept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterKept.ProtoReflect.Descriptor instead.
 func (*ClusterKept) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ClusterKept) GetPool() string {
@@ -1845,7 +2082,7 @@ type ClusterLeftOut struct {
 
 func (x *ClusterLeftOut) Reset() {
 	*x = ClusterLeftOut{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1857,7 +2094,7 @@ func (x *ClusterLeftOut) String() string {
 func (*ClusterLeftOut) ProtoMessage() {}
 
 func (x *ClusterLeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1870,7 +2107,7 @@ func (x *ClusterLeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterLeftOut.ProtoReflect.Descriptor instead.
 func (*ClusterLeftOut) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ClusterLeftOut) GetNode() string {
@@ -1906,7 +2143,7 @@ type ClusterShift struct {
 
 func (x *ClusterShift) Reset() {
 	*x = ClusterShift{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1918,7 +2155,7 @@ func (x *ClusterShift) String() string {
 func (*ClusterShift) ProtoMessage() {}
 
 func (x *ClusterShift) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1931,7 +2168,7 @@ func (x *ClusterShift) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterShift.ProtoReflect.Descriptor instead.
 func (*ClusterShift) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ClusterShift) GetSession() string {
@@ -1978,7 +2215,7 @@ type ClusterEventsRequest struct {
 
 func (x *ClusterEventsRequest) Reset() {
 	*x = ClusterEventsRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1990,7 +2227,7 @@ func (x *ClusterEventsRequest) String() string {
 func (*ClusterEventsRequest) ProtoMessage() {}
 
 func (x *ClusterEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2003,7 +2240,7 @@ func (x *ClusterEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterEventsRequest.ProtoReflect.Descriptor instead.
 func (*ClusterEventsRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 // ClusterEventsResponse is what has happened.
@@ -2017,7 +2254,7 @@ type ClusterEventsResponse struct {
 
 func (x *ClusterEventsResponse) Reset() {
 	*x = ClusterEventsResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2029,7 +2266,7 @@ func (x *ClusterEventsResponse) String() string {
 func (*ClusterEventsResponse) ProtoMessage() {}
 
 func (x *ClusterEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2042,7 +2279,7 @@ func (x *ClusterEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterEventsResponse.ProtoReflect.Descriptor instead.
 func (*ClusterEventsResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ClusterEventsResponse) GetEvents() []*ClusterEvent {
@@ -2077,7 +2314,7 @@ type ClusterEvent struct {
 
 func (x *ClusterEvent) Reset() {
 	*x = ClusterEvent{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2089,7 +2326,7 @@ func (x *ClusterEvent) String() string {
 func (*ClusterEvent) ProtoMessage() {}
 
 func (x *ClusterEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2102,7 +2339,7 @@ func (x *ClusterEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterEvent.ProtoReflect.Descriptor instead.
 func (*ClusterEvent) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ClusterEvent) GetAt() *timestamppb.Timestamp {
@@ -2170,7 +2407,7 @@ type ClusterListTokensRequest struct {
 
 func (x *ClusterListTokensRequest) Reset() {
 	*x = ClusterListTokensRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2182,7 +2419,7 @@ func (x *ClusterListTokensRequest) String() string {
 func (*ClusterListTokensRequest) ProtoMessage() {}
 
 func (x *ClusterListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2195,7 +2432,7 @@ func (x *ClusterListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ClusterListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 // ClusterListTokensResponse lists the tokens.
@@ -2209,7 +2446,7 @@ type ClusterListTokensResponse struct {
 
 func (x *ClusterListTokensResponse) Reset() {
 	*x = ClusterListTokensResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2221,7 +2458,7 @@ func (x *ClusterListTokensResponse) String() string {
 func (*ClusterListTokensResponse) ProtoMessage() {}
 
 func (x *ClusterListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2234,7 +2471,7 @@ func (x *ClusterListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ClusterListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ClusterListTokensResponse) GetTokens() []*ClusterToken {
@@ -2263,7 +2500,7 @@ type ClusterToken struct {
 
 func (x *ClusterToken) Reset() {
 	*x = ClusterToken{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2275,7 +2512,7 @@ func (x *ClusterToken) String() string {
 func (*ClusterToken) ProtoMessage() {}
 
 func (x *ClusterToken) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2288,7 +2525,7 @@ func (x *ClusterToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterToken.ProtoReflect.Descriptor instead.
 func (*ClusterToken) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ClusterToken) GetId() string {
@@ -2337,7 +2574,7 @@ type ClusterRevokeTokenRequest struct {
 
 func (x *ClusterRevokeTokenRequest) Reset() {
 	*x = ClusterRevokeTokenRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2586,7 @@ func (x *ClusterRevokeTokenRequest) String() string {
 func (*ClusterRevokeTokenRequest) ProtoMessage() {}
 
 func (x *ClusterRevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2599,7 @@ func (x *ClusterRevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ClusterRevokeTokenRequest) GetId() string {
@@ -2383,7 +2620,7 @@ type ClusterRevokeTokenResponse struct {
 
 func (x *ClusterRevokeTokenResponse) Reset() {
 	*x = ClusterRevokeTokenResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[36]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2395,7 +2632,7 @@ func (x *ClusterRevokeTokenResponse) String() string {
 func (*ClusterRevokeTokenResponse) ProtoMessage() {}
 
 func (x *ClusterRevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[36]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2408,7 +2645,7 @@ func (x *ClusterRevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ClusterRevokeTokenResponse) GetToken() *ClusterToken {
@@ -2424,7 +2661,7 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x19snakepit/v1/cluster.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17snakepit/v1/error.proto\"3\n" +
 	"\x14ClusterStatusRequest\x12\x1b\n" +
-	"\there_only\x18\x01 \x01(\bR\bhereOnly\"\x99\x04\n" +
+	"\there_only\x18\x01 \x01(\bR\bhereOnly\"\x8e\x05\n" +
 	"\x15ClusterStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2445,11 +2682,21 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x10 \x01(\x04R\n" +
 	"generation\x120\n" +
-	"\x14clients_without_role\x18_ \x03(\tR\x12clientsWithoutRole\"U\n" +
+	"\x14clients_without_role\x18_ \x03(\tR\x12clientsWithoutRole\x122\n" +
+	"\x06memory\x18\x11 \x01(\v2\x1a.snakepit.v1.ClusterMemoryR\x06memory\x12\x1a\n" +
+	"\bsurvives\x18\x12 \x01(\rR\bsurvives\x12#\n" +
+	"\rsurvives_zone\x18\x13 \x01(\bR\fsurvivesZone\"\xab\x01\n" +
+	"\rClusterMemory\x12\x16\n" +
+	"\x06wanted\x18\x01 \x01(\rR\x06wanted\x12\x1a\n" +
+	"\bsessions\x18\x02 \x01(\rR\bsessions\x12\x16\n" +
+	"\x06fewest\x18\x03 \x01(\rR\x06fewest\x12\x14\n" +
+	"\x05short\x18\x04 \x01(\rR\x05short\x12\x18\n" +
+	"\amissing\x18\x05 \x01(\rR\amissing\x12\x1e\n" +
+	"\vin_one_zone\x18\x06 \x01(\rR\tinOneZone\"U\n" +
 	"\fClusterLease\x12\x12\n" +
 	"\x04held\x18\x01 \x01(\bR\x04held\x12\x18\n" +
 	"\aendless\x18\x02 \x01(\bR\aendless\x12\x17\n" +
-	"\aleft_us\x18\x03 \x01(\x04R\x06leftUs\"\xe6\x04\n" +
+	"\aleft_us\x18\x03 \x01(\x04R\x06leftUs\"\xa8\x05\n" +
 	"\vClusterNode\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -2477,7 +2724,10 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"lease_held\x18\x13 \x01(\bR\tleaseHeld\x12\x16\n" +
 	"\x06timing\x18\x14 \x01(\tR\x06timing\x12&\n" +
-	"\x0flease_length_us\x18\x15 \x01(\x04R\rleaseLengthUsB\r\n" +
+	"\x0flease_length_us\x18\x15 \x01(\x04R\rleaseLengthUs\x12\x12\n" +
+	"\x04zone\x18\x16 \x01(\tR\x04zone\x12\x16\n" +
+	"\x06copies\x18\x17 \x01(\rR\x06copies\x12\x14\n" +
+	"\x05drain\x18\x18 \x01(\tR\x05drainB\r\n" +
 	"\v_renewed_us\"f\n" +
 	"\vClusterDisk\x12\x1d\n" +
 	"\n" +
@@ -2505,7 +2755,11 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x15ClusterRemoveResponse\"*\n" +
 	"\x14ClusterForgetRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\"\x17\n" +
-	"\x15ClusterForgetResponse\",\n" +
+	"\x15ClusterForgetResponse\"=\n" +
+	"\x13ClusterDrainRequest\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
+	"\x04undo\x18\x02 \x01(\bR\x04undo\"\x16\n" +
+	"\x14ClusterDrainResponse\",\n" +
 	"\x16ClusterTransferRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\"\x19\n" +
 	"\x17ClusterTransferResponse\".\n" +
@@ -2582,13 +2836,14 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x19ClusterRevokeTokenRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"M\n" +
 	"\x1aClusterRevokeTokenResponse\x12/\n" +
-	"\x05token\x18\x01 \x01(\v2\x19.snakepit.v1.ClusterTokenR\x05token2\xef\b\n" +
+	"\x05token\x18\x01 \x01(\v2\x19.snakepit.v1.ClusterTokenR\x05token2\xbd\t\n" +
 	"\aCluster\x12O\n" +
 	"\x06Status\x12!.snakepit.v1.ClusterStatusRequest\x1a\".snakepit.v1.ClusterStatusResponse\x12U\n" +
 	"\bNewToken\x12#.snakepit.v1.ClusterNewTokenRequest\x1a$.snakepit.v1.ClusterNewTokenResponse\x12N\n" +
 	"\x05Leave\x12 .snakepit.v1.ClusterLeaveRequest\x1a!.snakepit.v1.ClusterLeaveResponse0\x01\x12O\n" +
 	"\x06Remove\x12!.snakepit.v1.ClusterRemoveRequest\x1a\".snakepit.v1.ClusterRemoveResponse\x12O\n" +
-	"\x06Forget\x12!.snakepit.v1.ClusterForgetRequest\x1a\".snakepit.v1.ClusterForgetResponse\x12U\n" +
+	"\x06Forget\x12!.snakepit.v1.ClusterForgetRequest\x1a\".snakepit.v1.ClusterForgetResponse\x12L\n" +
+	"\x05Drain\x12 .snakepit.v1.ClusterDrainRequest\x1a!.snakepit.v1.ClusterDrainResponse\x12U\n" +
 	"\bTransfer\x12#.snakepit.v1.ClusterTransferRequest\x1a$.snakepit.v1.ClusterTransferResponse\x12Q\n" +
 	"\x06Backup\x12!.snakepit.v1.ClusterBackupRequest\x1a\".snakepit.v1.ClusterBackupResponse0\x01\x12^\n" +
 	"\vMoveSession\x12&.snakepit.v1.ClusterMoveSessionRequest\x1a'.snakepit.v1.ClusterMoveSessionResponse\x12Z\n" +
@@ -2611,94 +2866,100 @@ func file_snakepit_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_cluster_proto_rawDescData
 }
 
-var file_snakepit_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_snakepit_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_snakepit_v1_cluster_proto_goTypes = []any{
 	(*ClusterStatusRequest)(nil),       // 0: snakepit.v1.ClusterStatusRequest
 	(*ClusterStatusResponse)(nil),      // 1: snakepit.v1.ClusterStatusResponse
-	(*ClusterLease)(nil),               // 2: snakepit.v1.ClusterLease
-	(*ClusterNode)(nil),                // 3: snakepit.v1.ClusterNode
-	(*ClusterDisk)(nil),                // 4: snakepit.v1.ClusterDisk
-	(*ClusterWarning)(nil),             // 5: snakepit.v1.ClusterWarning
-	(*ClusterNewTokenRequest)(nil),     // 6: snakepit.v1.ClusterNewTokenRequest
-	(*ClusterNewTokenResponse)(nil),    // 7: snakepit.v1.ClusterNewTokenResponse
-	(*ClusterLeaveRequest)(nil),        // 8: snakepit.v1.ClusterLeaveRequest
-	(*ClusterLeaveResponse)(nil),       // 9: snakepit.v1.ClusterLeaveResponse
-	(*ClusterRemoveRequest)(nil),       // 10: snakepit.v1.ClusterRemoveRequest
-	(*ClusterRemoveResponse)(nil),      // 11: snakepit.v1.ClusterRemoveResponse
-	(*ClusterForgetRequest)(nil),       // 12: snakepit.v1.ClusterForgetRequest
-	(*ClusterForgetResponse)(nil),      // 13: snakepit.v1.ClusterForgetResponse
-	(*ClusterTransferRequest)(nil),     // 14: snakepit.v1.ClusterTransferRequest
-	(*ClusterTransferResponse)(nil),    // 15: snakepit.v1.ClusterTransferResponse
-	(*ClusterBackupRequest)(nil),       // 16: snakepit.v1.ClusterBackupRequest
-	(*ClusterBackupResponse)(nil),      // 17: snakepit.v1.ClusterBackupResponse
-	(*ClusterBackupMemory)(nil),        // 18: snakepit.v1.ClusterBackupMemory
-	(*ClusterRestoreRequest)(nil),      // 19: snakepit.v1.ClusterRestoreRequest
-	(*ClusterRestoreResponse)(nil),     // 20: snakepit.v1.ClusterRestoreResponse
-	(*ClusterMoveSessionRequest)(nil),  // 21: snakepit.v1.ClusterMoveSessionRequest
-	(*ClusterMoveSessionResponse)(nil), // 22: snakepit.v1.ClusterMoveSessionResponse
-	(*ClusterRebalanceRequest)(nil),    // 23: snakepit.v1.ClusterRebalanceRequest
-	(*ClusterRebalanceResponse)(nil),   // 24: snakepit.v1.ClusterRebalanceResponse
-	(*ClusterBalance)(nil),             // 25: snakepit.v1.ClusterBalance
-	(*ClusterKept)(nil),                // 26: snakepit.v1.ClusterKept
-	(*ClusterLeftOut)(nil),             // 27: snakepit.v1.ClusterLeftOut
-	(*ClusterShift)(nil),               // 28: snakepit.v1.ClusterShift
-	(*ClusterEventsRequest)(nil),       // 29: snakepit.v1.ClusterEventsRequest
-	(*ClusterEventsResponse)(nil),      // 30: snakepit.v1.ClusterEventsResponse
-	(*ClusterEvent)(nil),               // 31: snakepit.v1.ClusterEvent
-	(*ClusterListTokensRequest)(nil),   // 32: snakepit.v1.ClusterListTokensRequest
-	(*ClusterListTokensResponse)(nil),  // 33: snakepit.v1.ClusterListTokensResponse
-	(*ClusterToken)(nil),               // 34: snakepit.v1.ClusterToken
-	(*ClusterRevokeTokenRequest)(nil),  // 35: snakepit.v1.ClusterRevokeTokenRequest
-	(*ClusterRevokeTokenResponse)(nil), // 36: snakepit.v1.ClusterRevokeTokenResponse
-	(*Error)(nil),                      // 37: snakepit.v1.Error
-	(*timestamppb.Timestamp)(nil),      // 38: google.protobuf.Timestamp
+	(*ClusterMemory)(nil),              // 2: snakepit.v1.ClusterMemory
+	(*ClusterLease)(nil),               // 3: snakepit.v1.ClusterLease
+	(*ClusterNode)(nil),                // 4: snakepit.v1.ClusterNode
+	(*ClusterDisk)(nil),                // 5: snakepit.v1.ClusterDisk
+	(*ClusterWarning)(nil),             // 6: snakepit.v1.ClusterWarning
+	(*ClusterNewTokenRequest)(nil),     // 7: snakepit.v1.ClusterNewTokenRequest
+	(*ClusterNewTokenResponse)(nil),    // 8: snakepit.v1.ClusterNewTokenResponse
+	(*ClusterLeaveRequest)(nil),        // 9: snakepit.v1.ClusterLeaveRequest
+	(*ClusterLeaveResponse)(nil),       // 10: snakepit.v1.ClusterLeaveResponse
+	(*ClusterRemoveRequest)(nil),       // 11: snakepit.v1.ClusterRemoveRequest
+	(*ClusterRemoveResponse)(nil),      // 12: snakepit.v1.ClusterRemoveResponse
+	(*ClusterForgetRequest)(nil),       // 13: snakepit.v1.ClusterForgetRequest
+	(*ClusterForgetResponse)(nil),      // 14: snakepit.v1.ClusterForgetResponse
+	(*ClusterDrainRequest)(nil),        // 15: snakepit.v1.ClusterDrainRequest
+	(*ClusterDrainResponse)(nil),       // 16: snakepit.v1.ClusterDrainResponse
+	(*ClusterTransferRequest)(nil),     // 17: snakepit.v1.ClusterTransferRequest
+	(*ClusterTransferResponse)(nil),    // 18: snakepit.v1.ClusterTransferResponse
+	(*ClusterBackupRequest)(nil),       // 19: snakepit.v1.ClusterBackupRequest
+	(*ClusterBackupResponse)(nil),      // 20: snakepit.v1.ClusterBackupResponse
+	(*ClusterBackupMemory)(nil),        // 21: snakepit.v1.ClusterBackupMemory
+	(*ClusterRestoreRequest)(nil),      // 22: snakepit.v1.ClusterRestoreRequest
+	(*ClusterRestoreResponse)(nil),     // 23: snakepit.v1.ClusterRestoreResponse
+	(*ClusterMoveSessionRequest)(nil),  // 24: snakepit.v1.ClusterMoveSessionRequest
+	(*ClusterMoveSessionResponse)(nil), // 25: snakepit.v1.ClusterMoveSessionResponse
+	(*ClusterRebalanceRequest)(nil),    // 26: snakepit.v1.ClusterRebalanceRequest
+	(*ClusterRebalanceResponse)(nil),   // 27: snakepit.v1.ClusterRebalanceResponse
+	(*ClusterBalance)(nil),             // 28: snakepit.v1.ClusterBalance
+	(*ClusterKept)(nil),                // 29: snakepit.v1.ClusterKept
+	(*ClusterLeftOut)(nil),             // 30: snakepit.v1.ClusterLeftOut
+	(*ClusterShift)(nil),               // 31: snakepit.v1.ClusterShift
+	(*ClusterEventsRequest)(nil),       // 32: snakepit.v1.ClusterEventsRequest
+	(*ClusterEventsResponse)(nil),      // 33: snakepit.v1.ClusterEventsResponse
+	(*ClusterEvent)(nil),               // 34: snakepit.v1.ClusterEvent
+	(*ClusterListTokensRequest)(nil),   // 35: snakepit.v1.ClusterListTokensRequest
+	(*ClusterListTokensResponse)(nil),  // 36: snakepit.v1.ClusterListTokensResponse
+	(*ClusterToken)(nil),               // 37: snakepit.v1.ClusterToken
+	(*ClusterRevokeTokenRequest)(nil),  // 38: snakepit.v1.ClusterRevokeTokenRequest
+	(*ClusterRevokeTokenResponse)(nil), // 39: snakepit.v1.ClusterRevokeTokenResponse
+	(*Error)(nil),                      // 40: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),      // 41: google.protobuf.Timestamp
 }
 var file_snakepit_v1_cluster_proto_depIdxs = []int32{
-	2,  // 0: snakepit.v1.ClusterStatusResponse.lease:type_name -> snakepit.v1.ClusterLease
-	3,  // 1: snakepit.v1.ClusterStatusResponse.nodes:type_name -> snakepit.v1.ClusterNode
-	5,  // 2: snakepit.v1.ClusterStatusResponse.warnings:type_name -> snakepit.v1.ClusterWarning
-	4,  // 3: snakepit.v1.ClusterNode.disk:type_name -> snakepit.v1.ClusterDisk
-	18, // 4: snakepit.v1.ClusterBackupResponse.memory:type_name -> snakepit.v1.ClusterBackupMemory
-	25, // 5: snakepit.v1.ClusterRebalanceResponse.plan:type_name -> snakepit.v1.ClusterBalance
-	28, // 6: snakepit.v1.ClusterRebalanceResponse.shift:type_name -> snakepit.v1.ClusterShift
-	26, // 7: snakepit.v1.ClusterBalance.kept:type_name -> snakepit.v1.ClusterKept
-	27, // 8: snakepit.v1.ClusterBalance.left_out:type_name -> snakepit.v1.ClusterLeftOut
-	37, // 9: snakepit.v1.ClusterShift.error:type_name -> snakepit.v1.Error
-	31, // 10: snakepit.v1.ClusterEventsResponse.events:type_name -> snakepit.v1.ClusterEvent
-	38, // 11: snakepit.v1.ClusterEvent.at:type_name -> google.protobuf.Timestamp
-	34, // 12: snakepit.v1.ClusterListTokensResponse.tokens:type_name -> snakepit.v1.ClusterToken
-	34, // 13: snakepit.v1.ClusterRevokeTokenResponse.token:type_name -> snakepit.v1.ClusterToken
-	0,  // 14: snakepit.v1.Cluster.Status:input_type -> snakepit.v1.ClusterStatusRequest
-	6,  // 15: snakepit.v1.Cluster.NewToken:input_type -> snakepit.v1.ClusterNewTokenRequest
-	8,  // 16: snakepit.v1.Cluster.Leave:input_type -> snakepit.v1.ClusterLeaveRequest
-	10, // 17: snakepit.v1.Cluster.Remove:input_type -> snakepit.v1.ClusterRemoveRequest
-	12, // 18: snakepit.v1.Cluster.Forget:input_type -> snakepit.v1.ClusterForgetRequest
-	14, // 19: snakepit.v1.Cluster.Transfer:input_type -> snakepit.v1.ClusterTransferRequest
-	16, // 20: snakepit.v1.Cluster.Backup:input_type -> snakepit.v1.ClusterBackupRequest
-	21, // 21: snakepit.v1.Cluster.MoveSession:input_type -> snakepit.v1.ClusterMoveSessionRequest
-	23, // 22: snakepit.v1.Cluster.Rebalance:input_type -> snakepit.v1.ClusterRebalanceRequest
-	29, // 23: snakepit.v1.Cluster.Events:input_type -> snakepit.v1.ClusterEventsRequest
-	32, // 24: snakepit.v1.Cluster.ListTokens:input_type -> snakepit.v1.ClusterListTokensRequest
-	35, // 25: snakepit.v1.Cluster.RevokeToken:input_type -> snakepit.v1.ClusterRevokeTokenRequest
-	19, // 26: snakepit.v1.Cluster.Restore:input_type -> snakepit.v1.ClusterRestoreRequest
-	1,  // 27: snakepit.v1.Cluster.Status:output_type -> snakepit.v1.ClusterStatusResponse
-	7,  // 28: snakepit.v1.Cluster.NewToken:output_type -> snakepit.v1.ClusterNewTokenResponse
-	9,  // 29: snakepit.v1.Cluster.Leave:output_type -> snakepit.v1.ClusterLeaveResponse
-	11, // 30: snakepit.v1.Cluster.Remove:output_type -> snakepit.v1.ClusterRemoveResponse
-	13, // 31: snakepit.v1.Cluster.Forget:output_type -> snakepit.v1.ClusterForgetResponse
-	15, // 32: snakepit.v1.Cluster.Transfer:output_type -> snakepit.v1.ClusterTransferResponse
-	17, // 33: snakepit.v1.Cluster.Backup:output_type -> snakepit.v1.ClusterBackupResponse
-	22, // 34: snakepit.v1.Cluster.MoveSession:output_type -> snakepit.v1.ClusterMoveSessionResponse
-	24, // 35: snakepit.v1.Cluster.Rebalance:output_type -> snakepit.v1.ClusterRebalanceResponse
-	30, // 36: snakepit.v1.Cluster.Events:output_type -> snakepit.v1.ClusterEventsResponse
-	33, // 37: snakepit.v1.Cluster.ListTokens:output_type -> snakepit.v1.ClusterListTokensResponse
-	36, // 38: snakepit.v1.Cluster.RevokeToken:output_type -> snakepit.v1.ClusterRevokeTokenResponse
-	20, // 39: snakepit.v1.Cluster.Restore:output_type -> snakepit.v1.ClusterRestoreResponse
-	27, // [27:40] is the sub-list for method output_type
-	14, // [14:27] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	3,  // 0: snakepit.v1.ClusterStatusResponse.lease:type_name -> snakepit.v1.ClusterLease
+	4,  // 1: snakepit.v1.ClusterStatusResponse.nodes:type_name -> snakepit.v1.ClusterNode
+	6,  // 2: snakepit.v1.ClusterStatusResponse.warnings:type_name -> snakepit.v1.ClusterWarning
+	2,  // 3: snakepit.v1.ClusterStatusResponse.memory:type_name -> snakepit.v1.ClusterMemory
+	5,  // 4: snakepit.v1.ClusterNode.disk:type_name -> snakepit.v1.ClusterDisk
+	21, // 5: snakepit.v1.ClusterBackupResponse.memory:type_name -> snakepit.v1.ClusterBackupMemory
+	28, // 6: snakepit.v1.ClusterRebalanceResponse.plan:type_name -> snakepit.v1.ClusterBalance
+	31, // 7: snakepit.v1.ClusterRebalanceResponse.shift:type_name -> snakepit.v1.ClusterShift
+	29, // 8: snakepit.v1.ClusterBalance.kept:type_name -> snakepit.v1.ClusterKept
+	30, // 9: snakepit.v1.ClusterBalance.left_out:type_name -> snakepit.v1.ClusterLeftOut
+	40, // 10: snakepit.v1.ClusterShift.error:type_name -> snakepit.v1.Error
+	34, // 11: snakepit.v1.ClusterEventsResponse.events:type_name -> snakepit.v1.ClusterEvent
+	41, // 12: snakepit.v1.ClusterEvent.at:type_name -> google.protobuf.Timestamp
+	37, // 13: snakepit.v1.ClusterListTokensResponse.tokens:type_name -> snakepit.v1.ClusterToken
+	37, // 14: snakepit.v1.ClusterRevokeTokenResponse.token:type_name -> snakepit.v1.ClusterToken
+	0,  // 15: snakepit.v1.Cluster.Status:input_type -> snakepit.v1.ClusterStatusRequest
+	7,  // 16: snakepit.v1.Cluster.NewToken:input_type -> snakepit.v1.ClusterNewTokenRequest
+	9,  // 17: snakepit.v1.Cluster.Leave:input_type -> snakepit.v1.ClusterLeaveRequest
+	11, // 18: snakepit.v1.Cluster.Remove:input_type -> snakepit.v1.ClusterRemoveRequest
+	13, // 19: snakepit.v1.Cluster.Forget:input_type -> snakepit.v1.ClusterForgetRequest
+	15, // 20: snakepit.v1.Cluster.Drain:input_type -> snakepit.v1.ClusterDrainRequest
+	17, // 21: snakepit.v1.Cluster.Transfer:input_type -> snakepit.v1.ClusterTransferRequest
+	19, // 22: snakepit.v1.Cluster.Backup:input_type -> snakepit.v1.ClusterBackupRequest
+	24, // 23: snakepit.v1.Cluster.MoveSession:input_type -> snakepit.v1.ClusterMoveSessionRequest
+	26, // 24: snakepit.v1.Cluster.Rebalance:input_type -> snakepit.v1.ClusterRebalanceRequest
+	32, // 25: snakepit.v1.Cluster.Events:input_type -> snakepit.v1.ClusterEventsRequest
+	35, // 26: snakepit.v1.Cluster.ListTokens:input_type -> snakepit.v1.ClusterListTokensRequest
+	38, // 27: snakepit.v1.Cluster.RevokeToken:input_type -> snakepit.v1.ClusterRevokeTokenRequest
+	22, // 28: snakepit.v1.Cluster.Restore:input_type -> snakepit.v1.ClusterRestoreRequest
+	1,  // 29: snakepit.v1.Cluster.Status:output_type -> snakepit.v1.ClusterStatusResponse
+	8,  // 30: snakepit.v1.Cluster.NewToken:output_type -> snakepit.v1.ClusterNewTokenResponse
+	10, // 31: snakepit.v1.Cluster.Leave:output_type -> snakepit.v1.ClusterLeaveResponse
+	12, // 32: snakepit.v1.Cluster.Remove:output_type -> snakepit.v1.ClusterRemoveResponse
+	14, // 33: snakepit.v1.Cluster.Forget:output_type -> snakepit.v1.ClusterForgetResponse
+	16, // 34: snakepit.v1.Cluster.Drain:output_type -> snakepit.v1.ClusterDrainResponse
+	18, // 35: snakepit.v1.Cluster.Transfer:output_type -> snakepit.v1.ClusterTransferResponse
+	20, // 36: snakepit.v1.Cluster.Backup:output_type -> snakepit.v1.ClusterBackupResponse
+	25, // 37: snakepit.v1.Cluster.MoveSession:output_type -> snakepit.v1.ClusterMoveSessionResponse
+	27, // 38: snakepit.v1.Cluster.Rebalance:output_type -> snakepit.v1.ClusterRebalanceResponse
+	33, // 39: snakepit.v1.Cluster.Events:output_type -> snakepit.v1.ClusterEventsResponse
+	36, // 40: snakepit.v1.Cluster.ListTokens:output_type -> snakepit.v1.ClusterListTokensResponse
+	39, // 41: snakepit.v1.Cluster.RevokeToken:output_type -> snakepit.v1.ClusterRevokeTokenResponse
+	23, // 42: snakepit.v1.Cluster.Restore:output_type -> snakepit.v1.ClusterRestoreResponse
+	29, // [29:43] is the sub-list for method output_type
+	15, // [15:29] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_cluster_proto_init() }
@@ -2707,8 +2968,8 @@ func file_snakepit_v1_cluster_proto_init() {
 		return
 	}
 	file_snakepit_v1_error_proto_init()
-	file_snakepit_v1_cluster_proto_msgTypes[3].OneofWrappers = []any{}
-	file_snakepit_v1_cluster_proto_msgTypes[24].OneofWrappers = []any{
+	file_snakepit_v1_cluster_proto_msgTypes[4].OneofWrappers = []any{}
+	file_snakepit_v1_cluster_proto_msgTypes[27].OneofWrappers = []any{
 		(*ClusterRebalanceResponse_Plan)(nil),
 		(*ClusterRebalanceResponse_Shift)(nil),
 	}
@@ -2718,7 +2979,7 @@ func file_snakepit_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_cluster_proto_rawDesc), len(file_snakepit_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   37,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

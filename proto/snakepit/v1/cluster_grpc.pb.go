@@ -24,6 +24,7 @@ const (
 	Cluster_Leave_FullMethodName       = "/snakepit.v1.Cluster/Leave"
 	Cluster_Remove_FullMethodName      = "/snakepit.v1.Cluster/Remove"
 	Cluster_Forget_FullMethodName      = "/snakepit.v1.Cluster/Forget"
+	Cluster_Drain_FullMethodName       = "/snakepit.v1.Cluster/Drain"
 	Cluster_Transfer_FullMethodName    = "/snakepit.v1.Cluster/Transfer"
 	Cluster_Backup_FullMethodName      = "/snakepit.v1.Cluster/Backup"
 	Cluster_MoveSession_FullMethodName = "/snakepit.v1.Cluster/MoveSession"
@@ -54,6 +55,9 @@ type ClusterClient interface {
 	Remove(ctx context.Context, in *ClusterRemoveRequest, opts ...grpc.CallOption) (*ClusterRemoveResponse, error)
 	// Forget removes the record of a node that is no member any more.
 	Forget(ctx context.Context, in *ClusterForgetRequest, opts ...grpc.CallOption) (*ClusterForgetResponse, error)
+	// Drain begins to move a node's sessions and copies of checkpoints to other nodes, or undoes
+	// that. It returns at once: Status says how far the drain has come.
+	Drain(ctx context.Context, in *ClusterDrainRequest, opts ...grpc.CallOption) (*ClusterDrainResponse, error)
 	// Transfer makes another node the leader.
 	Transfer(ctx context.Context, in *ClusterTransferRequest, opts ...grpc.CallOption) (*ClusterTransferResponse, error)
 	// Backup gives the whole registry as it is now, in pieces.
@@ -138,6 +142,16 @@ func (c *clusterClient) Forget(ctx context.Context, in *ClusterForgetRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ClusterForgetResponse)
 	err := c.cc.Invoke(ctx, Cluster_Forget_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) Drain(ctx context.Context, in *ClusterDrainRequest, opts ...grpc.CallOption) (*ClusterDrainResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ClusterDrainResponse)
+	err := c.cc.Invoke(ctx, Cluster_Drain_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -265,6 +279,9 @@ type ClusterServer interface {
 	Remove(context.Context, *ClusterRemoveRequest) (*ClusterRemoveResponse, error)
 	// Forget removes the record of a node that is no member any more.
 	Forget(context.Context, *ClusterForgetRequest) (*ClusterForgetResponse, error)
+	// Drain begins to move a node's sessions and copies of checkpoints to other nodes, or undoes
+	// that. It returns at once: Status says how far the drain has come.
+	Drain(context.Context, *ClusterDrainRequest) (*ClusterDrainResponse, error)
 	// Transfer makes another node the leader.
 	Transfer(context.Context, *ClusterTransferRequest) (*ClusterTransferResponse, error)
 	// Backup gives the whole registry as it is now, in pieces.
@@ -310,6 +327,9 @@ func (UnimplementedClusterServer) Remove(context.Context, *ClusterRemoveRequest)
 }
 func (UnimplementedClusterServer) Forget(context.Context, *ClusterForgetRequest) (*ClusterForgetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Forget not implemented")
+}
+func (UnimplementedClusterServer) Drain(context.Context, *ClusterDrainRequest) (*ClusterDrainResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Drain not implemented")
 }
 func (UnimplementedClusterServer) Transfer(context.Context, *ClusterTransferRequest) (*ClusterTransferResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Transfer not implemented")
@@ -435,6 +455,24 @@ func _Cluster_Forget_Handler(srv interface{}, ctx context.Context, dec func(inte
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServer).Forget(ctx, req.(*ClusterForgetRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_Drain_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ClusterDrainRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).Drain(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_Drain_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).Drain(ctx, req.(*ClusterDrainRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -580,6 +618,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Forget",
 			Handler:    _Cluster_Forget_Handler,
+		},
+		{
+			MethodName: "Drain",
+			Handler:    _Cluster_Drain_Handler,
 		},
 		{
 			MethodName: "Transfer",

@@ -21,6 +21,80 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// MemoryAwaitRepairRequest asks for the end of a round of repair.
+type MemoryAwaitRepairRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryAwaitRepairRequest) Reset() {
+	*x = MemoryAwaitRepairRequest{}
+	mi := &file_snakepit_v1_memory_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryAwaitRepairRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryAwaitRepairRequest) ProtoMessage() {}
+
+func (x *MemoryAwaitRepairRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_memory_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryAwaitRepairRequest.ProtoReflect.Descriptor instead.
+func (*MemoryAwaitRepairRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{0}
+}
+
+// MemoryAwaitRepairResponse says that the round has ended.
+type MemoryAwaitRepairResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryAwaitRepairResponse) Reset() {
+	*x = MemoryAwaitRepairResponse{}
+	mi := &file_snakepit_v1_memory_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryAwaitRepairResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryAwaitRepairResponse) ProtoMessage() {}
+
+func (x *MemoryAwaitRepairResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_memory_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryAwaitRepairResponse.ProtoReflect.Descriptor instead.
+func (*MemoryAwaitRepairResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{1}
+}
+
 // MemoryPutRequest is the next piece of the manifest, or the next chunk.
 type MemoryPutRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -38,7 +112,7 @@ type MemoryPutRequest struct {
 
 func (x *MemoryPutRequest) Reset() {
 	*x = MemoryPutRequest{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[0]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -50,7 +124,7 @@ func (x *MemoryPutRequest) String() string {
 func (*MemoryPutRequest) ProtoMessage() {}
 
 func (x *MemoryPutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[0]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -63,7 +137,7 @@ func (x *MemoryPutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryPutRequest.ProtoReflect.Descriptor instead.
 func (*MemoryPutRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{0}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *MemoryPutRequest) GetManifest() []byte {
@@ -105,7 +179,7 @@ type MemoryPutResponse struct {
 
 func (x *MemoryPutResponse) Reset() {
 	*x = MemoryPutResponse{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[1]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -117,7 +191,7 @@ func (x *MemoryPutResponse) String() string {
 func (*MemoryPutResponse) ProtoMessage() {}
 
 func (x *MemoryPutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[1]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -130,7 +204,7 @@ func (x *MemoryPutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryPutResponse.ProtoReflect.Descriptor instead.
 func (*MemoryPutResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{1}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *MemoryPutResponse) GetWanted() []byte {
@@ -153,7 +227,7 @@ type MemoryReadManifestRequest struct {
 
 func (x *MemoryReadManifestRequest) Reset() {
 	*x = MemoryReadManifestRequest{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[2]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -165,7 +239,7 @@ func (x *MemoryReadManifestRequest) String() string {
 func (*MemoryReadManifestRequest) ProtoMessage() {}
 
 func (x *MemoryReadManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[2]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -178,7 +252,7 @@ func (x *MemoryReadManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryReadManifestRequest.ProtoReflect.Descriptor instead.
 func (*MemoryReadManifestRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{2}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *MemoryReadManifestRequest) GetManifest() []byte {
@@ -206,7 +280,7 @@ type MemoryReadManifestResponse struct {
 
 func (x *MemoryReadManifestResponse) Reset() {
 	*x = MemoryReadManifestResponse{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[3]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -218,7 +292,7 @@ func (x *MemoryReadManifestResponse) String() string {
 func (*MemoryReadManifestResponse) ProtoMessage() {}
 
 func (x *MemoryReadManifestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[3]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -231,7 +305,7 @@ func (x *MemoryReadManifestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryReadManifestResponse.ProtoReflect.Descriptor instead.
 func (*MemoryReadManifestResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{3}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *MemoryReadManifestResponse) GetData() []byte {
@@ -254,7 +328,7 @@ type MemoryReadChunkRequest struct {
 
 func (x *MemoryReadChunkRequest) Reset() {
 	*x = MemoryReadChunkRequest{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[4]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -266,7 +340,7 @@ func (x *MemoryReadChunkRequest) String() string {
 func (*MemoryReadChunkRequest) ProtoMessage() {}
 
 func (x *MemoryReadChunkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[4]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -279,7 +353,7 @@ func (x *MemoryReadChunkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryReadChunkRequest.ProtoReflect.Descriptor instead.
 func (*MemoryReadChunkRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{4}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *MemoryReadChunkRequest) GetChunk() []byte {
@@ -307,7 +381,7 @@ type MemoryReadChunkResponse struct {
 
 func (x *MemoryReadChunkResponse) Reset() {
 	*x = MemoryReadChunkResponse{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[5]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -319,7 +393,7 @@ func (x *MemoryReadChunkResponse) String() string {
 func (*MemoryReadChunkResponse) ProtoMessage() {}
 
 func (x *MemoryReadChunkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[5]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -332,7 +406,7 @@ func (x *MemoryReadChunkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryReadChunkResponse.ProtoReflect.Descriptor instead.
 func (*MemoryReadChunkResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{5}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *MemoryReadChunkResponse) GetData() []byte {
@@ -353,7 +427,7 @@ type MemoryCheckRequest struct {
 
 func (x *MemoryCheckRequest) Reset() {
 	*x = MemoryCheckRequest{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[6]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -365,7 +439,7 @@ func (x *MemoryCheckRequest) String() string {
 func (*MemoryCheckRequest) ProtoMessage() {}
 
 func (x *MemoryCheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[6]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -378,7 +452,7 @@ func (x *MemoryCheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryCheckRequest.ProtoReflect.Descriptor instead.
 func (*MemoryCheckRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{6}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MemoryCheckRequest) GetManifest() []byte {
@@ -399,7 +473,7 @@ type MemoryCheckResponse struct {
 
 func (x *MemoryCheckResponse) Reset() {
 	*x = MemoryCheckResponse{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[7]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -411,7 +485,7 @@ func (x *MemoryCheckResponse) String() string {
 func (*MemoryCheckResponse) ProtoMessage() {}
 
 func (x *MemoryCheckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[7]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -424,7 +498,7 @@ func (x *MemoryCheckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryCheckResponse.ProtoReflect.Descriptor instead.
 func (*MemoryCheckResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{7}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *MemoryCheckResponse) GetComplete() bool {
@@ -445,7 +519,7 @@ type MemoryPinRequest struct {
 
 func (x *MemoryPinRequest) Reset() {
 	*x = MemoryPinRequest{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[8]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -457,7 +531,7 @@ func (x *MemoryPinRequest) String() string {
 func (*MemoryPinRequest) ProtoMessage() {}
 
 func (x *MemoryPinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[8]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -470,7 +544,7 @@ func (x *MemoryPinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryPinRequest.ProtoReflect.Descriptor instead.
 func (*MemoryPinRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{8}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MemoryPinRequest) GetManifest() []byte {
@@ -491,7 +565,7 @@ type MemoryPinResponse struct {
 
 func (x *MemoryPinResponse) Reset() {
 	*x = MemoryPinResponse{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[9]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -503,7 +577,7 @@ func (x *MemoryPinResponse) String() string {
 func (*MemoryPinResponse) ProtoMessage() {}
 
 func (x *MemoryPinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[9]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -516,7 +590,7 @@ func (x *MemoryPinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryPinResponse.ProtoReflect.Descriptor instead.
 func (*MemoryPinResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{9}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MemoryPinResponse) GetRefusal() string {
@@ -530,7 +604,9 @@ var File_snakepit_v1_memory_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_memory_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/memory.proto\x12\vsnakepit.v1\"{\n" +
+	"\x18snakepit/v1/memory.proto\x12\vsnakepit.v1\"\x1a\n" +
+	"\x18MemoryAwaitRepairRequest\"\x1b\n" +
+	"\x19MemoryAwaitRepairResponse\"{\n" +
 	"\x10MemoryPutRequest\x12\x1a\n" +
 	"\bmanifest\x18\x01 \x01(\fR\bmanifest\x12#\n" +
 	"\rmanifest_size\x18\x02 \x01(\rR\fmanifestSize\x12\x12\n" +
@@ -555,13 +631,14 @@ const file_snakepit_v1_memory_proto_rawDesc = "" +
 	"\x10MemoryPinRequest\x12\x1a\n" +
 	"\bmanifest\x18\x01 \x01(\fR\bmanifest\"-\n" +
 	"\x11MemoryPinResponse\x12\x18\n" +
-	"\arefusal\x18\x01 \x01(\tR\arefusal2\xa1\x03\n" +
+	"\arefusal\x18\x01 \x01(\tR\arefusal2\xff\x03\n" +
 	"\x06Memory\x12H\n" +
 	"\x03Put\x12\x1d.snakepit.v1.MemoryPutRequest\x1a\x1e.snakepit.v1.MemoryPutResponse(\x010\x01\x12_\n" +
 	"\fReadManifest\x12&.snakepit.v1.MemoryReadManifestRequest\x1a'.snakepit.v1.MemoryReadManifestResponse\x12V\n" +
 	"\tReadChunk\x12#.snakepit.v1.MemoryReadChunkRequest\x1a$.snakepit.v1.MemoryReadChunkResponse\x12J\n" +
 	"\x05Check\x12\x1f.snakepit.v1.MemoryCheckRequest\x1a .snakepit.v1.MemoryCheckResponse\x12H\n" +
-	"\x03Pin\x12\x1d.snakepit.v1.MemoryPinRequest\x1a\x1e.snakepit.v1.MemoryPinResponse(\x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"\x03Pin\x12\x1d.snakepit.v1.MemoryPinRequest\x1a\x1e.snakepit.v1.MemoryPinResponse(\x010\x01\x12\\\n" +
+	"\vAwaitRepair\x12%.snakepit.v1.MemoryAwaitRepairRequest\x1a&.snakepit.v1.MemoryAwaitRepairResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_memory_proto_rawDescOnce sync.Once
@@ -575,35 +652,39 @@ func file_snakepit_v1_memory_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_memory_proto_rawDescData
 }
 
-var file_snakepit_v1_memory_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_snakepit_v1_memory_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_snakepit_v1_memory_proto_goTypes = []any{
-	(*MemoryPutRequest)(nil),           // 0: snakepit.v1.MemoryPutRequest
-	(*MemoryPutResponse)(nil),          // 1: snakepit.v1.MemoryPutResponse
-	(*MemoryReadManifestRequest)(nil),  // 2: snakepit.v1.MemoryReadManifestRequest
-	(*MemoryReadManifestResponse)(nil), // 3: snakepit.v1.MemoryReadManifestResponse
-	(*MemoryReadChunkRequest)(nil),     // 4: snakepit.v1.MemoryReadChunkRequest
-	(*MemoryReadChunkResponse)(nil),    // 5: snakepit.v1.MemoryReadChunkResponse
-	(*MemoryCheckRequest)(nil),         // 6: snakepit.v1.MemoryCheckRequest
-	(*MemoryCheckResponse)(nil),        // 7: snakepit.v1.MemoryCheckResponse
-	(*MemoryPinRequest)(nil),           // 8: snakepit.v1.MemoryPinRequest
-	(*MemoryPinResponse)(nil),          // 9: snakepit.v1.MemoryPinResponse
+	(*MemoryAwaitRepairRequest)(nil),   // 0: snakepit.v1.MemoryAwaitRepairRequest
+	(*MemoryAwaitRepairResponse)(nil),  // 1: snakepit.v1.MemoryAwaitRepairResponse
+	(*MemoryPutRequest)(nil),           // 2: snakepit.v1.MemoryPutRequest
+	(*MemoryPutResponse)(nil),          // 3: snakepit.v1.MemoryPutResponse
+	(*MemoryReadManifestRequest)(nil),  // 4: snakepit.v1.MemoryReadManifestRequest
+	(*MemoryReadManifestResponse)(nil), // 5: snakepit.v1.MemoryReadManifestResponse
+	(*MemoryReadChunkRequest)(nil),     // 6: snakepit.v1.MemoryReadChunkRequest
+	(*MemoryReadChunkResponse)(nil),    // 7: snakepit.v1.MemoryReadChunkResponse
+	(*MemoryCheckRequest)(nil),         // 8: snakepit.v1.MemoryCheckRequest
+	(*MemoryCheckResponse)(nil),        // 9: snakepit.v1.MemoryCheckResponse
+	(*MemoryPinRequest)(nil),           // 10: snakepit.v1.MemoryPinRequest
+	(*MemoryPinResponse)(nil),          // 11: snakepit.v1.MemoryPinResponse
 }
 var file_snakepit_v1_memory_proto_depIdxs = []int32{
-	0, // 0: snakepit.v1.Memory.Put:input_type -> snakepit.v1.MemoryPutRequest
-	2, // 1: snakepit.v1.Memory.ReadManifest:input_type -> snakepit.v1.MemoryReadManifestRequest
-	4, // 2: snakepit.v1.Memory.ReadChunk:input_type -> snakepit.v1.MemoryReadChunkRequest
-	6, // 3: snakepit.v1.Memory.Check:input_type -> snakepit.v1.MemoryCheckRequest
-	8, // 4: snakepit.v1.Memory.Pin:input_type -> snakepit.v1.MemoryPinRequest
-	1, // 5: snakepit.v1.Memory.Put:output_type -> snakepit.v1.MemoryPutResponse
-	3, // 6: snakepit.v1.Memory.ReadManifest:output_type -> snakepit.v1.MemoryReadManifestResponse
-	5, // 7: snakepit.v1.Memory.ReadChunk:output_type -> snakepit.v1.MemoryReadChunkResponse
-	7, // 8: snakepit.v1.Memory.Check:output_type -> snakepit.v1.MemoryCheckResponse
-	9, // 9: snakepit.v1.Memory.Pin:output_type -> snakepit.v1.MemoryPinResponse
-	5, // [5:10] is the sub-list for method output_type
-	0, // [0:5] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	2,  // 0: snakepit.v1.Memory.Put:input_type -> snakepit.v1.MemoryPutRequest
+	4,  // 1: snakepit.v1.Memory.ReadManifest:input_type -> snakepit.v1.MemoryReadManifestRequest
+	6,  // 2: snakepit.v1.Memory.ReadChunk:input_type -> snakepit.v1.MemoryReadChunkRequest
+	8,  // 3: snakepit.v1.Memory.Check:input_type -> snakepit.v1.MemoryCheckRequest
+	10, // 4: snakepit.v1.Memory.Pin:input_type -> snakepit.v1.MemoryPinRequest
+	0,  // 5: snakepit.v1.Memory.AwaitRepair:input_type -> snakepit.v1.MemoryAwaitRepairRequest
+	3,  // 6: snakepit.v1.Memory.Put:output_type -> snakepit.v1.MemoryPutResponse
+	5,  // 7: snakepit.v1.Memory.ReadManifest:output_type -> snakepit.v1.MemoryReadManifestResponse
+	7,  // 8: snakepit.v1.Memory.ReadChunk:output_type -> snakepit.v1.MemoryReadChunkResponse
+	9,  // 9: snakepit.v1.Memory.Check:output_type -> snakepit.v1.MemoryCheckResponse
+	11, // 10: snakepit.v1.Memory.Pin:output_type -> snakepit.v1.MemoryPinResponse
+	1,  // 11: snakepit.v1.Memory.AwaitRepair:output_type -> snakepit.v1.MemoryAwaitRepairResponse
+	6,  // [6:12] is the sub-list for method output_type
+	0,  // [0:6] is the sub-list for method input_type
+	0,  // [0:0] is the sub-list for extension type_name
+	0,  // [0:0] is the sub-list for extension extendee
+	0,  // [0:0] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_memory_proto_init() }
@@ -617,7 +698,7 @@ func file_snakepit_v1_memory_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_memory_proto_rawDesc), len(file_snakepit_v1_memory_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -24,6 +24,7 @@ const (
 	Memory_ReadChunk_FullMethodName    = "/snakepit.v1.Memory/ReadChunk"
 	Memory_Check_FullMethodName        = "/snakepit.v1.Memory/Check"
 	Memory_Pin_FullMethodName          = "/snakepit.v1.Memory/Pin"
+	Memory_AwaitRepair_FullMethodName  = "/snakepit.v1.Memory/AwaitRepair"
 )
 
 // MemoryClient is the client API for Memory service.
@@ -44,6 +45,8 @@ type MemoryClient interface {
 	// Pin keeps checkpoints from being removed until the stream ends, for a backup. Each request
 	// gets one response.
 	Pin(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[MemoryPinRequest, MemoryPinResponse], error)
+	// AwaitRepair returns when the copies that the node's repair is making now are made, or have failed.
+	AwaitRepair(ctx context.Context, in *MemoryAwaitRepairRequest, opts ...grpc.CallOption) (*MemoryAwaitRepairResponse, error)
 }
 
 type memoryClient struct {
@@ -110,6 +113,16 @@ func (c *memoryClient) Pin(ctx context.Context, opts ...grpc.CallOption) (grpc.B
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Memory_PinClient = grpc.BidiStreamingClient[MemoryPinRequest, MemoryPinResponse]
 
+func (c *memoryClient) AwaitRepair(ctx context.Context, in *MemoryAwaitRepairRequest, opts ...grpc.CallOption) (*MemoryAwaitRepairResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MemoryAwaitRepairResponse)
+	err := c.cc.Invoke(ctx, Memory_AwaitRepair_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // MemoryServer is the server API for Memory service.
 // All implementations must embed UnimplementedMemoryServer
 // for forward compatibility.
@@ -128,6 +141,8 @@ type MemoryServer interface {
 	// Pin keeps checkpoints from being removed until the stream ends, for a backup. Each request
 	// gets one response.
 	Pin(grpc.BidiStreamingServer[MemoryPinRequest, MemoryPinResponse]) error
+	// AwaitRepair returns when the copies that the node's repair is making now are made, or have failed.
+	AwaitRepair(context.Context, *MemoryAwaitRepairRequest) (*MemoryAwaitRepairResponse, error)
 	mustEmbedUnimplementedMemoryServer()
 }
 
@@ -152,6 +167,9 @@ func (UnimplementedMemoryServer) Check(context.Context, *MemoryCheckRequest) (*M
 }
 func (UnimplementedMemoryServer) Pin(grpc.BidiStreamingServer[MemoryPinRequest, MemoryPinResponse]) error {
 	return status.Error(codes.Unimplemented, "method Pin not implemented")
+}
+func (UnimplementedMemoryServer) AwaitRepair(context.Context, *MemoryAwaitRepairRequest) (*MemoryAwaitRepairResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AwaitRepair not implemented")
 }
 func (UnimplementedMemoryServer) mustEmbedUnimplementedMemoryServer() {}
 func (UnimplementedMemoryServer) testEmbeddedByValue()                {}
@@ -242,6 +260,24 @@ func _Memory_Pin_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Memory_PinServer = grpc.BidiStreamingServer[MemoryPinRequest, MemoryPinResponse]
 
+func _Memory_AwaitRepair_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MemoryAwaitRepairRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MemoryServer).AwaitRepair(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Memory_AwaitRepair_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MemoryServer).AwaitRepair(ctx, req.(*MemoryAwaitRepairRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Memory_ServiceDesc is the grpc.ServiceDesc for Memory service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -260,6 +296,10 @@ var Memory_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Check",
 			Handler:    _Memory_Check_Handler,
+		},
+		{
+			MethodName: "AwaitRepair",
+			Handler:    _Memory_AwaitRepair_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

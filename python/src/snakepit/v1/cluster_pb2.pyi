@@ -14,7 +14,7 @@ class ClusterStatusRequest(_message.Message):
     def __init__(self, here_only: bool = ...) -> None: ...
 
 class ClusterStatusResponse(_message.Message):
-    __slots__ = ("cluster", "node", "leader", "term", "last", "commit", "applied", "level", "tokens", "lease", "nodes", "state", "summary", "warnings", "advice", "generation", "clients_without_role")
+    __slots__ = ("cluster", "node", "leader", "term", "last", "commit", "applied", "level", "tokens", "lease", "nodes", "state", "summary", "warnings", "advice", "generation", "clients_without_role", "memory", "survives", "survives_zone")
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
     NODE_FIELD_NUMBER: _ClassVar[int]
     LEADER_FIELD_NUMBER: _ClassVar[int]
@@ -32,6 +32,9 @@ class ClusterStatusResponse(_message.Message):
     ADVICE_FIELD_NUMBER: _ClassVar[int]
     GENERATION_FIELD_NUMBER: _ClassVar[int]
     CLIENTS_WITHOUT_ROLE_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_FIELD_NUMBER: _ClassVar[int]
+    SURVIVES_FIELD_NUMBER: _ClassVar[int]
+    SURVIVES_ZONE_FIELD_NUMBER: _ClassVar[int]
     cluster: str
     node: str
     leader: str
@@ -49,7 +52,26 @@ class ClusterStatusResponse(_message.Message):
     advice: str
     generation: int
     clients_without_role: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, cluster: _Optional[str] = ..., node: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last: _Optional[int] = ..., commit: _Optional[int] = ..., applied: _Optional[int] = ..., level: _Optional[int] = ..., tokens: _Optional[int] = ..., lease: _Optional[_Union[ClusterLease, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., state: _Optional[str] = ..., summary: _Optional[str] = ..., warnings: _Optional[_Iterable[_Union[ClusterWarning, _Mapping]]] = ..., advice: _Optional[str] = ..., generation: _Optional[int] = ..., clients_without_role: _Optional[_Iterable[str]] = ...) -> None: ...
+    memory: ClusterMemory
+    survives: int
+    survives_zone: bool
+    def __init__(self, cluster: _Optional[str] = ..., node: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last: _Optional[int] = ..., commit: _Optional[int] = ..., applied: _Optional[int] = ..., level: _Optional[int] = ..., tokens: _Optional[int] = ..., lease: _Optional[_Union[ClusterLease, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., state: _Optional[str] = ..., summary: _Optional[str] = ..., warnings: _Optional[_Iterable[_Union[ClusterWarning, _Mapping]]] = ..., advice: _Optional[str] = ..., generation: _Optional[int] = ..., clients_without_role: _Optional[_Iterable[str]] = ..., memory: _Optional[_Union[ClusterMemory, _Mapping]] = ..., survives: _Optional[int] = ..., survives_zone: bool = ...) -> None: ...
+
+class ClusterMemory(_message.Message):
+    __slots__ = ("wanted", "sessions", "fewest", "short", "missing", "in_one_zone")
+    WANTED_FIELD_NUMBER: _ClassVar[int]
+    SESSIONS_FIELD_NUMBER: _ClassVar[int]
+    FEWEST_FIELD_NUMBER: _ClassVar[int]
+    SHORT_FIELD_NUMBER: _ClassVar[int]
+    MISSING_FIELD_NUMBER: _ClassVar[int]
+    IN_ONE_ZONE_FIELD_NUMBER: _ClassVar[int]
+    wanted: int
+    sessions: int
+    fewest: int
+    short: int
+    missing: int
+    in_one_zone: int
+    def __init__(self, wanted: _Optional[int] = ..., sessions: _Optional[int] = ..., fewest: _Optional[int] = ..., short: _Optional[int] = ..., missing: _Optional[int] = ..., in_one_zone: _Optional[int] = ...) -> None: ...
 
 class ClusterLease(_message.Message):
     __slots__ = ("held", "endless", "left_us")
@@ -62,7 +84,7 @@ class ClusterLease(_message.Message):
     def __init__(self, held: bool = ..., endless: bool = ..., left_us: _Optional[int] = ...) -> None: ...
 
 class ClusterNode(_message.Message):
-    __slots__ = ("id", "name", "address", "api_address", "status", "member", "voter", "leader", "incarnation", "sessions", "answers", "applied", "renewed_us", "version", "rules", "machine", "unverified", "disk", "lease_held", "timing", "lease_length_us")
+    __slots__ = ("id", "name", "address", "api_address", "status", "member", "voter", "leader", "incarnation", "sessions", "answers", "applied", "renewed_us", "version", "rules", "machine", "unverified", "disk", "lease_held", "timing", "lease_length_us", "zone", "copies", "drain")
     ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
@@ -84,6 +106,9 @@ class ClusterNode(_message.Message):
     LEASE_HELD_FIELD_NUMBER: _ClassVar[int]
     TIMING_FIELD_NUMBER: _ClassVar[int]
     LEASE_LENGTH_US_FIELD_NUMBER: _ClassVar[int]
+    ZONE_FIELD_NUMBER: _ClassVar[int]
+    COPIES_FIELD_NUMBER: _ClassVar[int]
+    DRAIN_FIELD_NUMBER: _ClassVar[int]
     id: str
     name: str
     address: str
@@ -105,7 +130,10 @@ class ClusterNode(_message.Message):
     lease_held: bool
     timing: str
     lease_length_us: int
-    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., address: _Optional[str] = ..., api_address: _Optional[str] = ..., status: _Optional[str] = ..., member: bool = ..., voter: bool = ..., leader: bool = ..., incarnation: _Optional[int] = ..., sessions: _Optional[int] = ..., answers: bool = ..., applied: _Optional[int] = ..., renewed_us: _Optional[int] = ..., version: _Optional[str] = ..., rules: _Optional[int] = ..., machine: _Optional[str] = ..., unverified: _Optional[int] = ..., disk: _Optional[_Union[ClusterDisk, _Mapping]] = ..., lease_held: bool = ..., timing: _Optional[str] = ..., lease_length_us: _Optional[int] = ...) -> None: ...
+    zone: str
+    copies: int
+    drain: str
+    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., address: _Optional[str] = ..., api_address: _Optional[str] = ..., status: _Optional[str] = ..., member: bool = ..., voter: bool = ..., leader: bool = ..., incarnation: _Optional[int] = ..., sessions: _Optional[int] = ..., answers: bool = ..., applied: _Optional[int] = ..., renewed_us: _Optional[int] = ..., version: _Optional[str] = ..., rules: _Optional[int] = ..., machine: _Optional[str] = ..., unverified: _Optional[int] = ..., disk: _Optional[_Union[ClusterDisk, _Mapping]] = ..., lease_held: bool = ..., timing: _Optional[str] = ..., lease_length_us: _Optional[int] = ..., zone: _Optional[str] = ..., copies: _Optional[int] = ..., drain: _Optional[str] = ...) -> None: ...
 
 class ClusterDisk(_message.Message):
     __slots__ = ("free_bytes", "size_bytes", "write_us")
@@ -174,6 +202,18 @@ class ClusterForgetRequest(_message.Message):
     def __init__(self, node: _Optional[str] = ...) -> None: ...
 
 class ClusterForgetResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class ClusterDrainRequest(_message.Message):
+    __slots__ = ("node", "undo")
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    UNDO_FIELD_NUMBER: _ClassVar[int]
+    node: str
+    undo: bool
+    def __init__(self, node: _Optional[str] = ..., undo: bool = ...) -> None: ...
+
+class ClusterDrainResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 

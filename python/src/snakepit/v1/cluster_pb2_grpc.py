@@ -67,6 +67,11 @@ class ClusterStub(object):
                 request_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterForgetRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterForgetResponse.FromString,
                 _registered_method=True)
+        self.Drain = channel.unary_unary(
+                '/snakepit.v1.Cluster/Drain',
+                request_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterDrainRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterDrainResponse.FromString,
+                _registered_method=True)
         self.Transfer = channel.unary_unary(
                 '/snakepit.v1.Cluster/Transfer',
                 request_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterTransferRequest.SerializeToString,
@@ -147,6 +152,14 @@ class ClusterServicer(object):
 
     def Forget(self, request, context):
         """Forget removes the record of a node that is no member any more.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def Drain(self, request, context):
+        """Drain begins to move a node's sessions and copies of checkpoints to other nodes, or undoes
+        that. It returns at once: Status says how far the drain has come.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -240,6 +253,11 @@ def add_ClusterServicer_to_server(servicer, server):
                     servicer.Forget,
                     request_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterForgetRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterForgetResponse.SerializeToString,
+            ),
+            'Drain': grpc.unary_unary_rpc_method_handler(
+                    servicer.Drain,
+                    request_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterDrainRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterDrainResponse.SerializeToString,
             ),
             'Transfer': grpc.unary_unary_rpc_method_handler(
                     servicer.Transfer,
@@ -420,6 +438,33 @@ class Cluster(object):
             '/snakepit.v1.Cluster/Forget',
             snakepit_dot_v1_dot_cluster__pb2.ClusterForgetRequest.SerializeToString,
             snakepit_dot_v1_dot_cluster__pb2.ClusterForgetResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Drain(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Cluster/Drain',
+            snakepit_dot_v1_dot_cluster__pb2.ClusterDrainRequest.SerializeToString,
+            snakepit_dot_v1_dot_cluster__pb2.ClusterDrainResponse.FromString,
             options,
             channel_credentials,
             insecure,

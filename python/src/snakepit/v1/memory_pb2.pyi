@@ -4,6 +4,14 @@ from typing import ClassVar as _ClassVar, Optional as _Optional
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
+class MemoryAwaitRepairRequest(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class MemoryAwaitRepairResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
 class MemoryPutRequest(_message.Message):
     __slots__ = ("manifest", "manifest_size", "data", "base")
     MANIFEST_FIELD_NUMBER: _ClassVar[int]

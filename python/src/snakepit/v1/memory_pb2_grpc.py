@@ -65,6 +65,11 @@ class MemoryStub(object):
                 request_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryPinRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryPinResponse.FromString,
                 _registered_method=True)
+        self.AwaitRepair = channel.unary_unary(
+                '/snakepit.v1.Memory/AwaitRepair',
+                request_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryAwaitRepairRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryAwaitRepairResponse.FromString,
+                _registered_method=True)
 
 
 class MemoryServicer(object):
@@ -108,6 +113,13 @@ class MemoryServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def AwaitRepair(self, request, context):
+        """AwaitRepair returns when the copies that the node's repair is making now are made, or have failed.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_MemoryServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -135,6 +147,11 @@ def add_MemoryServicer_to_server(servicer, server):
                     servicer.Pin,
                     request_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryPinRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryPinResponse.SerializeToString,
+            ),
+            'AwaitRepair': grpc.unary_unary_rpc_method_handler(
+                    servicer.AwaitRepair,
+                    request_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryAwaitRepairRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryAwaitRepairResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -273,6 +290,33 @@ class Memory(object):
             '/snakepit.v1.Memory/Pin',
             snakepit_dot_v1_dot_memory__pb2.MemoryPinRequest.SerializeToString,
             snakepit_dot_v1_dot_memory__pb2.MemoryPinResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def AwaitRepair(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Memory/AwaitRepair',
+            snakepit_dot_v1_dot_memory__pb2.MemoryAwaitRepairRequest.SerializeToString,
+            snakepit_dot_v1_dot_memory__pb2.MemoryAwaitRepairResponse.FromString,
             options,
             channel_credentials,
             insecure,
