@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -83,7 +84,8 @@ func (m *membership) renewOnce(ctx context.Context) error {
 // in the log: they change with each session.
 func (m *membership) requestRenewal(ctx context.Context, incarnation uint64) (*snakepitv1.RenewResponse, error) {
 	request := &snakepitv1.RenewRequest{
-		Id: m.n.ID(), Incarnation: incarnation, Nonce: m.nonce, Applied: m.n.machine.Index(), Pools: m.poolRoom(), Draining: m.draining.Load(),
+		Id: m.n.ID(), Incarnation: incarnation, Nonce: m.nonce, Applied: m.n.machine.Index(), Pools: m.poolRoom(),
+		Draining: m.draining.Load() || replicated.HasDrain(m.n.machine.Records(), m.n.ID()),
 		SlowDisk: m.n.disk.watchdog.unfit(), Length: durationpb.New(m.wantedLease()),
 		DiskWrite: durationpb.New(m.n.disk.watchdog.times.typical()),
 	}

@@ -1,23 +1,29 @@
 package leader
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // memberState is a member as the leader sees it when it chooses the voters.
 type memberState struct {
-	id     string
-	voter  bool
-	leader bool
-	ready  bool // alive, and has what the leader has
-	lost   bool // down for so long that another member may vote in its place
-	slow   bool // its disk is slow, so it shouldn't lead
+	id       string
+	voter    bool
+	leader   bool
+	ready    bool // alive, and has what the leader has
+	lost     bool // down for so long that another member may vote in its place
+	slow     bool // its disk is slow, so it shouldn't lead
+	zone     string
+	drained  bool // an operator is about to switch it off
+	stopping bool // it takes no new sessions, and may end soon
 }
 
 // voteChange gives a member a vote, or takes it.
@@ -57,7 +63,7 @@ func planVotes(seats []memberState) []voteChange {
 	return nil
 }
 
-// votersAndSpares gives the members that vote, and the ready members that don't.
+// votersAndSpares gives the members that vote, and the ready members that don't, the best next voter first.
 func votersAndSpares(seats []memberState) (voters, spare []memberState) {
 	for _, s := range seats {
 		switch {
@@ -67,6 +73,7 @@ func votersAndSpares(seats []memberState) (voters, spare []memberState) {
 			spare = append(spare, s)
 		}
 	}
+	slices.SortStableFunc(spare, func(a, b memberState) int { return cmp.Compare(risk(a, voters), risk(b, voters)) })
 	return voters, spare
 }
 
@@ -94,7 +101,7 @@ func demotion(voters []memberState) []voteChange {
 	return []voteChange{{chosen, false}}
 }
 
-// replacement gives the vote of a lost member to another.
+// replacement gives the vote of a lost member to another, or else spreads the votes.
 func replacement(voters, spare []memberState) []voteChange {
 	if len(spare) == 0 {
 		return nil
@@ -104,7 +111,7 @@ func replacement(voters, spare []memberState) []voteChange {
 			return []voteChange{{spare[0].id, true}, {s.id, false}}
 		}
 	}
-	return nil
+	return spread(voters, spare)
 }
 
 // checkRemoval refuses the removal of a member if the remaining voters that are alive were
@@ -144,9 +151,12 @@ func (l *Leader) memberStates() []memberState {
 		leaseLongOver := w == nil || now-w.expires > replaceAfter
 		all = append(all, memberState{
 			id: string(s.ID), voter: s.Suffrage == raft.Voter, leader: string(s.ID) == l.ID,
-			ready: alive && reached && w.applied+maxLag >= index,
-			lost:  !alive && now-l.began > replaceAfter && leaseLongOver,
-			slow:  w != nil && w.slowDisk,
+			ready:    alive && reached && w.applied+maxLag >= index,
+			lost:     !alive && now-l.began > replaceAfter && leaseLongOver,
+			slow:     w != nil && w.slowDisk,
+			stopping: w != nil && w.draining,
+			zone:     replicated.ZoneOf(l.Machine.Records(), string(s.ID)),
+			drained:  replicated.HasDrain(l.Machine.Records(), string(s.ID)),
 		})
 	}
 	return all
