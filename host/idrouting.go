@@ -55,7 +55,7 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 		}
 	}
 	_, missing := r.host.resolve(o.wait, c.req)
-	cannotOpen := c.req.Session != "" && r.host.life.IsLeaving()
+	cannotOpen := r.hasDrain() || (c.req.Session != "" && r.host.life.IsLeaving()) // A new job would hold a drain up.
 	if missing == nil && !cannotOpen && r.staysHere(c) {
 		return "", nil
 	}

@@ -28,6 +28,7 @@ type Status struct {
 	StartedAt time.Time
 	Pools     []pool.Status // sorted by name
 	Sessions  int           // in use on this host
+	Jobs      int           // that wait or run on this host
 	// Refused counts by reason the calls that failed before they had a pool, and failed
 	// calls of host tools.
 	Refused map[errdefs.Reason]uint64
@@ -40,7 +41,7 @@ type Status struct {
 func (h *Host) Status() Status {
 	s := Status{
 		Node: h.cfg.Node, State: h.state(), StartedAt: h.started,
-		Sessions: h.sessions.Len(), Refused: h.refused.ByReason(), Forwarded: h.routes.forwarded(),
+		Sessions: h.sessions.Len(), Jobs: h.callIDs.Jobs(), Refused: h.refused.ByReason(), Forwarded: h.routes.forwarded(),
 	}
 	for _, p := range h.pools.Serving() {
 		s.Pools = append(s.Pools, p.Status())

@@ -6,6 +6,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // routeByTool runs a call without a session, or one whose session doesn't exist yet. If
@@ -66,9 +67,18 @@ func (r *routes) lacksDisk() bool {
 	return disk != nil && disk.DiskTrouble() != nil
 }
 
-// opensNoSessions reports whether the registry would refuse this node a new session: its disk is full, or
+// hasDrain reports whether an operator drains this node.
+func (r *routes) hasDrain() bool {
+	self, _ := r.owners.Self()
+	registry := r.host.registryCan.Records
+	return registry != nil && replicated.HasDrain(registry.Records(), self.Node)
+}
+
+// opensNoSessions reports whether the registry would refuse this node a new session: its disk is full, it's drained, or
 // it has paused for an upgrade.
-func (r *routes) opensNoSessions() bool { return r.lacksDisk() || r.host.life.IsLeaving() }
+func (r *routes) opensNoSessions() bool {
+	return r.lacksDisk() || r.hasDrain() || r.host.life.IsLeaving()
+}
 
 // spills reports whether another node should run the call: it opens a session while this node
 // can't, or its pool is overloaded. Other calls of sessions stay, and so do nested calls,

@@ -125,6 +125,8 @@ var afterKnownLoad = map[string]string{
 	"memory_checkpoint_bytes":         `== 0`,
 	"memory_unsaved_seconds":          `== 0`,
 	"memory_unreplicated_sessions":    `== 0`,
+	"memory_missing_sessions":         `== 0`,
+	"memory_damaged_chunks_total":     `== 0`,
 	"memory_unpicklable_sessions":     `== 0`,
 	"memory_store_bytes":              `== 0`,
 	"memory_store_limit_bytes":        `== 64 * 2^30`,

@@ -74,6 +74,20 @@ func (c *Client) ForgetNode(ctx context.Context, id string) error {
 	return err
 }
 
+// DrainNode begins to move a node's sessions and its copies of checkpoints to other nodes. It returns once the cluster has
+// recorded that. The node may be switched off when [Client.ClusterStatus] shows its drain as "done". Errors: conflict when
+// fewer than two other nodes serve; invalid_arguments for a node that is no member; those of a write.
+func (c *Client) DrainNode(ctx context.Context, id string) error {
+	_, err := c.cluster().Drain(ctx, &snakepitv1.ClusterDrainRequest{Node: id})
+	return err
+}
+
+// UndoDrain lets a node get sessions and copies again. Errors: those of a write.
+func (c *Client) UndoDrain(ctx context.Context, id string) error {
+	_, err := c.cluster().Drain(ctx, &snakepitv1.ClusterDrainRequest{Node: id, Undo: true})
+	return err
+}
+
 // TransferLeadership makes another node the leader; with an empty id any voter that has
 // caught up. Errors: conflict when that node can't lead; not_leader when no node leads.
 func (c *Client) TransferLeadership(ctx context.Context, id string) error {

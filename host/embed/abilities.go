@@ -16,6 +16,7 @@ var (
 		abilities.EpochRegistry
 		abilities.PagingRegistry
 		abilities.DiskRegistry
+		abilities.RecordRegistry
 		driver.CurrentRegistry
 		driver.ExpiryRegistry
 		driver.LeftRegistry

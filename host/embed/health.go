@@ -42,6 +42,19 @@ func (h *Host) Health(ctx context.Context, part string) error {
 	return errdefs.New(errdefs.PoolNotFound, "no health check %q: there are live, sessions, pools and pools/NAME", names.Cut(part))
 }
 
+// readiness is Health for /readyz. A load balancer must leave a drained node out, and an orchestrator must not take the
+// next node away before the copies of the last one are replaced.
+func (h *Host) readiness(ctx context.Context, part string) error {
+	err := h.Health(ctx, part)
+	switch {
+	case err != nil || h.node == nil || (part != "" && part != "sessions"):
+		return err
+	case h.node.HasDrain():
+		return errdefs.New(errdefs.Draining, "this node is drained until `snakepit cluster drain --undo`")
+	}
+	return h.memory.store.CheckRepaired()
+}
+
 func (h *Host) checkPools(ctx context.Context, pools []string) []error {
 	errs := make([]error, len(pools))
 	var checks sync.WaitGroup

@@ -92,5 +92,5 @@ func (h *Host) httpRoutes() (routes []web.Route, background []func(context.Conte
 		}
 	}
 	view := &page.Page{Engine: h.engine}
-	return slices.Concat(routes, view.Routes(), h.activityRoutes(), web.Monitoring(h.telemetry.Handler(), h.Health)), []func(context.Context){mcp.Run, view.Run}
+	return slices.Concat(routes, view.Routes(), h.activityRoutes(), web.Monitoring(h.telemetry.Handler(), h.readiness)), []func(context.Context){mcp.Run, view.Run}
 }

@@ -2,6 +2,7 @@ package embed
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"sync/atomic"
 
@@ -42,7 +43,7 @@ func (h *Host) openMemory() {
 	cfg := memorystore.Config{
 		Dir: h.dirs.Memory(), Prepare: h.dirs.PrepareMemory,
 		Socket: filepath.Join(h.dirs.Run(), memorySocket),
-		Limit:  h.set.host.MaxMemoryStore, NoSync: h.dirs.Data() == "", Logger: h.logger.Named("memory"),
+		Limit:  h.set.host.MaxMemoryStore, Copies: h.set.host.MemoryCopies, NoSync: h.dirs.Data() == "", Logger: h.logger.Named("memory"),
 	}
 	if h.registry != nil {
 		cfg.Registry = h.registry.Memories()
@@ -55,6 +56,29 @@ func (h *Host) openMemory() {
 	h.memory.store = memorystore.New(cfg)
 	h.memory.server.Bind(h.memory.store)
 	h.engine.UseMemoryStore(h.memory.store)
+	if h.node != nil {
+		h.node.UseMemoryStore(h.memory.store)
+	}
+}
+
+// memoryUsage has the store's figures for the metrics.
+func (h *Host) memoryUsage() memorystore.Usage {
+	usage := h.memory.store.Usage()
+	census, _ := h.memory.store.Census()
+	usage.Missing = census.Missing
+	return usage
+}
+
+// copyWarnings counts the sessions whose checkpoint has too few copies, or none.
+func (h *Host) copyWarnings() (all []string) {
+	census, _ := h.memory.store.Census()
+	if census.Missing > 0 {
+		all = append(all, fmt.Sprintf("no node that is up has the memory of %d of the sessions: `snakepit sessions` shows them under TROUBLE", census.Missing))
+	}
+	if census.Short > 0 {
+		all = append(all, fmt.Sprintf("the memory of %d of the sessions has fewer than %d live copies: see `snakepit cluster status`", census.Short, census.Wanted))
+	}
+	return all
 }
 
 // evacuateMemory gives other nodes the checkpoints that only this node has.

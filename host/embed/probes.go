@@ -25,7 +25,7 @@ func (s *settings) openProbes(ctx context.Context, cfg *Config) (*probes.Server,
 // attachProbes lets the engine answer the health checks.
 func (h *Host) attachProbes() {
 	if h.probes != nil {
-		h.probes.Attach(probes.Source{Health: h.Health, Metrics: h.telemetry.Handler(), Started: h.complete})
+		h.probes.Attach(probes.Source{Health: h.readiness, Metrics: h.telemetry.Handler(), Started: h.complete})
 		h.logger.Info("health checks are served", "url", h.HealthURL())
 	}
 }

@@ -72,6 +72,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	if h.node != nil {
 		parts.Go(func() { h.node.Run(launching) })
 		parts.Go(func() { h.node.FollowDisk(engineCtx) })
+		parts.Go(func() { h.node.FollowDrain(engineCtx) })
 	}
 	if h.backups != nil {
 		parts.Go(func() { h.backups.Run(engineCtx) })

@@ -60,7 +60,7 @@ func (h *Host) snapshot(ctx context.Context) telemetry.Snapshot {
 		Status: h.engine.Status(), Workers: h.engine.Workers(""), Tools: h.engine.ToolCalls(),
 		CPUSeconds: map[driver.WorkerID]float64{}, Healthy: map[string]bool{},
 		MaxSessions: h.set.host.MaxSessions, Shims: h.launcher.Shims(), BackupFailed: h.hasBackupFailed(),
-		Memory: h.engine.MemoryStats(), MemoryStore: h.memory.store.Usage(),
+		Memory: h.engine.MemoryStats(), MemoryStore: h.memoryUsage(),
 	}
 	for _, w := range s.Workers {
 		s.CPUSeconds[w.ID] = proc.CPUSeconds(proc.ID{PID: w.Process.PID, Start: w.Process.StartTime})

@@ -2,6 +2,7 @@ package embed
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
@@ -10,11 +11,11 @@ import (
 )
 
 // Warnings lists what an operator should see to, one sentence each: a data disk that is full or
-// almost full, or refuses to write, tokens that may differ from the cluster's,
+// almost full, or refuses to write, tokens that may differ from the cluster's, checkpoints with too few copies,
 // backups that fail, pools that can't fork, have too old an SDK or refuse calls, nodes that can't run the deployed version, and the build of an
 // environment that a reload or an upgrade waits for. It reads no file.
 func (h *Host) Warnings() []string {
-	all := append(h.diskWarnings(), h.tokenWarnings()...)
+	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.copyWarnings())
 	if err := h.backups.Err(); err != nil {
 		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
 	}

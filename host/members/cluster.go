@@ -1,6 +1,11 @@
 package members
 
-import "time"
+import (
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/replicated"
+)
 
 // Cluster is a cluster as one node sees it, Self.
 type Cluster struct {
@@ -24,11 +29,16 @@ type Cluster struct {
 	// Reports are the warnings that single nodes have sent, by their ids, such as that another node is
 	// Unreachable for them. Hear collects them, and Judge makes Warnings of them.
 	Reports map[string][]Warning
+	// Memory counts the copies of checkpoints. Hear takes the worst of what the nodes have counted.
+	Memory checkpoint.Census
 
 	State    State
 	Summary  string // a sentence
 	Advice   string // what to do if the cluster doesn't work; else empty
 	Warnings []Warning
+
+	Survives     int  // how many nodes may be lost at once, whichever they are
+	SurvivesZone bool // any one zone may be lost
 }
 
 // State sums the cluster's state up.
@@ -60,18 +70,21 @@ type Node struct {
 	Voter       bool
 	Leader      bool
 	Incarnation uint64
-	Sessions    uint64         // number of sessions that the node owns
-	Answers     bool           // it has answered Self
-	Applied     uint64         // zero: unknown
-	Renewed     *time.Duration // time since its lease was renewed, as the leader knows it; nil: unknown
-	Version     string         // of its program; empty: unknown
-	Rules       uint32         // the newest version of the registry's rules that it knows
-	Machine     string         // the same for all nodes of one machine
-	Unverified  int            // processes of its workers whose end hasn't been seen
-	Disk        Disk           // the disk that has its registry
-	LeaseHeld   bool           // known only for nodes that have answered
-	LeaseLength time.Duration  // how long its leases last; zero: unknown
-	Timing      string         // its knob timing; empty: unknown
+	Sessions    uint64           // number of sessions that the node owns
+	Answers     bool             // it has answered Self
+	Applied     uint64           // zero: unknown
+	Renewed     *time.Duration   // time since its lease was renewed, as the leader knows it; nil: unknown
+	Version     string           // of its program; empty: unknown
+	Rules       uint32           // the newest version of the registry's rules that it knows
+	Machine     string           // the same for all nodes of one machine
+	Unverified  int              // processes of its workers whose end hasn't been seen
+	Disk        Disk             // the disk that has its registry
+	LeaseHeld   bool             // known only for nodes that have answered
+	LeaseLength time.Duration    // how long its leases last; zero: unknown
+	Timing      string           // its knob timing; empty: unknown
+	Zone        string           // its knob zone
+	Copies      int              // number of sessions of whose checkpoint it keeps a live copy
+	Drain       replicated.Drain // before Judge, each drain is moving
 }
 
 // Disk is the disk with a node's registry. The zero value means unknown.

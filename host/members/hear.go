@@ -5,6 +5,7 @@ package members
 func (c *Cluster) Hear(answers map[string]*Cluster) {
 	leads := c.Leader == c.Self
 	term := c.Term
+	wanted := c.Memory.Wanted
 	c.noteReports(c.Self, c.Warnings)
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
@@ -22,6 +23,7 @@ func (c *Cluster) Hear(answers map[string]*Cluster) {
 		}
 		applyAnswer(n, a)
 		c.noteReports(n.ID, a.Warnings)
+		c.hearCensus(n.ID, a, wanted)
 		c.ClientsWithoutRole = append(c.ClientsWithoutRole, a.ClientsWithoutRole...)
 		switch {
 		case a.Leader == n.ID && (a.Term > term || !leads):

@@ -9,12 +9,20 @@ import (
 // maxLag is how many commands a voter may be behind without a warning.
 const maxLag = 1024
 
-// Judge sets State, Summary, Advice and Warnings, and sorts the nodes.
+// Judge sets State, Summary, Advice, Warnings, what the cluster survives and how far its drains have come, and sorts
+// the nodes.
 func (c *Cluster) Judge() {
 	slices.SortFunc(c.Nodes, func(a, b Node) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), strings.Compare(a.Label(), b.Label()), strings.Compare(a.ID, b.ID))
 	})
 	v := c.voting()
+	c.Survives, c.SurvivesZone = 0, false
+	if c.hasLeader() {
+		c.Survives, c.SurvivesZone = c.losses(v), len(c.zones()) > 0 && c.zoneRisk(v) == ""
+	}
+	for i, n := range c.Nodes {
+		c.Nodes[i].Drain, _ = c.judgeDrain(n, v)
+	}
 	c.Warnings = c.warnings(v)
 	switch {
 	case v.answering < v.majority():

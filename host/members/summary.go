@@ -25,10 +25,10 @@ func (c *Cluster) workingSummary(v voting) string {
 
 // survives says how many nodes, or which, may be lost.
 func (c *Cluster) survives(v voting) string {
-	if n := c.losses(v); n > 0 {
-		return "it survives the loss of " + number(n) + c.exceptions()
+	if c.Survives > 0 {
+		return "it survives the loss of " + number(c.Survives) + c.zoneSummary() + c.exceptions()
 	}
-	if len(v.voters) == 1 && c.serving() > 1 {
+	if len(v.voters) == 1 && c.serving() > 1 && c.spareCopies() > 0 {
 		var others []string
 		for _, n := range c.members() {
 			if !n.Voter && n.Answers {

@@ -13,17 +13,30 @@ const noWorkers = "no_workers"
 const solePool = "sole_pool"
 
 // losses is how many of the voters that answer may be lost, whichever they are. The voters that remain
-// must have a majority in which all can write and reach each other, and a node must remain to run calls.
+// must have a majority in which all can write and reach each other, a node must remain to run calls, and each
+// checkpoint must keep a copy.
 func (c *Cluster) losses(v voting) int {
-	alive := slices.DeleteFunc(slices.Clone(v.voters), func(n Node) bool {
-		mayBeRemoved := n.ID == c.Self && !c.Lease.Held // Its own list of members may be outdated.
-		return !n.Answers || n.Status == "down" || n.cannotWrite() || mayBeRemoved
-	})
+	alive := c.soundVoters(v)
 	lost := 0
-	for lost < min(v.spare(), c.serving()-1) && c.survivesLoss(alive, lost+1, v.majority()) {
+	for lost < min(v.spare(), c.serving()-1, c.memoryLosses()) && c.survivesLoss(alive, lost+1, v.majority()) {
 		lost++
 	}
 	return lost
+}
+
+// soundVoters are the voters that answer, and can write.
+func (c *Cluster) soundVoters(v voting) []Node {
+	return slices.DeleteFunc(slices.Clone(v.voters), func(n Node) bool {
+		mayBeRemoved := n.ID == c.Self && !c.Lease.Held // Its own list of members may be outdated.
+		return !n.Answers || n.Status == "down" || n.cannotWrite() || mayBeRemoved
+	})
+}
+
+// worksWithout reports whether a connected majority remains when some nodes are gone, and the nodes that sessions need.
+func (c *Cluster) worksWithout(v voting, isGone func(Node) bool) bool {
+	rest := slices.DeleteFunc(c.members(), isGone)
+	hasStores := c.Memory.Sessions == 0 || countNodes(rest, c.takesCopies) >= syncCopies
+	return hasStores && slices.ContainsFunc(rest, c.takesSessions) && c.hasConnected(slices.DeleteFunc(c.soundVoters(v), isGone), v.majority())
 }
 
 // survivesLoss reports whether a connected majority remains after any lost of the nodes are gone.
@@ -55,10 +68,26 @@ func (c *Cluster) exceptions() string {
 	return ", but " + list(all, "and")
 }
 
-// serving counts the members that answer, and that have workers in all their pools.
-func (c *Cluster) serving() (count int) {
-	for _, n := range c.members() {
-		if n.Answers && n.Status != "down" && !slices.ContainsFunc(c.Reports[n.ID], func(w Warning) bool { return w.Kind == noWorkers }) {
+// serving counts the members that take sessions.
+func (c *Cluster) serving() int { return countNodes(c.members(), c.takesSessions) }
+
+// takesSessions reports whether a node answers, isn't drained, and has workers in all its pools.
+func (c *Cluster) takesSessions(n Node) bool {
+	return n.Answers && n.Status != "down" && n.Drain == "" && c.report(n, noWorkers) == nil
+}
+
+// report finds a node's first report of a kind, or returns nil.
+func (c *Cluster) report(n Node, kind string) *Warning {
+	reports := c.Reports[n.ID]
+	if i := slices.IndexFunc(reports, func(w Warning) bool { return w.Kind == kind }); i >= 0 {
+		return &reports[i]
+	}
+	return nil
+}
+
+func countNodes(nodes []Node, counts func(Node) bool) (count int) {
+	for _, n := range nodes {
+		if counts(n) {
 			count++
 		}
 	}
@@ -92,7 +121,7 @@ func (c *Cluster) aboutReports() []Warning {
 		for _, w := range c.Reports[from.ID] {
 			to, _ := c.Node(w.Node)
 			switch {
-			case w.Kind == solePool, w.Kind == idKnobs:
+			case w.Kind == solePool, w.Kind == idKnobs, w.Kind == noCensus, w.Kind == drainBlocked, w.Kind == drainWaits:
 			case w.Kind != Unreachable:
 				all = append(all, Warning{w.Kind, from.ID, from.Label() + ": " + w.Text, w.Hint})
 			case to.Answers:

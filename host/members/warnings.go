@@ -41,7 +41,12 @@ func (c *Cluster) warnings(v voting) []Warning {
 	var all []Warning
 	for _, n := range c.Nodes {
 		all = append(all, c.aboutNode(n)...)
+		if stage, w := c.judgeDrain(n, v); stage != "" {
+			all = append(all, w)
+		}
 	}
+	all = append(all, c.aboutMemory()...)
+	all = append(all, c.aboutZones(v)...)
 	all = append(all, c.aboutReports()...)
 	all = append(all, c.aboutVoters(v)...)
 	all = append(all, c.aboutVersions()...)
@@ -76,7 +81,7 @@ func (c *Cluster) aboutNode(n Node) []Warning {
 	case !n.Answers:
 		warn(Unreachable, "doesn't answer "+c.label(c.Self)+", and isn't known to be down"+voteNote(n), "look at the network between them, and whether it runs at "+n.Address)
 		return all
-	case n.Status == "draining":
+	case n.Status == "draining" && n.Drain == "":
 		warn(Draining, "drains: it gets no new sessions", drainHint(n))
 	}
 	if !n.LeaseHeld && c.hasLeader() && !n.cannotWrite() {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -15,6 +17,7 @@ func ToWire(c Cluster) *snakepitv1.ClusterStatusResponse {
 		Lease: &snakepitv1.ClusterLease{Held: c.Lease.Held, Endless: c.Lease.Endless, LeftUs: micros(c.Lease.Left)},
 	}
 	w.ClientsWithoutRole = c.ClientsWithoutRole
+	w.Memory, w.Survives, w.SurvivesZone = censusToWire(c.Memory), count(c.Survives), c.SurvivesZone
 	for _, n := range c.Nodes {
 		w.Nodes = append(w.Nodes, nodeToWire(n))
 	}
@@ -32,6 +35,7 @@ func FromWire(w *snakepitv1.ClusterStatusResponse) Cluster {
 		Lease: Lease{Held: w.GetLease().GetHeld(), Endless: w.GetLease().GetEndless(), Left: fromMicros(w.GetLease().GetLeftUs())},
 	}
 	c.ClientsWithoutRole = w.GetClientsWithoutRole()
+	c.Memory, c.Survives, c.SurvivesZone = censusFromWire(w.GetMemory()), int(w.GetSurvives()), w.GetSurvivesZone()
 	for _, n := range w.GetNodes() {
 		c.Nodes = append(c.Nodes, nodeFromWire(n))
 	}
@@ -46,7 +50,7 @@ func nodeToWire(n Node) *snakepitv1.ClusterNode {
 		Id: n.ID, Name: n.Name, Address: n.Address, ApiAddress: n.API, Status: n.Status, Member: n.Member, Voter: n.Voter,
 		Leader: n.Leader, Incarnation: n.Incarnation, Sessions: n.Sessions, Answers: n.Answers, Applied: n.Applied,
 		Version: n.Version, Rules: n.Rules, Machine: n.Machine, Unverified: count(n.Unverified), LeaseHeld: n.LeaseHeld,
-		Timing: n.Timing, LeaseLengthUs: micros(n.LeaseLength),
+		Timing: n.Timing, LeaseLengthUs: micros(n.LeaseLength), Zone: n.Zone, Copies: count(n.Copies), Drain: string(n.Drain),
 		Disk: &snakepitv1.ClusterDisk{FreeBytes: n.Disk.Free, SizeBytes: n.Disk.Size, WriteUs: micros(n.Disk.Write)},
 	}
 	if n.Renewed != nil {
@@ -62,6 +66,7 @@ func nodeFromWire(w *snakepitv1.ClusterNode) Node {
 		Voter: w.GetVoter(), Leader: w.GetLeader(), Incarnation: w.GetIncarnation(), Sessions: w.GetSessions(), Answers: w.GetAnswers(),
 		Applied: w.GetApplied(), Version: w.GetVersion(), Rules: w.GetRules(), Machine: w.GetMachine(),
 		Unverified: int(w.GetUnverified()), LeaseHeld: w.GetLeaseHeld(), Timing: w.GetTiming(), LeaseLength: fromMicros(w.GetLeaseLengthUs()),
+		Zone: w.GetZone(), Copies: int(w.GetCopies()), Drain: replicated.Drain(w.GetDrain()),
 		Disk: Disk{Free: w.GetDisk().GetFreeBytes(), Size: w.GetDisk().GetSizeBytes(), Write: fromMicros(w.GetDisk().GetWriteUs())},
 	}
 	if w.RenewedUs != nil {
@@ -69,6 +74,23 @@ func nodeFromWire(w *snakepitv1.ClusterNode) Node {
 		n.Renewed = &ago
 	}
 	return n
+}
+
+func censusToWire(c checkpoint.Census) *snakepitv1.ClusterMemory {
+	if c.Wanted == 0 {
+		return nil
+	}
+	return &snakepitv1.ClusterMemory{
+		Wanted: count(c.Wanted), Sessions: count(c.Sessions), Fewest: count(c.Fewest),
+		Short: count(c.Short), Missing: count(c.Missing), InOneZone: count(c.InOneZone),
+	}
+}
+
+func censusFromWire(w *snakepitv1.ClusterMemory) checkpoint.Census {
+	return checkpoint.Census{
+		Wanted: int(w.GetWanted()), Sessions: int(w.GetSessions()), Fewest: int(w.GetFewest()),
+		Short: int(w.GetShort()), Missing: int(w.GetMissing()), InOneZone: int(w.GetInOneZone()),
+	}
 }
 
 func micros(d time.Duration) uint64 { return uint64(max(d, 0) / time.Microsecond) }

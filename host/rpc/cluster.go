@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -160,6 +161,20 @@ func (m *clusterServer) Remove(ctx context.Context, r *snakepitv1.ClusterRemoveR
 // Forget implements snakepitv1.ClusterServer.
 func (m *clusterServer) Forget(ctx context.Context, r *snakepitv1.ClusterForgetRequest) (*snakepitv1.ClusterForgetResponse, error) {
 	return &snakepitv1.ClusterForgetResponse{}, m.withAdmin(r.GetNode(), func(a ClusterAdmin) error { return a.Forget(ctx, r.GetNode()) })
+}
+
+// Drain implements snakepitv1.ClusterServer.
+func (m *clusterServer) Drain(ctx context.Context, r *snakepitv1.ClusterDrainRequest) (*snakepitv1.ClusterDrainResponse, error) {
+	return &snakepitv1.ClusterDrainResponse{}, m.withAdmin(r.GetNode(), func(a ClusterAdmin) error {
+		drainer, ok := a.(abilities.NodeDrainer)
+		switch {
+		case !ok:
+			return errdefs.New(errdefs.Unimplemented, "this host can't drain nodes")
+		case r.GetUndo():
+			return drainer.UndoDrain(ctx, r.GetNode())
+		}
+		return drainer.DrainNode(ctx, r.GetNode())
+	})
 }
 
 // withAdmin runs do, which changes the named node.

@@ -26,8 +26,13 @@ func sessionMemoryGauges() []Metric {
 		},
 		{
 			Name: "snakepit_memory_unreplicated_sessions", Type: Gauge, Unit: "{session}",
-			Help: "This node's sessions whose checkpoint lacks a second copy on a node that is up.",
+			Help: "This node's sessions whose checkpoint has fewer copies on nodes that are up than memory_copies asks for, or none.",
 			read: ofHost(func(s *Snapshot) int { return s.MemoryStore.Unreplicated }),
+		},
+		{
+			Name: "snakepit_memory_missing_sessions", Type: Gauge, Unit: "{session}",
+			Help: "Sessions of the whole cluster whose checkpoint no node that is up has.",
+			read: ofHost(func(s *Snapshot) int { return s.MemoryStore.Missing }),
 		},
 		{
 			Name: "snakepit_memory_unpicklable_sessions", Type: Gauge, Unit: "{session}",
@@ -73,6 +78,11 @@ func sessionMemoryCounters() []Metric {
 			Name: "snakepit_memory_written_bytes_total", Type: Counter, Unit: "By",
 			Help: "Bytes of the new chunks that this host's workers have sent.",
 			read: ofHost(func(s *Snapshot) uint64 { return s.Memory.WrittenBytes }),
+		},
+		{
+			Name: "snakepit_memory_damaged_chunks_total", Type: Counter, Unit: "{chunk}",
+			Help: "Chunks that were found damaged on this host's disk. A cluster repairs them from their copies.",
+			read: ofHost(func(s *Snapshot) uint64 { return s.MemoryStore.DamagedChunks }),
 		},
 		{
 			Name: "snakepit_memory_wakes_total", Type: Counter, Unit: "{wake}",

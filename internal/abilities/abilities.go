@@ -43,6 +43,18 @@ type DiskRegistry interface {
 	DiskTrouble() error
 }
 
+// RecordRegistry has the small values that all nodes share.
+type RecordRegistry interface {
+	Records() replicated.RecordStore
+}
+
+// NodeDrainer begins and undoes the drain of a node, which it names by its id. Each method returns once the cluster
+// has recorded the request.
+type NodeDrainer interface {
+	DrainNode(ctx context.Context, id string) error
+	UndoDrain(ctx context.Context, id string) error
+}
+
 // SessionCopier has another node copy a session that it owns.
 type SessionCopier interface {
 	CopySession(ctx context.Context, node string, from, to driver.SessionID) error
@@ -55,6 +67,7 @@ type Registry struct {
 	Claims   replicated.ClaimRegistry
 	Pages    PagingRegistry
 	Disk     DiskRegistry
+	Records  RecordRegistry
 
 	// Only the registry of a cluster has these.
 	Current    driver.CurrentRegistry
@@ -70,6 +83,7 @@ type Registry struct {
 
 // OfRegistry asks a registry.
 func OfRegistry(r driver.Registry) (can Registry) {
+	can.Records, _ = r.(RecordRegistry)
 	can.States, _ = r.(driver.StateRegistry)
 	if m, ok := r.(MemoryRegistry); ok {
 		can.Memories = m.Memories()

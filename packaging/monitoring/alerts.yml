@@ -147,10 +147,20 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Checkpoints of sessions are on one node alone, and would be lost with its disk.
+          summary: Checkpoints of sessions have fewer copies than memory_copies asks for.
           description: >-
             `snakepit sessions` shows their COPIES. Bring back the nodes that `snakepit cluster status` shows as down,
             and see whether the others have room on their disks and below max_memory_store.
+
+      - alert: SnakepitMemoryMissing
+        expr: snakepit_memory_missing_sessions > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No node that is up has the checkpoints of some sessions.
+          description: >-
+            `snakepit sessions` shows them under TROUBLE. Start the nodes that are down. If their disks are lost, restore
+            the sessions from a backup, or close them.
 
       - alert: SnakepitMemoryStoreNearLimit
         expr: snakepit_memory_store_bytes / (snakepit_memory_store_limit_bytes > 0) > 0.9

@@ -20,6 +20,24 @@ type ClusterStatus struct {
 	Lease      leaseStatus      `json:"lease" doc:"the answering node's right to serve sessions"`
 	Nodes      []nodeStatus     `json:"nodes" doc:"all nodes, by name"`
 	Warnings   []clusterWarning `json:"warnings" doc:"what is wrong"`
+	Survives   *survival        `json:"survives,omitempty" doc:"what may be lost now; absent if the node's version doesn't say"`
+	Memory     *copyCounts      `json:"memory,omitempty" doc:"the copies of the sessions' checkpoints; absent if the node's version doesn't say"`
+}
+
+// survival is what a cluster may lose.
+type survival struct {
+	Nodes int  `json:"nodes" doc:"how many nodes at once, whichever they are"`
+	Zone  bool `json:"zone" doc:"any one zone"`
+}
+
+// copyCounts is a checkpoint.Census.
+type copyCounts struct {
+	Wanted    int `json:"wanted_copies" doc:"the knob memory_copies, or the number of nodes if that is less"`
+	Sessions  int `json:"sessions" doc:"sessions that have a checkpoint"`
+	Fewest    int `json:"fewest_copies" doc:"live copies of the checkpoint that has the fewest; 0 without sessions"`
+	Short     int `json:"short" doc:"sessions with a live copy, and with fewer than wanted"`
+	Missing   int `json:"missing" doc:"sessions without a live copy"`
+	InOneZone int `json:"in_one_zone" doc:"sessions whose live copies aren't known to be in two zones"`
 }
 
 // leaseStatus is a node's right to serve sessions.
@@ -53,6 +71,9 @@ type nodeStatus struct {
 	Rules       uint32     `json:"rules" doc:"newest version of the registry's rules that it knows"`
 	Unverified  int        `json:"unverified" doc:"processes of its workers whose end nobody has confirmed"`
 	Disk        diskStatus `json:"disk" doc:"the disk with its registry"`
+	Zone        string     `json:"zone,omitempty" doc:"the value of its knob zone, if it has one"`
+	Copies      int        `json:"copies,omitempty" doc:"sessions of whose checkpoint it keeps a live copy, if there are any"`
+	Drain       string     `json:"drain,omitempty" doc:"only after cluster drain: moving, blocked, or done when the node may be switched off"`
 }
 
 // diskStatus is the disk under a node's registry.
@@ -77,6 +98,9 @@ func NewClusterStatus(c members.Cluster) ClusterStatus {
 		Commit: c.Commit, Applied: c.Applied, Level: c.Level, Generation: c.Generation, Tokens: c.Tokens, Nodes: []nodeStatus{}, Warnings: []clusterWarning{},
 		Lease: leaseStatus{Held: c.Lease.Held, Endless: c.Lease.Endless, Left: Seconds(c.Lease.Left)},
 	}
+	if c.Memory.Wanted > 0 {
+		out.Survives, out.Memory = &survival{c.Survives, c.SurvivesZone}, new(copyCounts(c.Memory))
+	}
 	for _, n := range c.Nodes {
 		out.Nodes = append(out.Nodes, nodeOf(c, n))
 	}
@@ -91,7 +115,7 @@ func nodeOf(c members.Cluster, n members.Node) nodeStatus {
 		ID: n.ID, Name: n.Name, Address: n.Address, APIAddress: n.API, Machine: n.Machine, Status: n.Status, Member: n.Member, Voter: n.Voter,
 		Leader: n.Leader, Answers: n.Answers, LeaseHeld: n.LeaseHeld, Incarnation: n.Incarnation, Sessions: n.Sessions,
 		Applied: n.Applied, Behind: c.Lag(n), Version: n.Version, Rules: n.Rules, Unverified: n.Unverified,
-		LeaseLength: Seconds(n.LeaseLength), Timing: n.Timing,
+		LeaseLength: Seconds(n.LeaseLength), Timing: n.Timing, Zone: n.Zone, Copies: n.Copies, Drain: string(n.Drain),
 		Disk: diskStatus{FreeBytes: n.Disk.Free, SizeBytes: n.Disk.Size, WriteTime: Seconds(n.Disk.Write)},
 	}
 	if n.Renewed != nil {

@@ -42,6 +42,7 @@ func (p *program) clusterSubcommands() []*cobra.Command {
 		p.findsOnlyHost(p.clusterStatusCommand()),
 		p.findsOnlyHost(p.clusterEventsCommand()),
 		p.clusterTokenCommand(),
+		p.clusterDrainCommand(),
 		p.clusterLeaveCommand(),
 		p.clusterRemoveCommand(),
 		p.clusterTransferCommand(),

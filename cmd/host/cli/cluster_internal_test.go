@@ -269,6 +269,9 @@ func TestSessionsOfSeveralNodesSayWhichOneByName(t *testing.T) {
 			t.Errorf("no %s in %s", want, o.stdout)
 		}
 	}
+	if table := runOn(t, h, "sessions").stdout; !strings.Contains(table, "n3") { // the other n3 has left
+		t.Error(table)
+	}
 }
 
 func TestHostWhoseNodeHasLeftEndsWell(t *testing.T) {

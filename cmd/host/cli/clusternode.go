@@ -84,7 +84,7 @@ these processes. So first make sure that the machine is off, or that a host ther
 type nodeResult struct {
 	Name  string `json:"name" doc:"the node's name"`
 	Node  string `json:"node" doc:"the node's id"`
-	State string `json:"state" doc:"left, removed or forgot, depending on the command"`
+	State string `json:"state" doc:"drained, undrained, left, removed or forgot, depending on the command"`
 }
 
 // newLeader is the node that leads after `cluster transfer`.
@@ -107,13 +107,17 @@ func (p *program) nodeCommand(cmd *cobra.Command, done string, do func(context.C
 			if err := do(ctx, h, n.ID); err != nil {
 				return withNodeName(err, n)
 			}
-			if p.json() {
-				return output.JSON(p.stdout, nodeResult{n.Name, n.ID, done})
-			}
-			_, err = fmt.Fprintf(p.stdout, "%s node=%s id=%s\n", done, output.Cell(n.Label()), output.Cell(n.ID))
-			return err
+			return p.printNodeResult(n, done)
 		})
 	})
+}
+
+func (p *program) printNodeResult(n members.Node, done string) error {
+	if p.json() {
+		return output.JSON(p.stdout, nodeResult{n.Name, n.ID, done})
+	}
+	_, err := fmt.Fprintf(p.stdout, "%s node=%s id=%s\n", done, output.Cell(n.Label()), output.Cell(n.ID))
+	return err
 }
 
 func (p *program) clusterTransferCommand() *cobra.Command {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
 const (
@@ -26,7 +28,7 @@ func (p *program) clusterStatusCommand() *cobra.Command {
 		Use:   "status [--watch]",
 		Short: "Show the nodes, what is wrong, and what to do",
 		Long: `Show the cluster as one node sees it. The first line says whether the cluster works, and how many
-nodes it may lose. What is wrong comes last, with what to do about it.
+nodes it may lose without losing a session's memory. What is wrong comes last, with what to do.
 
   STATUS    up; draining: gets no new sessions; pausing: restarts and keeps its sessions;
             down: its lease has ended, others have its sessions; left: no longer a member
@@ -120,11 +122,10 @@ func printCluster(w io.Writer, c members.Cluster) error {
 	if _, err := io.WriteString(w, text+"\n"); err != nil {
 		return err
 	}
-	rows := [][]string{{"NODE", "STATUS", "ROLE", "LEASE", "SESSIONS", "BEHIND", "ADDRESS", "API", "VERSION", "ID"}}
-	for _, n := range c.Nodes {
-		rows = append(rows, nodeRow(c, n))
+	if err := output.Table(w, nodeTable(c)); err != nil {
+		return err
 	}
-	if err := output.Table(w, rows); err != nil {
+	if _, err := io.WriteString(w, copiesText(c.Memory)); err != nil {
 		return err
 	}
 	if err := printWarnings(w, c.Warnings); err != nil {
@@ -149,6 +150,29 @@ func tokensText(n int) string {
 		return ""
 	}
 	return ", " + output.Count(n, "token", "s") + " to join with"
+}
+
+func copiesText(m checkpoint.Census) string {
+	if m.Sessions == 0 {
+		return ""
+	}
+	return fmt.Sprintf("\nmemory of %s: %d with all copies (%d each), %d with too few, %d with none\n",
+		output.Count(m.Sessions, "session", "s"), max(m.Sessions-m.Short-m.Missing, 0), m.Wanted, m.Short, m.Missing)
+}
+
+// nodeTable has the column ZONE only if a node has a zone.
+func nodeTable(c members.Cluster) [][]string {
+	rows := [][]string{{"NODE", "STATUS", "ROLE", "LEASE", "SESSIONS", "BEHIND", "ADDRESS", "API", "VERSION", "ID"}}
+	for _, n := range c.Nodes {
+		rows = append(rows, nodeRow(c, n))
+	}
+	if slices.ContainsFunc(c.Nodes, func(n members.Node) bool { return n.Zone != "" }) {
+		rows[0] = append(rows[0], "ZONE")
+		for i, n := range c.Nodes {
+			rows[i+1] = append(rows[i+1], n.Zone)
+		}
+	}
+	return rows
 }
 
 func nodeRow(c members.Cluster, n members.Node) []string {

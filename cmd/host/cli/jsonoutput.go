@@ -75,6 +75,7 @@ func jsonOutputs() map[string][]jsonOutput {
 		"cluster token revoke": one(backend.JoinToken{}),
 		"cluster leave":        one(nodeResult{}),
 		"cluster remove":       one(nodeResult{}),
+		"cluster drain":        one(nodeResult{}),
 		"cluster forget":       one(nodeResult{}),
 		"cluster transfer":     one(newLeader{}),
 		"cluster rebalance":    one(rebalanceResult{}),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/members"
 )
 
 func (p *program) sessionsCommand() *cobra.Command {
@@ -44,7 +45,7 @@ func (p *program) sessions(ctx context.Context, e backend.Host, pool string) err
 	if err != nil {
 		return err
 	}
-	list = byNodeName(ctx, e, list)
+	list = p.byNodeName(ctx, e, list)
 	if p.json() {
 		return output.JSON(p.stdout, output.Filled(list))
 	}
@@ -52,7 +53,7 @@ func (p *program) sessions(ctx context.Context, e backend.Host, pool string) err
 }
 
 // byNodeName replaces the ids of each session's nodes by the names that people know.
-func byNodeName(ctx context.Context, e backend.Host, list []backend.SessionStatus) []backend.SessionStatus {
+func (p *program) byNodeName(ctx context.Context, e backend.Host, list []backend.SessionStatus) []backend.SessionStatus {
 	if len(list) == 0 {
 		return list
 	}
@@ -64,9 +65,13 @@ func byNodeName(ctx context.Context, e backend.Host, list []backend.SessionStatu
 	if err != nil {
 		return list
 	}
+	rivals := c
+	if !p.json() { // For people, a member keeps its name beside the nodes that it has replaced.
+		rivals.Nodes = filter(c.Nodes, func(n members.Node) bool { return n.Member })
+	}
 	nameOf := func(id string) string {
 		if n, known := c.Node(id); known {
-			return c.Reference(n)
+			return rivals.Reference(n)
 		}
 		return id
 	}

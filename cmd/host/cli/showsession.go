@@ -49,7 +49,7 @@ func (p *program) showSession(ctx context.Context, e backend.Host, id string) er
 	case err != nil:
 		return err
 	}
-	s.SessionStatus = byNodeName(ctx, e, []backend.SessionStatus{s.SessionStatus})[0]
+	s.SessionStatus = p.byNodeName(ctx, e, []backend.SessionStatus{s.SessionStatus})[0]
 	if p.json() {
 		return output.JSON(p.stdout, s)
 	}

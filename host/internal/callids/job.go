@@ -68,6 +68,16 @@ func (c *jobCounts) remove(r driver.Request) {
 	}
 }
 
+// Jobs counts the unfinished jobs on this node.
+func (t *Table) Jobs() (all int) {
+	t.jobs.mu.Lock()
+	defer t.jobs.mu.Unlock()
+	for _, count := range t.jobs.byCaller {
+		all += int(count)
+	}
+	return all
+}
+
 // CheckJob refuses an operation on a job while a node may ignore it.
 func (t *Table) CheckJob(op calls.Op) error {
 	if !op.GivesState() || t.cfg.Claims == nil || t.cfg.Claims.Supported() {

@@ -36,6 +36,7 @@ func (n *Node) Run(ctx context.Context) {
 	defer duties.Wait()
 	duties.Go(func() { n.reapDeadNodes(ctx) })
 	duties.Go(func() { n.copyResults(ctx) })
+	duties.Go(func() { n.publishZone(ctx) })
 	n.serve(ctx)
 }
 

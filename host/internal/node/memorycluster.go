@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -8,11 +9,36 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
+	"github.com/snakepit-go/snakepit/internal/replicated"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // MemoryCluster shows the cluster to the store of the sessions' memory. The registry must be open.
 func (n *Node) MemoryCluster() memorystore.Cluster { return memoryCluster{n.registry()} }
+
+// UseMemoryStore lets the cluster's status tell of the sessions' memory.
+func (n *Node) UseMemoryStore(s *memorystore.Store) { n.store.Store(s) }
+
+// addMemory adds the census of copies to this node's view, and why their repair fails.
+func (n *Node) addMemory(c *members.Cluster) {
+	store := n.store.Load()
+	if store == nil {
+		return
+	}
+	census, byNode := store.Census()
+	c.Memory = census
+	for i := range c.Nodes {
+		c.Nodes[i].Copies = byNode[c.Nodes[i].ID]
+	}
+	if err := store.RepairTrouble(); err != nil {
+		cause := errdefs.Of(err)
+		c.Warnings = append(c.Warnings, members.Warning{
+			Kind: "repair_fails", Node: c.Self, Text: "the repair of copies can't go on: " + cause.Message, Hint: cmp.Or(cause.Hint, "look at that node's log"),
+		})
+	}
+}
 
 type memoryCluster struct{ registry *cluster.Node }
 
@@ -22,12 +48,13 @@ func (c memoryCluster) ID() string { return c.registry.ID() }
 // Members implements memorystore.Cluster.
 func (c memoryCluster) Members() []memorystore.Member {
 	var all []memorystore.Member
-	voters := c.registry.Voters()
+	voters, records := c.registry.Voters(), c.registry.Records()
 	for _, m := range c.registry.Members() {
 		if m.Status != cluster.StatusLeft {
 			all = append(all, memorystore.Member{
 				ID: m.ID, Name: m.Name, Machine: m.Machine.Machine, Incarnation: m.Incarnation,
 				State: stateOf(m), IsPausing: m.Status == cluster.StatusPausing, IsVoter: slices.Contains(voters, m.ID),
+				Zone: replicated.ZoneOf(records, m.ID), HasDrain: replicated.HasDrain(records, m.ID),
 			})
 		}
 	}

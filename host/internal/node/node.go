@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/takeover"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/internal/memorystore"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -63,15 +64,17 @@ type Node struct {
 
 	engine    *host.Host // nil until Bind
 	isBound   atomic.Bool
-	survivors *takeover.Survivors // nil until Bind
+	store     atomic.Pointer[memorystore.Store] // nil until UseMemoryStore
+	survivors *takeover.Survivors               // nil until Bind
 
 	cancel   context.CancelFunc // ends the port
 	linking  sync.WaitGroup
 	linkLost chan error // capacity 1: the error that ended the port
 
-	leaving     atomic.Bool   // the membership ends with the host
-	left        chan error    // capacity 1: the result of leaving the cluster
-	diskChanged chan struct{} // capacity 1: the disk is full, or isn't any more
+	leaving      atomic.Bool            // the membership ends with the host
+	drainTrouble atomic.Pointer[string] // why the last attempt of a drain has left sessions here; nil: it hasn't
+	left         chan error             // capacity 1: the result of leaving the cluster
+	diskChanged  chan struct{}          // capacity 1: the disk is full, or isn't any more
 }
 
 // Listen gets the node's certificate if it needs one, and opens the cluster's port. ctx bounds only

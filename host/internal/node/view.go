@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -57,7 +58,7 @@ func (v view) View() members.Cluster {
 	if !c.Lease.Endless {
 		c.Lease.Left = left
 	}
-	c.Warnings = v.warnings(registry)
+	c.Warnings = append(v.warnings(registry), v.n.drainReports()...)
 	renewals, unverified := registry.Renewals(), v.unverified(registry)
 	for _, m := range o.Members {
 		one := nodeOf(m)
@@ -71,8 +72,13 @@ func (v view) View() members.Cluster {
 			one.Timing = v.n.cfg.Knobs.Timing
 			one.Disk.Write = max(o.DiskHangs, o.DiskWrite)
 		}
+		one.Zone = replicated.ZoneOf(registry.Records(), m.ID)
+		if replicated.HasDrain(registry.Records(), m.ID) {
+			one.Drain = replicated.DrainMoving
+		}
 		c.Nodes = append(c.Nodes, one)
 	}
+	v.n.addMemory(&c)
 	return c
 }
 

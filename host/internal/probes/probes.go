@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -127,10 +128,14 @@ func (s *Server) health(ctx context.Context, part string) error {
 	case part != "live" && !source.hasStarted():
 		return errors.New(starting)
 	}
-	if err := source.Health(ctx, part); err != nil {
-		return &errdefs.Error{Reason: errdefs.ReasonOf(err)}
+	err := source.Health(ctx, part)
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, checkpoint.ErrRepairing):
+		return checkpoint.ErrRepairing
 	}
-	return nil
+	return &errdefs.Error{Reason: errdefs.ReasonOf(err)}
 }
 
 func (s *Source) hasStarted() bool {
