@@ -241,7 +241,7 @@ func (r *reader) readPair(f Flag, pool string) {
 	}
 	name = strings.TrimSpace(name)
 	if rest, ok := strings.CutPrefix(name, "pools."); ok && pool == "" {
-		if pool, name, ok = r.splitPool(rest); !ok {
+		if pool, name, ok = r.poolOfFlag(rest, at); !ok {
 			r.fault(at, "", "%q names no pool that there is: want pools.NAME.knob=value", clip("pools."+rest))
 			return
 		}
@@ -257,6 +257,25 @@ func (r *reader) readPair(f Flag, pool string) {
 		return
 	}
 	r.put(k, pool, v, at)
+}
+
+// poolOfFlag splits what follows "pools." in a flag. The one pool of the single-pool form is called default.
+// NAME.adapter adds a pool that no source has named.
+func (r *reader) poolOfFlag(text string, at Origin) (pool, knob string, ok bool) {
+	if pool, knob, ok = r.splitPool(text); ok {
+		return pool, knob, true
+	}
+	if knob, ok = strings.CutPrefix(text, defaultPool+"."); ok && r.hasSharedAdapter() {
+		return defaultPool, knob, true
+	}
+	pool, ok = strings.CutSuffix(text, ".adapter")
+	return pool, "adapter", ok && r.declare(pool, at)
+}
+
+// hasSharedAdapter reports whether a source has the single-pool form. That may be a flag which is yet to be read.
+func (r *reader) hasSharedAdapter() bool {
+	return slices.ContainsFunc(r.entries, func(e entry) bool { return e.pool == "" && e.knob.Name == "adapter" }) ||
+		slices.ContainsFunc(r.src.Flags, func(f Flag) bool { return strings.HasPrefix(f.Pair, "adapter=") })
 }
 
 // splitPool splits NAME.knob and NAME.knob.key. A pool's name may have dots too. If several names fit, the
