@@ -35,6 +35,7 @@ func (r rig) newKubernetes(built *image) *kubernetes {
 	r.background("etcd", k.in("etcd", "--data-dir", filepath.Join(dir, "etcd"))...)
 	r.background("kube-apiserver", k.in("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--cert-dir="+dir,
 		"--bind-address=127.0.0.1", "--advertise-address="+k.address, "--service-cluster-ip-range=10.79.0.0/24",
+		"--authorization-mode=RBAC", "--feature-gates=PodTopologyLabelsAdmission=true", // the default from 1.35 on
 		"--token-auth-file="+r.write(dir, "tokens", token+",test,test,system:masters\n"),
 		"--service-account-issuer=test", "--service-account-key-file="+key, "--service-account-signing-key-file="+key)...)
 	r.eventually("the API server is ready", func() bool {

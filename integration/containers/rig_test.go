@@ -21,15 +21,9 @@ import (
 // The subtests share one image, whose build takes a minute.
 func TestPackagingRunsInContainers(t *testing.T) {
 	slow.System(t)
-	installed := filepath.Join(program.Root(t), ".bin", "containers")
-	if _, err := os.Stat(filepath.Join(installed, ".ready")); err != nil {
-		t.Skip("`make test-system` installs the tools, with micromamba")
-	}
+	installed := useTools(t)
 	r := rig{t}
-	if _, err := r.try("unshare", "--net", "--mount", "ip", "link", "add", "lan", "type", "bridge"); err != nil {
-		t.Skipf("namespaces need root and iproute2: %v", err)
-	}
-	t.Setenv("PATH", filepath.Join(installed, "tools", "bin")+":"+os.Getenv("PATH"))
+	r.needNamespaces()
 	built := r.buildImage(filepath.Join(installed, "python"), r.app("one", "iniconfig"))
 	t.Setenv("HOME", t.TempDir()) // the tools must not find the user's clusters or settings
 
@@ -39,8 +33,25 @@ func TestPackagingRunsInContainers(t *testing.T) {
 	t.Run("values", func(t *testing.T) { testValues(rig{t}, built) })
 }
 
+// useTools puts Helm and the other tools on the path, and returns their folder.
+func useTools(t *testing.T) string {
+	t.Helper()
+	installed := filepath.Join(program.Root(t), ".bin", "containers")
+	if _, err := os.Stat(filepath.Join(installed, ".ready")); err != nil {
+		t.Skip("`make test-system` installs the tools, with micromamba")
+	}
+	t.Setenv("PATH", filepath.Join(installed, "tools", "bin")+":"+os.Getenv("PATH"))
+	return installed
+}
+
 // rig runs commands in the repository's root, and ends the test when a step fails.
 type rig struct{ *testing.T }
+
+func (r rig) needNamespaces() {
+	if _, err := r.try("unshare", "--net", "--mount", "ip", "link", "add", "lan", "type", "bridge"); err != nil {
+		r.Skipf("namespaces need root and iproute2: %v", err)
+	}
+}
 
 func (r rig) check(err error) {
 	r.Helper()

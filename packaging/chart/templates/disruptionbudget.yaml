@@ -1,9 +1,9 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{ include "snakepit.labels" . }}
+  name: {{ include "snakepit.name" . }}
+  {{- include "snakepit.metadata" (list . dict) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{ include "snakepit.labels" . }}
+    matchLabels: {{ include "snakepit.selector" . }}

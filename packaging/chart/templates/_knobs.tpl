@@ -1,0 +1,92 @@
+{{/* The flags for the user's knobs, and for those that the rest of the chart depends on. */}}
+{{- define "snakepit.flags" }}
+{{- $knobs := include "snakepit.knobs" . | fromJson }}
+{{- $fixed := dict
+  "bootstrap_expect" (min 7 .Values.replicas)
+  "join" (printf "%s-nodes.%s.svc" (include "snakepit.name" .) .Release.Namespace)
+  "cluster_secret_file" "/etc/snakepit/secret"
+  "data_dir" "/var/lib/snakepit/data"
+  "http_listen" "0.0.0.0:8080"
+  "health_listen" "0.0.0.0:8081" }}
+{{- range keys $knobs }}
+{{- if hasKey $fixed . }}{{ fail (printf "remove knobs.%s: the chart sets that knob itself" .) }}{{ end }}
+{{- end }}
+{{- if and .Values.zoneFrom (hasKey $knobs "zone") }}{{ fail "remove knobs.zone: with zoneFrom, each pod has its own" }}{{ end }}
+{{- $defaults := dict }}
+{{- if eq (include "snakepit.scheme" .) "http" }}{{ $_ := set $defaults "http_plain" true }}{{ end }}
+{{- if (.Values.serviceMonitor).enabled }}{{ $_ := set $defaults "health_metrics" true }}{{ end }}
+{{- range $name, $value := mergeOverwrite $defaults $knobs $fixed }}
+- {{ printf "--set=%s=%v" $name $value | quote }}
+{{- end }}
+{{- end }}
+
+{{- define "snakepit.scheme" }}
+{{- $knobs := include "snakepit.knobs" . | fromJson }}
+{{- if or $knobs.http_tls_cert (eq (toString $knobs.http_tls_auto) "true") (eq (toString $knobs.http_plain) "false") }}https{{ else }}http{{ end }}
+{{- end }}
+
+{{/* The value knobs, which has the form of snakepit.yaml, as a JSON object of the names and texts that --set takes. */}}
+{{- define "snakepit.knobs" }}
+{{- $knobs := .Values.knobs | default dict }}
+{{- $flat := dict }}
+{{- include "snakepit.flatten" (dict "into" $flat "prefix" "" "knobs" (omit $knobs "pools" "pool_config")) }}
+{{- include "snakepit.flatten" (dict "into" $flat "prefix" "pools.default." "knobs" $knobs.pool_config) }}
+{{- range $name, $pool := $knobs.pools }}
+{{- if kindIs "slice" $knobs.pools }}{{ $name = required "each pool in the list knobs.pools needs a name" $pool.name }}{{ end }}
+{{- include "snakepit.flatten" (dict "into" $flat "prefix" (printf "pools.%v." $name) "knobs" (omit ($pool | default dict) "name")) }}
+{{- end }}
+{{- toJson $flat }}
+{{- end }}
+
+{{/* A map is a group of knobs, as in sandbox: {preload: [json]}, unless its knob takes a map. */}}
+{{- define "snakepit.flatten" }}
+{{- $takeMaps := list "env" "adapter_env" "python_extra_env" "adapter_args" "weights" "jwt_roles" }}
+{{- range $name, $value := .knobs }}
+{{- $isDotted := contains "." $name }}
+{{- if not $isDotted }}{{ $name = lower $name | replace "-" "_" }}{{ end }}
+{{- $key := print $.prefix $name }}
+{{- if kindIs "invalid" $value }}
+{{- else if and (kindIs "map" $value) (not (has $name $takeMaps)) (not $isDotted) }}
+{{- include "snakepit.flatten" (dict "into" $.into "prefix" (print $key "_") "knobs" $value) }}
+{{- if eq $name "sandbox" }}{{ $_ := set $.into $key "true" }}{{ end }}
+{{- else if and (eq $name "socket_mode") (not (kindIs "string" $value)) }}
+{{- $_ := set $.into $key (printf "%04o" (int $value)) }}{{/* Helm has read 0660 as an octal number. */}}
+{{- else }}
+{{- $_ := set $.into $key (include "snakepit.text" $value) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* A value as a flag has it. toJson keeps a large number from getting an exponent. */}}
+{{- define "snakepit.text" }}
+{{- if kindIs "slice" . }}
+{{- $items := list }}
+{{- range . }}{{ $items = append $items (include "snakepit.text" .) }}{{ end }}
+{{- ternary (toJson $items) (join "," $items) (contains "," (join "" $items)) }}
+{{- else if kindIs "string" . }}{{ . }}
+{{- else }}{{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/*
+A stop gives shutdown_timeout to the moves, to the running calls, and to the last checkpoints, which get 30 s at least.
+Ten more seconds cover the preStop hook and the end of the workers.
+*/}}
+{{- define "snakepit.gracePeriod" }}
+{{- $needed := 0 }}
+{{- with (include "snakepit.knobs" . | fromJson).shutdown_timeout }}
+{{- $timeout := include "snakepit.seconds" . | int }}
+{{- $needed = add 10 $timeout $timeout (max $timeout 30) }}
+{{- end }}
+{{- max $needed .Values.terminationGracePeriodSeconds }}
+{{- end }}
+
+{{/* The seconds of a text such as 90, 1m30s or "2 minutes", rounded up. */}}
+{{- define "snakepit.seconds" }}
+{{- $units := dict "" 1 "s" 1 "ms" 0.001 "mil" 0.001 "m" 60 "h" 3600 "d" 86400 }}
+{{- $sum := 0 }}
+{{- range regexFindAll "[0-9.]+[a-z]*" (lower . | nospace | replace "_" "") -1 }}
+{{- $sum = addf $sum (mulf (regexFind "[0-9.]+" .) (get $units (regexFind "ms|mil|[a-z]" .))) }}
+{{- end }}
+{{- ceil $sum | int }}
+{{- end }}
