@@ -41,6 +41,9 @@ type Config struct {
 	// Pools says for how many more sessions each pool has room. If Pools is nil, no pool has room. A
 	// node without room is given no session of a node that is down. Pools mustn't block.
 	Pools func() map[string]uint32
+	// StoreFull reports whether the node has no room for the checkpoints of sessions. It's then given sessions only
+	// if no other node takes them. StoreFull may be nil, and mustn't block.
+	StoreFull func() bool
 	// OnLease is told of each change of the node's lease, in order. It mustn't block,
 	// nor call the node.
 	OnLease func(Lease)

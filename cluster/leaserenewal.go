@@ -75,6 +75,7 @@ func (m *membership) renewOnce(ctx context.Context) error {
 	}
 	if err == nil {
 		m.noteLeaderAt(granted.GetApplied())
+		m.fullStores.Store(new(granted.GetFullStores()))
 		m.extendLease(incarnation, sent, granted)
 	}
 	return err
@@ -87,7 +88,7 @@ func (m *membership) requestRenewal(ctx context.Context, incarnation uint64) (*s
 		Id: m.n.ID(), Incarnation: incarnation, Nonce: m.nonce, Applied: m.n.machine.Index(), Pools: m.poolRoom(),
 		Draining: m.draining.Load() || replicated.HasDrain(m.n.machine.Records(), m.n.ID()),
 		SlowDisk: m.n.disk.watchdog.unfit(), Length: durationpb.New(m.wantedLease()),
-		DiskWrite: durationpb.New(m.n.disk.watchdog.times.typical()),
+		DiskWrite: durationpb.New(m.n.disk.watchdog.times.typical()), StoreFull: m.n.HasFullStore(m.n.ID()),
 	}
 	if after := m.n.cfg.RehomeAfter; after != 0 {
 		request.RehomeAfter = durationpb.New(after)

@@ -12,7 +12,6 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/cluster/leader"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -40,6 +39,7 @@ type membership struct {
 	leading      atomic.Pointer[leader.Leader] // nil: this node doesn't lead, or not yet
 	successor    atomic.Pointer[string]        // the node that is to lead, since this node's disk is slow; nil: none
 	draining     atomic.Bool
+	fullStores   atomic.Pointer[[]string] // the nodes without room for checkpoints, as of the last renewal
 	stalls       stallHistory
 	lag          applyLag
 	registration atomic.Pointer[registration] // nil: this start isn't registered yet

@@ -2,11 +2,11 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster/leader"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -61,6 +61,19 @@ func (n *Node) OtherOwners() (all []Owner) {
 		}
 	}
 	return all
+}
+
+// HasFullStore reports whether a node has no room for checkpoints ([Config.StoreFull]). It reads memory alone.
+// This node hears of the others when it renews its lease.
+func (n *Node) HasFullStore(node string) bool {
+	if node == n.ID() {
+		return n.cfg.StoreFull != nil && n.cfg.StoreFull()
+	}
+	if n.membership == nil {
+		return false
+	}
+	full := n.membership.fullStores.Load()
+	return full != nil && slices.Contains(*full, node)
 }
 
 // spreadPlaces gives one owner for each session, and takes the nodes in turn. So the sessions are

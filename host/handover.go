@@ -44,3 +44,13 @@ func (h *Host) TakeSaved(s driver.SavedSession) error {
 	}
 	return h.sessions.Keep(s)
 }
+
+// ExpectSession notes that another node is about to move a session here. For an hour, the session then wakes on
+// this node, however many others the node has. It fails only for an invalid id.
+func (h *Host) ExpectSession(id driver.SessionID) error {
+	if err := driver.ValidateSessionID(id); err != nil {
+		return err
+	}
+	h.sessions.Expect(id)
+	return nil
+}

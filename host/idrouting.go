@@ -30,7 +30,7 @@ func (r *routes) routeByID(o opening, c *Call) (node string, err error) {
 		return "", r.runHere(o, c)
 	}
 	err = r.forward(o, c, forwardTarget{node: node, pool: c.req.Pool})
-	if err != nil && c.isClaimed && (calls.MayTryNextNode(err) || errdefs.ReasonOf(err) == errdefs.NoQuorum) {
+	if err != nil && c.isClaimed && (r.mayTryNextNode(c, err) || errdefs.ReasonOf(err) == errdefs.NoQuorum) {
 		if _, missing := r.host.resolve(o.wait, c.req); missing == nil {
 			return "", r.runHere(o, c)
 		}
@@ -63,13 +63,13 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 	if err != nil && (missing != nil || !c.isClaimed) {
 		return "", err
 	}
-	var nodes []string
-	for _, t := range offers {
-		nodes = append(nodes, t.Node)
-	}
 	self, _ := r.owners.Self()
-	if (missing == nil && !cannotOpen) || len(nodes) == 0 {
-		nodes = append(nodes, self.Node)
+	if (missing == nil && !cannotOpen) || len(offers) == 0 {
+		offers = append(slices.Clip(offers), driver.NodeTool{Node: self.Node})
+	}
+	var nodes []string
+	for _, t := range r.host.sessions.PreferRoom(&c.req, offers) {
+		nodes = append(nodes, t.Node)
 	}
 	if chosen := callids.Choose(nodes, c.id); chosen != self.Node {
 		return chosen, nil

@@ -297,6 +297,10 @@ func (*checkpointStore) Replicate(context.Context, checkpoint.Hash, checkpoint.R
 	return nil, nil
 }
 
+func (*checkpointStore) ReplicateFrom(context.Context, string, checkpoint.Hash, checkpoint.Row) ([]string, error) {
+	return nil, nil
+}
+
 func (*checkpointStore) CheckRoom(context.Context, checkpoint.Row, string) error { return nil }
 func (*checkpointStore) Send(context.Context, checkpoint.Row, string) error      { return nil }
 func (*checkpointStore) Has(checkpoint.Hash) bool                                { return true }

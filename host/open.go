@@ -89,6 +89,11 @@ func (h *Host) open(ctx context.Context, c *Call) error {
 
 // openHere runs a call on this node.
 func (h *Host) openHere(o opening, c *Call) error {
+	// A job that follows its session has just moved, and ids in memory would stay behind.
+	maySpread := c.op.MayRun() && c.op != calls.TakeJob && !h.cfg.IDsInMemory
+	if maySpread && h.sessions.Spread(o.wait, &c.req) {
+		return driver.SessionMoved(c.req.Session)
+	}
 	if c.req.CallID != "" {
 		return h.openByID(o, c)
 	}

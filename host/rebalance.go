@@ -63,9 +63,9 @@ func (h *Host) shift(ctx context.Context, s balance.Shift, wait time.Duration) e
 }
 
 // Balance plans the fewest moves that spread the sessions of a pool evenly over those nodes
-// that have the pool. With an empty name it plans for every pool. The host never rebalances
-// by itself, because that would take sessions away from caches and neighbours that only the
-// operator knows of.
+// that have the pool. With an empty name it plans for every pool. A node without room for checkpoints gets none.
+// By itself the host moves only sessions that sleep, because it would take others away from caches and
+// neighbours that only the operator knows of.
 func (h *Host) Balance(ctx context.Context, pool string, nodes []balance.NodeRoom) (balance.Balance, error) {
 	if err := h.sessions.AwaitCurrentRegistry(ctx); err != nil {
 		return balance.Balance{}, err
@@ -80,5 +80,5 @@ func (h *Host) Balance(ctx context.Context, pool string, nodes []balance.NodeRoo
 	}
 	// Sessions with little memory move first: they are quick, and fit where others don't.
 	slices.SortStableFunc(records, func(a, b driver.Session) int { return cmp.Compare(sizes[a.ID], sizes[b.ID]) })
-	return balance.Of(records, pool, nodes), nil
+	return balance.Of(records, pool, h.sessions.UsableRoom(nodes)), nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // routeByTool runs a call without a session, or one whose session doesn't exist yet. If
@@ -23,6 +24,8 @@ func (r *routes) routeByTool(o opening, c *Call) (node string, err error) {
 	switch {
 	case missing == nil && r.spills(o.whole, c):
 		return r.spill(o, c)
+	case missing == nil && c.target.pool != nil && r.lacksRoomFor(c):
+		return r.openWithRoom(o, c)
 	case missing == nil:
 		return "", r.host.openHere(o, c)
 	case !calls.MayBeElsewhere(missing):
@@ -39,7 +42,7 @@ func (r *routes) routeToOthers(o opening, c *Call, missing error) (node string, 
 	case err != nil:
 		return "", err
 	case len(offers) > 0:
-		return r.tryEachOffer(o, c, offers)
+		return r.tryEachOffer(o, c, r.host.sessions.PreferRoom(&c.req, offers))
 	case missing != nil:
 		return "", r.host.catalog.NotAnywhere(c.req, missing)
 	}
@@ -54,11 +57,38 @@ func (r *routes) tryEachOffer(o opening, c *Call, offers []driver.NodeTool) (nod
 		t := offers[(first+uint64(i))%uint64(len(offers))]
 		node = t.Node
 		err = r.forward(o, c, forwardTarget{node: t.Node, pool: t.Pool})
-		if err == nil || !calls.MayTryNextNode(err) || o.wait.Err() != nil {
+		if err == nil || !r.mayTryNextNode(c, err) || o.wait.Err() != nil {
 			return node, err
 		}
 	}
 	return node, err
+}
+
+// lacksRoomFor reports whether the call opens a session while this node has no room for checkpoints.
+func (r *routes) lacksRoomFor(c *Call) bool {
+	if c.req.Session == "" {
+		return false
+	}
+	self, _ := r.owners.Self()
+	return r.host.sessions.HasFullStore(self.Node)
+}
+
+// openWithRoom opens a session on a node that has room for checkpoints, or here if no such node takes it.
+func (r *routes) openWithRoom(o opening, c *Call) (node string, err error) {
+	offers, _ := r.host.catalog.Offers(driver.Request{Tool: c.req.Tool, Pool: c.target.pool.Name()})
+	if roomy := r.host.sessions.WithRoom(offers); len(roomy) > 0 {
+		node, err = r.tryEachOffer(o, c, roomy)
+		if err == nil || !r.mayTryNextNode(c, err) || o.wait.Err() != nil {
+			return node, err
+		}
+	}
+	return "", r.host.openHere(o, c)
+}
+
+// mayTryNextNode is calls.MayTryNextNode. Another node's quota doesn't fail a session that this node has passed on.
+func (r *routes) mayTryNextNode(c *Call, err error) bool {
+	isAtQuota := errdefs.ReasonOf(err) == errdefs.SessionQuota && !errdefs.MayHaveRun(err)
+	return calls.MayTryNextNode(err) || (isAtQuota && r.lacksRoomFor(c))
 }
 
 // lacksDisk reports whether this node's registry takes no new sessions.
@@ -101,6 +131,7 @@ func (r *routes) spill(o opening, c *Call) (node string, err error) {
 	q := c.req
 	q.Pool = c.target.pool.Name()
 	offers, _ := r.host.catalog.Offers(q)
+	offers = r.host.sessions.PreferRoom(&q, offers)
 	if len(offers) > 0 {
 		t := offers[r.nextOffer.Add(1)%uint64(len(offers))]
 		err = r.forward(o, c, forwardTarget{node: t.Node, pool: t.Pool})

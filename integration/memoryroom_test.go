@@ -3,12 +3,15 @@
 package integration_test
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -68,4 +71,130 @@ func TestSessionMovesOnlyToANodeWithRoomForItsMemory(t *testing.T) {
 			t.Errorf("session %s is on %q after the drain, %v", id, details.GetStatus().GetNode(), err)
 		}
 	}
+}
+
+func (d diarist) moveTo(node *member) {
+	d.t.Helper()
+	if _, err := d.client.MoveSession(d.t.Context(), d.session, node.ID); err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+func (d diarist) isOn(node *member) bool {
+	d.t.Helper()
+	details, err := d.client.SessionDetails(d.t.Context(), d.session)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return details.GetStatus().GetNode() == node.ID
+}
+
+func (p *place) awaitFullStores(t *testing.T, count int) {
+	t.Helper()
+	eventually(t, fmt.Sprint("the status doesn't tell of ", count, " full stores"), func() bool {
+		return strings.Count(p.run(t, "cluster", "status", "-o", "json", "--data-dir", filepath.Join(p.dir, "n1")).stdout, `"store_full"`) == count
+	})
+}
+
+// failWrites lets a node's store refuse all writes, also those of root, until mend is called.
+func (p *place) failWrites(t *testing.T, node string) (mend func() error) {
+	t.Helper()
+	temp := filepath.Join(p.dir, node, "memory", "tmp")
+	if err := errors.Join(os.RemoveAll(temp), os.WriteFile(temp, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return func() error { return os.Remove(temp) }
+}
+
+func TestNodeWhoseStoreFailsPassesSessionsOnAndLosesNoCall(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, durability := range []string{"sync", "async"} {
+		t.Run(durability, func(t *testing.T) {
+			newPlace(t).outlastStore(t, durability)
+		})
+	}
+}
+
+// outlastStore uses a cluster in which the store of n3 fails twice.
+func (p *place) outlastStore(t *testing.T, durability string) {
+	t.Helper()
+	nodes := p.diaryCluster(t, "session_durability="+durability, "checkpoint_interval=1ms", "timing=wan")
+	full := nodes[2]
+	addUnstored := func(d diarist) {
+		if err := d.try("add", map[string]any{"entry": 2}); (err != nil) != (durability == "sync") {
+			t.Fatalf("a call without room: %v", err)
+		}
+		p.awaitFullStores(t, 1)
+	}
+	openOnFull := func(id string) diarist {
+		diaristOn(t, full, id).add(1)
+		eventually(t, "there is no checkpoint", func() bool {
+			return strings.Contains(p.must(t, "sessions", "show", id, "--host", full.Address), "2, on ")
+		})
+		d := diaristOn(t, nodes[0], id)
+		if !d.isOn(full) {
+			t.Fatal("a node with room passes a session on")
+		}
+		return d
+	}
+	ann := openOnFull("ann")
+	mend := p.failWrites(t, "n3")
+	addUnstored(ann)
+	ann.moveTo(nodes[1])
+	ann.want(1, 2)
+	for i := range 12 {
+		d := diaristOn(t, full, fmt.Sprint("new", i))
+		if i%2 == 0 {
+			d.options = []snakepit.CallOption{snakepit.CallID(d.session)}
+		}
+		d.add(1)
+	}
+	for _, node := range nodes[:2] {
+		eventually(t, "a node plans moves to the full node", func() bool {
+			return strings.Contains(p.run(t, "cluster", "rebalance", "--dry-run", "-o", "json", "--host", node.Address).stdout, "no room")
+		})
+	}
+	for i := range 12 { // A key chooses among all nodes, wherever its call arrives.
+		d := diaristOn(t, nodes[i%2], fmt.Sprint("keyed", i))
+		d.options = []snakepit.CallOption{snakepit.CallID(d.session)}
+		d.add(1)
+	}
+	p.run(t, "cluster", "rebalance", "--host", nodes[0].Address)
+	for _, n := range p.clusterOn(t, "n1").Nodes {
+		if n.ID == full.ID && n.Sessions > 0 {
+			t.Errorf("the full node has %d sessions", n.Sessions)
+		}
+	}
+
+	if err := mend(); err != nil {
+		t.Fatal(err)
+	}
+	p.awaitFullStores(t, 0)
+	bob := openOnFull("bob")
+	p.failWrites(t, "n3")
+	addUnstored(bob)
+	full.stop(t, syscall.SIGTERM)
+	bob.want(1, 2)
+}
+
+func TestSessionsOpenAndFailOverWhileNoNodeHasRoom(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p := newPlace(t)
+	nodes := p.diaryCluster(t, "max_memory_store=1KiB", "checkpoint_interval=1ms")
+	for _, node := range nodes {
+		diaristOn(t, node, node.ID).add(1)
+	}
+	p.awaitFullStores(t, 3)
+	opened := 0
+	eventually(t, "no session opens where it arrives", func() bool {
+		opened++
+		d := diaristOn(t, nodes[2], fmt.Sprint("s", opened))
+		d.add(1)
+		return d.isOn(nodes[2])
+	})
+	nodes[2].stop(t, syscall.SIGKILL)
+	d := diaristOn(t, nodes[0], fmt.Sprint("s", opened))
+	eventually(t, "the session has no new owner", func() bool { return d.try("read", nil) == nil })
 }

@@ -26,6 +26,7 @@ type nodeLease struct {
 	rehomeAfter time.Duration
 	renewed     bool // the node has renewed the lease in this term
 	slowDisk    bool
+	storeFull   bool
 	diskWrite   time.Duration // how long its writes typically take; zero: unknown
 
 	heard   time.Duration // when its last renewal was received
@@ -64,13 +65,14 @@ func (l *Leader) Renew(ctx context.Context, r *snakepitv1.RenewRequest) (*snakep
 	w.draining = r.GetDraining()
 	w.slowDisk = r.GetSlowDisk()
 	w.diskWrite = r.GetDiskWrite().AsDuration()
+	w.storeFull = r.GetStoreFull()
 	w.renewed = true
 	w.rehomeAfter = min(max(0, r.GetRehomeAfter().AsDuration()), fsm.MaxRehomeAfter)
 	w.pools = map[string]uint32{}
 	for _, p := range r.GetPools() {
 		w.pools[p.GetName()] = p.GetRoom()
 	}
-	return &snakepitv1.RenewResponse{Alone: l.sole && r.GetId() == l.ID, Length: durationpb.New(w.granted)}, nil
+	return &snakepitv1.RenewResponse{Alone: l.sole && r.GetId() == l.ID, Length: durationpb.New(w.granted), FullStores: l.fullStores()}, nil
 }
 
 // holder finds the lease that a node asks for, and refuses a node that may have none.

@@ -1,16 +1,12 @@
 package leader
 
-import (
-	"cmp"
-
-	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
-)
+import snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 
 // MaxPlaces is for how many sessions a node may ask for room at once.
 const MaxPlaces = 10_000
 
 // Place takes room for each session from the node that has most of it, never from the node
-// that asks.
+// that asks. Nodes without room for checkpoints come last.
 func (l *Leader) Place(r *snakepitv1.PlaceRequest) *snakepitv1.PlaceResponse {
 	pool := r.GetPool()
 	pick := map[string]*snakepitv1.NodePlace{}
@@ -20,7 +16,7 @@ func (l *Leader) Place(r *snakepitv1.PlaceRequest) *snakepitv1.PlaceResponse {
 		best := -1
 		for i, c := range candidates {
 			eligible := c.owner.Node != r.GetId() && c.pools[pool] > 0
-			hasMostRoom := best < 0 || cmp.Less(candidates[best].pools[pool], c.pools[pool])
+			hasMostRoom := best < 0 || c.hasMoreRoom(candidates[best], pool)
 			if eligible && hasMostRoom {
 				best = i
 			}
@@ -38,6 +34,23 @@ func (l *Leader) Place(r *snakepitv1.PlaceRequest) *snakepitv1.PlaceResponse {
 	}
 	l.reserve(pool, response.GetPlaces())
 	return response
+}
+
+func (c candidate) hasMoreRoom(other candidate, pool string) bool {
+	if c.storeFull != other.storeFull {
+		return other.storeFull
+	}
+	return c.pools[pool] > other.pools[pool]
+}
+
+// fullStores lists the nodes that have no room for checkpoints. l.mu is held.
+func (l *Leader) fullStores() (ids []string) {
+	for id, w := range l.leases {
+		if w.storeFull {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // reserve keeps room from being given out twice before its node renews its lease.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
-
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -19,6 +18,8 @@ type candidate struct {
 	owner   driver.Owner
 	machine driver.MachineID
 	pools   map[string]uint32 // for how many more sessions each has room
+
+	storeFull bool // it has no room for checkpoints
 }
 
 // successors says which node on a lost owner's machine gets all of its sessions, by owner.
@@ -27,11 +28,12 @@ type successors map[driver.Owner]driver.Owner
 
 // choose finds a new owner for an orphan, in this order: the same node; the successor on
 // the same machine, which can adopt the workers; another node on that machine; one of holders,
-// the nodes that have the session's checkpoint; any node. Among equal candidates, the node with
+// the nodes that have the session's checkpoint; any node; a node without room for checkpoints.
+// Among equal candidates, the node with
 // most room wins. If onlySame is set, only the same node may get the orphan. choose subtracts the
 // orphan from the chosen candidate's room.
 func (h successors) choose(o fsm.Orphan, holders []string, onlySame bool, candidates []candidate) (driver.Owner, bool) {
-	const same, heir, near, holder = 4, 3, 2, 1
+	const same, heir, near, holder, full = 4, 3, 2, 1, -1
 	best := -1
 	rank := func(c candidate) int {
 		switch {
@@ -41,6 +43,8 @@ func (h successors) choose(o fsm.Orphan, holders []string, onlySame bool, candid
 			return heir
 		case o.Row != nil && c.machine.Same(o.Row.Machine):
 			return near
+		case c.storeFull:
+			return full
 		case slices.Contains(holders, c.owner.Node):
 			return holder
 		}
@@ -180,7 +184,7 @@ func (l *Leader) candidates() []candidate {
 		if row.Status != fsm.StatusUp || !w.renewedBy(row) || now > w.heard+w.granted/2 {
 			continue
 		}
-		all = append(all, candidate{driver.Owner{Node: row.ID, Incarnation: row.Incarnation}, row.Machine, maps.Clone(w.pools)})
+		all = append(all, candidate{driver.Owner{Node: row.ID, Incarnation: row.Incarnation}, row.Machine, maps.Clone(w.pools), w.storeFull})
 	}
 	return all
 }

@@ -17,6 +17,7 @@ var (
 		abilities.PagingRegistry
 		abilities.DiskRegistry
 		abilities.RecordRegistry
+		abilities.StoreRegistry
 		driver.CurrentRegistry
 		driver.ExpiryRegistry
 		driver.LeftRegistry

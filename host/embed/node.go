@@ -44,6 +44,7 @@ func (h *Host) nodeConfig() node.Config {
 		Dir: h.dirs.Registry(), RunBases: h.dirs.RunBases(), Launcher: h.launcher.Launcher, Logger: h.logger,
 		OnEvent: h.telemetry.ClusterEvent, OnOverrides: h.onOverrides, Upgrading: h.upgrading.Load, StopHost: h.beginShutdown,
 		Services: h.registerPeerServices, FailingPools: h.failingPools, Evacuate: h.evacuateMemory,
+		StoreTrouble: func() error { return h.memory.store.Trouble() },
 	}
 }
 

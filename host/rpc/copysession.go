@@ -72,6 +72,7 @@ func (s *PeerServer) CopySession(ctx context.Context, req *snakepitv1.PeerCopySe
 
 // The engine finds these abilities of its peers at run time.
 var _ interface {
+	abilities.SessionAnnouncer
 	abilities.SessionCopier
 	driver.PeerReacher
 	driver.SessionObserver

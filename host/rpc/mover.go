@@ -184,3 +184,19 @@ func beforeDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	left := time.Until(end)
 	return context.WithTimeout(ctx, left-min(deadlineMargin, left/4))
 }
+
+// AnnounceSession implements abilities.SessionAnnouncer.
+func (p *peers) AnnounceSession(ctx context.Context, node string, id host.SessionID, pool string) error {
+	conn, err := p.conn(ctx, node)
+	if err != nil {
+		return err
+	}
+	w, err := snakepitv1.NewPeerClient(conn).Room(ctx, &snakepitv1.PeerRoomRequest{Arriving: string(id)})
+	if err != nil {
+		return peerError(ctx, node, err, hasNotRun)
+	}
+	if !w.GetExpected() {
+		return errdefs.New(errdefs.Unimplemented, "node %q is older than this one, and takes no sessions as they wake", node)
+	}
+	return host.NodeRoom{Owner: host.Owner{Node: node}, Pools: w.GetPools()}.Takes(host.Session{Pool: pool})
+}

@@ -240,13 +240,14 @@ func (s *PeerServer) MoveSession(ctx context.Context, req *snakepitv1.PeerMoveSe
 }
 
 // Room implements [snakepitv1.PeerServer].
-func (s *PeerServer) Room(context.Context, *snakepitv1.PeerRoomRequest) (_ *snakepitv1.PeerRoomResponse, err error) {
+func (s *PeerServer) Room(_ context.Context, req *snakepitv1.PeerRoomRequest) (_ *snakepitv1.PeerRoomResponse, err error) {
 	defer func() { err = peerOutcome(s.log, "Peer.Room", recover(), err) }()
 	engine, err := s.boundEngine()
 	if err != nil {
 		return nil, err
 	}
-	return &snakepitv1.PeerRoomResponse{Pools: engine.Room()}, nil
+	isExpected := engine.ExpectSession(host.SessionID(req.GetArriving())) == nil
+	return &snakepitv1.PeerRoomResponse{Pools: engine.Room(), Expected: isExpected}, nil
 }
 
 // peerOutcome is outcome as a gRPC status. Other nodes take whole errors.

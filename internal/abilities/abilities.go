@@ -55,6 +55,18 @@ type NodeDrainer interface {
 	UndoDrain(ctx context.Context, id string) error
 }
 
+// StoreRegistry knows which nodes have no room for checkpoints.
+type StoreRegistry interface {
+	// HasFullStore reads memory alone.
+	HasFullStore(node string) bool
+}
+
+// SessionAnnouncer tells another node of a session that is about to be moved there, and is to stay there.
+type SessionAnnouncer interface {
+	// AnnounceSession fails unless that node has taken note, and has room for a session of the pool.
+	AnnounceSession(ctx context.Context, node string, id driver.SessionID, pool string) error
+}
+
 // SessionCopier has another node copy a session that it owns.
 type SessionCopier interface {
 	CopySession(ctx context.Context, node string, from, to driver.SessionID) error
@@ -78,6 +90,7 @@ type Registry struct {
 	NodeList   driver.NodeLister
 	Owners     driver.OwnerRegistry
 	OwnerList  driver.OwnerLister
+	Stores     StoreRegistry
 	Tools      driver.ToolRegistry
 }
 
@@ -101,6 +114,7 @@ func OfRegistry(r driver.Registry) (can Registry) {
 	can.NodeList, _ = r.(driver.NodeLister)
 	can.Owners, _ = r.(driver.OwnerRegistry)
 	can.OwnerList, _ = r.(driver.OwnerLister)
+	can.Stores, _ = r.(StoreRegistry)
 	can.Tools, _ = r.(driver.ToolRegistry)
 	return can
 }
@@ -122,6 +136,7 @@ func OfLauncher(l driver.Launcher) (can Launcher) {
 
 // Peers is what the other nodes can be asked.
 type Peers struct {
+	Announcer  SessionAnnouncer
 	Copier     SessionCopier
 	Observer   driver.SessionObserver
 	Reacher    driver.PeerReacher
@@ -130,6 +145,7 @@ type Peers struct {
 
 // OfPeers asks the peers, which may be nil.
 func OfPeers(p driver.Peers) (can Peers) {
+	can.Announcer, _ = p.(SessionAnnouncer)
 	can.Copier, _ = p.(SessionCopier)
 	can.Observer, _ = p.(driver.SessionObserver)
 	can.Reacher, _ = p.(driver.PeerReacher)

@@ -21,6 +21,8 @@ type Store interface {
 	// one. It fails if no other node has taken any. It prefers the nodes of the row, and then nodes that have the
 	// row's pool. It returns the value for Record.Nodes, also with an error. A cluster's only member needs no copy.
 	Replicate(ctx context.Context, manifest Hash, of Row) (nodes []string, err error)
+	// ReplicateFrom is Replicate for a checkpoint that was received with Upload.To.
+	ReplicateFrom(ctx context.Context, node string, manifest Hash, of Row) (nodes []string, err error)
 	// CheckRoom asks another node whether its store has room for a row's checkpoint. It sends no chunk.
 	//
 	// Errors: disk_full, with the node's name; host_unreachable; not_found if no node has the checkpoint.
@@ -56,6 +58,8 @@ type Upload struct {
 	Origin Origin
 	Base   Hash  // the session's last checkpoint. The worker must send all chunks but those of Base
 	Limit  int64 // bytes
+	// To is the id of another node, whose disk takes the checkpoint in the place of this node's; empty: none.
+	To string
 	// Ask has the worker send the checkpoint, and blocks until the worker has ended that.
 	Ask func(ctx context.Context, t Ticket) error
 	// Taken is called once at most, as soon as further calls can't change the checkpoint.

@@ -25,14 +25,6 @@ func (s *Store) Send(ctx context.Context, of checkpoint.Row, node string) error 
 
 // askNextOwner makes a request about a row's checkpoint to the node that the session is to move to.
 func (s *Store) askNextOwner(ctx context.Context, of checkpoint.Row, node string, ask func(*reader, context.Context, call) error) error {
-	if s.peers == nil {
-		return errDown()
-	}
-	_, others, _ := s.peers.members()
-	target := slices.DeleteFunc(others, func(m Member) bool { return m.ID != node })
-	if len(target) == 0 {
-		return errDown()
-	}
 	if err := s.copiesOut.take(ctx); err != nil {
 		return err
 	}
@@ -42,8 +34,21 @@ func (s *Store) askNextOwner(ctx context.Context, of checkpoint.Row, node string
 		return err
 	}
 	defer r.close()
+	return s.askNode(ctx, node, func(ctx context.Context, c call) error { return ask(r, ctx, c) })
+}
+
+// askNode asks one node to take a checkpoint. Its error names that node.
+func (s *Store) askNode(ctx context.Context, node string, ask func(context.Context, call) error) error {
+	if s.peers == nil {
+		return errDown()
+	}
+	_, others, _ := s.peers.members()
+	target := slices.DeleteFunc(others, func(m Member) bool { return m.ID != node })
+	if len(target) == 0 {
+		return errDown()
+	}
 	_, answered, failed := firstAnswer(ctx, s.peers, target, func(ctx context.Context, c call) (struct{}, error) {
-		return struct{}{}, ask(r, ctx, c)
+		return struct{}{}, ask(ctx, c)
 	})
 	switch {
 	case answered != "":
@@ -63,7 +68,7 @@ func (r *reader) beginPut(ctx context.Context, c call) error {
 	if err != nil {
 		return err
 	}
-	err = r.sendManifest(stream, r.m.hash, c.progress)
+	err = sender{m: r.m}.sendManifest(stream, r.m.hash, c.progress)
 	if err != nil && !errors.Is(err, io.EOF) { // After io.EOF the node has ended the call, and Recv says why.
 		return err
 	}

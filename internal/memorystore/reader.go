@@ -22,10 +22,13 @@ type reader struct {
 }
 
 func (s *Store) openReader(ctx context.Context, h hash, nodes []string) (*reader, error) {
-	if err := s.open(); err != nil {
-		return nil, err
-	}
 	r := &reader{s: s, nodes: nodes}
+	if err := s.openToWrite(); err != nil {
+		if r.fetchManifest(ctx, h, err) != nil {
+			return nil, err
+		}
+		return r, nil
+	}
 	m, localErr := s.pinStored(h)
 	if localErr == nil {
 		r.m, r.writer = m, s.newWriter(m)

@@ -23,7 +23,7 @@ func (s *Store) Prepare() {
 
 // Receive implements [checkpoint.Store].
 func (s *Store) Receive(ctx context.Context, u checkpoint.Upload) (checkpoint.Stored, error) {
-	if err := s.open(); err != nil {
+	if err := s.openToWrite(); err != nil && u.To == "" {
 		return checkpoint.Stored{}, err
 	}
 	if err := s.socket.listen(); err != nil {

@@ -22,8 +22,13 @@ func (s *Store) Replicate(ctx context.Context, manifest checkpoint.Hash, of chec
 	if s.peers == nil {
 		return nil, nil
 	}
+	return s.ReplicateFrom(ctx, s.peers.ID(), manifest, of)
+}
+
+// ReplicateFrom implements [checkpoint.Store].
+func (s *Store) ReplicateFrom(ctx context.Context, node string, manifest checkpoint.Hash, of checkpoint.Row) ([]string, error) {
 	c := &copies{group: group{manifest, []*checkpoint.Row{&of}}, s: s, view: s.view()}
-	c.add(c.view.self)
+	c.add(node)
 	if len(c.view.members) == 1 && c.view.members[0].ID == c.view.self {
 		return idsOf(c.holders), nil
 	}
@@ -94,8 +99,18 @@ func noCopy(failed failures) error {
 	return e
 }
 
-// put sends the checkpoint to a node, and returns when it's on that node's disk. base is the session's last checkpoint.
+// sender gives a checkpoint to other nodes.
+type sender struct {
+	m    *manifest
+	each func(ctx context.Context, chunks []ref, use func(data []byte) error) error // as reader.each
+}
+
 func (r *reader) put(ctx context.Context, c call, base hash) error {
+	return sender{r.m, r.each}.put(ctx, c, base)
+}
+
+// put sends the checkpoint to a node, and returns when it's on that node's disk. base is the session's last checkpoint.
+func (r sender) put(ctx context.Context, c call, base hash) error {
 	stream, err := c.Put(ctx)
 	if err != nil {
 		return err
@@ -114,7 +129,7 @@ func (r *reader) put(ctx context.Context, c call, base hash) error {
 	return nil
 }
 
-func (r *reader) send(ctx context.Context, stream snakepitv1.Memory_PutClient, base hash, progress func()) error {
+func (r sender) send(ctx context.Context, stream snakepitv1.Memory_PutClient, base hash, progress func()) error {
 	if err := r.sendManifest(stream, base, progress); err != nil {
 		return err
 	}
@@ -132,7 +147,7 @@ func (r *reader) send(ctx context.Context, stream snakepitv1.Memory_PutClient, b
 	})
 }
 
-func (r *reader) sendManifest(stream snakepitv1.Memory_PutClient, base hash, progress func()) error {
+func (r sender) sendManifest(stream snakepitv1.Memory_PutClient, base hash, progress func()) error {
 	request := &snakepitv1.MemoryPutRequest{Manifest: r.m.hash[:], Base: base[:], ManifestSize: uint32(len(r.m.encoded))} //nolint:gosec // it's at most maxManifest
 	for piece := range slices.Chunk(r.m.encoded, pieceSize) {
 		request.Data = piece

@@ -21,15 +21,19 @@ const (
 // haven't, it collects and tries again. It returns the chunks that this node lacks.
 func (s *Store) admit(ctx context.Context, m *manifest) ([]ref, error) {
 	if err := s.disk.create(); err != nil { // The folder may have been removed under the running host.
-		return nil, s.diskError(err)
+		return nil, s.writeError(err)
 	}
 	s.awaitSize(ctx)
-	lacking, err := s.tryAdmit(m)
+	lacking, _, err := s.tryAdmit(m)
 	if err == nil {
 		return lacking, nil
 	}
 	_ = s.collect(ctx) // the regular collection reports what can't be removed
-	return s.tryAdmit(m)
+	lacking, needed, err := s.tryAdmit(m)
+	if err != nil {
+		s.noteRefusal(needed)
+	}
+	return lacking, err
 }
 
 func (s *Store) awaitSize(ctx context.Context) {
@@ -43,23 +47,28 @@ func (s *Store) awaitSize(ctx context.Context) {
 	}
 }
 
-func (s *Store) tryAdmit(m *manifest) ([]ref, error) {
+// tryAdmit also returns how many bytes the manifest needs.
+func (s *Store) tryAdmit(m *manifest) (lacking []ref, needed int64, err error) {
 	if needed, ok := s.index.pin(m, s.cfg.Limit); !ok {
-		e := errdefs.New(errdefs.DiskFull, "a checkpoint needs %s more in %s, which has %s of at most %s",
-			sizeText(needed), s.cfg.Dir, sizeText(s.index.usage().Bytes), sizeText(s.cfg.Limit))
-		e.Hint = "close sessions that aren't needed, or raise max_memory_store"
-		return nil, e
+		return nil, needed, s.aboveLimit(needed)
 	}
-	lacking := s.lacking(m)
-	blocks := blocksOf(len(m.encoded))
+	lacking = s.lacking(m)
+	needed = blocksOf(len(m.encoded)) * blockSize
 	for _, r := range lacking {
-		blocks += blocksOf(int(r.size))
+		needed += blocksOf(int(r.size)) * blockSize
 	}
-	if err := s.checkDisk(blocks * blockSize); err != nil {
+	if err := s.checkDisk(needed); err != nil {
 		s.unpin(m.hash)
-		return nil, err
+		return nil, needed, err
 	}
-	return lacking, nil
+	return lacking, needed, nil
+}
+
+func (s *Store) aboveLimit(needed int64) error {
+	e := errdefs.New(errdefs.DiskFull, "a checkpoint needs %s more in %s, which has %s of at most %s",
+		sizeText(needed), s.cfg.Dir, sizeText(s.index.usage().Bytes), sizeText(s.cfg.Limit))
+	e.Hint = "close sessions that aren't needed, or raise max_memory_store"
+	return e
 }
 
 // checkDisk refuses bytes that would take from the disk's reserve.

@@ -127,7 +127,7 @@ func (v *Server) Put(stream snakepitv1.Memory_PutServer) error {
 }
 
 func (s *Store) takeCopy(ctx context.Context, stream snakepitv1.Memory_PutServer) error {
-	if err := s.open(); err != nil {
+	if err := s.openToWrite(); err != nil {
 		return err
 	}
 	if err := s.copiesIn.take(ctx); err != nil {

@@ -33,6 +33,7 @@ type Store struct {
 	socket  *socket
 	tickets *tickets
 	readers readerCount
+	room    roomWatch
 	peers   *peers  // nil: the host has no other nodes
 	repair  *repair // likewise
 
@@ -66,6 +67,7 @@ func New(cfg Config) *Store {
 		collecting: make(slots, 1), changed: make(chan struct{}, 1),
 	}
 	s.index = newIndex(s.disk)
+	s.room.refused = make(chan struct{}, 1)
 	if s.log == nil {
 		s.log = hclog.NewNullLogger()
 	}
@@ -87,6 +89,7 @@ func (s *Store) Run(ctx context.Context) {
 	if s.repair != nil {
 		duties.Go(func() { s.repair.run(ctx) })
 		duties.Go(func() { s.settleIn(ctx) })
+		duties.Go(func() { s.keepWatchingRoom(ctx) })
 	}
 	s.socket.serve(ctx, s.tickets)
 	duties.Wait()

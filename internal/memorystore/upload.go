@@ -39,6 +39,9 @@ func (up *upload) read(ctx context.Context, w wire) error {
 	if err := up.readManifest(ctx, w); err != nil {
 		return err
 	}
+	if up.To != "" {
+		return up.relay(ctx, w)
+	}
 	wanted, err := up.plan(ctx)
 	if err != nil || len(up.m.chunks) == 0 {
 		return err

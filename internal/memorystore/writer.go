@@ -47,11 +47,15 @@ func (w *writer) putChunk(r ref, b buffer) error {
 	w.do(func() error {
 		defer b.free()
 		if !r.matches(b.data) {
-			return errdefs.New(errdefs.Protocol, "the bytes that were sent for chunk %s have another hash", r.hash)
+			return errWrongHash(r)
 		}
 		return w.writeChunk(r.hash, b.data)
 	})
 	return w.err()
+}
+
+func errWrongHash(r ref) error {
+	return errdefs.New(errdefs.Protocol, "the bytes that were sent for chunk %s have another hash", r.hash)
 }
 
 func (w *writer) writeChunk(h hash, data []byte) error {
@@ -85,7 +89,7 @@ func (w *writer) publishManifest() error {
 	staged := w.staged
 	w.staged = ""
 	if err := files.Publish(staged, w.s.disk.manifestPath(w.m.hash)); err != nil {
-		return w.s.diskError(err)
+		return w.s.writeError(err)
 	}
 	w.s.index.markStored(w.m.hash)
 	w.s.noteChange()
@@ -136,13 +140,14 @@ func (w *writer) takeHelper() bool {
 
 func (w *writer) note(err error) {
 	if err != nil {
+		err = w.s.writeError(err)
 		w.failure.CompareAndSwap(nil, &err)
 	}
 }
 
 func (w *writer) err() error {
 	if first := w.failure.Load(); first != nil {
-		return w.s.diskError(*first)
+		return *first
 	}
 	return nil
 }

@@ -42,3 +42,11 @@ func (n *Node) leaveToOthers(ctx context.Context) {
 	left, err := admin{n}.moveWithRetry(ctx)
 	n.cfg.Logger.Warn("sessions were handed over, since this node's disk is full", "left", left, "error", err)
 }
+
+// storeTrouble says why this node has no room for checkpoints; nil: it has room.
+func (n *Node) storeTrouble() error {
+	if !n.isBound.Load() {
+		return nil
+	}
+	return n.cfg.StoreTrouble()
+}

@@ -46,7 +46,7 @@ func (n *Node) registryConfig() cluster.Config {
 		API:   n.link.Addr(), Machine: n.cfg.Machine, Process: ownProcess(),
 		Gone:   func(p driver.Process) bool { return proc.Gone(proc.ID{PID: p.PID, Start: p.StartTime}) },
 		Timing: k.Timing, RehomeAfter: k.RehomeAfter, Pools: n.leaseFeed.room, OnLease: n.leaseFeed.onLease, OnOwner: n.leaseFeed.onOwner,
-		OnOverrides: n.cfg.OnOverrides, Clock: n.leaseFeed.clock,
+		OnOverrides: n.cfg.OnOverrides, Clock: n.leaseFeed.clock, StoreFull: func() bool { return n.storeTrouble() != nil },
 		OnEvents: n.events.add, OnDisk: n.onDisk, StallAllowance: k.StallAllowance, RemoveAfter: k.RemoveAfter,
 	}
 	if !n.cfg.Named {

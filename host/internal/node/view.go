@@ -95,6 +95,10 @@ func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
 		warn(members.Behind, "its copy of the registry is behind, so its tokens and code may be outdated",
 			"it catches up by itself, and isn't ready meanwhile; if it doesn't, look at its disk and network")
 	}
+	if trouble := errdefs.Of(v.n.storeTrouble()); trouble != nil {
+		warn("store_full", "it has no room for checkpoints: "+trouble.Message,
+			"new sessions go to nodes with room, and `snakepit sessions move` takes a session away; "+trouble.Hint)
+	}
 	if v.n.isBound.Load() {
 		for _, name := range v.n.cfg.FailingPools() {
 			warn(string(errdefs.NoWorkers), "pool "+name+" has no workers, or they keep crashing", "`snakepit status` and `snakepit pools` on that node say why")

@@ -149,7 +149,7 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	}
 	origin := checkpoint.Origin{Session: m.id, Epoch: row.Epoch, Number: m.nextNumber(row)}
 	takenAt := time.Now()
-	stored, err := m.receive(ctx, d, w, checkpoint.Upload{Origin: origin, Base: row.Manifest, Limit: d.settings().Limit, Taken: u.taken})
+	stored, err := m.receive(ctx, d, w, checkpoint.Upload{Origin: origin, Base: row.Manifest, Limit: d.settings().Limit, To: m.storesAt, Taken: u.taken})
 	if err != nil {
 		return nil, err
 	}
@@ -213,7 +213,7 @@ func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkp
 // have is kept for a while, since the loss of this machine would otherwise take the whole memory. After that, or
 // when the dict may be dropped, a checkpoint on one node is better than none. The store makes the copy later.
 func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, next checkpoint.Record) ([]string, error) {
-	nodes, err := m.keeper.store.Replicate(ctx, next.Manifest, row)
+	nodes, err := m.makeCopies(ctx, next.Manifest, row)
 	keepsLast := len(row.Nodes) > 1 && !next.Asleep && d.unsavedFor() < d.settings().Interval+secondCopyWait
 	if err != nil && (next.Sync || keepsLast) {
 		m.keeper.store.Discard(next.Manifest)
@@ -223,6 +223,13 @@ func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, nex
 		m.keeper.log.Warn("a checkpoint of a session's memory is on this node alone for now", "session", m.id, "error", err)
 	}
 	return nodes, nil
+}
+
+func (m *memory) makeCopies(ctx context.Context, manifest checkpoint.Hash, of checkpoint.Row) (nodes []string, err error) {
+	if m.storesAt != "" {
+		return m.keeper.store.ReplicateFrom(ctx, m.storesAt, manifest, of)
+	}
+	return m.keeper.store.Replicate(ctx, manifest, of)
 }
 
 // reportFailure logs why a checkpoint has failed, unless that passes by itself or is logged as a loss.

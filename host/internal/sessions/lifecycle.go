@@ -56,6 +56,8 @@ type Lifecycle struct {
 	stateReaders stateReaders
 	stateWrites  stateWrites
 	adoptions    adoptions
+	shares       *shares
+	announcer    abilities.SessionAnnouncer // nil: no session is spread
 
 	homeless <-chan *Entry // the sessions of TakeDeparted; nil: there are none
 	stuck    stuckCalls
@@ -76,6 +78,8 @@ func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 	}, cfg)
 	l.Memory = newKeeper(l)
 	l.engine.Memory = l.Memory.adopt
+	l.shares = newShares(l.can.Memories, cfg.MaxSessions)
+	l.announcer = abilities.OfPeers(cfg.Peers).Announcer
 	l.ended = &endedStates{states: l.can.States}
 	return l
 }

@@ -20,6 +20,7 @@ type memory struct {
 	// The lock guards these.
 	isRemoved bool
 	number    uint64 // the highest Record.Number that was tried
+	storesAt  string // the node whose store takes checkpoints in the place of this node's; empty: none
 }
 
 func (k *Keeper) memoryOf(id driver.SessionID) *memory {

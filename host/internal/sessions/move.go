@@ -38,6 +38,7 @@ type move struct {
 
 // Move hands one session over to another node, as host.Host.HandOverSession says.
 func (l *Lifecycle) Move(ctx context.Context, id driver.SessionID, to driver.Owner) error {
+	l.announce(ctx, id, to.Node)
 	return l.handOver(ctx, id, destination{to, sendCheckpoint}, make(places, 1))
 }
 
@@ -169,7 +170,7 @@ func (m *move) prepare(ctx context.Context, s State) error {
 	if m.session.Busy() {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}
-	if err := m.lifecycle.Memory.seal(ctx, m.session, saved); err != nil {
+	if err := m.lifecycle.Memory.seal(ctx, m.session, saved, m.to.Node); err != nil {
 		return err
 	}
 	if err := m.lifecycle.Memory.checkRoom(ctx, m.from.ID, m.to.Node, m.to.roomCheck); err != nil {
@@ -218,6 +219,7 @@ func (m *move) done(made bool) {
 	if !made {
 		m.withdrawSaved()
 	}
+	m.lifecycle.shares.release(m.from.ID)
 	m.lifecycle.Disown(m.session, hasMoved)
 	m.session.Pass()
 }

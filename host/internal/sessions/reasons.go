@@ -33,6 +33,8 @@ var (
 	ForMoveByHand = Reason{turn: turnNext, wait: waitPatiently, save: saveWithinLimits}
 	// ForNodeStop is a move because the node stops, or loses the pool.
 	ForNodeStop = Reason{turn: turnNext, wait: waitPatiently, save: saveMayFail}
+	// ForSpreading is the move of a sleeping session that a call is about to wake. It has no home, so no hook runs.
+	ForSpreading = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired}
 	// ForStop is the end of the host, or of the pool.
 	ForStop = Reason{turn: turnUnlessInCall, wait: waitAsACall, save: saveSkipped, homeEnds: true}
 )

@@ -25,8 +25,9 @@ const (
 
 // seal records a checkpoint that has all of a session's memory, so that the session can leave this node. The
 // caller has the session's turn alone. If the session stays after all, its next call goes on with the dict.
-// saved is what the save hook has just given, for that checkpoint; nil: nothing.
-func (k *Keeper) seal(ctx context.Context, s *Entry, saved []byte) error {
+// saved is what the save hook has just given, for that checkpoint; nil: nothing. If this node's store refuses the
+// checkpoint, it goes straight to nextOwner, unless that is empty.
+func (k *Keeper) seal(ctx context.Context, s *Entry, saved []byte, nextOwner string) error {
 	d := k.dictOfEntry(s)
 	if d == nil {
 		return nil
@@ -39,6 +40,12 @@ func (k *Keeper) seal(ctx context.Context, s *Entry, saved []byte) error {
 	if saved != nil {
 		d.savedForMove = saved
 	}
+	err = m.seal(ctx, d, staysInWorker)
+	if nextOwner == "" || !mayBeOfStore(err) {
+		return err
+	}
+	m.storesAt = nextOwner
+	defer func() { m.storesAt = "" }()
 	return m.seal(ctx, d, staysInWorker)
 }
 
@@ -94,7 +101,7 @@ func (k *Keeper) sealAll(ctx context.Context, endsWorkers bool) {
 			return err
 		}
 		defer s.PassUnused()
-		return k.seal(ctx, s, nil)
+		return k.seal(ctx, s, nil, "")
 	})
 	if err != nil {
 		k.log.Error("the host stops without the last checkpoints of sessions", "error", err, "hint", timeHint)

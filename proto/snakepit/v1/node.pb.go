@@ -395,7 +395,9 @@ type RenewRequest struct {
 	// How long a lease it asks for; absent: as the leader's timing says.
 	Length *durationpb.Duration `protobuf:"bytes,101,opt,name=length,proto3" json:"length,omitempty"`
 	// How long writes to its disk have typically taken lately; absent or 0: unknown.
-	DiskWrite     *durationpb.Duration `protobuf:"bytes,102,opt,name=disk_write,json=diskWrite,proto3" json:"disk_write,omitempty"`
+	DiskWrite *durationpb.Duration `protobuf:"bytes,102,opt,name=disk_write,json=diskWrite,proto3" json:"disk_write,omitempty"`
+	// It has no room for checkpoints, and is to get sessions only if no other node takes them.
+	StoreFull     bool `protobuf:"varint,110,opt,name=store_full,json=storeFull,proto3" json:"store_full,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -507,6 +509,13 @@ func (x *RenewRequest) GetDiskWrite() *durationpb.Duration {
 	return nil
 }
 
+func (x *RenewRequest) GetStoreFull() bool {
+	if x != nil {
+		return x.StoreFull
+	}
+	return false
+}
+
 // RenewResponse grants it.
 type RenewResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -515,7 +524,9 @@ type RenewResponse struct {
 	// How long the lease lasts from when the request was sent; absent: as the node's timing says.
 	Length *durationpb.Duration `protobuf:"bytes,2,opt,name=length,proto3" json:"length,omitempty"`
 	// The index of the last entry of commands that the leader has applied. Zero from earlier versions.
-	Applied       uint64 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`
+	Applied uint64 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`
+	// The nodes whose last renewal had store_full.
+	FullStores    []string `protobuf:"bytes,10,rep,name=full_stores,json=fullStores,proto3" json:"full_stores,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -569,6 +580,13 @@ func (x *RenewResponse) GetApplied() uint64 {
 		return x.Applied
 	}
 	return 0
+}
+
+func (x *RenewResponse) GetFullStores() []string {
+	if x != nil {
+		return x.FullStores
+	}
+	return nil
 }
 
 // ProposeRequest has an entry.
@@ -1155,7 +1173,7 @@ const file_snakepit_v1_node_proto_rawDesc = "" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\"2\n" +
 	"\bPoolRoom\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04room\x18\x02 \x01(\rR\x04room\"\x9b\x03\n" +
+	"\x04room\x18\x02 \x01(\rR\x04room\"\xba\x03\n" +
 	"\fRenewRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -1168,11 +1186,16 @@ const file_snakepit_v1_node_proto_rawDesc = "" +
 	"\tslow_disk\x18d \x01(\bR\bslowDisk\x121\n" +
 	"\x06length\x18e \x01(\v2\x19.google.protobuf.DurationR\x06length\x128\n" +
 	"\n" +
-	"disk_write\x18f \x01(\v2\x19.google.protobuf.DurationR\tdiskWrite\"r\n" +
+	"disk_write\x18f \x01(\v2\x19.google.protobuf.DurationR\tdiskWrite\x12\x1d\n" +
+	"\n" +
+	"store_full\x18n \x01(\bR\tstoreFull\"\x93\x01\n" +
 	"\rRenewResponse\x12\x14\n" +
 	"\x05alone\x18\x01 \x01(\bR\x05alone\x121\n" +
 	"\x06length\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06length\x12\x18\n" +
-	"\aapplied\x18\x03 \x01(\x04R\aapplied\"&\n" +
+	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12\x1f\n" +
+	"\vfull_stores\x18\n" +
+	" \x03(\tR\n" +
+	"fullStores\"&\n" +
 	"\x0eProposeRequest\x12\x14\n" +
 	"\x05entry\x18\x01 \x01(\fR\x05entry\"u\n" +
 	"\x0fProposeResponse\x128\n" +

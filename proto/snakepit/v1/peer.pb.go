@@ -1353,7 +1353,9 @@ func (*PeerMoveSessionResponse) Descriptor() ([]byte, []int) {
 
 // PeerRoomRequest asks for room.
 type PeerRoomRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A session that is about to be moved to the node, and is to wake there; empty: none.
+	Arriving      string `protobuf:"bytes,1,opt,name=arriving,proto3" json:"arriving,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1388,12 +1390,21 @@ func (*PeerRoomRequest) Descriptor() ([]byte, []int) {
 	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
+func (x *PeerRoomRequest) GetArriving() string {
+	if x != nil {
+		return x.Arriving
+	}
+	return ""
+}
+
 // PeerRoomResponse says where it is.
 type PeerRoomResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node's pools, each with how many more sessions it may get; 0: it's full, can't
 	// start its workers, or the node gets no sessions at the moment.
-	Pools         map[string]uint32 `protobuf:"bytes,1,rep,name=pools,proto3" json:"pools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Pools map[string]uint32 `protobuf:"bytes,1,rep,name=pools,proto3" json:"pools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// The node has noted the arriving session. False from earlier versions.
+	Expected      bool `protobuf:"varint,2,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1433,6 +1444,13 @@ func (x *PeerRoomResponse) GetPools() map[string]uint32 {
 		return x.Pools
 	}
 	return nil
+}
+
+func (x *PeerRoomResponse) GetExpected() bool {
+	if x != nil {
+		return x.Expected
+	}
+	return false
 }
 
 var File_snakepit_v1_peer_proto protoreflect.FileDescriptor
@@ -1528,10 +1546,12 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\"\x19\n" +
-	"\x17PeerMoveSessionResponse\"\x11\n" +
-	"\x0fPeerRoomRequest\"\x8c\x01\n" +
+	"\x17PeerMoveSessionResponse\"-\n" +
+	"\x0fPeerRoomRequest\x12\x1a\n" +
+	"\barriving\x18\x01 \x01(\tR\barriving\"\xa8\x01\n" +
 	"\x10PeerRoomResponse\x12>\n" +
-	"\x05pools\x18\x01 \x03(\v2(.snakepit.v1.PeerRoomResponse.PoolsEntryR\x05pools\x1a8\n" +
+	"\x05pools\x18\x01 \x03(\v2(.snakepit.v1.PeerRoomResponse.PoolsEntryR\x05pools\x12\x1a\n" +
+	"\bexpected\x18\x02 \x01(\bR\bexpected\x1a8\n" +
 	"\n" +
 	"PoolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

@@ -60,7 +60,7 @@ class PoolRoom(_message.Message):
     def __init__(self, name: _Optional[str] = ..., room: _Optional[int] = ...) -> None: ...
 
 class RenewRequest(_message.Message):
-    __slots__ = ("id", "incarnation", "nonce", "pools", "applied", "release", "draining", "rehome_after", "slow_disk", "length", "disk_write")
+    __slots__ = ("id", "incarnation", "nonce", "pools", "applied", "release", "draining", "rehome_after", "slow_disk", "length", "disk_write", "store_full")
     ID_FIELD_NUMBER: _ClassVar[int]
     INCARNATION_FIELD_NUMBER: _ClassVar[int]
     NONCE_FIELD_NUMBER: _ClassVar[int]
@@ -72,6 +72,7 @@ class RenewRequest(_message.Message):
     SLOW_DISK_FIELD_NUMBER: _ClassVar[int]
     LENGTH_FIELD_NUMBER: _ClassVar[int]
     DISK_WRITE_FIELD_NUMBER: _ClassVar[int]
+    STORE_FULL_FIELD_NUMBER: _ClassVar[int]
     id: str
     incarnation: int
     nonce: str
@@ -83,17 +84,20 @@ class RenewRequest(_message.Message):
     slow_disk: bool
     length: _duration_pb2.Duration
     disk_write: _duration_pb2.Duration
-    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., pools: _Optional[_Iterable[_Union[PoolRoom, _Mapping]]] = ..., applied: _Optional[int] = ..., release: bool = ..., draining: bool = ..., rehome_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., slow_disk: bool = ..., length: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., disk_write: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    store_full: bool
+    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., pools: _Optional[_Iterable[_Union[PoolRoom, _Mapping]]] = ..., applied: _Optional[int] = ..., release: bool = ..., draining: bool = ..., rehome_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., slow_disk: bool = ..., length: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., disk_write: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., store_full: bool = ...) -> None: ...
 
 class RenewResponse(_message.Message):
-    __slots__ = ("alone", "length", "applied")
+    __slots__ = ("alone", "length", "applied", "full_stores")
     ALONE_FIELD_NUMBER: _ClassVar[int]
     LENGTH_FIELD_NUMBER: _ClassVar[int]
     APPLIED_FIELD_NUMBER: _ClassVar[int]
+    FULL_STORES_FIELD_NUMBER: _ClassVar[int]
     alone: bool
     length: _duration_pb2.Duration
     applied: int
-    def __init__(self, alone: bool = ..., length: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., applied: _Optional[int] = ...) -> None: ...
+    full_stores: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, alone: bool = ..., length: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., applied: _Optional[int] = ..., full_stores: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ProposeRequest(_message.Message):
     __slots__ = ("entry",)

@@ -210,11 +210,13 @@ class PeerMoveSessionResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class PeerRoomRequest(_message.Message):
-    __slots__ = ()
-    def __init__(self) -> None: ...
+    __slots__ = ("arriving",)
+    ARRIVING_FIELD_NUMBER: _ClassVar[int]
+    arriving: str
+    def __init__(self, arriving: _Optional[str] = ...) -> None: ...
 
 class PeerRoomResponse(_message.Message):
-    __slots__ = ("pools",)
+    __slots__ = ("pools", "expected")
     class PoolsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -223,5 +225,7 @@ class PeerRoomResponse(_message.Message):
         value: int
         def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     POOLS_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_FIELD_NUMBER: _ClassVar[int]
     pools: _containers.ScalarMap[str, int]
-    def __init__(self, pools: _Optional[_Mapping[str, int]] = ...) -> None: ...
+    expected: bool
+    def __init__(self, pools: _Optional[_Mapping[str, int]] = ..., expected: bool = ...) -> None: ...

@@ -1,0 +1,128 @@
+package sessions
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
+
+const (
+	// A node keeps its sessions unless another has fewer by more than minExcess, and by more than a tenth.
+	minExcess   = 3
+	excessShare = 10
+	// keepFor is how long a session that was spread, or moved by hand, isn't spread again.
+	keepFor = time.Hour
+	// recountAfter bounds how often all sessions are read.
+	recountAfter = time.Second
+	// avoidFor is how long a node that didn't take a session isn't asked again.
+	avoidFor = 5 * time.Second
+)
+
+// shares counts each node's sessions with memory, and decides where a session wakes.
+type shares struct {
+	records checkpoint.Registry
+	maxKept int
+
+	mu        sync.Mutex // guards all below; only wakes and moves take it
+	counts    map[share]int
+	countedAt time.Time
+	moving    map[driver.SessionID]string    // the next owners, for which these sessions count already
+	keptAt    map[driver.SessionID]time.Time // when sessions were announced
+	failedAt  map[string]time.Time           // by node
+}
+
+// share names the sessions of a pool on a node.
+type share struct{ pool, node string }
+
+// wake is a session of this node that is about to wake.
+type wake struct {
+	row       checkpoint.Row
+	nodes     []driver.Owner // the other nodes that could take it
+	mustLeave bool           // this node has no room for its checkpoints
+	at        time.Time
+}
+
+func newShares(records checkpoint.Registry, maxKept int) *shares {
+	return &shares{
+		records: records, maxKept: maxKept,
+		moving: map[driver.SessionID]string{}, keptAt: map[driver.SessionID]time.Time{}, failedAt: map[string]time.Time{},
+	}
+}
+
+// choose returns the node with the fewest sessions, if the session should go there. The caller then calls finish.
+func (s *shares) choose(w wake) (driver.Owner, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id := w.row.Session
+	nodes := slices.DeleteFunc(w.nodes, func(o driver.Owner) bool { return w.at.Sub(s.failedAt[o.Node]) < avoidFor })
+	if len(nodes) == 0 || s.moving[id] != "" {
+		return driver.Owner{}, false
+	}
+	s.recount(w.at)
+	count := func(node string) int { return s.counts[share{w.row.Pool, node}] }
+	to := slices.MinFunc(nodes, func(a, b driver.Owner) int { return cmp.Compare(count(a.Node), count(b.Node)) })
+	own, others := count(w.row.Owner), 0
+	for _, o := range nodes {
+		others += count(o.Node)
+	}
+	isAboveMean := own*len(nodes) > others
+	isCrowded := isAboveMean && own-count(to.Node) > max(minExcess, own/excessShare)
+	isKept := w.at.Sub(s.keptAt[id]) < keepFor
+	if !w.mustLeave && (isKept || !isCrowded) {
+		return driver.Owner{}, false
+	}
+	s.moving[id] = to.Node
+	s.counts[share{w.row.Pool, w.row.Owner}]--
+	s.counts[share{w.row.Pool, to.Node}]++
+	return to, true
+}
+
+// recount reads all sessions, unless the counts are recent, and forgets what no longer matters. s.mu is held.
+func (s *shares) recount(now time.Time) {
+	if now.Sub(s.countedAt) < recountAfter {
+		return
+	}
+	s.counts, s.countedAt = map[share]int{}, now
+	rows := s.records.Rows()
+	for i := range rows {
+		if row := &rows[i]; row.Exists() {
+			s.counts[share{row.Pool, cmp.Or(s.moving[row.Session], row.Owner)}]++
+		}
+	}
+	maps.DeleteFunc(s.failedAt, func(_ string, at time.Time) bool { return now.Sub(at) >= avoidFor })
+}
+
+// finish takes the outcome of a move that choose has asked for. After a failure, the next recount corrects the counts.
+func (s *shares) finish(id driver.SessionID, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err != nil && !errors.Is(err, errTooBusy) {
+		s.failedAt[s.moving[id]] = time.Now()
+	}
+	delete(s.moving, id)
+}
+
+// keep lets a session wake on this node for keepFor, however many sessions the node has.
+func (s *shares) keep(id driver.SessionID, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.keptAt) >= s.maxKept {
+		maps.DeleteFunc(s.keptAt, func(_ driver.SessionID, at time.Time) bool { return now.Sub(at) >= keepFor })
+	}
+	if len(s.keptAt) < s.maxKept {
+		s.keptAt[id] = now
+	}
+}
+
+// release undoes keep for a session that has left.
+func (s *shares) release(id driver.SessionID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.keptAt, id)
+}
