@@ -45,7 +45,7 @@ func newAddressBook(m *fsm.Machine, self, own string, join *Join) *addressBook {
 	return b
 }
 
-// note keeps the address that a node gave for itself.
+// note keeps the address that a node gave for itself. A full book first drops the nodes that are no members.
 func (b *addressBook) note(id, address string) {
 	if id == "" || address == "" || len(id)+len(address) > 1024 {
 		return
@@ -54,8 +54,17 @@ func (b *addressBook) note(id, address string) {
 	if m := b.machine.Member(id); m != nil {
 		incarnation = m.Incarnation
 	}
+	var members []string
+	for _, m := range b.machine.Members() {
+		if m.Status != StatusLeft {
+			members = append(members, m.ID)
+		}
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if len(b.introduced) >= fsm.MaxNodes {
+		maps.DeleteFunc(b.introduced, func(id string, _ introduction) bool { return !slices.Contains(members, id) })
+	}
 	if _, known := b.introduced[id]; known || len(b.introduced) < fsm.MaxNodes {
 		b.noted++
 		b.introduced[id] = introduction{address, incarnation, applied, b.noted}
@@ -104,8 +113,8 @@ func (b *addressBook) address(id string) string {
 }
 
 // nodeAt returns the id of the node at an address, or "" if no node is known there. An address
-// outlives its node: the registry keeps the rows of nodes that have left, and introductions are never
-// erased. So only the members of Raft's configuration count, which are the nodes that Raft dials.
+// outlives its node: the registry keeps the rows of nodes that have left, and introductions stay while there
+// is room. So only the members of Raft's configuration count, which are the nodes that Raft dials.
 func (b *addressBook) nodeAt(address string, configured []raft.Server) string {
 	found := ""
 	if address == b.own {

@@ -13,7 +13,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
-
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -36,6 +35,9 @@ func (l *Leader) Admit(ctx context.Context, r *snakepitv1.JoinRequest) (*snakepi
 		return nil, err
 	}
 	if err := l.replaceFormer(ctx, m); err != nil {
+		return nil, err
+	}
+	if err := l.makeRoomFor(ctx, m); err != nil {
 		return nil, err
 	}
 	level, _ := l.Machine.Level()

@@ -14,7 +14,7 @@ func formationKnobs() []Knob {
 	const layer = "cluster"
 	return []Knob{
 		{
-			Name: "bootstrap_expect", Kind: Int, Default: "off", Min: "1", Max: "7", Words: []Word{{"off", 0}}, Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "bootstrap_expect", Kind: Int, Default: "off", Min: "1", Max: "13", Words: []Word{{"off", 0}}, Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How many new nodes must find each other by `join` before they found a cluster. Set it to the number of nodes. It needs `cluster_secret_file`. If it's off, a node with a secret only joins, or without `join` founds a cluster by itself.",
 			slot: in(func(s *Settings) *int { return &s.BootstrapExpect }),
 		},
