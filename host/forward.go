@@ -35,6 +35,7 @@ func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 		h.life.Exit()
 		return err
 	}
+	watchdog.noteStart()
 	r.forwardedCalls.Add(1)
 	if c.isCarriedLeg && to.node != "" {
 		a.outlasts, a.resumable = true, true

@@ -2,10 +2,12 @@ package host
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -19,11 +21,15 @@ const ownerCheckInterval = 200 * time.Millisecond
 //
 // A session that was moved as planned doesn't trigger it, because the old owner is still
 // up: the session's calls have ended there, and their results are on the way.
+//
+// It also ends a call that a node which is cut off from this one hasn't confirmed. A call that is known to run
+// there waits for the network.
 type ownerWatchdog struct {
 	routes  *routes
 	session driver.SessionID
 	node    string
 	cancel  context.CancelCauseFunc
+	started atomic.Bool
 	over    atomic.Bool
 	timer   *time.Timer
 }
@@ -47,6 +53,10 @@ func (w *ownerWatchdog) check(ctx context.Context) {
 		w.cancel(e)
 		return
 	}
+	if err := w.checkCut(ctx); err != nil {
+		w.cancel(err)
+		return
+	}
 	if !w.over.Load() {
 		w.timer.Reset(ownerCheckInterval)
 	}
@@ -64,10 +74,34 @@ func (w *ownerWatchdog) isLost(ctx context.Context) bool {
 	return cutOff && !w.routes.reaches(ctx, w.node)
 }
 
+// checkCut fails if the call was sent into a cut network. It doesn't wait for a probe, which would delay isLost.
+func (w *ownerWatchdog) checkCut(ctx context.Context) error {
+	peers := w.routes.peersCan.Reacher
+	if peers == nil || w.started.Load() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupPauseFirst)
+	defer cancel()
+	err := peers.Reach(ctx, w.node)
+	if !errors.Is(err, calls.ErrCutOff) {
+		return nil
+	}
+	e := *errdefs.Of(err)
+	e.MayHaveRun = true
+	return &e
+}
+
 // reaches reports whether another node answers, as far as the peers can tell.
 func (r *routes) reaches(ctx context.Context, node string) bool {
 	p := r.peersCan.Reacher
 	return p == nil || p.Reach(ctx, node) == nil || ctx.Err() != nil
+}
+
+// noteStart records that the node has confirmed the call.
+func (w *ownerWatchdog) noteStart() {
+	if w != nil {
+		w.started.Store(true)
+	}
 }
 
 func (w *ownerWatchdog) stop() {

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -29,8 +30,8 @@ const (
 func (r *routes) search(ctx context.Context, id driver.SessionID, t *tries, try func() (node string, err error), giveUp func(node string, err error) error) error {
 	for {
 		node, err := try()
-		if err == nil {
-			return nil
+		if err == nil || errors.Is(err, calls.ErrCutOff) { // No failover ends the wait for a node that is up.
+			return err
 		}
 		if final := giveUp(node, err); final != nil {
 			return final

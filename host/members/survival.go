@@ -125,7 +125,7 @@ func (c *Cluster) aboutReports() []Warning {
 			case w.Kind != Unreachable:
 				all = append(all, Warning{w.Kind, from.ID, from.Label() + ": " + w.Text, w.Hint})
 			case to.Answers:
-				all = append(all, Warning{noContact, from.ID, from.Label() + " can't reach " + to.Label() + " at " + to.Address, "look at the network between them: calls that must pass between them wait, and they need each other when another node is lost"})
+				all = append(all, Warning{noContact, from.ID, from.Label() + " can't reach " + to.Label() + " at " + to.Address, "look at the network between them: calls that must pass between them fail, and they need each other when another node is lost"})
 			}
 		}
 	}

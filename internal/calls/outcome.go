@@ -21,6 +21,9 @@ func Refused(err error) bool {
 	return isOfClass && !errdefs.MayHaveRun(err)
 }
 
+// ErrCutOff is the cause of a host_unreachable for a node that is up, so that only another node can reach it.
+var ErrCutOff = errors.New("the network between two nodes is cut")
+
 // OwnerChanged reports whether err says that the call's session has moved, or that its node is gone.
 func OwnerChanged(err error) bool {
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest say nothing about where to go

@@ -12,7 +12,8 @@ import (
 // ConfigureEngine lets an engine reach the other nodes, and adopt the workers of dead nodes on this
 // machine.
 func (n *Node) ConfigureEngine(cfg *host.Config) {
-	cfg.Peers = rpc.NewPeers(view{n}.Dial)
+	n.cuts = newCuts(view{n}, n.cfg.Knobs.Timing, n.cfg.Logger)
+	cfg.Peers = rpc.NewPeers(n.cuts.dial)
 	cfg.Adopt = n.newReaper().Adopt
 	cfg.Retires = func(w host.WorkerID) bool { return n.survivors.Retires(w) }
 }
@@ -37,6 +38,7 @@ func (n *Node) Run(ctx context.Context) {
 	duties.Go(func() { n.reapDeadNodes(ctx) })
 	duties.Go(func() { n.copyResults(ctx) })
 	duties.Go(func() { n.publishZone(ctx) })
+	duties.Go(func() { n.cuts.run(ctx) })
 	n.serve(ctx)
 }
 

@@ -67,6 +67,7 @@ type Node struct {
 	isBound   atomic.Bool
 	store     atomic.Pointer[memorystore.Store] // nil until UseMemoryStore
 	survivors *takeover.Survivors               // nil until Bind
+	cuts      *cuts                             // nil before ConfigureEngine
 
 	cancel   context.CancelFunc // ends the port
 	linking  sync.WaitGroup

@@ -78,6 +78,8 @@ class Nodes:
     def note(self, connection: Connection, error: errors.Error) -> None:
         """Prefers other nodes for a while, if an error says that this one takes no calls."""
         is_gone = _failures.is_of_connection(error) or _failures.is_leaving(error)
+        is_cut_off = error.reason == "host_unreachable" and not error.may_have_run
+        is_gone |= is_cut_off and self.count() > 1  # another node may reach the session's owner
         if (is_gone or error.reason in _TAKES_NO_CALLS) and not error.ran:
             self._give_up(connection)
 
