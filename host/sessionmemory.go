@@ -14,6 +14,11 @@ import (
 // UseMemoryStore gives the host the store for the memory of sessions. Package embed calls it before Run.
 func (h *Host) UseMemoryStore(store checkpoint.Store) { h.sessions.Memory.UseStore(store) }
 
+// CheckpointTrial chooses the checkpoints on which a pool's new code is tried. It's for the deploys of this module.
+func (h *Host) CheckpointTrial(ctx context.Context, pool string) *sessions.Trial {
+	return h.sessions.Memory.NewTrial(ctx, pool, h)
+}
+
 // offerSessionTools adds the built-in tools by which workers reach the state and the memory of their sessions.
 func (h *Host) offerSessionTools() {
 	s := h.sessions

@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
@@ -19,9 +18,6 @@ import (
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
-
-// trialTime is how long a worker on trial must stay alive. It gets no call, so only its own code can end it.
-const trialTime = 2 * time.Second
 
 // deployedPools implements deploy.Pools.
 type deployedPools struct {
@@ -68,37 +64,33 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 			continue
 		}
 		step("trying a worker of pool " + p.Name)
-		spec := adaptercode.TrialSpec(driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout})
-		tools, err := d.try(ctx, spec)
-		if _, isShort := errors.AsType[adaptercode.ShortageError](err); isShort {
-			tools, err = d.try(ctx, adaptercode.WithoutDevices(spec))
-			if err != nil && ctx.Err() == nil && !adaptercode.IsBroken(err) {
-				warnings = append(warnings, fmt.Sprintf("no GPU is free, and without one a worker of pool %s doesn't start: %v", p.Name, err))
-				continue
-			}
+		trial, lacksGPU, err := d.try(ctx, p)
+		if lacksGPU && err != nil && ctx.Err() == nil && !adaptercode.IsBroken(err) {
+			warnings = append(warnings, fmt.Sprintf("no GPU is free, and without one a worker of pool %s doesn't start, so no checkpoint is tried: %v", p.Name, err))
+			continue
+		}
+		if err == nil && r.ProtectsSessions {
+			err = trial.refusal()
 		}
 		if err != nil {
 			return warnings, err
 		}
-		warnings = slices.Concat(warnings, d.sharedTools(next, p.Name, tools), d.changedTools(r, p.Name, tools))
+		// The record keeps only the first warnings.
+		warnings = slices.Concat(trial.warnings(), warnings, d.sharedTools(next, p.Name, trial.tools), d.changedTools(r, p.Name, trial.tools))
 	}
 	return warnings, nil
 }
 
-// try starts a worker that belongs to no pool, and stops it. It returns the worker's tools.
-func (d *deployedPools) try(ctx context.Context, spec driver.Spec) ([]driver.Tool, error) {
-	w, err := d.h.launcher.Launch(ctx, spec, d.h.engine)
-	if err != nil {
-		return nil, err
+// try runs the trial of a pool, without devices if the old workers have them all.
+func (d *deployedPools) try(ctx context.Context, p host.PoolConfig) (t *poolTrial, lacksGPU bool, err error) {
+	spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
+	t = &poolTrial{launcher: d.h.launcher, spec: spec, checkpoints: d.h.engine.CheckpointTrial(ctx, p.Name)}
+	err = t.run(ctx)
+	if _, lacksGPU = errors.AsType[adaptercode.ShortageError](err); lacksGPU {
+		t.spec, t.failures = adaptercode.WithoutDevices(spec), nil
+		err = t.run(ctx)
 	}
-	select {
-	case <-w.Done():
-		return nil, w.Err()
-	case <-time.After(trialTime):
-	case <-ctx.Done():
-	}
-	// Stop ends with SIGKILL. An upgrade that left this worker half stopped would wait for it for ever.
-	return w.Description().Tools, cmp.Or(w.Stop(context.WithoutCancel(ctx)), ctx.Err())
+	return t, lacksGPU, err
 }
 
 // sharedTools warns if a pool of the host's own configuration has one of a deployed pool's tools.

@@ -17,7 +17,15 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
+// deployer runs `snakepit deploy`.
+type deployer struct {
+	*program
+
+	protectSessions bool
+}
+
 func (p *program) deployCommand() *cobra.Command {
+	d := &deployer{program: p}
 	var rollback, remove bool
 	cmd := p.command(&cobra.Command{
 		Use:   "deploy FOLDER | --rollback [VERSION] | --remove [POOL...]",
@@ -27,6 +35,9 @@ snakepit.yaml describes the pools. Every node builds their environments and trie
 nodes replace their workers in turn, and no call fails. If the version doesn't start on some node,
 the former version stays on all, and the exit code is 1. The rollout goes on after Ctrl-C.
 
+Before any node switches, the new code loads each pool's five newest checkpoints, and saves nothing.
+If it can't, a warning names the cause. With --protect-sessions the former version stays instead.
+
 The folder replaces the folder that was deployed before. A deployed pool wins over the pool of the
 same name in a node's configuration, also after a restart, until --remove.
 
@@ -34,10 +45,10 @@ The bundle leaves out .git, caches, Python environments, .env, key files, and wh
 .dockerignore and .snakepitignore list. It may have 256 MiB in 20,000 files and folders, and no link
 that leaves the folder. From another machine, a deploy needs an operator's certificate or an
 admin's token.`,
-		Example: `  snakepit deploy .
-  snakepit deploy app --host 10.0.0.1:7070 --set tls_dir=operator
-  snakepit deploy app/production.yaml
-  snakepit deploy --rollback
+		Example: `  snakepit deploy . --protect-sessions
+  snakepit deploy app --protect-sessions --host 10.0.0.1:7070 --set tls_dir=operator
+  snakepit deploy app/production.yaml --protect-sessions
+  snakepit deploy --rollback --protect-sessions
   snakepit deploy --remove ml`,
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
@@ -46,14 +57,15 @@ admin's token.`,
 		case rollback && remove:
 			return output.Usagef("give either --rollback or --remove")
 		case rollback:
-			return p.rollBackDeploy(ctx, args)
+			return d.rollBackDeploy(ctx, args)
 		case remove:
-			return p.removeDeploy(ctx, args)
+			return d.removeDeploy(ctx, args)
 		}
-		return p.deployFolder(ctx, args)
+		return d.deployFolder(ctx, args)
 	})
 	cmd.Flags().BoolVar(&rollback, "rollback", false, "return to the version before, or to VERSION; cancel a deploy or removal under way")
 	cmd.Flags().BoolVar(&remove, "remove", false, "remove the named deployed pools, or all; each node's configuration counts again")
+	cmd.Flags().BoolVar(&d.protectSessions, "protect-sessions", false, "refuse code that can't load the newest checkpoints of sessions")
 	cmd.AddCommand(p.findsOnlyHost(p.deployHistoryCommand()))
 	return cmd
 }
@@ -79,7 +91,7 @@ func (p *program) deployHistoryCommand() *cobra.Command {
 	})
 }
 
-func (p *program) deployFolder(ctx context.Context, args []string) error {
+func (p *deployer) deployFolder(ctx context.Context, args []string) error {
 	if len(args) != 1 || args[0] == "" {
 		return output.Usagef("name one folder, as in `snakepit deploy .`")
 	}
@@ -94,8 +106,8 @@ func (p *program) deployFolder(ctx context.Context, args []string) error {
 	return file.NameIn(p.rollOut(ctx, file, func(c deploying.Client) (*bundle.Version, error) { return c.Upload(ctx, source) }))
 }
 
-func (p *program) rollBackDeploy(ctx context.Context, args []string) error {
-	request := &snakepitv1.RollBackDeployRequest{}
+func (p *deployer) rollBackDeploy(ctx context.Context, args []string) error {
+	request := &snakepitv1.RollBackDeployRequest{ProtectSessions: p.protectSessions}
 	if len(args) > 0 {
 		number, err := strconv.ParseUint(args[0], 10, 64)
 		if err != nil || number == 0 || len(args) > 1 {
@@ -109,20 +121,23 @@ func (p *program) rollBackDeploy(ctx context.Context, args []string) error {
 	})
 }
 
-func (p *program) removeDeploy(ctx context.Context, pools []string) error {
+func (p *deployer) removeDeploy(ctx context.Context, pools []string) error {
 	return p.rollOut(ctx, "", func(c deploying.Client) (*bundle.Version, error) {
-		answer, err := c.RemoveDeploy(ctx, &snakepitv1.RemoveDeployRequest{Pools: pools})
+		answer, err := c.RemoveDeploy(ctx, &snakepitv1.RemoveDeployRequest{Pools: pools, ProtectSessions: p.protectSessions})
 		return answer.GetVersion(), err
 	})
 }
 
 // rollOut begins a rollout, follows it, and prints its result.
-func (p *program) rollOut(ctx context.Context, file deploying.ConfigFile, begin func(deploying.Client) (*bundle.Version, error)) error {
+func (p *deployer) rollOut(ctx context.Context, file deploying.ConfigFile, begin func(deploying.Client) (*bundle.Version, error)) error {
 	if err := p.checkDeploySet(); err != nil {
 		return err
 	}
 	return p.withDeploys(ctx, func(c deploying.Client) error {
-		c.Config = file
+		c.Config, c.ProtectSessions = file, p.protectSessions
+		if err := c.CheckProtection(ctx); err != nil {
+			return err
+		}
 		v, err := begin(c)
 		if err != nil {
 			return err

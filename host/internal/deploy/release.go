@@ -21,6 +21,8 @@ type Release struct {
 	Bundle string   `json:"bundle"`
 	Pools  []string `json:"pools"`
 	Dir    string   `json:"-"` // the folder with the bundle's files; empty: the node can't run them
+
+	ProtectsSessions bool `json:"-"` // Pools.Prepare fails if the code can't load a checkpoint
 }
 
 // Has reports whether a pool is deployed.
@@ -82,7 +84,7 @@ func writeDurably(path string, content []byte) error {
 }
 
 func (s *Store) release(v *bundle.Version) Release {
-	return Release{Number: v.GetNumber(), Bundle: v.GetBundle(), Pools: v.GetPools(), Dir: s.code(v.GetBundle())}
+	return Release{Number: v.GetNumber(), Bundle: v.GetBundle(), Pools: v.GetPools(), Dir: s.code(v.GetBundle()), ProtectsSessions: v.GetProtectSessions()}
 }
 
 func renameDurably(from, to string) error {

@@ -42,7 +42,7 @@ func (d Server) Deploy(stream snakepitv1.Deploys_DeployServer) error {
 	if err != nil {
 		return uploadError(err)
 	}
-	v, err := d.change(stream.Context(), func(s bundle.Rollout) (*bundle.Version, error) { return deployOrCheck(s, hash, pools) })
+	v, err := d.change(stream.Context(), first, func(s bundle.Rollout) (*bundle.Version, error) { return deployOrCheck(s, hash, pools) })
 	if err != nil {
 		return err
 	}
@@ -51,13 +51,13 @@ func (d Server) Deploy(stream snakepitv1.Deploys_DeployServer) error {
 
 // RollBackDeploy implements snakepitv1.DeploysServer.
 func (d Server) RollBackDeploy(ctx context.Context, req *snakepitv1.RollBackDeployRequest) (*snakepitv1.RollBackDeployResponse, error) {
-	v, err := d.change(ctx, func(s bundle.Rollout) (*bundle.Version, error) { return s.RollBack(req.GetNumber()) })
+	v, err := d.change(ctx, req, func(s bundle.Rollout) (*bundle.Version, error) { return s.RollBack(req.GetNumber()) })
 	return &snakepitv1.RollBackDeployResponse{Version: v}, err
 }
 
 // RemoveDeploy implements snakepitv1.DeploysServer.
 func (d Server) RemoveDeploy(ctx context.Context, req *snakepitv1.RemoveDeployRequest) (*snakepitv1.RemoveDeployResponse, error) {
-	v, err := d.change(ctx, func(s bundle.Rollout) (*bundle.Version, error) { return s.Remove(req.GetPools()) })
+	v, err := d.change(ctx, req, func(s bundle.Rollout) (*bundle.Version, error) { return s.Remove(req.GetPools()) })
 	return &snakepitv1.RemoveDeployResponse{Version: v}, err
 }
 
@@ -68,7 +68,7 @@ func (d Server) ListDeploys(ctx context.Context, req *snakepitv1.ListDeploysRequ
 			return nil, err
 		}
 	}
-	return &snakepitv1.ListDeploysResponse{State: d.Reconciler.State()}, nil
+	return &snakepitv1.ListDeploysResponse{State: d.Reconciler.State(), TriesCheckpoints: true}, nil
 }
 
 // Summary is the part of the state that a host's status has.
@@ -83,8 +83,11 @@ func (d Server) inspect(dir string) ([]string, error) {
 	return pools, nil
 }
 
+// changeRequest is what the requests for a deploy, a rollback and a removal share.
+type changeRequest interface{ GetProtectSessions() bool }
+
 // change records an admin's request, and returns the version that it's about.
-func (d Server) change(ctx context.Context, apply func(bundle.Rollout) (*bundle.Version, error)) (v *bundle.Version, err error) {
+func (d Server) change(ctx context.Context, req changeRequest, apply func(bundle.Rollout) (*bundle.Version, error)) (v *bundle.Version, err error) {
 	if d.Reconciler == nil {
 		return nil, errNoDeploys()
 	}
@@ -97,6 +100,10 @@ func (d Server) change(ctx context.Context, apply func(bundle.Rollout) (*bundle.
 		v, err = apply(s)
 		if err == nil && v.GetAt() == nil {
 			v.By, v.At = names.Line(d.Who(ctx), names.MaxName), timestamppb.Now()
+			v.ProtectSessions = req.GetProtectSessions()
+		}
+		if req.GetProtectSessions() && v.GetOutcome() == bundle.Rolling && !v.GetProtectSessions() {
+			return errdefs.New(errdefs.Conflict, "version %d is being rolled out already, without --protect-sessions, so this request has changed nothing", v.GetNumber())
 		}
 		return err
 	})

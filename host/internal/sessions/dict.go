@@ -179,6 +179,16 @@ func (d *dict) isDue(now time.Time, interval time.Duration) bool {
 	return now.Sub(d.changedAt) >= interval-lookEvery
 }
 
+// makeDue ends the wait of the dict's changes for their checkpoint, and returns the progress that includes them.
+func (d *dict) makeDue() progress {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.changedAt.IsZero() {
+		d.changedAt = time.Now().Add(-d.settings().Interval)
+	}
+	return d.made
+}
+
 // holdsAnswers reports whether calls wait for their checkpoint, whatever the knob says. After a refusal for
 // its size they do, so that their callers get that refusal.
 func (d *dict) holdsAnswers() bool {

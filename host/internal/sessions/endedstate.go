@@ -37,10 +37,7 @@ func (k *endedStates) keep(ctx context.Context, id driver.SessionID, epoch uint6
 	if err != nil {
 		return func() {}
 	}
-	c := &endedState{state: state}
-	for _, v := range state {
-		c.version = max(c.version, v.Version)
-	}
+	c := newEndedState(state)
 	k.copies.Store(endedKey{id, epoch}, c)
 	return func() { k.copies.CompareAndDelete(endedKey{id, epoch}, c) }
 }
@@ -52,11 +49,20 @@ func (k *endedStates) find(id driver.SessionID, epoch uint64) *endedState {
 	return c
 }
 
-// endedState is the state of one ended session. Its methods ignore the id and the epoch that they get.
+// endedState is a copy of the state of one session, which has ended or is in a Trial.
+// Its methods ignore the id and the epoch that they get.
 type endedState struct {
 	mu      sync.Mutex                   // guards the fields below
 	state   map[string]driver.StateValue // replaced by each change, and never modified
 	version uint64                       // the highest so far
+}
+
+func newEndedState(state map[string]driver.StateValue) *endedState {
+	c := &endedState{state: state}
+	for _, v := range state {
+		c.version = max(c.version, v.Version)
+	}
+	return c
 }
 
 // State implements [driver.StateRegistry].

@@ -29,9 +29,11 @@ type DeployRequest struct {
 	// In the first message: the SHA-256 of the archive, in lower-case hex.
 	Bundle string `protobuf:"bytes,1,opt,name=bundle,proto3" json:"bundle,omitempty"`
 	// The next bytes of the archive.
-	Data          []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Data []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	// In the first message: as in DeployVersion.
+	ProtectSessions bool `protobuf:"varint,3,opt,name=protect_sessions,json=protectSessions,proto3" json:"protect_sessions,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *DeployRequest) Reset() {
@@ -76,6 +78,13 @@ func (x *DeployRequest) GetData() []byte {
 		return x.Data
 	}
 	return nil
+}
+
+func (x *DeployRequest) GetProtectSessions() bool {
+	if x != nil {
+		return x.ProtectSessions
+	}
+	return false
 }
 
 // DeployResponse names the version that has the bundle.
@@ -128,9 +137,11 @@ func (x *DeployResponse) GetVersion() *DeployVersion {
 type RollBackDeployRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its number; 0: the version before the present one.
-	Number        uint64 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Number uint64 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	// As in DeployVersion.
+	ProtectSessions bool `protobuf:"varint,2,opt,name=protect_sessions,json=protectSessions,proto3" json:"protect_sessions,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RollBackDeployRequest) Reset() {
@@ -168,6 +179,13 @@ func (x *RollBackDeployRequest) GetNumber() uint64 {
 		return x.Number
 	}
 	return 0
+}
+
+func (x *RollBackDeployRequest) GetProtectSessions() bool {
+	if x != nil {
+		return x.ProtectSessions
+	}
+	return false
 }
 
 // RollBackDeployResponse names the rollback.
@@ -220,9 +238,11 @@ func (x *RollBackDeployResponse) GetVersion() *DeployVersion {
 type RemoveDeployRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Their names; none: all.
-	Pools         []string `protobuf:"bytes,1,rep,name=pools,proto3" json:"pools,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Pools []string `protobuf:"bytes,1,rep,name=pools,proto3" json:"pools,omitempty"`
+	// As in DeployVersion.
+	ProtectSessions bool `protobuf:"varint,2,opt,name=protect_sessions,json=protectSessions,proto3" json:"protect_sessions,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RemoveDeployRequest) Reset() {
@@ -260,6 +280,13 @@ func (x *RemoveDeployRequest) GetPools() []string {
 		return x.Pools
 	}
 	return nil
+}
+
+func (x *RemoveDeployRequest) GetProtectSessions() bool {
+	if x != nil {
+		return x.ProtectSessions
+	}
+	return false
 }
 
 // RemoveDeployResponse names the removal.
@@ -358,9 +385,11 @@ func (x *ListDeploysRequest) GetConsistent() bool {
 type ListDeploysResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Absent if nothing was ever deployed.
-	State         *DeployState `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	State *DeployState `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	// The node knows protect_sessions. An older node would ignore that field.
+	TriesCheckpoints bool `protobuf:"varint,2,opt,name=tries_checkpoints,json=triesCheckpoints,proto3" json:"tries_checkpoints,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ListDeploysResponse) Reset() {
@@ -398,6 +427,13 @@ func (x *ListDeploysResponse) GetState() *DeployState {
 		return x.State
 	}
 	return nil
+}
+
+func (x *ListDeploysResponse) GetTriesCheckpoints() bool {
+	if x != nil {
+		return x.TriesCheckpoints
+	}
+	return false
 }
 
 // DeployState is what the nodes should run, and what they do run. The registry stores it as one record.
@@ -495,9 +531,11 @@ type DeployVersion struct {
 	// Why it failed.
 	Error string `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`
 	// What is odd about its configuration or its environments.
-	Warnings      []string `protobuf:"bytes,10,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Warnings []string `protobuf:"bytes,10,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The version fails if its code can't load one of a pool's newest checkpoints. Otherwise that is a warning.
+	ProtectSessions bool `protobuf:"varint,11,opt,name=protect_sessions,json=protectSessions,proto3" json:"protect_sessions,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *DeployVersion) Reset() {
@@ -598,6 +636,13 @@ func (x *DeployVersion) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *DeployVersion) GetProtectSessions() bool {
+	if x != nil {
+		return x.ProtectSessions
+	}
+	return false
 }
 
 // DeployNode is how far a node has come.
@@ -796,31 +841,35 @@ var File_snakepit_v1_deploy_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_deploy_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/deploy.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\";\n" +
+	"\x18snakepit/v1/deploy.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"f\n" +
 	"\rDeployRequest\x12\x16\n" +
 	"\x06bundle\x18\x01 \x01(\tR\x06bundle\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\"F\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\x12)\n" +
+	"\x10protect_sessions\x18\x03 \x01(\bR\x0fprotectSessions\"F\n" +
 	"\x0eDeployResponse\x124\n" +
-	"\aversion\x18\x01 \x01(\v2\x1a.snakepit.v1.DeployVersionR\aversion\"/\n" +
+	"\aversion\x18\x01 \x01(\v2\x1a.snakepit.v1.DeployVersionR\aversion\"Z\n" +
 	"\x15RollBackDeployRequest\x12\x16\n" +
-	"\x06number\x18\x01 \x01(\x04R\x06number\"N\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12)\n" +
+	"\x10protect_sessions\x18\x02 \x01(\bR\x0fprotectSessions\"N\n" +
 	"\x16RollBackDeployResponse\x124\n" +
-	"\aversion\x18\x01 \x01(\v2\x1a.snakepit.v1.DeployVersionR\aversion\"+\n" +
+	"\aversion\x18\x01 \x01(\v2\x1a.snakepit.v1.DeployVersionR\aversion\"V\n" +
 	"\x13RemoveDeployRequest\x12\x14\n" +
-	"\x05pools\x18\x01 \x03(\tR\x05pools\"L\n" +
+	"\x05pools\x18\x01 \x03(\tR\x05pools\x12)\n" +
+	"\x10protect_sessions\x18\x02 \x01(\bR\x0fprotectSessions\"L\n" +
 	"\x14RemoveDeployResponse\x124\n" +
 	"\aversion\x18\x01 \x01(\v2\x1a.snakepit.v1.DeployVersionR\aversion\"4\n" +
 	"\x12ListDeploysRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
-	"consistent\"E\n" +
+	"consistent\"r\n" +
 	"\x13ListDeploysResponse\x12.\n" +
-	"\x05state\x18\x01 \x01(\v2\x18.snakepit.v1.DeployStateR\x05state\"\xa8\x01\n" +
+	"\x05state\x18\x01 \x01(\v2\x18.snakepit.v1.DeployStateR\x05state\x12+\n" +
+	"\x11tries_checkpoints\x18\x02 \x01(\bR\x10triesCheckpoints\"\xa8\x01\n" +
 	"\vDeployState\x126\n" +
 	"\bversions\x18\x01 \x03(\v2\x1a.snakepit.v1.DeployVersionR\bversions\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\x04R\acurrent\x12\x18\n" +
 	"\arollout\x18\x03 \x01(\x04R\arollout\x12-\n" +
-	"\x05nodes\x18\x04 \x03(\v2\x17.snakepit.v1.DeployNodeR\x05nodes\"\x91\x02\n" +
+	"\x05nodes\x18\x04 \x03(\v2\x17.snakepit.v1.DeployNodeR\x05nodes\"\xbc\x02\n" +
 	"\rDeployVersion\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x12\x16\n" +
@@ -832,7 +881,8 @@ const file_snakepit_v1_deploy_proto_rawDesc = "" +
 	"\aoutcome\x18\b \x01(\tR\aoutcome\x12\x14\n" +
 	"\x05error\x18\t \x01(\tR\x05error\x12\x1a\n" +
 	"\bwarnings\x18\n" +
-	" \x03(\tR\bwarnings\"\x9e\x01\n" +
+	" \x03(\tR\bwarnings\x12)\n" +
+	"\x10protect_sessions\x18\v \x01(\bR\x0fprotectSessions\"\x9e\x01\n" +
 	"\n" +
 	"DeployNode\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +

@@ -7,12 +7,14 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class DeployRequest(_message.Message):
-    __slots__ = ("bundle", "data")
+    __slots__ = ("bundle", "data", "protect_sessions")
     BUNDLE_FIELD_NUMBER: _ClassVar[int]
     DATA_FIELD_NUMBER: _ClassVar[int]
+    PROTECT_SESSIONS_FIELD_NUMBER: _ClassVar[int]
     bundle: str
     data: bytes
-    def __init__(self, bundle: _Optional[str] = ..., data: _Optional[bytes] = ...) -> None: ...
+    protect_sessions: bool
+    def __init__(self, bundle: _Optional[str] = ..., data: _Optional[bytes] = ..., protect_sessions: bool = ...) -> None: ...
 
 class DeployResponse(_message.Message):
     __slots__ = ("version",)
@@ -21,10 +23,12 @@ class DeployResponse(_message.Message):
     def __init__(self, version: _Optional[_Union[DeployVersion, _Mapping]] = ...) -> None: ...
 
 class RollBackDeployRequest(_message.Message):
-    __slots__ = ("number",)
+    __slots__ = ("number", "protect_sessions")
     NUMBER_FIELD_NUMBER: _ClassVar[int]
+    PROTECT_SESSIONS_FIELD_NUMBER: _ClassVar[int]
     number: int
-    def __init__(self, number: _Optional[int] = ...) -> None: ...
+    protect_sessions: bool
+    def __init__(self, number: _Optional[int] = ..., protect_sessions: bool = ...) -> None: ...
 
 class RollBackDeployResponse(_message.Message):
     __slots__ = ("version",)
@@ -33,10 +37,12 @@ class RollBackDeployResponse(_message.Message):
     def __init__(self, version: _Optional[_Union[DeployVersion, _Mapping]] = ...) -> None: ...
 
 class RemoveDeployRequest(_message.Message):
-    __slots__ = ("pools",)
+    __slots__ = ("pools", "protect_sessions")
     POOLS_FIELD_NUMBER: _ClassVar[int]
+    PROTECT_SESSIONS_FIELD_NUMBER: _ClassVar[int]
     pools: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, pools: _Optional[_Iterable[str]] = ...) -> None: ...
+    protect_sessions: bool
+    def __init__(self, pools: _Optional[_Iterable[str]] = ..., protect_sessions: bool = ...) -> None: ...
 
 class RemoveDeployResponse(_message.Message):
     __slots__ = ("version",)
@@ -51,10 +57,12 @@ class ListDeploysRequest(_message.Message):
     def __init__(self, consistent: bool = ...) -> None: ...
 
 class ListDeploysResponse(_message.Message):
-    __slots__ = ("state",)
+    __slots__ = ("state", "tries_checkpoints")
     STATE_FIELD_NUMBER: _ClassVar[int]
+    TRIES_CHECKPOINTS_FIELD_NUMBER: _ClassVar[int]
     state: DeployState
-    def __init__(self, state: _Optional[_Union[DeployState, _Mapping]] = ...) -> None: ...
+    tries_checkpoints: bool
+    def __init__(self, state: _Optional[_Union[DeployState, _Mapping]] = ..., tries_checkpoints: bool = ...) -> None: ...
 
 class DeployState(_message.Message):
     __slots__ = ("versions", "current", "rollout", "nodes")
@@ -69,7 +77,7 @@ class DeployState(_message.Message):
     def __init__(self, versions: _Optional[_Iterable[_Union[DeployVersion, _Mapping]]] = ..., current: _Optional[int] = ..., rollout: _Optional[int] = ..., nodes: _Optional[_Iterable[_Union[DeployNode, _Mapping]]] = ...) -> None: ...
 
 class DeployVersion(_message.Message):
-    __slots__ = ("number", "action", "bundle", "pools", "previous", "by", "at", "outcome", "error", "warnings")
+    __slots__ = ("number", "action", "bundle", "pools", "previous", "by", "at", "outcome", "error", "warnings", "protect_sessions")
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     ACTION_FIELD_NUMBER: _ClassVar[int]
     BUNDLE_FIELD_NUMBER: _ClassVar[int]
@@ -80,6 +88,7 @@ class DeployVersion(_message.Message):
     OUTCOME_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
+    PROTECT_SESSIONS_FIELD_NUMBER: _ClassVar[int]
     number: int
     action: str
     bundle: str
@@ -90,7 +99,8 @@ class DeployVersion(_message.Message):
     outcome: str
     error: str
     warnings: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, number: _Optional[int] = ..., action: _Optional[str] = ..., bundle: _Optional[str] = ..., pools: _Optional[_Iterable[str]] = ..., previous: _Optional[int] = ..., by: _Optional[str] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., outcome: _Optional[str] = ..., error: _Optional[str] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
+    protect_sessions: bool
+    def __init__(self, number: _Optional[int] = ..., action: _Optional[str] = ..., bundle: _Optional[str] = ..., pools: _Optional[_Iterable[str]] = ..., previous: _Optional[int] = ..., by: _Optional[str] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., outcome: _Optional[str] = ..., error: _Optional[str] = ..., warnings: _Optional[_Iterable[str]] = ..., protect_sessions: bool = ...) -> None: ...
 
 class DeployNode(_message.Message):
     __slots__ = ("id", "name", "down", "runs", "prepared", "step", "error")

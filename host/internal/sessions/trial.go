@@ -1,0 +1,149 @@
+package sessions
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+)
+
+const (
+	// trialCheckpoints is how many checkpoints of a pool a Trial has.
+	trialCheckpoints = 5
+	// trialSaveWait bounds the wait for the checkpoints of recent calls. A long call leaves no gap for one.
+	trialSaveWait = 3 * time.Second
+	// trialStay is the stay of each dict in a worker on trial.
+	trialStay = 1
+)
+
+// Trial has workers that belong to no pool load checkpoints, one at a time. It's the ToolServer of those
+// workers, and records nothing: a migration hook works on a copy of its session's state.
+type Trial struct {
+	Sessions []driver.SessionID // those with the pool's newest checkpoints, on any node
+
+	keeper  *Keeper
+	others  driver.ToolServer // has the host tools that aren't about a session
+	loading atomic.Pointer[trialLoad]
+}
+
+// trialLoad is what the worker of a running load may read.
+type trialLoad struct {
+	session driver.SessionID
+	state   *endedState
+}
+
+// NewTrial chooses the checkpoints of a pool. It blocks for up to trialSaveWait.
+func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolServer) *Trial {
+	t := &Trial{keeper: k, others: others}
+	if k.store == nil || k.records == nil {
+		return t
+	}
+	k.awaitRecentChanges(ctx, pool)
+	rows := slices.DeleteFunc(k.records.Rows(), func(r checkpoint.Row) bool { return r.Pool != pool || r.Manifest.IsZero() })
+	slices.SortFunc(rows, func(a, b checkpoint.Row) int {
+		return cmp.Or(b.TakenAt.Compare(a.TakenAt), cmp.Compare(a.Session, b.Session))
+	})
+	rows = slices.CompactFunc(rows, func(a, b checkpoint.Row) bool { return a.Manifest == b.Manifest }) // copies of a session
+	for _, row := range rows[:min(len(rows), trialCheckpoints)] {
+		t.Sessions = append(t.Sessions, row.Session)
+	}
+	return t
+}
+
+// awaitRecentChanges brings a few pending checkpoints forward. With async, the classes that the running version
+// has added may be in no checkpoint yet.
+func (k *Keeper) awaitRecentChanges(ctx context.Context, pool string) {
+	ctx, cancel := context.WithTimeout(ctx, trialSaveWait)
+	defer cancel()
+	awaited := map[*dict]progress{}
+	for _, d := range k.dicts() {
+		if d.member.Pool().Name() == pool && !d.isClean() && len(awaited) < trialCheckpoints {
+			awaited[d] = d.makeDue()
+		}
+	}
+	for d, made := range awaited {
+		for !d.isSaved(made) {
+			if !sleep.For(ctx, lookEvery) {
+				return
+			}
+		}
+	}
+}
+
+// Load has a worker load a session's checkpoint, and drop it again. A session that has ended meanwhile is no error.
+func (t *Trial) Load(ctx context.Context, w driver.Worker, id driver.SessionID) error {
+	err := t.load(ctx, w, id)
+	if _, isOpen := t.keeper.records.Row(id); !isOpen {
+		return nil
+	}
+	return err
+}
+
+func (t *Trial) load(ctx context.Context, w driver.Worker, id driver.SessionID) error {
+	state, err := t.keeper.lifecycle.can.States.State(ctx, id)
+	if err != nil {
+		return err
+	}
+	t.loading.Store(&trialLoad{session: id, state: newEndedState(state)})
+	defer t.loading.Store(nil)
+	// The lowest epoch is a fencing token with which the hook overrules no owner of the session.
+	hook := Hook{Name: loadHook, Session: id, Epoch: 1, Local: true, Payload: emptyMap()}
+	run, err := w.Start(ctx, hook.Call(ctx, t.keeper.lifecycle.life.NewCallID()))
+	if err != nil {
+		return err
+	}
+	_, err = lastOf(ctx, run)
+	drop(ctx, w, id, trialStay)
+	return err
+}
+
+// ServeTool implements driver.ToolServer.
+func (t *Trial) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.Invocation) ([]byte, error) {
+	l := t.loading.Load()
+	switch {
+	case l == nil:
+	case inv.Tool == OpenTool:
+		return t.open(l.session)
+	case inv.Tool == HoldTool:
+		return msgpack.Marshal(nil)
+	case inv.Tool == driver.StateGet:
+		state, _ := l.state.State(ctx, l.session) // A copy can't fail.
+		return encodeState(state)
+	case inv.Tool == driver.StateSet:
+		return l.setState(ctx, inv.Payload)
+	}
+	inv.Session, inv.Epoch = "", 0
+	return t.others.ServeTool(ctx, from, inv)
+}
+
+// open reads the record only now, since the store removes a checkpoint that a newer one has replaced.
+func (t *Trial) open(id driver.SessionID) ([]byte, error) {
+	row, isOpen := t.keeper.records.Row(id)
+	if !isOpen {
+		return nil, driver.SessionNotFound(id)
+	}
+	ticket, err := t.keeper.store.Offer(row)
+	if err != nil {
+		return nil, err
+	}
+	return msgpack.Marshal(opened{Stay: trialStay, Manifest: basisOf(row), Socket: ticket.Socket, Ticket: ticket.Secret})
+}
+
+func (l *trialLoad) setState(ctx context.Context, args []byte) ([]byte, error) {
+	changes, err := decodeChanges(args)
+	if err != nil {
+		return nil, err
+	}
+	version, err := l.state.SetState(ctx, l.session, 0, changes...)
+	if err != nil {
+		return nil, err
+	}
+	return msgpack.Marshal(version)
+}
