@@ -33,6 +33,7 @@ type SessionMemory struct {
 	LostCalls       uint64    // the calls that were lost with a worker, until the session's next checkpoint
 	MayHaveLostMore bool      // further calls may be lost, which no host has counted
 	CheckpointsFail bool      // the last attempt at a checkpoint has failed
+	Unloadable      bool      // the last attempt to load the checkpoint has failed
 }
 
 // SessionStatuses lists the sessions of one pool, or with an empty name of all pools,

@@ -127,6 +127,7 @@ var afterKnownLoad = map[string]string{
 	"memory_unreplicated_sessions":    `== 0`,
 	"memory_missing_sessions":         `== 0`,
 	"memory_damaged_chunks_total":     `== 0`,
+	"memory_unloadable_sessions":      `== 0`,
 	"memory_unpicklable_sessions":     `== 0`,
 	"memory_store_bytes":              `== 0`,
 	"memory_store_limit_bytes":        `== 64 * 2^30`,

@@ -33,6 +33,9 @@ func (h *Host) Warnings() []string {
 			all = append(all, "pool "+p.Name+": "+p.OutdatedSDK)
 		}
 	}
+	if text, hint := h.engine.MemoryStats().UnloadableWarning(); text != "" {
+		all = append(all, text+": "+hint)
+	}
 	all = append(all, h.deploys.Warnings()...)
 	return append(all, h.builds.notices()...)
 }

@@ -50,6 +50,7 @@ func sessionMemoryOf(m *host.SessionMemory) *snakepitv1.SessionMemoryStatus {
 	return &snakepitv1.SessionMemoryStatus{
 		Size: m.Size, CheckpointAt: stamp(m.CheckpointAt), Nodes: m.Nodes, Asleep: m.Asleep,
 		UnpicklableKeys: count(m.UnpicklableKeys), LostCalls: m.LostCalls, MayHaveLostMore: m.MayHaveLostMore, CheckpointsFail: m.CheckpointsFail,
+		Unloadable: m.Unloadable,
 	}
 }
 

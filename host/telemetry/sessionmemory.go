@@ -35,6 +35,11 @@ func sessionMemoryGauges() []Metric {
 			read: ofHost(func(s *Snapshot) int { return s.MemoryStore.Missing }),
 		},
 		{
+			Name: "snakepit_memory_unloadable_sessions", Type: Gauge, Unit: "{session}",
+			Help: "This host's sessions whose checkpoint has failed to load at the last attempt.",
+			read: ofHost(func(s *Snapshot) int { return s.Memory.Unloadable }),
+		},
+		{
 			Name: "snakepit_memory_unpicklable_sessions", Type: Gauge, Unit: "{session}",
 			Help: "This host's sessions whose checkpoint lacks keys that can't be pickled.",
 			read: ofHost(func(s *Snapshot) int { return s.Memory.LackingKeys }),

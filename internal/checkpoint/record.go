@@ -28,6 +28,10 @@ const MaxNodes = 8
 // NoNode is the only entry of Record.Nodes while the store finds the checkpoint on no node. No node has this id.
 const NoNode = "none"
 
+// NoWorker is Record.Worker from a failed load of the checkpoint until a worker has loaded it. No worker has this
+// id, so earlier releases take it for a worker that has ended.
+const NoWorker driver.WorkerID = "(unloadable)"
+
 // Record is what the registry keeps of a session's memory. The zero value is that of a session that
 // has never used its memory.
 type Record struct {
@@ -42,7 +46,7 @@ type Record struct {
 	LeftOut     uint32    // how many keys couldn't be pickled
 
 	// The live dict.
-	Worker  driver.WorkerID // the worker that has loaded it last
+	Worker  driver.WorkerID // the worker that has loaded it last, or NoWorker
 	Stay    uint64          // random; tells that dict from any other that a worker has under the session's id
 	Asleep  bool            // no call has changed it since the checkpoint, and none will before the next SetMemory
 	Sync    bool            // no call is answered before its checkpoint
@@ -55,6 +59,9 @@ type Record struct {
 
 // Exists reports whether the session has used its memory.
 func (r Record) Exists() bool { return r.Number != 0 }
+
+// IsUnloadable reports whether the last attempt to load the checkpoint has failed.
+func (r Record) IsUnloadable() bool { return r.Worker == NoWorker }
 
 // Row is a session with the record of its memory.
 type Row struct {

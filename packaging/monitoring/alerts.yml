@@ -153,14 +153,15 @@ groups:
             and see whether the others have room on their disks and below max_memory_store.
 
       - alert: SnakepitMemoryMissing
-        expr: snakepit_memory_missing_sessions > 0
+        expr: snakepit_memory_missing_sessions > 0 or snakepit_memory_unloadable_sessions > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: No node that is up has the checkpoints of some sessions.
+          summary: No node that is up has the checkpoints of some sessions, or they can't be loaded.
           description: >-
             `snakepit sessions` shows them under TROUBLE. Start the nodes that are down. If their disks are lost, restore
-            the sessions from a backup, or close them.
+            the sessions from a backup, or close them. If the host's log says that the code can't load them, roll it
+            back, or add on_memory_migrate.
 
       - alert: SnakepitMemoryStoreNearLimit
         expr: snakepit_memory_store_bytes / (snakepit_memory_store_limit_bytes > 0) > 0.9

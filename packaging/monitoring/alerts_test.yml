@@ -167,6 +167,15 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'snakepit_memory_unloadable_sessions', values: 0x30 2x30}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 29m, exp_samples: []}
+      - expr: count(ALERTS{alertname="SnakepitMemoryMissing", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'snakepit_memory_store_bytes', values: 50x30 95x30}
       - {series: 'snakepit_memory_store_limit_bytes', values: 100x61}
     promql_expr_test:

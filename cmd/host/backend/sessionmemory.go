@@ -17,6 +17,7 @@ type SessionMemory struct {
 	LostCalls       uint64    `json:"lost_calls,omitzero" doc:"calls that were lost with a worker; absent again after the session's next checkpoint"`
 	MayHaveLostMore bool      `json:"may_have_lost_more,omitzero" doc:"true: further calls may be lost, because the host that counted them was lost too"`
 	CheckpointsFail bool      `json:"checkpoints_fail,omitzero" doc:"true: the last attempt at a checkpoint has failed; the log of the session's node says why"`
+	Unloadable      bool      `json:"unloadable,omitzero" doc:"true: the last attempt to load the checkpoint has failed; the log of the session's node says why"`
 }
 
 func sessionMemoryOf(m *host.SessionMemory) *SessionMemory {
@@ -33,6 +34,6 @@ func sessionMemoryFromWire(w *snakepitv1.SessionMemoryStatus) *host.SessionMemor
 	return &host.SessionMemory{
 		Size: w.GetSize(), CheckpointAt: date(w.GetCheckpointAt()), Nodes: w.GetNodes(), Asleep: w.GetAsleep(),
 		UnpicklableKeys: int(w.GetUnpicklableKeys()), LostCalls: w.GetLostCalls(), MayHaveLostMore: w.GetMayHaveLostMore(),
-		CheckpointsFail: w.GetCheckpointsFail(),
+		CheckpointsFail: w.GetCheckpointsFail(), Unloadable: w.GetUnloadable(),
 	}
 }

@@ -53,6 +53,9 @@ func sleepText(m *backend.SessionMemory) string {
 // troubleText says what a session's checkpoint lacks; empty: nothing.
 func troubleText(m *backend.SessionMemory) string {
 	var all []string
+	if m.Unloadable {
+		all = append(all, "the checkpoint can't be loaded")
+	}
 	if m.CheckpointsFail {
 		all = append(all, "checkpoints fail")
 	}

@@ -25,7 +25,8 @@ expires, so EXPIRES is "-" for the sessions of other nodes. snakepit sessions sh
 
 If any session uses ctx.session.memory, the list has further columns. MEMORY says whether the memory is
 awake in a worker or asleep on disk. SIZE and CHECKPOINT are the size and the age of its last checkpoint,
-and COPIES counts the nodes that have it. TROUBLE counts lost calls, and keys that can't be pickled.`,
+and COPIES counts the nodes that have it. TROUBLE counts lost calls, and keys that can't be pickled.
+It also shows a checkpoint that can't be loaded.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(ctx context.Context, _ []string) error {

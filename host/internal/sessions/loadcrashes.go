@@ -40,6 +40,9 @@ func (k *Keeper) loadEnded(s *Entry, g *pool.Grant, err error) error {
 	}
 	hasDiedOfIt := errdefs.ReasonOf(err) == errdefs.WorkerCrashed && errdefs.MayHaveRun(err) && pool.IsDone(g.Worker().Done())
 	if !hasDiedOfIt {
+		if isOfCheckpoint(err) {
+			k.noteUnloadable(s, err)
+		}
 		return err
 	}
 	next := &loadCrashes{codeVersion: s.Pool().CodeVersion(), count: 1, last: errdefs.Of(err).Message}
@@ -53,6 +56,7 @@ func (k *Keeper) loadEnded(s *Entry, g *pool.Grant, err error) error {
 		return err
 	}
 	k.log.Error("workers die while they load a session's memory", "session", s.ID(), "deaths", next.count, "error", err)
+	k.noteUnloadable(s, err)
 	return next.err()
 }
 

@@ -17,6 +17,7 @@ type MemoryStats struct {
 	Awake, Asleep int
 	Bytes         int64         // the sum of their checkpoints' sizes; a shared chunk counts each time
 	LackingKeys   int           // sessions whose checkpoint lacks keys that can't be pickled
+	Unloadable    int           // sessions whose checkpoint has failed to load at the last attempt
 	OldestUnsaved time.Duration // the age of the oldest change that no checkpoint has; zero: there's none
 
 	Checkpoints       uint64
@@ -43,6 +44,9 @@ func (k *Keeper) Stats() MemoryStats {
 		s.Bytes += row.Size
 		if row.LeftOut > 0 {
 			s.LackingKeys++
+		}
+		if row.IsUnloadable() {
+			s.Unloadable++
 		}
 		if d := k.dictOf(row.Session); d != nil {
 			s.Awake++
@@ -74,6 +78,7 @@ type MemoryStatus struct {
 	LostCalls       uint64
 	MayHaveLostMore bool
 	CheckpointsFail bool
+	Unloadable      bool
 }
 
 // Status describes the memory of a session of any node. It reports false if the session has never used its memory.
@@ -90,12 +95,13 @@ func (k *Keeper) Status(s driver.Session) (MemoryStatus, bool) {
 		status.CheckpointAt = row.TakenAt
 	}
 	// After a move, or a restart of the host, the record names a worker that doesn't have the dict any more.
-	status.Asleep = row.Worker == "" || s.Home == ""
+	status.Asleep = row.Worker == "" || row.IsUnloadable() || s.Home == ""
 	if !k.lifecycle.OwnsElsewhere(s.Owner) {
 		status.Asleep = k.dictOf(s.ID) == nil
 	}
 	status.MayHaveLostMore = row.LostUnknown || (status.Asleep && hasUncountedCalls(row.Record))
 	status.CheckpointsFail = row.Failing && !status.Asleep
+	status.Unloadable = row.IsUnloadable()
 	return status, true
 }
 

@@ -126,6 +126,7 @@ function memoryTroubles(memory) {
   const [calls, keys] = [Number(memory.lost_calls), memory.unpicklable_keys];
   const lost = `${memory.may_have_lost_more ? "at least " : ""}${count(calls)} ${calls === 1 ? "call" : "calls"} lost`;
   return [
+    memory.unloadable && "the checkpoint can't be loaded",
     memory.checkpoints_fail && "checkpoints fail",
     calls > 0 ? lost : memory.may_have_lost_more && "calls may be lost",
     keys > 0 && `${keys} ${keys === 1 ? "key" : "keys"} can't be pickled`,

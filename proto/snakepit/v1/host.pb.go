@@ -2927,8 +2927,10 @@ type SessionMemoryStatus struct {
 	MayHaveLostMore bool `protobuf:"varint,7,opt,name=may_have_lost_more,json=mayHaveLostMore,proto3" json:"may_have_lost_more,omitempty"`
 	// The last attempt at a checkpoint has failed, so a worker has changes that no checkpoint has.
 	CheckpointsFail bool `protobuf:"varint,8,opt,name=checkpoints_fail,json=checkpointsFail,proto3" json:"checkpoints_fail,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The last attempt to load the checkpoint has failed.
+	Unloadable    bool `protobuf:"varint,9,opt,name=unloadable,proto3" json:"unloadable,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SessionMemoryStatus) Reset() {
@@ -3013,6 +3015,13 @@ func (x *SessionMemoryStatus) GetMayHaveLostMore() bool {
 func (x *SessionMemoryStatus) GetCheckpointsFail() bool {
 	if x != nil {
 		return x.CheckpointsFail
+	}
+	return false
+}
+
+func (x *SessionMemoryStatus) GetUnloadable() bool {
+	if x != nil {
+		return x.Unloadable
 	}
 	return false
 }
@@ -4711,7 +4720,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\topened_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\bopenedAt\x12\x12\n" +
 	"\x04away\x18\b \x01(\bR\x04away\x12=\n" +
 	"\x06memory\x18\t \x01(\v2 .snakepit.v1.SessionMemoryStatusH\x00R\x06memory\x88\x01\x01B\t\n" +
-	"\a_memory\"\xba\x02\n" +
+	"\a_memory\"\xda\x02\n" +
 	"\x13SessionMemoryStatus\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x04R\x04size\x12?\n" +
 	"\rcheckpoint_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\fcheckpointAt\x12\x14\n" +
@@ -4721,7 +4730,10 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"lost_calls\x18\x06 \x01(\x04R\tlostCalls\x12+\n" +
 	"\x12may_have_lost_more\x18\a \x01(\bR\x0fmayHaveLostMore\x12)\n" +
-	"\x10checkpoints_fail\x18\b \x01(\bR\x0fcheckpointsFail\"-\n" +
+	"\x10checkpoints_fail\x18\b \x01(\bR\x0fcheckpointsFail\x12\x1e\n" +
+	"\n" +
+	"unloadable\x18\t \x01(\bR\n" +
+	"unloadable\"-\n" +
 	"\x11GetSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\"\x9b\x02\n" +
 	"\x12GetSessionResponse\x122\n" +

@@ -525,7 +525,7 @@ class SessionStatus(_message.Message):
     def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., expires_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., opened_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., away: bool = ..., memory: _Optional[_Union[SessionMemoryStatus, _Mapping]] = ...) -> None: ...
 
 class SessionMemoryStatus(_message.Message):
-    __slots__ = ("size", "checkpoint_at", "nodes", "asleep", "unpicklable_keys", "lost_calls", "may_have_lost_more", "checkpoints_fail")
+    __slots__ = ("size", "checkpoint_at", "nodes", "asleep", "unpicklable_keys", "lost_calls", "may_have_lost_more", "checkpoints_fail", "unloadable")
     SIZE_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_AT_FIELD_NUMBER: _ClassVar[int]
     NODES_FIELD_NUMBER: _ClassVar[int]
@@ -534,6 +534,7 @@ class SessionMemoryStatus(_message.Message):
     LOST_CALLS_FIELD_NUMBER: _ClassVar[int]
     MAY_HAVE_LOST_MORE_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINTS_FAIL_FIELD_NUMBER: _ClassVar[int]
+    UNLOADABLE_FIELD_NUMBER: _ClassVar[int]
     size: int
     checkpoint_at: _timestamp_pb2.Timestamp
     nodes: _containers.RepeatedScalarFieldContainer[str]
@@ -542,7 +543,8 @@ class SessionMemoryStatus(_message.Message):
     lost_calls: int
     may_have_lost_more: bool
     checkpoints_fail: bool
-    def __init__(self, size: _Optional[int] = ..., checkpoint_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., asleep: bool = ..., unpicklable_keys: _Optional[int] = ..., lost_calls: _Optional[int] = ..., may_have_lost_more: bool = ..., checkpoints_fail: bool = ...) -> None: ...
+    unloadable: bool
+    def __init__(self, size: _Optional[int] = ..., checkpoint_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., asleep: bool = ..., unpicklable_keys: _Optional[int] = ..., lost_calls: _Optional[int] = ..., may_have_lost_more: bool = ..., checkpoints_fail: bool = ..., unloadable: bool = ...) -> None: ...
 
 class GetSessionRequest(_message.Message):
     __slots__ = ("session",)
