@@ -17,11 +17,12 @@ import (
 
 // These programs call the session ann at the address in their first argument.
 const (
-	httpCaller = `import http.client, sys
+	httpCaller = `import http.client, sys, time
 c = http.client.HTTPConnection(sys.argv[1])
+began = time.monotonic()
 c.request("POST", "/v1/tools/add", '{"n": 99}', {"Content-Type": "application/json", "Snakepit-Session": "ann", "Idempotency-Key": sys.argv[3], "Authorization": "Bearer " + sys.argv[2]})
 r = c.getresponse()
-print(r.status, r.read().decode())`
+print(r.status, f"after {time.monotonic() - began:.3f} s", r.read().decode())`
 	pythonCaller = `import sys
 from snakepit.client import Client
 with Client(sys.argv[1], tls_dir=sys.argv[2]) as client:
@@ -61,12 +62,11 @@ func TestFollowerThatIsCutFromTheOwnerSendsCallersToOtherNodes(t *testing.T) {
 	s.lan.cut(owner.name, entry.name)
 	s.eventually("the cut in the status", func() bool { return strings.Contains(leader.tool("cluster", "status"), entry.name+" can't reach") })
 	for range 2 {
-		began := time.Now()
 		got := post("refused")
 		if !strings.HasPrefix(got, "503 ") || !strings.Contains(got, "try another node") || strings.Contains(got, `"may_have_run":true`) {
 			t.Fatalf("got %s, want 503 for a call that hasn't run", got)
 		}
-		t.Logf("after %s: %s", time.Since(began), got)
+		t.Log(got)
 	}
 	if _, err := entry.try("sessions", "close", "ann"); err == nil || !strings.Contains(err.Error(), "try another node") {
 		t.Errorf("the close gives %v, want the advice to try another node", err)
