@@ -12,6 +12,8 @@ FAULTS ?= 1000
 SEED ?= 0
 # How many faults `make chaos-memory` brings about, from SEED.
 MEMORY_FAULTS ?= 300
+# The memory of all sessions in `make bench-bucket`.
+MIB ?= 2048
 # The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are ids, ray and models.
 PARTS ?= calls workers memory interpreter $(if $(filter 0,$(shell id -u)),failover)
 
@@ -99,7 +101,7 @@ in_turn = $(MAKE) -j1 --keep-going
 test-slow: ## The slow tests that need no set-up of their own
 	@$(in_turn) slow-go slow-lean slow-python slow-installers
 
-slow-go: need-cc build dev python-clients
+slow-go: need-cc build dev python-clients $(BIN)/rclone
 	@$(call marked,test-slow,Test) -race
 
 slow-lean: need-go dev
@@ -127,6 +129,13 @@ $(BIN)/containers/.ready:
 	  kubernetes-helm=4.2 kubernetes-server=1.34 kubernetes-client=1.34 etcd=3.4 docker-compose=5 bubblewrap; \
 	.ci/step "installing the image's Python" $(CONDA_CREATE) $(@D)/python python=3.13 pip; \
 	touch $@
+
+# The tests of backups to a bucket run `rclone serve s3`.
+$(BIN)/rclone:
+	@command -v micromamba >/dev/null || { echo "micromamba isn't installed: the tests of buckets are skipped unless rclone is" >&2; exit 0; }; \
+	rm -rf $(BIN)/s3; \
+	.ci/step "installing rclone" $(CONDA_CREATE) $(BIN)/s3 rclone; \
+	ln -sf s3/bin/rclone $@
 
 .PHONY: test-models with-libraries with-models-go with-models-python
 test-models: ## Real libraries, and models from the hub; installs about 6 GB
@@ -189,6 +198,10 @@ chaos-memory: need-go setup ## MEMORY_FAULTS faults from SEED on the memory of s
 	@mkdir -p out
 	SNAKEPIT_TEST_ROUNDS=$(MEMORY_FAULTS) SNAKEPIT_TEST_SEED=$(if $(filter 0,$(SEED)),$$((RANDOM + 1)),$(SEED)) \
 	  go test -v -count=1 -tags integration -timeout 0 -artifacts -outputdir $(abspath out) -run '^TestMemoryKeeps' ./integration/failover
+
+.PHONY: bench-bucket
+bench-bucket: need-go dev $(BIN)/rclone ## Back up MIB of sessions to a bucket, delete all disks and restore; needs 4 times that on disk
+	SNAKEPIT_TEST_MIB=$(MIB) go test -v -count=1 -tags integration -timeout 60m -run '^TestEverySessionAnswersFromTheBucket$$' ./integration/deploys
 
 # The parts run one after the other, also after a failure. integration/internal/figures has the limits.
 .PHONY: bench-check

@@ -154,4 +154,29 @@ func (c *Client) BackupWith(ctx context.Context, w io.Writer, r *snakepitv1.Clus
 	}
 }
 
+// BackupToBucket has the host write a backup to s3://BUCKET/PREFIX, with the host's key. It blocks until the backup
+// is written, and the end of ctx cancels the backup. progress gets bytes, and may be nil. A checkpoint that can't be
+// read is no error, so look at Lacks.
+func (c *Client) BackupToBucket(
+	ctx context.Context, r *snakepitv1.ClusterBackupToBucketRequest, progress func(done, total int64),
+) (last *snakepitv1.ClusterBackupToBucketResponse, err error) {
+	stream, err := c.cluster().BackupToBucket(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	for {
+		next, err := stream.Recv()
+		if errors.Is(err, io.EOF) {
+			return last, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		last = next
+		if progress != nil {
+			progress(last.GetDone(), last.GetTotal())
+		}
+	}
+}
+
 func (c *Client) cluster() snakepitv1.ClusterClient { return snakepitv1.NewClusterClient(c.conn) }

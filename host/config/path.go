@@ -1,6 +1,10 @@
 package config
 
-import "path/filepath"
+import (
+	"path/filepath"
+
+	"github.com/snakepit-go/snakepit/internal/files"
+)
 
 // Folder returns the folder at which the file's relative paths begin, or "" if there is no file.
 func (c *Config) Folder() string {
@@ -18,7 +22,12 @@ func (c *Config) DataDirectory() string { return c.whole("data_dir", c.DataDir) 
 func (c *Config) SocketPath() string { return c.whole("socket", c.Socket) }
 
 // BackupDirectory returns the knob backup_dir. It treats a relative path as [Config.DataDirectory] does.
-func (c *Config) BackupDirectory() string { return c.whole("backup_dir", c.BackupDir) }
+func (c *Config) BackupDirectory() string {
+	if files.IsBucketURL(c.BackupDir) {
+		return c.BackupDir
+	}
+	return c.whole("backup_dir", c.BackupDir)
+}
 
 func (c *Config) whole(knob, path string) string {
 	if c.Origin(knob).Kind == FromFile && path != "" && !filepath.IsAbs(path) {

@@ -159,6 +159,7 @@ func (r *rules) judgeFaults(d *draft, key func(string) string) {
 // judgeHost derives the host's deadlines from what its pools were given.
 func (r *rules) judgeHost(d *draft) {
 	r.judgeFormation(d)
+	r.judgeBackups(d)
 	r.judgeCluster(d)
 	r.judgeSocket(d)
 	r.judgeHealth(d)

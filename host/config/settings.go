@@ -100,10 +100,11 @@ type Settings struct {
 	JWTMaxBody             int64
 
 	// Of the host: backups of its registry.
-	BackupDir      string // empty: none are written
-	BackupInterval time.Duration
-	BackupKeep     int
-	BackupMemory   bool
+	BackupDir        string // empty: none are written
+	BackupInterval   time.Duration
+	BackupKeep       int
+	BackupMemory     bool
+	BackupEncryption string
 
 	// Of a pool: what its workers are.
 	Adapter               string

@@ -71,8 +71,8 @@ func clusterKnobs() []Knob {
 		},
 		{
 			Name: "backup_dir", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "The folder into which this host writes backups of its sessions on a schedule. This also works without a cluster. If it's empty, the host writes no backups. The files are named snakepit-NODE-TIME.backup, with the beginning of the node's id and the time in UTC.",
-			home: userfile.ExpandFolder, slot: in(func(s *Settings) *string { return &s.BackupDir }),
+			Text: "The folder, or `s3://BUCKET/PREFIX`, into which this host writes backups of its sessions on a schedule. This also works without a cluster. If it's empty, the host writes no backups. In a bucket, the nodes of a cluster take turns. In a folder, the files are named snakepit-NODE-TIME.backup, with the beginning of the node's id and the time in UTC.",
+			home: userfile.ExpandFolder, check: checkBackupDir, slot: in(func(s *Settings) *string { return &s.BackupDir }),
 		},
 		{
 			Name: "backup_interval", Kind: Duration, Default: "1h", Min: "1s", Max: "8760h", Scope: OfHost, Layer: layer, Effect: ByRestart,
@@ -81,13 +81,18 @@ func clusterKnobs() []Knob {
 		},
 		{
 			Name: "backup_keep", Kind: Int, Default: "24", Min: "1", Max: "10000", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How many of its own backups this host keeps in `backup_dir`. It deletes the oldest. Partial backups count too, but the newest complete one always stays.",
+			Text: "How many of its own backups this host keeps in a folder, or how many the cluster keeps under a prefix in a bucket. It deletes the oldest. Partial backups count too, but the newest complete one always stays.",
 			slot: in(func(s *Settings) *int { return &s.BackupKeep }),
 		},
 		{
 			Name: "backup_memory", Kind: Bool, Default: "false", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "Whether the backups in `backup_dir` include the checkpoints of `ctx.session.memory`. Each backup is then as large as all checkpoints of the cluster.",
+			Text: "Whether the backups in `backup_dir` include the checkpoints of `ctx.session.memory`. Each backup in a folder is then as large as all checkpoints of the cluster. A backup in a bucket includes them unless you set this to false.",
 			slot: in(func(s *Settings) *bool { return &s.BackupMemory }),
+		},
+		{
+			Name: "backup_encryption", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text:  "The server-side encryption that a backup asks of a bucket's store: `AES256`, `aws:kms`, or `aws:kms=KEY` with the id, alias or ARN of a key. If it's empty, the bucket's default applies. It doesn't encrypt a backup in a folder, or the chunks that the bucket already has.",
+			check: checkBackupEncryption, slot: in(func(s *Settings) *string { return &s.BackupEncryption }),
 		},
 	}
 }

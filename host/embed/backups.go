@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/files"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -24,6 +25,9 @@ func (h *Host) scheduleBackups() *backups.Schedule {
 	}
 	if h.registry == nil {
 		h.logger.Warn("backup_dir is ignored: this host has no data directory")
+		return nil
+	}
+	if files.IsBucketURL(dir) { // newBucketWriter has that schedule.
 		return nil
 	}
 	if whole, err := datadir.Absolute(dir); err == nil { // the program may change its folder
@@ -50,9 +54,9 @@ func (h *Host) writeScheduledBackup(ctx context.Context, w io.Writer) error {
 	return backups.ErrPartial
 }
 
-// hasBackupFailed reports whether the latest scheduled backup wasn't written, or is partial.
+// hasBackupFailed reports whether the latest scheduled backup wasn't written, is partial, or is overdue.
 func (h *Host) hasBackupFailed() bool {
-	return h.backups.Err() != nil || h.memory.backupWarning.Load() != nil
+	return h.backups.Err() != nil || h.memory.backupWarning.Load() != nil || h.bucketWarning() != ""
 }
 
 func (h *Host) writeBackup(ctx context.Context, w io.Writer, withMemory bool) (checkpoint.BackupReport, error) {

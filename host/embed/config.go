@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/logging"
+	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -82,6 +83,9 @@ type Config struct {
 	OnCall func(where errdefs.Where, took time.Duration, err error)
 	// OnReload is called when Watch has reloaded a pool, or couldn't; may be nil.
 	OnReload func(pool string, err error)
+	// S3 lets the host write backups to s3://BUCKET/PREFIX. Set it to Driver() of the package host/s3.
+	// Nil: such a backup_dir is refused, and the program needs no library for S3.
+	S3 bucket.Driver
 }
 
 // notices returns the logger for plugin.Config.Notices; nil if the host has a log.

@@ -27,6 +27,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/internal/joining"
 	"github.com/snakepit-go/snakepit/internal/putbuffer"
@@ -54,8 +55,10 @@ type Host struct {
 	builds   runningBuilds
 	deploys  *deploy.Reconciler   // nil: the host takes no deploys
 	journal  *keptresults.Journal // nil: results stay in memory
-	backups  *backups.Schedule    // nil: none are written
+	backups  *backups.Schedule    // nil: none are written to a folder
 	memory   hostMemory
+
+	bucket atomic.Pointer[bucket.Writer] // nil: the host can write to no bucket, or is starting
 
 	telemetry *telemetry.Hub
 	web       *web.Server    // nil: no HTTP listener

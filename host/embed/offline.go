@@ -5,6 +5,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/internal/deploy"
+	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
 )
@@ -38,6 +40,12 @@ type RegistryReport struct {
 func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, error) {
 	var made cluster.Restored
 	aside, err := datadir.Replace(dataDir, func(old, next datadir.Folders) (err error) {
+		if f, ok := backup.(*bucket.File); ok {
+			past = max(past, f.Generation)
+			if err := f.EachBundle(deploy.NewStore(dataDir).AddFromBackup); err != nil {
+				return err
+			}
+		}
 		store := memorystore.New(memorystore.Config{Dir: next.Memory, Registry: checkpoint.NewLocal(0).Memories()})
 		made, err = cluster.RestoreWith(old.Registry, next.Registry, backup, past, store)
 		return err

@@ -13,6 +13,7 @@ func (h *Host) launchParts(ctx context.Context) {
 	forced, force := context.WithCancel(live)
 	h.force = force
 	h.backups = h.scheduleBackups()
+	h.bucket.Store(h.newBucketWriter())
 	var all sync.WaitGroup
 	serving, endHTTP := context.WithCancel(forced)
 	h.http.end, h.http.forced = endHTTP, forced.Done()
@@ -74,6 +75,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 		parts.Go(func() { h.node.FollowDisk(engineCtx) })
 		parts.Go(func() { h.node.FollowDrain(engineCtx) })
 	}
+	parts.Go(func() { h.runBucketBackups(engineCtx) })
 	if h.backups != nil {
 		parts.Go(func() { h.backups.Run(engineCtx) })
 	}

@@ -129,7 +129,10 @@ func holdsAdapter(folder string, cmd *host.Command) bool {
 
 // ownPaths returns the host's files and folders that no code in a sandbox may read. data is the data directory.
 func ownPaths(c *config.Config, data string) (all []string) {
-	paths := []string{data, c.File, c.SocketPath(), c.BackupDirectory()}
+	paths := []string{data, c.File, c.SocketPath()}
+	if !files.IsBucketURL(c.BackupDir) {
+		paths = append(paths, c.BackupDirectory())
+	}
 	for knob, path := range map[string]string{"tls_dir": c.TLSDir, "http_tls_key": c.HTTPTLSKey, "cluster_secret_file": c.ClusterSecretFile} {
 		if path != "" && !filepath.IsAbs(path) && c.Origin(knob).Kind == config.FromFile {
 			path = filepath.Join(c.Folder(), path)

@@ -51,6 +51,9 @@ func newSettings(cfg Config, src config.Sources, over config.Overrides, d deploy
 	if err := s.checkMCP(); err != nil {
 		return s, err
 	}
+	if err := s.checkS3(cfg); err != nil {
+		return s, err
+	}
 	if err := s.checkOTLP(); err != nil {
 		return s, err
 	}

@@ -22,6 +22,9 @@ func (h *Host) Warnings() []string {
 	if warning := h.memory.backupWarning.Load(); warning != nil {
 		all = append(all, *warning)
 	}
+	if warning := h.bucketWarning(); warning != "" {
+		all = append(all, warning)
+	}
 	for _, p := range h.Status().Pools {
 		if time.Now().Before(p.Breaker.RetryAt) {
 			all = append(all, "the circuit breaker of pool "+p.Name+" is open: `snakepit pools --events` says why")

@@ -122,6 +122,10 @@ func (c *Cluster) aboutReports() []Warning {
 			to, _ := c.Node(w.Node)
 			switch {
 			case w.Kind == solePool, w.Kind == idKnobs, w.Kind == noCensus, w.Kind == drainBlocked, w.Kind == drainWaits:
+			case w.Kind == "backup": // All nodes report the same record of the registry.
+				if !slices.ContainsFunc(all, func(told Warning) bool { return told.Kind == w.Kind }) {
+					all = append(all, Warning{w.Kind, "", w.Text, w.Hint})
+				}
 			case w.Kind != Unreachable:
 				all = append(all, Warning{w.Kind, from.ID, from.Label() + ": " + w.Text, w.Hint})
 			case to.Answers:

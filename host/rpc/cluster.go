@@ -199,9 +199,7 @@ func (m *clusterServer) Transfer(ctx context.Context, r *snakepitv1.ClusterTrans
 // Backup implements snakepitv1.ClusterServer.
 func (m *clusterServer) Backup(request *snakepitv1.ClusterBackupRequest, stream grpc.ServerStreamingServer[snakepitv1.ClusterBackupResponse]) error {
 	if m.cluster.Backup == nil {
-		e := errdefs.New(errdefs.Conflict, "this host keeps its sessions in memory: there is nothing to back up")
-		e.Hint = "start it with a data directory: --data-dir DIR"
-		return e
+		return errNothingToBackUp()
 	}
 	b, ok := m.cluster.Backup.(memoryBackup)
 	if !ok && request.GetMemory() {
@@ -215,6 +213,12 @@ func (m *clusterServer) Backup(request *snakepitv1.ClusterBackupRequest, stream 
 		return err
 	}
 	return stream.Send(&snakepitv1.ClusterBackupResponse{Memory: memory})
+}
+
+func errNothingToBackUp() error {
+	e := errdefs.New(errdefs.Conflict, "this host keeps its sessions in memory: there is nothing to back up")
+	e.Hint = "start it with a data directory: --data-dir DIR"
+	return e
 }
 
 // memoryBackup is a ClusterBackup that can include the memory of sessions.

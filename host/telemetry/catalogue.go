@@ -201,7 +201,7 @@ func diskMetrics() []Metric {
 		},
 		{
 			Name: "snakepit_backup_failing", Type: Gauge, Unit: "",
-			Help: "1 while the latest scheduled backup wasn't written, or lacks memory that it was to include.",
+			Help: "1 while the latest scheduled backup wasn't written, or lacks memory that it was to include. For a bucket, also while it's overdue or can't prune.",
 			read: ofDisk(func(s *Snapshot) int { return flag(s.BackupFailed) }),
 		},
 	}

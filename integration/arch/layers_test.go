@@ -26,7 +26,7 @@ func layers() []layer {
 		{
 			// Processes, Raft and disks. The backends and the engine don't import each other.
 			name: "backends", uses: []string{"wire", "contracts"},
-			folders: []string{"adapters", "cluster", "plugin", "host/backups", "host/boltfile", "host/crashes", "internal/memorystore"},
+			folders: []string{"adapters", "cluster", "plugin", "host/backups", "host/boltfile", "host/crashes", "host/s3", "internal/bucket", "internal/memorystore"},
 		},
 		{
 			// The ways into a host, with their clients and their configuration.

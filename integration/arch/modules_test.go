@@ -48,6 +48,16 @@ func TestPackagesForUsersKeepTheirBudgetsOfModules(t *testing.T) {
 	}
 }
 
+func TestOnlyAProgramThatAsksForS3GetsItsLibrary(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{"host/embed": false, "host/client": false, "host/snakepittest": false, "host/s3": true, "cmd/snakepit": true} {
+		has := slices.ContainsFunc(modulesOf(t, name, ""), func(path string) bool { return within(path, "github.com/aws") })
+		if has != want {
+			t.Errorf("%s has the AWS SDK: %v, want %v", name, has, want)
+		}
+	}
+}
+
 func TestEachBuildTagLeavesOutItsModulesAndNoOthers(t *testing.T) {
 	t.Parallel()
 	modulesByTag := map[string][]string{

@@ -1,6 +1,7 @@
 //go:build integration && linux
 
-// Package deploys_test deploys folders with the real program, to a host and to clusters on loopback.
+// Package deploys_test deploys folders with the real program, to a host and to clusters on loopback. It also
+// backs them up to an S3 server there.
 package deploys_test
 
 import (
@@ -34,6 +35,7 @@ type site struct {
 	*testing.T
 
 	dir string
+	env []string // of all commands
 }
 
 func newSite(t *testing.T) *site {
@@ -42,7 +44,7 @@ func newSite(t *testing.T) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &site{t, dir}
+	s := &site{T: t, dir: dir, env: os.Environ()}
 	t.Cleanup(func() {
 		defer func() { _ = os.RemoveAll(dir) }()
 		s.eventually("no process is left", func() bool {
@@ -109,7 +111,7 @@ def count(ctx: Context) -> int:
 
 func (s *site) command(args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(context.WithoutCancel(s.Context()), binary, args...)
-	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+s.dir, "XDG_RUNTIME_DIR="+s.dir, "NO_COLOR=1")
+	cmd.Env = append(slices.Clip(s.env), "XDG_STATE_HOME="+s.dir, "XDG_RUNTIME_DIR="+s.dir, "NO_COLOR=1")
 	cmd.Dir = s.dir
 	return cmd
 }

@@ -1,4 +1,5 @@
 // Package files replaces, locks and compares files, on each operating system.
+// It also tells the URL of a bucket from a path.
 //
 // A lock ends with its process at the latest, so a lock that is held proves that its holder lives. Callers open
 // the files, and [ReleaseLock] closes them.

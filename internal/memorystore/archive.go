@@ -7,6 +7,7 @@ import (
 	gohash "hash"
 	"io"
 
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -17,6 +18,9 @@ const (
 	frameManifest = 'M'
 	frameChunk    = 'C'
 	frameEnd      = 'E'
+	// frameRebuilt stands for a manifest in an [Archive], and is in no file. Its block is the hash by which the
+	// backup's registry names the checkpoint, and then a manifest with that checkpoint's content.
+	frameRebuilt = 'R'
 
 	frameHeadSize = 1 + sha256.Size + 4
 )
@@ -54,6 +58,35 @@ func (w *archiveWriter) write(tag byte, h hash, data []byte) error {
 
 func (w *archiveWriter) end() error { return w.write(frameEnd, hash(w.heads.Sum(nil)), nil) }
 
+// Archive turns what a checkpoint.Sink has taken into the input of [Store.Import].
+type Archive struct{ w *archiveWriter }
+
+// NewArchive writes nothing yet.
+func NewArchive(to io.Writer) Archive { return Archive{newArchiveWriter(to)} }
+
+// AddCheckpoint writes a checkpoint. All checkpoints come before the first chunk.
+func (a Archive) AddCheckpoint(c checkpoint.Content) error {
+	var list []byte
+	for _, chunk := range c.Chunks {
+		list = append(list, chunk.Hash[:]...)
+		list = binary.BigEndian.AppendUint32(list, uint32(chunk.Size)) //nolint:gosec // Import takes no chunk of another size
+	}
+	m, err := newManifest(checkpoint.Origin{Session: c.Session}, c.Layout, list)
+	if err != nil {
+		return badArchive("checkpoint %s: %v", c.ID, err)
+	}
+	block := append(c.ID[:], m.encoded...)
+	return a.w.write(frameRebuilt, sha256.Sum256(block), block)
+}
+
+// AddChunk writes a chunk.
+func (a Archive) AddChunk(h checkpoint.Hash, data []byte) error {
+	return a.w.write(frameChunk, h, data)
+}
+
+// End marks the archive as whole.
+func (a Archive) End() error { return a.w.end() }
+
 // archiveReader reads frames, and checks them.
 type archiveReader struct {
 	from      io.Reader
@@ -77,6 +110,8 @@ func (r *archiveReader) next() (frame, error) {
 	case f.tag == frameEnd && size == 0:
 		return f, r.checkEnd(f.hash)
 	case f.tag == frameManifest && size <= int64(maxManifest) && !r.hasChunks:
+		f.data = make([]byte, size)
+	case f.tag == frameRebuilt && size >= sha256.Size && size <= int64(sha256.Size+maxManifest) && !r.hasChunks:
 		f.data = make([]byte, size)
 	case f.tag == frameChunk && size <= maxChunkSize:
 		f.buffer = newBuffer(int(size))

@@ -23,7 +23,9 @@ type export struct {
 }
 
 // Export implements [checkpoint.Archiver].
-func (s *Store) Export() checkpoint.Export {
+func (s *Store) Export() checkpoint.Export { return s.newExport() }
+
+func (s *Store) newExport() *export {
 	e := &export{s: s, holders: map[hash][]string{}}
 	if s.peers != nil {
 		e.remote = newRemotePins(s.peers)

@@ -48,6 +48,9 @@ func (in *importing) run(ctx context.Context, r *archiveReader) (whole map[hash]
 			return in.finish()
 		case f.tag == frameManifest:
 			err = in.takeManifest(ctx, f)
+		case f.tag == frameRebuilt:
+			f.hash, f.data = hash(f.data), f.data[len(f.hash):]
+			err = in.takeManifest(ctx, f)
 		default:
 			in.takeChunk(f)
 		}

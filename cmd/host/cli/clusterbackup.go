@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/backups"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -21,8 +22,8 @@ import (
 func (p *program) clusterBackupCommand() *cobra.Command {
 	var withMemory bool
 	cmd := p.command(&cobra.Command{
-		Use:   "backup FILE|- [--memory]",
-		Short: "Save the registry to a file",
+		Use:   "backup FILE|-|s3://BUCKET/PREFIX [--memory]",
+		Short: "Save the registry to a file or a bucket",
 		Long: `Save the registry to a file or to stdout, while the host keeps running. The registry has the
 sessions with their state, the nodes and the records of processes. The backup includes every write
 that was acknowledged before it began. This also works for a host that isn't in a cluster.
@@ -33,11 +34,19 @@ FILE.partial, and the command names the session and fails.
 
 An existing file is replaced only once the new backup is complete and on disk. The backup contains
 the state of sessions, so protect it accordingly. With the knob backup_dir, a host writes backups on
-a schedule.`,
+a schedule.
+
+The host itself writes a backup to s3://BUCKET/PREFIX, with the AWS_ variables of its environment.
+That backup has the deployed code too, and the memory unless backup_memory is set to false. The host
+uploads only what the bucket lacks, and then deletes the prefix's backups beyond backup_keep.`,
 		Example: `  snakepit cluster backup /var/backups/snakepit-$(date +%F)
-  snakepit cluster backup - --memory | ssh vault 'cat > snakepit.backup'`,
+  snakepit cluster backup - --memory | ssh vault 'cat > snakepit.backup'
+  snakepit cluster backup s3://backups/shop`,
 		Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, args []string) error {
+		if files.IsBucketURL(args[0]) {
+			return p.backupToBucket(ctx, args[0], withMemory)
+		}
 		if args[0] == "-" && output.IsTerminal(p.stdout) {
 			return output.Usagef("a backup is binary data: redirect stdout to a file, or name one")
 		}
@@ -56,10 +65,13 @@ a schedule.`,
 // backupResult is what `cluster backup` has written.
 type backupResult struct {
 	Bytes int64  `json:"bytes" doc:"size of the backup"`
-	File  string `json:"file" doc:"the file that was written"`
+	File  string `json:"file" doc:"the file that was written, or the URL of the prefix"`
 
 	WithMemory    uint64 `json:"with_memory,omitempty" doc:"sessions whose checkpoint is in the backup"`
 	WithoutMemory uint64 `json:"without_memory,omitempty" doc:"sessions that have a checkpoint, which isn't in the backup"`
+
+	Backup   string `json:"backup,omitempty" doc:"the backup's name in a bucket"`
+	Uploaded int64  `json:"uploaded,omitempty" doc:"bytes that were sent to the bucket"`
 }
 
 // clusterBackup writes a backup to the file name; "-" is standard output.
@@ -76,7 +88,7 @@ func (p *program) clusterBackup(ctx context.Context, b *backupRun, name string) 
 		return err
 	}
 	if p.json() {
-		return output.JSON(p.stdout, backupResult{size, b.file, b.memory.GetIncluded(), b.memory.GetLacking()})
+		return output.JSON(p.stdout, backupResult{Bytes: size, File: b.file, WithMemory: b.memory.GetIncluded(), WithoutMemory: b.memory.GetLacking()})
 	}
 	line := fmt.Sprintf("backed up file=%s bytes=%d", output.Cell(b.file), size)
 	if b.withMemory {

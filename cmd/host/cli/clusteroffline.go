@@ -13,8 +13,9 @@ import (
 
 func (p *program) clusterRestoreCommand() *cobra.Command {
 	var past uint64
+	var name string
 	cmd := p.command(&cobra.Command{
-		Use:   "restore FILE [--past N]",
+		Use:   "restore FILE|s3://BUCKET/PREFIX [--past N]",
 		Short: "Create a registry from a backup, for a stopped host",
 		Long: `Create a new cluster of one node in the data directory of a stopped host, with the sessions and
 state of a backup. Other nodes then join it with empty data directories. FILE may be "-" for stdin.
@@ -24,6 +25,9 @@ backup while the cluster keeps running, use snakepit sessions restore.
 Sessions get their ctx.session.memory back if the backup was made with --memory. Checkpoints that the
 directory already has are renamed too.
 
+From s3://BUCKET/PREFIX the command takes the newest whole backup, with its memory and its deployed
+code. It reaches the store by the AWS_ variables of its own environment.
+
 The backup has the cluster's access tokens. In an empty data directory, those that were revoked after
 the backup are valid again, so check snakepit token list.
 
@@ -31,25 +35,26 @@ New fencing tokens are greater than those in the backup. Each restore or recover
 generation of tokens, which snakepit cluster status shows. If one took place after the backup was
 made, pass its generation with --past, so that the new tokens are greater than that generation's
 too.`,
-		Example: `  snakepit cluster restore /var/backups/snakepit-2026-11-25 --data-dir /var/lib/snakepit`,
-		Args:    cobra.ExactArgs(1),
-	}, func(_ context.Context, args []string) error { return p.clusterRestore(args[0], past) })
+		Example: `  snakepit cluster restore /var/backups/snakepit-2026-11-25 --data-dir /var/lib/snakepit
+  snakepit cluster restore s3://backups/shop --data-dir /var/lib/snakepit`,
+		Args: cobra.ExactArgs(1),
+	}, func(ctx context.Context, args []string) error { return p.clusterRestore(ctx, args[0], name, past) })
+	addBackupFlag(cmd, &name)
 	cmd.Flags().Uint64Var(&past, "past", 0, "the latest generation `N` that the cluster had after the backup")
 	complete(cmd, "past", cobra.NoFileCompletions)
 	return cmd
 }
 
-func (p *program) clusterRestore(name string, past uint64) error {
+func (p *program) clusterRestore(ctx context.Context, from, name string, past uint64) error {
 	dir, err := p.stoppedDir("restore")
 	if err != nil {
 		return err
 	}
-	in, err := p.openBackup(name)
-	if err != nil {
+	var r embed.RegistryReport
+	err = p.readBackup(ctx, from, name, func(backup io.Reader) (err error) {
+		r, err = p.offline.Restore(dir, backup, past)
 		return err
-	}
-	defer func() { _ = in.Close() }() // it was only read
-	r, err := p.offline.Restore(dir, in, past)
+	})
 	if err != nil {
 		return err
 	}

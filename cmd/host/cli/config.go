@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/s3"
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -148,7 +149,7 @@ func (p *program) configWarnings(file string, c *config.Config) []config.Warning
 	if len(c.Pools) == 0 {
 		return all
 	}
-	err := embed.Check(embed.Config{File: file, Environ: p.environ(), Set: p.opts.set})
+	err := embed.Check(embed.Config{File: file, Environ: p.environ(), Set: p.opts.set, S3: s3.Driver()})
 	if err != nil {
 		all = append(all, config.Warning{Origin: config.Origin{Kind: config.FromFile, Name: file}, Text: "on this machine: " + errdefs.Of(err).Message})
 	}

@@ -149,8 +149,8 @@ func reasonAdvice() map[errdefs.Reason]advice {
 			"Upgrade the older side.",
 		},
 		errdefs.WrongCluster: {
-			"A node, a token or a certificate belongs to another cluster.",
-			"Join with an empty data directory and a token of this cluster.",
+			"A node, a token, a certificate or a prefix with backups belongs to another cluster.",
+			"Join with an empty data directory and a token of this cluster. For a prefix, restore its backup, or use another prefix.",
 		},
 		errdefs.Protocol: {
 			"The other side broke a rule of the protocol.",
@@ -197,7 +197,7 @@ func reasonAdvice() map[errdefs.Reason]advice {
 			"Do what the message says, or upgrade the older side.",
 		},
 		errdefs.Internal: {
-			"A host tool failed, or Snakepit has a bug.",
+			"A host tool or a backup's store failed, or Snakepit has a bug.",
 			"Look in the log. For a host tool, search it for the id in the error. Report a bug of Snakepit.",
 		},
 	}

@@ -15,13 +15,14 @@ import (
 
 func (p *program) sessionsRestoreCommand() *cobra.Command {
 	var replace bool
+	var name string
 	cmd := p.command(&cobra.Command{
-		Use:   "restore FILE [SESSION…] [--replace]",
+		Use:   "restore FILE|s3://BUCKET/PREFIX [SESSION…] [--replace]",
 		Short: "Restore sessions from a backup into the running host",
 		Long: `Restore sessions with their state from a backup, into the running host or its cluster. If you name
 no session, all are restored. FILE may be "-" for stdin. The nodes and all other sessions stay as
 they are. If the backup is damaged, nothing changes. After any other error, you can repeat the
-command.
+command. From a bucket, the command reads the newest whole backup.
 
 Sessions get their ctx.session.memory back if the backup was made with --memory. Such a backup is
 code that workers run, so restore only a file that you trust.
@@ -33,15 +34,19 @@ that is running one of its calls at that moment is killed.`,
   snakepit sessions restore /var/backups/snakepit user-1 --replace`,
 		Args: cobra.MinimumNArgs(1),
 	}, func(ctx context.Context, args []string) error {
-		backup, err := p.openBackup(args[0])
+		var counts *snakepitv1.ClusterRestoreResponse
+		err := p.readBackup(ctx, args[0], name, func(backup io.Reader) error {
+			return withHostAs(ctx, p, "this host takes no sessions from a backup", func(ctx context.Context, h backend.SessionRestorer) (err error) {
+				counts, err = p.restoreSessions(ctx, h, backup, backend.RestoreOptions{Sessions: args[1:], Replace: replace})
+				return err
+			})
+		})
 		if err != nil {
 			return err
 		}
-		defer func() { _ = backup.Close() }() // it was only read
-		return withHostAs(ctx, p, "this host takes no sessions from a backup", func(ctx context.Context, h backend.SessionRestorer) error {
-			return p.restoreSessions(ctx, h, backup, backend.RestoreOptions{Sessions: args[1:], Replace: replace})
-		})
+		return p.printRestoredSessions(counts)
 	})
+	addBackupFlag(cmd, &name)
 	cmd.Flags().BoolVar(&replace, "replace", false, "give open sessions the backup's state too")
 	return cmd
 }
@@ -54,7 +59,7 @@ type restoredSessions struct {
 	WithoutMemory uint64 `json:"without_memory,omitempty" doc:"restored sessions that had a checkpoint, and begin with an empty memory"`
 }
 
-func (p *program) restoreSessions(ctx context.Context, h backend.SessionRestorer, backup io.Reader, o backend.RestoreOptions) error {
+func (p *program) restoreSessions(ctx context.Context, h backend.SessionRestorer, backup io.Reader, o backend.RestoreOptions) (*snakepitv1.ClusterRestoreResponse, error) {
 	bar := output.NewProgressBar(p.stderr)
 	o.OnProgress = func(c *snakepitv1.ClusterRestoreResponse) {
 		if done := c.GetRestored() + c.GetKept(); done < c.GetTotal() {
@@ -63,12 +68,13 @@ func (p *program) restoreSessions(ctx context.Context, h backend.SessionRestorer
 	}
 	counts, err := h.RestoreSessions(ctx, backup, o)
 	bar.End()
-	if err != nil {
-		if counts.GetRestored() > 0 {
-			_, _ = fmt.Fprintf(p.stderr, "snakepit: at least %d of %d sessions were restored before this:\n", counts.GetRestored(), counts.GetTotal())
-		}
-		return err
+	if err != nil && counts.GetRestored() > 0 {
+		_, _ = fmt.Fprintf(p.stderr, "snakepit: at least %d of %d sessions were restored before this:\n", counts.GetRestored(), counts.GetTotal())
 	}
+	return counts, err
+}
+
+func (p *program) printRestoredSessions(counts *snakepitv1.ClusterRestoreResponse) error {
 	p.noteEmptyMemories(counts.GetWithoutMemory())
 	if p.json() {
 		return output.JSON(p.stdout, restoredSessions{counts.GetRestored(), counts.GetKept(), counts.GetWithoutMemory()})
@@ -76,7 +82,7 @@ func (p *program) restoreSessions(ctx context.Context, h backend.SessionRestorer
 	if counts.GetKept() > 0 {
 		_, _ = fmt.Fprintln(p.stderr, "snakepit: sessions that are open were kept; --replace gives them the backup's state")
 	}
-	_, err = fmt.Fprintf(p.stdout, "restored sessions=%d kept=%d\n", counts.GetRestored(), counts.GetKept())
+	_, err := fmt.Fprintf(p.stdout, "restored sessions=%d kept=%d\n", counts.GetRestored(), counts.GetKept())
 	return err
 }
 

@@ -100,6 +100,9 @@ func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
 			"new sessions go to nodes with room, and `snakepit sessions move` takes a session away; "+trouble.Hint)
 	}
 	if v.n.isBound.Load() {
+		if text := v.n.cfg.BackupWarning(); text != "" {
+			warn("backup", text, "calls go on, and the nodes keep trying; `snakepit manual backup` has the causes")
+		}
 		for _, name := range v.n.cfg.FailingPools() {
 			warn(string(errdefs.NoWorkers), "pool "+name+" has no workers, or they keep crashing", "`snakepit status` and `snakepit pools` on that node say why")
 		}

@@ -1543,6 +1543,161 @@ func (x *ClusterBackupMemory) GetReasons() []string {
 	return nil
 }
 
+// ClusterBackupToBucketRequest says where a backup is to go.
+type ClusterBackupToBucketRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// s3://BUCKET/PREFIX
+	Url string `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	// Include the sessions' memory even if the knob backup_memory is set to false.
+	Memory        bool `protobuf:"varint,2,opt,name=memory,proto3" json:"memory,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterBackupToBucketRequest) Reset() {
+	*x = ClusterBackupToBucketRequest{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterBackupToBucketRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterBackupToBucketRequest) ProtoMessage() {}
+
+func (x *ClusterBackupToBucketRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterBackupToBucketRequest.ProtoReflect.Descriptor instead.
+func (*ClusterBackupToBucketRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *ClusterBackupToBucketRequest) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *ClusterBackupToBucketRequest) GetMemory() bool {
+	if x != nil {
+		return x.Memory
+	}
+	return false
+}
+
+// ClusterBackupToBucketResponse counts bytes. Only the last message has the other fields.
+type ClusterBackupToBucketResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The size of the backup, as far as it's known.
+	Total int64 `protobuf:"varint,1,opt,name=total,proto3" json:"total,omitempty"`
+	// How much of that is in the bucket, or on its way.
+	Done int64 `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`
+	// How much was sent to the store.
+	Uploaded int64 `protobuf:"varint,3,opt,name=uploaded,proto3" json:"uploaded,omitempty"`
+	// The backup's name.
+	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	// What it has of the sessions' memory.
+	Memory *ClusterBackupMemory `protobuf:"bytes,5,opt,name=memory,proto3" json:"memory,omitempty"`
+	// What it was to include and couldn't read; empty: it's whole.
+	Lacks string `protobuf:"bytes,6,opt,name=lacks,proto3" json:"lacks,omitempty"`
+	// Why old backups or chunks are left; empty: none are.
+	Unpruned      string `protobuf:"bytes,7,opt,name=unpruned,proto3" json:"unpruned,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterBackupToBucketResponse) Reset() {
+	*x = ClusterBackupToBucketResponse{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterBackupToBucketResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterBackupToBucketResponse) ProtoMessage() {}
+
+func (x *ClusterBackupToBucketResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterBackupToBucketResponse.ProtoReflect.Descriptor instead.
+func (*ClusterBackupToBucketResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *ClusterBackupToBucketResponse) GetTotal() int64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *ClusterBackupToBucketResponse) GetDone() int64 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
+}
+
+func (x *ClusterBackupToBucketResponse) GetUploaded() int64 {
+	if x != nil {
+		return x.Uploaded
+	}
+	return 0
+}
+
+func (x *ClusterBackupToBucketResponse) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ClusterBackupToBucketResponse) GetMemory() *ClusterBackupMemory {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
+func (x *ClusterBackupToBucketResponse) GetLacks() string {
+	if x != nil {
+		return x.Lacks
+	}
+	return ""
+}
+
+func (x *ClusterBackupToBucketResponse) GetUnpruned() string {
+	if x != nil {
+		return x.Unpruned
+	}
+	return ""
+}
+
 // ClusterRestoreRequest has a piece of a backup.
 type ClusterRestoreRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1558,7 +1713,7 @@ type ClusterRestoreRequest struct {
 
 func (x *ClusterRestoreRequest) Reset() {
 	*x = ClusterRestoreRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1725,7 @@ func (x *ClusterRestoreRequest) String() string {
 func (*ClusterRestoreRequest) ProtoMessage() {}
 
 func (x *ClusterRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1738,7 @@ func (x *ClusterRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRestoreRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ClusterRestoreRequest) GetData() []byte {
@@ -1624,7 +1779,7 @@ type ClusterRestoreResponse struct {
 
 func (x *ClusterRestoreResponse) Reset() {
 	*x = ClusterRestoreResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1636,7 +1791,7 @@ func (x *ClusterRestoreResponse) String() string {
 func (*ClusterRestoreResponse) ProtoMessage() {}
 
 func (x *ClusterRestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1649,7 +1804,7 @@ func (x *ClusterRestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRestoreResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRestoreResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ClusterRestoreResponse) GetTotal() uint64 {
@@ -1693,7 +1848,7 @@ type ClusterMoveSessionRequest struct {
 
 func (x *ClusterMoveSessionRequest) Reset() {
 	*x = ClusterMoveSessionRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1705,7 +1860,7 @@ func (x *ClusterMoveSessionRequest) String() string {
 func (*ClusterMoveSessionRequest) ProtoMessage() {}
 
 func (x *ClusterMoveSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1718,7 +1873,7 @@ func (x *ClusterMoveSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMoveSessionRequest.ProtoReflect.Descriptor instead.
 func (*ClusterMoveSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ClusterMoveSessionRequest) GetSession() string {
@@ -1746,7 +1901,7 @@ type ClusterMoveSessionResponse struct {
 
 func (x *ClusterMoveSessionResponse) Reset() {
 	*x = ClusterMoveSessionResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1758,7 +1913,7 @@ func (x *ClusterMoveSessionResponse) String() string {
 func (*ClusterMoveSessionResponse) ProtoMessage() {}
 
 func (x *ClusterMoveSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1771,7 +1926,7 @@ func (x *ClusterMoveSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMoveSessionResponse.ProtoReflect.Descriptor instead.
 func (*ClusterMoveSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ClusterMoveSessionResponse) GetFrom() string {
@@ -1796,7 +1951,7 @@ type ClusterRebalanceRequest struct {
 
 func (x *ClusterRebalanceRequest) Reset() {
 	*x = ClusterRebalanceRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1808,7 +1963,7 @@ func (x *ClusterRebalanceRequest) String() string {
 func (*ClusterRebalanceRequest) ProtoMessage() {}
 
 func (x *ClusterRebalanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1821,7 +1976,7 @@ func (x *ClusterRebalanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRebalanceRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRebalanceRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ClusterRebalanceRequest) GetPool() string {
@@ -1861,7 +2016,7 @@ type ClusterRebalanceResponse struct {
 
 func (x *ClusterRebalanceResponse) Reset() {
 	*x = ClusterRebalanceResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1873,7 +2028,7 @@ func (x *ClusterRebalanceResponse) String() string {
 func (*ClusterRebalanceResponse) ProtoMessage() {}
 
 func (x *ClusterRebalanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1886,7 +2041,7 @@ func (x *ClusterRebalanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRebalanceResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRebalanceResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ClusterRebalanceResponse) GetKind() isClusterRebalanceResponse_Kind {
@@ -1947,7 +2102,7 @@ type ClusterBalance struct {
 
 func (x *ClusterBalance) Reset() {
 	*x = ClusterBalance{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1959,7 +2114,7 @@ func (x *ClusterBalance) String() string {
 func (*ClusterBalance) ProtoMessage() {}
 
 func (x *ClusterBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1972,7 +2127,7 @@ func (x *ClusterBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterBalance.ProtoReflect.Descriptor instead.
 func (*ClusterBalance) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ClusterBalance) GetMoves() uint64 {
@@ -2013,7 +2168,7 @@ type ClusterKept struct {
 
 func (x *ClusterKept) Reset() {
 	*x = ClusterKept{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2025,7 +2180,7 @@ func (x *ClusterKept) String() string {
 func (*ClusterKept) ProtoMessage() {}
 
 func (x *ClusterKept) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2038,7 +2193,7 @@ func (x *ClusterKept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterKept.ProtoReflect.Descriptor instead.
 func (*ClusterKept) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ClusterKept) GetPool() string {
@@ -2082,7 +2237,7 @@ type ClusterLeftOut struct {
 
 func (x *ClusterLeftOut) Reset() {
 	*x = ClusterLeftOut{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2094,7 +2249,7 @@ func (x *ClusterLeftOut) String() string {
 func (*ClusterLeftOut) ProtoMessage() {}
 
 func (x *ClusterLeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2107,7 +2262,7 @@ func (x *ClusterLeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterLeftOut.ProtoReflect.Descriptor instead.
 func (*ClusterLeftOut) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ClusterLeftOut) GetNode() string {
@@ -2143,7 +2298,7 @@ type ClusterShift struct {
 
 func (x *ClusterShift) Reset() {
 	*x = ClusterShift{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2155,7 +2310,7 @@ func (x *ClusterShift) String() string {
 func (*ClusterShift) ProtoMessage() {}
 
 func (x *ClusterShift) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2168,7 +2323,7 @@ func (x *ClusterShift) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterShift.ProtoReflect.Descriptor instead.
 func (*ClusterShift) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ClusterShift) GetSession() string {
@@ -2215,7 +2370,7 @@ type ClusterEventsRequest struct {
 
 func (x *ClusterEventsRequest) Reset() {
 	*x = ClusterEventsRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2227,7 +2382,7 @@ func (x *ClusterEventsRequest) String() string {
 func (*ClusterEventsRequest) ProtoMessage() {}
 
 func (x *ClusterEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2240,7 +2395,7 @@ func (x *ClusterEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterEventsRequest.ProtoReflect.Descriptor instead.
 func (*ClusterEventsRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 // ClusterEventsResponse is what has happened.
@@ -2254,7 +2409,7 @@ type ClusterEventsResponse struct {
 
 func (x *ClusterEventsResponse) Reset() {
 	*x = ClusterEventsResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2266,7 +2421,7 @@ func (x *ClusterEventsResponse) String() string {
 func (*ClusterEventsResponse) ProtoMessage() {}
 
 func (x *ClusterEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2279,7 +2434,7 @@ func (x *ClusterEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterEventsResponse.ProtoReflect.Descriptor instead.
 func (*ClusterEventsResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ClusterEventsResponse) GetEvents() []*ClusterEvent {
@@ -2314,7 +2469,7 @@ type ClusterEvent struct {
 
 func (x *ClusterEvent) Reset() {
 	*x = ClusterEvent{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2326,7 +2481,7 @@ func (x *ClusterEvent) String() string {
 func (*ClusterEvent) ProtoMessage() {}
 
 func (x *ClusterEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2339,7 +2494,7 @@ func (x *ClusterEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterEvent.ProtoReflect.Descriptor instead.
 func (*ClusterEvent) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ClusterEvent) GetAt() *timestamppb.Timestamp {
@@ -2407,7 +2562,7 @@ type ClusterListTokensRequest struct {
 
 func (x *ClusterListTokensRequest) Reset() {
 	*x = ClusterListTokensRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2419,7 +2574,7 @@ func (x *ClusterListTokensRequest) String() string {
 func (*ClusterListTokensRequest) ProtoMessage() {}
 
 func (x *ClusterListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2432,7 +2587,7 @@ func (x *ClusterListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ClusterListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 // ClusterListTokensResponse lists the tokens.
@@ -2446,7 +2601,7 @@ type ClusterListTokensResponse struct {
 
 func (x *ClusterListTokensResponse) Reset() {
 	*x = ClusterListTokensResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[36]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2458,7 +2613,7 @@ func (x *ClusterListTokensResponse) String() string {
 func (*ClusterListTokensResponse) ProtoMessage() {}
 
 func (x *ClusterListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[36]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2471,7 +2626,7 @@ func (x *ClusterListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ClusterListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ClusterListTokensResponse) GetTokens() []*ClusterToken {
@@ -2500,7 +2655,7 @@ type ClusterToken struct {
 
 func (x *ClusterToken) Reset() {
 	*x = ClusterToken{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[37]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2512,7 +2667,7 @@ func (x *ClusterToken) String() string {
 func (*ClusterToken) ProtoMessage() {}
 
 func (x *ClusterToken) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[37]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2525,7 +2680,7 @@ func (x *ClusterToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterToken.ProtoReflect.Descriptor instead.
 func (*ClusterToken) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ClusterToken) GetId() string {
@@ -2574,7 +2729,7 @@ type ClusterRevokeTokenRequest struct {
 
 func (x *ClusterRevokeTokenRequest) Reset() {
 	*x = ClusterRevokeTokenRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[38]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2586,7 +2741,7 @@ func (x *ClusterRevokeTokenRequest) String() string {
 func (*ClusterRevokeTokenRequest) ProtoMessage() {}
 
 func (x *ClusterRevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[38]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2599,7 +2754,7 @@ func (x *ClusterRevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ClusterRevokeTokenRequest) GetId() string {
@@ -2620,7 +2775,7 @@ type ClusterRevokeTokenResponse struct {
 
 func (x *ClusterRevokeTokenResponse) Reset() {
 	*x = ClusterRevokeTokenResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[39]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2632,7 +2787,7 @@ func (x *ClusterRevokeTokenResponse) String() string {
 func (*ClusterRevokeTokenResponse) ProtoMessage() {}
 
 func (x *ClusterRevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[39]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2645,7 +2800,7 @@ func (x *ClusterRevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ClusterRevokeTokenResponse) GetToken() *ClusterToken {
@@ -2771,7 +2926,18 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x13ClusterBackupMemory\x12\x1a\n" +
 	"\bincluded\x18\x01 \x01(\x04R\bincluded\x12\x18\n" +
 	"\alacking\x18\x02 \x01(\x04R\alacking\x12\x18\n" +
-	"\areasons\x18\x03 \x03(\tR\areasons\"a\n" +
+	"\areasons\x18\x03 \x03(\tR\areasons\"H\n" +
+	"\x1cClusterBackupToBucketRequest\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url\x12\x16\n" +
+	"\x06memory\x18\x02 \x01(\bR\x06memory\"\xe5\x01\n" +
+	"\x1dClusterBackupToBucketResponse\x12\x14\n" +
+	"\x05total\x18\x01 \x01(\x03R\x05total\x12\x12\n" +
+	"\x04done\x18\x02 \x01(\x03R\x04done\x12\x1a\n" +
+	"\buploaded\x18\x03 \x01(\x03R\buploaded\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x128\n" +
+	"\x06memory\x18\x05 \x01(\v2 .snakepit.v1.ClusterBackupMemoryR\x06memory\x12\x14\n" +
+	"\x05lacks\x18\x06 \x01(\tR\x05lacks\x12\x1a\n" +
+	"\bunpruned\x18\a \x01(\tR\bunpruned\"a\n" +
 	"\x15ClusterRestoreRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1a\n" +
 	"\bsessions\x18\x02 \x03(\tR\bsessions\x12\x18\n" +
@@ -2836,7 +3002,8 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x19ClusterRevokeTokenRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"M\n" +
 	"\x1aClusterRevokeTokenResponse\x12/\n" +
-	"\x05token\x18\x01 \x01(\v2\x19.snakepit.v1.ClusterTokenR\x05token2\xbd\t\n" +
+	"\x05token\x18\x01 \x01(\v2\x19.snakepit.v1.ClusterTokenR\x05token2\xa8\n" +
+	"\n" +
 	"\aCluster\x12O\n" +
 	"\x06Status\x12!.snakepit.v1.ClusterStatusRequest\x1a\".snakepit.v1.ClusterStatusResponse\x12U\n" +
 	"\bNewToken\x12#.snakepit.v1.ClusterNewTokenRequest\x1a$.snakepit.v1.ClusterNewTokenResponse\x12N\n" +
@@ -2852,7 +3019,8 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"ListTokens\x12%.snakepit.v1.ClusterListTokensRequest\x1a&.snakepit.v1.ClusterListTokensResponse\x12^\n" +
 	"\vRevokeToken\x12&.snakepit.v1.ClusterRevokeTokenRequest\x1a'.snakepit.v1.ClusterRevokeTokenResponse\x12V\n" +
-	"\aRestore\x12\".snakepit.v1.ClusterRestoreRequest\x1a#.snakepit.v1.ClusterRestoreResponse(\x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"\aRestore\x12\".snakepit.v1.ClusterRestoreRequest\x1a#.snakepit.v1.ClusterRestoreResponse(\x010\x01\x12i\n" +
+	"\x0eBackupToBucket\x12).snakepit.v1.ClusterBackupToBucketRequest\x1a*.snakepit.v1.ClusterBackupToBucketResponse0\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_cluster_proto_rawDescOnce sync.Once
@@ -2866,50 +3034,52 @@ func file_snakepit_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_cluster_proto_rawDescData
 }
 
-var file_snakepit_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_snakepit_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_snakepit_v1_cluster_proto_goTypes = []any{
-	(*ClusterStatusRequest)(nil),       // 0: snakepit.v1.ClusterStatusRequest
-	(*ClusterStatusResponse)(nil),      // 1: snakepit.v1.ClusterStatusResponse
-	(*ClusterMemory)(nil),              // 2: snakepit.v1.ClusterMemory
-	(*ClusterLease)(nil),               // 3: snakepit.v1.ClusterLease
-	(*ClusterNode)(nil),                // 4: snakepit.v1.ClusterNode
-	(*ClusterDisk)(nil),                // 5: snakepit.v1.ClusterDisk
-	(*ClusterWarning)(nil),             // 6: snakepit.v1.ClusterWarning
-	(*ClusterNewTokenRequest)(nil),     // 7: snakepit.v1.ClusterNewTokenRequest
-	(*ClusterNewTokenResponse)(nil),    // 8: snakepit.v1.ClusterNewTokenResponse
-	(*ClusterLeaveRequest)(nil),        // 9: snakepit.v1.ClusterLeaveRequest
-	(*ClusterLeaveResponse)(nil),       // 10: snakepit.v1.ClusterLeaveResponse
-	(*ClusterRemoveRequest)(nil),       // 11: snakepit.v1.ClusterRemoveRequest
-	(*ClusterRemoveResponse)(nil),      // 12: snakepit.v1.ClusterRemoveResponse
-	(*ClusterForgetRequest)(nil),       // 13: snakepit.v1.ClusterForgetRequest
-	(*ClusterForgetResponse)(nil),      // 14: snakepit.v1.ClusterForgetResponse
-	(*ClusterDrainRequest)(nil),        // 15: snakepit.v1.ClusterDrainRequest
-	(*ClusterDrainResponse)(nil),       // 16: snakepit.v1.ClusterDrainResponse
-	(*ClusterTransferRequest)(nil),     // 17: snakepit.v1.ClusterTransferRequest
-	(*ClusterTransferResponse)(nil),    // 18: snakepit.v1.ClusterTransferResponse
-	(*ClusterBackupRequest)(nil),       // 19: snakepit.v1.ClusterBackupRequest
-	(*ClusterBackupResponse)(nil),      // 20: snakepit.v1.ClusterBackupResponse
-	(*ClusterBackupMemory)(nil),        // 21: snakepit.v1.ClusterBackupMemory
-	(*ClusterRestoreRequest)(nil),      // 22: snakepit.v1.ClusterRestoreRequest
-	(*ClusterRestoreResponse)(nil),     // 23: snakepit.v1.ClusterRestoreResponse
-	(*ClusterMoveSessionRequest)(nil),  // 24: snakepit.v1.ClusterMoveSessionRequest
-	(*ClusterMoveSessionResponse)(nil), // 25: snakepit.v1.ClusterMoveSessionResponse
-	(*ClusterRebalanceRequest)(nil),    // 26: snakepit.v1.ClusterRebalanceRequest
-	(*ClusterRebalanceResponse)(nil),   // 27: snakepit.v1.ClusterRebalanceResponse
-	(*ClusterBalance)(nil),             // 28: snakepit.v1.ClusterBalance
-	(*ClusterKept)(nil),                // 29: snakepit.v1.ClusterKept
-	(*ClusterLeftOut)(nil),             // 30: snakepit.v1.ClusterLeftOut
-	(*ClusterShift)(nil),               // 31: snakepit.v1.ClusterShift
-	(*ClusterEventsRequest)(nil),       // 32: snakepit.v1.ClusterEventsRequest
-	(*ClusterEventsResponse)(nil),      // 33: snakepit.v1.ClusterEventsResponse
-	(*ClusterEvent)(nil),               // 34: snakepit.v1.ClusterEvent
-	(*ClusterListTokensRequest)(nil),   // 35: snakepit.v1.ClusterListTokensRequest
-	(*ClusterListTokensResponse)(nil),  // 36: snakepit.v1.ClusterListTokensResponse
-	(*ClusterToken)(nil),               // 37: snakepit.v1.ClusterToken
-	(*ClusterRevokeTokenRequest)(nil),  // 38: snakepit.v1.ClusterRevokeTokenRequest
-	(*ClusterRevokeTokenResponse)(nil), // 39: snakepit.v1.ClusterRevokeTokenResponse
-	(*Error)(nil),                      // 40: snakepit.v1.Error
-	(*timestamppb.Timestamp)(nil),      // 41: google.protobuf.Timestamp
+	(*ClusterStatusRequest)(nil),          // 0: snakepit.v1.ClusterStatusRequest
+	(*ClusterStatusResponse)(nil),         // 1: snakepit.v1.ClusterStatusResponse
+	(*ClusterMemory)(nil),                 // 2: snakepit.v1.ClusterMemory
+	(*ClusterLease)(nil),                  // 3: snakepit.v1.ClusterLease
+	(*ClusterNode)(nil),                   // 4: snakepit.v1.ClusterNode
+	(*ClusterDisk)(nil),                   // 5: snakepit.v1.ClusterDisk
+	(*ClusterWarning)(nil),                // 6: snakepit.v1.ClusterWarning
+	(*ClusterNewTokenRequest)(nil),        // 7: snakepit.v1.ClusterNewTokenRequest
+	(*ClusterNewTokenResponse)(nil),       // 8: snakepit.v1.ClusterNewTokenResponse
+	(*ClusterLeaveRequest)(nil),           // 9: snakepit.v1.ClusterLeaveRequest
+	(*ClusterLeaveResponse)(nil),          // 10: snakepit.v1.ClusterLeaveResponse
+	(*ClusterRemoveRequest)(nil),          // 11: snakepit.v1.ClusterRemoveRequest
+	(*ClusterRemoveResponse)(nil),         // 12: snakepit.v1.ClusterRemoveResponse
+	(*ClusterForgetRequest)(nil),          // 13: snakepit.v1.ClusterForgetRequest
+	(*ClusterForgetResponse)(nil),         // 14: snakepit.v1.ClusterForgetResponse
+	(*ClusterDrainRequest)(nil),           // 15: snakepit.v1.ClusterDrainRequest
+	(*ClusterDrainResponse)(nil),          // 16: snakepit.v1.ClusterDrainResponse
+	(*ClusterTransferRequest)(nil),        // 17: snakepit.v1.ClusterTransferRequest
+	(*ClusterTransferResponse)(nil),       // 18: snakepit.v1.ClusterTransferResponse
+	(*ClusterBackupRequest)(nil),          // 19: snakepit.v1.ClusterBackupRequest
+	(*ClusterBackupResponse)(nil),         // 20: snakepit.v1.ClusterBackupResponse
+	(*ClusterBackupMemory)(nil),           // 21: snakepit.v1.ClusterBackupMemory
+	(*ClusterBackupToBucketRequest)(nil),  // 22: snakepit.v1.ClusterBackupToBucketRequest
+	(*ClusterBackupToBucketResponse)(nil), // 23: snakepit.v1.ClusterBackupToBucketResponse
+	(*ClusterRestoreRequest)(nil),         // 24: snakepit.v1.ClusterRestoreRequest
+	(*ClusterRestoreResponse)(nil),        // 25: snakepit.v1.ClusterRestoreResponse
+	(*ClusterMoveSessionRequest)(nil),     // 26: snakepit.v1.ClusterMoveSessionRequest
+	(*ClusterMoveSessionResponse)(nil),    // 27: snakepit.v1.ClusterMoveSessionResponse
+	(*ClusterRebalanceRequest)(nil),       // 28: snakepit.v1.ClusterRebalanceRequest
+	(*ClusterRebalanceResponse)(nil),      // 29: snakepit.v1.ClusterRebalanceResponse
+	(*ClusterBalance)(nil),                // 30: snakepit.v1.ClusterBalance
+	(*ClusterKept)(nil),                   // 31: snakepit.v1.ClusterKept
+	(*ClusterLeftOut)(nil),                // 32: snakepit.v1.ClusterLeftOut
+	(*ClusterShift)(nil),                  // 33: snakepit.v1.ClusterShift
+	(*ClusterEventsRequest)(nil),          // 34: snakepit.v1.ClusterEventsRequest
+	(*ClusterEventsResponse)(nil),         // 35: snakepit.v1.ClusterEventsResponse
+	(*ClusterEvent)(nil),                  // 36: snakepit.v1.ClusterEvent
+	(*ClusterListTokensRequest)(nil),      // 37: snakepit.v1.ClusterListTokensRequest
+	(*ClusterListTokensResponse)(nil),     // 38: snakepit.v1.ClusterListTokensResponse
+	(*ClusterToken)(nil),                  // 39: snakepit.v1.ClusterToken
+	(*ClusterRevokeTokenRequest)(nil),     // 40: snakepit.v1.ClusterRevokeTokenRequest
+	(*ClusterRevokeTokenResponse)(nil),    // 41: snakepit.v1.ClusterRevokeTokenResponse
+	(*Error)(nil),                         // 42: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),         // 43: google.protobuf.Timestamp
 }
 var file_snakepit_v1_cluster_proto_depIdxs = []int32{
 	3,  // 0: snakepit.v1.ClusterStatusResponse.lease:type_name -> snakepit.v1.ClusterLease
@@ -2918,48 +3088,51 @@ var file_snakepit_v1_cluster_proto_depIdxs = []int32{
 	2,  // 3: snakepit.v1.ClusterStatusResponse.memory:type_name -> snakepit.v1.ClusterMemory
 	5,  // 4: snakepit.v1.ClusterNode.disk:type_name -> snakepit.v1.ClusterDisk
 	21, // 5: snakepit.v1.ClusterBackupResponse.memory:type_name -> snakepit.v1.ClusterBackupMemory
-	28, // 6: snakepit.v1.ClusterRebalanceResponse.plan:type_name -> snakepit.v1.ClusterBalance
-	31, // 7: snakepit.v1.ClusterRebalanceResponse.shift:type_name -> snakepit.v1.ClusterShift
-	29, // 8: snakepit.v1.ClusterBalance.kept:type_name -> snakepit.v1.ClusterKept
-	30, // 9: snakepit.v1.ClusterBalance.left_out:type_name -> snakepit.v1.ClusterLeftOut
-	40, // 10: snakepit.v1.ClusterShift.error:type_name -> snakepit.v1.Error
-	34, // 11: snakepit.v1.ClusterEventsResponse.events:type_name -> snakepit.v1.ClusterEvent
-	41, // 12: snakepit.v1.ClusterEvent.at:type_name -> google.protobuf.Timestamp
-	37, // 13: snakepit.v1.ClusterListTokensResponse.tokens:type_name -> snakepit.v1.ClusterToken
-	37, // 14: snakepit.v1.ClusterRevokeTokenResponse.token:type_name -> snakepit.v1.ClusterToken
-	0,  // 15: snakepit.v1.Cluster.Status:input_type -> snakepit.v1.ClusterStatusRequest
-	7,  // 16: snakepit.v1.Cluster.NewToken:input_type -> snakepit.v1.ClusterNewTokenRequest
-	9,  // 17: snakepit.v1.Cluster.Leave:input_type -> snakepit.v1.ClusterLeaveRequest
-	11, // 18: snakepit.v1.Cluster.Remove:input_type -> snakepit.v1.ClusterRemoveRequest
-	13, // 19: snakepit.v1.Cluster.Forget:input_type -> snakepit.v1.ClusterForgetRequest
-	15, // 20: snakepit.v1.Cluster.Drain:input_type -> snakepit.v1.ClusterDrainRequest
-	17, // 21: snakepit.v1.Cluster.Transfer:input_type -> snakepit.v1.ClusterTransferRequest
-	19, // 22: snakepit.v1.Cluster.Backup:input_type -> snakepit.v1.ClusterBackupRequest
-	24, // 23: snakepit.v1.Cluster.MoveSession:input_type -> snakepit.v1.ClusterMoveSessionRequest
-	26, // 24: snakepit.v1.Cluster.Rebalance:input_type -> snakepit.v1.ClusterRebalanceRequest
-	32, // 25: snakepit.v1.Cluster.Events:input_type -> snakepit.v1.ClusterEventsRequest
-	35, // 26: snakepit.v1.Cluster.ListTokens:input_type -> snakepit.v1.ClusterListTokensRequest
-	38, // 27: snakepit.v1.Cluster.RevokeToken:input_type -> snakepit.v1.ClusterRevokeTokenRequest
-	22, // 28: snakepit.v1.Cluster.Restore:input_type -> snakepit.v1.ClusterRestoreRequest
-	1,  // 29: snakepit.v1.Cluster.Status:output_type -> snakepit.v1.ClusterStatusResponse
-	8,  // 30: snakepit.v1.Cluster.NewToken:output_type -> snakepit.v1.ClusterNewTokenResponse
-	10, // 31: snakepit.v1.Cluster.Leave:output_type -> snakepit.v1.ClusterLeaveResponse
-	12, // 32: snakepit.v1.Cluster.Remove:output_type -> snakepit.v1.ClusterRemoveResponse
-	14, // 33: snakepit.v1.Cluster.Forget:output_type -> snakepit.v1.ClusterForgetResponse
-	16, // 34: snakepit.v1.Cluster.Drain:output_type -> snakepit.v1.ClusterDrainResponse
-	18, // 35: snakepit.v1.Cluster.Transfer:output_type -> snakepit.v1.ClusterTransferResponse
-	20, // 36: snakepit.v1.Cluster.Backup:output_type -> snakepit.v1.ClusterBackupResponse
-	25, // 37: snakepit.v1.Cluster.MoveSession:output_type -> snakepit.v1.ClusterMoveSessionResponse
-	27, // 38: snakepit.v1.Cluster.Rebalance:output_type -> snakepit.v1.ClusterRebalanceResponse
-	33, // 39: snakepit.v1.Cluster.Events:output_type -> snakepit.v1.ClusterEventsResponse
-	36, // 40: snakepit.v1.Cluster.ListTokens:output_type -> snakepit.v1.ClusterListTokensResponse
-	39, // 41: snakepit.v1.Cluster.RevokeToken:output_type -> snakepit.v1.ClusterRevokeTokenResponse
-	23, // 42: snakepit.v1.Cluster.Restore:output_type -> snakepit.v1.ClusterRestoreResponse
-	29, // [29:43] is the sub-list for method output_type
-	15, // [15:29] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	21, // 6: snakepit.v1.ClusterBackupToBucketResponse.memory:type_name -> snakepit.v1.ClusterBackupMemory
+	30, // 7: snakepit.v1.ClusterRebalanceResponse.plan:type_name -> snakepit.v1.ClusterBalance
+	33, // 8: snakepit.v1.ClusterRebalanceResponse.shift:type_name -> snakepit.v1.ClusterShift
+	31, // 9: snakepit.v1.ClusterBalance.kept:type_name -> snakepit.v1.ClusterKept
+	32, // 10: snakepit.v1.ClusterBalance.left_out:type_name -> snakepit.v1.ClusterLeftOut
+	42, // 11: snakepit.v1.ClusterShift.error:type_name -> snakepit.v1.Error
+	36, // 12: snakepit.v1.ClusterEventsResponse.events:type_name -> snakepit.v1.ClusterEvent
+	43, // 13: snakepit.v1.ClusterEvent.at:type_name -> google.protobuf.Timestamp
+	39, // 14: snakepit.v1.ClusterListTokensResponse.tokens:type_name -> snakepit.v1.ClusterToken
+	39, // 15: snakepit.v1.ClusterRevokeTokenResponse.token:type_name -> snakepit.v1.ClusterToken
+	0,  // 16: snakepit.v1.Cluster.Status:input_type -> snakepit.v1.ClusterStatusRequest
+	7,  // 17: snakepit.v1.Cluster.NewToken:input_type -> snakepit.v1.ClusterNewTokenRequest
+	9,  // 18: snakepit.v1.Cluster.Leave:input_type -> snakepit.v1.ClusterLeaveRequest
+	11, // 19: snakepit.v1.Cluster.Remove:input_type -> snakepit.v1.ClusterRemoveRequest
+	13, // 20: snakepit.v1.Cluster.Forget:input_type -> snakepit.v1.ClusterForgetRequest
+	15, // 21: snakepit.v1.Cluster.Drain:input_type -> snakepit.v1.ClusterDrainRequest
+	17, // 22: snakepit.v1.Cluster.Transfer:input_type -> snakepit.v1.ClusterTransferRequest
+	19, // 23: snakepit.v1.Cluster.Backup:input_type -> snakepit.v1.ClusterBackupRequest
+	26, // 24: snakepit.v1.Cluster.MoveSession:input_type -> snakepit.v1.ClusterMoveSessionRequest
+	28, // 25: snakepit.v1.Cluster.Rebalance:input_type -> snakepit.v1.ClusterRebalanceRequest
+	34, // 26: snakepit.v1.Cluster.Events:input_type -> snakepit.v1.ClusterEventsRequest
+	37, // 27: snakepit.v1.Cluster.ListTokens:input_type -> snakepit.v1.ClusterListTokensRequest
+	40, // 28: snakepit.v1.Cluster.RevokeToken:input_type -> snakepit.v1.ClusterRevokeTokenRequest
+	24, // 29: snakepit.v1.Cluster.Restore:input_type -> snakepit.v1.ClusterRestoreRequest
+	22, // 30: snakepit.v1.Cluster.BackupToBucket:input_type -> snakepit.v1.ClusterBackupToBucketRequest
+	1,  // 31: snakepit.v1.Cluster.Status:output_type -> snakepit.v1.ClusterStatusResponse
+	8,  // 32: snakepit.v1.Cluster.NewToken:output_type -> snakepit.v1.ClusterNewTokenResponse
+	10, // 33: snakepit.v1.Cluster.Leave:output_type -> snakepit.v1.ClusterLeaveResponse
+	12, // 34: snakepit.v1.Cluster.Remove:output_type -> snakepit.v1.ClusterRemoveResponse
+	14, // 35: snakepit.v1.Cluster.Forget:output_type -> snakepit.v1.ClusterForgetResponse
+	16, // 36: snakepit.v1.Cluster.Drain:output_type -> snakepit.v1.ClusterDrainResponse
+	18, // 37: snakepit.v1.Cluster.Transfer:output_type -> snakepit.v1.ClusterTransferResponse
+	20, // 38: snakepit.v1.Cluster.Backup:output_type -> snakepit.v1.ClusterBackupResponse
+	27, // 39: snakepit.v1.Cluster.MoveSession:output_type -> snakepit.v1.ClusterMoveSessionResponse
+	29, // 40: snakepit.v1.Cluster.Rebalance:output_type -> snakepit.v1.ClusterRebalanceResponse
+	35, // 41: snakepit.v1.Cluster.Events:output_type -> snakepit.v1.ClusterEventsResponse
+	38, // 42: snakepit.v1.Cluster.ListTokens:output_type -> snakepit.v1.ClusterListTokensResponse
+	41, // 43: snakepit.v1.Cluster.RevokeToken:output_type -> snakepit.v1.ClusterRevokeTokenResponse
+	25, // 44: snakepit.v1.Cluster.Restore:output_type -> snakepit.v1.ClusterRestoreResponse
+	23, // 45: snakepit.v1.Cluster.BackupToBucket:output_type -> snakepit.v1.ClusterBackupToBucketResponse
+	31, // [31:46] is the sub-list for method output_type
+	16, // [16:31] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_cluster_proto_init() }
@@ -2969,7 +3142,7 @@ func file_snakepit_v1_cluster_proto_init() {
 	}
 	file_snakepit_v1_error_proto_init()
 	file_snakepit_v1_cluster_proto_msgTypes[4].OneofWrappers = []any{}
-	file_snakepit_v1_cluster_proto_msgTypes[27].OneofWrappers = []any{
+	file_snakepit_v1_cluster_proto_msgTypes[29].OneofWrappers = []any{
 		(*ClusterRebalanceResponse_Plan)(nil),
 		(*ClusterRebalanceResponse_Shift)(nil),
 	}
@@ -2979,7 +3152,7 @@ func file_snakepit_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_cluster_proto_rawDesc), len(file_snakepit_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   40,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,20 +19,21 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Cluster_Status_FullMethodName      = "/snakepit.v1.Cluster/Status"
-	Cluster_NewToken_FullMethodName    = "/snakepit.v1.Cluster/NewToken"
-	Cluster_Leave_FullMethodName       = "/snakepit.v1.Cluster/Leave"
-	Cluster_Remove_FullMethodName      = "/snakepit.v1.Cluster/Remove"
-	Cluster_Forget_FullMethodName      = "/snakepit.v1.Cluster/Forget"
-	Cluster_Drain_FullMethodName       = "/snakepit.v1.Cluster/Drain"
-	Cluster_Transfer_FullMethodName    = "/snakepit.v1.Cluster/Transfer"
-	Cluster_Backup_FullMethodName      = "/snakepit.v1.Cluster/Backup"
-	Cluster_MoveSession_FullMethodName = "/snakepit.v1.Cluster/MoveSession"
-	Cluster_Rebalance_FullMethodName   = "/snakepit.v1.Cluster/Rebalance"
-	Cluster_Events_FullMethodName      = "/snakepit.v1.Cluster/Events"
-	Cluster_ListTokens_FullMethodName  = "/snakepit.v1.Cluster/ListTokens"
-	Cluster_RevokeToken_FullMethodName = "/snakepit.v1.Cluster/RevokeToken"
-	Cluster_Restore_FullMethodName     = "/snakepit.v1.Cluster/Restore"
+	Cluster_Status_FullMethodName         = "/snakepit.v1.Cluster/Status"
+	Cluster_NewToken_FullMethodName       = "/snakepit.v1.Cluster/NewToken"
+	Cluster_Leave_FullMethodName          = "/snakepit.v1.Cluster/Leave"
+	Cluster_Remove_FullMethodName         = "/snakepit.v1.Cluster/Remove"
+	Cluster_Forget_FullMethodName         = "/snakepit.v1.Cluster/Forget"
+	Cluster_Drain_FullMethodName          = "/snakepit.v1.Cluster/Drain"
+	Cluster_Transfer_FullMethodName       = "/snakepit.v1.Cluster/Transfer"
+	Cluster_Backup_FullMethodName         = "/snakepit.v1.Cluster/Backup"
+	Cluster_MoveSession_FullMethodName    = "/snakepit.v1.Cluster/MoveSession"
+	Cluster_Rebalance_FullMethodName      = "/snakepit.v1.Cluster/Rebalance"
+	Cluster_Events_FullMethodName         = "/snakepit.v1.Cluster/Events"
+	Cluster_ListTokens_FullMethodName     = "/snakepit.v1.Cluster/ListTokens"
+	Cluster_RevokeToken_FullMethodName    = "/snakepit.v1.Cluster/RevokeToken"
+	Cluster_Restore_FullMethodName        = "/snakepit.v1.Cluster/Restore"
+	Cluster_BackupToBucket_FullMethodName = "/snakepit.v1.Cluster/BackupToBucket"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -79,6 +80,8 @@ type ClusterClient interface {
 	// Restore takes sessions from a backup while the cluster runs. Nothing changes before the
 	// whole backup has been read. The stream tells how far it has come.
 	Restore(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ClusterRestoreRequest, ClusterRestoreResponse], error)
+	// BackupToBucket has the host write a backup to an object store. The stream tells how far it has come.
+	BackupToBucket(ctx context.Context, in *ClusterBackupToBucketRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ClusterBackupToBucketResponse], error)
 }
 
 type clusterClient struct {
@@ -259,6 +262,25 @@ func (c *clusterClient) Restore(ctx context.Context, opts ...grpc.CallOption) (g
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Cluster_RestoreClient = grpc.BidiStreamingClient[ClusterRestoreRequest, ClusterRestoreResponse]
 
+func (c *clusterClient) BackupToBucket(ctx context.Context, in *ClusterBackupToBucketRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ClusterBackupToBucketResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Cluster_ServiceDesc.Streams[4], Cluster_BackupToBucket_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ClusterBackupToBucketRequest, ClusterBackupToBucketResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Cluster_BackupToBucketClient = grpc.ServerStreamingClient[ClusterBackupToBucketResponse]
+
 // ClusterServer is the server API for Cluster service.
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
@@ -303,6 +325,8 @@ type ClusterServer interface {
 	// Restore takes sessions from a backup while the cluster runs. Nothing changes before the
 	// whole backup has been read. The stream tells how far it has come.
 	Restore(grpc.BidiStreamingServer[ClusterRestoreRequest, ClusterRestoreResponse]) error
+	// BackupToBucket has the host write a backup to an object store. The stream tells how far it has come.
+	BackupToBucket(*ClusterBackupToBucketRequest, grpc.ServerStreamingServer[ClusterBackupToBucketResponse]) error
 	mustEmbedUnimplementedClusterServer()
 }
 
@@ -354,6 +378,9 @@ func (UnimplementedClusterServer) RevokeToken(context.Context, *ClusterRevokeTok
 }
 func (UnimplementedClusterServer) Restore(grpc.BidiStreamingServer[ClusterRestoreRequest, ClusterRestoreResponse]) error {
 	return status.Error(codes.Unimplemented, "method Restore not implemented")
+}
+func (UnimplementedClusterServer) BackupToBucket(*ClusterBackupToBucketRequest, grpc.ServerStreamingServer[ClusterBackupToBucketResponse]) error {
+	return status.Error(codes.Unimplemented, "method BackupToBucket not implemented")
 }
 func (UnimplementedClusterServer) mustEmbedUnimplementedClusterServer() {}
 func (UnimplementedClusterServer) testEmbeddedByValue()                 {}
@@ -596,6 +623,17 @@ func _Cluster_Restore_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Cluster_RestoreServer = grpc.BidiStreamingServer[ClusterRestoreRequest, ClusterRestoreResponse]
 
+func _Cluster_BackupToBucket_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(ClusterBackupToBucketRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(ClusterServer).BackupToBucket(m, &grpc.GenericServerStream[ClusterBackupToBucketRequest, ClusterBackupToBucketResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Cluster_BackupToBucketServer = grpc.ServerStreamingServer[ClusterBackupToBucketResponse]
+
 // Cluster_ServiceDesc is the grpc.ServiceDesc for Cluster service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -665,6 +703,11 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 			Handler:       _Cluster_Restore_Handler,
 			ServerStreams: true,
 			ClientStreams: true,
+		},
+		{
+			StreamName:    "BackupToBucket",
+			Handler:       _Cluster_BackupToBucket_Handler,
+			ServerStreams: true,
 		},
 	},
 	Metadata: "snakepit/v1/cluster.proto",

@@ -251,6 +251,32 @@ class ClusterBackupMemory(_message.Message):
     reasons: _containers.RepeatedScalarFieldContainer[str]
     def __init__(self, included: _Optional[int] = ..., lacking: _Optional[int] = ..., reasons: _Optional[_Iterable[str]] = ...) -> None: ...
 
+class ClusterBackupToBucketRequest(_message.Message):
+    __slots__ = ("url", "memory")
+    URL_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_FIELD_NUMBER: _ClassVar[int]
+    url: str
+    memory: bool
+    def __init__(self, url: _Optional[str] = ..., memory: bool = ...) -> None: ...
+
+class ClusterBackupToBucketResponse(_message.Message):
+    __slots__ = ("total", "done", "uploaded", "name", "memory", "lacks", "unpruned")
+    TOTAL_FIELD_NUMBER: _ClassVar[int]
+    DONE_FIELD_NUMBER: _ClassVar[int]
+    UPLOADED_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_FIELD_NUMBER: _ClassVar[int]
+    LACKS_FIELD_NUMBER: _ClassVar[int]
+    UNPRUNED_FIELD_NUMBER: _ClassVar[int]
+    total: int
+    done: int
+    uploaded: int
+    name: str
+    memory: ClusterBackupMemory
+    lacks: str
+    unpruned: str
+    def __init__(self, total: _Optional[int] = ..., done: _Optional[int] = ..., uploaded: _Optional[int] = ..., name: _Optional[str] = ..., memory: _Optional[_Union[ClusterBackupMemory, _Mapping]] = ..., lacks: _Optional[str] = ..., unpruned: _Optional[str] = ...) -> None: ...
+
 class ClusterRestoreRequest(_message.Message):
     __slots__ = ("data", "sessions", "replace")
     DATA_FIELD_NUMBER: _ClassVar[int]

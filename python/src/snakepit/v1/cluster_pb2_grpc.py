@@ -112,6 +112,11 @@ class ClusterStub(object):
                 request_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreResponse.FromString,
                 _registered_method=True)
+        self.BackupToBucket = channel.unary_stream(
+                '/snakepit.v1.Cluster/BackupToBucket',
+                request_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterBackupToBucketRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterBackupToBucketResponse.FromString,
+                _registered_method=True)
 
 
 class ClusterServicer(object):
@@ -226,6 +231,13 @@ class ClusterServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def BackupToBucket(self, request, context):
+        """BackupToBucket has the host write a backup to an object store. The stream tells how far it has come.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_ClusterServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -298,6 +310,11 @@ def add_ClusterServicer_to_server(servicer, server):
                     servicer.Restore,
                     request_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreResponse.SerializeToString,
+            ),
+            'BackupToBucket': grpc.unary_stream_rpc_method_handler(
+                    servicer.BackupToBucket,
+                    request_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterBackupToBucketRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterBackupToBucketResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -681,6 +698,33 @@ class Cluster(object):
             '/snakepit.v1.Cluster/Restore',
             snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreRequest.SerializeToString,
             snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def BackupToBucket(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_stream(
+            request,
+            target,
+            '/snakepit.v1.Cluster/BackupToBucket',
+            snakepit_dot_v1_dot_cluster__pb2.ClusterBackupToBucketRequest.SerializeToString,
+            snakepit_dot_v1_dot_cluster__pb2.ClusterBackupToBucketResponse.FromString,
             options,
             channel_credentials,
             insecure,

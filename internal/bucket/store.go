@@ -1,0 +1,34 @@
+package bucket
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/internal/files"
+)
+
+// parallel is how many requests a backup or a restore has under way.
+const parallel = 8
+
+// Store has the objects below one prefix, to which keys are relative. It's safe for concurrent use. It repeats
+// failed requests and bounds their time, and its errors have no credentials.
+type Store interface {
+	// Put writes an object. Every List that begins afterwards has it.
+	Put(ctx context.Context, key string, data []byte) error
+	// Get reads at most o.Size bytes of a listed object.
+	Get(ctx context.Context, o Object) ([]byte, error)
+	// List passes each object whose key begins with folder to use, in any order, until use fails.
+	List(ctx context.Context, folder string, use func(Object) error) error
+	// Delete removes an object, if it exists.
+	Delete(ctx context.Context, key string) error
+	// Close ends the connections.
+	Close()
+}
+
+// Object is an entry of a listing.
+type Object struct {
+	Key  string
+	Size int64
+}
+
+// Driver opens a store. encryption is the knob backup_encryption.
+type Driver func(ctx context.Context, at files.BucketURL, encryption string) (Store, error)

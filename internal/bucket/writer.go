@@ -1,0 +1,113 @@
+package bucket
+
+import (
+	"context"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/files"
+)
+
+// Source is the host that is backed up.
+type Source interface {
+	// Identity returns the cluster's id, and the generation of its epochs.
+	Identity() (cluster string, generation uint64)
+	// WriteRegistry writes the registry to w, and passes the checkpoints to memory unless that is nil.
+	WriteRegistry(ctx context.Context, w io.Writer, memory checkpoint.Sink) (checkpoint.BackupReport, error)
+	// Bundles lists the hashes of the deployed code that the nodes keep.
+	Bundles() (kept []string, inForce string)
+	// OpenBundle opens a bundle's archive.
+	OpenBundle(ctx context.Context, hash string) (io.ReadCloser, error)
+}
+
+// Config configures a [Writer].
+type Config struct {
+	Driver   Driver
+	Registry Registry
+	Source   Source
+	Node     string // its name
+	Log      hclog.Logger
+
+	// The knobs backup_*.
+	Dir        files.BucketURL // zero: there is no schedule
+	Interval   time.Duration
+	Keep       int
+	Memory     bool
+	Encryption string
+}
+
+// Writer writes a node's backups, on demand and on a schedule.
+type Writer struct {
+	cfg     Config
+	started time.Time
+	lockErr atomic.Pointer[error] // why the backup that is due couldn't get or keep the lock
+}
+
+// NewWriter starts nothing.
+func NewWriter(cfg Config) *Writer { return &Writer{cfg: cfg, started: time.Now()} }
+
+// Report describes a backup that was written.
+type Report struct {
+	Name     string
+	Memory   checkpoint.BackupReport
+	Lacks    string // empty: the backup is whole
+	Unpruned string // why old backups or chunks are left; empty: none are
+}
+
+// Write waits until no other backup of the cluster is under way, writes a backup, and prunes the prefix.
+// withMemory includes the memory whatever Config.Memory says.
+func (w *Writer) Write(ctx context.Context, to files.BucketURL, withMemory bool, progress *Progress) (r Report, err error) {
+	_, generation := w.cfg.Source.Identity()
+	err = withLock(ctx, w.cfg.Registry, generation, func(ctx context.Context, l *lock) error {
+		r, err = w.write(ctx, l, to, withMemory || w.cfg.Memory, progress)
+		if to == w.cfg.Dir {
+			_ = w.noteOutcome(ctx, r, err) // Without the note, the schedule goes on as before.
+		}
+		return err
+	})
+	return r, err
+}
+
+func (w *Writer) write(ctx context.Context, l *lock, to files.BucketURL, withMemory bool, progress *Progress) (Report, error) {
+	store, err := w.cfg.Driver(ctx, to, w.cfg.Encryption)
+	if err != nil {
+		return Report{}, err
+	}
+	defer store.Close()
+	key, x := newIndexKey(l.Generation, l.Number), w.newIndex(l, withMemory)
+	p, err := openPrefix(ctx, store, key, x)
+	if err != nil {
+		return Report{}, err
+	}
+	memory, err := newUpload(ctx, p, x, progress).run(w.cfg.Source)
+	if err != nil {
+		return Report{}, err
+	}
+	expired, err := p.planPruning(ctx, x, w.cfg.Keep)
+	if err != nil {
+		return Report{}, err
+	}
+	size, err := p.commit(ctx, key, x)
+	if err != nil {
+		return Report{}, err
+	}
+	progress.Uploaded.Add(size)
+	r := Report{Name: nameOf(key), Memory: memory, Lacks: x.Lacks}
+	w.cfg.Log.Info("a backup was written", "to", to.String(), "backup", r.Name, "uploaded", progress.Uploaded.Load())
+	if err := p.prune(ctx, l, expired, x.Garbage); err != nil {
+		r.Unpruned = err.Error()
+	}
+	return r, nil
+}
+
+func (w *Writer) newIndex(l *lock, withMemory bool) *index {
+	cluster, _ := w.cfg.Source.Identity()
+	return &index{
+		Format: format, Lineage: l.Lineage, Cluster: cluster, Generation: l.Generation, HasMemory: withMemory,
+		Bundles: map[string][]string{}, Chunks: map[string]int64{},
+	}
+}
