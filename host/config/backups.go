@@ -1,9 +1,6 @@
 package config
 
 import (
-	"errors"
-	"regexp"
-
 	"github.com/snakepit-go/snakepit/internal/files"
 )
 
@@ -14,21 +11,19 @@ func checkBackupDir(v any) (err error) {
 	return err
 }
 
-var backupEncryption = regexp.MustCompile(`^(|AES256|aws:kms|aws:kms=[[:graph:]]+)$`)
-
-func checkBackupEncryption(v any) error {
-	if text, _ := v.(string); !backupEncryption.MatchString(text) {
-		return errors.New("want AES256, aws:kms or aws:kms=KEY")
-	}
-	return nil
-}
-
 func (r *rules) judgeBackups(d *draft) {
 	const on = true
-	switch s := &d.values; {
+	s := &d.values
+	if s.BackupKMSKey != "" {
+		d.derive("backup_encryption", "aws:kms", "backup_kms_key")
+		if s.BackupEncryption != "aws:kms" {
+			r.reader.fault(d.origins["backup_kms_key"], "backup_kms_key", "it needs backup_encryption: aws:kms")
+		}
+	}
+	switch {
 	case files.IsBucketURL(s.BackupDir):
 		d.derive("backup_memory", on, "backup_dir")
-	case s.BackupDir != "" && s.BackupEncryption != "":
+	case s.BackupDir != "" && s.BackupEncryption != "bucket":
 		r.warn(d, "backup_encryption", "backup_encryption", "backup_dir is a folder, whose backups aren't encrypted")
 	}
 }

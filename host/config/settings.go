@@ -105,6 +105,7 @@ type Settings struct {
 	BackupKeep       int
 	BackupMemory     bool
 	BackupEncryption string
+	BackupKMSKey     string
 
 	// Of a pool: what its workers are.
 	Adapter               string

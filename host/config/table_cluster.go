@@ -90,9 +90,14 @@ func clusterKnobs() []Knob {
 			slot: in(func(s *Settings) *bool { return &s.BackupMemory }),
 		},
 		{
-			Name: "backup_encryption", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text:  "The server-side encryption that a backup asks of a bucket's store: `AES256`, `aws:kms`, or `aws:kms=KEY` with the id, alias or ARN of a key. If it's empty, the bucket's default applies. It doesn't encrypt a backup in a folder, or the chunks that the bucket already has.",
-			check: checkBackupEncryption, slot: in(func(s *Settings) *string { return &s.BackupEncryption }),
+			Name: "backup_encryption", Kind: Choice, Default: "bucket", Choices: []string{"bucket", "AES256", "aws:kms"}, Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "The server-side encryption that a backup asks of a bucket's store. With `bucket`, the bucket's default applies. The knob doesn't encrypt a backup in a folder, or the chunks that the bucket already has.",
+			slot: in(func(s *Settings) *string { return &s.BackupEncryption }),
+		},
+		{
+			Name: "backup_kms_key", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "The id, alias or ARN of the key with which the store encrypts backups. It sets `backup_encryption` to `aws:kms`. If it's empty, the store chooses the key.",
+			slot: in(func(s *Settings) *string { return &s.BackupKMSKey }),
 		},
 	}
 }

@@ -44,10 +44,10 @@ type store struct {
 	client     *s3.Client
 	transport  *http.Transport
 	at         files.BucketURL
-	encryption string
+	encryption bucket.Encryption
 }
 
-func open(ctx context.Context, at files.BucketURL, encryption string) (bucket.Store, error) {
+func open(ctx context.Context, at files.BucketURL, encryption bucket.Encryption) (bucket.Store, error) {
 	cfg, err := config.LoadDefaultConfig(ctx, config.WithLogger(logging.Nop{}))
 	if err != nil {
 		return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "the AWS_ variables or AWS's configuration files can't be used")
@@ -88,10 +88,10 @@ func (s *store) Put(ctx context.Context, key string, data []byte) error {
 	sum := md5.Sum(data) //nolint:gosec // as at the import
 	in := &s3.PutObjectInput{
 		Bucket: &s.at.Bucket, Key: new(s.at.Prefix + key), Body: bytes.NewReader(data),
-		ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:])), ServerSideEncryption: types.ServerSideEncryption(s.encryption),
+		ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:])), ServerSideEncryption: types.ServerSideEncryption(s.encryption.Kind),
 	}
-	if id, hasID := strings.CutPrefix(s.encryption, "aws:kms="); hasID {
-		in.ServerSideEncryption, in.SSEKMSKeyId = types.ServerSideEncryptionAwsKms, &id
+	if s.encryption.KMSKey != "" {
+		in.SSEKMSKeyId = &s.encryption.KMSKey
 	}
 	_, err := s.client.PutObject(ctx, in)
 	return s.explain(ctx, "write to", err)

@@ -137,7 +137,7 @@ func TestBucketIsPagedRetriedAndAskedForEncryption(t *testing.T) {
 	}
 	s.write(prefixDir+"chunks/notes.txt", "not of a backup")
 	store := s.startS3()
-	h := s.memoryHost("--set=backup_encryption=aws:kms=alias/shop", "--set=backup_memory=false")
+	h := s.memoryHost("--set=backup_kms_key=alias/shop", "--set=backup_memory=false")
 	other := &node{site: s, name: "other"}
 	h.fill("ann", "seed=1")
 	h.want(backUp+"/bare", "exit 0…with_memory=0")
@@ -172,7 +172,7 @@ func TestBucketIsPagedRetriedAndAskedForEncryption(t *testing.T) {
 	h.want("cluster backup s3://missing/shop", "exit 1…NoSuchBucket")
 	h.want("cluster backup s3://id:"+keySecret+"@vault", "exit 2…AWS_ACCESS_KEY_ID…!"+keySecret)
 	other.want("serve app/tools.py --set backup_dir=s3://id:"+keySecret+"@vault", "exit 2…AWS_ACCESS_KEY_ID…!"+keySecret)
-	other.want("serve app/tools.py --set backup_encryption=yes", "exit 2…AES256")
+	other.want("serve app/tools.py --set backup_encryption=AES256 --set backup_kms_key=k", "exit 2…needs backup_encryption: aws:kms")
 	s.env = append(s.env, "AWS_SECRET_ACCESS_KEY=wrong")
 	other.want(restore, "!exit 0…SignatureDoesNotMatch")
 }

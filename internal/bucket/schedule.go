@@ -117,9 +117,9 @@ func (w *Writer) noteOutcome(ctx context.Context, r Report, failure error) error
 	case r.Lacks != "":
 		o.Trouble = "lacks " + r.Lacks
 	case r.Unpruned != "":
-		o.LastGood, o.Trouble = o.Ended, "was written, but old backups can't be removed: "+r.Unpruned
+		o.LastGood, o.Trouble = r.Began, "was written, but old backups can't be removed: "+r.Unpruned
 	default:
-		o.LastGood = o.Ended
+		o.LastGood = r.Began
 	}
 	switch {
 	case o.Trouble != "" && (before.Trouble == "" || o.Failed != before.Failed):

@@ -30,5 +30,11 @@ type Object struct {
 	Size int64
 }
 
-// Driver opens a store. encryption is the knob backup_encryption.
-type Driver func(ctx context.Context, at files.BucketURL, encryption string) (Store, error)
+// Encryption is what each Put asks of the store. The zero value asks for nothing.
+type Encryption struct {
+	Kind   string // AES256 or aws:kms
+	KMSKey string // empty: the store chooses
+}
+
+// Driver opens a store.
+type Driver func(ctx context.Context, at files.BucketURL, encryption Encryption) (Store, error)

@@ -37,7 +37,7 @@ type Config struct {
 	Interval   time.Duration
 	Keep       int
 	Memory     bool
-	Encryption string
+	Encryption Encryption
 }
 
 // Writer writes a node's backups, on demand and on a schedule.
@@ -53,6 +53,7 @@ func NewWriter(cfg Config) *Writer { return &Writer{cfg: cfg, started: time.Now(
 // Report describes a backup that was written.
 type Report struct {
 	Name     string
+	Began    time.Time // the backup has all that was acknowledged before
 	Memory   checkpoint.BackupReport
 	Lacks    string // empty: the backup is whole
 	Unpruned string // why old backups or chunks are left; empty: none are
@@ -83,6 +84,7 @@ func (w *Writer) write(ctx context.Context, l *lock, to files.BucketURL, withMem
 	if err != nil {
 		return Report{}, err
 	}
+	began := time.Now()
 	memory, err := newUpload(ctx, p, x, progress).run(w.cfg.Source)
 	if err != nil {
 		return Report{}, err
@@ -96,7 +98,7 @@ func (w *Writer) write(ctx context.Context, l *lock, to files.BucketURL, withMem
 		return Report{}, err
 	}
 	progress.Uploaded.Add(size)
-	r := Report{Name: nameOf(key), Memory: memory, Lacks: x.Lacks}
+	r := Report{Name: nameOf(key), Began: began, Memory: memory, Lacks: x.Lacks}
 	w.cfg.Log.Info("a backup was written", "to", to.String(), "backup", r.Name, "uploaded", progress.Uploaded.Load())
 	if err := p.prune(ctx, l, expired, x.Garbage); err != nil {
 		r.Unpruned = err.Error()

@@ -100,7 +100,7 @@ func (p *program) readFromBucket(ctx context.Context, url, name string, use func
 	if err != nil {
 		return output.AsUsage(err)
 	}
-	store, err := s3.Driver()(ctx, from, "")
+	store, err := s3.Driver()(ctx, from, bucket.Encryption{})
 	if err != nil {
 		return err
 	}
