@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"sync"
@@ -16,7 +17,7 @@ import (
 )
 
 const (
-	// retryEvery is the pause between two surveys of a node that waits.
+	// retryEvery is the shortest pause between two surveys of a node that waits.
 	retryEvery = 200 * time.Millisecond
 	// listenFor is how long a new node listens before it takes part in a founding. In that time the members
 	// of a living cluster greet it, even if its own DNS doesn't name them.
@@ -98,7 +99,7 @@ func (n *Node) wait(ctx context.Context) (Entry, error) {
 		if err == nil {
 			return Entry{Listen: listen, Join: join}, nil
 		}
-		if !sleep.For(ctx, retryEvery) {
+		if !sleep.For(ctx, n.surveyPause()) {
 			return Entry{}, errdefs.Ended(ctx, "while this node waited for its cluster: "+err.Error())
 		}
 		if err.Error() != reason {
@@ -108,6 +109,15 @@ func (n *Node) wait(ctx context.Context) (Entry, error) {
 			n.log.tell("this node waits for its cluster: " + reason)
 		}
 	}
+}
+
+// surveyPause grows with the peers beyond two, and is random. All waiting nodes greet each other, and a port takes
+// only a few greetings from one source at a time. Thirteen nodes that greeted in step never saw each other all at once.
+func (n *Node) surveyPause() time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	further := time.Duration(max(len(n.peers)-2, 0)) * retryEvery
+	return retryEvery + further/2 + rand.N(further+1) //nolint:gosec // it only spreads the load
 }
 
 // openProvisionalPort serves greetings until closePort is called. listen has the port's number.
