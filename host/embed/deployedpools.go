@@ -86,7 +86,8 @@ func (d *deployedPools) try(ctx context.Context, p host.PoolConfig) (t *poolTria
 	spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
 	t = &poolTrial{launcher: d.h.launcher, spec: spec, checkpoints: d.h.engine.CheckpointTrial(ctx, p.Name)}
 	err = t.run(ctx)
-	if _, lacksGPU = errors.AsType[adaptercode.ShortageError](err); lacksGPU {
+	_, lacksGPU = errors.AsType[adaptercode.ShortageError](err)
+	if lacksGPU {
 		t.spec, t.failures = adaptercode.WithoutDevices(spec), nil
 		err = t.run(ctx)
 	}

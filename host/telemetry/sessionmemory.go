@@ -36,7 +36,7 @@ func sessionMemoryGauges() []Metric {
 		},
 		{
 			Name: "snakepit_memory_unloadable_sessions", Type: Gauge, Unit: "{session}",
-			Help: "This host's sessions whose checkpoint has failed to load at the last attempt.",
+			Help: "This host's sessions whose checkpoint could not be loaded at the last attempt.",
 			read: ofHost(func(s *Snapshot) int { return s.Memory.Unloadable }),
 		},
 		{

@@ -17,7 +17,7 @@ type MemoryStats struct {
 	Awake, Asleep int
 	Bytes         int64         // the sum of their checkpoints' sizes; a shared chunk counts each time
 	LackingKeys   int           // sessions whose checkpoint lacks keys that can't be pickled
-	Unloadable    int           // sessions whose checkpoint has failed to load at the last attempt
+	Unloadable    int           // sessions whose checkpoint could not be loaded at the last attempt
 	OldestUnsaved time.Duration // the age of the oldest change that no checkpoint has; zero: there's none
 
 	Checkpoints       uint64
