@@ -18,7 +18,11 @@ def zone_of(node: str, account: Path) -> str:
         context=ssl.create_default_context(cafile=account / "ca.crt"),
         timeout=30,
     )
-    server.request("GET", f"/api/v1/nodes/{node}", headers={"Authorization": "Bearer " + (account / "token").read_text()})
+    server.request(
+        "GET",
+        f"/api/v1/nodes/{node}",
+        headers={"Authorization": "Bearer " + (account / "token").read_text()},
+    )
     response = server.getresponse()
     if response.status != http.HTTPStatus.OK:
         sys.exit(f"the API server doesn't show the Node {node}: {response.read().decode()}")
