@@ -111,6 +111,7 @@ func TestNodeWhoseStoreFailsPassesSessionsOnAndLosesNoCall(t *testing.T) {
 	t.Parallel()
 	for _, durability := range []string{"sync", "async"} {
 		t.Run(durability, func(t *testing.T) {
+			t.Parallel()
 			newPlace(t).outlastStore(t, durability)
 		})
 	}

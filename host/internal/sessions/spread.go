@@ -2,6 +2,7 @@ package sessions
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -40,18 +41,26 @@ func (l *Lifecycle) Spread(ctx context.Context, r *driver.Request) (hasMoved boo
 		return false
 	}
 	defer l.life.Exit()
-	to, isChosen := l.chooseNode(r, now)
-	if !isChosen {
-		return false
-	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	err := l.spreadTo(ctx, s, to)
-	l.shares.finish(s.id, err)
-	if err != nil {
-		l.log.Debug("a session wakes on this node after all", "session", s.id, "to", to.Node, "error", err)
+	return l.spreadAnywhere(ctx, s, r)
+}
+
+// spreadAnywhere tries one node after the other, since a node that has failed isn't chosen again for a while.
+func (l *Lifecycle) spreadAnywhere(ctx context.Context, s *Entry, r *driver.Request) (hasMoved bool) {
+	for ctx.Err() == nil {
+		to, isChosen := l.chooseNode(r, time.Now())
+		if !isChosen {
+			return false
+		}
+		err := l.spreadTo(ctx, s, to)
+		l.shares.finish(s.id, err)
+		if err == nil || errors.Is(err, errTooBusy) {
+			return err == nil
+		}
+		l.log.Debug("a node hasn't taken a session that wakes", "session", s.id, "node", to.Node, "error", err)
 	}
-	return err == nil
+	return false
 }
 
 // sleeps reports whether a session, which may be nil, has a memory, and no worker of this node has anything of it.
