@@ -245,7 +245,7 @@ func TestLateDeletionsOfAFormerLeaderHarmNoBackupInTheBucket(t *testing.T) {
 		}
 		isHeld.Store(true)
 		<-delayed.Done()
-		store.real.ServeHTTP(w, r.WithContext(t.Context()))
+		store.real.ServeHTTP(w, r.WithContext(t.Context())) //nolint:contextcheck // the request outlives its sender
 		isDelivered.Store(true)
 		return true
 	})
