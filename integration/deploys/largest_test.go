@@ -81,7 +81,7 @@ func (s *site) fromOneFile(size int) []*node {
 	for range size {
 		addresses = append(addresses, program.FreeAddress(s.T))
 	}
-	s.write("cluster.yaml", fmt.Sprintf("bootstrap_expect: %d\njoin: [%s]\ncluster_secret_file: secret\nsession_durability: sync\ntiming: %s\n",
+	s.write("cluster.yaml", fmt.Sprintf("bootstrap_expect: %d\njoin: [%s]\ncluster_secret_file: secret\nsession_durability: sync\nqueue_timeout: 1m\ntiming: %s\n",
 		size, strings.Join(addresses, ", "), cmp.Or(os.Getenv("SNAKEPIT_TEST_TIMING"), "slow")))
 	nodes := make([]*node, size)
 	var starting sync.WaitGroup
