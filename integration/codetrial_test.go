@@ -35,12 +35,8 @@ func TestUpgradeTriesChangedPoolsAndRefusesOnlyBrokenCode(t *testing.T) {
 	s := p.servePools(t, "-c", "host.yaml", "-o", "json")
 	p.write(t, "typo.py", "def (:\n")
 	p.write(t, "needy.py", "import not_installed\n")
-	p.write(t, "misspelt.py", "prnit()\n")
-	p.write(t, "unset.py", "import os\nos.environ['NOT_SET']\n")
-	p.write(t, "fileless.py", "open('no-such-model')\n")
 	for adapter, want := range map[string]string{
 		"typo.py": "SyntaxError", "needy.py": "No module named 'not_installed'", "one.py:Other": "has no 'Other'",
-		"misspelt.py": "NameError", "unset.py": "KeyError", "fileless.py": "FileNotFoundError",
 	} {
 		p.write(t, "host.yaml", "adapter: "+adapter+"\npool_size: 1\n")
 		p.wantFailure(t, want, "upgrade")

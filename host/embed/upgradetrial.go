@@ -73,7 +73,7 @@ func (h *Host) tryBeforeUpgrade(ctx context.Context, spec driver.Spec) (warning 
 	switch {
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
-	case adaptercode.IsBroken(err), adaptercode.IsMistake(err) && spec.Settings.GPUs == 0:
+	case adaptercode.IsBroken(err):
 		h.logger.Error("the upgrade ends, since a pool's workers can't start", "pool", spec.Pool, "error", err)
 		h.inherited.Refuse(spec.Pool, errdefs.Of(err))
 		return "", err

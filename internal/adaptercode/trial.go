@@ -54,17 +54,6 @@ func IsBroken(err error) bool {
 	return false
 }
 
-// IsMistake reports whether a start has failed with an exception by which Python reports a mistake in the code, or a
-// missing variable or file. A lock, a port or memory that other workers hold causes none of these, but a lack of GPUs may.
-func IsMistake(err error) bool {
-	e, ok := errors.AsType[*errdefs.Error](err)
-	if !ok || e.Exception == nil {
-		return false
-	}
-	mistakes := []string{"NameError", "AttributeError", "TypeError", "LookupError", "ArithmeticError", "ImportError", "FileNotFoundError"}
-	return slices.ContainsFunc(mistakes, func(name string) bool { return e.Exception.Type == name || slices.Contains(e.Exception.Bases, name) })
-}
-
 func isOfCode(exception string) bool {
 	isOfSDK := strings.HasPrefix(exception, "snakepit.") && strings.HasSuffix(exception, ".DefinitionError")
 	return isOfSDK || exception == "SyntaxError" || exception == "ModuleNotFoundError"
