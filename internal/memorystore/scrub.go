@@ -39,7 +39,7 @@ func (s *Store) keepScrubbing(ctx context.Context) {
 func (s *Store) scrub(ctx context.Context) {
 	rows := s.cfg.Registry.Rows()
 	intact := map[hash]bool{}
-	for _, i := range rand.Perm(len(rows)) { //nolint:gosec // the order is no secret
+	for _, i := range rand.Perm(len(rows)) {
 		row, isKept := s.keptHere(rows[i].Session)
 		if isKept && !s.verify(ctx, row.Manifest, intact) && ctx.Err() == nil {
 			s.mend(ctx, row.Session)
