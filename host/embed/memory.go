@@ -69,14 +69,20 @@ func (h *Host) memoryUsage() memorystore.Usage {
 	return usage
 }
 
-// copyWarnings counts the sessions whose checkpoint has too few copies, or none.
-func (h *Host) copyWarnings() (all []string) {
+// memoryWarnings counts the sessions whose checkpoint has too few copies or none, or can't be loaded.
+func (h *Host) memoryWarnings() (all []string) {
 	census, _ := h.memory.store.Census()
 	if census.Missing > 0 {
 		all = append(all, fmt.Sprintf("no node that is up has the memory of %d of the sessions: `snakepit sessions` shows them under TROUBLE", census.Missing))
 	}
 	if census.Short > 0 {
 		all = append(all, fmt.Sprintf("the memory of %d of the sessions has fewer than %d live copies: see `snakepit cluster status`", census.Short, census.Wanted))
+	}
+	if census.Unloadable == 0 { // MemoryStats reads all sessions.
+		return all
+	}
+	if text, hint := h.engine.MemoryStats().UnloadableWarning(); text != "" {
+		all = append(all, text+": "+hint)
 	}
 	return all
 }

@@ -15,7 +15,7 @@ import (
 // backups that fail, pools that can't fork, have too old an SDK or refuse calls, nodes that can't run the deployed version, and the build of an
 // environment that a reload or an upgrade waits for. It reads no file.
 func (h *Host) Warnings() []string {
-	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.copyWarnings())
+	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.memoryWarnings())
 	if err := h.backups.Err(); err != nil {
 		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
 	}
@@ -35,9 +35,6 @@ func (h *Host) Warnings() []string {
 		if p.OutdatedSDK != "" {
 			all = append(all, "pool "+p.Name+": "+p.OutdatedSDK)
 		}
-	}
-	if text, hint := h.engine.MemoryStats().UnloadableWarning(); text != "" {
-		all = append(all, text+": "+hint)
 	}
 	all = append(all, h.deploys.Warnings()...)
 	return append(all, h.builds.notices()...)

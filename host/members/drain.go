@@ -62,6 +62,9 @@ func (c *Cluster) leftOn(n Node) (left []string) {
 	if w := c.report(n, drainWaits); w != nil {
 		left = append(left, w.Text)
 	}
+	if !n.Answers && n.serves() { // Only the node knows of its jobs and its pools.
+		left = append(left, "its answer")
+	}
 	if n.Leader {
 		left = append(left, "a new leader")
 	}

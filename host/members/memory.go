@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
 // The kinds of warnings about the sessions' memory.
@@ -19,9 +21,6 @@ const (
 	repairFails = "repair_fails" // it can't make a copy that a checkpoint needs
 	noCensus    = "no_census"    // its version knows neither zones nor drains, and makes two copies
 )
-
-// syncCopies is how many nodes must take a checkpoint before a sync call is answered.
-const syncCopies = 2
 
 // hearCensus adds what another node has counted. wanted is the number of copies that Self wants.
 func (c *Cluster) hearCensus(id string, a *Cluster, wanted int) {
@@ -43,7 +42,7 @@ func (c *Cluster) memoryLosses() int {
 	if c.Memory.Sessions == 0 {
 		return math.MaxInt
 	}
-	return min(c.spareCopies(), countNodes(c.members(), c.takesCopies)-syncCopies)
+	return min(c.spareCopies(), countNodes(c.members(), c.takesCopies)-checkpoint.MinCopies)
 }
 
 // spareCopies is how many copies each checkpoint can lose.

@@ -1,6 +1,10 @@
 package members
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
 
 // noContact is the kind of the warning about two nodes that both answer, but not each other.
 const noContact = "no_contact"
@@ -35,7 +39,7 @@ func (c *Cluster) soundVoters(v voting) []Node {
 // worksWithout reports whether a connected majority remains when some nodes are gone, and the nodes that sessions need.
 func (c *Cluster) worksWithout(v voting, isGone func(Node) bool) bool {
 	rest := slices.DeleteFunc(c.members(), isGone)
-	hasStores := c.Memory.Sessions == 0 || countNodes(rest, c.takesCopies) >= syncCopies
+	hasStores := c.Memory.Sessions == 0 || countNodes(rest, c.takesCopies) >= checkpoint.MinCopies
 	return hasStores && slices.ContainsFunc(rest, c.takesSessions) && c.hasConnected(slices.DeleteFunc(c.soundVoters(v), isGone), v.majority())
 }
 
@@ -52,7 +56,7 @@ func (c *Cluster) survivesLoss(alive []Node, lost, majority int) bool {
 	return true
 }
 
-// exceptions names the pools that are lost with a single node, as the end of a summary.
+// exceptions names the pools and the changes that are lost with a single node, as the end of a summary.
 func (c *Cluster) exceptions() string {
 	var all []string
 	for _, n := range c.members() {
@@ -61,6 +65,9 @@ func (c *Cluster) exceptions() string {
 				all = append(all, "only "+n.Label()+" has pool "+w.Text)
 			}
 		}
+	}
+	if c.Memory.Unsaved > 0 {
+		all = append(all, "no checkpoint has the last calls of "+plural(c.Memory.Unsaved, "session"))
 	}
 	if len(all) == 0 {
 		return ""

@@ -83,6 +83,7 @@ func censusToWire(c checkpoint.Census) *snakepitv1.ClusterMemory {
 	return &snakepitv1.ClusterMemory{
 		Wanted: count(c.Wanted), Sessions: count(c.Sessions), Fewest: count(c.Fewest),
 		Short: count(c.Short), Missing: count(c.Missing), InOneZone: count(c.InOneZone),
+		Unsaved: count(c.Unsaved), Unloadable: count(c.Unloadable),
 	}
 }
 
@@ -90,6 +91,7 @@ func censusFromWire(w *snakepitv1.ClusterMemory) checkpoint.Census {
 	return checkpoint.Census{
 		Wanted: int(w.GetWanted()), Sessions: int(w.GetSessions()), Fewest: int(w.GetFewest()),
 		Short: int(w.GetShort()), Missing: int(w.GetMissing()), InOneZone: int(w.GetInOneZone()),
+		Unsaved: int(w.GetUnsaved()), Unloadable: int(w.GetUnloadable()),
 	}
 }
 

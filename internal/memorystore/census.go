@@ -24,7 +24,7 @@ type census struct {
 }
 
 // Census counts all sessions of the registry by their live copies, and says for how many sessions each node keeps a
-// live copy. It believes the records, except about this node's own copies. It asks no other node, and reads no file.
+// live copy. It believes the records, except about this node's own copies. It asks no other node, and reads only doubtful manifests.
 // The caller must not change byNode.
 func (s *Store) Census() (counts checkpoint.Census, byNode map[string]int) {
 	view, began := s.view(), time.Now()
@@ -40,7 +40,16 @@ func (s *Store) Census() (counts checkpoint.Census, byNode map[string]int) {
 
 func (s *Store) count(view clusterView) (c checkpoint.Census, byNode map[string]int) {
 	c.Wanted, byNode = view.wanted(), map[string]int{}
-	for live := range s.liveCopies(view) {
+	rows := s.cfg.Registry.Rows()
+	for i := range rows {
+		if rows[i].Failing {
+			c.Unsaved++
+		}
+		if rows[i].IsUnloadable() {
+			c.Unloadable++
+		}
+	}
+	for live := range s.liveCopies(rows, view) {
 		c.Sessions++
 		if c.Sessions == 1 || len(live) < c.Fewest {
 			c.Fewest = len(live)
@@ -62,9 +71,9 @@ func (s *Store) count(view clusterView) (c checkpoint.Census, byNode map[string]
 }
 
 // liveCopies yields, for each session with a checkpoint, the nodes that have the checkpoint and aren't down.
-func (s *Store) liveCopies(view clusterView) iter.Seq[[]Member] {
+func (s *Store) liveCopies(rows []checkpoint.Row, view clusterView) iter.Seq[[]Member] {
 	return func(yield func([]Member) bool) {
-		for _, row := range s.cfg.Registry.Rows() {
+		for _, row := range rows {
 			if row.Manifest.IsZero() {
 				continue
 			}
@@ -93,7 +102,7 @@ func (v clusterView) recorded(row *checkpoint.Row) []string {
 // hasLost reports whether this node is known to lack a row's checkpoint, or to have it damaged.
 func (s *Store) hasLost(row *checkpoint.Row) bool {
 	isLoading := isClosed(s.opened) && !isClosed(s.loaded)
-	if (isLoading && !s.isNewcomer.Load()) || s.index.isSound(row.Manifest) {
+	if (isLoading && !s.isNewcomer.Load()) || s.index.isSound(row.Manifest) || s.Has(row.Manifest) {
 		return false
 	}
 	return s.isNamedBy(group{row.Manifest, []*checkpoint.Row{row}}) // Otherwise a newer checkpoint has just replaced it.

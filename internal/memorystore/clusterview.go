@@ -7,9 +7,6 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-// minCopies is the least number of copies with which a checkpoint survives the loss of a node.
-const minCopies = 2
-
 // clusterView is the cluster at one moment.
 type clusterView struct {
 	self     string
@@ -23,12 +20,12 @@ func (s *Store) view() clusterView {
 	if s.peers == nil {
 		return clusterView{members: []Member{{}}}
 	}
-	return clusterView{self: s.peers.ID(), members: s.peers.Members(), copies: max(s.cfg.Copies, minCopies)}
+	return clusterView{self: s.peers.ID(), members: s.peers.Members(), copies: max(s.cfg.Copies, checkpoint.MinCopies)}
 }
 
 // wanted is how many copies a checkpoint has while all members are well.
 func (v clusterView) wanted() int {
-	return max(min(minCopies, len(v.members)), min(v.copies, len(staying(v.members))))
+	return max(min(checkpoint.MinCopies, len(v.members)), min(v.copies, len(staying(v.members))))
 }
 
 // present returns the members among ids whose copies count.
@@ -53,7 +50,7 @@ func (v clusterView) needs(holders []Member, m Member) bool {
 	switch {
 	case m.State == Down || hasNode(holders, m.ID):
 		return false
-	case len(holders) < minCopies:
+	case len(holders) < checkpoint.MinCopies:
 		return true
 	case m.State != Up || m.HasDrain:
 		return false
@@ -71,7 +68,7 @@ func (v clusterView) widens(holders []Member, m Member, placeOf func(Member) str
 
 // isEnough reports whether copies on these nodes are as safe as the cluster can make them.
 func (v clusterView) isEnough(holders []Member) bool {
-	return len(holders) >= minCopies && !slices.ContainsFunc(v.members, func(m Member) bool { return v.needs(holders, m) })
+	return len(holders) >= checkpoint.MinCopies && !slices.ContainsFunc(v.members, func(m Member) bool { return v.needs(holders, m) })
 }
 
 // releasesDrained reports whether the holders have enough copies without the nodes that are drained.

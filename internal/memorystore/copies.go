@@ -68,6 +68,8 @@ type copies struct {
 	holders []Member // they have said that they have it
 	unsure  []Member // a record names them, and they haven't answered
 	lacking []Member // they have said that they lack it
+
+	skipsBroken bool // a call waits, so a node whose last request has failed is asked only for the second copy
 }
 
 // survey looks for a checkpoint on this node, and on the nodes that its records name.
@@ -159,6 +161,9 @@ func (c *copies) copyElsewhere(ctx context.Context) error {
 	_, _, down := c.s.peers.members()
 	targets := c.s.targets(*c.rows[0], slices.Concat(c.holders, c.unsure), c.view)
 	targets = slices.DeleteFunc(targets, func(m Member) bool { return c.s.peers.isDown(m.ID) }) // The view may be some seconds old.
+	if c.skipsBroken && len(c.holders) >= checkpoint.MinCopies {
+		targets = slices.DeleteFunc(targets, c.s.peers.isBroken)
+	}
 	node, err := c.s.copyTo(ctx, c.manifest, *c.rows[0], targets, down)
 	if err == nil {
 		c.add(node)

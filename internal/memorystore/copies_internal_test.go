@@ -61,6 +61,10 @@ func TestTwoCopiesDoWhileNoNodeTakesTheThird(t *testing.T) {
 	a, c := nodes[0], nodes[2]
 	c.setFault(failWith(errdefs.DiskFull))
 	a.save("ann", dict("a"))
+	a.save("ann", dict("b"))
+	if got := c.requests.Load(); got != 1 {
+		t.Errorf("calls have waited %d times for a node that fails", got)
+	}
 	a.repairAt(0)
 	a.wantCensus(2, 1, 0)
 	a.wantUnreplicated(1)
@@ -70,6 +74,8 @@ func TestTwoCopiesDoWhileNoNodeTakesTheThird(t *testing.T) {
 	n.wantNodes("ann", "a", "b", "c")
 	a.wantCensus(3, 0, 0)
 	must(t, a.RepairTrouble())
+	a.save("ann", dict("c"))
+	a.wantCensus(3, 0, 0)
 }
 
 func TestCopyGoesToAZoneThatComesBack(t *testing.T) {
@@ -129,16 +135,53 @@ func TestNewcomerWaitsForTheRepairAlsoAfterARestart(t *testing.T) {
 	}
 	must(t, New(a.cfg).CheckRepaired()) // A node that has its store waits for nothing.
 	a.repairAt(0)
-	must(t, restarted.CheckRepaired())
 	restarted.settleIn(t.Context())
+	must(t, restarted.CheckRepaired())
 	wantMissing(t, d.newcomerPath())
 }
 
-// undialled is a cluster whose nodes don't answer, as a fake clock needs.
-type undialled struct{ Cluster }
+// offline is a cluster without a network, as a fake clock needs. Each request fails, and so does a dial to the node dead.
+type offline struct {
+	Cluster
+	grpc.ClientConnInterface
 
-func (undialled) Dial(context.Context, string) (grpc.ClientConnInterface, error) {
-	return nil, errDown()
+	dead string
+}
+
+func (o offline) Dial(_ context.Context, node string) (grpc.ClientConnInterface, error) {
+	if node == o.dead {
+		return nil, errDown()
+	}
+	return o, nil
+}
+
+func (offline) Invoke(context.Context, string, any, any, ...grpc.CallOption) error { return errDown() }
+
+func TestNewcomerDoesNotCountOnADeadNodeWhoseLeaseLasts(t *testing.T) {
+	n, a, _, _ := newNetwork(t)
+	a.save("ann", dict("a"))
+	d := n.add("d")
+	for dead, want := range map[string]error{"b": checkpoint.ErrRepairing, "c": nil} {
+		cfg := d.cfg
+		cfg.Cluster = offline{Cluster: d, dead: dead}
+		s := New(cfg)
+		s.greet(t.Context())
+		if err := s.CheckRepaired(); !errors.Is(err, want) {
+			t.Errorf("without %s: %v", dead, err)
+		}
+	}
+}
+
+func TestCopyCountsOnlyWhenAllItsChunksHaveArrived(t *testing.T) {
+	n, a, _, c := newNetwork(t)
+	stored := a.save("ann", dict("a"))
+	must(t, n.registry.SetNodes(t.Context(), "ann", stored.Manifest, []string{"a", "c"}))
+	r, err := c.openReader(t.Context(), stored.Manifest, nil)
+	must(t, err)
+	r.close()
+	c.wantCensus(1, 1, 0)
+	c.scrub(t.Context())
+	c.wantCensus(2, 0, 0)
 }
 
 func TestNewcomerWaitsAsLongAsTheRepairProgresses(t *testing.T) {
@@ -148,7 +191,7 @@ func TestNewcomerWaitsAsLongAsTheRepairProgresses(t *testing.T) {
 	}
 	b.leave()
 	cfg := n.add("d").cfg
-	cfg.Cluster = undialled{cfg.Cluster}
+	cfg.Cluster = offline{Cluster: cfg.Cluster}
 	synctest.Test(t, func(t *testing.T) {
 		s := New(cfg)
 		go s.settleIn(t.Context())

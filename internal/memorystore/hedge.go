@@ -67,6 +67,7 @@ func firstAnswer[T any](ctx context.Context, p *peers, nodes []Member, ask func(
 			h.checkProgress(ctx)
 		case a := <-h.answers:
 			if a.err == nil {
+				p.noteOutcome(a.from.node, nil)
 				return a.value, a.from.node.ID, nil
 			}
 			failed = append(failed, h.fail(ctx, a))
@@ -121,6 +122,7 @@ func (h *hedge[T]) fail(ctx context.Context, a answer[T]) failure {
 	f := failure{a.from.node, a.err}
 	if f.mayPass() && ctx.Err() == nil {
 		h.peers.noteFailure(f.node.ID)
+		h.peers.noteOutcome(f.node, a.err)
 	}
 	h.askNext(ctx)
 	return f

@@ -54,12 +54,21 @@ func (x *index) isDamaged(h hash) bool {
 	return x.damaged[h]
 }
 
-// isSound reports whether a manifest is stored, and none of its files is known to be damaged.
+// setDoubted notes whether a manifest may lack chunks.
+func (x *index) setDoubted(h hash, isDoubted bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if e := x.manifests[h]; e != nil {
+		e.isDoubted = isDoubted
+	}
+}
+
+// isSound reports whether a manifest is stored, and none of its files may be missing or damaged.
 func (x *index) isSound(h hash) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	e := x.manifests[h]
-	if e == nil || !e.isStored || e.bytes == 0 {
+	if e == nil || !e.isStored || e.isDoubted || e.bytes == 0 {
 		return false
 	}
 	return len(x.damaged) == 0 || !slices.ContainsFunc(e.chunks, func(chunk hash) bool { return x.damaged[chunk] })

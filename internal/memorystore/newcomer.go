@@ -79,6 +79,7 @@ func (s *Store) awaitRepair(ctx context.Context) int {
 			progressAt = time.Now() // Without a majority the node isn't ready anyway.
 			continue
 		}
+		s.greet(ctx)
 		left := s.unrepaired()
 		if alive := s.view().alive(); alive < fewestAlive { // The loss of a further node begins the count anew.
 			fewestAlive, fewest = alive, math.MaxInt
@@ -104,18 +105,42 @@ func (s *Store) rememberNewcomer() {
 	}
 }
 
-// unrepaired counts the sessions that need a further copy, and have one to make it from. A node that stops may be the
-// one that is being replaced, so its copies don't count.
+// unrepaired counts the sessions that need a further copy, and have one to make it from.
 func (s *Store) unrepaired() (count int) {
 	view := s.view()
-	for live := range s.liveCopies(view) {
+	for live := range s.liveCopies(s.cfg.Registry.Rows(), view) {
 		hasSource := len(live) > 0
-		kept := slices.DeleteFunc(live, func(m Member) bool { return m.State == Stopping && !m.IsPausing })
+		kept := slices.DeleteFunc(live, s.mayBeReplaced)
 		if hasSource && slices.ContainsFunc(view.members, func(m Member) bool { return view.needs(kept, m) }) {
 			count++
 		}
 	}
 	return count
+}
+
+// mayBeReplaced reports whether a node stops, or hasn't answered this one. A dead node is up until its lease has ended.
+func (s *Store) mayBeReplaced(m Member) bool {
+	_, hasAnswered := s.greeted.Load(m.ID)
+	return (m.State == Stopping && !m.IsPausing) || (!hasAnswered && m.ID != s.peers.ID())
+}
+
+// greet finds out which nodes answer, if that matters.
+func (s *Store) greet(ctx context.Context) {
+	if s.unrepaired() == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkWait)
+	defer cancel()
+	var dialling sync.WaitGroup
+	defer dialling.Wait()
+	_, others, _ := s.peers.members()
+	for _, m := range others {
+		dialling.Go(func() {
+			if _, err := s.peers.Dial(ctx, m.ID); err == nil {
+				s.greeted.Store(m.ID, struct{}{})
+			}
+		})
+	}
 }
 
 // awaitTransfers returns when each node that answers has ended the round of repair that it's in.

@@ -57,12 +57,13 @@ type peers struct {
 
 	patience time.Duration // hedgeAfter, except in tests
 
-	mu       sync.Mutex // guards failedAt
+	mu       sync.Mutex        // guards all below
+	broken   map[string]uint64 // the incarnations of the nodes whose last request has failed, and not merely stalled
 	failedAt map[string]time.Time
 }
 
 func newPeers(c Cluster) *peers {
-	return &peers{Cluster: c, patience: hedgeAfter, failedAt: map[string]time.Time{}}
+	return &peers{Cluster: c, patience: hedgeAfter, failedAt: map[string]time.Time{}, broken: map[string]uint64{}}
 }
 
 // members returns this node, the other nodes that can be asked, and a failure for each that is down.
@@ -97,6 +98,25 @@ func (p *peers) noteFailure(node string) {
 		}
 	}
 	p.failedAt[node] = now
+}
+
+// noteOutcome remembers whether the last request to a node has failed.
+func (p *peers) noteOutcome(m Member, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err == nil {
+		delete(p.broken, m.ID)
+	} else {
+		p.broken[m.ID] = m.Incarnation
+	}
+}
+
+// isBroken reports whether the last request to this start of a node has failed.
+func (p *peers) isBroken(m Member) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	incarnation, hasFailed := p.broken[m.ID]
+	return hasFailed && incarnation == m.Incarnation
 }
 
 // isHealthy reports whether a node is up, and hasn't failed lately.

@@ -49,6 +49,7 @@ func (r *reader) storeManifest(ctx context.Context) error {
 	if _, err := r.s.admit(ctx, r.m); err != nil {
 		return err
 	}
+	r.s.index.setDoubted(r.m.hash, true)
 	w := r.s.newWriter(r.m)
 	w.stageManifest()
 	if err := w.publishManifest(); err != nil {

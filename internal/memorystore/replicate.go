@@ -32,8 +32,9 @@ func (s *Store) ReplicateFrom(ctx context.Context, node string, manifest checkpo
 	if len(c.view.members) == 1 && c.view.members[0].ID == c.view.self {
 		return idsOf(c.holders), nil
 	}
+	c.skipsBroken = true
 	err := c.complete(ctx)
-	if len(c.holders) >= minCopies && ctx.Err() == nil {
+	if len(c.holders) >= checkpoint.MinCopies {
 		err = nil // The census shows the copies that are missing, and repair makes them.
 	}
 	return idsOf(c.holders), err

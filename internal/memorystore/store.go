@@ -50,6 +50,7 @@ type Store struct {
 	unreplicated  atomic.Int64
 	damagedChunks atomic.Uint64
 	lastCensus    atomic.Pointer[census]
+	greeted       sync.Map    // the set of the ids of the nodes that have answered this newcomer
 	isNewcomer    atomic.Bool // see newcomer.go
 }
 
@@ -144,7 +145,9 @@ func (s *Store) has(h hash) (bool, error) {
 	if err != nil {
 		return false, s.diskError(err)
 	}
-	return len(s.lacking(m)) == 0, nil
+	isWhole := len(s.lacking(m)) == 0
+	s.index.setDoubted(h, !isWhole)
+	return isWhole, nil
 }
 
 func isClosed(c <-chan struct{}) bool {

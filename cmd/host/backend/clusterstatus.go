@@ -32,12 +32,14 @@ type survival struct {
 
 // copyCounts is a checkpoint.Census.
 type copyCounts struct {
-	Wanted    int `json:"wanted_copies" doc:"the knob memory_copies, or the number of nodes if that is less"`
-	Sessions  int `json:"sessions" doc:"sessions that have a checkpoint"`
-	Fewest    int `json:"fewest_copies" doc:"live copies of the checkpoint that has the fewest; 0 without sessions"`
-	Short     int `json:"short" doc:"sessions with a live copy, and with fewer than wanted"`
-	Missing   int `json:"missing" doc:"sessions without a live copy"`
-	InOneZone int `json:"in_one_zone" doc:"sessions whose live copies aren't known to be in two zones"`
+	Wanted     int `json:"wanted_copies" doc:"the knob memory_copies, or the number of nodes if that is less"`
+	Sessions   int `json:"sessions" doc:"sessions that have a checkpoint"`
+	Fewest     int `json:"fewest_copies" doc:"live copies of the checkpoint that has the fewest; 0 without sessions"`
+	Short      int `json:"short" doc:"sessions with a live copy, and with fewer than wanted"`
+	Missing    int `json:"missing" doc:"sessions without a live copy"`
+	InOneZone  int `json:"in_one_zone" doc:"sessions whose live copies aren't known to be in two zones"`
+	Unsaved    int `json:"unsaved" doc:"sessions whose last attempt at a checkpoint has failed"`
+	Unloadable int `json:"unloadable" doc:"sessions whose checkpoint has failed to load"`
 }
 
 // leaseStatus is a node's right to serve sessions.

@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/internal/abilities"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -24,8 +25,6 @@ const (
 	drainPause = time.Second
 	// drainRetry follows an attempt that has left sessions behind, since each attempt may interrupt their calls.
 	drainRetry = 5 * time.Second
-	// minUndrained is how many members must remain without a drain: a checkpoint needs two.
-	minUndrained = 2
 )
 
 var _ abilities.NodeDrainer = admin{}
@@ -41,7 +40,7 @@ func (a admin) DrainNode(ctx context.Context, id string) error {
 		return errdefs.New(errdefs.InvalidArguments, "node %q is no member of the cluster", names.Cut(id))
 	case replicated.HasDrain(registry.Records(), id):
 		return nil
-	case a.n.undrainedBeside(id, (*cluster.Member).Serves) < minUndrained:
+	case a.n.undrainedBeside(id, (*cluster.Member).Serves) < checkpoint.MinCopies:
 		e := errdefs.New(errdefs.Conflict, "node %q isn't drained, since fewer than two other nodes could take its sessions and copies", id)
 		e.Hint = "add a node, bring one back, or undo another drain"
 		return e

@@ -21,7 +21,7 @@ func (n *Node) MemoryCluster() memorystore.Cluster { return memoryCluster{n.regi
 // UseMemoryStore lets the cluster's status tell of the sessions' memory.
 func (n *Node) UseMemoryStore(s *memorystore.Store) { n.store.Store(s) }
 
-// addMemory adds the census of copies to this node's view, and why their repair fails.
+// addMemory adds the census of copies to this node's view, why their repair fails, and what can't be loaded.
 func (n *Node) addMemory(c *members.Cluster) {
 	store := n.store.Load()
 	if store == nil {
@@ -31,6 +31,11 @@ func (n *Node) addMemory(c *members.Cluster) {
 	c.Memory = census
 	for i := range c.Nodes {
 		c.Nodes[i].Copies = byNode[c.Nodes[i].ID]
+	}
+	if census.Unloadable > 0 && n.isBound.Load() { // MemoryStats reads all sessions.
+		if text, hint := n.engine.MemoryStats().UnloadableWarning(); text != "" {
+			c.Warnings = append(c.Warnings, members.Warning{Kind: "memory_unloadable", Node: c.Self, Text: text, Hint: hint})
+		}
 	}
 	if err := store.RepairTrouble(); err != nil {
 		cause := errdefs.Of(err)

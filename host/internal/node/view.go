@@ -106,9 +106,6 @@ func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
 		for _, name := range v.n.cfg.FailingPools() {
 			warn(string(errdefs.NoWorkers), "pool "+name+" has no workers, or they keep crashing", "`snakepit status` and `snakepit pools` on that node say why")
 		}
-		if text, hint := v.n.engine.MemoryStats().UnloadableWarning(); text != "" {
-			warn("memory_unloadable", text, hint)
-		}
 		for _, p := range v.n.engine.Status().Pools {
 			isOfPool := func(t driver.NodeTool) bool { return t.Pool == p.Name }
 			if !slices.ContainsFunc(registry.NodeTools(), isOfPool) && slices.ContainsFunc(v.n.engine.Tools(p.Name), isPoolTool) {

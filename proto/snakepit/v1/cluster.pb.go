@@ -302,7 +302,11 @@ type ClusterMemory struct {
 	// Sessions without a live copy.
 	Missing uint32 `protobuf:"varint,5,opt,name=missing,proto3" json:"missing,omitempty"`
 	// Sessions whose live copies aren't known to be in two zones.
-	InOneZone     uint32 `protobuf:"varint,6,opt,name=in_one_zone,json=inOneZone,proto3" json:"in_one_zone,omitempty"`
+	InOneZone uint32 `protobuf:"varint,6,opt,name=in_one_zone,json=inOneZone,proto3" json:"in_one_zone,omitempty"`
+	// Sessions whose last attempt at a checkpoint has failed.
+	Unsaved uint32 `protobuf:"varint,7,opt,name=unsaved,proto3" json:"unsaved,omitempty"`
+	// Sessions whose checkpoint has failed to load.
+	Unloadable    uint32 `protobuf:"varint,8,opt,name=unloadable,proto3" json:"unloadable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -375,6 +379,20 @@ func (x *ClusterMemory) GetMissing() uint32 {
 func (x *ClusterMemory) GetInOneZone() uint32 {
 	if x != nil {
 		return x.InOneZone
+	}
+	return 0
+}
+
+func (x *ClusterMemory) GetUnsaved() uint32 {
+	if x != nil {
+		return x.Unsaved
+	}
+	return 0
+}
+
+func (x *ClusterMemory) GetUnloadable() uint32 {
+	if x != nil {
+		return x.Unloadable
 	}
 	return 0
 }
@@ -2840,14 +2858,18 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x14clients_without_role\x18_ \x03(\tR\x12clientsWithoutRole\x122\n" +
 	"\x06memory\x18\x11 \x01(\v2\x1a.snakepit.v1.ClusterMemoryR\x06memory\x12\x1a\n" +
 	"\bsurvives\x18\x12 \x01(\rR\bsurvives\x12#\n" +
-	"\rsurvives_zone\x18\x13 \x01(\bR\fsurvivesZone\"\xab\x01\n" +
+	"\rsurvives_zone\x18\x13 \x01(\bR\fsurvivesZone\"\xe5\x01\n" +
 	"\rClusterMemory\x12\x16\n" +
 	"\x06wanted\x18\x01 \x01(\rR\x06wanted\x12\x1a\n" +
 	"\bsessions\x18\x02 \x01(\rR\bsessions\x12\x16\n" +
 	"\x06fewest\x18\x03 \x01(\rR\x06fewest\x12\x14\n" +
 	"\x05short\x18\x04 \x01(\rR\x05short\x12\x18\n" +
 	"\amissing\x18\x05 \x01(\rR\amissing\x12\x1e\n" +
-	"\vin_one_zone\x18\x06 \x01(\rR\tinOneZone\"U\n" +
+	"\vin_one_zone\x18\x06 \x01(\rR\tinOneZone\x12\x18\n" +
+	"\aunsaved\x18\a \x01(\rR\aunsaved\x12\x1e\n" +
+	"\n" +
+	"unloadable\x18\b \x01(\rR\n" +
+	"unloadable\"U\n" +
 	"\fClusterLease\x12\x12\n" +
 	"\x04held\x18\x01 \x01(\bR\x04held\x12\x18\n" +
 	"\aendless\x18\x02 \x01(\bR\aendless\x12\x17\n" +

@@ -58,20 +58,24 @@ class ClusterStatusResponse(_message.Message):
     def __init__(self, cluster: _Optional[str] = ..., node: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last: _Optional[int] = ..., commit: _Optional[int] = ..., applied: _Optional[int] = ..., level: _Optional[int] = ..., tokens: _Optional[int] = ..., lease: _Optional[_Union[ClusterLease, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., state: _Optional[str] = ..., summary: _Optional[str] = ..., warnings: _Optional[_Iterable[_Union[ClusterWarning, _Mapping]]] = ..., advice: _Optional[str] = ..., generation: _Optional[int] = ..., clients_without_role: _Optional[_Iterable[str]] = ..., memory: _Optional[_Union[ClusterMemory, _Mapping]] = ..., survives: _Optional[int] = ..., survives_zone: bool = ...) -> None: ...
 
 class ClusterMemory(_message.Message):
-    __slots__ = ("wanted", "sessions", "fewest", "short", "missing", "in_one_zone")
+    __slots__ = ("wanted", "sessions", "fewest", "short", "missing", "in_one_zone", "unsaved", "unloadable")
     WANTED_FIELD_NUMBER: _ClassVar[int]
     SESSIONS_FIELD_NUMBER: _ClassVar[int]
     FEWEST_FIELD_NUMBER: _ClassVar[int]
     SHORT_FIELD_NUMBER: _ClassVar[int]
     MISSING_FIELD_NUMBER: _ClassVar[int]
     IN_ONE_ZONE_FIELD_NUMBER: _ClassVar[int]
+    UNSAVED_FIELD_NUMBER: _ClassVar[int]
+    UNLOADABLE_FIELD_NUMBER: _ClassVar[int]
     wanted: int
     sessions: int
     fewest: int
     short: int
     missing: int
     in_one_zone: int
-    def __init__(self, wanted: _Optional[int] = ..., sessions: _Optional[int] = ..., fewest: _Optional[int] = ..., short: _Optional[int] = ..., missing: _Optional[int] = ..., in_one_zone: _Optional[int] = ...) -> None: ...
+    unsaved: int
+    unloadable: int
+    def __init__(self, wanted: _Optional[int] = ..., sessions: _Optional[int] = ..., fewest: _Optional[int] = ..., short: _Optional[int] = ..., missing: _Optional[int] = ..., in_one_zone: _Optional[int] = ..., unsaved: _Optional[int] = ..., unloadable: _Optional[int] = ...) -> None: ...
 
 class ClusterLease(_message.Message):
     __slots__ = ("held", "endless", "left_us")
