@@ -13,7 +13,8 @@ func (c *Cluster) judgeDrain(n Node, v voting) (replicated.Drain, Warning) {
 	if n.Drain == "" || !n.Member {
 		return "", Warning{}
 	}
-	undo := "`snakepit cluster drain --undo " + c.Reference(n) + "`"
+	rivals := Cluster{Nodes: c.members()} // The command prefers a member to a namesake that has left.
+	undo := "`snakepit cluster drain --undo " + rivals.Reference(n) + "`"
 	if obstacle := c.drainObstacle(n, v); obstacle != "" {
 		return replicated.DrainBlocked, Warning{Draining, n.ID, n.Label() + " must stay on: " + obstacle, "the drain goes on once that is mended; " + undo + " calls it off"}
 	}

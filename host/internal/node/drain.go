@@ -25,6 +25,8 @@ const (
 	drainPause = time.Second
 	// drainRetry follows an attempt that has left sessions behind, since each attempt may interrupt their calls.
 	drainRetry = 5 * time.Second
+	// renewedLately is half a lease on a fast network.
+	renewedLately = 500 * time.Millisecond
 )
 
 var _ abilities.NodeDrainer = admin{}
@@ -115,17 +117,24 @@ func (n *Node) undrainedBeside(id string, fits func(*cluster.Member) bool) (coun
 	return count
 }
 
-// passLeadership chooses a voter that is up, since another drained node would pass the leadership back.
+// passLeadership lets another node lead, if this one does. Raft takes no write during a transfer, so a failed one is followed by a pause.
 func (n *Node) passLeadership(ctx context.Context) {
-	o := n.registry().Overview()
-	if o.Leader != o.ID {
-		return
+	next := nextLeader(n.registry().Overview(), n.registry().Renewals(), cluster.Patience(n.cfg.Knobs.Timing, renewedLately))
+	if next != "" && n.registry().Transfer(ctx, next) != nil {
+		sleep.For(ctx, drainRetry)
 	}
+}
+
+// nextLeader chooses a voter that is up, since a drained one would pass the leadership back, and that has renewed its lease
+// lately, since a dead one is up until the leader writes that it's down. It returns "" if there is none.
+func nextLeader(o cluster.Overview, renewals map[string]time.Duration, lately time.Duration) string {
 	for _, m := range o.Members {
-		if m.ID != o.ID && m.Voter && m.Status == cluster.StatusUp && n.registry().Transfer(ctx, m.ID) == nil {
-			return
+		age, hasRenewed := renewals[m.ID]
+		if o.Leader == o.ID && m.ID != o.ID && m.Voter && m.Status == cluster.StatusUp && hasRenewed && age < lately {
+			return m.ID
 		}
 	}
+	return ""
 }
 
 // passSessions moves all sessions away, and says why some stay; nil: none does, or the next attempt may move them.
