@@ -75,6 +75,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 		if err != nil {
 			return warnings, err
 		}
+		d.h.noteStranded(r.Bundle, trial)
 		// The record keeps only the first warnings.
 		warnings = slices.Concat(trial.warnings(), warnings, d.sharedTools(next, p.Name, trial.tools), d.changedTools(r, p.Name, trial.tools))
 	}

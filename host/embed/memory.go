@@ -20,6 +20,7 @@ type hostMemory struct {
 	server memorystore.Server // answers other nodes
 	local  *checkpoint.Local  // the registry of a private host; nil: the host has a data directory
 
+	stranded      atomic.Pointer[[]strandedSession]
 	backupWarning atomic.Pointer[string] // nil: the latest scheduled backup has all that it was to include
 }
 
@@ -77,6 +78,9 @@ func (h *Host) memoryWarnings() (all []string) {
 	}
 	if census.Short > 0 {
 		all = append(all, fmt.Sprintf("the memory of %d of the sessions has fewer than %d live copies: see `snakepit cluster status`", census.Short, census.Wanted))
+	}
+	if text := h.strandedWarning(); text != "" {
+		all = append(all, text)
 	}
 	if census.Unloadable == 0 { // MemoryStats reads all sessions.
 		return all

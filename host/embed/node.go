@@ -41,7 +41,7 @@ func (h *Host) nodeConfig() node.Config {
 	return node.Config{
 		Knobs: h.set.host, Named: h.hasName(), Version: h.record.Version, Machine: h.machine(),
 		SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.dirs.InData("tls"), NamedByMachine: h.set.loaded.Origin("node").Kind == config.Derived,
-		BackupWarning: h.bucketWarning,
+		BackupWarning: h.bucketWarning, StrandedWarning: h.strandedWarning,
 
 		Dir: h.dirs.Registry(), RunBases: h.dirs.RunBases(), Launcher: h.launcher.Launcher, Logger: h.logger,
 		OnEvent: h.telemetry.ClusterEvent, OnOverrides: h.onOverrides, Upgrading: h.upgrading.Load, StopHost: h.beginShutdown,

@@ -139,6 +139,7 @@ func TestClusterTriesCheckpointsAndTellsOfStrandedSessionsOnEachNode(t *testing.
 	n2.want("call add --session ann", "1 of Line")
 	n3.want("deploy --protect-sessions "+s.shop("two", "Item", ""), "exit 1…Line…version 1 stays…!switching")
 	n3.want("deploy two", "exit 0…warning…Line…nodes=3/3…!weren't tried")
+	n1.want("cluster status -o json", `"degraded"…memory_stranded`)
 	n1.want("call add --session ann", "exit 1…Line")
 	n1.want("sessions move ann n3", "exit 0")
 	for _, n := range nodes {
@@ -146,6 +147,7 @@ func TestClusterTriesCheckpointsAndTellsOfStrandedSessionsOnEachNode(t *testing.
 		n.want("sessions", "asleep…the checkpoint can't be loaded")
 	}
 	n1.want("deploy --rollback --protect-sessions", "exit 0…!warning")
+	n1.want("cluster status -o json", "exit 0…!memory_stranded")
 	n1.want("call add --session ann", "2 of Line")
 	n2.want("cluster status -o json", "exit 0…!memory_unloadable")
 }

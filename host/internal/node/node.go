@@ -47,7 +47,8 @@ type Config struct {
 	Services     func(grpc.ServiceRegistrar)        // adds the host's services for other nodes; may be nil
 	Evacuate     func(context.Context) error        // gives other nodes the last copies of the sessions' memory; it's called only after Bind
 
-	BackupWarning func() string // says what is wrong with the backups to a bucket; empty: nothing
+	StrandedWarning func() string // says that the deployed code can't load checkpoints; empty: it can
+	BackupWarning   func() string // says what is wrong with the backups to a bucket; empty: nothing
 }
 
 // Node holds the parts that a host has only as a member of a cluster.

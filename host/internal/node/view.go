@@ -103,6 +103,9 @@ func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
 		if text := v.n.cfg.BackupWarning(); text != "" {
 			warn("backup", text, "calls go on, and the nodes keep trying; `snakepit manual backup` has the causes")
 		}
+		if text := v.n.cfg.StrandedWarning(); text != "" {
+			warn("memory_stranded", text, "go back, or deploy code that converts the memory in on_memory_migrate")
+		}
 		for _, name := range v.n.cfg.FailingPools() {
 			warn(string(errdefs.NoWorkers), "pool "+name+" has no workers, or they keep crashing", "`snakepit status` and `snakepit pools` on that node say why")
 		}

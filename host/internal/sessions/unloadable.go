@@ -54,9 +54,9 @@ func (k *Keeper) awaitsNode(row checkpoint.Row) bool {
 func (s MemoryStats) UnloadableWarning() (text, hint string) {
 	switch {
 	case s.Unloadable == 1:
-		text = "1 session has a checkpoint that can't be loaded, so its calls fail"
+		text = "1 session has a checkpoint that can't be loaded, as of its last call"
 	case s.Unloadable > 1:
-		text = fmt.Sprintf("%d sessions have a checkpoint that can't be loaded, so their calls fail", s.Unloadable)
+		text = fmt.Sprintf("%d sessions have a checkpoint that can't be loaded, as of their last calls", s.Unloadable)
 	}
 	return text, "see TROUBLE in `snakepit sessions`, and the cause in the host's log; a session counts until a call loads it, or it's closed"
 }
