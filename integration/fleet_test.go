@@ -195,7 +195,7 @@ func (f *fleet) underCalls(event func()) {
 		calling.Go(func() (err error) {
 			for err == nil && ctx.Err() == nil {
 				for i := caller; i < len(f.counts)/4 && err == nil && ctx.Err() == nil; i += callers {
-					err = f.count(i)
+					err = f.count(i) //nolint:contextcheck // a call that has begun must end, so that its answer counts
 				}
 			}
 			return err

@@ -34,7 +34,7 @@ type successors map[driver.Owner]driver.Owner
 // orphan from the chosen candidate's room.
 func (h successors) choose(o fsm.Orphan, holders []string, onlySame bool, candidates []candidate) (driver.Owner, bool) {
 	const same, heir, near, holder, full = 4, 3, 2, 1, -1
-	best := -1
+	var best *candidate
 	rank := func(c candidate) int {
 		switch {
 		case c.owner.Node == o.Owner.Node:
@@ -55,18 +55,18 @@ func (h successors) choose(o fsm.Orphan, holders []string, onlySame bool, candid
 		if c.pools[o.Pool] == 0 || tooFar {
 			continue
 		}
-		if best < 0 || cmp.Or(cmp.Compare(rank(c), rank(candidates[best])), cmp.Compare(c.pools[o.Pool], candidates[best].pools[o.Pool])) > 0 {
-			best = i
+		if best == nil || cmp.Or(cmp.Compare(rank(c), rank(*best)), cmp.Compare(c.pools[o.Pool], best.pools[o.Pool])) > 0 {
+			best = &candidates[i]
 		}
 	}
-	if best < 0 {
+	if best == nil {
 		return driver.Owner{}, false
 	}
-	candidates[best].pools[o.Pool]--
-	if rank(candidates[best]) == near {
-		h[o.Owner] = candidates[best].owner
+	best.pools[o.Pool]--
+	if rank(*best) == near {
+		h[o.Owner] = best.owner
 	}
-	return candidates[best].owner, true
+	return best.owner, true
 }
 
 // never is the time of the next check when only a change calls for one.

@@ -86,7 +86,7 @@ func (s *slot) loadMemory(ctx context.Context) error {
 		turn.NoteLoaded(s.grant, result)
 	}
 	s.grant.NoteCrash(err)
-	if err = l.end(err); err == nil {
+	if err = l.end(err); err == nil { //nolint:contextcheck // a failed load is recorded also after ctx has ended
 		return nil
 	}
 	err = s.fail(own, loadHook, l.running, err)
@@ -124,7 +124,7 @@ func (l *load) goOn(ctx context.Context) {
 	if err == nil {
 		l.entry.NoteLoaded(l.grant.Member(), result)
 	}
-	_ = l.end(err) // No call waits for the error.
+	_ = l.end(err) //nolint:contextcheck // No call waits for the error, which is recorded also after ctx has ended.
 }
 
 // end tells the pool and the keeper how the load has ended, and returns the error for the call that has waited for it.
