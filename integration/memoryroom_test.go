@@ -83,7 +83,7 @@ func (d diarist) moveTo(node *member) {
 func (d diarist) isOn(node *member) bool {
 	d.t.Helper()
 	details, err := d.client.SessionDetails(d.t.Context(), d.session)
-	if err != nil {
+	if err != nil && errdefs.ReasonOf(err) != errdefs.SessionNotFound { // A node hears a moment later of a session that another has opened.
 		d.t.Fatal(err)
 	}
 	return details.GetStatus().GetNode() == node.ID

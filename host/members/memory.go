@@ -42,7 +42,11 @@ func (c *Cluster) memoryLosses() int {
 	if c.Memory.Sessions == 0 {
 		return math.MaxInt
 	}
-	return min(c.spareCopies(), countNodes(c.members(), c.takesCopies)-checkpoint.MinCopies)
+	stores := countNodes(c.members(), c.takesCopies)
+	if slices.ContainsFunc(c.Nodes, func(n Node) bool { return c.report(n, repairFails) != nil }) {
+		stores = min(stores, c.Memory.Fewest) // Only the nodes that have some checkpoint take it.
+	}
+	return min(c.spareCopies(), stores-checkpoint.MinCopies)
 }
 
 // spareCopies is how many copies each checkpoint can lose.

@@ -41,6 +41,7 @@ func TestPromiseHoldsForTheMemory(t *testing.T) {
 		{"---", 2, reports("id-2", "store_full"), "no further loss", "store_full"},
 		{"aabbc", 2, asItIs, "loss of one, or of a whole zone", ""},
 		{"---", 2, func(c *members.Cluster) { c.Memory.Unsaved = 2 }, "but no checkpoint has the last calls of 2 sessions", ""},
+		{"---", 2, reports("id-2", "repair_fails"), "no further loss", "repair_fails"},
 		{"aab", 2, asItIs, "not that of a whole zone", ""},
 		{"aaabc", 2, asItIs, "not that of a whole zone", "zone_loss"},
 		{"abc-", 2, asItIs, "not that of a whole zone", "zone_loss"},
