@@ -6,7 +6,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-// strandedSession is a session whose checkpoint the code of a bundle has failed to load in its trial.
+// strandedSession is a session whose checkpoint the code of a bundle couldn't load in its trial.
 type strandedSession struct {
 	bundle string
 	row    checkpoint.Row
@@ -37,12 +37,12 @@ func (h *Host) strandedSessions() []strandedSession {
 	return nil
 }
 
-// strandedWarning is empty unless a session still has a checkpoint that the code in force has failed to load in its trial.
+// strandedWarning is empty unless a session still has a checkpoint that the code in force couldn't load in its trial.
 func (h *Host) strandedWarning() string {
 	for _, s := range h.strandedSessions() {
 		row, _ := h.registry.Memories().Row(s.row.Session)
 		if s.bundle == h.applied.Load().deployed.Bundle && row.Manifest == s.row.Manifest {
-			return "the deployed code of pool " + row.Pool + " has failed to load the memory of sessions in its trial: `snakepit deploy --rollback` takes it back"
+			return "the deployed code of pool " + row.Pool + " couldn't load the memory of sessions in its trial: `snakepit deploy --rollback` takes it back"
 		}
 	}
 	return ""

@@ -18,7 +18,7 @@ type Census struct {
 	Missing    int // sessions without a live copy
 	InOneZone  int // sessions whose live copies aren't known to be in two zones
 	Unsaved    int // sessions whose last attempt at a checkpoint has failed
-	Unloadable int // sessions whose checkpoint has failed to load
+	Unloadable int // sessions whose checkpoint didn't load at their last call
 }
 
 // Worst joins the counts of two nodes. They differ, since only a node itself knows that its copy is damaged.

@@ -39,7 +39,7 @@ type copyCounts struct {
 	Missing    int `json:"missing" doc:"sessions without a live copy"`
 	InOneZone  int `json:"in_one_zone" doc:"sessions whose live copies aren't known to be in two zones"`
 	Unsaved    int `json:"unsaved" doc:"sessions whose last attempt at a checkpoint has failed"`
-	Unloadable int `json:"unloadable" doc:"sessions whose checkpoint has failed to load"`
+	Unloadable int `json:"unloadable" doc:"sessions whose checkpoint didn't load at their last call"`
 }
 
 // leaseStatus is a node's right to serve sessions.

@@ -305,7 +305,7 @@ type ClusterMemory struct {
 	InOneZone uint32 `protobuf:"varint,6,opt,name=in_one_zone,json=inOneZone,proto3" json:"in_one_zone,omitempty"`
 	// Sessions whose last attempt at a checkpoint has failed.
 	Unsaved uint32 `protobuf:"varint,7,opt,name=unsaved,proto3" json:"unsaved,omitempty"`
-	// Sessions whose checkpoint has failed to load.
+	// Sessions whose checkpoint didn't load at their last call.
 	Unloadable    uint32 `protobuf:"varint,8,opt,name=unloadable,proto3" json:"unloadable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
