@@ -28,7 +28,13 @@ func (l *Lifecycle) EndResources(ctx context.Context, workers []pool.WorkerStatu
 }
 
 func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
-	for _, s := range l.AtHome(m) {
+	all := l.AtHome(m)
+	for _, s := range all {
+		if !s.Busy() && !workerHasEnded(m) { // The hook of one session may end the worker before the others have had theirs.
+			l.Memory.noteLastHook(s, hookExpected)
+		}
+	}
+	for _, s := range all {
 		at := s.State()
 		if !at.IsAt(m) || l.Owns(at.Record) != nil { // The session has left meanwhile, or can't be written here.
 			continue
