@@ -22,10 +22,10 @@ func (r *routes) routeByTool(o opening, c *Call) (node string, err error) {
 	}
 	missing := c.resolveTarget(o.wait)
 	switch {
+	case missing == nil && r.passesSessionOn(c):
+		return r.offerFirst(o, c, r.takersOfSession(c))
 	case missing == nil && r.spills(o.whole, c):
 		return r.spill(o, c)
-	case missing == nil && c.target.pool != nil && r.lacksRoomFor(c):
-		return r.openWithRoom(o, c)
 	case missing == nil:
 		return "", r.host.openHere(o, c)
 	case !calls.MayBeElsewhere(missing):
@@ -73,11 +73,30 @@ func (r *routes) lacksRoomFor(c *Call) bool {
 	return r.host.sessions.HasFullStore(self.Node)
 }
 
-// openWithRoom opens a session on a node that has room for checkpoints, or here if no such node takes it.
-func (r *routes) openWithRoom(o opening, c *Call) (node string, err error) {
-	offers, _ := r.host.catalog.Offers(driver.Request{Tool: c.req.Tool, Pool: c.target.pool.Name()})
-	if roomy := r.host.sessions.WithRoom(offers); len(roomy) > 0 {
-		node, err = r.tryEachOffer(o, c, roomy)
+// passesSessionOn reports whether the call opens a session that this node can't record, or has no room for.
+func (r *routes) passesSessionOn(c *Call) bool {
+	return c.req.Session != "" && c.target.pool != nil && (r.opensNoSessions() || r.lacksRoomFor(c))
+}
+
+// takersOfSession returns the offers of the nodes that are a better place for a new session than this one.
+func (r *routes) takersOfSession(c *Call) []driver.NodeTool {
+	offers := r.offersOfPool(c)
+	if r.opensNoSessions() {
+		return r.host.sessions.PreferRoom(&c.req, offers)
+	}
+	return r.host.sessions.WithRoom(offers)
+}
+
+// offersOfPool returns the other nodes that have the call's tool in the pool that it has here.
+func (r *routes) offersOfPool(c *Call) []driver.NodeTool {
+	offers, _ := r.host.catalog.Offers(driver.Request{Tool: c.req.Tool, Pool: c.target.pool.Name()}) // A pool's name is never ambiguous.
+	return offers
+}
+
+// offerFirst offers the call to other nodes, and runs it here if none of them takes it.
+func (r *routes) offerFirst(o opening, c *Call, offers []driver.NodeTool) (node string, err error) {
+	if len(offers) > 0 {
+		node, err = r.tryEachOffer(o, c, offers)
 		if err == nil || !r.mayTryNextNode(c, err) || o.wait.Err() != nil {
 			return node, err
 		}
@@ -110,34 +129,22 @@ func (r *routes) opensNoSessions() bool {
 	return r.lacksDisk() || r.hasDrain() || r.host.life.IsLeaving()
 }
 
-// spills reports whether another node should run the call: it opens a session while this node
-// can't, or its pool is overloaded. Other calls of sessions stay, and so do nested calls,
-// which go first in the queue.
+// spills reports whether another node should run the call, because its pool is overloaded. Calls of
+// sessions stay, and so do nested calls, which go first in the queue.
 func (r *routes) spills(ctx context.Context, c *Call) bool {
 	p := c.target.pool
-	if p != nil && !c.spilled && c.req.Session != "" && r.opensNoSessions() {
-		return true // the session is new, and this node couldn't record it
-	}
 	if p == nil || c.spilled || c.req.Session != "" || p.Config().Spill == 0 || pool.LineageOf(ctx) != nil {
 		return false
 	}
 	return p.Overloaded()
 }
 
-// spill forwards the call to another node with the same pool, once. When that node refuses
-// it, the call runs here.
+// spill offers the call to one other node with the same pool, once.
 func (r *routes) spill(o opening, c *Call) (node string, err error) {
 	c.spilled = true
-	q := c.req
-	q.Pool = c.target.pool.Name()
-	offers, _ := r.host.catalog.Offers(q)
-	offers = r.host.sessions.PreferRoom(&q, offers)
+	offers := r.offersOfPool(c)
 	if len(offers) > 0 {
-		t := offers[r.nextOffer.Add(1)%uint64(len(offers))]
-		err = r.forward(o, c, forwardTarget{node: t.Node, pool: t.Pool})
-		if err == nil || !calls.MayTryNextNode(err) || o.wait.Err() != nil {
-			return t.Node, err
-		}
+		offers = []driver.NodeTool{offers[r.nextOffer.Add(1)%uint64(len(offers))]}
 	}
-	return "", r.host.openHere(o, c)
+	return r.offerFirst(o, c, offers)
 }

@@ -145,6 +145,27 @@ func TestPoolThatCannotStartHereRunsElsewhere(t *testing.T) {
 	})
 }
 
+// fullRegistry takes no new sessions.
+type fullRegistry struct{ *hosttest.Node }
+
+func (fullRegistry) DiskTrouble() error { return errdefs.New(errdefs.DiskFull, "no space left") }
+
+func TestNodeThatOpensNoSessionsOffersThemToEachOtherNode(t *testing.T) {
+	change := func(id string, c *host.Config, _ *hosttest.Launcher) {
+		if m, _ := c.Registry.(*hosttest.Node); id == "n1" {
+			c.Registry = fullRegistry{m}
+		}
+	}
+	bubbleOf(t, 3, change, func(n *nodes) {
+		n.members["n2"].SetReachable(false)
+		for _, id := range []host.SessionID{"a", "b", "c", "d"} {
+			if at := n.where("n1", host.Request{Tool: "echo", Session: id}); at != "n3" {
+				n.Errorf("%s was opened on %s", id, at)
+			}
+		}
+	})
+}
+
 func TestLongQueueSpillsToAnotherNode(t *testing.T) {
 	change := func(_ string, c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Spill = 2 }
 	bubbleOf(t, 2, change, func(n *nodes) {
