@@ -82,9 +82,9 @@ func (t *poolTrial) load(ctx context.Context, id driver.SessionID) error {
 	}
 	bounded, cancel := context.WithTimeout(ctx, t.spec.Timeout)
 	defer cancel()
-	err := t.checkpoints.Load(bounded, t.worker, id)
+	isOfCode, err := t.checkpoints.Load(bounded, t.worker, id)
 	if err != nil {
-		t.noteFailure(id, errdefs.Of(err))
+		t.noteFailure(id, errdefs.Of(err), isOfCode)
 	}
 	isSound := err == nil || errdefs.Of(err).Exception != nil
 	if isSound && !t.spec.Settings.PerSession {
@@ -93,7 +93,7 @@ func (t *poolTrial) load(ctx context.Context, id driver.SessionID) error {
 	return t.stop(ctx)
 }
 
-func (t *poolTrial) noteFailure(id driver.SessionID, e *errdefs.Error) {
+func (t *poolTrial) noteFailure(id driver.SessionID, e *errdefs.Error, isOfCode bool) {
 	cause := e.Message
 	switch {
 	case e.Reason == errdefs.Deadline:
@@ -106,14 +106,9 @@ func (t *poolTrial) noteFailure(id driver.SessionID, e *errdefs.Error) {
 	i := slices.IndexFunc(t.failures, func(f loadFailure) bool { return f.cause == cause })
 	if i < 0 {
 		i = len(t.failures)
-		t.failures = append(t.failures, loadFailure{cause: cause, isOfCode: !isUnreadable(e)})
+		t.failures = append(t.failures, loadFailure{cause: cause, isOfCode: isOfCode})
 	}
 	t.failures[i].sessions = append(t.failures[i].sessions, id)
-}
-
-// isUnreadable recognizes the SDK's error for the store's answer E (proto/MEMORY.md), which has no reason of its own.
-func isUnreadable(e *errdefs.Error) bool {
-	return e.Reason == errdefs.Internal && strings.Contains(e.Message, "memory can't be read: ")
 }
 
 // warnings has a sentence for each failure. The session comes last, since a long warning loses its end.

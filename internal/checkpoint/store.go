@@ -44,6 +44,8 @@ type Store interface {
 type Ticket struct {
 	Socket string
 	Secret []byte
+	// IsUnreadable reports whether the store has told the worker that it can't send the checkpoint. Only Offer sets it.
+	IsUnreadable func() bool
 }
 
 // Origin is the one write by which a checkpoint can enter the registry. It's part of the manifest.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -18,22 +19,26 @@ func (s *Store) Offer(of checkpoint.Row) (checkpoint.Ticket, error) {
 	if err := s.socket.listen(); err != nil {
 		return checkpoint.Ticket{}, err
 	}
-	secret := s.tickets.offer(of.Session, func(ctx context.Context, conn net.Conn) { s.serveRead(ctx, conn, of) })
-	return checkpoint.Ticket{Socket: s.cfg.Socket, Secret: secret}, nil
+	var isUnreadable atomic.Bool
+	secret := s.tickets.offer(of.Session, func(ctx context.Context, conn net.Conn) {
+		defer conn.Close() //nolint:errcheck // the worker knows whether it has all chunks
+		defer closeWith(ctx, conn)()
+		if err := s.serveRead(ctx, wire{conn}, of); err != nil {
+			isUnreadable.Store(true)
+			_ = wire{conn}.writeError(err.Error()) // the worker fails without the text too
+		}
+	})
+	return checkpoint.Ticket{Socket: s.cfg.Socket, Secret: secret, IsUnreadable: isUnreadable.Load}, nil
 }
 
-// serveRead sends a row's checkpoint to a worker, or the reason why it can't.
-func (s *Store) serveRead(ctx context.Context, conn net.Conn, of checkpoint.Row) {
-	defer conn.Close() //nolint:errcheck // the worker knows whether it has all chunks
-	defer closeWith(ctx, conn)()
-	w := wire{conn}
+// serveRead sends a row's checkpoint to a worker. It fails only for a reason that the worker is to be told.
+func (s *Store) serveRead(ctx context.Context, w wire, of checkpoint.Row) error {
 	if !s.readers.enter(of.Session) {
-		_ = w.writeError("too many reads of checkpoints are under way; call again") // the worker fails without the text too
-		return
+		return errors.New("too many reads of checkpoints are under way; call again")
 	}
 	defer s.readers.leave(of.Session)
 	if s.reads.take(ctx) != nil {
-		return
+		return nil //nolint:nilerr // the connection closes with ctx
 	}
 	defer s.reads.release()
 	r, err := s.openReader(ctx, of.Manifest, of.Nodes)
@@ -42,10 +47,10 @@ func (s *Store) serveRead(ctx context.Context, conn net.Conn, of checkpoint.Row)
 		err = r.sendTo(ctx, w)
 	}
 	if err == nil || errors.Is(err, errConnection) || ctx.Err() != nil {
-		return
+		return nil //nolint:nilerr // the connection has ended
 	}
 	s.log.Error("the memory of a session can't be read", "session", of.Session, "error", err)
-	_ = w.writeError(err.Error()) // the worker fails without the text too
+	return err
 }
 
 func (r *reader) sendTo(ctx context.Context, w wire) error {

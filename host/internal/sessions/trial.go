@@ -37,6 +37,7 @@ type Trial struct {
 type trialLoad struct {
 	session driver.SessionID
 	state   *endedState
+	ticket  atomic.Pointer[checkpoint.Ticket] // nil until the worker has asked for the checkpoint
 }
 
 // NewTrial chooses the checkpoints of a pool. It blocks for up to trialSaveWait.
@@ -78,20 +79,25 @@ func (k *Keeper) awaitRecentChanges(ctx context.Context, pool string) {
 }
 
 // Load has a worker load a session's checkpoint, and drop it again. A session that has ended meanwhile is no error.
-func (t *Trial) Load(ctx context.Context, w driver.Worker, id driver.SessionID) error {
-	err := t.load(ctx, w, id)
-	if _, isOpen := t.keeper.records.Row(id); !isOpen {
-		return nil
+// isOfCode is false for an error of the store, which couldn't give the checkpoint to any code.
+func (t *Trial) Load(ctx context.Context, w driver.Worker, id driver.SessionID) (isOfCode bool, err error) {
+	l := &trialLoad{session: id}
+	err = t.load(ctx, w, l)
+	if _, isOpen := t.keeper.records.Row(id); !isOpen || err == nil {
+		return false, nil
 	}
-	return err
+	ticket := l.ticket.Load()
+	return ticket == nil || !ticket.IsUnreadable(), err
 }
 
-func (t *Trial) load(ctx context.Context, w driver.Worker, id driver.SessionID) error {
+func (t *Trial) load(ctx context.Context, w driver.Worker, l *trialLoad) error {
+	id := l.session
 	state, err := t.keeper.lifecycle.can.States.State(ctx, id)
 	if err != nil {
 		return err
 	}
-	t.loading.Store(&trialLoad{session: id, state: newEndedState(state)})
+	l.state = newEndedState(state)
+	t.loading.Store(l)
 	defer t.loading.Store(nil)
 	// The lowest epoch is a fencing token with which the hook overrules no owner of the session.
 	hook := Hook{Name: loadHook, Session: id, Epoch: 1, Local: true, Payload: emptyMap()}
@@ -110,7 +116,7 @@ func (t *Trial) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.
 	switch {
 	case l == nil:
 	case inv.Tool == OpenTool:
-		return t.open(l.session)
+		return t.open(l)
 	case inv.Tool == HoldTool:
 		return msgpack.Marshal(nil)
 	case inv.Tool == driver.StateGet:
@@ -124,15 +130,16 @@ func (t *Trial) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.
 }
 
 // open reads the record only now, since the store removes a checkpoint that a newer one has replaced.
-func (t *Trial) open(id driver.SessionID) ([]byte, error) {
-	row, isOpen := t.keeper.records.Row(id)
+func (t *Trial) open(l *trialLoad) ([]byte, error) {
+	row, isOpen := t.keeper.records.Row(l.session)
 	if !isOpen {
-		return nil, driver.SessionNotFound(id)
+		return nil, driver.SessionNotFound(l.session)
 	}
 	ticket, err := t.keeper.store.Offer(row)
 	if err != nil {
 		return nil, err
 	}
+	l.ticket.Store(&ticket)
 	return msgpack.Marshal(opened{Stay: trialStay, Manifest: basisOf(row), Socket: ticket.Socket, Ticket: ticket.Secret})
 }
 
