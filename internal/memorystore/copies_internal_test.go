@@ -245,6 +245,15 @@ func TestDamagedCopyDoesNotCountUntilItIsRepaired(t *testing.T) {
 	b.wantCensus(2, 0, 0)
 }
 
+func TestCopyWithoutItsManifestDoesNotCount(t *testing.T) {
+	_, a, b, _ := newNetwork(t)
+	stored := a.save("ann", dict("a"))
+	must(t, os.Remove(b.disk.manifestPath(stored.Manifest)))
+	a.setFault(failWith(errdefs.Internal))
+	b.scrub(t.Context())
+	b.wantCensus(1, 1, 0)
+}
+
 func TestScrubRecordsThatAllCopiesAreDamaged(t *testing.T) {
 	_, a, b, c := newNetwork(t)
 	a.save("ann", dict("a"))

@@ -139,13 +139,10 @@ func (s *Store) has(h hash) (bool, error) {
 		return false, err
 	}
 	m, err := s.disk.readManifest(h)
-	if isLost(err) {
-		return false, nil
-	}
-	if err != nil {
+	if err != nil && !isLost(err) {
 		return false, s.diskError(err)
 	}
-	isWhole := len(s.lacking(m)) == 0
+	isWhole := err == nil && len(s.lacking(m)) == 0
 	s.index.setDoubted(h, !isWhole)
 	return isWhole, nil
 }
