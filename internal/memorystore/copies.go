@@ -158,9 +158,9 @@ func (c *copies) copyHere(ctx context.Context) error {
 
 // copyElsewhere makes one further copy on another node.
 func (c *copies) copyElsewhere(ctx context.Context) error {
-	_, _, down := c.s.peers.members()
+	_, others, down := c.s.peers.members()
 	targets := c.s.targets(*c.rows[0], slices.Concat(c.holders, c.unsure), c.view)
-	targets = slices.DeleteFunc(targets, func(m Member) bool { return c.s.peers.isDown(m.ID) }) // The view may be some seconds old.
+	targets = slices.DeleteFunc(targets, func(m Member) bool { return !hasNode(others, m.ID) }) // The view may be some seconds old.
 	if c.skipsBroken && len(c.holders) >= checkpoint.MinCopies {
 		targets = slices.DeleteFunc(targets, c.s.peers.isBroken)
 	}

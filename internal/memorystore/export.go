@@ -69,22 +69,31 @@ func (e *export) Write(ctx context.Context, to io.Writer) (map[hash]error, error
 	writeManifest := func(r *reader) error { return w.write(frameManifest, r.m.hash, r.m.encoded) }
 	writeChunks := func(r *reader) error { return r.archiveChunks(ctx, w, written) }
 	for _, pass := range []func(*reader) error{writeManifest, writeChunks} {
-		for _, h := range e.manifests {
-			if unread[h] != nil {
-				continue
-			}
-			err := e.read(ctx, h, pass)
-			switch {
-			case ctx.Err() != nil:
-				return nil, errdefs.Ended(ctx, "while checkpoints were written to a backup")
-			case w.err != nil:
-				return nil, w.err
-			case err != nil:
-				unread[h] = err
-			}
+		if err := e.readEach(ctx, pass, unread, &w.err); err != nil {
+			return nil, err
 		}
 	}
 	return unread, w.end()
+}
+
+// readEach passes use a reader for each manifest that isn't in unread, and adds those to unread that fail.
+// It gives up once use has set writeErr, the failure of the backup's destination.
+func (e *export) readEach(ctx context.Context, use func(*reader) error, unread map[hash]error, writeErr *error) error {
+	for _, h := range e.manifests {
+		if unread[h] != nil {
+			continue
+		}
+		err := e.read(ctx, h, use)
+		switch {
+		case ctx.Err() != nil:
+			return errdefs.Ended(ctx, "while checkpoints were written to a backup")
+		case *writeErr != nil:
+			return *writeErr
+		case err != nil:
+			unread[h] = err
+		}
+	}
+	return nil
 }
 
 // Close implements checkpoint.Export.

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // ExportingTo returns the store as an archiver whose exports go to a sink, and write nothing to the backup's file.
@@ -43,16 +42,9 @@ func (e *sinkExport) Pin(ctx context.Context, of checkpoint.Row) error {
 // Write implements checkpoint.Export.
 func (e *sinkExport) Write(ctx context.Context, _ io.Writer) (map[hash]error, error) {
 	unread := map[hash]error{}
-	for _, h := range e.manifests {
-		err := e.read(ctx, h, func(r *reader) error { return e.send(ctx, r) })
-		switch {
-		case ctx.Err() != nil:
-			return nil, errdefs.Ended(ctx, "while checkpoints were written to a backup")
-		case e.sinkErr != nil:
-			return nil, e.sinkErr
-		case err != nil:
-			unread[h] = err
-		}
+	send := func(r *reader) error { return e.send(ctx, r) }
+	if err := e.readEach(ctx, send, unread, &e.sinkErr); err != nil {
+		return nil, err
 	}
 	return unread, nil
 }
