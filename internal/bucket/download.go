@@ -35,14 +35,7 @@ func (b *Backup) Read(ctx context.Context, progress func(done, total int64), use
 	for _, size := range b.index.Chunks {
 		d.total += size
 	}
-	eachBundle := func(use func(string, io.Reader) error) error {
-		for hash, chunks := range b.index.Bundles {
-			if err := d.readStream(ctx, chunks, func(r io.Reader) error { return use(hash, r) }); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+	eachBundle := func(use func(string, io.Reader) error) error { return d.eachBundle(ctx, use) }
 	return pipe(ctx, d.writeFile, func(r io.Reader) error { return use(&File{r, b.Generation, eachBundle}) })
 }
 
@@ -77,6 +70,20 @@ type download struct {
 	progress    func(done, total int64)
 }
 
+// eachBundle passes over a damaged bundle of a backup that was chosen by its name.
+func (d *download) eachBundle(ctx context.Context, use func(hash string, archive io.Reader) error) error {
+	for hash, chunks := range d.index.Bundles {
+		err := d.readStream(ctx, chunks, func(r io.Reader) error { return use(hash, r) })
+		switch {
+		case d.isNamed && errors.Is(err, errNoChunk):
+			d.LostBundles = append(d.LostBundles, hash)
+		case err != nil:
+			return err
+		}
+	}
+	return nil
+}
+
 func (d *download) writeFile(ctx context.Context, w io.Writer) error {
 	if err := d.writeStream(ctx, d.index.Registry, w); err != nil || !d.index.HasMemory {
 		return err
@@ -97,7 +104,7 @@ func (d *download) writeFile(ctx context.Context, w io.Writer) error {
 		case d.isNamed: // The restore counts the sessions whose checkpoints lack a chunk.
 			return nil
 		}
-		return d.errDamaged(hash, salvageHint)
+		return d.errDamaged(hash)
 	})
 	if err != nil {
 		return err
@@ -143,7 +150,7 @@ func (d *download) readStream(ctx context.Context, chunks []string, read func(io
 func (d *download) writeStream(ctx context.Context, chunks []string, w io.Writer) error {
 	return d.eachChunk(ctx, chunks, func(hash string, data []byte) error {
 		if data == nil {
-			return d.errDamaged(hash, "nothing was changed: choose an older backup with --backup NAME")
+			return d.errDamaged(hash)
 		}
 		_, err := w.Write(data)
 		return err
@@ -194,8 +201,13 @@ func (d *download) count(size int64) {
 	d.progress(d.done, d.total)
 }
 
-func (d *download) errDamaged(hash, hint string) error {
+var errNoChunk = errors.New("the bucket has no intact chunk")
+
+func (d *download) errDamaged(hash string) error {
 	e := errdefs.New(errdefs.InvalidArguments, "backup %s is damaged: the bucket has no intact chunk %s", d.Name, hash)
-	e.Hint = hint
-	return e
+	e.Hint = salvageHint
+	if d.isNamed {
+		e.Hint = "nothing was changed: choose another backup"
+	}
+	return e.Because(errNoChunk)
 }

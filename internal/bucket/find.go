@@ -17,6 +17,8 @@ type Backup struct {
 	Skipped    []string // a sentence for each of the newest backups that were passed over
 	Generation uint64   // of the prefix's newest backup, which a restored cluster must exceed
 
+	LostBundles []string // the hashes of the deployed code that Read has found damaged, and left out
+
 	store   Store
 	stored  inventory
 	index   *index

@@ -66,7 +66,8 @@ type node struct {
 	content    string // of its registry
 	cluster    string
 	generation uint64
-	lostCode   []string
+	bundles    []string
+	code       string // the content of the bundle in force; empty: no node has it
 	onRequest  func()
 	onRegistry func()
 }
@@ -82,10 +83,13 @@ func (w *world) node(content string) *node {
 
 func (n *node) Records() replicated.RecordStore { return n.world }
 func (n *node) Identity() (string, uint64)      { return n.cluster, n.generation }
-func (n *node) Bundles() ([]string, string)     { return n.lostCode, "in force" }
+func (n *node) Bundles() ([]string, string)     { return n.bundles, "in force" }
 func (n *node) Close()                          {}
 
 func (n *node) OpenBundle(context.Context, string) (io.ReadCloser, error) {
+	if n.code != "" {
+		return io.NopCloser(strings.NewReader(n.code)), nil
+	}
 	return nil, errors.New("no node has it")
 }
 

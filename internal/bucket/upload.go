@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -58,7 +59,7 @@ func (u *upload) run(from Source) (checkpoint.BackupReport, error) {
 
 func (u *upload) addAll(from Source) (memory checkpoint.BackupReport, err error) {
 	// The code is read before and after the registry, since a deploy may end at any time in between.
-	if err := u.addCode(from); err != nil {
+	if _, err := u.addCode(from); err != nil {
 		return memory, err
 	}
 	var sink checkpoint.Sink
@@ -70,20 +71,22 @@ func (u *upload) addAll(from Source) (memory checkpoint.BackupReport, err error)
 	if err != nil {
 		return memory, err
 	}
-	if len(memory.Reasons) > 0 {
-		u.index.Lacks = fmt.Sprintf("the memory of %d sessions (%s)", memory.Lacking, memory.Reasons[0])
-	}
 	if u.index.Registry, err = registry.end(); err != nil {
 		return memory, err
 	}
 	if u.index.Checkpoints, err = u.checkpoints.end(); err != nil {
 		return memory, err
 	}
-	return memory, u.addCode(from)
+	lacks, err := u.addCode(from)
+	if len(memory.Reasons) > 0 {
+		lacks = append(lacks, fmt.Sprintf("the memory of %d sessions (%s)", memory.Lacking, memory.Reasons[0]))
+	}
+	u.index.Lacks = strings.Join(lacks, " and ")
+	return memory, err
 }
 
-// addCode leaves out a bundle that no node has. If that bundle is in force, the backup isn't whole.
-func (u *upload) addCode(from Source) error {
+// addCode leaves out a bundle that no node has. lacks names it if it's in force.
+func (u *upload) addCode(from Source) (lacks []string, err error) {
 	kept, inForce := from.Bundles()
 	for _, hash := range kept {
 		if u.index.Bundles[hash] != nil {
@@ -92,15 +95,15 @@ func (u *upload) addCode(from Source) error {
 		archive, err := from.OpenBundle(u.ctx, hash)
 		if err != nil {
 			if hash == inForce {
-				u.index.Lacks = fmt.Sprintf("the deployed code (%v)", err)
+				lacks = append(lacks, fmt.Sprintf("the deployed code (%v)", err))
 			}
 			continue
 		}
 		if u.index.Bundles[hash], err = u.addFile(archive); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return lacks, nil
 }
 
 func (u *upload) addFile(file io.ReadCloser) (chunks []string, err error) {
@@ -145,7 +148,7 @@ func (u *upload) AddCheckpoint(c checkpoint.Content) error {
 // add blocks while the most requests are under way.
 func (u *upload) add(c checkpoint.Chunk, data []byte) error {
 	if !u.Has(c) {
-		if u.room == 0 {
+		if u.room <= 0 {
 			return errTooManyObjects()
 		}
 		u.room--

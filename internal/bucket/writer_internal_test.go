@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -83,13 +84,44 @@ func TestPrefixPassesOnlyToARestoredCluster(t *testing.T) {
 func TestBackupWithoutTheCodeInForceIsNotWhole(t *testing.T) {
 	w := newWorld()
 	whole, partial := w.node("whole"), w.node("partial")
-	whole.lostCode, partial.lostCode = []string{"earlier"}, []string{"in force"}
+	whole.bundles, partial.bundles = []string{"earlier"}, []string{"in force"}
 	whole.backUp(t, "")
 	partial.backUp(t, "")
 	partial.backUp(t, "")
 	w.wantRestored(t, "whole")
 	if got := whole.Warning(); !strings.Contains(got, "lacks the deployed code") {
 		t.Errorf("the warning is %q", got)
+	}
+}
+
+func TestNamedBackupIsRestoredWithoutItsDamagedCode(t *testing.T) {
+	w := newWorld()
+	n := w.node("sessions")
+	n.bundles, n.code = []string{"in force"}, "code"
+	n.backUp(t, "")
+	for key, data := range w.objects.Range {
+		if data, _ := data.([]byte); string(data) == n.code {
+			w.objects.Store(key, []byte("cod!"))
+		}
+	}
+	restore := func(name string) (*Backup, error) {
+		b, err := Find(t.Context(), n, name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return b, b.Read(t.Context(), func(_, _ int64) {}, func(f *File) error {
+			return f.EachBundle(func(_ string, archive io.Reader) error {
+				_, err := io.ReadAll(archive)
+				return err
+			})
+		})
+	}
+	b, err := restore("")
+	if e := errdefs.Of(err); e == nil || e.Hint != salvageHint {
+		t.Fatalf("without a name: %v", err)
+	}
+	if b, err = restore(b.Name); err != nil || len(b.LostBundles) != 1 {
+		t.Errorf("by its name: %v, without %v", err, b.LostBundles)
 	}
 }
 

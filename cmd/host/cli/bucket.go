@@ -117,6 +117,10 @@ func (p *program) readFromBucket(ctx context.Context, url, name string, use func
 		_, _ = fmt.Fprintf(p.stderr, "snakepit: that backup %s\n", output.Clean(b.Flaw))
 	}
 	bar := output.NewProgressBar(p.stderr)
-	defer bar.End()
-	return b.Read(ctx, showBytes(bar), func(f *bucket.File) error { return use(f) })
+	err = b.Read(ctx, showBytes(bar), func(f *bucket.File) error { return use(f) })
+	bar.End()
+	for _, hash := range b.LostBundles {
+		_, _ = fmt.Fprintf(p.stderr, "snakepit: the deployed code %.12s is damaged, and left out: deploy it again if you need it\n", output.Clean(hash))
+	}
+	return err
 }
