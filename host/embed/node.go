@@ -41,12 +41,9 @@ func (h *Host) nodeConfig() node.Config {
 	return node.Config{
 		Knobs: h.set.host, Named: h.hasName(), Version: h.record.Version, Machine: h.machine(),
 		SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.dirs.InData("tls"), NamedByMachine: h.set.loaded.Origin("node").Kind == config.Derived,
-		BackupWarning: h.bucketWarning, StrandedWarning: h.strandedWarning,
-
 		Dir: h.dirs.Registry(), RunBases: h.dirs.RunBases(), Launcher: h.launcher.Launcher, Logger: h.logger,
 		OnEvent: h.telemetry.ClusterEvent, OnOverrides: h.onOverrides, Upgrading: h.upgrading.Load, StopHost: h.beginShutdown,
-		Services: h.registerPeerServices, FailingPools: h.failingPools, Evacuate: h.evacuateMemory,
-		StoreTrouble: func() error { return h.memory.store.Trouble() },
+		Services: h.registerPeerServices, FailingPools: h.failingPools, Reports: h.clusterReports, Evacuate: h.evacuateMemory,
 	}
 }
 

@@ -2,12 +2,6 @@ package members
 
 import "github.com/snakepit-go/snakepit/internal/replicated"
 
-// The kinds of a drained node's reports.
-const (
-	drainBlocked = "drain_blocked" // sessions can't leave it
-	drainWaits   = "drain_waits"   // Text says what still runs there
-)
-
 // judgeDrain says how far a node's drain has come, and what that means for the operator.
 func (c *Cluster) judgeDrain(n Node, v voting) (replicated.Drain, Warning) {
 	if n.Drain == "" || !n.Member {
@@ -32,17 +26,17 @@ func (c *Cluster) drainObstacle(n Node, v voting) string {
 	if w := c.report(n, solePool); w != nil {
 		return "no other node has pool " + w.Text
 	}
-	if w := c.report(n, drainBlocked); w != nil && n.Sessions > 0 {
+	if w := c.report(n, replicated.ReportDrainBlocked); w != nil && n.Sessions > 0 {
 		return w.Text
 	}
-	if !n.Answers && c.Memory.Missing > 0 {
-		return "it doesn't answer, and may have the last copy of a session's memory"
+	if (!n.Answers || !n.serves()) && c.Memory.Missing > 0 { // The census leaves out the copies of a node that is down.
+		return "it's down, and may have the last copy of a session's memory"
 	}
 	for _, other := range c.members() {
 		if c.report(other, noCensus) != nil {
 			return other.Label() + " runs a version without drains"
 		}
-		if w := c.report(other, repairFails); w != nil && n.Copies > 0 {
+		if w := c.report(other, replicated.ReportRepairFails); w != nil && n.Copies > 0 {
 			return w.Text
 		}
 	}
@@ -60,7 +54,7 @@ func (c *Cluster) leftOn(n Node) (left []string) {
 	if n.Copies > 0 {
 		left = append(left, "its copies of "+plural(n.Copies, "checkpoint"))
 	}
-	if w := c.report(n, drainWaits); w != nil {
+	if w := c.report(n, replicated.ReportDrainWaits); w != nil {
 		left = append(left, w.Text)
 	}
 	if !n.Answers && n.serves() { // Only the node knows of its jobs and its pools.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // The kinds of warnings about the sessions' memory.
@@ -15,12 +16,8 @@ const (
 	copiesMix     = "copies_mix"     // nodes differ in the knob memory_copies
 )
 
-// The kinds of nodes' reports about the sessions' memory.
-const (
-	storeFull   = "store_full"   // its store refuses writes
-	repairFails = "repair_fails" // it can't make a copy that a checkpoint needs
-	noCensus    = "no_census"    // its version knows neither zones nor drains, and makes two copies
-)
+// noCensus is the report of a node whose version knows neither zones nor drains, and makes two copies.
+const noCensus = "no_census"
 
 // hearCensus adds what another node has counted. wanted is the number of copies that Self wants.
 func (c *Cluster) hearCensus(id string, a *Cluster, wanted int) {
@@ -43,7 +40,7 @@ func (c *Cluster) memoryLosses() int {
 		return math.MaxInt
 	}
 	stores := countNodes(c.members(), c.takesCopies)
-	if slices.ContainsFunc(c.Nodes, func(n Node) bool { return c.report(n, repairFails) != nil }) {
+	if slices.ContainsFunc(c.Nodes, func(n Node) bool { return c.report(n, replicated.ReportRepairFails) != nil }) {
 		stores = min(stores, c.Memory.Fewest) // Only the nodes that have some checkpoint take it.
 	}
 	return min(c.spareCopies(), stores-checkpoint.MinCopies)
@@ -63,7 +60,7 @@ func (c *Cluster) silentHolders() int {
 }
 
 func (c *Cluster) takesCopies(n Node) bool {
-	return n.Answers && n.serves() && c.report(n, storeFull) == nil
+	return n.Answers && n.serves() && c.report(n, replicated.ReportStoreFull) == nil
 }
 
 func (c *Cluster) aboutMemory() (all []Warning) {

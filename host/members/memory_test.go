@@ -86,6 +86,7 @@ func TestDrainIsDoneOnlyWhenNothingNeedsTheNode(t *testing.T) {
 		{reports("id-3", "drain_waits"), replicated.DrainMoving},
 		{func(c *members.Cluster) { c.Nodes[1].Answers = false }, replicated.DrainBlocked},
 		{func(c *members.Cluster) { c.Nodes[1].Drain = replicated.DrainMoving }, replicated.DrainBlocked},
+		{func(c *members.Cluster) { c.Nodes[2].Status, c.Memory.Missing = "down", 1 }, replicated.DrainBlocked},
 		{reports("id-3", "sole_pool"), replicated.DrainBlocked},
 		{reports("id-2", "store_full"), replicated.DrainBlocked},
 		{reports("id-2", "no_census"), replicated.DrainBlocked},

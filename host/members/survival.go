@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // noContact is the kind of the warning about two nodes that both answer, but not each other.
@@ -128,7 +129,7 @@ func (c *Cluster) aboutReports() []Warning {
 		for _, w := range c.Reports[from.ID] {
 			to, _ := c.Node(w.Node)
 			switch {
-			case w.Kind == solePool, w.Kind == idKnobs, w.Kind == noCensus, w.Kind == drainBlocked, w.Kind == drainWaits:
+			case w.Kind == solePool, w.Kind == idKnobs, w.Kind == noCensus, w.Kind == replicated.ReportDrainBlocked, w.Kind == replicated.ReportDrainWaits:
 			case w.Kind == "backup": // All nodes report the same record of the registry.
 				if !slices.ContainsFunc(all, func(told Warning) bool { return told.Kind == w.Kind }) {
 					all = append(all, Warning{w.Kind, "", w.Text, w.Hint})

@@ -23,6 +23,14 @@ func HasDrain(records RecordReader, node string) bool {
 	return exists
 }
 
+// These kinds of a node's reports decide what the cluster's status promises.
+const (
+	ReportStoreFull    = "store_full"    // its store refuses writes
+	ReportRepairFails  = "repair_fails"  // it can't make a copy that a checkpoint needs
+	ReportDrainBlocked = "drain_blocked" // it drains, and sessions can't leave it
+	ReportDrainWaits   = "drain_waits"   // it drains, and the text says what still runs there
+)
+
 // Drain says how far the drain of a node has come. It's empty for a node without a drain.
 type Drain string
 

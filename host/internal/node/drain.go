@@ -161,10 +161,10 @@ func (n *Node) drainReports() (all []members.Warning) {
 		return nil
 	}
 	if trouble := n.drainTrouble.Load(); trouble != nil {
-		all = append(all, members.Warning{Kind: "drain_blocked", Text: *trouble})
+		all = append(all, members.Warning{Kind: replicated.ReportDrainBlocked, Text: *trouble})
 	}
 	if jobs := n.engine.Status().Jobs; jobs > 0 {
-		all = append(all, members.Warning{Kind: "drain_waits", Text: fmt.Sprintf("%d of its jobs", jobs)})
+		all = append(all, members.Warning{Kind: replicated.ReportDrainWaits, Text: fmt.Sprintf("%d of its jobs", jobs)})
 	}
 	return all
 }

@@ -45,8 +45,8 @@ func (n *Node) leaveToOthers(ctx context.Context) {
 
 // storeTrouble says why this node has no room for checkpoints; nil: it has room.
 func (n *Node) storeTrouble() error {
-	if !n.isBound.Load() {
-		return nil
+	if store := n.store.Load(); store != nil {
+		return store.Trouble()
 	}
-	return n.cfg.StoreTrouble()
+	return nil
 }

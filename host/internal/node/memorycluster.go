@@ -40,7 +40,7 @@ func (n *Node) addMemory(c *members.Cluster) {
 	if err := store.RepairTrouble(); err != nil {
 		cause := errdefs.Of(err)
 		c.Warnings = append(c.Warnings, members.Warning{
-			Kind: "repair_fails", Node: c.Self, Text: "the repair of copies can't go on: " + cause.Message, Hint: cmp.Or(cause.Hint, "look at that node's log"),
+			Kind: replicated.ReportRepairFails, Node: c.Self, Text: "the repair of copies can't go on: " + cause.Message, Hint: cmp.Or(cause.Hint, "look at that node's log"),
 		})
 	}
 }

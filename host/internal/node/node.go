@@ -42,13 +42,10 @@ type Config struct {
 	OnOverrides  func(map[string]map[string]string) // is cluster.Config.OnOverrides
 	Upgrading    func() bool                        // reports whether another process is about to take over
 	FailingPools func() []string                    // lists the pools that the host should serve and can't; it's called only after Bind
-	StoreTrouble func() error                       // says why there's no room for checkpoints; it's called only after Bind
+	Reports      func() []members.Warning           // lists the host's own warnings for the cluster's status; it's called only after Bind
 	StopHost     func()                             // begins the host's shutdown, and doesn't block
 	Services     func(grpc.ServiceRegistrar)        // adds the host's services for other nodes; may be nil
 	Evacuate     func(context.Context) error        // gives other nodes the last copies of the sessions' memory; it's called only after Bind
-
-	StrandedWarning func() string // says that the deployed code can't load checkpoints; empty: it can
-	BackupWarning   func() string // says what is wrong with the backups to a bucket; empty: nothing
 }
 
 // Node holds the parts that a host has only as a member of a cluster.

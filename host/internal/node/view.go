@@ -96,15 +96,12 @@ func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
 			"it catches up by itself, and isn't ready meanwhile; if it doesn't, look at its disk and network")
 	}
 	if trouble := errdefs.Of(v.n.storeTrouble()); trouble != nil {
-		warn("store_full", "it has no room for checkpoints: "+trouble.Message,
+		warn(replicated.ReportStoreFull, "it has no room for checkpoints: "+trouble.Message,
 			"new sessions go to nodes with room, and `snakepit sessions move` takes a session away; "+trouble.Hint)
 	}
 	if v.n.isBound.Load() {
-		if text := v.n.cfg.BackupWarning(); text != "" {
-			warn("backup", text, "calls go on, and the nodes keep trying; `snakepit manual backup` has the causes")
-		}
-		if text := v.n.cfg.StrandedWarning(); text != "" {
-			warn("memory_stranded", text, "go back, or deploy code that converts the memory in on_memory_migrate")
+		for _, w := range v.n.cfg.Reports() {
+			warn(w.Kind, w.Text, w.Hint)
 		}
 		for _, name := range v.n.cfg.FailingPools() {
 			warn(string(errdefs.NoWorkers), "pool "+name+" has no workers, or they keep crashing", "`snakepit status` and `snakepit pools` on that node say why")
