@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
@@ -58,7 +59,13 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 	if err != nil {
 		return nil, err
 	}
-	warnings = next.deployWarnings()
+	abandoned := d.h.abandonedPools(next)
+	if len(abandoned) > 0 && r.ProtectsSessions {
+		e := errdefs.New(errdefs.StartFailed, "%s", strings.Join(abandoned, "; "))
+		e.Hint = "keep the pool under its name, close those sessions, or leave out --protect-sessions"
+		return nil, e
+	}
+	warnings = append(abandoned, next.deployWarnings()...)
 	for _, p := range next.pools {
 		if now, _ := d.h.applied.Load().pool(p.Name); reflect.DeepEqual(now.Command, p.Command) {
 			continue

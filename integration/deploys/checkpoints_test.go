@@ -70,6 +70,7 @@ func TestDeployNamesTheMissingClassAndTheHostCountsStrandedSessions(t *testing.T
 	n.wantUnloadable(0)
 
 	n.want("deploy two", "exit 0…warning…Line…deployed version=3")
+	n.want("status", "deploy --rollback 1`")
 	for _, id := range []string{"ann", "ann", "bob"} {
 		n.want("call add --session "+id, "exit 1…Line")
 	}
@@ -89,6 +90,19 @@ func TestDeployNamesTheMissingClassAndTheHostCountsStrandedSessions(t *testing.T
 	n.want("call add --session ann", "3 of Line")
 	n.want("sessions", "ann…!loaded…!lost")
 	n.want("status", "exit 0…!can't be loaded")
+}
+
+func TestDeployThatRenamesAPoolTellsOfItsSessions(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSite(t)
+	n := s.host("n1", "--set=await_deploy=true")
+	n.want("deploy "+s.shop("one", "Line", ""), "exit 0")
+	n.want("call add --session ann", "1 of Line")
+	s.write(s.shop("two", "Line", "")+"/snakepit.yaml", "pools: {shop: {adapter: 'shop.py:Shop'}}\n")
+	n.want("deploy --protect-sessions two", "exit 1…lacks pool default…1 with a memory…version 1 stays")
+	n.want("call add --session ann", "2 of Line")
+	n.want("deploy two", "exit 0…warning…lacks pool default")
 }
 
 func TestTrialMigratesAndSavesNothing(t *testing.T) {
