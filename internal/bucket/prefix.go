@@ -49,7 +49,7 @@ func (x *index) succeeds(earlier *index) bool {
 
 func errOtherCluster(key string) error {
 	e := errdefs.New(errdefs.WrongCluster, "the prefix has the backup %s of another cluster, so this cluster writes and deletes nothing there", nameOf(key))
-	e.Hint = "restore that backup with `snakepit cluster restore`, or give this cluster another prefix"
+	e.Hint = "give this cluster another prefix; if its sessions are lost, `snakepit cluster restore` brings back those of that backup"
 	return e
 }
 

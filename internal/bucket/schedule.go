@@ -62,7 +62,7 @@ func (w *Writer) Warning() string {
 	default:
 		return ""
 	}
-	lastGood := "this cluster has no good backup there"
+	lastGood := "this cluster knows of no good backup there"
 	if !o.LastGood.IsZero() {
 		lastGood = fmt.Sprintf("the last good backup is %s old", age(o.LastGood))
 	}
