@@ -100,6 +100,23 @@ func TestDrainedNodeMayBeSwitchedOffAndServesAgainAfterAnUndo(t *testing.T) {
 	})
 }
 
+func TestDrainWaitsForAKeyThatNoCheckpointHas(t *testing.T) {
+	slow.Test(t)
+	f := newFleet(t, "---", "session_durability=async", "checkpoint_interval=10ms")
+	m := f.machines[2]
+	hold := func(lock string) string { return f.on(m, "call", "hold", "lock="+lock, "--session", "ann").stdout }
+	hold("true")
+	f.await("the status tells of the key", func() bool { return f.status(m).Memory.Unsaved == 1 })
+	if o := f.on(m, "cluster", "drain", m.name); o.code == 0 || !strings.Contains(o.stderr, `"ann" has keys that can't be pickled`) {
+		t.Errorf("the drain: %+v", o)
+	}
+	hold("false")
+	f.await("it's drained", func() bool { return f.status(m).Nodes[2].Drain == "done" })
+	if got := hold("false"); got != "3\n" || f.status(m).Memory.Unsaved != 0 {
+		t.Errorf("the third call gives %q, with %+v", got, f.status(m).Memory)
+	}
+}
+
 func TestRepairWithoutRoomIsToldAndKeepsANewNodeUnreadyOnlyForAWhile(t *testing.T) {
 	slow.Test(t)
 	f := newFleet(t, "---", "memory_copies=3")

@@ -66,7 +66,7 @@ func (c *Cluster) leftOn(n Node) (left []string) {
 	if len(left) == 0 && (n.Status == "up" || n.Status == "pausing") {
 		left = append(left, "its next lease")
 	}
-	if len(left) == 0 && c.spareCopies() < 1 && c.Memory.Short > 0 {
+	if len(left) == 0 && n.Answers && c.spareCopies() < 1 && c.Memory.Short > 0 {
 		left = append(left, "the repair of copies")
 	}
 	return left

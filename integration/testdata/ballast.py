@@ -2,6 +2,7 @@
 
 import hashlib
 import os
+import threading
 
 from snakepit import Context, tool
 
@@ -18,3 +19,10 @@ def count(ctx: Context) -> int:
     assert hashlib.sha256(memory["data"]).digest() == memory["digest"]
     memory["calls"] += 1
     return memory["calls"]
+
+
+@tool
+def hold(ctx: Context, lock: bool) -> int:
+    box = ctx.session.memory.setdefault("box", {"orders": 0})
+    box.update(orders=box["orders"] + 1, lock=threading.Lock() if lock else None)
+    return box["orders"]

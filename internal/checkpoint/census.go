@@ -17,7 +17,7 @@ type Census struct {
 	Short      int // sessions with a live copy, and with fewer than Wanted
 	Missing    int // sessions without a live copy
 	InOneZone  int // sessions whose live copies aren't known to be in two zones
-	Unsaved    int // sessions whose last attempt at a checkpoint has failed
+	Unsaved    int // sessions whose last attempt at a checkpoint has failed, or has left out keys
 	Unloadable int // sessions whose checkpoint didn't load at their last call
 }
 

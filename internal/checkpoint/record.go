@@ -73,3 +73,8 @@ type Row struct {
 	Epoch   uint64
 	Owner   string // the id of the session's node; empty on a host without other nodes
 }
+
+// IsUnsaved reports whether the session's worker has data that the last attempt at a checkpoint has failed to store.
+func (r *Row) IsUnsaved() bool {
+	return r.Failing || (r.LeftOut > 0 && r.Worker != "" && r.Worker == r.Home)
+}

@@ -42,7 +42,7 @@ func (s *Store) count(view clusterView) (c checkpoint.Census, byNode map[string]
 	c.Wanted, byNode = view.wanted(), map[string]int{}
 	rows := s.cfg.Registry.Rows()
 	for i := range rows {
-		if rows[i].Failing {
+		if rows[i].IsUnsaved() {
 			c.Unsaved++
 		}
 		if rows[i].IsUnloadable() {

@@ -38,7 +38,7 @@ type copyCounts struct {
 	Short      int `json:"short" doc:"sessions with a live copy, and with fewer than wanted"`
 	Missing    int `json:"missing" doc:"sessions without a live copy"`
 	InOneZone  int `json:"in_one_zone" doc:"sessions whose live copies aren't known to be in two zones"`
-	Unsaved    int `json:"unsaved" doc:"sessions whose last attempt at a checkpoint has failed"`
+	Unsaved    int `json:"unsaved" doc:"sessions whose last attempt at a checkpoint has failed, or has left out keys"`
 	Unloadable int `json:"unloadable" doc:"sessions whose checkpoint didn't load at their last call"`
 }
 

@@ -144,7 +144,7 @@ func (n *Node) passSessions(ctx context.Context) *string {
 	if before == 0 {
 		return nil
 	}
-	_, err := a.moveWithRetry(sessions.ByHand(ctx))
+	_, err := a.moveWithRetry(sessions.ByDrain(ctx))
 	switch left := a.owned(); {
 	case left != before:
 		return nil

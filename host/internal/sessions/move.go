@@ -45,10 +45,7 @@ func (l *Lifecycle) Move(ctx context.Context, id driver.SessionID, to driver.Own
 // handOver takes the session's turn, ahead of all waiting calls, and moves the session once
 // it has one of the slots.
 func (l *Lifecycle) handOver(ctx context.Context, id driver.SessionID, to destination, slots places) error {
-	why := ForNodeStop
-	if isByHand(ctx) {
-		why = ForMoveByHand
-	}
+	why := reasonOfMove(ctx)
 	s, err := l.ownSession(ctx, id)
 	if err == nil && s.State().Record.Local() {
 		err = driver.SessionNeverMoves()
@@ -172,6 +169,11 @@ func (m *move) prepare(ctx context.Context, s State) error {
 	}
 	if err := m.lifecycle.Memory.seal(ctx, m.session, saved, m.to.Node); err != nil {
 		return err
+	}
+	if m.reason.needsAllKeys {
+		if err := m.lifecycle.Memory.checkKeys(m.session); err != nil {
+			return err
+		}
 	}
 	if err := m.lifecycle.Memory.checkRoom(ctx, m.from.ID, m.to.Node, m.to.roomCheck); err != nil {
 		return err

@@ -19,6 +19,8 @@ type Reason struct {
 	takesOff bool
 	// homeEnds says that the worker ends, whatever becomes of the session.
 	homeEnds bool
+	// needsAllKeys says that the session stays if its checkpoint lacks keys that can't be pickled.
+	needsAllKeys bool
 }
 
 // The reasons. A new reason is a row here, and a call of [Lifecycle.Depart] where it arises.
@@ -31,6 +33,8 @@ var (
 	ForSleep = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired, takesOff: true}
 	// ForMoveByHand is an operator's move to another node, which can be called off.
 	ForMoveByHand = Reason{turn: turnNext, wait: waitPatiently, save: saveWithinLimits}
+	// ForDrain is a move by hand after which the status says that nothing was lost.
+	ForDrain = Reason{turn: turnNext, wait: waitPatiently, save: saveWithinLimits, needsAllKeys: true}
 	// ForNodeStop is a move because the node stops, or loses the pool.
 	ForNodeStop = Reason{turn: turnNext, wait: waitPatiently, save: saveMayFail}
 	// ForSpreading is the move of a sleeping session that a call is about to wake. It has no home, so no hook runs.

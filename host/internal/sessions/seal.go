@@ -49,6 +49,16 @@ func (k *Keeper) seal(ctx context.Context, s *Entry, saved []byte, nextOwner str
 	return m.seal(ctx, d, staysInWorker)
 }
 
+// checkKeys fails if the worker of a sealed session has keys that the checkpoint lacks.
+func (k *Keeper) checkKeys(s *Entry) error {
+	d := k.dictOfEntry(s)
+	if d == nil || len(d.keysLeftOut()) == 0 {
+		return nil
+	}
+	const text = "session %q has keys that can't be pickled; delete them, or drop them with `snakepit sessions move`: %s"
+	return errdefs.New(errdefs.InvalidResult, text, s.ID(), describeLeftOut(d.keysLeftOut()))
+}
+
 // dictOfEntry is dictOf, but gives nil for the dict of another entry with that id.
 func (k *Keeper) dictOfEntry(s *Entry) *dict {
 	d := k.dictOf(s.ID())

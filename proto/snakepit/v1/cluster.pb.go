@@ -303,7 +303,7 @@ type ClusterMemory struct {
 	Missing uint32 `protobuf:"varint,5,opt,name=missing,proto3" json:"missing,omitempty"`
 	// Sessions whose live copies aren't known to be in two zones.
 	InOneZone uint32 `protobuf:"varint,6,opt,name=in_one_zone,json=inOneZone,proto3" json:"in_one_zone,omitempty"`
-	// Sessions whose last attempt at a checkpoint has failed.
+	// Sessions whose last attempt at a checkpoint has failed, or has left out keys.
 	Unsaved uint32 `protobuf:"varint,7,opt,name=unsaved,proto3" json:"unsaved,omitempty"`
 	// Sessions whose checkpoint didn't load at their last call.
 	Unloadable    uint32 `protobuf:"varint,8,opt,name=unloadable,proto3" json:"unloadable,omitempty"`
