@@ -28,6 +28,7 @@ from snakepit import errors
 from snakepit._api.adapter import Adapter
 from snakepit._api.caller import Caller
 from snakepit._api.context import Context, Host, HostTool, Input, current
+from snakepit._api.editions import edition as edition
 from snakepit._api.file import File
 from snakepit._api.tool import DefinitionError, tool
 from snakepit._sessions.session import Session
@@ -47,7 +48,7 @@ if typing.TYPE_CHECKING:
     from snakepit.client import Client as Client
 
 # The clients aren't listed: `import *` would load them, and replace another library's Client.
-# The same holds for Checkpoint and MemoryLoss.
+# The same holds for Checkpoint, MemoryLoss and edition.
 __all__ = [
     "Adapter",
     "Caller",

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from snakepit._adapter import collect
+from snakepit._api import editions
 from snakepit._api.tool import Definition, DefinitionError, definitions_in
 from snakepit._sessions import ownmodules
 from snakepit._tools import adapterargs, check, childmain, marked, shadowing
@@ -77,16 +78,48 @@ def assemble(found: object, arguments: Mapping[str, object] | None = None) -> To
         DefinitionError: as for collect.
     """
     childmain.share()
-    return _with_host_slots(toolbox_of(found, arguments))
+    return _with_host_slots(toolbox_of(found, arguments, edition_of_worker(found)))
 
 
-def toolbox_of(found: object, arguments: Mapping[str, object] | None = None) -> Toolbox:
+def toolbox_of(
+    found: object, arguments: Mapping[str, object] | None = None, edition: int | None = None
+) -> Toolbox:
     """Does what collect does, also for what module:NAME names."""
     if not isinstance(found, _Library):
-        return collect(found, arguments)
+        return collect(found, arguments, edition)
     from snakepit._tools import library  # noqa: PLC0415  other workers start without it
 
-    return library.toolbox_of(found.module, arguments or {})
+    toolbox = library.toolbox_of(found.module, arguments or {})
+    return replace(toolbox, edition=edition or editions.FIRST)
+
+
+def edition_of(found: object, knob: int | None) -> int:
+    """Gives the edition of what find has found: the knob's, or the one that its module states.
+
+    Raises:
+        DefinitionError: the two differ, or this SDK lacks that edition.
+    """
+    stated = editions.stated_for(found)
+    if knob is None:
+        return stated or editions.FIRST
+    if not editions.exists(knob):
+        msg = f"the knob edition is {knob!r}, but this SDK's newest edition is {editions.NEWEST}"
+        raise DefinitionError(msg)
+    if stated not in (None, knob):
+        msg = f"the adapter states edition {stated}, but the knob edition is {knob}; change one"
+        raise DefinitionError(msg)
+    return knob
+
+
+def edition_of_worker(found: object) -> int:
+    """Does what edition_of does, and also refuses any imported module that states another one."""
+    chosen = edition_of(found, editions.of_pool())
+    for stated, module in editions.statements.items():
+        if stated != chosen:
+            msg = f"the module {module} states edition {stated}, but the adapter has {chosen}; "
+            msg += "state one edition, in the file that defines the adapter"
+            raise DefinitionError(msg)
+    return chosen
 
 
 def find(target: str) -> object:

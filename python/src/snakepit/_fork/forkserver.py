@@ -123,7 +123,7 @@ def _warm_up(found: object) -> None:
     """Does slow first steps of each worker once, before the fork."""
     with contextlib.suppress(Exception):  # the worker will report it
         if found is not _UNTRUSTED:
-            _adapter.read_ahead(found)
+            _adapter.read_ahead(found, _target.edition_of_worker(found))
         asyncio.new_event_loop().close()
         _libc.prctl.restype = ctypes.c_int  # the first use looks the function up
         platform.python_version()
@@ -144,7 +144,7 @@ def _find(target: str, arguments: dict[str, str]) -> object:
         if _worker.own_sandbox() is not None:
             return _UNTRUSTED
         found = _target.find(target)
-        _adapter.preload(found, arguments)
+        _adapter.preload(found, arguments, _target.edition_of_worker(found))
         if target == _target.INTERPRETER:
             from snakepit._interpreter import launch  # noqa: PLC0415  other pools start without it
 

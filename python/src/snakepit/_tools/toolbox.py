@@ -19,6 +19,7 @@ from typing import (
 )
 
 from snakepit import errors
+from snakepit._api import editions
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
 from snakepit._sessions import lateend
 from snakepit._tools import batchhints, calling, reading, uritemplate
@@ -82,6 +83,7 @@ class Toolbox:
     resources: Resources = field(default_factory=Resources)
     fallback: Tool | None = None
     """Serves every other name, with the capability any_tool."""
+    edition: int = editions.FIRST
 
     def __post_init__(self) -> None:
         uritemplate.check_offers({name: t.signature.input_schema for name, t in self.tools.items()})

@@ -97,6 +97,7 @@ class Harness:
         declared: bool = False,
         check_results: bool = False,
         result_aliases: bool = False,
+        edition: int | None = None,
         timeout: float = 60.0,
     ) -> None:
         """Makes the adapter and sets it up.
@@ -112,6 +113,7 @@ class Harness:
             declared: results are what HTTP and MCP get: the declared fields and no others.
             check_results: as the host's knob of this name.
             result_aliases: as the host's knob of this name.
+            edition: as the host's knob of this name; None for what the adapter's module states.
             timeout: how many seconds each call may take.
 
         Raises:
@@ -119,7 +121,8 @@ class Harness:
                 don't fit.
         """
         found = _target.find(adapter) if isinstance(adapter, str) else adapter
-        self._new_toolbox = functools.partial(_target.toolbox_of, found, adapter_args)
+        edition = _target.edition_of(found, edition)
+        self._new_toolbox = functools.partial(_target.toolbox_of, found, adapter_args, edition)
         self._strict = strict
         self._knobs = knobs_of(aliases=result_aliases, check=check_results)
         self._workers = contextlib.ExitStack()  # closes them, the killed ones too

@@ -1,0 +1,88 @@
+"""Which edition's rules an adapter follows.
+
+Edition 1 infers in four places what an author means, by the code in ``_tools.inferred``. Edition 2
+has a plain rule for each.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import os
+import sys
+from types import ModuleType
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+FIRST: Final = 1
+NEWEST: Final = 2
+
+VARIABLE: Final = "SNAKEPIT_WORKER_EDITION"
+"""The environment variable in which a host passes the knob edition, if that is set."""
+
+_MARK: Final = "__snakepit_edition__"
+
+_of_tools: Final = contextvars.ContextVar("edition", default=FIRST)
+statements: Final[dict[int, str]] = {}
+"""For each edition that this process has seen stated, the first module that states it."""
+
+
+def edition(number: int) -> None:
+    """States by which edition's rules this adapter is written. Call it in the adapter's own file.
+
+    ::
+
+        import snakepit
+
+        snakepit.edition(2)
+
+    The knob ``edition`` does the same for a pool, and the default is 1. If the knob or another
+    module states a different edition, the pool doesn't start.
+
+    Raises:
+        ValueError: this SDK lacks that edition.
+    """
+    if not exists(number):
+        msg = f"this SDK has the editions {FIRST} to {NEWEST}, and not {number!r}"
+        raise ValueError(msg)
+    module = sys._getframe(1).f_globals  # noqa: SLF001  documented
+    module[_MARK] = number
+    statements.setdefault(number, module.get("__name__", ""))
+
+
+def exists(number: object) -> bool:
+    """Reports whether this SDK has an edition."""
+    return type(number) is int and FIRST <= number <= NEWEST
+
+
+def of_pool() -> int | None:
+    """Gives the knob edition, or None if that isn't set. A worker knows it before the import."""
+    told = os.environ.get(VARIABLE)
+    return int(told) if told else None
+
+
+def stated_for(adapter: object) -> int | None:
+    """Gives what a module states, or the module that defines a class, its instance or a function."""
+    module: object = adapter
+    if not isinstance(adapter, ModuleType):
+        module = sys.modules.get(getattr(adapter, "__module__", ""))
+    names = getattr(module, "__dict__", None) or getattr(adapter, "__globals__", {})
+    stated: int | None = names.get(_MARK)
+    return stated
+
+
+@contextlib.contextmanager
+def reading_tools(number: int) -> Iterator[None]:
+    """Sets the edition for the tools that the block reads. Tests have adapters of both editions."""
+    before = _of_tools.set(number)
+    try:
+        yield
+    finally:
+        _of_tools.reset(before)
+
+
+def infers() -> bool:
+    """Reports whether the tools that are being read follow edition 1."""
+    return _of_tools.get() == FIRST

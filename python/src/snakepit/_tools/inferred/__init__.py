@@ -1,0 +1,5 @@
+"""What edition 1 infers of an author's intent, from bytecode, source and names.
+
+Released programs rely on these answers, so this folder is frozen: it doesn't grow, and a new corner
+is answered with edition 2. Other modules import it on demand, and only for edition 1.
+"""
