@@ -16,7 +16,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._fork import seedlines
-from snakepit._tools.owncode import is_function, literals_of, names_in_call, names_of, own_code
+from snakepit._tools.inferred.owncode import (
+    is_function,
+    literals_of,
+    names_in_call,
+    names_of,
+    own_code,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._fork import threads
 from snakepit._fork.environment import TOKEN, shown_token
-from snakepit._tools.owncode import is_function, own_code
+from snakepit._tools.inferred.owncode import is_function, own_code
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

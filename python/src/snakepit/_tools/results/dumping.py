@@ -8,7 +8,7 @@ import functools
 import itertools
 from typing import TYPE_CHECKING, Any, Final, get_args
 
-from snakepit._tools.owncode import code_reached
+from snakepit._tools.inferred.owncode import code_reached
 from snakepit._tools.results.traits import has_part, traits_of
 
 if TYPE_CHECKING:

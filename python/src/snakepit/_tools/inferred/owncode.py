@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 def own_code(package: str) -> Iterator[CodeType]:
     """Gives each function and body of the modules that are in a package, or aren't installed."""
-    foreign = (str(Path(os.__file__).parent), str(Path(__file__).parents[1]))
+    foreign = (str(Path(os.__file__).parent), str(Path(__file__).parents[2]))
     left: list[Any] = []
     for name, module in list(sys.modules.items()):
         with contextlib.suppress(Exception):  # it has no source
