@@ -1,19 +1,17 @@
-"""Threads that tools start: those of ctx.thread end with their call, and others are reported."""
+"""Threads that tools start: those of ctx.thread end with their call."""
 
 import asyncio
-import contextlib
 import hashlib
 import queue
+import sys
 import threading
 import time
+import traceback
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
-from multiprocessing.pool import ThreadPool
 
 import pytest
 
 from snakepit import Adapter, Context, current, errors, tool
-from snakepit._calls import strays
 from snakepit.testing import Harness
 
 
@@ -64,6 +62,14 @@ class Tools(Adapter):
         ctx.thread(forward).join()
 
 
+def running_code(thread):
+    """Lists the code of a thread's frames from the innermost; none if the thread has ended."""
+    top = sys._current_frames().get(thread.ident)
+    if top is None or thread not in threading.enumerate():  # another thread may have its ident
+        return []
+    return [frame.f_code for frame, _ in traceback.walk_stack(top)]
+
+
 @pytest.mark.parametrize("room", [0, 1])
 @pytest.mark.parametrize("name", ["tokens", "joins", "sleeps", "batched", "computes"])
 def test_thread_has_ended_when_its_cancelled_call_has(name, room):
@@ -74,7 +80,7 @@ def test_thread_has_ended_when_its_cancelled_call_has(name, room):
         with pytest.raises(errors.CallCancelledError):
             call.result()
         # One that has seen the cancel by itself may still be in the SDK's last lines.
-        stack = [frame.f_code for frame in strays._stack(thread)]
+        stack = running_code(thread)
         # As by Ctrl-C, the tool may have been interrupted with the queue's lock in its hands.
         is_locked_out = bool(stack) and stack[0].co_qualname.startswith("Condition._")
         assert is_locked_out or __file__ not in [code.co_filename for code in stack]
@@ -171,101 +177,3 @@ def test_blocked_thread_does_not_hold_its_call_and_stops_when_it_wakes():
     gate.put(1)
     threads[0].join()
     assert not went_on
-
-
-def test_only_a_working_thread_of_the_cancelled_call_is_reported(caplog, monkeypatch):
-    monkeypatch.setattr(strays, "_PAUSE", 0.01)
-    monkeypatch.setattr(strays, "_reported", {})
-    over, begun, pool = threading.Event(), threading.Event(), ThreadPoolExecutor(1)
-
-    def generate() -> None:
-        while not over.is_set():
-            time.sleep(0.005)
-
-    def monitor() -> None:
-        over.wait()
-
-    @tool
-    def leaky(name: str) -> None:
-        pool.submit(int).result()
-        threading.Thread(target=monitor).start()
-        starter = threading.Thread(target=threading.Thread(target=generate, name=name).start)
-        starter.start()
-        starter.join()
-        if name == "left":
-            [left] = [t for t in threading.enumerate() if t.name == name]
-            begun.set()
-            while not over.is_set():
-                left.join(0.01)
-
-    try:
-        with pool, Harness(leaky) as tools:
-            tools.call("leaky", name="meant to stay")
-            call = tools.start("leaky", name="left")
-            begun.wait()
-            call.cancel()
-            with pytest.raises(errors.CallCancelledError):
-                call.result()
-            for sampler in [t for t in threading.enumerate() if t.name == "strays"]:
-                sampler.join()
-    finally:
-        over.set()
-    (record,) = caplog.records
-    assert record.levelname == "ERROR"
-    assert "but 1 of the threads" in record.message
-    assert f"'left' at {__file__}" in record.message
-
-
-@pytest.mark.parametrize("name", ["submits", "awaits", "splits", "maps"])
-def test_job_on_a_thread_of_an_earlier_call_is_reported(name, caplog, monkeypatch):
-    monkeypatch.setattr(strays, "_PAUSE", 0.01)
-    monkeypatch.setattr(strays, "_reported", {})
-    over, begun, pool = threading.Event(), threading.Barrier(2), ThreadPoolExecutor(1)
-    pool.submit(int).result()
-
-    def generate() -> None:
-        begun.wait()
-        while not over.is_set():
-            time.sleep(0.005)
-
-    class Jobs(Adapter):
-        @tool
-        def submits(self) -> None:
-            pool.submit(generate)
-            submitted.set()
-            while not over.wait(0.005):
-                pass
-
-        @tool
-        def splits(self) -> None:
-            pool.submit(begun.wait)
-            parts = [pool.submit(lambda: over.is_set() or time.sleep(0.05)) for _ in range(999)]
-            submitted.set()
-            while not parts[-1].done():
-                time.sleep(0.005)
-
-        @tool
-        def maps(self) -> None:
-            older.apply_async(generate)
-            submitted.set()
-            while not over.wait(0.005):
-                pass
-
-        @tool
-        async def awaits(self) -> None:
-            job = asyncio.get_running_loop().run_in_executor(pool, generate)
-            submitted.set()
-            await job
-
-    submitted = threading.Event()
-    with pool, ThreadPool(1) as older, Harness(Jobs) as tools, contextlib.ExitStack() as last:
-        last.callback(over.set)
-        call = tools.start(name)
-        begun.wait()
-        submitted.wait()
-        call.cancel()
-        with pytest.raises(errors.CallCancelledError):
-            call.result()
-        for sampler in [t for t in threading.enumerate() if t.name == "strays"]:
-            sampler.join()
-    assert f"a call of {name} was cancelled, but 1 of the threads" in caplog.text

@@ -35,10 +35,6 @@ class ToolThreads(Protocol):
         """Starts a thread that ends with the call."""
         ...
 
-    def note(self, work: object) -> None:
-        """Remembers a thread that the tool starts itself, or a job that it gives to a pool."""
-        ...
-
 
 class Port(HostTools, Protocol):
     """What a Context asks of its call."""

@@ -1,4 +1,4 @@
-"""The threads of one call, or of one run of a batch. Those of ``ctx.thread`` end with it."""
+"""The threads that ``ctx.thread`` starts for one call, or one run of a batch. They end with it."""
 
 from __future__ import annotations
 
@@ -6,13 +6,12 @@ import contextvars
 import logging
 import threading
 import time
-import weakref
 from typing import TYPE_CHECKING, Final
 
 from typing_extensions import override
 
 from snakepit import errors
-from snakepit._calls import failures, interrupt, strays
+from snakepit._calls import failures, interrupt
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -23,13 +22,9 @@ _LAST_STEPS: Final = 0.2
 _BLOCKED: Final = 0.1
 """A thread that uses no CPU time for this many seconds is blocked."""
 
-# Only a worker or a harness imports this module.
-strays.track_starts()
-strays.track_jobs()
-
 
 class Threads:
-    """Starts and ends the threads of a tool's run, and knows those that the tool starts itself."""
+    """Starts and ends the threads of a tool's run."""
 
     def __init__(
         self, tool: str, token: interrupt.Token | None, fail: Callable[[BaseException], bool]
@@ -48,7 +43,6 @@ class Threads:
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._own: set[_Thread] = set()
-        self._others: weakref.WeakSet[object] = weakref.WeakSet()
         self._closed = False
         self._ended = False
 
@@ -68,12 +62,6 @@ class Threads:
             thread.start()
             self._own.add(thread)
         return thread
-
-    def note(self, work: object) -> None:
-        """Remembers a thread that the tool starts itself, or a job that it gives to a pool."""
-        with self._lock:
-            if not self._closed:
-                self._others.add(work)
 
     def are_running(self) -> bool:
         """Tells whether end may have to wait."""
@@ -97,8 +85,6 @@ class Threads:
         _wait_while_computing(own)
         with self._lock:
             self._ended = True
-            others = set(self._others) if stopped else set()
-        strays.watch(self._tool, others)
 
     def _finish(self, thread: _Thread, failure: BaseException | None) -> None:
         """Runs in a thread as its last step."""
