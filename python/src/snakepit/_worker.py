@@ -31,6 +31,7 @@ from snakepit._lane.attachment import Attachment
 from snakepit._lane.listener import LaneListener, bind_beside
 from snakepit._lane.mainthread import MainRunner
 from snakepit._process import childsockets, exitfunctions, greenthreads, openfiles, stackdump
+from snakepit._process.patches import eventloop, finalizers, logs
 from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
 from snakepit._sessions import ownmodules
@@ -187,6 +188,7 @@ class _Worker:
 
     def run(self, target: str, load: Callable[[], Toolbox]) -> NoReturn:
         log.install(_target.package(target), context.log_fields)
+        logs.install()
         self._running.on_shutdown(self._shut_down)
         self._service.host.on_attach = self._set_stop_timeout
         try:
@@ -220,7 +222,9 @@ class _Worker:
         self._closed.set()
 
     def _open(self, toolbox: Toolbox) -> None:
-        pool = ThreadRunner(toolbox.slots) if toolbox.slots > 1 else None
+        eventloop.install()
+        finalizers.install()
+        pool = ThreadRunner(toolbox.slots, eventloop.on_demand) if toolbox.slots > 1 else None
         dispatcher = Dispatcher(toolbox, pool or self._runner, loop=self._loop)
         if pool is not None:
             pool.dispatcher = dispatcher

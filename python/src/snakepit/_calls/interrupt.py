@@ -11,7 +11,6 @@ example, in the middle of its own bookkeeping. Tools that can't allow that set
 
 from __future__ import annotations
 
-import _thread
 import contextlib
 import functools
 import operator
@@ -20,7 +19,7 @@ import sys
 import threading
 import time
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
+from typing import TYPE_CHECKING, Any, Final, Self
 
 from typing_extensions import override
 
@@ -34,6 +33,9 @@ if TYPE_CHECKING:
 SIGNAL: Final = getattr(signal, "SIGURG", None)
 # The pause before an interrupt is sent again, in seconds.
 _REPEAT: Final = 0.005
+
+watchers: Final[list[Callable[[Token], None]]] = []
+"""Each gets a token before its interrupt is sent, as ``_process.patches.finalizers`` does."""
 
 
 class _Helper(threading.local):
@@ -87,7 +89,8 @@ class Token:
         with self._lock:
             if self.reason is not None:
                 return
-            _LostInterrupts.watch(self)
+            for watch in watchers:
+                watch(self)
             self.reason = reason
             if self.armed and not self._masked and not self.raised:
                 self.sent = self._send()
@@ -170,34 +173,6 @@ class Token:
             self._masked -= 1
         if self.reason is not None and raised is None and not self.sent:
             self.raise_here()
-
-
-class _LostInterrupts:
-    """Repeats an interrupt that was raised in a finalizer or a weak reference's callback.
-
-    The garbage collector runs those in any thread. Python hands their exceptions to
-    sys.unraisablehook, and the tool would go on.
-    """
-
-    tokens: ClassVar[dict[int, Token]] = {}
-    """The token that was last asked to interrupt each thread."""
-
-    def __init__(self, earlier: Callable[[Any], object]) -> None:
-        self._earlier = earlier
-
-    @classmethod
-    def watch(cls, token: Token) -> None:
-        """Prepares for the token's interrupt."""
-        cls.tokens[token.thread] = token
-        if not isinstance(sys.unraisablehook, cls):
-            sys.unraisablehook = cls(sys.unraisablehook)
-
-    def __call__(self, unraisable: Any) -> None:
-        token = self.tokens.get(threading.get_ident())
-        if unraisable.exc_type is Cancelled and token is not None and token.armed:
-            _thread.start_new_thread(token.repeat, ())  # it takes no lock that this thread may hold
-        else:
-            self._earlier(unraisable)
 
 
 NO_TOOL: Final = Token(lambda: False)

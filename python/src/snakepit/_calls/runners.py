@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import contextvars
 import functools
 import threading
@@ -10,7 +11,7 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Protocol
 
 from snakepit import errors
-from snakepit._calls import interrupt, threadlimit, threadloop
+from snakepit._calls import interrupt, threadlimit
 from snakepit._calls.call import Encoded
 from snakepit._calls.execution import end_child, run_async_tool
 from snakepit._telemetry import tracing
@@ -66,14 +67,22 @@ class Runner(Protocol):
 class ThreadRunner:
     """Runs ``def`` tools on threads of its own, as many as there are slots."""
 
-    def __init__(self, slots: int) -> None:
+    def __init__(
+        self,
+        slots: int,
+        around_thread: Callable[
+            [], contextlib.AbstractContextManager[None]
+        ] = contextlib.nullcontext,
+    ) -> None:
         """Starts nothing yet.
 
         Args:
             slots: the most threads.
+            around_thread: gives the block in which a thread does all of its work.
         """
         interrupt.prepare_threads()
         self._slots = slots
+        self._around_thread = around_thread
         self._jobs: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
         # By id, so that the job of a withdrawn call doesn't hold its arguments.
         self._threadless: dict[int, Call] = {}
@@ -160,8 +169,11 @@ class ThreadRunner:
             for _ in self._own:
                 self._jobs.put(None)
 
-    @threadloop.on_demand()
     def _work(self) -> None:
+        with self._around_thread():
+            self._run_jobs()
+
+    def _run_jobs(self) -> None:
         while True:
             job = self._jobs.get()
             if job is None:

@@ -7,7 +7,9 @@ import faulthandler
 import functools
 import os
 import signal
-from typing import Final, NoReturn
+from typing import Final
+
+from snakepit._process.patches import exits
 
 # Linux never sends it.
 _SIGNAL: Final = getattr(signal, "SIGSTKFLT", None)
@@ -47,15 +49,5 @@ def write_in_service() -> bool:
         return False
     faulthandler.register(_SIGNAL, fd, all_threads=True)
     signal.pthread_sigmask(signal.SIG_BLOCK, [_SIGNAL])
-    pid, end = os.getpid(), os._exit
-
-    def _exit(status: int) -> NoReturn:
-        if os.getpid() == pid:
-            with contextlib.suppress(OSError):
-                os.write(fd, b"os._exit\n")
-                faulthandler.dump_traceback(fd)
-        end(status)
-
-    _exit.__module__, _exit.__qualname__ = "os", "_exit"  # pickle finds it by these
-    os._exit = _exit
+    exits.install(fd)
     return True

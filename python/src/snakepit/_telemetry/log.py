@@ -178,7 +178,7 @@ def install(package: str = "", call_fields: Callable[[], dict[str, str]] = dict)
     """Sends this process's log records to the host, as JSON lines on standard error.
 
     They do so until the adapter configures ``logging``. Its handlers for the console then write
-    such lines too, in its own format, so that the host still knows each record's level.
+    such lines through ``_process.patches.logs``.
 
     Args:
         package: the adapter's own package, if it's installed as one.
@@ -191,18 +191,14 @@ def install(package: str = "", call_fields: Callable[[], dict[str, str]] = dict)
         handler = LineHandler()
         handler.addFilter(_host_level)
         logging.getLogger().addHandler(handler)
-        logging.StreamHandler.emit = _emit_to_stream  # type: ignore[method-assign, assignment]
-        logging.basicConfig = _configure
     _host_level.show(os.environ.get(VARIABLE, ""))
 
 
 def uninstall() -> None:
-    """Gives logging its own behaviour back, in a forked process whose output isn't the log."""
+    """Gives the root logger its own handlers and level back, in a forked process."""
     root = logging.getLogger()
     root.handlers = [handler for handler in root.handlers if not isinstance(handler, LineHandler)]
     root.setLevel(logging.WARNING)
-    logging.StreamHandler.emit = _emit_text  # type: ignore[method-assign]
-    logging.basicConfig = _configure_logging
 
 
 def show(level: str) -> None:
@@ -213,35 +209,20 @@ def show(level: str) -> None:
 
 _host_level: HostLevel | None = None
 _call_fields: Callable[[], dict[str, str]] = dict
-_emit_text: Final = logging.StreamHandler.emit
-_configure_logging: Final = logging.basicConfig
 
 
-def _configure(**options: Any) -> None:
-    """Runs logging.basicConfig without the LineHandler, since it does nothing beside a handler."""
-    root = logging.getLogger()
-    ours = [handler for handler in root.handlers if isinstance(handler, LineHandler)]
-    for handler in ours:
-        root.removeHandler(handler)
-    try:
-        _configure_logging(**options)
-    finally:
-        for handler in ours:
-            root.addHandler(handler)
-
-
-def _emit_to_stream(handler: logging.StreamHandler[Any], record: logging.LogRecord) -> None:
-    """Writes a record as logging's handler does, but to the console as a line with its level."""
+def write_for(handler: logging.StreamHandler[Any], record: logging.LogRecord) -> bool:
+    """Writes a record for a handler of the console, as a line with its level; False for another."""
     if _host_level is not None:  # dictConfig removes the handler that has it as a filter
         _host_level.notice_adapter()
     if not _writes_to_console(handler):
-        _emit_text(handler, record)
-        return
+        return False
     record.__dict__[_WRITTEN] = True
     try:
         _write(2, format_line(record, handler.format(record)))
     except Exception:  # noqa: BLE001  as logging's handlers do
         handler.handleError(record)
+    return True
 
 
 def _writes_to_console(handler: logging.Handler) -> bool:

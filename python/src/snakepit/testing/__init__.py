@@ -49,6 +49,7 @@ from snakepit._calls.dispatch import Dispatcher
 from snakepit._calls.hiddenerror import hidden, is_hidden
 from snakepit._calls.request import Request
 from snakepit._calls.runners import ThreadRunner
+from snakepit._process.patches import eventloop, finalizers
 from snakepit._sessions import memorytools, ownmodules
 from snakepit._sessions.state import GET, SET
 from snakepit._tools import hooks
@@ -155,7 +156,10 @@ class Harness:
             ownmodules.forget_adapter(self._toolbox.adapter)
             self._loop.close()
             raise
-        pool = ThreadRunner(self._toolbox.slots)
+        for patch in (eventloop, finalizers):
+            patch.install()
+            self._workers.callback(patch.uninstall)
+        pool = ThreadRunner(self._toolbox.slots, eventloop.on_demand)
         self._dispatcher = pool.dispatcher = Dispatcher(
             self._toolbox, pool, loop=self._loop, strict=self._strict
         )

@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, NoReturn
 from snakepit._interpreter import messages, packets
 from snakepit._interpreter.confined import kernel, reducers
 from snakepit._interpreter.confined.supervisor import Supervisor
+from snakepit._process.patches import logs
 from snakepit._sandbox.policy import SandboxError
 from snakepit._sessions import readtargets
 from snakepit._sessions.memory import files
-from snakepit._telemetry import log
 
 if TYPE_CHECKING:
     import socket
@@ -93,7 +93,7 @@ def _leave_unconfined(keep: list[int], folder: Path) -> None:
 
 
 def _forget_worker() -> None:
-    log.uninstall()
+    logs.uninstall()
     faulthandler.disable()
     for number in signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP}:
         if number not in (

@@ -20,6 +20,29 @@ _thread: Final = threading.local()
 # From this version on, the main thread gets no loop by itself either.
 _WITHOUT_IMPLICIT_LOOP: Final = (3, 14)
 
+_lock: Final = threading.Lock()
+# Guarded by the lock.
+_users = 0
+_extended: Final[list[tuple[Any, object]]] = []  # each policy, with the method that it has got
+
+
+def install() -> None:
+    """Lets on_demand extend asyncio's policy, which other code may replace at any time."""
+    global _users  # noqa: PLW0603  the process has one policy
+    with _lock:
+        _users += 1
+
+
+def uninstall() -> None:
+    """Takes back one install. The last one gives each policy its own method back."""
+    global _users  # noqa: PLW0603  as above
+    with _lock:
+        _users -= 1
+        while not _users and _extended:
+            policy, method = _extended.pop()
+            if vars(policy).get("get_event_loop") is method:
+                del policy.get_event_loop
+
 
 @contextlib.contextmanager
 def on_demand() -> Iterator[None]:
@@ -37,8 +60,10 @@ def on_demand() -> Iterator[None]:
 
 def _extend(policy: Any) -> None:
     """Changes the policy in place: it has the other threads' loops, and may be the adapter's."""
-    if "get_event_loop" not in vars(policy):
-        policy.get_event_loop = functools.partial(_current_or_new, policy.get_event_loop)
+    with _lock:
+        if _users and "get_event_loop" not in vars(policy):
+            policy.get_event_loop = functools.partial(_current_or_new, policy.get_event_loop)
+            _extended.append((policy, policy.get_event_loop))
 
 
 def _current_or_new(current: Callable[[], asyncio.AbstractEventLoop]) -> asyncio.AbstractEventLoop:
