@@ -212,13 +212,12 @@ def test_a_seed_that_is_computed_from_constants_holds(tmp_path):
     assert (first, log) == (second, "")
 
 
-def test_sqlite_draws_other_numbers_and_a_kept_id_is_logged(tmp_path):
-    source = """import os, sqlite3
+def test_sqlite_draws_other_numbers(tmp_path):
+    source = """import sqlite3
 draw = lambda: sqlite3.connect(":memory:").execute("select random()").fetchone()
-first, worker = draw(), os.getenv("SNAKEPIT_WORKER_ID")"""
-    first, second, log = seen_by_two(tmp_path, source, "draw()")
+first = draw()"""
+    first, second, _ = seen_by_two(tmp_path, source, "draw()")
     assert first != second
-    assert "read SNAKEPIT_WORKER_ID, and all forked workers share that" in log
 
 
 @pytest.mark.arrow

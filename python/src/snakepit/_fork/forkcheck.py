@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._fork import threads
 from snakepit._fork.environment import TOKEN, shown_token
-from snakepit._tools.inferred.owncode import is_function, own_code
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -90,14 +89,6 @@ def shared_children() -> Iterator[str]:
     for child in _instances(("subprocess", "Popen"), ("multiprocessing.popen_fork", "Popen")):
         if getattr(child, "pid", None) and child.poll() is None:
             yield f"started the process {child.pid}, whose exit status no worker can read"
-
-
-def shared_identity(package: str) -> Iterator[str]:
-    """Recognizes a module that keeps the forkserver's id for its worker's."""
-    bodies = (code for code in own_code(package) if not is_function(code))
-    readers = (code for code in bodies if {"environ", "getenv"} & set(code.co_names))
-    if any("SNAKEPIT_WORKER_ID" in code.co_consts for code in readers):
-        yield "read SNAKEPIT_WORKER_ID"
 
 
 def _piped_child() -> str:

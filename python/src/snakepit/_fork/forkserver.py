@@ -38,10 +38,12 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit import _adapter, _target, _worker
+from snakepit._api import editions
 from snakepit._fork import threads
 from snakepit._fork.clone import Cloner
 from snakepit._fork.imported import Import
 from snakepit._process import childsockets, greenthreads, stackdump
+from snakepit._process.patches import logs
 from snakepit._telemetry import log
 from snakepit._tools import adapterargs
 from snakepit.plugin import _stdout
@@ -94,12 +96,15 @@ def serve(target: str) -> NoReturn:
     stackdump.print_during_start()
     ignore_interrupts()
     log.install(_target.package(target))
+    logs.install()
     arguments = adapterargs.take()  # programs that the import starts mustn't get them
     imported = Import(_target.package(target), arguments)
     found = _find(target, arguments)
     _warm_up(found)
     try:
-        reason = greenthreads.refusal() or imported.finish(has_failed=isinstance(found, _Failure))
+        has_failed = isinstance(found, _Failure)
+        infers = not has_failed and _target.edition_of_worker(found) == editions.FIRST
+        reason = greenthreads.refusal() or imported.finish(has_failed=has_failed, infers=infers)
     except Exception as e:  # noqa: BLE001  it reads the objects of any library
         reason = f"what the import of the adapter has left can't be examined: {e!r}"
     if reason:

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from snakepit._fork import forkcheck
-from snakepit._fork.entropy import Entropy
 from snakepit._fork.environment import (
     Changes,
     changes_since,
@@ -21,11 +20,14 @@ from snakepit._fork.files import Files
 from snakepit._fork.generators import Generators
 from snakepit._fork.libraries import Libraries
 from snakepit._fork.patches import Patches
+from snakepit._fork.seeds import GivenSeedsHold, Seeds
 from snakepit._process import activation, openfiles
 from snakepit._process.exitfunctions import ImportedFunctions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
+
+    from snakepit._fork.generators import Rule
 
 
 class Import:
@@ -34,10 +36,11 @@ class Import:
     def __init__(self, package: str, arguments: Mapping[str, str]) -> None:
         """Takes the adapter's package and its adapter_args."""
         self._package = package
+        self._arguments = list(arguments.values())
         self._patches = Patches()
         self._libraries = Libraries(self._patches)
-        entropy = Entropy(self._patches, package, arguments.values())
-        self._generators = Generators(self._patches, entropy)
+        self._seeds = Seeds(self._patches)
+        self._generators = Generators(self._patches, self._seeds)
         self._files = Files(self._patches)
         self._functions = ImportedFunctions()
         self._environment = dict(os.environb)
@@ -45,8 +48,13 @@ class Import:
         self._changes: Changes = {}
         self._steps: list[Callable[[], object]] = []
 
-    def finish(self, *, has_failed: bool) -> str:
-        """Prepares the process for forking. It says why it can't be forked, if so."""
+    def finish(self, *, has_failed: bool, infers: bool) -> str:
+        """Prepares the process for forking. It says why it can't be forked, if so.
+
+        Args:
+            has_failed: whether the import has raised.
+            infers: whether the adapter has edition 1.
+        """
         self._patches.undo()
         gc.unfreeze()  # the collector doesn't list objects that the adapter has frozen
         self._changes = changes_since(self._environment)
@@ -59,13 +67,13 @@ class Import:
             self._files.remove_empty()
             return reason
         shared = [*verdict.shared, *self._libraries.shared, *forkcheck.shared_children()]
-        for text in dict.fromkeys([*shared, *forkcheck.shared_identity(self._package)]):
+        for text in dict.fromkeys(shared):
             logging.getLogger("snakepit").error(
                 "the import of the adapter %s, and all forked workers share that; otherwise %s",
                 text,
                 forkcheck.IN_EACH_WORKER,
             )
-        self._steps = verdict.steps + self._generators.steps()
+        self._steps = verdict.steps + self._generators.steps(self._seed_rule(infers=infers))
         openfiles.flush_before_fork()
         inherited_token()
         return ""
@@ -81,3 +89,10 @@ class Import:
         for step in self._steps:
             step()
         self._libraries.resume()
+
+    def _seed_rule(self, *, infers: bool) -> Rule:
+        if not infers:
+            return GivenSeedsHold(self._seeds)
+        from snakepit._tools.inferred import seeds  # noqa: PLC0415  only for edition 1
+
+        return seeds.ConstantSeedsHold(self._seeds, self._package, self._arguments)

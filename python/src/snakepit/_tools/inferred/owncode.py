@@ -12,13 +12,16 @@ import os
 import sys
 from importlib.machinery import SourceFileLoader
 from pathlib import Path
-from types import CodeType, FrameType
+from types import CodeType
 from typing import TYPE_CHECKING, Any
 
 from snakepit._sessions.ownmodules import is_installed
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+
+Stack = tuple[tuple[str, CodeType, int], ...]
+"""Each frame's module, code and offset, from the innermost frame."""
 
 
 def own_code(package: str) -> Iterator[CodeType]:
@@ -76,11 +79,11 @@ def literals_of(code: CodeType) -> set[str]:
     return {str(item) for item in items if type(item) in (int, float, str, bytes)}
 
 
-def names_in_call(frames: list[FrameType]) -> set[str]:
-    """Gives the names in the innermost running call outside the SDK and the module random."""
-    for frame in frames:
-        if not str(frame.f_globals.get("__name__")).startswith(("snakepit.", "random")):
-            return _names_at(frame.f_code, frame.f_lasti)
+def names_in_call(stack: Stack) -> set[str]:
+    """Gives the names in the innermost call outside the SDK and the module random."""
+    for module, code, offset in stack:
+        if not module.startswith(("snakepit.", "random")):
+            return _names_at(code, offset)
     return set()
 
 

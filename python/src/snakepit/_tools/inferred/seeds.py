@@ -7,15 +7,13 @@ import functools
 import logging
 import numbers
 import os
-import random
 import re
-import sys
 import time
-import traceback
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from snakepit._fork import seedlines
+from snakepit._api import editions
+from snakepit._tools.inferred import seedlines
 from snakepit._tools.inferred.owncode import (
     is_function,
     literals_of,
@@ -23,16 +21,16 @@ from snakepit._tools.inferred.owncode import (
     names_of,
     own_code,
 )
+from snakepit._tools.inferred.twisters import Twisters
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from types import CodeType
 
-    from snakepit._fork.patches import Patches
+    from snakepit._tools.inferred.owncode import Stack
 
 _MAX_DRAWN: Final = 1 << 18
 _SMALLEST_DRAWN: Final = 1 << 16  # a smaller number may equal a constant seed by chance
-_MAX_BYTES: Final = 64
 _NUMPY_BYTES: Final = 16
 _CLOCK_UNITS: Final = (1, 10**3, 10**6, 10**9)
 _USUAL_SEEDS: Final = frozenset({0, 1, 42, 123, 1234, 1337, 12345})
@@ -46,26 +44,48 @@ _SOURCES: Final = re.compile(
     r"|hash|rand(int|range|bytes)?|getrandbits|integers|choice|uniform|SeedSequence|pid"
     r"|random\.random"
 )
+_RENEWED: Final = (
+    "the import gave {} a seed that may differ between processes, so each forked worker seeds it "
+    "anew; edition 2 would keep its state, and all workers would draw the same numbers"
+)
+_KEPT: Final = (
+    "the import gave {} no seed, and forked workers draw the same numbers; edition 2 would seed it "
+    "anew in each worker"
+)
 
 
-class Entropy:
-    """Notes the random numbers that an import gets from the system."""
+class Facts(Protocol):
+    """What a forkserver has noted during the import."""
 
-    def __init__(self, patches: Patches, package: str, arguments: Iterable[str]) -> None:
-        """Takes the adapter's package, and the values of its adapter_args."""
+    began: int
+    drawn: dict[bytes | int, None]
+    legacy: dict[tuple[int, str], None]
+
+    @property
+    def given(self) -> Iterable[tuple[Any, Stack]]:
+        """Each number and text that was a seed, and where."""
+
+    def is_missing(self, seed: object) -> bool:
+        """Reports whether edition 2 would renew a generator with this seed."""
+
+
+class ConstantSeedsHold:
+    """Edition 1's rule: a generator keeps its state if its seed looks like a constant."""
+
+    def __init__(self, facts: Facts, package: str, arguments: Iterable[str]) -> None:
+        """Takes the adapter's package, and the values of its adapter_args, after the import."""
+        self._facts = facts
         self._package = package
         self._written = {*map(str, _USUAL_SEEDS), *arguments}
         self._reported: set[str] = set()
+        self._began = facts.began
         self._drawn: set[int | bytes] = set()
-        self._began = int(time.time())
-        patches.observe(os, "urandom", self._note_bytes)
-        # secrets and numpy have bound methods of SystemRandom, which read this name.
-        patches.observe(random, "_urandom", self._note_bytes)
-
-    def note(self, number: int) -> None:
-        """Notes a number that differs from process to process."""
-        if number >= _SMALLEST_DRAWN and len(self._drawn) < _MAX_DRAWN:
-            self._drawn.add(number)
+        self._places: dict[int, tuple[bool, set[str]]] = {}  # by the id of a stack
+        for drawn in facts.drawn:
+            self._note_drawn(drawn)
+        for value, stack in facts.given:
+            self._observed(value, stack)
+        self._twisters = Twisters(facts.legacy, self.varies, self.is_constant)
 
     def varies(self, seed: Any) -> bool:
         """Reports whether a seed is missing, or is the system's, the clock's or the pid."""
@@ -81,24 +101,37 @@ class Entropy:
         is_rare_pid = pid >= _SMALL and pid not in _USUAL_SEEDS
         return is_time or number in self._drawn or (number == pid and is_rare_pid)
 
-    def observed(self, seed: object) -> object:
-        """Gives a seed that is being set, or None if its expression reads the clock or the pid.
+    def _observed(self, seed: object, stack: Stack) -> object:
+        """Gives a seed, or None if its expression has read the clock or the pid.
 
-        It also notes a seed that is written in the code that is running, such as a library's.
+        It also notes a seed that is written in the code that was running, such as a library's.
         """
-        if type(seed) not in (int, str):
-            return seed
-        frames = [frame for frame, _ in traceback.walk_stack(sys._getframe())]  # noqa: SLF001  documented
-        names = names_in_call(frames)
-        reads_clock = names & {"now", "utcnow"} and names & {"second", "microsecond"}
-        if reads_clock or any(map(_VARYING.fullmatch, names)):
+        if id(stack) not in self._places:
+            literals = {literal for _, code, _ in stack for literal in literals_of(code)}
+            self._places[id(stack)] = _reads_clock_or_pid(stack), literals
+        is_varying, literals = self._places[id(stack)]
+        if is_varying:
             return None
-        if any(str(seed) in literals_of(frame.f_code) for frame in frames):
+        if literals and str(seed) in literals:
             self._written.add(str(seed))
         return seed
 
-    def needs_renewal(self, seed: Any, name: str, *, is_global: bool = False) -> bool:
-        """Decides after the import whether each worker seeds a generator anew.
+    def needs_renewal(self, seed: tuple[Any, Stack], name: str, *, is_global: bool = False) -> bool:
+        """Decides whether each worker seeds a generator anew, and notes if edition 2 differs."""
+        value, stack = seed
+        renews = self._judge(self._observed(value, stack), name, is_global=is_global)
+        if renews != self._facts.is_missing(value):
+            note = (_RENEWED if renews else _KEPT).format(name)
+            if note not in editions.notes:
+                editions.notes.append(note)
+        return renews
+
+    def legacy_needs_renewal(self, bits: object) -> bool:
+        """Decides for a RandomState that was given a seed."""
+        return self.needs_renewal((self._twisters.seed_of(bits), ()), "a RandomState")
+
+    def _judge(self, seed: Any, name: str, *, is_global: bool) -> bool:
+        """Reports whether a seed calls for renewal.
 
         A computed seed may or may not differ between processes, so it's logged. The generator is
         then treated as in any forked process of Python: only a global one is seeded anew.
@@ -171,13 +204,24 @@ class Entropy:
         files = (folder / text for text in texts if text.endswith(_SETTINGS) for folder in folders)
         return texts | {seed for file in files for seed in _seeds_in(file)}
 
-    def _note_bytes(self, drawn: bytes, *_: object) -> None:
-        if not drawn or len(drawn) > _MAX_BYTES or len(self._drawn) >= _MAX_DRAWN:
-            return
-        self._drawn.add(drawn)
-        self.note(int.from_bytes(drawn, "little"))
-        for unused_bits in range(8):
-            self.note(int.from_bytes(drawn, "big") >> unused_bits)
+    def _note_drawn(self, drawn: bytes | int) -> None:
+        if isinstance(drawn, int):
+            self._note_number(drawn)
+        elif len(self._drawn) < _MAX_DRAWN:
+            self._drawn.add(drawn)
+            self._note_number(int.from_bytes(drawn, "little"))
+            for unused_bits in range(8):
+                self._note_number(int.from_bytes(drawn, "big") >> unused_bits)
+
+    def _note_number(self, number: int) -> None:
+        if number >= _SMALLEST_DRAWN and len(self._drawn) < _MAX_DRAWN:
+            self._drawn.add(number)
+
+
+def _reads_clock_or_pid(stack: Stack) -> bool:
+    names = names_in_call(stack)
+    reads_clock = names & {"now", "utcnow"} and names & {"second", "microsecond"}
+    return bool(reads_clock) or any(map(_VARYING.fullmatch, names))
 
 
 def _may_seed(code: CodeType) -> bool:
