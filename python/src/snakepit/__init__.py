@@ -28,12 +28,11 @@ from snakepit import errors
 from snakepit._api.adapter import Adapter
 from snakepit._api.caller import Caller
 from snakepit._api.context import Context, Host, HostTool, Input, current
-from snakepit._api.editions import edition as edition
 from snakepit._api.file import File
+from snakepit._api.resource import preload, resource
 from snakepit._api.tool import DefinitionError, tool
 from snakepit._sessions.session import Session
 from snakepit._sessions.state import State
-from snakepit._tools.resources import preload, resource
 from snakepit._values import Marker
 from snakepit._version import __version__
 from snakepit.errors import Cancelled
@@ -42,6 +41,7 @@ if typing.TYPE_CHECKING:
     from snakepit import mcp as mcp
     from snakepit import subprocess as subprocess
     from snakepit import telemetry as telemetry
+    from snakepit._api.editions import edition as edition
     from snakepit._sessions.memory.checkpoint import Checkpoint as Checkpoint
     from snakepit._sessions.memory.loss import MemoryLoss as MemoryLoss
     from snakepit.client import AsyncClient as AsyncClient
@@ -81,6 +81,10 @@ def __getattr__(name: str) -> typing.Any:
         import snakepit.client  # noqa: PLC0415  most workers never need it
 
         return getattr(snakepit.client, name)
+    if name == "edition":
+        from snakepit._api.editions import edition  # noqa: PLC0415  it isn't in __all__
+
+        return edition
     if name == "Checkpoint":
         from snakepit._sessions.memory.checkpoint import Checkpoint  # noqa: PLC0415  as above
 

@@ -16,11 +16,14 @@ from collections.abc import (
     Iterator,
 )
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Final, Literal, get_args, get_origin, overload
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 from snakepit import errors
 from snakepit._api.context import current, running
-from snakepit._api.tool import DefinitionError, F
+from snakepit._api.resource import MARK, SCOPES, is_generator
+from snakepit._api.resource import preload as preload  # noqa: PLC0414  stored pickles name it here
+from snakepit._api.resource import resource as resource  # noqa: PLC0414  as above
+from snakepit._api.tool import DefinitionError
 from snakepit._sessions.session import Session
 from snakepit._tools import adapterargs, variables
 from snakepit._tools.hints import unaliased
@@ -36,9 +39,6 @@ if TYPE_CHECKING:
     from snakepit._tools.signature import Signature
 
 
-_MARK: Final = "__snakepit_resource__"
-# A resource can use resources of its own scope, and of the scopes before it in this list.
-_SCOPES: Final = ("preload", "worker", "session")
 _STEPS: Final[tuple[object, ...]] = (
     *(Iterator, Generator, contextlib.AbstractContextManager),
     *(AsyncIterator, AsyncGenerator, contextlib.AbstractAsyncContextManager),
@@ -46,71 +46,11 @@ _STEPS: Final[tuple[object, ...]] = (
 _CACHED: Final = type(functools.cache(len))
 
 
-@overload
-def resource(function: F, /) -> F: ...
-
-
-@overload
-def resource(*, scope: Literal["worker", "session"] = "worker") -> Callable[[F], F]: ...
-
-
-def resource(
-    function: F | None = None, /, *, scope: Literal["worker", "session"] = "worker"
-) -> F | Callable[[F], F]:
-    """Makes a module's function the source of its return type, for the tools of that module.
-
-    A parameter with that type gets the object, and is no argument. A function that yields its
-    object goes on when the worker or the session ends. It may be ``async def``, and have other
-    resources as parameters, and in a session the ``Session``.
-
-    A parameter gets the resource only if its hint is the type alone, without ``| None`` or
-    ``Annotated``. A resource can take only resources that live at least as long. A worker's
-    resources are made before the adapter's ``setup``, and end after its ``close``, the newest
-    first.
-
-    A session's resource counts as an ``on_session_restore``, so a strict session goes on after a
-    reload, with a new object. It may keep the ``Session``, but not files in ``ctx.tempdir``. It
-    ends before ``on_session_close``. When the host stops, it has the rest of ``shutdown_timeout``
-    and at least 5 s to end, and what it writes to the state is stored.
-
-    A function that yields may also have ``contextlib.contextmanager`` or ``asynccontextmanager``.
-    The context variables that a session's resource sets are set in each call that takes the
-    resource.
-    """
-    if scope not in _SCOPES[1:]:
-        msg = f"a resource's scope is 'worker' or 'session', not {scope!r}"
-        raise DefinitionError(msg)
-
-    def mark(function: F) -> F:
-        setattr(function, _MARK, scope)
-        return function
-
-    return mark if function is None else mark(function)
-
-
-def preload(function: F, /) -> F:
-    """Makes a resource that is loaded before workers are forked, so that they share its memory.
-
-    Each parameter that isn't another resource comes from the knob adapter_args.
-
-    The adapter's class gets such an argument too if its ``__init__`` names it.
-    """
-    if _yields(function) or inspect.iscoroutinefunction(function):
-        msg = f"@preload takes a plain def: use @resource for {function.__name__}"
-        raise DefinitionError(msg)
-    setattr(function, _MARK, "preload")
-    return function
-
-
 def _is_resource(name: str, value: Any) -> bool:
     """Reports whether a name in a module stands for a resource, also below functools.cache."""
     if inspect.isfunction(value):
-        return hasattr(value, _MARK)
-    return type(value) is _CACHED and hasattr(value, _MARK) and value.__name__ == name
-
-
-def _yields(function: Callable[..., Any]) -> bool:
-    return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+        return hasattr(value, MARK)
+    return type(value) is _CACHED and hasattr(value, MARK) and value.__name__ == name
 
 
 def _allows_steps(hint: Any) -> bool:
@@ -190,7 +130,7 @@ class Resources:
 
         kinds are the types of all resources.
         """
-        name, scope = function.__name__, getattr(function, _MARK)
+        name, scope = function.__name__, getattr(function, MARK)
         shape = shape_of(name, function, None)
         for _, why in shape.unresolved:
             msg = f"resource {name}: a type hint can't be resolved: {why}"
@@ -198,13 +138,15 @@ class Resources:
         hints = shape.hints
         kind = hints.pop("return", None)
         has_steps = shape.yields and _allows_steps(kind)
-        yields = _yields(function) or (has_steps and not (scope == "preload" and shape.is_async))
+        yields = is_generator(function) or (
+            has_steps and not (scope == "preload" and shape.is_async)
+        )
         if yields:
             kind = next(iter(get_args(kind)), None)  # the T of Iterator[T]
         needs: dict[str, _Provider | None] = {
             n: p
             for n, p in self.needed(hints).items()
-            if _SCOPES.index(p.scope) <= _SCOPES.index(scope)
+            if SCOPES.index(p.scope) <= SCOPES.index(scope)
         }
         needs |= {n: None for n, hint in hints.items() if hint is Session and scope == "session"}
         others = {n: p for n, p in read_signature(function).parameters.items() if n not in needs}
