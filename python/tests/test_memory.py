@@ -23,7 +23,7 @@ import pytest
 
 import snakepit
 from snakepit import Adapter, Context, MemoryLoss, Session, errors, tool
-from snakepit._sessions.memory import layout, picklers, snapshot
+from snakepit._sessions.memory import layout, snapshot
 from snakepit._sessions.memory.stay import Stay
 from snakepit.testing import Harness
 
@@ -290,16 +290,6 @@ def test_passing_failure_fails_the_checkpoint_and_costs_no_key(notes, failures):
     notes.memory().setdefault("value", []).append(Failing(*failures))
     with pytest.raises(type(failures[0])):
         notes.checkpoint()
-
-
-def test_without_cloudpickle_a_lambda_gets_a_hint(notes, monkeypatch):
-    monkeypatch.setattr(picklers, "_cloudpickler", lambda: None)
-    monkeypatch.setattr(picklers, "pickler_class", picklers.pickler_class.__wrapped__)
-    notes.memory().update(f=[], n=[1])
-    notes.memory()["f"].append(lambda: 1)
-    assert "install cloudpickle" in notes.checkpoint()["f"]
-    notes.kill_worker()
-    assert notes.memory() == {"n": [1]}
 
 
 def test_known_types_are_refused_also_without_trials(notes, tmp_path):

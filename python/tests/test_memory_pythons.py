@@ -144,7 +144,7 @@ class Sink:
 
 m = unpickler.Unpickler(sys.stdin.buffer).load()[1] if sys.argv[1] == "load" else tools.made()
 print(tools.used(m), file=sys.stderr)
-picklers.dumper(Memory(), picklers.pickler_class())(m, Sink)
+picklers.dumper(Memory())(m, Sink)
 """
 
 

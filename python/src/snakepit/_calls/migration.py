@@ -11,8 +11,8 @@ from snakepit._api.adapter import Adapter
 from snakepit._api.tool import definition_of
 from snakepit._calls import wire
 from snakepit._sessions import memorytools
-from snakepit._sessions.memory import picklers
 from snakepit._sessions.memory.checkpoint import Checkpoint, migrated
+from snakepit._sessions.pickling import failures
 from snakepit._sessions.session import Session
 from snakepit._tools.lastingsession import LastingSession
 from snakepit._tools.toolloop import ToolLoop, outcome_of
@@ -47,7 +47,7 @@ class Migration:
         try:
             return image.unpickle()
         except Exception as e:
-            if picklers.is_passing(e):  # a hook might throw a good checkpoint away
+            if failures.is_passing(e):  # a hook might throw a good checkpoint away
                 advice = "raise limit_memory" if isinstance(e, MemoryError) else "call again"
                 raise _failure("can't be loaded now", e, advice) from e
             if self._hook is None:

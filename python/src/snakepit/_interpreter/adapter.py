@@ -4,7 +4,6 @@
 
 from base64 import b64decode
 from collections.abc import Callable
-from importlib import import_module
 from pathlib import PurePosixPath
 from typing import Annotated, Final, cast
 
@@ -48,7 +47,6 @@ class Interpreter(Adapter, Keeper):
 
     @override
     def setup(self) -> None:
-        import_module("cloudpickle")  # without it the first checkpoint would fail
         kernels = launch.take_kernels()
         kernels.start()
         for stream in kernels.outputs:

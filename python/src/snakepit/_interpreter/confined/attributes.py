@@ -5,16 +5,16 @@ A class that pickles itself often leaves them out. Checkpoints name the function
 
 from __future__ import annotations
 
-import copyreg
 import enum
 import functools
 import sys
 from typing import Any
 
 from snakepit._interpreter.confined import extras, objects
-from snakepit._interpreter.confined.deferred import Call
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._sessions.memory import picklers
+from snakepit._sessions.pickling import cloud
+from snakepit._sessions.pickling.deferred import Call
 
 
 def added_to(frame: Any) -> dict[str, Any]:
@@ -72,7 +72,7 @@ def _may_drop_attributes(kind: Any) -> bool:
     others = *objects.LEFT_ALONE, enum.Enum, class_of("pandas.core.generic", "NDFrame")
     if not kind.__dictoffset__ or issubclass(kind, others) or objects.is_own(kind):
         return False
-    if kind in copyreg.dispatch_table or kind in sys.modules["cloudpickle"].Pickler.dispatch_table:
+    if kind in cloud.REDUCERS:
         return False
     ways = "__reduce__", "__reduce_ex__", "__getstate__"
     return any(getattr(kind, way) is not getattr(object, way) for way in ways)

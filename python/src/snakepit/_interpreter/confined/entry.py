@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
 from snakepit._interpreter import messages, packets
-from snakepit._interpreter.confined import kernel, reducers
+from snakepit._interpreter.confined import kernel
 from snakepit._interpreter.confined.supervisor import Supervisor
 from snakepit._process.patches import logs
 from snakepit._sandbox.policy import SandboxError
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
 
 def import_ahead() -> None:
     """Does in a forkserver what each session would do."""
-    reducers.pickler_class()
     if sys.platform == "linux":
         importlib.import_module("snakepit._sandbox.confine")
 

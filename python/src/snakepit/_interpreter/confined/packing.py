@@ -29,6 +29,7 @@ from snakepit._sessions.memory import image, picklers
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
 from snakepit._sessions.memory.memory import Memory
 from snakepit._sessions.memory.pieces import PieceReader
+from snakepit._sessions.pickling import failures
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -63,7 +64,7 @@ class Packed:
 
 def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
     """Pickles a workspace, with the news that its next result is to have."""
-    dump = picklers.dumper(Memory(), reducers.pickler_class())
+    dump = picklers.dumper(Memory(), reducers.RULES, stand_in=reducers.stand_in)
     items = workspace.variables()
     packed = None
     reasons: dict[str, str] = {}
@@ -100,7 +101,7 @@ def _unpicklable(
             if extras.are_left_out_of(partial(_dumped, dump, {name: value}, blame)):
                 bare.append(name)
         except BaseException as e:  # noqa: BLE001  a variable's own code may raise anything
-            reasons[name] = picklers.reason_of(e)
+            reasons[name] = failures.reason_of(e)
     blame.end_step()
     news.add(caveats.of_extras(bare))
     return reasons

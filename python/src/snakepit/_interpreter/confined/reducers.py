@@ -1,4 +1,4 @@
-"""How the functions and classes of cells are pickled. Checkpoints name this module's functions.
+"""The rules by which variables are pickled. Checkpoints name this module's functions.
 
 cloudpickle does most of it. But it gives each function a copy of the globals that it uses, and a
 cell's function must see what later cells bind.
@@ -7,7 +7,6 @@ cell's function must see what later cells bind.
 from __future__ import annotations
 
 import argparse
-import functools
 import importlib.util
 import marshal
 import math
@@ -15,10 +14,9 @@ import pickle
 import sys
 import types
 import typing
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
-
-from typing_extensions import override
 
 from snakepit._interpreter.confined import (
     attributes,
@@ -30,18 +28,11 @@ from snakepit._interpreter.confined import (
     polarsframes,
     views,
 )
-from snakepit._interpreter.confined.deferred import Call
-from snakepit._sessions.memory import copies, methods, names, wrappers
+from snakepit._sessions.memory import copies, names, wrappers
+from snakepit._sessions.pickling import cloud
+from snakepit._sessions.pickling.deferred import Call
+from snakepit._sessions.pickling.pickler import Pickler, Rule
 from snakepit._values.annotations import make_readable
-
-
-class Namespace:
-    """Is unpickled as the namespace of the cells."""
-
-    @override
-    def __reduce__(self) -> tuple[Any, ...]:
-        return namespace, ()
-
 
 # A pickle has each of them once, however often it's used.
 _MATH_NAN: Final = Call(moduleobjects.find, "math", "nan")
@@ -49,48 +40,12 @@ _NUMPY_NAN: Final = Call(moduleobjects.find, "numpy", "nan")
 _SUPPRESS: Final = Call(moduleobjects.find, "argparse", "SUPPRESS")
 
 
-@functools.cache
-def pickler_class() -> Any:
-    """Gives the class that pickles variables. Its unpickler needs persistent_load."""
-    base = importlib.import_module("cloudpickle").Pickler
-    inherited = base.reducer_override
-
-    def reducer_override(self: Any, value: Any) -> Any:
-        kind = type(value)
-        if self.unfinished:
-            methods.check_finished(value, self.unfinished)
-        if kind is types.FunctionType and value.__globals__ is namespace():
-            return _reduce_function(self, value)
-        if kind is types.CodeType:
-            return load_code, (marshal.dumps(value), importlib.util.MAGIC_NUMBER)
-        if kind is typing.ForwardRef:
-            return copies.reduce_reference(value)
-        if wrappers.is_function(value) and not _is_of_module(value):
-            return wrappers.reduce_function(value)
-        if "polars" in sys.modules:
-            reduced = polarsframes.reduce(value)
-            if reduced is not None:
-                return reduced
-        if issubclass(kind, type):
-            return _reduce_class(self, value, inherited(self, value))
-        if kind is types.FunctionType:
-            make_readable(value)
-            return _reduce_other_function(self, value, inherited(self, value))
-        if kind is types.ModuleType:
-            _refuse_unnamed(value)
-        reduced = views.reduce(value) or objects.reduce(value) or losses.reduce(value)
-        return attributes.reduce(value, reduced) or inherited(self, value)
-
-    body = {"reducer_override": reducer_override, "persistent_id": staticmethod(_stand_in)}
-    return type("VariablePickler", (base,), {**body, "unfinished": ()})
-
-
 def persistent_load(loaded: object) -> object:
     """Takes what a stand-in has been unpickled as."""
     return loaded
 
 
-def _stand_in(value: object) -> Call | None:
+def stand_in(value: object) -> Call | None:
     """Replaces what belongs to this process. Only this hook of a pickler sees texts and dicts."""
     if type(value) is str:
         if value is argparse.SUPPRESS:  # argparse compares it by identity
@@ -114,45 +69,84 @@ def _named_nan(value: float) -> Call | None:
     return _NUMPY_NAN if value is getattr(sys.modules.get("numpy"), "nan", None) else None
 
 
-def _reduce_class(pickler: object, kind: type, reduced: Any) -> Any:
-    if not copies.is_copy(reduced):
-        return reduced
+def _reduce_code(_pickler: Pickler, code: types.CodeType) -> Any:
+    return load_code, (marshal.dumps(code), importlib.util.MAGIC_NUMBER)
+
+
+def _reduce_wrapper(_pickler: Pickler, value: Any) -> Any:
+    """Copies what functools has made of a function, unless a module has it."""
+    if not wrappers.is_function(value):
+        return None
+    has_name = hasattr(value, "__qualname__") and value.__module__ != "__main__"
+    return None if has_name and names.is_bound_now(value) else wrappers.reduce_function(value)
+
+
+def _reduce_of_polars(_pickler: Pickler, value: Any) -> Any:
+    return polarsframes.reduce(value) if "polars" in sys.modules else None
+
+
+def _reduce_class(pickler: Pickler, kind: type) -> Any:
+    copy = cloud.copy_of_class(kind)
+    if copy is None:
+        return None
     if place := names.place_in_library(kind):
         return moduleobjects.find, place
-    copy = copies.correct_class(pickler, kind, reduced, [(namespace(), Namespace())])
-    return classes.without_hooks(kind, copy)
+    reduced = copies.reduce_class(pickler, kind, copy, [(namespace(), Call(namespace))])
+    return classes.without_hooks(kind, reduced)
 
 
-def _is_of_module(function: Any) -> bool:
-    has_name = hasattr(function, "__qualname__") and function.__module__ != "__main__"
-    return has_name and names.is_bound_now(function)
-
-
-def _reduce_function(pickler: object, function: types.FunctionType) -> tuple[Any, ...]:
-    """Makes the function before its attributes and its cells' values, which may refer to it."""
-    arguments = function.__code__, copies.empty_cells(pickler, function)
-    return make_function, arguments, copies.state_of(function), None, None, copies.fill_function
-
-
-def _reduce_other_function(pickler: object, function: types.FunctionType, reduced: Any) -> Any:
-    """Gives a closure of one of the session's own modules the live globals of that module."""
+def _reduce_function(pickler: Pickler, function: types.FunctionType) -> Any:
+    """Gives a function of a cell, or a closure of the session's own modules, its live globals."""
+    if function.__globals__ is namespace():
+        return _with_live_globals(pickler, function, make_function)
+    make_readable(function)
+    if cloud.has_name(function):
+        return NotImplemented
     name = str(function.__globals__.get("__name__"))
     is_of_module = getattr(sys.modules.get(name), "__dict__", None) is function.__globals__
     file = str(function.__globals__.get("__file__"))
-    is_own = paths.below_folder(file) is not None and Path(file).exists()
-    if reduced is NotImplemented or not (is_of_module and is_own):
-        return copies.correct_function(pickler, function, reduced)
-    _, arguments, *rest = _reduce_function(pickler, function)
-    return make_function_of_module, (name, *arguments), *rest
+    if is_of_module and paths.below_folder(file) is not None and Path(file).exists():
+        return _with_live_globals(pickler, function, make_function_of_module, name)
+    return copies.reduce_function(pickler, function)
 
 
-def _refuse_unnamed(module: types.ModuleType) -> None:
+def _with_live_globals(
+    pickler: Pickler, function: types.FunctionType, make: Callable[..., object], *first: str
+) -> tuple[Any, ...]:
+    """Makes the function before its attributes and its cells' values, which may refer to it."""
+    arguments = *first, function.__code__, copies.empty_cells(pickler, function)
+    return make, arguments, copies.state_of(function), None, None, copies.fill_function
+
+
+def _refuse_unnamed(_pickler: Pickler, module: types.ModuleType) -> None:
     """Refuses a module that no import finds, if a copy would be apart from its functions."""
+    if type(module) is not types.ModuleType:
+        return
     space = vars(module)
     if sys.modules.get(str(space.get("__name__"))) is module:
         return
     if any(type(v) is types.FunctionType and v.__globals__ is space for v in space.values()):
         raise pickle.PicklingError("no import finds this module; load it again")
+
+
+def _reduce_object(_pickler: Pickler, value: Any) -> Any:
+    if issubclass(type(value), type):
+        return None
+    reduced = views.reduce(value) or objects.reduce(value) or losses.reduce(value)
+    return attributes.reduce(value, reduced)
+
+
+RULES: Final = (
+    Rule(types.CodeType, _reduce_code),
+    Rule(typing.ForwardRef, lambda _, reference: copies.reduce_reference(reference)),
+    Rule(Callable, _reduce_wrapper),
+    Rule(types.FunctionType, _reduce_function),
+    Rule(type, _reduce_class),
+    Rule(types.ModuleType, _refuse_unnamed),
+    Rule(object, _reduce_of_polars),
+    Rule(object, _reduce_object),
+)
+"""They go with stand_in, and the unpickler needs persistent_load."""
 
 
 def namespace() -> dict[str, Any]:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import reducers
 from snakepit._interpreter.confined.blame import FATAL
-from snakepit._sessions.memory.picklers import reason_of
+from snakepit._sessions.pickling.failures import reason_of
 
 if TYPE_CHECKING:
     import io

@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
 import msgspec
 
 from snakepit import errors
-from snakepit._sessions.memory import clone, picklers, snapshot
+from snakepit._sessions.memory import clone, snapshot
 from snakepit._sessions.memory.mappings import SharedMappings
+from snakepit._sessions.pickling import failures
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -142,7 +143,7 @@ class _Job:
         except errors.Error as e:
             return Report(error=(e.reason, e.message, e.hint))
         except BaseException as e:  # noqa: BLE001  the worker tries it in another way
-            return Report(trouble=picklers.reason_of(e))
+            return Report(trouble=failures.reason_of(e))
 
     def _write(self) -> Report:
         shared = SharedMappings()

@@ -23,16 +23,19 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._sessions import ownmodules
 from snakepit._sessions.memory import bytecode, enums, methods, names
+from snakepit._sessions.pickling import cloud
+from snakepit._sessions.pickling.deferred import Call
 from snakepit._values.annotations import read_annotations
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from snakepit._sessions.pickling.pickler import Pickler
+
 _ATTRIBUTES: Final = (
     "__name__", "__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__",
     "__dict__",
 )  # fmt: skip
-_NO_FILE: Final = "<dynamic-code>"  # cloudpickle gives this name to the file of a copy
 _HOOKS_OF_METACLASS: Final = ("__prepare__", "__new__", "__init__")
 # The metaclasses of these packages can make an empty class that is filled afterwards.
 _WITH_FIT_METACLASSES: Final = (
@@ -67,8 +70,7 @@ def _view_reducer(make: Callable[[Any], object]) -> Callable[[Any], Any]:
 
 def _reduce_code(code: CodeType) -> tuple[Any, ...]:
     """Names make_class, since an earlier SDK has that too and ignores its first argument."""
-    make, arguments = sys.modules["cloudpickle"].CloudPickler.dispatch_table[CodeType](code)
-    return make_class, (bytecode.origin_of(code), make, arguments)
+    return make_class, (bytecode.origin_of(code), *cloud.reduce_code(code))
 
 
 def reduce_reference(reference: typing.ForwardRef) -> tuple[Any, ...]:
@@ -78,34 +80,26 @@ def reduce_reference(reference: typing.ForwardRef) -> tuple[Any, ...]:
     return operator.methodcaller("ForwardRef", text, module=module), (typing,)
 
 
-def is_copy(reduced: Any) -> bool:
-    """Tells whether cloudpickle's way to pickle a class makes a new class."""
-    match reduced:
-        case (_, (*_, str(), None), *_):
-            return True
-        case _:
-            return False
-
-
-def correct_class(pickler: object, kind: type, reduced: Any, spaces: list[methods.Space]) -> Any:
+def reduce_class(
+    pickler: Pickler, kind: type, copy: cloud.ClassCopy, spaces: list[methods.Space]
+) -> tuple[Any, ...]:
     """Takes cloudpickle's way to copy a class, and the namespaces of its methods.
 
     Raises:
         PicklingError: a copy would differ from the class.
     """
-    early = []
+    early = methods.bindings(kind, spaces)
     if issubclass(kind, enum.Enum):
-        make, arguments, *rest = enums.reduce(kind, reduced)
-        early.append(methods.Step(enums.fill_members, kind, enums.details_of(kind)))
+        make, arguments, state, fill = enums.reduce(kind, copy)
+        early.append(Call(enums.fill_members, kind, enums.details_of(kind)))
     else:
-        # The one before the last is an id, by which a load would find a class of the worker.
-        make, (*first, _, _), *rest = reduced
-        arguments = *_with_layout(kind, first), None, None
-        _add_annotations(kind, attributes=rest[0][0])
+        _add_annotations(kind, copy.attributes)
+        make, arguments = copy.make, copy.arguments_with(_layout_of(kind))
+        state, fill = (copy.attributes, copy.slots), copy.fill
+    steps = [*methods.steps_for(kind, state[0], pickler.unfinished), *early]
     # The namespaces go first, or the methods would lead to the class's objects.
-    made = make_class, ([stand_in for _, stand_in in spaces], make, arguments), *rest
-    unfinished = vars(pickler).setdefault("unfinished", set())
-    return methods.put_first(kind, made, unfinished, [*methods.bindings(kind, spaces), *early])
+    making = [stand_in for _, stand_in in spaces], make, arguments
+    return make_class, making, (steps, fill, state), None, None, methods.fill_class
 
 
 def _add_annotations(kind: type, attributes: dict[str, Any]) -> None:
@@ -116,13 +110,12 @@ def _add_annotations(kind: type, attributes: dict[str, Any]) -> None:
         attributes.setdefault("__annotations__", annotations)
 
 
-def _with_layout(kind: type, arguments: list[Any]) -> list[Any]:
-    """Adds to the body of an empty class what can't be set on it later."""
+def _layout_of(kind: type) -> dict[str, Any]:
+    """Gives the items of a class's body that can't be set on it later."""
     if vars(kind).keys() >= {"_fields", "__orig_bases__"}:  # NamedTuple chooses the layout itself
-        return arguments
-    *first, body = arguments
+        return {}
     slots = {"__slots__": vars(kind)["__slots__"]} if "__slots__" in vars(kind) else {}
-    return [*first, {**body, **slots, "__qualname__": kind.__qualname__}]
+    return {**slots, "__qualname__": kind.__qualname__}
 
 
 def namespaces_of(kind: type) -> list[methods.Space]:
@@ -167,24 +160,21 @@ def _is_of_library(kind: type) -> bool:
     return names.is_bound_now(kind) and not ownmodules.is_own(module, sys.modules[module])
 
 
-def correct_function(pickler: object, function: FunctionType, reduced: Any) -> Any:
-    """Takes cloudpickle's way to pickle a function, which gives each its own cells and globals."""
-    if type(reduced) is not tuple or not isinstance(reduced[1][0], CodeType):
-        return reduced  # it has a name
-    make, (*arguments, _), *rest = reduced
-    if function.__code__.co_filename == _NO_FILE:  # an earlier SDK may have stored it
+def reduce_function(pickler: Pickler, function: FunctionType) -> tuple[Any, ...]:
+    """Copies a function. The copy shares its cells, and a namespace of ``exec``, as it did."""
+    if function.__code__.co_filename == cloud.NO_FILE:  # an earlier SDK may have stored it
         bytecode.find_source(function.__code__, str(function.__globals__.get("__file__")))
     cells = empty_cells(pickler, function)
     if _is_of_namespace(function):
         return _reduce_with_namespace(function, cells)
-    return make, (*arguments, cells), *rest
+    return cloud.reduce_function(pickler, function, cells)
 
 
-def empty_cells(pickler: object, function: FunctionType) -> tuple[CellType, ...] | None:
+def empty_cells(pickler: Pickler, function: FunctionType) -> tuple[CellType, ...] | None:
     """Gives the cells of a function's copy. Functions that share a cell get the same one."""
     if not function.__closure__:
         return None
-    known = vars(pickler).setdefault("cells", {})  # it keeps each cell alive, and so its id
+    known = pickler.cells
     return tuple(known.setdefault(id(cell), (cell, CellType()))[1] for cell in function.__closure__)
 
 

@@ -9,9 +9,12 @@ from __future__ import annotations
 
 import enum
 import pickle
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._sessions.memory import native
+
+if TYPE_CHECKING:
+    from snakepit._sessions.pickling.cloud import ClassCopy
 
 _OF_EVERY_MEMBER: Final = {"_value_", "_name_", "__objclass__", "_sort_order_", "_inverted_"}
 # What making the members leaves in the class.
@@ -24,26 +27,24 @@ _Member = tuple[str, Any, tuple[Any, ...]]
 _Details = tuple[dict[str, Any], dict[str, Any]]
 
 
-def reduce(kind: Any, reduced: Any) -> tuple[Any, ...]:
-    """Takes cloudpickle's way to pickle an enum.
+def reduce(kind: Any, copy: ClassCopy) -> tuple[Any, ...]:
+    """Gives what makes an enum and its arguments, and its state and what sets that.
 
     Raises:
         PicklingError: its members have data that can't be read.
     """
-    _, _, (attributes, slots), _, _, fill = reduced
     named = kind.__members__
     members = [(name, member._value_, _arguments_of(member)) for name, member in named.items()]
     body = {"__module__": kind.__module__, "__qualname__": kind.__qualname__}
     keywords = {"boundary": kind._boundary_} if issubclass(kind, enum.Flag) else {}
     arguments = type(kind), kind.__name__, kind.__bases__, body, keywords, members
 
-    attributes = {name: found for name, found in attributes.items() if name not in named}
+    attributes = {name: found for name, found in copy.attributes.items() if name not in named}
     if _NUMBERING in vars(kind):  # a later subclass may use it
         attributes[_NUMBERING] = vars(kind)[_NUMBERING]
     by_value = kind._value2member_map_.items()  # a __new__ may have added further values
     further = [(v, m._name_) for v, m in by_value if v is not m._value_ and m._name_ in named]
-    state = attributes, (fill, slots, further)
-    return make_enum, arguments, state, None, None, fill_enum
+    return make_enum, arguments, (attributes, (copy.fill, copy.slots, further)), fill_enum
 
 
 def details_of(kind: Any) -> dict[str, _Details]:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit._sessions.memory import picklers
 from snakepit._sessions.memory.layout import FORMAT, FORMAT_WITH_FILES, MAX_CHUNK, MIN_PART, Layout
 from snakepit._sessions.memory.loss import MAX_KEYS, MemoryLoss, combined
+from snakepit._sessions.pickling import failures
 
 if TYPE_CHECKING:
     import pickle
@@ -94,7 +95,7 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
         OverBudget: it takes longer.
         Exception: a failure that no key is at fault for.
     """
-    dump = picklers.dumper(stay.memory, picklers.pickler_class(), with_shapes=True)
+    dump = picklers.dumper(stay.memory, with_shapes=True)
     end = None if budget is None else time.thread_time() + budget
     items = dict(stay.memory)
     left_out: list[LeftOut] = []
@@ -103,7 +104,7 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
         try:
             dump(items, sink)
         except Exception as e:
-            if picklers.is_passing(e):
+            if failures.is_passing(e):
                 raise
             found = _remove_faulty(items, lambda item: dump(item, _Parts(check, end)))
             if not found:
@@ -125,9 +126,9 @@ def _remove_faulty(items: dict[Any, Any], dump: Callable[[dict[Any, Any]], None]
         try:
             dump({key: value})
         except Exception as e:
-            if picklers.is_passing(e):
+            if failures.is_passing(e):
                 raise
-            found.append(LeftOut(picklers.name_of(key), picklers.reason_of(e), type(e)))
+            found.append(LeftOut(failures.name_of(key), failures.reason_of(e), type(e)))
         else:
             good[key] = value
     items.clear()

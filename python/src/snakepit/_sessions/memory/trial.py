@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-import functools
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._sessions.memory import picklers
+from snakepit._sessions.pickling import failures
+from snakepit._sessions.pickling.pickler import Rule
 
 if TYPE_CHECKING:
     import pickle
@@ -48,28 +49,22 @@ def run(memory: dict[Any, Any], key: object, value: object) -> None:
         TypeError: the item can't be pickled.
     """
     try:
-        picklers.dumper(memory, _pickler_class())({key: value}, _FirstFrame())
+        picklers.dumper(memory, _RULES)({key: value}, _FirstFrame())
     except _Enough:
         return
     except Exception as e:
-        if picklers.is_passing(e):
+        if failures.is_passing(e):
             return
         msg = (
-            f"session.memory can't keep the key {picklers.name_of(key)!r}, because it can't be "
-            f"pickled ({picklers.reason_of(e)}); store the data that it's made from, or make it "
+            f"session.memory can't keep the key {failures.name_of(key)!r}, because it can't be "
+            f"pickled ({failures.reason_of(e)}); store the data that it's made from, or make it "
             'a @resource(scope="session")'
         )
         raise TypeError(msg) from e
 
 
-@functools.cache
-def _pickler_class() -> type:
-    base = picklers.pickler_class()
-    inherited = base.reducer_override
+def _skip_bulky(_pickler: object, value: object) -> Any:
+    return (int, ()) if str(type(value).__module__).partition(".")[0] in _BULKY else None
 
-    def reducer_override(self: object, value: object) -> Any:
-        if str(type(value).__module__).partition(".")[0] in _BULKY:
-            return int, ()
-        return inherited(self, value)
 
-    return type("TrialPickler", (base,), {"reducer_override": reducer_override})
+_RULES: Final = (Rule(object, _skip_bulky), *picklers.RULES)
