@@ -16,7 +16,7 @@ PAGE = Path(__file__).parents[2] / "docs" / "reference" / "python.md"
 
 MODULES = ("", ".errors", ".client", ".testing", ".pytest_plugin")
 MODULES += (".mcp", ".telemetry", ".subprocess", ".plugin")
-LAZY = {"snakepit": ["Checkpoint", "MemoryLoss"]}  # public, though not in __all__
+LAZY = {"snakepit": ["Checkpoint", "MemoryLoss", "edition"]}  # public, though not in __all__
 
 # A topic is the docstring of a module or a class, without the first paragraph.
 TOPICS = {

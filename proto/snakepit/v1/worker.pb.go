@@ -27,6 +27,8 @@ type DescribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The host will attach with result_aliases, so the output schemas name fields by their aliases.
 	ResultAliases bool `protobuf:"varint,1,opt,name=result_aliases,json=resultAliases,proto3" json:"result_aliases,omitempty"`
+	// The host wants edition_notes, which take time to find.
+	EditionNotes  bool `protobuf:"varint,2,opt,name=edition_notes,json=editionNotes,proto3" json:"edition_notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -68,6 +70,13 @@ func (x *DescribeRequest) GetResultAliases() bool {
 	return false
 }
 
+func (x *DescribeRequest) GetEditionNotes() bool {
+	if x != nil {
+		return x.EditionNotes
+	}
+	return false
+}
+
 // DescribeResponse is what a worker offers.
 type DescribeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -104,8 +113,12 @@ type DescribeResponse struct {
 	BufferScope string `protobuf:"bytes,16,opt,name=buffer_scope,json=bufferScope,proto3" json:"buffer_scope,omitempty"`
 	// The file or folder to which its sandbox has bound each readable path (proto/SANDBOX.md).
 	SandboxTargets map[string]string `protobuf:"bytes,17,rep,name=sandbox_targets,json=sandboxTargets,proto3" json:"sandbox_targets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The edition of the Python SDK's rules that its adapter follows; 0 if the SDK has no editions.
+	Edition uint32 `protobuf:"varint,19,opt,name=edition,proto3" json:"edition,omitempty"`
+	// A sentence for each answer that a guess of edition 1 decides, with what edition 2 would do.
+	EditionNotes  []string `protobuf:"bytes,20,rep,name=edition_notes,json=editionNotes,proto3" json:"edition_notes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DescribeResponse) Reset() {
@@ -232,6 +245,20 @@ func (x *DescribeResponse) GetBufferScope() string {
 func (x *DescribeResponse) GetSandboxTargets() map[string]string {
 	if x != nil {
 		return x.SandboxTargets
+	}
+	return nil
+}
+
+func (x *DescribeResponse) GetEdition() uint32 {
+	if x != nil {
+		return x.Edition
+	}
+	return 0
+}
+
+func (x *DescribeResponse) GetEditionNotes() []string {
+	if x != nil {
+		return x.EditionNotes
 	}
 	return nil
 }
@@ -1246,9 +1273,10 @@ var File_snakepit_v1_worker_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"8\n" +
+	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"]\n" +
 	"\x0fDescribeRequest\x12%\n" +
-	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\xeb\x04\n" +
+	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\x12#\n" +
+	"\redition_notes\x18\x02 \x01(\bR\feditionNotes\"\xaa\x05\n" +
 	"\x10DescribeResponse\x12\x18\n" +
 	"\aadapter\x18\x01 \x01(\tR\aadapter\x12'\n" +
 	"\x05tools\x18\x02 \x03(\v2\x11.snakepit.v1.ToolR\x05tools\x12\x1f\n" +
@@ -1266,7 +1294,9 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x13knows_whole_results\x18\x12 \x01(\bR\x11knowsWholeResults\x12&\n" +
 	"\x0fhas_async_tools\x18\x0f \x01(\bR\rhasAsyncTools\x12!\n" +
 	"\fbuffer_scope\x18\x10 \x01(\tR\vbufferScope\x12Z\n" +
-	"\x0fsandbox_targets\x18\x11 \x03(\v21.snakepit.v1.DescribeResponse.SandboxTargetsEntryR\x0esandboxTargets\x1aA\n" +
+	"\x0fsandbox_targets\x18\x11 \x03(\v21.snakepit.v1.DescribeResponse.SandboxTargetsEntryR\x0esandboxTargets\x12\x18\n" +
+	"\aedition\x18\x13 \x01(\rR\aedition\x12#\n" +
+	"\redition_notes\x18\x14 \x03(\tR\feditionNotes\x1aA\n" +
 	"\x13SandboxTargetsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xac\x02\n" +

@@ -66,7 +66,7 @@ def of_pool() -> int | None:
 
 
 def stated_for(adapter: object) -> int | None:
-    """Gives what a module states, or the module that defines a class, its instance or a function."""
+    """Gives what a module states, or the module that defines a class, an instance or a tool."""
     module: object = adapter
     if not isinstance(adapter, ModuleType):
         module = sys.modules.get(getattr(adapter, "__module__", ""))

@@ -14,7 +14,7 @@ import grpc
 import grpc.aio
 
 from snakepit import errors
-from snakepit._api import caller
+from snakepit._api import caller, editions
 from snakepit._lane import lane as lanes
 from snakepit._lane.attachment import STALE
 from snakepit._lane.carrier import GrpcCarrier
@@ -87,9 +87,12 @@ class WorkerService:
     ) -> worker_pb2.DescribeResponse:
         """Describes the worker and its tools, once the adapter is set up."""
         dispatcher = await self.ready(context)
-        return describe(
+        described = describe(
             dispatcher.toolbox, lane_address=self.lane_address, aliases=request.result_aliases
         )
+        if request.edition_notes:
+            described.edition_notes.extend(_edition_notes(dispatcher.toolbox))
+        return described
 
     async def Attach(  # noqa: N802
         self, request: worker_pb2.AttachRequest, context: Context
@@ -253,8 +256,17 @@ def describe(
         pid=os.getpid(),
         declares_results=True,
         knows_whole_results=True,
+        edition=toolbox.edition,
         has_async_tools=any(t.signature.is_async and not t.batch for t in toolbox.tools.values()),
     )
+
+
+def _edition_notes(toolbox: Toolbox) -> list[str]:
+    if toolbox.edition != editions.FIRST:
+        return []
+    from snakepit._tools.inferred.notes import notes_on  # noqa: PLC0415  only for edition 1
+
+    return [*editions.notes, *(note for tool in toolbox.tools.values() for note in notes_on(tool))]
 
 
 def _tool(t: Tool, *, aliases: bool) -> worker_pb2.Tool:

@@ -27,38 +27,35 @@ def adapted(function: Callable[..., Any], shape: Shape, signature: Signature) ->
         return _streaming(function, signature, _report_whole) if returns_chunks else function
     # validate_call knows a parameter only by its alias.
     keys = {name: key for key, name in signature.renamed.items()} if shape.validates else {}
-    by_place = shape.by_place or _places_for_memoizer(shape, signature)
-    if shape.reads_places and len(signature.checkers) > len(by_place + signature.positional):
-        _logger.error(
-            "tool %r: its decorator %s goes through *args, and gets arguments in **kwargs; let it "
-            "read kwargs too, or end the tool's parameters with a /",
-            signature.name,
-            shape.reads_places,
-        )
+    by_place = _by_place(shape, signature)
     if signature.leaves_out or by_place or keys:
         function = _rearranging(function, by_place, keys)
     return _streaming(function, signature, _refuse_whole) if signature.stream else function
 
 
-def _places_for_memoizer(shape: Shape, signature: Signature) -> tuple[str, ...]:
-    """Gives the parameters that a cache must find in ``*args``, or logs that it can't have them."""
-    by_name = {signature.renamed.get(key, key) for key in signature.checkers}
-    by_name -= set(signature.positional)
-    if shape.memoizer is None or not (by_name or signature.extra):
-        return ()
-    places = [n for n, p in shape.parameters.items() if p.kind is p.POSITIONAL_OR_KEYWORD]
-    # A Context or a resource is no part of a key.
-    leading = tuple(itertools.takewhile(by_name.__contains__, places))
-    passed = leading if shape.memoizer.takes_places else ()
-    if set(passed) != by_name or signature.extra:
-        _logger.error(
-            "tool %r: its decorator %s keeps results under *args and gets arguments in **kwargs, "
-            "so callers can get each other's results; put kwargs into the key, or use "
-            "@tool(cache=…)",
-            signature.name,
-            shape.memoizer.name,
+def _required_places(shape: Shape, signature: Signature) -> tuple[str, ...]:
+    """Gives the parameters that wrappers get by their place under edition 2."""
+    arguments = {signature.renamed.get(key, key): key for key in signature.checkers}
+
+    def is_required(name: str) -> bool:
+        if name in arguments:
+            return arguments[name] in signature.required
+        filled = shape.parameters.get(name)  # a Context, an Input or a resource
+        return filled is not None and filled.default is filled.empty
+
+    return tuple(itertools.takewhile(is_required, shape.places))
+
+
+def _by_place(shape: Shape, signature: Signature) -> tuple[str, ...]:
+    if shape.inferred is not None:
+        arguments = [signature.renamed.get(key, key) for key in signature.checkers]
+        by_name = set(arguments) - set(signature.positional)
+        return shape.inferred.by_place(
+            signature.name, shape.parameters, by_name, shape.by_place, extra=bool(signature.extra)
         )
-    return passed
+    if shape.infers:
+        return shape.by_place
+    return max(shape.by_place, _required_places(shape, signature), key=len)
 
 
 def _rearranging(

@@ -6,14 +6,13 @@ callable object becomes a tool with ``double = tool(name="double")(partial(multi
 
 Other decorators may stand above or below ``@tool``, and a call runs all of them.
 
-- A wrapper with ``*args, **kwargs`` gets all arguments by name, with the defaults, so ``args`` is
-  empty. One that takes only ``*args``, or keeps results under ``args`` alone, gets them by
-  position.
-- A wrapper that fills an argument in a usual form, such as ``kwargs.setdefault``, doesn't get that
-  parameter's default. The schema still requires a parameter that has no default.
+- A wrapper with ``*args, **kwargs`` gets required arguments by place, optional and keyword-only
+  ones by name, and none that the caller left out. The schema still requires a parameter that has no
+  default, even if a wrapper would fill it.
 - A wrapper that names its parameters gives the tool those. Below ``@tool`` it needs
   ``functools.wraps``.
-- An ``async def`` wrapper, or a ``def`` that returns the coroutine, runs on the event loop.
+- If the function or a wrapper is ``async def``, all run on the event loop. So a wrapper can't call
+  ``asyncio.run``.
 
 A method that overrides a tool is that tool, also without ``@tool``. It keeps the base's name and
 options, and inherits the docstring and the hints that it lacks. With ``@tool`` it's a new tool, so

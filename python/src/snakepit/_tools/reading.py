@@ -25,8 +25,7 @@ from snakepit._tools.hints import (
     descriptions,
     unaliased,
 )
-from snakepit._tools.results.dumping import ToolCode
-from snakepit._tools.results.result import Result
+from snakepit._tools.results.result import Maker, Result
 from snakepit._tools.shape import Shape, shape_of
 from snakepit._tools.signature import LEFT_OUT, Signature, Unfillable
 
@@ -281,12 +280,13 @@ class _Reader:
         plain = unaliased(hint)
         is_async, yields = self._shape.is_async, self._shape.yields
         origin: object = get_origin(plain) or plain
-        code = ToolCode(self._shape.module, self._shape.functions, self._hints)
+        shape = self._shape
+        maker = Maker(shape.module, shape.functions, self._hints) if shape.infers else None
         if is_stream(hint, yields=yields):
             is_async = _among(origin, _ASYNC) if is_async is None else is_async
             chunk = next(iter(get_args(plain)), Any)
-            return True, is_async, Result(self._tool, chunk, self._shape.names, code=code)
-        result = Result(self._tool, Any if yields else hint, self._shape.names, hint, code=code)
+            return True, is_async, Result(self._tool, chunk, shape.names, maker=maker)
+        result = Result(self._tool, Any if yields else hint, shape.names, hint, maker=maker)
         return yields, bool(is_async), result
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import inspect
+import itertools
 import typing
 from dataclasses import dataclass, field, replace
 from inspect import Parameter
@@ -12,17 +13,17 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
 
 import typing_extensions
 
-from snakepit._api import layers
+from snakepit._api import editions, layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
-from snakepit._tools import guards, memoizers
 from snakepit._tools.hints import MISSING, declared, fields, names
 from snakepit._tools.signature import LEFT_OUT
-from snakepit._tools.wrappercode import KeywordUse, runs_a_loop
 from snakepit._values.annotations import read_annotations, read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Container, Mapping
+
+    from snakepit._tools.inferred.wrappers import Wrappers
 
 _BY_PLACE: Final = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
 _VALIDATE_CALL: Final = "pydantic._internal"
@@ -54,9 +55,12 @@ class Shape:
     """pydantic's validate_call checks the arguments again."""
     names: dict[str, Any] = field(default_factory=dict[str, Any])
     """The classes of the functions around it."""
-    memoizer: memoizers.Memoizer | None = None
-    reads_places: str = ""
-    """The name of a wrapper that goes through ``*args`` and only passes ``**kwargs`` on."""
+    places: tuple[str, ...] = ()
+    """The parameters that all wrappers can take by their place, in order."""
+    infers: bool = True
+    """It follows edition 1."""
+    inferred: Wrappers | None = None
+    """What edition 1 has read from the code of its wrappers, if it has any."""
     functions: tuple[Any, ...] = ()
     """The function and its wrappers."""
     hints_of_bases: dict[str, Any] = field(default_factory=dict[str, Any])
@@ -116,7 +120,7 @@ class Shape:
         """Takes ``*args`` and ``**kwargs`` to stand for the parameters of the base's method."""
         has_keywords = any(p.kind is p.VAR_KEYWORD for p in self.parameters.values())
         parameters = base.parameters | _named(self.parameters)
-        places = tuple(n for n, p in parameters.items() if p.kind is p.POSITIONAL_OR_KEYWORD)
+        places = _places(parameters)
         return replace(
             self,
             parameters=parameters,
@@ -149,7 +153,7 @@ def shape_of(
         DefinitionError: a type hint can't be resolved.
     """
     chain = layers.layers_of(function, origin)
-    walk = _Walk()
+    walk = _Walk(_inferred(chain, bound))
     parameters = walk.parameters(chain, bound)
     described = _described(chain)
     unresolved: list[tuple[str, str]] = []
@@ -164,7 +168,7 @@ def shape_of(
         ),
         doc=described.__doc__,
         module=getattr(described, "__module__", None) or __name__,
-        is_async=_is_async(functions),
+        is_async=_is_async(functions, walk.inferred),
         yields=any(map(_yields, functions)),
         unresolved=unresolved,
         is_wrapped=walk.is_wrapped,
@@ -172,17 +176,28 @@ def shape_of(
         left_out=frozenset(walk.left_out(parameters)),
         validates=validates,
         names=local_names(chain[-1]),
-        memoizer=memoizers.find(chain),
-        reads_places=guards.reader_of_places(chain, bound),
+        places=walk.places,
+        infers=editions.infers(),
+        inferred=walk.inferred,
         functions=tuple(functions),
     )
+
+
+def _inferred(chain: list[Any], bound: int) -> Wrappers | None:
+    if len(chain) == 1 or not editions.infers():
+        return None
+    from snakepit._tools.inferred.wrappers import Wrappers  # noqa: PLC0415  only for edition 1
+
+    return Wrappers(chain, bound)
 
 
 class _Walk:
     """Finds the parameters of the outermost layer, from the innermost one outwards."""
 
-    def __init__(self) -> None:
+    def __init__(self, inferred: Wrappers | None) -> None:
+        self.inferred = inferred
         self.is_wrapped = False
+        self.places: tuple[str, ...] = ()
         self.by_place: tuple[str, ...] = ()
         self.hints: dict[str, Any] = {}
         """Those of the parameters that wrappers add."""
@@ -204,22 +219,37 @@ class _Walk:
         if isinstance(layer, layers.PARTIALS):
             found = self.parameters(inside, bound + len(layer.args))
             given = layer.keywords
+            self.places = tuple(itertools.takewhile(lambda name: name not in given, self.places))
             return {n: p.replace(default=given.get(n, p.default)) for n, p in found.items()}
         stated = getattr(layer, "__signature__", None)
         if isinstance(stated, inspect.Signature):
-            self.is_wrapped = self.is_wrapped or bool(inside)
-            return _unbound(stated, bound)
+            return self._stated(layer, _unbound(stated, bound), bound, is_wrapper=bool(inside))
         if not inside:
-            return _unbound(_innermost_signature(layer), bound)
+            found = _unbound(_innermost_signature(layer), bound)
+            self.places = _places(found)
+            return found
         own = _unbound(layers.own_signature(layer), bound)
-        return self._wrapped(layer, own, self.parameters(inside, bound))
+        inner = self.parameters(inside, bound)
+        self.places = _places_through(own, self.places)
+        return self._wrapped(layer, own, inner)
+
+    def _stated(
+        self, layer: Any, stated: dict[str, Parameter], bound: int, *, is_wrapper: bool
+    ) -> dict[str, Parameter]:
+        """Believes a layer's ``__signature__``, and looks no further inside."""
+        self.is_wrapped = self.is_wrapped or is_wrapper
+        own = _unbound(layers.own_signature(layer), bound)
+        self.places = _places_through(own, _places(stated))
+        if is_wrapper and self.inferred is None:
+            self._filled |= stated.keys()
+        return stated
 
     def _wrapped(
         self, layer: Any, own: dict[str, Parameter], inner: dict[str, Parameter]
     ) -> dict[str, Parameter]:
         self.is_wrapped = True
         kinds = {p.kind for p in own.values()}
-        places = tuple(n for n, p in inner.items() if p.kind is p.POSITIONAL_OR_KEYWORD)
+        places = _places(inner)
         named = _for_callers(own, inner)
         if Parameter.VAR_KEYWORD in kinds:
             self._note_keywords(layer, inner)
@@ -248,12 +278,28 @@ class _Walk:
 
     def _note_keywords(self, wrapper: Any, inner: dict[str, Parameter]) -> None:
         function = layers.own_function(wrapper)
-        if function is not None and function.__globals__.get("__package__") == _VALIDATE_CALL:
-            self._filled |= inner.keys()  # it would validate a default that it's given
+        # validate_call would validate a default that it's given.
+        validates = function and function.__globals__.get("__package__") == _VALIDATE_CALL
+        if validates or self.inferred is None:
+            self._filled |= inner.keys()
         elif function is not None:
-            use = KeywordUse(function, inner)
+            use = self.inferred.keyword_use(function, inner)
             self._filled |= use.filled()
             self._needed |= use.needed()
+
+
+def _places(parameters: dict[str, Parameter]) -> tuple[str, ...]:
+    return tuple(n for n, p in parameters.items() if p.kind is p.POSITIONAL_OR_KEYWORD)
+
+
+def _places_through(wrapper: dict[str, Parameter], inner: tuple[str, ...]) -> tuple[str, ...]:
+    """Gives what a wrapper takes by place. Its ``*args`` stand for the inner layer's places."""
+    own = _places(wrapper)
+    if not any(p.kind is p.VAR_POSITIONAL for p in wrapper.values()):
+        return own
+    if inner[: len(own)] == own:
+        return inner
+    return own + inner if set(own).isdisjoint(inner) else own
 
 
 def _innermost_signature(layer: Any) -> inspect.Signature:
@@ -310,12 +356,14 @@ def _yields(function: Any) -> bool:
     return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
 
 
-def _is_async(functions: list[Any]) -> bool | None:
+def _is_async(functions: list[Any], inferred: Wrappers | None) -> bool | None:
     """Finds the outermost layer that decides. A plain ``def`` passes on what it has got."""
     for function in functions:
         if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
             return True
-        if function is not functions[-1] and (_yields(function) or runs_a_loop(function)):
+        if function is functions[-1]:
+            break
+        if _yields(function) or (inferred is not None and inferred.runs_a_loop(function)):
             return False
     return None
 

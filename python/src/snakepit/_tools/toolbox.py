@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 
     from snakepit._api.context import Context
     from snakepit._sessions.session import Session
+    from snakepit._tools.inferred.wrappers import Wrappers
     from snakepit._tools.shape import Shape
     from snakepit._tools.signature import Signature
 
@@ -64,6 +65,8 @@ class Tool:
     """What the return hint says of a tuple that a batch gives."""
     options: frozenset[str] = frozenset()
     """The parameters that have one value for all calls of a batch."""
+    inferred: Wrappers | None = None
+    """What edition 1 has read from the code of its wrappers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,6 +154,7 @@ def make_tool(
     made = Tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
+    made = replace(made, inferred=shape.inferred)
     if d.batch:
         batchhints.warn(d, shape, hints)
         tuple_holds = batchhints.tuple_holds(batchhints.of_items(shape))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import re
+from itertools import chain
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from msgspec.msgpack import Ext
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 DumpModel: TypeAlias = "Callable[[Any], Any] | None"
 
 _MAX_REPR: Final = 200
+_FEW_ROWS: Final = 4
 _CONTAINERS: Final = frozenset({list, dict})
 _PLAIN_ANYWAY: Final = frozenset({type(None), bool, float, bytes})
 
@@ -43,7 +45,16 @@ def is_plain(value: Any, depth: int) -> bool:
         return True
     if depth >= MAX_DEPTH - 1 or not inner <= _CONTAINERS:
         return False
-    return all(is_plain(v, depth + 1) for v in list(items) if type(v) in _CONTAINERS)
+    parts = [v for v in list(items) if type(v) in _CONTAINERS]
+    if list not in inner and len(parts) > _FEW_ROWS and _are_flat(parts):
+        return True
+    return all(is_plain(v, depth + 1) for v in parts)
+
+
+def _are_flat(rows: list[dict[Any, Any]]) -> bool:
+    """Reports whether dicts have only scalars, without a step in Python for each."""
+    keys_and_values = chain.from_iterable(chain(rows, map(dict.values, rows)))
+    return SCALARS.issuperset(map(type, keys_and_values))
 
 
 class Builder:

@@ -8,9 +8,12 @@ that doesn't fit its hint. A call with an id keeps the form that its first calle
 
 - An instance of the declared class or of a subclass gives the declared fields, with computed fields
   and without excluded ones. What its own model excludes or masks stays hidden.
-- A dict, a database row or another object gives the declared fields from its keys or attributes. A
-  pydantic model validates them first. Fields that don't fit are sent as they are, unless the model
-  has validators or a ``validation_alias``: then the call fails.
+- A dict for a pydantic model is input: the model validates it once and serializes it once, as in
+  FastAPI. If the model refuses it, the call fails with ``invalid_result``. So return a model
+  itself, and not its ``model_dump()``, on which your validators and serializers would run again.
+- Any other dict, a database row or another object gives the declared fields from its keys or
+  attributes. A pydantic model validates them first. Fields that don't fit are sent as they are,
+  unless the model has validators or a ``validation_alias``: then the call fails.
 - A validator in an ``Annotated`` hint and the ``__post_init__`` of a plain dataclass don't run on a
   result. To mask a result, write a ``PlainSerializer``.
 - A query, a row, a series or a data frame in a list's place becomes a list. A NaN becomes null
@@ -22,9 +25,4 @@ that doesn't fit its hint. A call with an id keeps the form that its first calle
   field, or a list in a record's place, fails with ``invalid_result``.
 - An instance of a SQLModel table is loaded again after a commit. If its database session is closed,
   the result is ``{}`` and the log has an error.
-
-Return a model itself, not its ``model_dump()``. A dump has been through your validators and
-serializers and a row hasn't, so the SDK has to tell them apart. Where it can't, a field that each
-run of your code would change is sent as it is. So a value that should be hashed goes out raw, and
-the log has an error that names it. With ``check_results`` the call fails.
 """

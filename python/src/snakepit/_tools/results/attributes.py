@@ -2,29 +2,22 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
-import inspect
-import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.models import paths_of
-from snakepit._tools.results import aliasreads, masks, modelinput
-from snakepit._tools.results.traits import MAX_CLASSES, fields_of, validates_whole_input
+from snakepit._tools.results import aliasreads, masks
+from snakepit._tools.results.masks import read
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of, validates_whole_input
+from snakepit._tools.results.way import infers
+from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable
 
 _ABSENT: Final = object()
 _HIDDEN: Final = object()
-
-
-def read(value: Any, names: Iterable[str]) -> dict[str, Any]:
-    """Gives those of the named attributes that a value has."""
-    found = {name: getattr(value, name, _ABSENT) for name in names}
-    # A field may have the name of a method, such as copy or count.
-    return {n: v for n, v in found.items() if v is not _ABSENT and not inspect.isroutine(v)}
 
 
 def validated(
@@ -50,7 +43,7 @@ def validated(
         if item is not _ABSENT and item is not _HIDDEN:
             # Inside a dict, an AliasPath reads no attributes.
             by_alias[path[0] if len(path) == 1 else name] = item
-    data = modelinput.prepared(by_name | by_alias, kind)
+    data = prepared(by_name | by_alias, kind)
     needs_object = validates_whole_input(kind) or _has_ambiguous_path(kind)
     if hasattr(kind, "model_fields") and needs_object and not has_inner_mask:
         made = _with_other_fields(value, data, kind, validate)
@@ -109,48 +102,14 @@ def _at(value: Any, path: list[Any]) -> Any:
 def _with_other_fields(
     value: Any, data: dict[str, Any], kind: Any, validate: Callable[[Any], Any]
 ) -> Any:
-    """Serves a validator of the whole input. It gets the object, as in pydantic.
-
-    If it can't read the object, or does nothing with it, it's written for dicts and gets one.
-    """
+    """Serves a validator of the whole input. It gets the object, as in pydantic."""
     raw = read(value, fields_of(type(value)))
     unread = {name: item for name, item in raw.items() if not _is_read(name, kind)}
-    shown = masks.masked_fields(value, raw)
-    shown |= {name: unread[name] for name in unread.keys() & _words_in_validators(kind)}
-    as_dict = dict(data)
-    if kind.model_config.get("extra") in (None, "ignore"):
-        # A hidden flag, such as is_private, may decide what the validator masks.
-        shown |= {name: item for name, item in unread.items() if type(item) is bool}
-        as_dict |= {name: shown[name] for name in shown.keys() & unread.keys()}
-    # A property may read a hidden field, and pydantic takes its AttributeError for absence.
-    properties = {key for key in data.keys() - raw.keys() if hasattr(type(value), key)}
-    is_complete = read(masks.with_only(value, shown, raw), properties).keys() == properties
-    if _uses_getattr(kind) or not is_complete:
-        shown = unread | shown
-    try:
-        made = _of_object(value, shown, unread, validate)
-    except (TypeError, AttributeError):
-        return validate(as_dict)
-    except sys.modules["pydantic"].ValidationError as e:
-        if any(error["type"] in ("value_error", "extra_forbidden") for error in e.errors()):
-            raise  # the validator has read the object, and may skip its work on a dict
-        return validate(as_dict)
-    if validates_whole_input(kind) and not _uses_getattr(kind) and not _is_changed(made, data):
-        with contextlib.suppress(Exception):  # the author's validators raise anything
-            other = validate(as_dict)
-            return other if _is_changed(other, data) else made
-    return made
+    if infers.get():
+        from snakepit._tools.inferred import validators  # noqa: PLC0415  only for edition 1
 
-
-def _of_object(
-    value: Any, shown: dict[str, Any], unread: dict[str, Any], validate: Callable[[Any], Any]
-) -> Any:
-    """Gives the validator the hidden fields only if it reads one, as for has_password."""
-    names = fields_of(type(value)).keys()
-    try:
-        return validate(masks.with_only(value, shown, names))
-    except AttributeError:
-        return validate(masks.with_only(value, unread | shown, names))
+        return validators.validated(value, data, unread, kind, validate)
+    return validate(masks.with_only(value, masks.masked_fields(value, raw) | unread, raw))
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
@@ -159,26 +118,29 @@ def _is_read(key: str, kind: Any) -> bool:
     return key in fields or any([key] in paths_of(field) for field in fields.values())
 
 
-def _uses_getattr(kind: Any) -> bool:
-    """Such a validator would take its default for a hidden field, and for each key of a dict."""
-    return "getattr" in _words_in_validators(kind)
+def prepared(data: Any, kind: Any) -> Any:
+    """Gives the input for a class's validator. It leaves the given dict unchanged."""
+    if type(data) is not dict:
+        return data
+    if infers.get():
+        from snakepit._tools.inferred import modelinput  # noqa: PLC0415  only for edition 1
+
+        data = modelinput.prepared(data, kind)
+    return _for_own_init(data, kind)
+
+
+def _for_own_init(data: Any, kind: Any) -> Any:
+    """Gives each field its alias, since a model's own __init__ validates without by_name."""
+    if not getattr(kind, "__pydantic_custom_init__", False):
+        return data
+    aliases = _aliases_for_init(kind)
+    return {key if aliases.get(key, key) in data else aliases[key]: v for key, v in data.items()}
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
-def _words_in_validators(kind: Any) -> set[str]:
-    """Gives the names and constant texts in a model's validators, as of the fields they read."""
-    validators = kind.__pydantic_decorators__.model_validators.values()
-    codes = (getattr(validator.func, "__code__", None) for validator in validators)
-    words = (word for code in codes if code for word in (*code.co_names, *code.co_consts))
-    return {word for word in words if type(word) is str}
-
-
-def _is_changed(made: Any, data: dict[str, Any]) -> bool:
-    """Reports whether validation has added or removed a field, or done more than convert one."""
-    if len(made.model_fields_set) != len(data):
-        return True
-    pairs = ((getattr(made, name), data[name]) for name in made.model_fields_set & data.keys())
-    return any(
-        (type(item) is type(given) or item is None) and repr(item) != repr(given)
-        for item, given in pairs
-    )
+def _aliases_for_init(kind: Any) -> dict[str, str]:
+    if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
+        return {}
+    taken = read_signature(kind.__init__).parameters
+    fields = {name: f for name, f in traits_of(kind).fields.items() if name not in taken}
+    return {n: f.validation_alias for n, f in fields.items() if type(f.validation_alias) is str}

@@ -9,12 +9,18 @@ from typing import Any, Final
 
 from snakepit import errors
 from snakepit._tools.hints import Misfit
-from snakepit._tools.hints.coreschema import has_own_dump, inside, is_root_model, with_result_names
+from snakepit._tools.hints.coreschema import (
+    has_own_dump,
+    inside,
+    is_pydantics,
+    is_root_model,
+    with_result_names,
+)
 from snakepit._tools.hints.models import core_schema_of
-from snakepit._tools.results import dicts, doubts, held, owndump, sources
+from snakepit._tools.results import held, inputs, owndump, sources
 from snakepit._tools.results.serializer import serializer_of
-from snakepit._tools.results.traits import MAX_CLASSES, traits_of
-from snakepit._values.annotations import read_signature
+from snakepit._tools.results.traits import MAX_CLASSES
+from snakepit._tools.results.way import Way, infers
 from snakepit._values.convert import simpler
 from snakepit._values.libraries import is_secret
 
@@ -28,7 +34,7 @@ class Dumper:
     def __init__(self, hint: Any, *, aliases: bool) -> None:
         self._hint = hint
         self._aliases = aliases
-        self._way = dicts.Way(self._dump_as, aliases=aliases)
+        self._way = Way(self._dump_as, aliases=aliases)
         self._has_own_dump = has_own_dump(hint)
         self._is_class = _has_instances(hint)
         self._is_secret = self._is_class and hasattr(hint, "get_secret_value")
@@ -47,9 +53,22 @@ class Dumper:
         except Exception as e:  # the author's serializers raise anything
             raise _misfit_of(e) from e
 
+    def dump_rows(self, items: list[Any]) -> list[Any] | None:
+        """Does for a list of dicts what dump does for each, in two calls of pydantic.
+
+        It gives None for any other list, and if a dict fails, so that dump can name that one.
+        """
+        is_model = is_pydantics(self._hint) and not self._has_own_dump and not self._is_root
+        if infers.get() or not is_model or set(map(type, items)) != {dict}:
+            return None
+        with contextlib.suppress(Exception):  # the author's code raises anything
+            made = inputs.instances_of(items, self._hint)
+            return self._dump_as(list[self._hint], made)  # type: ignore[name-defined]
+        return None
+
     def _dump(self, value: Any) -> Any:
         if self._has_own_dump and type(value) is dict:
-            return self._changed_once(value, self._dict_by_own_dump(value))
+            return self._dict_by_own_dump(value)
         if self._has_own_dump and not sources.has_no_fields(value):
             is_own = isinstance(value, self._hint)
             value = value if is_own else sources.as_model(value, [self._hint])
@@ -59,56 +78,21 @@ class Dumper:
         kind: Any = type(value)
         if is_instance and _has_own_dump(kind):
             return self._by_own_dump(value)
-        dumped = held.with_held(functools.partial(self._to_json, value))
+        dumped = self._declared(value)
         whole = value.root if is_instance and self._is_root else value
         if isinstance(whole, bytes) and dumped == held.form_of(whole, bytes):
             return whole  # HTTP and MCP deliver it as a file
         return dumped
 
-    def _changed_once(self, given: dict[Any, Any], once: Any) -> Any:
-        """Keeps the numbers of a possible dump, if each run of the override changes them."""
-        if type(once) is not dict or once.keys() != given.keys():
-            return once
-        numbers = (k for k, v in given.items() if type(once[k]) is type(v) in (int, float))
-        changed = {key: once[key] for key in numbers if once[key] != given[key]}
-        twice = once
-        with contextlib.suppress(Exception):  # then the dict was no dump
-            twice = self._dict_by_own_dump(given | changed) if changed else once
-        for key in [key for key in changed if dicts.differ(twice.get(key), once[key])]:
-            doubts.report(self._hint, key)
-            once[key] = given[key]
-        return once
+    def _declared(self, value: Any) -> Any:
+        return held.with_held(functools.partial(self._to_json, value))
 
     def _dict_by_own_dump(self, given: dict[Any, Any]) -> Any:
-        """Runs the override on a dict too, since it may mask; but no serializer a second time."""
-        traits = traits_of(self._hint)
-        has_code = bool(traits.serialized or traits.validated)
-        may_be_dump = has_code and given.keys() <= traits.aliases.keys()
-        try:
-            made = sources.as_model(given, [self._hint])
-            return self._by_own_dump(made, given if may_be_dump else None)
-        except Exception:  # the author's serializers raise anything for their own output
-            part = dicts.valid_part(given, self._hint)
-            if part is None:
-                raise
-        return self._part_by_own_dump(part, given)
+        if not infers.get():
+            return self._by_own_dump(inputs.instance_of(given, [self._hint]))
+        from snakepit._tools.inferred.overrides import Override  # noqa: PLC0415  only for edition 1
 
-    def _part_by_own_dump(self, part: Any, given: dict[Any, Any]) -> Any:
-        """Runs the override on the valid part of a dump, and adds the dump's other fields."""
-        options = {"by_alias": True} if self._aliases else {}
-        plain = type(part).__pydantic_serializer__.to_python(part, warnings=False, **options)
-        declared = held.with_held(functools.partial(self._to_json, given))
-        names = traits_of(self._hint).sent
-        lacking = [key for key in declared if key not in plain and names[key] not in vars(part)]
-        rest = {key: declared.pop(key) for key in lacking}
-        if read_signature(part.model_dump).parameters:
-            options["warnings"] = False
-        try:
-            own = part.model_dump(**options)
-        except (KeyError, AttributeError):  # it reads a field that the part lacks
-            doubts.log_without_override(self._hint)
-            return declared | rest
-        return owndump.merged(own, plain, declared) | rest
+        return Override(self._hint, self._way, self._declared, self._by_own_dump).dump(given)
 
     def _by_own_dump(self, value: Any, given: dict[Any, Any] | None = None) -> Any:
         """Calls the author's model_dump, and drops the fields that only a subclass has.
@@ -124,8 +108,6 @@ class Dumper:
         return {key: item for key, item in dumped.items() if key not in undeclared}
 
     def _in_declared_form(self, dumped: Any, value: Any, given: dict[Any, Any] | None) -> Any:
-        if given is not None and doubts.refuses_doubt.get():
-            dicts.fitted(given, [self._hint], self._way)  # for its refusal
         with contextlib.suppress(Exception):  # the override may leave out the field that raises
             return self._merged(dumped, value, given)
         try:

@@ -10,8 +10,8 @@ import logging
 from typing import Any, Final
 
 from snakepit._tools.hints import Misfit
-from snakepit._tools.results.doubts import refuses_doubt
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of
+from snakepit._tools.results.way import refuses_doubt
 
 _logger: Final = logging.getLogger("snakepit")
 _ADVICE: Final = "call the database session's refresh before the tool returns it"

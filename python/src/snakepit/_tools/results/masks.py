@@ -8,14 +8,24 @@ from __future__ import annotations
 
 import copy
 import functools
-from typing import TYPE_CHECKING, Any
+import inspect
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import has_own_dump, is_pydantics
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, serializers_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Iterable
+
+_ABSENT: Final = object()
+
+
+def read(value: Any, names: Iterable[str]) -> dict[str, Any]:
+    """Gives those of the named attributes that a value has."""
+    found = {name: getattr(value, name, _ABSENT) for name in names}
+    # A field may have the name of a method, such as copy or count.
+    return {n: v for n, v in found.items() if v is not _ABSENT and not inspect.isroutine(v)}
 
 
 def masked_fields(value: Any, given: dict[str, Any]) -> dict[str, Any]:

@@ -7,17 +7,19 @@ replaced by the declared form of that part.
 
 from __future__ import annotations
 
+import copy
 import enum
 import functools
 import logging
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
-from snakepit._tools.results.dicts import differ
-from snakepit._tools.results.doubts import refuses_doubt
-from snakepit._tools.results.fieldcode import without
 from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of
+from snakepit._tools.results.way import differ, refuses_doubt
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
 
 _LISTS: Final = (list, tuple)
 _UNPAIRED: Final = (
@@ -54,6 +56,14 @@ def with_sent_fields(model: Any, own: Any) -> Any:
     fields = fields_of(type(model)).items()
     unsent = [name for name, f in fields if name not in own and f.serialization_alias not in own]
     return without(model, unsent)
+
+
+def without(made: Any, names: Collection[str]) -> Any:
+    """Copies an instance without some fields, so that code which reads one of them raises."""
+    made = copy.copy(made)
+    for name in names:
+        getattr(made, "__dict__", {}).pop(name, None)
+    return made
 
 
 def report_unfiltered(kind: Any, cause: Misfit) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import types
 from collections.abc import AsyncIterable, Iterable
@@ -10,7 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_or
 
 from snakepit import errors
 from snakepit._tools.hints import Definitions, Misfit, has_items, unaliased
-from snakepit._tools.results import doubts, dropped, dumper, dumping
+from snakepit._tools.results import dropped, dumper, way
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
@@ -19,6 +20,9 @@ from snakepit._values.libraries import imported
 from snakepit._values.pictures import Wish, wish
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from snakepit._tools.inferred.dumping import ToolCode
     from snakepit._values import Parts
     from snakepit._values.codec import Codec
 
@@ -45,6 +49,15 @@ def knobs_of(*, aliases: bool, check: bool, whole: bool = False) -> Knobs:
     return DEFAULT_KNOBS if knobs == DEFAULT_KNOBS else knobs
 
 
+@dataclass(frozen=True, slots=True)
+class Maker:
+    """The code that makes the results of a tool of edition 1, which infers from it."""
+
+    module: str
+    functions: tuple[Any, ...]
+    hints: Mapping[str, Any]
+
+
 class Result:
     """The hint of a tool's result, or of each of its chunks."""
 
@@ -55,7 +68,7 @@ class Result:
         local_names: dict[str, Any],
         written: Any = None,
         *,
-        code: dumping.ToolCode,
+        maker: Maker | None,
     ) -> None:
         """Reads the hint.
 
@@ -64,11 +77,11 @@ class Result:
             hint: the hint of the result, or of each chunk.
             local_names: the names that Reader takes.
             written: the tool's return hint, unless it's that of an iterator.
-            code: the code that makes the results.
+            maker: None for edition 2.
         """
         self.media_type = ""
         """The type that a resource declares, in which its pictures are written."""
-        self._code = code
+        self._maker = maker
         self._tool = tool
         self._dropped = dropped.DroppedFields(tool)
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
@@ -81,7 +94,7 @@ class Result:
         """The Result for each chunk, also of a generator that the hint doesn't speak of."""
         if self._written is None:
             return self
-        return Result(self._tool, _item_hint(self._written), self._local_names, code=self._code)
+        return Result(self._tool, _item_hint(self._written), self._local_names, maker=self._maker)
 
     def schema(self, *, aliases: bool) -> str:
         """Gives the JSON Schema of what a caller gets who asks for the declared result."""
@@ -131,6 +144,7 @@ class Result:
         as_files = pictures is not None
         media_type = self.media_type or pictures or ""
         before = wish.set(Wish(as_files, media_type, sent) if declared or as_files else None)
+        inferred_before = way.infers.set(self._maker is not None)
         try:
             if knobs.check:
                 self._check(value)
@@ -145,6 +159,7 @@ class Result:
             hint = "the tool has run; correct what it returns, or its return hint"
             raise errors.InvalidResultError(text, path=path, hint=hint) from e.__cause__
         finally:
+            way.infers.reset(inferred_before)
             wish.reset(before)
             if sent and sent_figures is None:
                 figures.close(sent)
@@ -178,23 +193,30 @@ class Result:
             raise Misfit("it contains itself, or is nested too deep") from None
 
     def _shaped_without_doubt(self, value: Any, *, aliases: bool, strict: bool) -> Any:
-        before = doubts.refuses_doubt.set(True)
+        before = way.refuses_doubt.set(True)
         try:
             return self._shaped(value, aliases=aliases, strict=strict)
         finally:
-            doubts.refuses_doubt.reset(before)
+            way.refuses_doubt.reset(before)
 
     def _shaped(self, value: Any, *, aliases: bool, strict: bool) -> Any:
         plan = self._plan(aliases=aliases)
         if not plan.declaring:
             return plan.forms.as_hinted(self.node, value)
-        before = dumping.current.set(self._code)
-        dropped_before = dropped.current.set(self._dropped)
+        before = dropped.current.set(self._dropped)
         try:
-            return Shaping(plan, strict=strict).shape(self.node, value)
+            with contextlib.nullcontext() if self._code is None else self._code.as_current():
+                return Shaping(plan, strict=strict).shape(self.node, value)
         finally:
-            dropped.current.reset(dropped_before)
-            dumping.current.reset(before)
+            dropped.current.reset(before)
+
+    @functools.cached_property
+    def _code(self) -> ToolCode | None:
+        if self._maker is None:
+            return None
+        from snakepit._tools.inferred.dumping import ToolCode  # noqa: PLC0415  only for edition 1
+
+        return ToolCode(self._maker.module, self._maker.functions, self._maker.hints)
 
 
 def _item_hint(hint: Any) -> Any:

@@ -9,8 +9,8 @@ import weakref
 from typing import Any, Final
 
 from snakepit._tools.hints.models import config_of
-from snakepit._tools.results.dicts import differ
 from snakepit._tools.results.traits import fields_of
+from snakepit._tools.results.way import differ
 
 _reported: Final = weakref.WeakSet[type]()
 

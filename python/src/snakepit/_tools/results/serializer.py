@@ -22,10 +22,10 @@ from snakepit._tools.hints.coreschema import (
 )
 from snakepit._tools.results import (
     containers,
-    dicts,
     dropped,
     expired,
     held,
+    inputs,
     revalidation,
     schemakinds,
     sources,
@@ -40,6 +40,7 @@ from snakepit._tools.results.schemakinds import (
     UNTYPED,
     WRAPPERS,
 )
+from snakepit._tools.results.way import Way, infers
 from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
@@ -57,9 +58,7 @@ _FORMS: Final[dict[str, type]] = {
 _ANY: Final[Core] = {"type": "any"}
 
 
-def serializer_of(
-    schema: Core, dump_model: Callable[[Any], Any], way: dicts.Way
-) -> Callable[[Any], Any]:
+def serializer_of(schema: Core, dump_model: Callable[[Any], Any], way: Way) -> Callable[[Any], Any]:
     """Makes a function that serializes in JSON mode, and must run inside held.with_held.
 
     Args:
@@ -95,7 +94,7 @@ def _unexpected() -> Exception:
 
 
 class _Rewriter:
-    def __init__(self, dump_model: Callable[[Any], Any], way: dicts.Way) -> None:
+    def __init__(self, dump_model: Callable[[Any], Any], way: Way) -> None:
         self._way = way
         self._dump_model = dump_model
         self._json_value = functools.partial(held.json_value, dump_model=dump_model)
@@ -121,10 +120,14 @@ class _Rewriter:
 
     def _stand_in(self, value: Any, kinds: list[Any]) -> Any:
         """Gives an instance for a value of another class, or else the finished JSON."""
-        if isinstance(value, Mapping):
+        if not isinstance(value, Mapping):
+            made = sources.as_model(value, kinds)
+        elif infers.get():
+            from snakepit._tools.inferred import dicts  # noqa: PLC0415  only for edition 1
+
             made = dicts.fitted(value, kinds, self._way)
         else:
-            made = sources.as_model(value, kinds)
+            made = inputs.instance_of(value, kinds)
         if type(made) is not dict:
             dropped.note_for_model(value, type(made), getattr(made, "model_extra", None) or ())
             return made

@@ -65,6 +65,11 @@ class Plan:
         return not any(id(f.node) in self.declaring for f in node.fields)
 
 
+def serialized_hints(root: Node) -> list[Any]:
+    """Lists the parts of a return hint that pydantic serializes."""
+    return [n.hint for n in _inside(root) if isinstance(n, Validated) and n.serializes]
+
+
 def _declares(node: Node) -> bool:
     return isinstance(node, Declared) or (isinstance(node, Validated) and node.serializes)
 
@@ -217,6 +222,10 @@ class Shaping:
         assert isinstance(node, Sequence | FixedTuple)  # noqa: S101  no other node has parts
         kinds = self._plan.lists_of_records.get(id(node))
         items = items_of(value, node.name) if kinds is None else records_of(value, node.name, kinds)
+        dumper = self._plan.dumpers.get(id(node.item)) if type(node) is Sequence else None
+        shaped = dumper.dump_rows(items) if dumper is not None and type(items) is list else None
+        if shaped is not None:
+            return shaped
         shaped = []
         for i, item in enumerate(items):
             part = node.part_at(i)

@@ -27,7 +27,6 @@ from snakepit._tools.results import (
     bigints,
     iterators,
     masks,
-    modelinput,
     nat,
     tags,
     unfiltered,
@@ -94,7 +93,7 @@ def source_of(value: Any, names: Collection[str]) -> Source:
     is_named = hasattr(type(value), "_fields") or hasattr(type(value), "n_fields")  # torch.topk
     if has_no_fields(value) or (not is_named and listed(value) is not None):
         raise got("object", value)
-    return Source(masks.masked_fields(value, attributes.read(value, names)), 1, type(value))
+    return Source(masks.masked_fields(value, masks.read(value, names)), 1, type(value))
 
 
 def _beside_to_dict(value: Any, names: Iterable[str]) -> dict[str, Any]:
@@ -102,7 +101,7 @@ def _beside_to_dict(value: Any, names: Iterable[str]) -> dict[str, Any]:
 
     The attributes of a container, such as the name of a pandas Series, aren't fields.
     """
-    return {} if hasattr(type(value), "__getitem__") else attributes.read(value, names)
+    return {} if hasattr(type(value), "__getitem__") else masks.read(value, names)
 
 
 def _entries(value: Any) -> Mapping[Any, Any] | None:
@@ -146,14 +145,14 @@ def first_valid(value: Any, kinds: Collection[Any]) -> Any:
 
 def by_hint(value: Any, hint: Any) -> Any:
     """Validates a value by any hint, and raises what pydantic or a validator raises."""
-    return _validator(hint)(value)
+    return validator(hint)(value)
 
 
 def is_taken(item: Any, kinds: Collection[Any]) -> bool:
     """Reports whether one of pydantic's classes validates a number or a text."""
     for kind in kinds:
         with contextlib.suppress(Exception):  # the author's validators raise anything
-            _validator(kind)(item)
+            validator(kind)(item)
             return True
     return False
 
@@ -181,19 +180,19 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
         Misfit: the value has no fields.
         pydantic.ValidationError: they don't fit.
     """
-    validator = _validator(kind)
+    validate = validator(kind)
     iterators.drain(value, kind)
     if is_root_model(kind):
         root = value.root if is_root_model(type(value)) else value
-        return validator(root), 0
+        return validate(root), 0
     source = source_of(value, _fields(kind))
     entries = _entries(value)
     data = source.given | dict(entries) if entries is not None else value
     # A dataclass reads no attributes, and a model's attributes have what the model hides.
     if entries is None and (not hasattr(kind, "model_fields") or is_pydantics(type(value))):
-        made, data = attributes.validated(value, source.given, kind, validator)
+        made, data = attributes.validated(value, source.given, kind, validate)
     else:
-        made = validator(modelinput.prepared(data, kind))
+        made = validate(attributes.prepared(data, kind))
     is_model = hasattr(kind, "model_fields")
     aliasreads.correct(made, data)
     if data is value and imported("numpy") is not None:
@@ -218,13 +217,18 @@ def _drain_iterables(made: Any, source: Source, kind: Any) -> None:
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
-def _validator(kind: Any) -> Any:
-    validate = _adapter_of(kind).validate_python
+def validator(hint: Any) -> Any:
+    """Gives the function that validates a value by a hint."""
+    validate = functools.partial(nat.validated, validator_without_numpy(hint))
+    return functools.partial(bigints.validated, validate, hint)
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def validator_without_numpy(hint: Any) -> Any:
+    """Is validator for rows that have no value of numpy or pandas."""
+    validate = _adapter_of(hint).validate_python
     options = {"from_attributes", "by_name"} & read_signature(validate).parameters.keys()
-    with_options = functools.partial(validate, **dict.fromkeys(options, True))
-    return functools.partial(
-        bigints.validated, functools.partial(nat.validated, with_options), kind
-    )
+    return functools.partial(validate, **dict.fromkeys(options, True))
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)

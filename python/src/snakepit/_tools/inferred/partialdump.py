@@ -12,8 +12,8 @@ from types import UnionType
 from typing import TYPE_CHECKING, Annotated, Any, Union, get_args, get_origin
 
 from snakepit._tools.hints import Misfit, unaliased
-from snakepit._tools.results.doubts import refuses_doubt
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
+from snakepit._tools.results.way import refuses_doubt
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

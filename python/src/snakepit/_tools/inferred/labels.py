@@ -14,7 +14,8 @@ import sys
 from decimal import Decimal
 from typing import Any, Final, Literal, get_args, get_origin
 
-from snakepit._tools.results import fieldcode, sources
+from snakepit._tools.inferred import fieldcode
+from snakepit._tools.results import sources
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, parts_of, serializers_of
 
 _MAX_KEYS: Final = 1024

@@ -5,7 +5,6 @@ from __future__ import annotations
 import ast
 import functools
 import inspect
-import textwrap
 import tokenize
 from typing import TYPE_CHECKING, Final
 
@@ -43,7 +42,9 @@ def only_passes_on(code: CodeType) -> bool:
 def tree_of(code: CodeType) -> ast.AST:
     """Parses a function, without its logging; the tree is empty if its source is missing."""
     try:
-        tree = ast.parse(textwrap.dedent(inspect.getsource(code)))
+        source = inspect.getsource(code)
+        # A comment or a text at the left margin keeps textwrap.dedent from working.
+        tree = ast.parse(f"if True:\n{source}" if source[:1].isspace() else source)
     except (OSError, SyntaxError, tokenize.TokenError):
         return ast.parse("")
     for node in ast.walk(tree):

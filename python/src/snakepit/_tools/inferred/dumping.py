@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import contextvars
 import dis
 import functools
@@ -27,6 +28,15 @@ class ToolCode:
         self._package = module.partition(".")[0]
         self._functions = [f for f in functions if hasattr(f, "__closure__")]
         self._hints = hints
+
+    @contextlib.contextmanager
+    def as_current(self) -> Iterator[None]:
+        """Makes this the code of the result that the block sends."""
+        before = current.set(self)
+        try:
+            yield
+        finally:
+            current.reset(before)
 
     def may_dump(self, kind: Any, field: str) -> bool:
         """Reports whether the tool dumps an unknown object, or a model with code for field."""

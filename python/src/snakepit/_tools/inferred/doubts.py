@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-import contextvars
 import functools
 import logging
 from typing import Any, Final
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.results.traits import MAX_CLASSES
+from snakepit._tools.results.way import refuses_doubt
 
 _logger: Final = logging.getLogger("snakepit")
-
-refuses_doubt: Final = contextvars.ContextVar("refuses_doubt", default=False)
-"""check_results is on. A variable, since pydantic's serializers pass nothing on to fitted."""
 
 
 def report(kind: Any, name: str) -> None:

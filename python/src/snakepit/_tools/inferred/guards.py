@@ -10,7 +10,7 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from snakepit._api import layers
-from snakepit._tools.wrappersource import arguments_of, is_output, only_passes_on, tree_of
+from snakepit._tools.inferred.wrappersource import arguments_of, is_output, only_passes_on, tree_of
 
 if TYPE_CHECKING:
     from types import CodeType

@@ -7,7 +7,9 @@ import copy
 import re
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.results import bigints, doubts, sources
+from snakepit._tools.inferred import doubts
+from snakepit._tools.results import bigints, sources
+from snakepit._tools.results.owndump import without
 from snakepit._tools.results.traits import (
     fields_of,
     is_changed_by_dumping,
@@ -38,14 +40,6 @@ def instance_of(values: Mapping[str, Any], kind: Any) -> tuple[Any, set[str]]:
     if invalid:
         _validate_whole(made, invalid)
     return made, invalid
-
-
-def without(made: Any, names: Collection[str]) -> Any:
-    """Copies an instance without some fields, so that code which reads one of them raises."""
-    made = copy.copy(made)
-    for name in names:
-        getattr(made, "__dict__", {}).pop(name, None)
-    return made
 
 
 def touched(values: Mapping[str, Any], made: Any) -> set[str]:

@@ -16,10 +16,9 @@ from uuid import UUID
 
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.models import config_of
-from snakepit._tools.results import doubts, dumping
+from snakepit._tools.inferred import doubts, dumping
 from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import MAX_CLASSES, has_part, traits_of
-from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -44,7 +43,7 @@ def prepared(data: Any, kind: Any) -> Any:
             data = data | {name: json.dumps(data[name])}
         with contextlib.suppress(KeyError, TypeError, ValueError):  # no dump has that value
             data = data | {name: restore(data[name])}
-    return _for_own_init(data, kind)
+    return data
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
@@ -118,20 +117,3 @@ def _as_text(item: Any) -> Any:
 
 def _as_bytes(decode: Callable[[str], bytes], item: Any) -> Any:
     return decode(item) if isinstance(item, str) else item
-
-
-def _for_own_init(data: Any, kind: Any) -> Any:
-    """Gives each field its alias, since a model's own __init__ validates without by_name."""
-    if not getattr(kind, "__pydantic_custom_init__", False):
-        return data
-    aliases = _aliases_for_init(kind)
-    return {key if aliases.get(key, key) in data else aliases[key]: v for key, v in data.items()}
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _aliases_for_init(kind: Any) -> dict[str, str]:
-    if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
-        return {}
-    taken = read_signature(kind.__init__).parameters
-    fields = {name: f for name, f in traits_of(kind).fields.items() if name not in taken}
-    return {n: f.validation_alias for n, f in fields.items() if type(f.validation_alias) is str}

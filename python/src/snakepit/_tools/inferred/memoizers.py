@@ -13,8 +13,8 @@ from types import CodeType, MethodType
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._api import layers
-from snakepit._tools.wrappercode import KeywordUse, uses_variable
-from snakepit._tools.wrappersource import arguments_of, only_passes_on, tree_of
+from snakepit._tools.inferred.wrappercode import KeywordUse, uses_variable
+from snakepit._tools.inferred.wrappersource import arguments_of, only_passes_on, tree_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -13,7 +13,6 @@ if the tool has changed its other keys.
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import math
 import sys
 from collections.abc import Mapping
@@ -23,7 +22,7 @@ from typing import TYPE_CHECKING, Any
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.hints.models import config_of, paths_of
-from snakepit._tools.results import (
+from snakepit._tools.inferred import (
     doubts,
     dumpforms,
     dumping,
@@ -31,23 +30,15 @@ from snakepit._tools.results import (
     fieldcode,
     labels,
     partialdump,
-    sources,
 )
+from snakepit._tools.results import sources
 from snakepit._tools.results.held import FORMS
+from snakepit._tools.results.owndump import without
 from snakepit._tools.results.traits import Traits, traits_of, validates_whole_input
+from snakepit._tools.results.way import Way, differ
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Way:
-    """How one result is serialized."""
-
-    dump_as: Callable[[Any, Any], Any]
-    """Serializes its second argument by the hint in its first."""
-    aliases: bool
-    """The knob result_aliases."""
+    from collections.abc import Collection
 
 
 class _Chosen(dict[Any, Any]):
@@ -134,7 +125,7 @@ def valid_part(value: Mapping[Any, Any], kind: Any) -> Any:
     serialized = invalid & traits.serialized
     for name in serialized:
         doubts.report(kind, name)  # an overridden model_dump doesn't get it
-    return fieldcode.without(made, serialized) if serialized else None
+    return without(made, serialized) if serialized else None
 
 
 def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
@@ -229,7 +220,7 @@ def _check_computed(dump: Mapping[str, Any], made: Any, traits: Traits) -> None:
     """Reports each computed field that doesn't follow from the other keys of a dump."""
     if not traits.required <= dump.keys():
         return
-    made = fieldcode.without(made, traits.fields.keys() - dump.keys())  # they have only defaults
+    made = without(made, traits.fields.keys() - dump.keys())  # they have only defaults
     now = fieldcode.outputs_of(made, traits.computed.keys() & dump.keys())
     plain = (n for n, item in now.items() if type(item) is type(dump[n]) and _is_plain(item))
     odd = {name for name in plain if differ(now[name], dump[name])}
@@ -273,14 +264,6 @@ def _is_changed(output: Any, given: Any) -> bool:
     if type(output) in (list, tuple) and type(given) in (list, tuple):
         return any(map(_is_changed, output, given))
     return type(given) in (Decimal, bool) and type(output) is not type(given)
-
-
-def differ(one: Any, other: Any) -> bool:
-    """Reports whether two values are known to be different."""
-    try:
-        return one is not other and bool(one != other) and repr(one) != repr(other)  # as of NaN
-    except (ValueError, TypeError):  # arrays
-        return False
 
 
 def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[str]) -> set[str]:

@@ -11,7 +11,8 @@ import datetime as dt
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from snakepit._tools.results import fieldcode, sources
+from snakepit._tools.inferred import fieldcode
+from snakepit._tools.results import sources
 from snakepit._tools.results.traits import has_part, traits_of, validator_of
 
 if TYPE_CHECKING:

@@ -1,0 +1,339 @@
+"""How an edition is chosen, and edition 2's rules for results and decorators."""
+
+import asyncio
+import functools
+import hashlib
+import html
+import logging
+import math
+import os
+import py_compile
+import subprocess
+import sys
+import textwrap
+from types import SimpleNamespace
+
+import pydantic
+import pytest
+from pydantic import BaseModel, Field, computed_field, field_serializer, field_validator
+
+from snakepit import Context, DefinitionError, errors, tool
+from snakepit._telemetry import log
+from snakepit._tools.inferred.notes import notes_on
+from snakepit.testing import Harness
+
+
+class Item(BaseModel):
+    name: str
+    address: str = ""
+    price: float
+    stock: int | None = None
+
+    @field_validator("name")
+    @classmethod
+    def escape(cls, name):
+        return html.escape(name)
+
+    @field_serializer("price")
+    def in_euros(self, price):
+        return price / 100
+
+    @field_serializer("address")
+    def hashed(self, address):
+        return hashlib.sha256(address.encode()).hexdigest()
+
+    @computed_field
+    def is_free(self) -> bool:
+        return self.price == 0
+
+
+class Order(BaseModel):
+    items: list[Item]
+    best: Item | None = None
+
+
+class OwnDump(BaseModel):
+    price: float
+
+    def model_dump(self, **options):
+        return {"price": super().model_dump(**options)["price"] / 100}
+
+
+ROW = {"name": "<b>", "address": "ann@example.com", "price": 1250.0}
+
+
+def sent(hint, value, **knobs):
+    def give():
+        return value
+
+    give.__annotations__ = {"return": hint}
+    with Harness(tool(give), declared=True, edition=2, **knobs) as tools:
+        return tools.call("give")
+
+
+def by_pydantic(hint, value):
+    """Is what FastAPI does with a response model."""
+    adapter = pydantic.TypeAdapter(hint)
+    return adapter.dump_python(adapter.validate_python(value, from_attributes=True), mode="json")
+
+
+@pytest.mark.parametrize("check", [False, True])
+@pytest.mark.parametrize(
+    "row",
+    [ROW, ROW | {"id": 7}, dict(reversed(ROW.items())), Item(**ROW).model_dump()],
+    ids=["own keys", "further key", "other order", "dump"],
+)
+def test_dict_is_validated_once_and_serialized_once(row, check, caplog):
+    for hint, value in [
+        (Item, row),
+        (Item | None, row),
+        (list[Item], [row, row]),
+        (list[Item], [row, Item(**ROW), SimpleNamespace(**row)]),
+        (dict[str, Item], {"a": row}),
+        (Order, {"items": [row], "best": row}),
+        (list[Order], [{"items": [row]}]),
+    ]:
+        assert sent(hint, value, check_results=check) == by_pydantic(hint, value)
+    assert [r for r in caplog.records if r.levelno >= logging.ERROR] == []
+
+
+def test_validator_runs_once_for_each_dict_and_leaves_it_unchanged():
+    runs = []
+
+    class Cents(BaseModel):
+        price: int
+
+        @pydantic.model_validator(mode="before")
+        @classmethod
+        def convert(cls, data):
+            runs.append(data["price"])
+            data["price"] *= 100
+            return data
+
+    rows = [{"price": 1}, {"price": 2}]
+    assert sent(list[Cents], rows) == [{"price": 100}, {"price": 200}]
+    assert sent(Cents, rows[0]) == {"price": 100}
+    assert runs == [1, 2, 1]
+
+
+def test_overridden_model_dump_runs_once_on_a_dict():
+    assert sent(list[OwnDump], [{"price": 1250.0}]) == [{"price": 12.5}]
+
+
+def test_dict_that_the_model_refuses_fails_with_its_place():
+    with pytest.raises(errors.InvalidResultError) as refused:
+        sent(list[Item], [ROW, ROW | {"price": "much"}])
+    assert refused.value.path.startswith("$[1]")
+    assert "number" in refused.value.message
+
+
+def test_nan_of_a_data_frame_is_none_where_the_model_takes_no_float():
+    assert [item["stock"] for item in sent(list[Item], [ROW | {"stock": math.nan}])] == [None]
+
+
+def test_many_dicts_tell_the_log_of_a_dropped_field(monkeypatch):
+    lines = []
+    monkeypatch.setattr(log, "report_dropped", lines.append)
+    sent(list[Item], [ROW, ROW | {"secret": 1}])
+    assert ["without its field 'secret'" in line for line in lines] == [True]
+
+
+def spy(seen):
+    def decorate(function):
+        @functools.wraps(function)
+        def wrapper(*args, **kwargs):
+            seen.append((args, kwargs))
+            return function(*args, **kwargs)
+
+        return wrapper
+
+    return decorate
+
+
+def test_wrapper_gets_required_arguments_by_place_and_given_optional_ones_by_name():
+    seen = []
+
+    @tool
+    @spy(seen)
+    def greet(ctx: Context, name: str, lang: str = "en", *, loud: bool, n: int = Field(1)):
+        return [ctx is not None, name, lang, loud, n]
+
+    with Harness(greet, edition=2) as tools:
+        assert tools.call("greet", name="a", loud=True) == [True, "a", "en", True, 1]
+        tools.call("greet", lang="en", loud=False, name="b", n=2)
+    assert [(args[1:], kwargs) for args, kwargs in seen] == [
+        (("a",), {"loud": True, "n": 1}),
+        (("b",), {"lang": "en", "loud": False, "n": 2}),
+    ]
+
+
+def test_method_and_async_tool_follow_the_same_rule():
+    seen = []
+
+    class Tools:
+        @tool
+        @spy(seen)
+        async def add(self, a: int, b: int = 1) -> int:
+            await asyncio.sleep(0)
+            return a + b
+
+    with Harness(Tools, edition=2) as tools:
+        assert tools.call("add", a=2) == 3
+        assert seen == [((tools.adapter, 2), {})]
+
+
+@pytest.mark.parametrize(
+    "wrap",
+    [
+        lambda f: lambda **kwargs: f(**kwargs),  # noqa: PLW0108
+        lambda f: lambda *args: f(*args),  # noqa: PLW0108
+        lambda f: lambda a, *args, **kwargs: f(a, *args, **kwargs),  # noqa: PLW0108
+        lambda f: lambda b, *args, **kwargs: f(*args, b=b, **kwargs),
+        lambda f: lambda b, a, c=3: f(a, b, c),
+        functools.cache,
+        pydantic.validate_call,
+    ],
+)
+@pytest.mark.parametrize("is_covered", [False, True])
+def test_wrapper_gets_by_place_only_what_its_signature_takes(wrap, is_covered):
+    def digits(a: int, b: int, c: int = 3) -> int:
+        return 100 * a + 10 * b + c
+
+    wrapped = functools.wraps(digits)(wrap(digits))
+    with Harness(tool(spy([])(wrapped) if is_covered else wrapped), edition=2) as tools:
+        assert tools.call("digits", b=2, a=1) == 123
+        assert tools.call("digits", b=2, a=1, c=4) == 124
+
+
+WRAPPERS = [
+    "if args not in seen:\n    seen[args] = f(*args, **kwargs)\nreturn seen[args]",
+    "if not known(args):\n    save(args, f(*args, **kwargs))\nreturn seen[args]",
+    'kwargs.setdefault("lang", "de")\nreturn f(*args, **kwargs)',
+    'kwargs.setdefault("lang", "de")\nstr(kwargs["lang"])\nreturn f(*args, **kwargs)',
+    "return f(*args, **{**D, **kwargs})",
+    "return f(*args, **dict(D, **kwargs))",
+]
+
+PROGRAM = """
+import functools
+import snakepit
+from pydantic import BaseModel, field_validator
+
+snakepit.edition(2)
+D, seen = {"lang": "de"}, {}
+known, save = seen.__contains__, seen.__setitem__
+
+class Name(BaseModel):
+    text: str
+    twice = field_validator("text")(lambda text: 2 * text)
+
+@snakepit.tool
+def name() -> Name:
+    return {"text": "a"}
+"""
+
+DECORATED = """
+def decorate(f):
+    @functools.wraps(f)
+    def wrapper(*args, **kwargs):
+{body}
+    return wrapper
+
+@snakepit.tool
+@decorate
+def square{number}(n: int, lang: str = "en") -> list:
+    return [n * n, lang]
+"""
+
+CHECK = """
+import sys
+import program
+from snakepit.testing import Harness
+
+with Harness(program, declared=True) as tools:
+    assert tools.call("name") == {"text": "aa"}
+    for name in set(tools.tools) - {"name"}:
+        program.seen.clear()
+        plain = [getattr(program, name)(n) for n in (2, 3)]
+        program.seen.clear()
+        assert [tools.call(name, n=n) for n in (2, 3)] == plain, name
+assert not [name for name in sys.modules if ".inferred" in name]
+"""
+
+
+@pytest.mark.parametrize("has_source", [True, False])
+def test_each_spelling_gives_what_python_gives_and_loads_no_guess(tmp_path, has_source):
+    bodies = (textwrap.indent(body, 8 * " ") for body in WRAPPERS)
+    source = tmp_path / "program.py"
+    source.write_text(
+        PROGRAM + "".join(DECORATED.format(body=b, number=i) for i, b in enumerate(bodies))
+    )
+    if not has_source:
+        py_compile.compile(str(source), str(source.with_suffix(".pyc")))
+        source.unlink()
+    subprocess.run([sys.executable, "-c", CHECK], cwd=tmp_path, check=True)  # noqa: S603
+
+
+def test_comment_at_the_left_margin_changes_no_cache_of_edition_1(tmp_path):
+    body = "# print(args)\n" + textwrap.indent(WRAPPERS[0], 8 * " ")
+    head = "import functools, snakepit\nseen = {}\n"
+    (tmp_path / "margin.py").write_text(
+        head + DECORATED.format(body=body, number="").replace(', lang: str = "en"', "", 1)
+        .replace(", lang]", "]")
+    )  # fmt: skip
+    with Harness(str(tmp_path / "margin.py")) as tools:
+        assert [tools.call("square", n=n) for n in (2, 3)] == [[4], [9]]
+
+
+def test_notes_name_the_tools_for_which_edition_1_guesses():
+    class Tools:
+        @tool
+        @spy([])
+        def wrapped(self, n: int) -> int: ...
+
+        @tool
+        def order(self) -> Order: ...
+
+        @tool
+        def plain(self, n: int) -> int: ...
+
+    with Harness(Tools) as tools:
+        notes = [note for t in tools._toolbox.tools.values() for note in notes_on(t)]
+    assert [note.partition(":")[0] for note in notes] == ["tool order", "tool wrapped"]
+    assert "returns for Item " in notes[0]
+
+
+TOOL = "import snakepit\n@snakepit.tool\ndef one() -> int: ...\n"
+
+
+@pytest.mark.parametrize(
+    ("line", "knob", "refusal"),
+    [
+        ("snakepit.edition(2)", "", ""),
+        ("snakepit.edition(2)", "2", ""),
+        ("import library", "2", ""),
+        ("snakepit.edition(2)", "1", "states edition 2, but the knob edition is 1"),
+        ("snakepit.edition(1)", "2", "states edition 1, but the knob edition is 2"),
+        ("import library", "", "the module library states edition 2, but the adapter has 1"),
+        ("snakepit.edition(3)", "", "the editions 1 to 2, and not 3"),
+        ("", "3", "newest edition is 2"),
+    ],
+)
+def test_worker_has_one_edition_or_says_why_not(tmp_path, line, knob, refusal):
+    (tmp_path / "library.py").write_text("import snakepit\nsnakepit.edition(2)\n")
+    (tmp_path / "tools.py").write_text(TOOL + line)
+    done = subprocess.run(  # noqa: S603
+        [sys.executable, "-m", "snakepit", "--describe", str(tmp_path / "tools.py")],
+        env=os.environ | {"SNAKEPIT_WORKER_EDITION": knob},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert refusal in done.stderr
+    assert bool(done.returncode) == bool(refusal)
+
+
+def test_harness_refuses_another_edition_than_the_adapter_states(tmp_path):
+    (tmp_path / "stating.py").write_text(TOOL + "snakepit.edition(2)")
+    with pytest.raises(DefinitionError, match="states edition 2"):
+        Harness(str(tmp_path / "stating.py"), edition=1)
