@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -21,6 +22,16 @@ func outdatedSDK(r *snakepitv1.DescribeResponse, settings driver.WorkerSettings)
 		return "the workers' SDK is too old for filter_results=false: HTTP and MCP get only the declared fields" + cure
 	}
 	return ""
+}
+
+// checkEdition refuses a Python worker whose SDK has ignored the knob edition. Such an SDK follows edition 1.
+func checkEdition(r *snakepitv1.DescribeResponse, edition int) error {
+	if edition <= 1 || r.GetEdition() != 0 || r.GetRuntime() != "cpython" {
+		return nil
+	}
+	e := errdefs.New(errdefs.StartFailed, "the knob edition is %d, but the workers' SDK is too old for editions", edition)
+	e.Hint = "install this version's SDK with `snakepit install-sdk`"
+	return e
 }
 
 // reportOutdatedSDK logs the text of outdatedSDK once for each pool.

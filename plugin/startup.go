@@ -187,9 +187,13 @@ func checkHealth(ctx context.Context, d dispensed) error {
 
 // describe waits for the adapter's set-up.
 func (s *startup) describe(ctx context.Context, d dispensed) (driver.Description, error) {
-	r, err := d.worker.Describe(errdefs.AskForWhole(ctx), &snakepitv1.DescribeRequest{ResultAliases: s.spec.Settings.ResultAliases})
+	request := &snakepitv1.DescribeRequest{ResultAliases: s.spec.Settings.ResultAliases, EditionNotes: s.spec.Examined}
+	r, err := d.worker.Describe(errdefs.AskForWhole(ctx), request)
 	if err != nil {
 		return driver.Description{}, fmt.Errorf("describe: %w", errdefs.FromStatus(err))
+	}
+	if err := checkEdition(r, s.spec.Settings.Edition); err != nil {
+		return driver.Description{}, err
 	}
 	desc, err := descriptionOf(r)
 	if err != nil {

@@ -130,6 +130,7 @@ type Settings struct {
 	FilterResults         bool
 	CheckResults          bool
 	ResultAliases         bool
+	Edition               int
 	BLASThreads           int
 	GPUsPerWorker         int
 

@@ -259,6 +259,11 @@ func callKnobs() []Knob {
 			slot: in(func(s *Settings) *int64 { return &s.MaxPayload }),
 		},
 		{
+			Name: "edition", Kind: Int, Default: "1", Min: "1", Max: "2", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text: "The edition of the Python SDK's rules by which the adapter is written. Use 2 for new code. If the knob isn't set, an adapter can choose with `snakepit.edition(2)`. If the two disagree, the pool doesn't start.",
+			slot: in(func(s *Settings) *int { return &s.Edition }),
+		},
+		{
 			Name: "strict_results", Kind: Bool, Default: "false", Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "What happens if a result has a value that can't be encoded. With true, the call fails, and the error has the value's path. With false, a marker takes the value's place.",
 			slot: in(func(s *Settings) *bool { return &s.StrictResults }),

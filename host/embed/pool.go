@@ -87,13 +87,21 @@ func workerSettings(p config.Pool) host.WorkerSettings {
 		StrictResults: k.StrictResults, ResultAliases: k.ResultAliases, CheckResults: k.CheckResults, WholeResults: !k.FilterResults,
 		MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
 		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
-		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs),
+		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs), Edition: edition(p),
 		Slots:       k.Slots, Fork: k.Start == "fork", Threads: threads(p), GPUs: k.GPUsPerWorker, PerSession: k.WorkerPerSession,
 		Limits: host.Limits{
 			Memory: unbounded(k.LimitMemory, config.Unlimited, 0), OpenFiles: unbounded(k.LimitOpenFiles, config.Unlimited, 0),
 			Processes: unbounded(k.LimitProcesses, config.Unlimited, 0), CPU: k.LimitCPU,
 		},
 	}
+}
+
+// edition is zero unless the user has set the knob, so that the adapter can choose.
+func edition(p config.Pool) int {
+	if p.Origin("edition") == (config.Origin{}) {
+		return 0
+	}
+	return p.Settings.Edition
 }
 
 // threads is zero, the engine's default, unless the user or the pool's profile has set blas_threads.

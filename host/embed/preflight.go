@@ -46,7 +46,7 @@ func Examine(cfg Config) (Preflight, error) {
 		DataFolder: folders.DataFolder, Writable: folders.Writable, Disk: datadir.DiskOf(folders.DataFolder),
 	}
 	for i, p := range s.pools {
-		spec := driver.Spec{Pool: p.Name, Worker: "trial", Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
+		spec := driver.Spec{Pool: p.Name, Worker: "trial", Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout, Examined: true}
 		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], s.environmentOf(i), spec, ownPaths(s.loaded, cfg.DataDir)})
 	}
 	return f, nil

@@ -31,6 +31,9 @@ func DigestAsReleased(spec driver.Spec) string {
 	if spec.Settings.AdapterArgs != "" {
 		of = append(of, "SNAKEPIT_WORKER_ARGS", spec.Settings.AdapterArgs)
 	}
+	if spec.Settings.Edition != 0 {
+		of = append(of, "edition", spec.Settings.Edition)
+	}
 	if c.Inherit != nil {
 		of = append(of, "inherit", c.Inherit)
 	}

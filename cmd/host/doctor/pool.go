@@ -52,6 +52,9 @@ func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
 	d.profile(p.Settings, took)
 	d.schemas(worker.Tools)
 	d.hints(worker.Tools)
+	for _, note := range worker.EditionNotes {
+		d.report(Warning, "edition", note, "`snakepit manual upgrading` says how to move to edition 2")
+	}
 }
 
 func failedPart(err error) string {

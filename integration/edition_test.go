@@ -1,0 +1,52 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
+)
+
+const spiedTool = `import functools
+import snakepit
+
+def spy(function):
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        return f"{args} {kwargs}"
+    return wrapper
+
+@snakepit.tool
+@spy
+def greet(name: str, lang: str = "en") -> str: ...
+`
+
+func TestKnobOrAdapterChoosesTheEditionAndDoctorNamesTheGuesses(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p := newPlace(t)
+	p.write(t, "silent.py", spiedTool)
+	p.write(t, "stating.py", spiedTool+"snakepit.edition(2)\n")
+	run := func(command string) outcome {
+		return p.run(t, append(strings.Fields(command), "--set", "python="+program.Python(t))...)
+	}
+	const first, second = `() {'name': 'ann', 'lang': 'en'}`, `('ann',) {}`
+	for command, want := range map[string]string{
+		"call silent.py greet name=ann":                   first,
+		"call silent.py greet name=ann --set edition=2":   second,
+		"call stating.py greet name=ann":                  second,
+		"call stating.py greet name=ann --set start=fork": second,
+		"call stating.py greet name=ann --set edition=1":  "the adapter states edition 2, but the knob edition is 1",
+		"doctor silent.py":                                "tool greet: the code of its decorators decides",
+	} {
+		if o := run(command); !strings.Contains(o.stdout+o.stderr, want) {
+			t.Errorf("%s: want %q, got %+v", command, want, o)
+		}
+	}
+	if o := run("doctor stating.py"); strings.Contains(o.stdout, "edition") || !strings.Contains(o.stdout, "is imported") {
+		t.Errorf("under edition 2: %+v", o)
+	}
+}
