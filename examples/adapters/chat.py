@@ -8,7 +8,9 @@ import random
 from collections import defaultdict
 from collections.abc import Iterator
 
-from snakepit import Session, resource, tool
+from snakepit import Session, edition, resource, tool
+
+edition(2)
 
 KEPT = 20  # messages in the session's state
 

@@ -6,7 +6,9 @@ from typing import Annotated
 from msgspec import Meta
 from PIL import Image, ImageOps
 
-from snakepit import File, tool
+from snakepit import File, edition, tool
+
+edition(2)
 
 Pixels = Annotated[int, Meta(ge=1, le=4096)]
 

@@ -6,7 +6,9 @@ from msgspec import Meta
 from sklearn.datasets import load_iris
 from sklearn.ensemble import RandomForestClassifier
 
-from snakepit import preload, tool
+from snakepit import edition, preload, tool
+
+edition(2)
 
 Flower = Annotated[list[float], Meta(min_length=4, max_length=4)]
 

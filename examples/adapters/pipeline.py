@@ -5,7 +5,9 @@ from dataclasses import dataclass, field
 
 import pandas as pd
 
-from snakepit import File, resource, tool
+from snakepit import File, edition, resource, tool
+
+edition(2)
 
 
 @dataclass

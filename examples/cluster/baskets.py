@@ -1,6 +1,8 @@
 """Shopping baskets that outlive the worker, and the host, that they were filled on."""
 
-from snakepit import Adapter, Context, tool
+from snakepit import Adapter, Context, edition, tool
+
+edition(2)
 
 
 class Baskets(Adapter):

@@ -4,7 +4,9 @@ import os
 
 import pandas as pd
 
-from snakepit import Adapter, Context, tool
+from snakepit import Adapter, Context, edition, tool
+
+edition(2)
 
 
 def basket_of(ctx: Context) -> pd.DataFrame:

@@ -13,7 +13,9 @@ from numpy.typing import NDArray
 from tokenizers import Tokenizer
 from tqdm import tqdm
 
-from snakepit import preload, tool
+from snakepit import edition, preload, tool
+
+edition(2)
 
 MAX_TOKENS = 256  # as in the model's own configuration
 

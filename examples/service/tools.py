@@ -3,7 +3,9 @@
 import time
 from collections.abc import Iterator
 
-from snakepit import Context, File, tool
+from snakepit import Context, File, edition, tool
+
+edition(2)
 
 
 @tool

@@ -84,6 +84,7 @@ func workerFigures() []figure {
 		{"kill-fork-1-ms", "20 ms", 28, "the same with both"},
 		{"fifty-forked-s", "1.9 s", 2.7, "from the first of 50 forked workers to the last"},
 		{"fifty-forked-memory", "0.12", 0.145, "the memory (PSS) of each, to an executed worker's"},
+		{"dicts-to-pydantic", "1.7", 2, "a declared result of 1,000 dicts for a model with a validator, to pydantic alone"},
 		{"open-each-ms", "1.8 ms", 2.5, "opening a session by its first call, with `prefetch: 0`"},
 		{"open-all-s", "32 s", 45, "opening 100,000 sessions, with `prefetch: 64`"},
 		{"restore-all-s", "11 s", 15.5, "restoring them from a backup"},
