@@ -4,25 +4,27 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
 from snakepit._api.adapter import Adapter
 from snakepit._api.tool import definition_of
 from snakepit._calls import wire
 from snakepit._sessions import memorytools
-from snakepit._sessions.memory.checkpoint import Checkpoint, migrated
+from snakepit._sessions.memory.checkpoint import Checkpoint, keys_at_fault, migrated
 from snakepit._sessions.pickling import failures
 from snakepit._sessions.session import Session
 from snakepit._tools.lastingsession import LastingSession
 from snakepit._tools.toolloop import ToolLoop, outcome_of
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable
+    from collections.abc import Awaitable, Sequence
 
     from snakepit._calls.call import Call
     from snakepit._sessions.memory.image import Image
     from snakepit._sessions.memory.memory import Memory
+
+_MAX_NAMED: Final = 8
 
 
 class Migration:
@@ -52,12 +54,13 @@ class Migration:
                 raise _failure("can't be loaded now", e, advice) from e
             if self._hook is None:
                 advice = "bring the old code back, or convert it in on_memory_migrate"
-                raise _failure("can't be unpickled", e, advice) from e
+                raise _failure("can't be unpickled", e, advice, image.keys_at_fault({})) from e
             checkpoint = Checkpoint(image, e)
         try:
             return migrated(checkpoint, self._run_hook(checkpoint, call))
         except Exception as e:
-            raise _failure("can't be migrated", e, "mend on_memory_migrate") from e
+            keys = keys_at_fault(checkpoint, e)
+            raise _failure("can't be migrated", e, "mend on_memory_migrate", keys) from e
 
     def _run_hook(self, checkpoint: Checkpoint, call: Call) -> object:
         request = call.request
@@ -90,8 +93,12 @@ def _await(work: Awaitable[Any], loop: ToolLoop, call: Call) -> object:
     return value
 
 
-def _failure(what: str, cause: Exception, advice: str) -> errors.Error:
+def _failure(what: str, cause: Exception, advice: str, keys: Sequence[str] = ()) -> errors.Error:
     described = wire.describe(cause)
     text = f"the checkpoint of the session's memory {what}: {described.type}: {described.message}"
+    if keys:
+        more = f" and {len(keys) - _MAX_NAMED} more" if len(keys) > _MAX_NAMED else ""
+        named = ", ".join(map(repr, keys[:_MAX_NAMED]))
+        text += f" (in the {'key' if len(keys) == 1 else 'keys'} {named}{more})"
     hint = f"the checkpoint is kept; {advice}, or close the session to begin anew"
     return errors.ToolFailedError(wire.cut(text), hint=hint, exception=described)

@@ -21,7 +21,6 @@ from typing_extensions import override
 
 from snakepit._interpreter.confined import caveats, extras, homes, reducers
 from snakepit._interpreter.confined.blame import FATAL
-from snakepit._interpreter.confined.salvage import Salvage
 from snakepit._interpreter.confined.workspace import Surroundings  # noqa: TC001  for msgspec
 from snakepit._interpreter.messages import News
 from snakepit._interpreter.plain import cut
@@ -30,6 +29,7 @@ from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
 from snakepit._sessions.memory.memory import Memory
 from snakepit._sessions.memory.pieces import PieceReader
 from snakepit._sessions.pickling import failures
+from snakepit._sessions.pickling.salvage import Salvage
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -189,10 +189,18 @@ def _loaded(packed: Packed, blame: Blame) -> tuple[dict[str, Any], dict[str, str
             return _Unpickler(source, buffers=packed.buffers).load()[1], {}
         gc.collect()  # the half-built variables would count against limit_memory
     source = PieceReader(pieces, gives_views=False)
-    return Salvage(source, packed.buffers, blame).load()
+
+    def veto(step: int, code: str) -> str | None:
+        return None if blame.begin(step, code=code) else FATAL
+
+    salvage = Salvage(source, packed.buffers, veto, BaseException)
+    _, items = salvage.load()
+    reasons = salvage.reasons_of(items)
+    return {name: value for name, value in items.items() if name not in reasons}, reasons
 
 
 class _Unpickler(pickle.Unpickler):
     @override
     def persistent_load(self, pid: Any, /) -> Any:
-        return reducers.persistent_load(pid)
+        """Takes what a stand-in has been unpickled as."""
+        return pid

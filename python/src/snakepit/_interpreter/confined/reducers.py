@@ -40,11 +40,6 @@ _NUMPY_NAN: Final = Call(moduleobjects.find, "numpy", "nan")
 _SUPPRESS: Final = Call(moduleobjects.find, "argparse", "SUPPRESS")
 
 
-def persistent_load(loaded: object) -> object:
-    """Takes what a stand-in has been unpickled as."""
-    return loaded
-
-
 def stand_in(value: object) -> Call | None:
     """Replaces what belongs to this process. Only this hook of a pickler sees texts and dicts."""
     if type(value) is str:
@@ -146,7 +141,7 @@ RULES: Final = (
     Rule(object, _reduce_of_polars),
     Rule(object, _reduce_object),
 )
-"""They go with stand_in, and the unpickler needs persistent_load."""
+"""They go with stand_in."""
 
 
 def namespace() -> dict[str, Any]:

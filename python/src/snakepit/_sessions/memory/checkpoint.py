@@ -21,6 +21,7 @@ class Checkpoint:
         """What unpickling has raised."""
         self._image = image
         self._loaded = Memory()
+        self._last_failure: tuple[Exception, Mapping[str, object]] = error, {}
 
     def load(self, renamed: Mapping[str, object] | None = None) -> dict[Any, Any]:
         """Unpickles the checkpoint again. Each call gives new objects.
@@ -38,8 +39,18 @@ class Checkpoint:
         Raises:
             Exception: what unpickling raises.
         """
-        self._loaded = self._image.unpickle_copy(renamed or {})
+        try:
+            self._loaded = self._image.unpickle_copy(renamed or {})
+        except Exception as e:
+            self._last_failure = e, renamed or {}
+            raise
         return self._loaded
+
+
+def keys_at_fault(checkpoint: Checkpoint, raised: Exception) -> list[str]:
+    """Names the keys that don't load, if the hook has raised the error of its last load."""
+    failure, renamed = checkpoint._last_failure  # noqa: SLF001  a method would be offered to hooks
+    return checkpoint._image.keys_at_fault(renamed) if raised is failure else []  # noqa: SLF001
 
 
 def migrated(checkpoint: Checkpoint, result: object) -> Memory:

@@ -18,11 +18,11 @@ import pickle
 import sys
 import typing
 from collections import OrderedDict
-from types import CellType, CodeType, FunctionType, MappingProxyType
+from types import CellType, CodeType, FunctionType, MappingProxyType, MemberDescriptorType
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._sessions import ownmodules
-from snakepit._sessions.memory import bytecode, enums, methods, names
+from snakepit._sessions.memory import bytecode, dicts, enums, methods, names
 from snakepit._sessions.pickling import cloud
 from snakepit._sessions.pickling.deferred import Call
 from snakepit._values.annotations import read_annotations
@@ -129,8 +129,30 @@ def namespaces_of(kind: type) -> list[methods.Space]:
 
 
 def make_class(first: Any, make: Callable[..., object], arguments: Any) -> object:
-    """Makes an empty class after its namespaces, or a code object with its origin."""
-    return bytecode.load(first, arguments) if make is CodeType else make(*arguments)
+    """Makes an empty class, a code object, or an object that may be in a cycle.
+
+    In that order, first has the namespaces, the origin, or the early attributes. Every SDK has this
+    function, and the earlier ones ignore first.
+    """
+    if make is CodeType:
+        return bytecode.load(first, arguments)
+    made = make(*arguments)
+    if type(first) is dict:
+        _set_early(made, first)
+    return made
+
+
+def _set_early(made: object, attributes: dict[str, Any]) -> None:
+    kind = type(made)
+    if dicts.has_own_hook(
+        kind, "__setstate__"
+    ):  # new code has added it, and may choose other names
+        return
+    for name, value in attributes.items():
+        if type(getattr(kind, name, None)) is MemberDescriptorType:
+            object.__setattr__(made, name, value)
+        elif kind.__dictoffset__:
+            vars(made)[name] = value
 
 
 def refuse_hooks(kind: type) -> None:

@@ -27,6 +27,13 @@ HOOKS: Final = (
 _OF_ITEMS: Final = ("items", "__setitem__")
 
 
+def has_own_hook(kind: type, name: str) -> bool:
+    """Tells whether a class has one of HOOKS, other than that of object or of dataclasses."""
+    hook = getattr(kind, name, None)
+    is_standard = getattr(hook, "__module__", None) == "dataclasses"
+    return hook is not getattr(object, name, None) and not is_standard
+
+
 def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
     """Chooses how the objects of a class are pickled. Gives None where their own way is right."""
     bases: tuple[Any, ...] = defaultdict, Counter

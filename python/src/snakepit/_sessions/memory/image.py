@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import io
 import mmap
 import pickle
 from typing import TYPE_CHECKING, Final
 
+from snakepit._sessions.memory import faults
 from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.mappings import address_of
 from snakepit._sessions.memory.pieces import PieceReader
@@ -57,9 +59,14 @@ class Image:
         copies = [allocate(len(buffer)) for buffer in self._buffers]
         for copy, buffer in zip(copies, self._buffers, strict=True):
             copy[:] = buffer
-        unpickler = Renaming(PieceReader([self._pickle]), buffers=map(pickle.PickleBuffer, copies))
-        unpickler.renamed = renamed
-        return self._load(unpickler)
+        buffers = map(pickle.PickleBuffer, copies)
+        return self._load(Renaming(PieceReader([self._pickle]), renamed, buffers))
+
+    def keys_at_fault(self, renamed: Mapping[str, object]) -> list[str]:
+        """Names the keys for which a load has failed. It may change the image's buffers."""
+        names = Renaming(io.BytesIO(), renamed)
+        names.adapter = self.adapter
+        return faults.keys_in(self._pickle, list(map(pickle.PickleBuffer, self._buffers)), names)
 
     def _load(self, unpickler: Unpickler) -> Memory:
         unpickler.adapter = self.adapter

@@ -18,12 +18,15 @@ So a change of one part never shifts the chunks of another.
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from snakepit import errors
 from snakepit._sessions.memory.loss import MemoryLoss  # noqa: TC001  msgspec reads the hint
+
+if TYPE_CHECKING:
+    from collections.abc import Sized
 
 FORMAT: Final = 1
 FORMAT_WITH_FILES: Final = 2
@@ -68,6 +71,15 @@ class Layout(_Numbered):
     def whole_pickle(self) -> int:
         """Gives the bytes of the pickle with its payloads."""
         return self.pickle + sum(size for _, size in self.payloads)
+
+
+def is_payload(data: Sized, *, after: bytes | bytearray) -> bool:
+    """Tells a pickler's write of a payload from a frame: what it comes after ends with its size."""
+    size = len(data)
+    if size < MIN_PART:
+        return False
+    as_long = size.to_bytes(8, "little")
+    return after.endswith((as_long, as_long[:4]))
 
 
 def encode(layout: Layout) -> bytes:

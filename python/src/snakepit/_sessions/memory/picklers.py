@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from snakepit._sessions.memory import (
     copies,
+    cycles,
     dicts,
     exceptions,
     modules,
@@ -80,7 +81,7 @@ def reducer_of(kind: type) -> Callable[[Any], Any]:
     if issubclass(kind, BaseException):
         return exceptions.reducer_of(kind)
     found = (module.reducer_of(kind) for module in (tables, records, dicts, symbolic))
-    return next(filter(None, found), _REDUCE)
+    return cycles.reducer_of(kind, next(filter(None, found), _REDUCE))
 
 
 def _refusal(reason: str) -> Callable[[Any], NoReturn]:

@@ -12,7 +12,7 @@ from typing_extensions import override
 from snakepit._sessions.memory.unpickler import Unpickler
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection, Iterable, Mapping
 
 # The last one is that of pydantic's version 1.
 _PARTS_OF_MODEL: Final = (
@@ -41,11 +41,15 @@ class _Namespace(SimpleNamespace):
 class Renaming(Unpickler):
     """Takes what Checkpoint.load takes."""
 
-    renamed: Mapping[str, object]
+    def __init__(
+        self, file: Any, renamed: Mapping[str, object], buffers: Iterable[Any] = ()
+    ) -> None:
+        super().__init__(file, buffers=buffers)
+        self.renamed = renamed
+        self._chosen: list[object] = []  # a hook may stay for older checkpoints than this one
 
     @override
     def load(self) -> Any:
-        self._chosen: list[object] = []  # a hook may stay for older checkpoints than this one
         made: list[SimpleNamespace] = []
         before = _made.set(made)
         try:

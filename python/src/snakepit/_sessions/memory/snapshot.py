@@ -8,7 +8,14 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._sessions.memory import picklers
-from snakepit._sessions.memory.layout import FORMAT, FORMAT_WITH_FILES, MAX_CHUNK, MIN_PART, Layout
+from snakepit._sessions.memory.layout import (
+    FORMAT,
+    FORMAT_WITH_FILES,
+    MAX_CHUNK,
+    MIN_PART,
+    Layout,
+    is_payload,
+)
 from snakepit._sessions.memory.loss import MAX_KEYS, MemoryLoss, combined
 from snakepit._sessions.pickling import failures
 
@@ -147,7 +154,7 @@ class _Parts:
         self._buffers: list[memoryview] = []
 
     def write(self, data: Any, /) -> None:
-        if self._is_payload(data):
+        if is_payload(data, after=self._pickle):
             payload = data if type(data) is bytes else memoryview(data)
             self._payloads.append((len(self._pickle), payload))
         else:
@@ -174,14 +181,6 @@ class _Parts:
             layout.saved_by, layout.saved = saved.session, len(saved.data)
             taken.parts.append(saved.data)
         return taken
-
-    def _is_payload(self, data: Any) -> bool:
-        """Tells a payload from a frame: the write before a payload ends with its size."""
-        size = len(data)
-        if size < MIN_PART:
-            return False
-        as_long = size.to_bytes(8, "little")
-        return self._pickle.endswith((as_long, as_long[:4]))
 
     def _pace(self) -> None:
         self._check()

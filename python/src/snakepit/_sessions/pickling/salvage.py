@@ -1,4 +1,4 @@
-"""Unpickles what can be unpickled of variables that share one pickle.
+"""Unpickles what can be unpickled of values that share one pickle.
 
 The steps of a pickle that run code can fail. Here such a step gives a placeholder, and the pickle
 goes on. Each step also notes which object it has put into which, so that in the end all that leads
@@ -12,15 +12,11 @@ from functools import partial
 from types import BuiltinFunctionType, FunctionType
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._interpreter.confined import reducers
-from snakepit._interpreter.confined.blame import FATAL
 from snakepit._sessions.pickling.failures import reason_of
 
 if TYPE_CHECKING:
     import io
-    from collections.abc import Callable
-
-    from snakepit._interpreter.confined.blame import Blame
+    from collections.abc import Callable, Collection
 
 _SINCE_MARK: Final = 0
 # How many objects an opcode takes from the stack to make a new one.
@@ -53,12 +49,33 @@ class _Placeholder:
     """Stands for an object that couldn't be made."""
 
 
+def arguments_of(*arguments: object) -> tuple[object, ...]:
+    """Stands in for a function of a pickle whose arguments are wanted, although damaged."""
+    return arguments
+
+
 class Salvage:
     """Runs the opcodes of pickle's own unpickler in Python, and catches their failures."""
 
-    def __init__(self, file: io.RawIOBase, buffers: list[Any], blame: Blame) -> None:
-        """Takes a pickle that picklers.dumper has made."""
-        self._blame = blame
+    def __init__(
+        self,
+        file: io.RawIOBase,
+        buffers: list[Any],
+        veto: Callable[[int, str], str | None],
+        caught: type[BaseException],
+        find_class: Callable[[str, str], Any] | None = None,
+    ) -> None:
+        """Prepares the load.
+
+        Args:
+            file: has the pickle.
+            buffers: its out-of-band buffers.
+            veto: gets each step's number and the name of its code, and gives a reason to skip it.
+            caught: what a step may raise without ending the load.
+            find_class: replaces that of the unpickler.
+        """
+        self._veto = veto
+        self._caught = caught
         self._steps = 0
         self._last_parts: list[Any] = []
         self._damaged: dict[int, object] = {}
@@ -67,7 +84,9 @@ class Salvage:
         self._holders: dict[int, list[object]] = {}
         self._alive: list[object] = []  # no other object may get a noted id
         self._unpickler = _UNPICKLER(file, buffers=buffers)
-        self._unpickler.persistent_load = reducers.persistent_load
+        self._unpickler.persistent_load = lambda loaded: loaded
+        if find_class is not None:
+            self._unpickler.find_class = find_class
         table = self._unpickler.dispatch = {**_UNPICKLER.dispatch, pickle.APPEND[0]: _load_append}
         for code, count in _MAKERS.items():
             table[code[0]] = partial(self._make, table[code[0]], count)
@@ -75,19 +94,31 @@ class Salvage:
             table[code[0]] = partial(self._fill, table[code[0]], count)
         table[pickle.POP[0]] = partial(self._pop, table[pickle.POP[0]])
 
-    def load(self) -> tuple[dict[str, Any], dict[str, str]]:
-        """Gives the variables that nothing is missing from, and the reasons of the others."""
-        _, items = self._unpickler.load()
-        intact = {name: value for name, value in items.items() if id(value) not in self._damaged}
-        return intact, {k: self._reasons[id(v)] for k, v in items.items() if k not in intact}
+    def load(self) -> Any:
+        """Gives the pickle's value. Its tuples and dicts are there, whatever they lack."""
+        return self._unpickler.load()
+
+    def objects(self) -> Collection[object]:
+        """Lists what the load has made."""
+        return list(self._unpickler.memo.values())
+
+    def reject(self, loaded: object, failure: Exception) -> None:
+        """Counts an object as damaged, and all that leads to it."""
+        self._failure = reason_of(failure)
+        self._damage(loaded, [])
+
+    def reasons_of(self, items: dict[Any, Any]) -> dict[Any, str]:
+        """Gives the keys of a loaded dict whose values are damaged, with the reasons."""
+        return {k: self._reasons[id(v)] for k, v in items.items() if id(v) in self._damaged}
 
     def _make(self, opcode: Callable[[Any], None], count: int, unpickler: Any) -> None:
         self._steps += 1
         parts, below, depth = _operands(unpickler, count)
         self._last_parts = parts
-        # A tuple runs no code, and the outermost one holds all variables.
-        may_run = opcode.__name__.startswith("load_tuple") or self._are_whole(parts)
-        if may_run and self._run(opcode, unpickler, next(iter(parts), None)):
+        first = next(iter(parts), None)
+        # A tuple runs no code, and the outermost one holds all values.
+        is_harmless = opcode.__name__.startswith("load_tuple") or first is arguments_of
+        if (is_harmless or self._are_whole(parts)) and self._run(opcode, unpickler, first):
             self._note(parts, below[-1])
             return
         _drop_operands(unpickler, below, depth)
@@ -98,8 +129,8 @@ class Salvage:
         self._steps += 1
         parts, below, depth = _operands(unpickler, count)
         target = below[depth - 1]
-        # The dict of all variables must get its other items too.
-        is_harmless = type(target) is dict and all(type(key) is str for key in parts[::2])
+        # The dict of all values must get its other items too.
+        is_harmless = type(target) is dict and self._are_whole(parts[::2])
         may_run = is_harmless or self._are_whole([target, *parts])
         if not (may_run and self._run(opcode, unpickler, type(target))):
             _drop_operands(unpickler, below, depth)
@@ -117,12 +148,12 @@ class Salvage:
         """The opcode runs code of the owner, if that is a class or a function."""
         has_name = issubclass(type(owner), _NAMED)
         code = f"{opcode.__name__} {getattr(owner, '__qualname__', '')}" if has_name else ""
-        if not self._blame.begin(self._steps, code=code):
-            self._failure = FATAL
+        if reason := self._veto(self._steps, code):
+            self._failure = reason
             return False
         try:
             opcode(unpickler)
-        except BaseException as e:  # noqa: BLE001  a variable's own code may raise anything
+        except self._caught as e:
             self._failure = reason_of(e)
             return False
         return True
