@@ -5,7 +5,8 @@ seeded anew in each worker, where generators with equal states get equal seeds: 
 features and labels in step.
 
 A generator of another library than random, numpy and torch keeps its state. So does a RandomState
-that has drawn numbers after a call of its ``seed`` without an argument.
+that has drawn numbers after a call of its ``seed`` without an argument. Two seeds can't be told
+from a missing one: ``secrets.randbits(128)``, and one from 2**48 on for a ``torch.Generator``.
 """
 
 from __future__ import annotations
