@@ -21,7 +21,7 @@ from PIL import Image
 
 from snakepit import errors
 from snakepit._sessions.memory.setupfiles import SetupFiles
-from snakepit._sessions.setupreads import SetupReads
+from snakepit._tools.inferred.setupreads import SetupReads
 
 
 def restore(folder, contents, files=None):

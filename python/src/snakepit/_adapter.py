@@ -7,11 +7,16 @@ in a file of this name. Released hosts do so too, so the file and these function
 from __future__ import annotations
 
 import contextvars
+import gc
 import inspect
+import logging
+import os
 from dataclasses import replace
+from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NoReturn
 
+from snakepit import errors
 from snakepit._api import editions
 from snakepit._api.adapter import Adapter
 from snakepit._api.tool import DefinitionError
@@ -20,7 +25,7 @@ from snakepit._tools import adapterargs, collection, hooks, marked, variables
 from snakepit._tools.resources import Resources
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from snakepit._tools.toolbox import Toolbox
     from snakepit._tools.toolloop import ToolLoop
@@ -123,6 +128,80 @@ def close(toolbox: Toolbox, loop: ToolLoop) -> None:
         _call_if_defined(toolbox.adapter, "close", loop)
     finally:
         toolbox.resources.close()
+
+
+def has_setup(toolbox: Toolbox) -> bool:
+    """Tells whether collect or setup may run code of the adapter."""
+    kind = type(toolbox.adapter)
+    has_method = getattr(kind, "setup", Adapter.setup) is not Adapter.setup
+    is_made = toolbox.adapter is not None and adapterargs.has_constructor(kind)
+    return has_method or is_made or bool(toolbox.resources)
+
+
+class Renewable:
+    """An adapter that is set up more than once. Only the main thread may use it.
+
+    Each time it gets a new instance, and the context variables and working directory of the import.
+    """
+
+    def __init__(self, collect_anew: Callable[[], Toolbox], loop: ToolLoop) -> None:
+        """Is made after the import, and sets nothing up yet."""
+        self.toolbox: Toolbox
+        self._collect_anew, self._loop = collect_anew, loop
+        self._of_import, self._directory = contextvars.copy_context(), Path.cwd()
+        self._variables = self._of_import
+        self._serve: Callable[[Toolbox], None] = lambda _toolbox: None
+
+    def serve_by(self, serve: Callable[[Toolbox], None]) -> None:
+        """Calls serve with this toolbox and each later one, under its context variables."""
+        self._serve = serve
+        self._use(self.toolbox)
+
+    def set_up(self) -> None:
+        """Makes an instance, and does what setup does."""
+        os.chdir(self._directory)
+        self._variables, self._loop.setup_variables = self._of_import.copy(), None
+        toolbox = self._variables.run(self._collect_anew)
+        try:
+            self._variables.run(setup, toolbox, self._loop)
+        except BaseException:
+            ownmodules.forget_adapter(toolbox.adapter)
+            raise
+        ownmodules.record_names()
+        self._use(toolbox)
+
+    def close(self) -> None:
+        """Does what close does, once, and frees the instance. Its tools refuse calls afterwards."""
+        try:
+            self.close_for_good()
+        except (Exception, SystemExit):
+            logging.getLogger("snakepit").exception("the adapter's close has failed")
+        ownmodules.forget_adapter(self.toolbox.adapter)
+        self._variables, self._loop.setup_variables = self._of_import.copy(), None
+        self._use(_without_adapter(self.toolbox))
+        gc.collect()  # a later finalizer would write its buffer over the session's file
+
+    def close_for_good(self) -> None:
+        """Does what close does, at the worker's end."""
+        self._variables.run(close, self.toolbox, self._loop)
+
+    def _use(self, toolbox: Toolbox) -> None:
+        self.toolbox = toolbox
+        self._variables.run(self._serve, toolbox)
+
+
+def _without_adapter(toolbox: Toolbox) -> Toolbox:
+    """Gives a toolbox that is described alike, and refers to no instance or resource."""
+    tools = {name: replace(tool, function=_refuse) for name, tool in toolbox.tools.items()}
+    own_hooks = {name: replace(hook, function=_refuse) for name, hook in toolbox.hooks.items()}
+    fallback = toolbox.fallback and replace(toolbox.fallback, function=_refuse)
+    closed = replace(toolbox, tools=tools, hooks=own_hooks, fallback=fallback)
+    return replace(closed, adapter=None, resources=Resources())
+
+
+def _refuse(*_positional: object, **_named: object) -> NoReturn:
+    text = "the adapter is closed until the session's files are restored"
+    raise errors.InternalError(text, hint="call again")
 
 
 def _call_if_defined(adapter: object | None, name: str, loop: ToolLoop) -> None:

@@ -12,6 +12,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import faulthandler
+import functools
 import logging
 import os
 import sys
@@ -22,7 +23,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from snakepit import _adapter, _target, errors
-from snakepit._api import context
+from snakepit._api import context, editions
 from snakepit._api.tool import DefinitionError
 from snakepit._calls import pathhint, wire
 from snakepit._calls.dispatch import Dispatcher
@@ -37,17 +38,20 @@ from snakepit._process.service import WorkerService
 from snakepit._sessions import ownmodules
 from snakepit._sessions.folder import own_folder
 from snakepit._telemetry import log
+from snakepit._tools import adapterargs
 from snakepit._tools.toolloop import ToolLoop
 from snakepit.plugin import Handshake, Plugin, PluginError
 from snakepit.plugin._shutdown import ignore_interrupts
 
 if TYPE_CHECKING:
     import socket
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator, Mapping
 
     import grpc.aio
 
+    from snakepit._calls.setuprerun import SetupRerun
     from snakepit._sandbox.policy import Policy
+    from snakepit._sessions.memory.setupfiles import Reads
     from snakepit._tools.toolbox import Toolbox
     from snakepit.plugin import RunningPlugin
     from snakepit.v1 import worker_pb2
@@ -79,17 +83,17 @@ _OOM_SCORE: Final = 500
 _logger: Final = logging.getLogger("snakepit")
 
 
-def serve(target: str, load: Callable[[], Toolbox] | None = None) -> NoReturn:
+def serve(target: str, find: Callable[[], object] | None = None) -> NoReturn:
     """Serves an adapter until the process ends.
 
     Args:
         target: FILE.py, FILE.py:Class, MODULE or MODULE:Class.
-        load: gives the adapter's tools in a forked process; None imports the target.
+        find: gives what the target names in a forked process; None imports the target.
 
     Raises:
         SystemExit: it can't be served; standard error has the reason.
     """
-    if load is None:  # the forkserver has done it for a forked process
+    if find is None:  # the forkserver has done it for a forked process
         raise_oom_score()
     childsockets.keep_short()
     if target == _target.INTERPRETER:
@@ -115,7 +119,7 @@ def serve(target: str, load: Callable[[], Toolbox] | None = None) -> NoReturn:
         raise SystemExit(1) from e
     lane = None if sandbox is None else confined.seal(sandbox, running.address)
     os.umask(users)  # the files of tools are the user's, as those of any program
-    _Worker(plugin, running, service, lane).run(target, load or (lambda: _target.load(target)))
+    _Worker(plugin, running, service, lane).run(target, find or (lambda: _target.find(target)))
 
 
 def pool_sandbox() -> Policy | None:
@@ -152,13 +156,15 @@ def _register(service: WorkerService, server: grpc.aio.Server) -> None:
     generated.add_WorkerServicer_to_server(service, server)
 
 
-def _watching_reads(target: str) -> contextlib.AbstractContextManager[None]:
-    folder = own_folder()
-    if folder is None or target == _target.INTERPRETER:
-        return contextlib.nullcontext()
-    from snakepit._sessions import setupreads  # noqa: PLC0415  other workers start without it
+def _known_edition() -> int:
+    """Gives the edition that the knob or an import has stated so far, or else the default."""
+    return editions.of_pool() or max(editions.statements, default=editions.FIRST)
 
-    return setupreads.of_worker.watch(folder, _target.package(target))
+
+def _collect(found: object, arguments: Mapping[str, object]) -> Toolbox:
+    toolbox = _target.assemble(found, arguments)
+    greenthreads.refuse()  # an async setup would hang
+    return toolbox
 
 
 class _Worker:
@@ -177,6 +183,10 @@ class _Worker:
         self._loop = ToolLoop()
         self._dispatcher: Dispatcher | None = None
         self._listener: LaneListener | None = None
+        # For a session's folder: the first under edition 1, and the others under edition 2.
+        self._reads: Reads | None = None
+        self._renewable: _adapter.Renewable | None = None
+        self._rerun: SetupRerun | None = None
         self._closed = threading.Event()
         self._reporter = Reporter(service.host, running.loop)
         ignore_interrupts()
@@ -186,31 +196,69 @@ class _Worker:
         if debugger := os.environ.get("SNAKEPIT_WORKER_DEBUGGER"):
             import_module("snakepit._process.debugger").install(debugger)
 
-    def run(self, target: str, load: Callable[[], Toolbox]) -> NoReturn:
+    def run(self, target: str, find: Callable[[], object]) -> NoReturn:
         log.install(_target.package(target), context.log_fields)
         logs.install()
         self._running.on_shutdown(self._shut_down)
         self._service.host.on_attach = self._set_stop_timeout
         try:
-            with _watching_reads(target):
-                toolbox = load()
-                greenthreads.refuse()  # an async setup would hang
-                _adapter.setup(toolbox, self._loop)
-                greenthreads.refuse()
+            toolbox = self._set_up(target, find)
+            greenthreads.refuse()
             ownmodules.record_names()
         except BaseException as e:  # noqa: BLE001  sys.exit in an adapter too
             self._fail_start(target, e)
         self._service.stacks = stackdump.write_in_service()
         self._open(toolbox)
+        del toolbox  # a restore may replace it
         self._runner.run()
-        self._close(toolbox)
+        self._close()
         self._running.wait()
         raise SystemExit(1)  # it never returns
 
-    def _close(self, toolbox: Toolbox) -> None:
+    def _set_up(self, target: str, find: Callable[[], object]) -> Toolbox:
+        arguments = adapterargs.take()  # the import may start programs, which mustn't get them
+        folder = None if target == _target.INTERPRETER else own_folder()
+        with self._watching_reads(target, folder):
+            found = find()
+            if folder is None or _target.edition_of_worker(found) == editions.FIRST:
+                toolbox = _collect(found, arguments)
+                _adapter.setup(toolbox, self._loop)
+                return toolbox
+        return self._set_up_renewably(folder, functools.partial(_collect, found, arguments))
+
+    @contextlib.contextmanager
+    def _watching_reads(self, target: str, folder: Path | None) -> Iterator[None]:
+        """Watches unless another edition than 1 is known. An import may yet state one."""
+        if folder is None or _known_edition() != editions.FIRST:
+            yield
+            return
+        from snakepit._tools.inferred.setupreads import SetupReads  # noqa: PLC0415  on demand
+
+        reads = SetupReads()
+        with reads.watch(folder, _target.package(target)):
+            yield
+        if _known_edition() == editions.FIRST:
+            self._reads = reads
+            if note := reads.note():
+                editions.notes.append(note)
+
+    def _set_up_renewably(self, folder: Path, collect: Callable[[], Toolbox]) -> Toolbox:
+        from snakepit._calls.setuprerun import SetupRerun  # noqa: PLC0415  others start without it
+
+        renewable = self._renewable = _adapter.Renewable(collect, self._loop)
+        rerun = SetupRerun(folder, renewable, self._runner.run_on_main)
+        renewable.set_up()
+        if _adapter.has_setup(renewable.toolbox):
+            self._rerun = rerun
+        return renewable.toolbox
+
+    def _close(self) -> None:
         """Runs the adapter's close and its atexit functions; _shut_down limits their time."""
         try:
-            _adapter.close(toolbox, self._loop)
+            if self._renewable is not None:
+                self._renewable.close_for_good()
+            elif self._dispatcher is not None:
+                _adapter.close(self._dispatcher.toolbox, self._loop)
         except BaseException:
             _logger.exception("the adapter's close has failed")
         try:
@@ -229,6 +277,9 @@ class _Worker:
         if pool is not None:
             pool.dispatcher = dispatcher
         self._runner.open_fast_path(dispatcher, self._loop, pool)
+        dispatcher.setup_reads, dispatcher.setup_rerun = self._reads, self._rerun
+        if self._renewable is not None:
+            self._renewable.serve_by(dispatcher.serve)
         dispatcher.on_change = self._runner.wake_standby
         self._runner.dispatcher = self._dispatcher = dispatcher
         self._runner.start_standby()

@@ -33,6 +33,8 @@ if TYPE_CHECKING:
     from snakepit._calls.memoryrequests import MemoryRequests
     from snakepit._calls.request import Request
     from snakepit._calls.runners import Runner
+    from snakepit._calls.setuprerun import SetupRerun
+    from snakepit._sessions.memory.setupfiles import Reads
     from snakepit._sessions.memory.stay import Stay
     from snakepit._tools.toolbox import Tool, Toolbox
 
@@ -89,6 +91,11 @@ class Dispatcher:
         """Called after each change that can make expire due earlier than its last result said."""
         self.on_free_slot: Callable[[], None] = lambda: None
         """Called when a call has ended, and none has waited for its slot."""
+        self.on_new_toolbox: Callable[[], None] = lambda: None
+        self.setup_reads: Reads | None = None
+        """Edition 1's view of a session's folder. A worker sets it before the first call."""
+        self.setup_rerun: SetupRerun | None = None
+        """Edition 2's, likewise."""
         self.fast_path: AbstractContextManager[None] = nullcontext()
         """Entering it moves the fast path's calls into _running and _waiting."""
         self.new_variables = variables.snapshot()
@@ -104,7 +111,7 @@ class Dispatcher:
         self._inspection = inspection.Inspection()
         self._runner = runner
         self._loop = loop or ToolLoop()
-        self.loop_runner = LoopRunner(self, self._loop, self.new_variables)
+        self.loop_runner = LoopRunner(self, self._loop, lambda: self.new_variables())  # noqa: PLW0108  serve replaces it
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._running: set[Call] = set()
@@ -116,6 +123,15 @@ class Dispatcher:
         self.draining = False
         self._stopping = False
         self._idle: list[Callable[[], None]] = []
+
+    def serve(self, toolbox: Toolbox) -> None:
+        """Takes the same tools of another instance, and the context variables as they are now."""
+        self.toolbox = toolbox
+        self.new_variables = variables.snapshot()
+        self.quick = QuickTools(toolbox.tools)
+        if self._memories is not None:
+            self._memories.serve(toolbox.adapter)
+        self.on_new_toolbox()
 
     def new_call(self, request: Request, tool: Tool, link: Link) -> Call:
         """Makes a call with the pool's knobs for results."""
@@ -131,7 +147,9 @@ class Dispatcher:
             return made
         from snakepit._calls.memories import Memories  # noqa: PLC0415  few adapters need it
 
-        made = Memories(self.stays, self.kept, self.toolbox.adapter, self._loop)
+        adapter, reads, rerun = self.toolbox.adapter, self.setup_reads, self.setup_rerun
+        made = Memories(self.stays, self.kept, adapter, self._loop, reads=reads, rerun=rerun)
+        made.edition = self.toolbox.edition
         with self._lock:  # several threads may be the first
             self._memories = self._memories or made
             return self._memories
@@ -157,12 +175,15 @@ class Dispatcher:
             return made
         from snakepit._calls.memoryrequests import MemoryRequests  # noqa: PLC0415  as above
 
-        made = MemoryRequests(self.memories(), self.toolbox.resources.awaits_end)
+        made = MemoryRequests(self.memories(), self._awaits_end)
         with self._lock:  # several threads may be the first
             requests = self._requests = self._requests or made
         if self._keeps_memory_threads and self.memories().keeper is None:
             requests.reserve_threads()  # a keeper's code runs in other processes
         return requests
+
+    def _awaits_end(self, session: str) -> bool:
+        return self.toolbox.resources.awaits_end(session)
 
     def open(self, request: Request, link: Link) -> Call | None:
         """Takes a call. The link always gets its end, a refusal included.

@@ -13,15 +13,17 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from snakepit import errors
+from snakepit._api import editions
 from snakepit._api.adapter import Adapter
 from snakepit._api.context import Context, running
 from snakepit._calls.batchport import BatchPort
 from snakepit._calls.call import IN_CHILD, Call
 from snakepit._calls.migration import Migration
-from snakepit._sessions import memorytools, setupreads
+from snakepit._sessions import memorytools
 from snakepit._sessions.folder import own_folder
 from snakepit._sessions.memory.keeper import Keeper
 from snakepit._sessions.memory.loss import MemoryLoss, combined
+from snakepit._sessions.memory.memory import try_loads
 from snakepit._sessions.memory.reclaimer import Reclaimer
 from snakepit._sessions.memory.setupfiles import SetupFiles
 from snakepit._sessions.memory.stay import Stay
@@ -34,7 +36,10 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from snakepit._calls.keptcalls import KeptCalls
+    from snakepit._calls.setuprerun import SetupRerun
     from snakepit._sessions.memory.image import Image
+    from snakepit._sessions.memory.restorefiles import Restore
+    from snakepit._sessions.memory.setupfiles import Reads
     from snakepit._tools.toolloop import ToolLoop
 
 # How often a call begins again after another worker was quicker.
@@ -73,27 +78,61 @@ class _Turn:
     call: Call
 
 
+class _Rereader:
+    """Reads one checkpoint several times. A ticket serves once."""
+
+    def __init__(self, call: Call, opened: _Opened) -> None:
+        self._call, self._manifest = call, opened.manifest
+        self._unread: _Opened | None = opened
+
+    def read(self, restore: Restore) -> Image:
+        opened = self._unread or _ask_open(self._call, 0)
+        self._unread = None
+        if opened.manifest != self._manifest or not opened.ticket:
+            raise errors.ConflictError("the session has got another checkpoint meanwhile")
+        with Connection(self._call.check_running) as store:
+            store.open(opened.socket or "", opened.ticket)
+            return store.read(own_folder(), restore)
+
+
 class Memories:
     """The dicts of a worker's sessions."""
 
     def __init__(
-        self, stays: dict[str, Stay], kept: KeptCalls, adapter: object | None, loop: ToolLoop
+        self,
+        stays: dict[str, Stay],
+        kept: KeptCalls,
+        adapter: object | None,
+        loop: ToolLoop,
+        *,
+        reads: Reads | None,
+        rerun: SetupRerun | None,
     ) -> None:
-        """Takes the table that the fast path reads, and what on_memory_migrate needs."""
+        """Takes the table that the fast path reads, and what on_memory_migrate needs.
+
+        A worker whose session has a folder gives reads under edition 1, and rerun under edition 2.
+        """
         self.stays = stays
         self.load_tool = hook_tool(hooks.LOAD, self._run_load_hook, is_async=False)
         self.read: Callable[[str, bytes, Callable[[], None]], Image] = _read_from_store
         """Reads a checkpoint by a socket and a ticket. The harness replaces it."""
         self.folder_of: Callable[[str], Path | None] = lambda _session: own_folder()
         """Gives a session's folder. The harness replaces it."""
+        self.edition = editions.FIRST
         self.keeper = adapter if isinstance(adapter, Keeper) else None
         self._kept = kept
-        self._migration = Migration(adapter, loop)
-        self._has_restore_hook = hooks.own_method(adapter, hooks.RESTORE, Adapter) is not None
+        self._loop = loop
         self._reclaimer = Reclaimer()
-        self._setup_files = SetupFiles(setupreads.of_worker)
+        self._setup_files = SetupFiles(reads)
+        self._rerun = rerun
         self._lock = threading.Lock()  # for changes of stays
         self._turns: dict[str, _Turn] = {}
+        self.serve(adapter)
+
+    def serve(self, adapter: object | None) -> None:
+        """Takes the instance whose hooks a load runs, and to which a memory may refer."""
+        self._migration = Migration(adapter, self._loop)
+        self._has_restore_hook = hooks.own_method(adapter, hooks.RESTORE, Adapter) is not None
 
     def find(self, own: Call) -> Stay:
         """Gives the current dict of a call's session. The adapter may have kept the Session."""
@@ -195,6 +234,8 @@ class Memories:
             del stay  # it's to be freed before the next one is read
             self.drop(session, number)
             stay = self._load(call, opened)
+            if self.edition > editions.FIRST:
+                try_loads(stay.memory)
             with self._lock:
                 self.stays[session] = stay
         stay.is_sync = opened.is_sync
@@ -208,10 +249,16 @@ class Memories:
             return _load_by(self.keeper, Stay(opened.stay, loss=loss), opened, call)
         if not opened.ticket:
             self._setup_files.forget()
+            if self._rerun is not None:
+                self._rerun.is_unused = False
             return Stay(opened.stay, loss=loss, folder=self.folder_of(call.request.session))
-        self._setup_files.note(own_folder())
-        image = self.read(opened.socket or "", opened.ticket, call.check_running)
-        self._setup_files.check()
+        # A tool that asks for the memory runs on the adapter, which therefore can't be closed.
+        if self._rerun is not None and call.tool is self.load_tool:
+            image = self._rerun.read(call, _Rereader(call, opened).read)
+        else:
+            self._setup_files.note(own_folder())
+            image = self.read(opened.socket or "", opened.ticket, call.check_running)
+            self._setup_files.check()
         variables = contextvars.copy_context()
         variables.run(_loading.set, call.request.session)
         memory = variables.run(self._migration.unpickle, image, call)

@@ -53,7 +53,6 @@ if TYPE_CHECKING:
     from contextlib import AbstractContextManager
 
     from snakepit._sandbox.policy import Policy
-    from snakepit._tools.toolbox import Toolbox
 
 VARIABLE: Final = "SNAKEPIT_WORKER_FORKSERVER"
 """The environment variable with the socket's descriptor; it makes a worker process a forkserver."""
@@ -310,14 +309,14 @@ class Forkserver:
         self._imported.enter(folder, environment)
         if self._collects:
             gc.enable()
-        _worker.serve(self._target, self._load)
+        _worker.serve(self._target, self._find_in_worker)
 
-    def _load(self) -> Toolbox:
+    def _find_in_worker(self) -> object:
         if isinstance(self._found, _Failure):
             raise self._found.exception
         if self._found is _UNTRUSTED:
-            return _target.load(self._target)
-        return _target.assemble(self._found, adapterargs.take())
+            return _target.find(self._target)
+        return self._found
 
 
 def tie_to_shim(shim: int, between: int) -> None:

@@ -88,6 +88,10 @@ class FastPath:
         self._arrived = 0.0
         self._rests_until = 0.0
 
+    def renew_tools(self) -> None:
+        """Takes the tools of the dispatcher's new toolbox."""
+        self._tools = plain_tools(self.dispatcher.toolbox.tools, self.slots)
+
     def _note_fork(self) -> None:
         self.in_child = True
 

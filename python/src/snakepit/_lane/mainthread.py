@@ -15,6 +15,7 @@ import os
 import threading
 import time
 from collections import deque
+from concurrent.futures import Future
 from typing import TYPE_CHECKING, Final
 
 from snakepit._calls.interrupt import SignalInterrupt
@@ -47,6 +48,22 @@ _BUSY_CALLS: Final = 2
 _IDLE_TICKS: Final = 10
 
 
+class _Job:
+    """A function that another thread has handed to the main thread."""
+
+    def __init__(self, work: Callable[[], None]) -> None:
+        self._work = work
+        self.outcome: Future[None] = Future()
+
+    def run(self) -> None:
+        try:
+            self._work()
+        except BaseException as e:  # noqa: BLE001  the thread that waits raises it
+            self.outcome.set_exception(e)
+        else:
+            self.outcome.set_result(None)
+
+
 class MainRunner:
     """Runs ``def`` tools one after the other on the main thread, and watches deadlines."""
 
@@ -58,7 +75,7 @@ class MainRunner:
         self._loop_turn: LoopTurn | None = None
         self._thread = threading.get_ident()
         self.interrupt = SignalInterrupt()
-        self._calls: deque[Call] = deque()
+        self._calls: deque[Call | _Job] = deque()
         self._stopped = False
         self.read_lock = threading.Lock()
         """Must be held to read the lane."""
@@ -82,6 +99,16 @@ class MainRunner:
         self._calls.append(call)
         if not self.is_main_thread():
             self.waker.wake()
+
+    def run_on_main(self, work: Callable[[], None]) -> None:
+        """Runs a function on the main thread, waits for it, and raises what it raises."""
+        if self.is_main_thread():
+            work()
+            return
+        job = _Job(work)
+        self._calls.append(job)
+        self.waker.wake()
+        job.outcome.result()
 
     def attach(self, reader: Reader) -> None:
         """Replaces the lane that is read."""
@@ -140,6 +167,7 @@ class MainRunner:
         """Lets plain calls bypass the dispatcher. A worker with one slot has no pool."""
         path = self.fast_path = dispatcher.fast_path = FastPath(dispatcher, self)
         dispatcher.on_free_slot = path.note_free_slot
+        dispatcher.on_new_toolbox = path.renew_tools
         self._loop_turn = LoopTurn(path, self, loop)
         path.invite[Place.LOOP] = self._loop_turn.invite
         if pool is not None:
@@ -173,7 +201,10 @@ class MainRunner:
         call = self._calls.popleft()
         assert self.dispatcher is not None  # noqa: S101  set before the first call
         self._set_busy()
-        self.dispatcher.run(call, self.interrupt.token())
+        if isinstance(call, _Job):
+            call.run()
+        else:
+            self.dispatcher.run(call, self.interrupt.token())
         self.busy = False
 
     def _set_busy(self) -> None:

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 MAX_ENTRIES: Final = 100_000
 _MAX_COPY: Final = 8 << 20
 # Two writes within one tick of the kernel's clock give a file the same time; in nanoseconds.
-_TICK: Final = 10_000_000
+TICK: Final = 10_000_000
 MIN_SIZE: Final = 4 << 10
 """The host counts each file and folder as so many bytes at least."""
 OVERHEAD: Final = 5 * MIN_SIZE
@@ -123,7 +123,7 @@ class Files:
         if left and not find_mapped().isdisjoint(source.inode for source in left):
             return False
         newest = max((source.changed for source in left), default=0)
-        time.sleep(min(max(newest + _TICK - time.time_ns(), 0), _TICK) / 1e9)
+        time.sleep(min(max(newest + TICK - time.time_ns(), 0), TICK) / 1e9)
         self.calls_go_on = True
         return True
 

@@ -6,7 +6,7 @@ import contextlib
 import errno
 import os
 import stat
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -20,8 +20,14 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+    Fill = Callable[[memoryview], object]
+    Restore = Callable[[Path, int, Fill], bool]
 
-def restore(folder: Path, index_size: int, fill: Callable[[memoryview], object]) -> bool:
+EMPTY_INDEX: Final = len(msgspec.msgpack.encode([]))
+"""The index_size of a checkpoint whose folder holds nothing."""
+
+
+def restore(folder: Path, index_size: int, fill: Fill, *, keeps_others: bool = False) -> bool:
     """Makes a folder what it was at a checkpoint, and tells whether files have their old times.
 
     A file that exists is overwritten in place, since the adapter's setup may have it open.
@@ -30,6 +36,7 @@ def restore(folder: Path, index_size: int, fill: Callable[[memoryview], object])
         folder: the session's folder.
         index_size: the bytes of the checkpoint's list of files.
         fill: fills a view with the next bytes of the checkpoint, which begin with that list.
+        keeps_others: what the checkpoint lacks stays in the folder.
 
     Raises:
         InternalError: a file can't be written.
@@ -39,7 +46,7 @@ def restore(folder: Path, index_size: int, fill: Callable[[memoryview], object])
     listed = msgspec.msgpack.decode(index, type=list[Entry])
     entries = {folder / os.fsdecode(entry.path): entry for entry in listed}
     try:
-        _remove_others(folder, entries)
+        _make_way(folder, entries, keeps_others=keeps_others)
         _write_all(entries, fill)
     except OSError as e:
         text = f"the files of the session can't be restored from its checkpoint: {e}"
@@ -50,22 +57,24 @@ def restore(folder: Path, index_size: int, fill: Callable[[memoryview], object])
     return filetimes.put_in_order(entries)
 
 
-def _remove_others(folder: Path, entries: dict[Path, Entry]) -> None:
-    """Removes what the checkpoint lacks or has as another kind, and all links."""
+def _make_way(folder: Path, entries: dict[Path, Entry], *, keeps_others: bool) -> None:
+    """Removes what the checkpoint lacks, has as another kind, or has as a link."""
     trees.open_to_owner(folder)
     for path in list(folder.iterdir()):
         try:
-            _prune(path, entries)
+            _prune(path, entries, keeps_others=keeps_others)
         except OSError as e:
             if e.errno != errno.ENAMETOOLONG:
                 raise
             trees.remove(path)  # only so can that path go; the checkpoint has all that is to stay
 
 
-def _prune(top: Path, entries: dict[Path, Entry]) -> None:
+def _prune(top: Path, entries: dict[Path, Entry], *, keeps_others: bool) -> None:
     paths = [top]
     while paths:
         path = paths.pop()
+        if keeps_others and path not in entries:
+            continue
         with contextlib.suppress(FileNotFoundError):  # a thread or a child process has removed it
             kind = stat.S_IFMT(path.lstat().st_mode)
             stays = path in entries and stat.S_IFMT(entries[path].mode) == kind
@@ -83,7 +92,7 @@ def _make_usable(path: Path, kind: int) -> bool:
     return kind == stat.S_IFREG and os.access(path, os.W_OK)
 
 
-def _write_all(entries: dict[Path, Entry], fill: Callable[[memoryview], object]) -> None:
+def _write_all(entries: dict[Path, Entry], fill: Fill) -> None:
     for path, entry in entries.items():  # a folder stands before what it holds
         if stat.S_ISDIR(entry.mode):
             # A sandbox may ignore the later change of its mode.
@@ -103,9 +112,7 @@ def _write_all(entries: dict[Path, Entry], fill: Callable[[memoryview], object])
             _change_mode(path, stat.S_IMODE(entry.mode))
 
 
-def _write(
-    path: Path, entry: Entry, fill: Callable[[memoryview], object], buffer: memoryview
-) -> None:
+def _write(path: Path, entry: Entry, fill: Fill, buffer: memoryview) -> None:
     flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW
     with os.fdopen(os.open(path, flags, stat.S_IMODE(entry.mode)), "wb") as file:
         left = entry.size

@@ -1,9 +1,6 @@
 """The files that an adapter's setup has used in a session's folder, before a restore writes there.
 
 Code that has read such a file or has it open may miss its new content, and write the old over it.
-
-The restore can't come first. That would rule out workers that wait for their session, and a setup
-that writes a template would destroy the session's version.
 """
 
 from __future__ import annotations
@@ -17,14 +14,11 @@ import stat
 import struct
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 from snakepit import errors
 from snakepit._sessions import descriptors, journals
 from snakepit._sessions.memory import mappings
-
-if TYPE_CHECKING:
-    from snakepit._sessions.setupreads import SetupReads
 
 _COUNTERS: Final = slice(24, 40)  # in SQLite's header
 _FLOCK: Final = struct.Struct("hhqqi4x")
@@ -33,6 +27,14 @@ _ADVICE: Final = (
     "setup runs before a session's files arrive, so look for them and open them in a tool, "
     "and keep the worker's own files in TMPDIR"
 )
+
+
+class Reads(Protocol):
+    """The files that edition 1 has seen an adapter ask for."""
+
+    paths: set[Path]
+    missed_by_writers: set[Path]
+    shelves: set[Path]
 
 
 @dataclass(slots=True)
@@ -68,23 +70,24 @@ class _File:
 class SetupFiles:
     """Compares the folder before and after a worker's first restore."""
 
-    def __init__(self, reads: SetupReads) -> None:
-        """Takes what the adapter's setup has asked for."""
-        self._reads = reads
+    def __init__(self, reads: Reads | None = None, advice: str = _ADVICE) -> None:
+        """Takes what the adapter's setup has asked for, and the end of each message."""
+        self._reads, self._advice = reads, advice
         self._folder = Path()
         self._files: dict[Path, _File] | None = None
 
-    def note(self, folder: Path | None) -> None:
-        """Looks at the folder before a restore, unless it has been looked at or forgotten."""
+    def note(self, folder: Path | None, *, only_written: bool = False) -> None:
+        """Looks at the folder before a restore, unless it has been looked at or forgotten.
+
+        With only_written, it leaves out the files that aren't open for writing.
+        """
         if self._files is not None or folder is None:
             return
         files = _survey(folder)
-        for path in self._reads.paths | (self._reads.missed_by_writers - files.keys()):
-            file = _entry(files, path)
-            file.was_read = not journals.is_sqlite(file.head)
-        for shelf in self._reads.shelves:
-            for end in ("", *journals.OF_SQLITE):
-                _entry(files, Path(f"{shelf}{end}")).is_shelf = True
+        if only_written:
+            files = {path: file for path, file in files.items() if file.is_written()}
+        if self._reads is not None:
+            _add_reads(files, self._reads)
         self._folder, self._files = folder, files
 
     def forget(self) -> None:
@@ -125,18 +128,27 @@ class SetupFiles:
                 f"the adapter's setup has read, looked for or opened {self._named(endangered)}, "
                 "so the worker would miss or overwrite what the session's checkpoint has there"
             )
-            raise errors.InternalError(text, hint=f"the checkpoint is kept; {_ADVICE}")
+            raise errors.InternalError(text, hint=f"the checkpoint is kept; {self._advice}")
         if stale:
             logging.getLogger("snakepit").warning(
                 "a restore has changed or removed %s, which the adapter's setup has used; %s",
                 self._named(stale),
-                _ADVICE,
+                self._advice,
             )
         self.forget()
 
     def _named(self, paths: list[Path]) -> str:
         names = sorted(repr(os.path.relpath(path, self._folder)) for path in paths)
         return ", ".join(names[:_MAX_NAMED]) + (" and more" if len(names) > _MAX_NAMED else "")
+
+
+def _add_reads(files: dict[Path, _File], reads: Reads) -> None:
+    for path in reads.paths | (reads.missed_by_writers - files.keys()):
+        file = _entry(files, path)
+        file.was_read = not journals.is_sqlite(file.head)
+    for shelf in reads.shelves:
+        for end in ("", *journals.OF_SQLITE):
+            _entry(files, Path(f"{shelf}{end}")).is_shelf = True
 
 
 def _entry(files: dict[Path, _File], path: Path) -> _File:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+    from snakepit._sessions.memory.restorefiles import Restore
     from snakepit._sessions.memory.snapshot import Snapshot
 
 T = TypeVar("T")
@@ -111,7 +112,7 @@ class Connection:
 
     # Reading.
 
-    def read(self, folder: Path | None = None) -> Image:
+    def read(self, folder: Path | None = None, restore: Restore = restorefiles.restore) -> Image:
         """Reads a checkpoint, and writes its files into the session's folder."""
         self._expect(b"M")
         found = layout.decode(self._block())
@@ -123,7 +124,7 @@ class Connection:
             return image
         index_size, size = found.files
         if folder is not None:
-            image.has_file_times = restorefiles.restore(folder, index_size, self._fill_from_chunks)
+            image.has_file_times = restore(folder, index_size, self._fill_from_chunks)
         elif size:  # the pool has no worker_per_session any more
             found.loss = combined(found.loss, MemoryLoss(keys=("./",)))
         return image

@@ -40,6 +40,7 @@ _KEPT_OPENS: Final = {"bz2": "_builtin_open", "tarfile": "bltn_open", "tokenize"
 # Only the names of its functions tell why a library looks for a file.
 _READING: Final = re.compile(r"(?<![a-z])(read|load|scan)")
 _WRITING: Final = re.compile(r"save|[Ww]rit|dump|\bto_")
+_MAX_NAMED: Final = 5
 
 
 class SetupReads:
@@ -89,6 +90,18 @@ class SetupReads:
                 yield
             finally:
                 self._watched_pid = None
+
+    def note(self) -> str | None:
+        """Tells ``snakepit doctor`` of these files, if there are any."""
+        asked = self.paths | self.missed_by_writers
+        names = sorted(repr(os.path.relpath(path, self._folder)) for path in asked)
+        if not names:
+            return None
+        named = ", ".join(names[:_MAX_NAMED]) + (" and more" if len(names) > _MAX_NAMED else "")
+        return (
+            f"setup has asked for {named} in the session's folder, so a session whose checkpoint "
+            "has other content there may be refused; edition 2 runs setup again on its files"
+        )
 
     def _note_open(self, file: Any, mode: str = "r", *_more: Any, **_options: Any) -> None:
         if "r" in mode or "x" in mode or {"a", "+"} <= set(mode):
@@ -199,6 +212,3 @@ class _Noting:
     @override
     def __reduce__(self) -> tuple[Any, ...]:
         return pkgutil.resolve_name, (f"{self.__module__}:{self.__name__}",)
-
-
-of_worker: Final = SetupReads()

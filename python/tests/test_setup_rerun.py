@@ -1,0 +1,321 @@
+"""Under edition 2 a session's files are in place when setup runs, and setup can't destroy them."""
+
+import itertools
+import os
+import tempfile
+import textwrap
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from test_memory_worker import Host
+from worker_host import WorkerProcess
+
+ADAPTER = """
+import contextvars, json, os, shelve, signal, sqlite3, sys, threading
+from collections.abc import Iterator
+from pathlib import Path
+import snakepit
+from snakepit import Adapter, Context, resource, tool
+
+EVENTS = []
+VARIABLE = contextvars.ContextVar("variable")
+{top}
+
+def append():
+    with open("log", "a") as log:
+        log.write("row\\n")
+    return len(Path("log").read_text().split()) - 1
+
+def insert(db):
+    db.execute("insert into t values (1)")
+    return db.execute("select count(*) from t").fetchone()[0]
+
+def connect(*statements):
+    db = sqlite3.connect("db", isolation_level=None)
+    for statement in statements:
+        db.execute(statement)
+    return db
+
+class Shop(Adapter):
+{methods}
+
+    @tool
+    def run(self, ctx: Context, code: str):
+        return eval(code, globals() | dict(self=self, m=ctx.session.memory))
+
+    @tool
+    def plain(self, code: str):
+        return eval(code, globals() | dict(self=self))
+
+    @tool
+    async def on_loop(self, code: str):
+        return eval(code, globals() | dict(self=self))
+"""
+
+
+class Session:
+    """A session that gets a new worker and a new folder at each wake."""
+
+    def __init__(self, top, exits):
+        self._top, self._exits, self._numbers = top, exits, itertools.count()
+        self.host = None
+
+    def start(self, setup="pass", *, methods="", top="", edition="2", **env):
+        place = self._top / str(next(self._numbers))
+        self.folder = place / "files"
+        self.folder.mkdir(parents=True)
+        methods = f"def setup(self): {setup}\n{textwrap.dedent(methods)}"
+        source = ADAPTER.format(top=textwrap.dedent(top), methods=textwrap.indent(methods, "    "))
+        env |= {
+            "SNAKEPIT_WORKER_FOLDER": str(self.folder),
+            "SNAKEPIT_WORKER_PER_SESSION": "1",
+            "SNAKEPIT_WORKER_EDITION": edition,
+        }
+        by = f'sh -c \'cd "$0" && exec "$@"\' {self.folder}'
+        worker = self._exits.enter_context(WorkerProcess(place, source, by=by, **env))
+        worker.describe()
+        earlier, self.host = (
+            self.host,
+            Host(worker, self._exits.enter_context(worker.lane()), place),
+        )
+        self._exits.enter_context(self.host.listener)
+        if earlier is not None:
+            earlier.save()
+            earlier.worker.process.kill()
+            self.host.chunks, self.host.checkpoint = earlier.chunks, earlier.checkpoint
+        return self.host
+
+    def load(self):
+        return self.host.end(self.host.start("snakepit.memory.load")).error
+
+    def wake(self, *arguments, **options):
+        self.start(*arguments, **options)
+        assert not self.load().message
+        return self.host
+
+
+@pytest.fixture
+def session():
+    with tempfile.TemporaryDirectory() as top, ExitStack() as exits:  # a socket's path is short
+        yield Session(Path(top), exits)
+
+
+HEADER = "Path('log').write_text('header\\n')"
+TABLE = "'create table if not exists t(x)'"
+COUNT = "self.n = self.db.execute('select count(*) from t').fetchone()[0]"
+NEXT = "setattr(self, 'n', self.n + 1)"
+INSERT = f"[insert(self.db), {NEXT}, self.n][-1]"
+IN_FOLDER = "[Path('d', str(len(os.listdir('d')))).touch(), len(os.listdir('d'))][-1]"
+# A setup, and an expression that gives 1, 2, 3 and so on.
+PROGRAMS = {
+    "header": (HEADER, "append()"),
+    "header if missing": (f"Path('log').exists() or {HEADER}", "append()"),
+    "header after listdir": (f"'log' in os.listdir() or {HEADER}", "append()"),
+    "json": (
+        "self.n = json.loads(Path('n').read_text()) if Path('n').exists() else 0",
+        f"[{NEXT}, Path('n').write_text(str(self.n)), self.n][-1]",
+    ),
+    "glob": (
+        "self.n = len(list(Path().glob('*.txt')))",
+        f"[{NEXT}, Path(f'{{self.n}}.txt').touch(exist_ok=False), self.n][-1]",
+    ),
+    "rows": (f"self.db = connect({TABLE}); {COUNT}", INSERT),
+    "bare mkdir": ("os.mkdir('d')", IN_FOLDER),
+    "bare table": ("self.db = connect('create table t(x)')", "insert(self.db)"),
+    "mkdir": ("Path('d').mkdir(exist_ok=True)", IN_FOLDER),
+    "table": (f"self.db = connect({TABLE})", "insert(self.db)"),
+    "wal": (f"self.db = connect('pragma journal_mode=wal', {TABLE}); {COUNT}", INSERT),
+    "exclusive": (f"self.db = connect('pragma locking_mode=exclusive', {TABLE}); {COUNT}", INSERT),
+    "dropped table": (
+        f"self.db = connect('drop table if exists t', {TABLE})",
+        "insert(self.db)",
+    ),
+    "shelf": (
+        "self.s = shelve.open('s'); self.n = self.s.get('n', 0)",
+        f"[{NEXT}, self.s.update(n=self.n), self.s.sync(), self.n][-1]",
+    ),
+    "open for appending": (
+        "self.f = open('log', 'a'); self.f.tell() or self.f.write('header\\n')",
+        "[self.f.flush(), append()][-1]",
+    ),
+    "removed folder": ("__import__('shutil').rmtree('d', True); os.mkdir('d')", IN_FOLDER),
+}
+
+
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_session_goes_on_where_it_was(session, name):
+    setup, count = PROGRAMS[name]
+    assert [session.start(setup).run(count), session.host.run(count)] == [1, 2]
+    assert [session.wake(setup).run(count), session.host.run(count)] == [3, 4]
+    assert session.wake(setup).run(count) == 5
+
+
+def test_setup_that_changes_nothing_reads_the_checkpoint_once_and_is_quiet(session):
+    setup, count = PROGRAMS["header if missing"]
+    session.start(setup).run(count)
+    host = session.wake(setup)
+    assert (host.asked, host.worker.stderr()) == (["open", "hold"], "")
+
+
+def test_file_that_was_put_back_is_named(session):
+    session.start(HEADER).run("append()")
+    assert "'log'" in session.wake(HEADER).worker.stderr()
+
+
+def test_setup_that_falls_back_to_an_empty_folder_logs_why(session):
+    setup, count = PROGRAMS["bare mkdir"]
+    session.start(setup).run(count)
+    assert "FileExistsError" in session.wake(setup).worker.stderr()
+
+
+def test_what_a_new_version_of_setup_adds_stays(session):
+    session.start(HEADER).run("append()")
+    host = session.wake(f"{HEADER}; Path('out').mkdir(exist_ok=True)")
+    assert host.run("[append(), Path('out').is_dir()]") == [2, True]
+
+
+def test_checkpoint_without_files_needs_no_second_setup(session):
+    session.start().run("m.update(n=1)")
+    host = session.wake("EVENTS.append('setup'); os.mkdir('out')")
+    assert host.run("[m['n'], EVENTS, os.listdir()]") == [1, ["setup"], ["out"]]
+
+
+ORDER = """
+def __init__(self):
+    EVENTS.append(['init', *os.listdir()])
+
+def close(self):
+    EVENTS.append(['close', *os.listdir()])
+"""
+RESOURCE = """
+@resource
+def opened() -> Iterator[None]:
+    EVENTS.append(['open', *os.listdir()])
+    yield
+    EVENTS.append(['end', *os.listdir()])
+
+@snakepit.preload
+def model() -> None:
+    EVENTS.append(['preload'])
+"""
+
+
+def test_all_but_preload_is_closed_before_the_files_come_and_made_anew_after(session):
+    session.start().run("Path('f').touch()")
+    events = session.wake(methods=ORDER, top=RESOURCE).plain("EVENTS")
+    assert events == [
+        *(["init"], ["open"], ["preload"], ["close"], ["end"]),
+        *(["init", "f"], ["open", "f"]),
+    ]
+
+
+@pytest.mark.parametrize("slots", ["1", "4"])
+def test_each_kind_of_call_gets_the_new_instance_and_its_variables(session, slots):
+    setup = "signal.signal(signal.SIGHUP, print); self.seen = os.listdir(); "
+    setup += "self.token = VARIABLE.set([VARIABLE.get(None), *self.seen])"
+    methods = "def close(self): VARIABLE.reset(self.token)"
+    session.start().run("[Path('f').touch(), m.update(adapter=self)][0]")
+    host = session.wake(setup, methods=methods, SNAKEPIT_WORKER_SLOTS=slots)
+    code, wanted = "[self.seen, VARIABLE.get()]", [["f"], [None, "f"]]
+    assert host.run(code) == host.result(host.start("on_loop", code=code)) == wanted
+    assert host.plain(code) == wanted
+    assert host.run("m['adapter'] is self")
+    assert host.worker.stderr() == ""
+
+
+ASYNC = """
+async def setup(self):
+    self.db = connect('create table if not exists t(x)')
+    self.token = VARIABLE.set(os.listdir())
+
+async def close(self):
+    VARIABLE.reset(self.token)
+    self.db.close()
+"""
+
+
+def test_async_setup_runs_again_on_the_loop_of_the_tools(session):
+    session.start().run("insert(connect('create table t(x)'))")
+    host = session.wake(methods=ASYNC)
+    assert host.result(host.start("on_loop", code="[insert(self.db), VARIABLE.get()]")) == [
+        2,
+        ["db"],
+    ]
+    assert host.worker.stderr() == ""
+
+
+def test_new_instance_is_closed_at_the_workers_end(session):
+    session.start().run("Path('f').touch()")
+    methods = "def close(self): print('closed with', self.seen, file=sys.stderr, flush=True)"
+    worker = session.wake("self.seen = os.listdir()", methods=methods).worker
+    worker.process.terminate()
+    worker.process.wait()
+    assert "closed with ['f']" in worker.stderr()
+
+
+def test_setup_begins_in_the_sessions_folder_again(session):
+    setup = "os.makedirs('work', exist_ok=True); os.chdir('work')"
+    session.start(setup).run("Path('f').touch()")
+    assert session.wake(setup).run("os.listdir()") == ["f"]
+
+
+def test_file_that_the_import_has_opened_goes_on(session):
+    top = "LOG = open('lines', 'a', buffering=1)"
+    session.start("os.mkdir('d')", top=top).run("LOG.write('1\\n')")
+    session.wake("os.mkdir('d')", top=top).run("LOG.write('2\\n')")
+    assert (session.folder / "lines").read_text() == "1\n2\n"
+
+
+@pytest.mark.parametrize("where", ["setup", "top"])
+def test_file_that_is_emptied_and_kept_open_for_updates_is_refused_each_time(session, where):
+    session.start().run("Path('f').write_text('saved')")
+    host = session.start(**{where: "globals().update(F=open('f', 'w+b'))"})
+    for _ in range(2):
+        assert "'f'" in session.load().message
+    assert "closed" in host.end(host.start("plain", code="1")).error.message
+
+
+def test_setup_that_can_run_only_once_is_told_so(session):
+    session.start().run("Path('f').touch()")
+    session.start("assert not EVENTS, 'registered twice'; EVENTS.append(1)")
+    error = session.load()
+    assert ("registered twice" in error.message, "@preload" in error.hint) == (True, True)
+    assert "hold" not in session.host.asked
+
+
+def test_load_that_the_store_has_cut_short_can_be_repeated(session):
+    session.start(HEADER).run("append()")
+    host = session.start(HEADER)
+    ways = [host.send_checkpoint, lambda _connection: None, *[host.send_checkpoint] * 2]
+
+    def serve(connection):
+        ways.pop(0)(connection)
+
+    host.serve = serve
+    assert "closed the connection" in session.load().message
+    assert not session.load().message
+    assert host.run("append()") == 2
+
+
+GUESS = "[name for name in sys.modules if name.endswith('setupreads')]"
+
+
+def test_knob_keeps_the_guess_from_being_imported(session):
+    session.start().run("Path('f').touch()")
+    assert session.wake().plain(GUESS) == []
+
+
+def test_adapter_that_states_its_edition_is_not_watched_in_its_setup(session):
+    setup = f"self.stat = type(os.stat).__name__; {PROGRAMS['header if missing'][0]}"
+    stating = {"top": "snakepit.edition(2)", "edition": ""}
+    session.start(setup, **stating).run("append()")
+    got = session.wake(setup, **stating).run("[append(), self.stat, snakepit._api.editions.notes]")
+    assert got == [2, type(os.stat).__name__, []]
+
+
+@pytest.mark.parametrize(("name", "notes"), [("header if missing", 1), ("header", 0)])
+def test_edition_1_notes_the_files_that_setup_has_asked_for(session, name, notes):
+    found = session.start(PROGRAMS[name][0], edition="").plain("snakepit._api.editions.notes")
+    assert ["'log'" in note and "edition 2" in note for note in found] == [True] * notes
