@@ -38,7 +38,8 @@ def notes_on(tool: Tool) -> Iterator[str]:
 
 def _models_with_code(tool: Tool) -> Iterator[str]:
     for hint in serialized_hints(tool.signature.result.node):
-        for kind in filter(is_pydantics, (p.get("cls") for p in inside(core_schema_of(hint)))):
+        classes = (part["cls"] for part in inside(core_schema_of(hint)) if "cls" in part)
+        for kind in filter(is_pydantics, classes):
             traits = traits_of(kind)
             if traits.validated or traits.serialized or traits.computed or has_own_dump(kind):
                 yield kind.__name__

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import sys
+from types import GenericAlias
 from typing import Any, Final
 
 from snakepit import errors
@@ -63,7 +64,8 @@ class Dumper:
             return None
         with contextlib.suppress(Exception):  # the author's code raises anything
             made = inputs.instances_of(items, self._hint)
-            return self._dump_as(list[self._hint], made)  # type: ignore[name-defined]
+            dumped: list[Any] = self._dump_as(GenericAlias(list, self._hint), made)
+            return dumped
         return None
 
     def _dump(self, value: Any) -> Any:
