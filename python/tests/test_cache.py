@@ -61,6 +61,17 @@ def test_result_expires(monkeypatch):
         assert tools.call("run") == 2
 
 
+def test_time_to_live_may_be_given_in_weeks(monkeypatch):
+    clock = SimpleNamespace(monotonic=lambda: 0)
+    monkeypatch.setattr(cache, "time", clock)
+    with counting(cache=2, ttl="2w") as tools:
+        assert tools.call("run") == 1
+        clock.monotonic = lambda: 14 * 86400 - 1
+        assert tools.call("run") == 1
+        clock.monotonic = lambda: 14 * 86400
+        assert tools.call("run") == 2
+
+
 def test_results_are_bounded_in_bytes(monkeypatch):
     monkeypatch.setattr(cache, "_MAX_BYTES", 1000)
     runs = []

@@ -327,7 +327,7 @@ def _count(tool: Definition, option: str, value: object, most: int) -> int:
 
 
 def _seconds(tool: Definition, option: str, value: float | str) -> float:
-    units = {"us": 1e-6, "ms": 1e-3, "s": 1, "": 1, "m": 60, "h": 3600, "d": 86400}
+    units = {"us": 1e-6, "ms": 1e-3, "s": 1, "": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
     found = re.fullmatch(r"(\d*\.?\d+(?:e-\d+)?) *([a-z]*)", str(value).strip().lower())
     if found is None or found[2] not in units:
         msg = f"tool {tool.name!r}: {option} is seconds, or a text like '5ms', not {value!r}"
