@@ -20,6 +20,9 @@
 // worker.Func or worker.Generator of package plugin/worker. [StartPools] sets the size of
 // pools and queues.
 //
+// The CheckTools of a generated client needs a fake for each of its tools, with a stream where
+// the tool has one. It doesn't compare a fake's types, so write fakes with the generated ones.
+//
 // It works inside a testing/synctest bubble.
 //
 // This package is for programs that use Snakepit.

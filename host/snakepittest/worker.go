@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
 	"github.com/snakepit-go/snakepit/plugin/invocation"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/plugin/worker"
@@ -43,8 +44,9 @@ func (w *inMemory) Description() driver.Description {
 
 func toolsOf(described []*snakepitv1.Tool) (tools []driver.Tool) {
 	for _, t := range described {
+		types := tooltypes.OfFake(tooltypes.Source{InputSchema: t.GetInputSchema(), OutputSchema: t.GetOutputSchema(), TakesChunks: t.GetInputStream() != ""})
 		tools = append(tools, driver.Tool{
-			Name: t.GetName(), Description: t.GetDescription(), InputSchema: t.GetInputSchema(), OutputSchema: t.GetOutputSchema(),
+			Name: t.GetName(), Description: t.GetDescription(), InputSchema: t.GetInputSchema(), OutputSchema: t.GetOutputSchema(), Types: types,
 			Stream: t.GetStream(), InputStream: t.GetInputStream(), Idempotent: t.GetIdempotent(), Cancel: t.GetCancel(),
 		})
 	}

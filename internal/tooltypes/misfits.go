@@ -20,20 +20,29 @@ func Misfits(generated, running Source) []string {
 	if err != nil {
 		return []string{err.Error()}
 	}
+	if tool.IsFake {
+		return streamMisfits(generated, running, client, tool)
+	}
 	sent := comparison{sender: "the client", receiver: "the tool", arguments: true, known: map[[2]*Type][]string{}}
 	returned := comparison{sender: "the tool", receiver: "the client", known: map[[2]*Type][]string{}}
 	found := at("args", sent.values(client.Args, tool.Args))
-	if generated.Stream != running.Stream {
-		found = append(found, "only one of the client and the tool has a stream as its result")
-	}
-	if (client.Input == nil) != (tool.Input == nil) {
-		found = append(found, "only one of the client and the tool has a stream as its input")
-	} else if client.Input != nil {
+	found = append(found, streamMisfits(generated, running, client, tool)...)
+	if client.Input != nil && tool.Input != nil {
 		found = append(found, at("input", sent.values(client.Input, tool.Input))...)
 	}
 	found = append(found, at("result", returned.values(tool.Result, client.Result))...)
 	if len(found) > 0 && running.Types == "" {
 		found = append(found, "its JSON Schemas were compared, which is all that an earlier SDK or host gives")
+	}
+	return found
+}
+
+func streamMisfits(generated, running Source, client, tool *Signature) (found []string) {
+	if generated.Stream != running.Stream {
+		found = append(found, "only one of the client and the tool has a stream as its result")
+	}
+	if (client.Input == nil) != (tool.Input == nil) {
+		found = append(found, "only one of the client and the tool has a stream as its input")
 	}
 	return found
 }

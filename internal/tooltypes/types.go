@@ -49,6 +49,7 @@ type Signature struct {
 	Input   *Type   `json:"input,omitempty"` // of the caller's chunks; nil: the tool takes none
 	Result  *Type   `json:"result"`          // for a stream, of each chunk
 	Structs []*Type `json:"structs,omitempty"`
+	IsFake  bool    `json:"is_fake,omitempty"` // see [OfFake]
 }
 
 // Type is the type of a value as it travels in msgpack.
@@ -97,6 +98,19 @@ func Read(from Source) (*Signature, error) {
 		return nil, errors.New("its types are malformed")
 	}
 	return s, nil
+}
+
+// OfFake writes the types of a Go function that stands in for a Python tool in a test. [Misfits] compares only
+// its streams, because a Go type doesn't say which of several Python types it stands for. The text is empty if
+// the schemas can't be read.
+func OfFake(from Source) string {
+	s, err := Read(from)
+	if err != nil {
+		return ""
+	}
+	s.IsFake = true
+	text, _ := json.Marshal(s) // A Signature always has an encoding.
+	return string(text)
 }
 
 // Bare writes the types without the names and the texts that [Misfits] doesn't need.
