@@ -51,6 +51,9 @@ class Failure(Exception):
 class Doubling(dict):
     def __setitem__(self, key, value):
         super().__setitem__(key, 2 * value)
+class Node:
+    def __init__(self, name): self.name, self.neighbours = name, set()
+    def __hash__(self): return hash(self.name)
 def helper(): pass
 def local_class():
     class Local: pass
@@ -103,6 +106,13 @@ MEMORY_KEEPS = [
         "It stays shared.",
         "one = []; x = [one, one]",
         "x[0] is x[1]",
+    ),
+    Kept(
+        "an object that hashes by value and is a key in a cycle, such as a node of a graph",
+        "It's restored if its class has no pickling hooks, and its hash uses only small "
+        "attributes outside the cycle.",
+        "x, b = Node('a'), Node('b'); x.neighbours.add(b); b.neighbours.add(x)",
+        "[x in b.neighbours for b in x.neighbours] == [True]",
     ),
     Kept(
         "a class or a function from the top level of a module",
@@ -410,6 +420,10 @@ These are values in [`ctx.session.memory`](../sessions.md#memory).
 Assigning one of these raises a `TypeError` that names the key:
 
 {listed(MEMORY_REFUSES)}
+
+Under edition 2 the assignment also unpickles a copy, and raises that error if this fails. The copy
+ends after about 64 KiB of objects or 16 MiB of large texts and bytes. It also ends at the first
+array, data frame or tensor, at the adapter, and at an object with its own `__del__` or `__new__`.
 
 ## Classes that new code has changed
 

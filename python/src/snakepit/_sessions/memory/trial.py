@@ -62,7 +62,9 @@ class _Beginning:
         else:
             self._size += len(data)
         if self._payloads > _MAX_PAYLOADS:
-            self.pieces.pop()  # it ends with the payload's opcode
+            # The last piece ends with the payload's opcode, and its size in four or eight bytes.
+            is_long = self.pieces[-1].endswith(len(data).to_bytes(8, "little"))
+            self.pieces[-1] = self.pieces[-1][: -9 if is_long else -5]
             raise _Enough
         self.pieces.append(bytes(data))
 

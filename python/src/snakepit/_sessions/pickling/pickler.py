@@ -39,7 +39,7 @@ class Rule(NamedTuple):
 _LAST_RULE: Final = Rule(Callable, cloud.Pickler.reducer_override)
 
 
-class Pickler(cloud.Pickler):  # type: ignore[misc,name-defined]
+class Pickler(cloud.Pickler):  # type: ignore[misc]
     """Writes one pickle. It asks the rules in their order, then cloudpickle, then the table."""
 
     def __init__(
