@@ -245,3 +245,15 @@ def test_a_large_global_seed_of_unknown_origin_is_logged_and_renewed(tmp_path):
     first, second, log = seen_by_two(tmp_path, source, "random.random()")
     assert first != second
     assert "forked workers ignore it" in log
+
+
+NUMBA = """
+import multiprocessing, sys, types
+parallel = sys.modules["numba.np.ufunc.parallel"] = types.ModuleType("parallel")
+parallel._backend_init_process_lock = multiprocessing.get_context("fork").RLock()
+"""
+
+
+def test_workers_do_not_share_the_lock_of_numbas_threads(tmp_path):
+    first, second, log = seen_by_two(tmp_path, NUMBA, "parallel._backend_init_process_lock")
+    assert (first, second, b"share" in os.fsencode(log)) == (None, None, False)

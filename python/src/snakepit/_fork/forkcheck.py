@@ -23,6 +23,10 @@ _ATTEMPTS, _PAUSE = 20, 0.025
 _MOST_NAMED: Final = 4
 
 IN_EACH_WORKER: Final = "do that in setup or in a @resource, which run in each worker"
+_OPENMP: Final = (
+    "OpenMP can't be forked once it has run with several threads: set blas_threads to 1, "
+    "and for numba's parallel=True also NUMBA_NUM_THREADS"
+)
 # By a part of a thread's name or of its library's path. The first that fits counts.
 _CURES: Final = {
     "jemalloc": "add background_thread:false to JE_ARROW_MALLOC_CONF and _RJEM_MALLOC_CONF",
@@ -30,8 +34,8 @@ _CURES: Final = {
     "onnxruntime": "a forked session of onnxruntime has one thread: set blas_threads and its "
     "intra_op_num_threads to 1, and leave ORT_DISABLE_TELEMETRY unset",
     "tokenizers": "leave TOKENIZERS_PARALLELISM unset",
-    "libgomp": "OpenMP can't be forked once it has run with several threads: set blas_threads to 1",
-    "omp.so": "OpenMP can't be forked once it has run with several threads: set blas_threads to 1",
+    "libgomp": _OPENMP,
+    "omp.so": _OPENMP,
     "hf_xet": "leave HF_HUB_DISABLE_XET unset, or reload now that the model is downloaded",
 }
 

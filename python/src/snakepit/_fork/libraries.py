@@ -66,6 +66,8 @@ class Libraries:
                 getattr(sys.modules[module], name)()
         with contextlib.suppress(Exception):
             _settle_tqdm(sys.modules["tqdm.std"])
+        if numba := sys.modules.get("numba.np.ufunc.parallel"):
+            vars(numba)["_backend_init_process_lock"] = None  # each worker makes its own semaphore
         gc.collect()
         with contextlib.suppress(KeyError, OSError, AttributeError):
             _reset_sqlite(sys.modules["_sqlite3"])
