@@ -74,7 +74,7 @@ type Row struct {
 	Owner   string // the id of the session's node; empty on a host without other nodes
 }
 
-// IsUnsaved reports whether the session's worker has data that the last attempt at a checkpoint has failed to store.
+// IsUnsaved reports whether the session's worker has data that the last attempt at a checkpoint hasn't stored.
 func (r *Row) IsUnsaved() bool {
 	return r.Failing || (r.LeftOut > 0 && r.Worker != "" && r.Worker == r.Home)
 }

@@ -11,6 +11,7 @@ import py_compile
 import subprocess
 import sys
 import textwrap
+from pathlib import Path
 from types import SimpleNamespace
 
 import pydantic
@@ -19,8 +20,11 @@ from pydantic import BaseModel, Field, computed_field, field_serializer, field_v
 
 from snakepit import Context, DefinitionError, errors, tool
 from snakepit._telemetry import log
+from snakepit._tools import inferred
 from snakepit._tools.inferred.notes import notes_on
 from snakepit.testing import Harness
+
+FROZEN_LINES = 2594
 
 
 class Item(BaseModel):
@@ -337,3 +341,9 @@ def test_harness_refuses_another_edition_than_the_adapter_states(tmp_path):
     (tmp_path / "stating.py").write_text(TOOL + "snakepit.edition(2)")
     with pytest.raises(DefinitionError, match="states edition 2"):
         Harness(str(tmp_path / "stating.py"), edition=1)
+
+
+def test_guesses_of_edition_1_do_not_grow():
+    folder = Path(inferred.__file__).parent
+    lines = sum(len(path.read_text().splitlines()) for path in folder.glob("*.py"))
+    assert lines <= FROZEN_LINES, "answer a new corner with edition 2"

@@ -14,7 +14,7 @@ Affinity = Literal["hint", "home", "strict_queue", "strict_fail_fast"]
 
 
 class Adapter:
-    """A set of tools that share state. One instance lives as long as its worker.
+    """A set of tools that share state. A worker has one instance.
 
     ::
 
@@ -56,7 +56,8 @@ class Adapter:
     def setup(self) -> Awaitable[None] | None:
         """Runs once, before the first call. An exception ends the worker.
 
-        As ``def`` it runs on the main thread.
+        As ``def`` it runs on the main thread. With ``worker_per_session``, a checkpoint that has
+        files makes the worker close this instance, and set up a new one on those files.
 
         Each call starts with the context variables that the import and ``setup`` have set, and what
         it sets reaches no other call. Values in a ``threading.local``, such as PyTorch's gradient
