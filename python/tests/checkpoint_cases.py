@@ -112,7 +112,7 @@ MEMORY_KEEPS = [
         "It's restored if its class has no pickling hooks, and its hash uses only small "
         "attributes outside the cycle.",
         "x, b = Node('a'), Node('b'); x.neighbours.add(b); b.neighbours.add(x)",
-        "[x in b.neighbours for b in x.neighbours] == [True]",
+        "x in x.neighbours.pop().neighbours",
     ),
     Kept(
         "a class or a function from the top level of a module",
@@ -424,6 +424,10 @@ Assigning one of these raises a `TypeError` that names the key:
 Under edition 2 the assignment also unpickles a copy, and raises that error if this fails. The copy
 ends after about 64 KiB of objects or 16 MiB of large texts and bytes. It also ends at the first
 array, data frame or tensor, at the adapter, and at an object with its own `__del__` or `__new__`.
+
+Under both editions, 16 assignments between two checkpoints are tried, and after these only types
+that are known to fail. A value that replaces one of the same type isn't tried, and neither is a
+change in place.
 
 ## Classes that new code has changed
 
