@@ -15,6 +15,9 @@ SOURCE = """
 import asyncio, collections, dataclasses, enum, json, os, ssl, sys, threading
 from snakepit import Context, tool
 
+if os.environ.get("NO_CLOUDPICKLE"):
+    sys.modules["cloudpickle"] = None
+
 class Coded(Exception):
     def __init__(self, code):
         super().__init__(f"code {code}")
@@ -181,6 +184,17 @@ def test_values_stay_as_they_were_from_worker_to_worker(tmp_path):
         assert second.save().left_out == {}
     with worker_after(second, tmp_path) as third:
         check_values(third, errors)
+
+
+def test_without_cloudpickle_a_class_that_a_call_has_made_is_refused(tmp_path):
+    with worker_after(None, tmp_path, NO_CLOUDPICKLE="1") as first:
+        first.run("m.update(kept=[Record(1), Alias.B, Row(1, 2)], errors=errors())")
+        first.run("rebind()")
+        end = first.end(first.start("run", code="m.update(row=Row(1, 2))"))
+        assert "a call has made" in str(end.error)
+        assert first.save().left_out == {}
+    with worker_after(first, tmp_path, NO_CLOUDPICKLE="1") as second:
+        assert second.run("m['kept'] == [Record(1), Alias.B, Row(1, 2)]")
 
 
 def test_name_that_new_code_gives_to_another_class_is_an_error():
