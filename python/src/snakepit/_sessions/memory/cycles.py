@@ -26,7 +26,10 @@ if TYPE_CHECKING:
 
 # A value with more parts counts as one that leads back. A cycle has endlessly many.
 _MAX_PARTS: Final = 64
-_CONTAINERS: Final = (dict, list, set, frozenset, tuple, deque)
+# Many objects may share one list, so a longer one isn't read.
+_MAX_ATOMS: Final = 2048
+_SEQUENCES: Final = (list, set, frozenset, tuple, deque)
+_CONTAINERS: Final = (dict, *_SEQUENCES)
 _NEW: Final = vars(copyreg)["__newobj__"]
 
 # What the walk does at an object: it passes, looks inside, counts the items first, or gives up.
@@ -101,7 +104,7 @@ def _may_lead_back(attribute: object, owner: object, roles: _Roles) -> bool:
     parts: list[Any] = [attribute]
     for part in parts:
         role = roles[type(part)]
-        if role == _LEAF:
+        if role == _LEAF or _has_only_atoms(part):
             continue
         if part is owner or role == _OPAQUE or (role == _CONTAINER and len(part) > _MAX_PARTS):
             return True
@@ -109,3 +112,8 @@ def _may_lead_back(attribute: object, owner: object, roles: _Roles) -> bool:
         if len(parts) > _MAX_PARTS:
             return True
     return False
+
+
+def _has_only_atoms(part: Any) -> bool:
+    is_short = type(part) in _SEQUENCES and len(part) <= _MAX_ATOMS
+    return is_short and ATOMS.issuperset(map(type, part))
