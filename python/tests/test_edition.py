@@ -4,6 +4,7 @@ import asyncio
 import functools
 import hashlib
 import html
+import inspect
 import logging
 import math
 import os
@@ -24,7 +25,7 @@ from snakepit._tools import inferred
 from snakepit._tools.inferred.notes import notes_on
 from snakepit.testing import Harness
 
-FROZEN_LINES = 2594
+FROZEN_LINES = 2595
 
 
 class Item(BaseModel):
@@ -135,6 +136,29 @@ def test_nan_of_a_data_frame_is_none_where_the_model_takes_no_float():
     assert [item["stock"] for item in sent(list[Item], [ROW | {"stock": math.nan}])] == [None]
 
 
+def test_nan_in_one_row_has_no_other_row_validated_again():
+    class Price(BaseModel):
+        cents: int
+
+        @pydantic.model_validator(mode="before")
+        @classmethod
+        def convert(cls, data):
+            data["cents"] *= 100
+            return data
+
+    class Row(BaseModel):
+        price: Price
+        tags: list[str]
+        count: int | None = None
+
+    def row(**more):
+        return {"price": {"cents": 1}, "tags": map(str, [1]), **more}
+
+    want = {"price": {"cents": 100}, "tags": ["1"], "count": None}
+    assert sent(list[Row], [row(), row(count=math.nan)]) == [want, want]
+    assert sent(Row, row(count=math.nan)) == want
+
+
 def test_many_dicts_tell_the_log_of_a_dropped_field(monkeypatch):
     lines = []
     monkeypatch.setattr(log, "report_dropped", lines.append)
@@ -207,6 +231,19 @@ def test_wrapper_gets_by_place_only_what_its_signature_takes(wrap, is_covered):
     with Harness(tool(spy([])(wrapped) if is_covered else wrapped), edition=2) as tools:
         assert tools.call("digits", b=2, a=1) == 123
         assert tools.call("digits", b=2, a=1, c=4) == 124
+
+
+def test_wrapper_with_a_signature_of_its_own_gets_no_argument_in_a_wrong_place():
+    def pair(a: int, b: int = 2) -> list:
+        return [a, b]
+
+    @functools.wraps(pair)
+    def with_token(*args, **kwargs):
+        return [kwargs.pop("token"), *pair(*args, **kwargs)]
+
+    with_token.__signature__ = inspect.signature(lambda token, a, b=2: (token, a, b))
+    with Harness(tool(spy([])(with_token)), edition=2) as tools:
+        assert tools.call("pair", token="t", a=1) == ["t", 1, 2]  # noqa: S106
 
 
 WRAPPERS = [

@@ -12,6 +12,7 @@ import inspect
 import logging
 import os
 from dataclasses import replace
+from importlib import import_module
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, NoReturn
@@ -36,8 +37,15 @@ def read_ahead(found: object, edition: int = editions.FIRST) -> None:
 
     A forkserver does this once for all its workers.
     """
+    _import_guesses(edition)
     with editions.reading_tools(edition):
         _read_ahead(found)
+
+
+def _import_guesses(edition: int) -> None:
+    """Imports what edition 1 needs for results, so that no call waits for that."""
+    for name in ("modelinput", "overrides", "validators") if edition == editions.FIRST else ():
+        import_module(f"snakepit._tools.inferred.{name}")
 
 
 def _read_ahead(found: object) -> None:
@@ -67,6 +75,7 @@ def collect(
             or the arguments don't fit.
     """
     edition = edition or editions.stated_for(source) or editions.FIRST
+    _import_guesses(edition)
     with editions.reading_tools(edition):
         return replace(_toolbox_of(source, arguments), edition=edition)
 

@@ -7,8 +7,8 @@ callable object becomes a tool with ``double = tool(name="double")(partial(multi
 Other decorators may stand above or below ``@tool``, and a call runs all of them.
 
 - A wrapper with ``*args, **kwargs`` gets required arguments by place, optional and keyword-only
-  ones by name, and none that the caller left out. The schema still requires a parameter that has no
-  default, even if a wrapper would fill it.
+  ones by name, and none that the caller left out, unless its default is a ``Field``. The schema
+  still requires a parameter that has no default, even if a wrapper would fill it.
 - A wrapper that names its parameters gives the tool those. Below ``@tool`` it needs
   ``functools.wraps``.
 - If the function or a wrapper is ``async def``, all run on the event loop. So a wrapper can't call

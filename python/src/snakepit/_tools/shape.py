@@ -8,7 +8,7 @@ import itertools
 import typing
 from dataclasses import dataclass, field, replace
 from inspect import Parameter
-from types import MethodType
+from types import FunctionType, MethodType
 from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
 
 import typing_extensions
@@ -223,7 +223,7 @@ class _Walk:
             return {n: p.replace(default=given.get(n, p.default)) for n, p in found.items()}
         stated = getattr(layer, "__signature__", None)
         if isinstance(stated, inspect.Signature):
-            return self._stated(layer, _unbound(stated, bound), bound, is_wrapper=bool(inside))
+            return self._stated(chain, _unbound(stated, bound), bound)
         if not inside:
             found = _unbound(_innermost_signature(layer), bound)
             self.places = _places(found)
@@ -234,14 +234,18 @@ class _Walk:
         return self._wrapped(layer, own, inner)
 
     def _stated(
-        self, layer: Any, stated: dict[str, Parameter], bound: int, *, is_wrapper: bool
+        self, chain: list[Any], stated: dict[str, Parameter], bound: int
     ) -> dict[str, Parameter]:
-        """Believes a layer's ``__signature__``, and looks no further inside."""
-        self.is_wrapped = self.is_wrapped or is_wrapper
-        own = _unbound(layers.own_signature(layer), bound)
-        self.places = _places_through(own, _places(stated))
-        if is_wrapper and self.inferred is None:
+        """Believes a layer's ``__signature__``. A place counts if the layers inside agree on it."""
+        layer, *inside = chain
+        self.is_wrapped = self.is_wrapped or bool(inside)
+        if inside and self.inferred is None:
             self._filled |= stated.keys()
+            walk = _Walk(None)
+            walk.parameters(inside, bound)
+            real = _places_through(_unbound(_unstated_signature(layer), bound), walk.places)
+            pairs = zip(_places(stated), real, strict=False)
+            self.places = tuple(a for a, _ in itertools.takewhile(lambda p: p[0] == p[1], pairs))
         return stated
 
     def _wrapped(
@@ -288,6 +292,13 @@ class _Walk:
             self._needed |= use.needed()
 
 
+def _unstated_signature(layer: Any) -> inspect.Signature:
+    """Gives what a layer really takes, whatever its ``__signature__`` says."""
+    if type(layer) is FunctionType:
+        layer = FunctionType(layer.__code__, {}, closure=layer.__closure__)
+    return layers.own_signature(layer)
+
+
 def _places(parameters: dict[str, Parameter]) -> tuple[str, ...]:
     return tuple(n for n, p in parameters.items() if p.kind is p.POSITIONAL_OR_KEYWORD)
 
@@ -295,11 +306,8 @@ def _places(parameters: dict[str, Parameter]) -> tuple[str, ...]:
 def _places_through(wrapper: dict[str, Parameter], inner: tuple[str, ...]) -> tuple[str, ...]:
     """Gives what a wrapper takes by place. Its ``*args`` stand for the inner layer's places."""
     own = _places(wrapper)
-    if not any(p.kind is p.VAR_POSITIONAL for p in wrapper.values()):
-        return own
-    if inner[: len(own)] == own:
-        return inner
-    return own + inner if set(own).isdisjoint(inner) else own
+    takes_more = any(p.kind is p.VAR_POSITIONAL for p in wrapper.values())
+    return inner if takes_more and inner[: len(own)] == own else own
 
 
 def _innermost_signature(layer: Any) -> inspect.Signature:

@@ -6,7 +6,7 @@ import contextlib
 import functools
 import sys
 from types import GenericAlias
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
 from snakepit._tools.hints import Misfit
@@ -24,6 +24,9 @@ from snakepit._tools.results.traits import MAX_CLASSES
 from snakepit._tools.results.way import Way, infers
 from snakepit._values.convert import simpler
 from snakepit._values.libraries import is_secret
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 _MASK: Final = "**********"
 _has_own_dump: Final = functools.lru_cache(maxsize=MAX_CLASSES)(has_own_dump)
@@ -47,26 +50,19 @@ class Dumper:
         Raises:
             Misfit: the value is another thing than the hint says, or a serializer has failed.
         """
-        try:
-            return self._dump(value)
-        except (Misfit, errors.Error):
-            raise
-        except Exception as e:  # the author's serializers raise anything
-            raise _misfit_of(e) from e
+        return _or_misfit(self._dump, value)
 
     def dump_rows(self, items: list[Any]) -> list[Any] | None:
         """Does for a list of dicts what dump does for each, in two calls of pydantic.
 
-        It gives None for any other list, and if a dict fails, so that dump can name that one.
+        It gives None for any other list, and under edition 1.
         """
         is_model = is_pydantics(self._hint) and not self._has_own_dump and not self._is_root
         if infers.get() or not is_model or set(map(type, items)) != {dict}:
             return None
-        with contextlib.suppress(Exception):  # the author's code raises anything
-            made = inputs.instances_of(items, self._hint)
-            dumped: list[Any] = self._dump_as(GenericAlias(list, self._hint), made)
-            return dumped
-        return None
+        made = _or_misfit(functools.partial(inputs.instances_of, kind=self._hint), items)
+        dumped: list[Any] = self._dump_as(GenericAlias(list, self._hint), made)
+        return dumped
 
     def _dump(self, value: Any) -> Any:
         if self._has_own_dump and type(value) is dict:
@@ -184,6 +180,15 @@ def _keys_of(kind: Any) -> set[str]:
     keys = {*kind.model_fields, *computed}
     keys |= {field.serialization_alias or field.alias for field in kind.model_fields.values()}
     return keys | {field.info.alias for field in computed.values()}
+
+
+def _or_misfit(work: Callable[[Any], Any], value: Any) -> Any:
+    try:
+        return work(value)
+    except (Misfit, errors.Error):
+        raise
+    except Exception as e:  # the author's validators and serializers raise anything
+        raise _misfit_of(e) from e
 
 
 def _misfit_of(failure: Exception) -> Misfit:

@@ -144,7 +144,7 @@ class Result:
         as_files = pictures is not None
         media_type = self.media_type or pictures or ""
         before = wish.set(Wish(as_files, media_type, sent) if declared or as_files else None)
-        inferred_before = way.infers.set(self._maker is not None)
+        inferred_before = way.infers.set(False) if self._maker is None else None
         try:
             if knobs.check:
                 self._check(value)
@@ -159,7 +159,8 @@ class Result:
             hint = "the tool has run; correct what it returns, or its return hint"
             raise errors.InvalidResultError(text, path=path, hint=hint) from e.__cause__
         finally:
-            way.infers.reset(inferred_before)
+            if inferred_before is not None:
+                way.infers.reset(inferred_before)
             wish.reset(before)
             if sent and sent_figures is None:
                 figures.close(sent)
