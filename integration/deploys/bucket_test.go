@@ -118,9 +118,11 @@ func TestOnlyAWholeBackupInTheBucketIsRestoredUnasked(t *testing.T) {
 
 	t.Log("partial backups don't displace the whole one")
 	h.fill("ann", "seed=3")
+	h.stop() // The worker of a session that is awake would write its lost checkpoint again.
 	for _, path := range s.dataChunks("h/memory/") {
 		s.check(os.RemoveAll(path))
 	}
+	h.start()
 	for range 3 {
 		h.want(backUp, "exit 1…lacks the memory of 1 sessions")
 	}
