@@ -25,7 +25,7 @@ from snakepit._tools import inferred
 from snakepit._tools.inferred.notes import notes_on
 from snakepit.testing import Harness
 
-FROZEN_LINES = 2595
+FROZEN_LINES = 2586
 
 
 class Item(BaseModel):

@@ -129,6 +129,7 @@ def find(target: str) -> object:
         DefinitionError: the target doesn't exist.
         BaseException: an exception of the import.
     """
+    editions.statements.clear()
     if target == INTERPRETER:
         return importlib.import_module(_INTERPRETER_MODULE).Interpreter
     where, name = split(target)

@@ -26,7 +26,7 @@ _MARK: Final = "__snakepit_edition__"
 
 _of_tools: Final = contextvars.ContextVar("edition", default=FIRST)
 statements: Final[dict[int, str]] = {}
-"""For each edition that this process has seen stated, the first module that states it."""
+"""For each edition that the adapter's import has stated, the first module that states it."""
 notes: Final[list[str]] = []
 """A sentence for each guess of edition 1 at a worker's start, with what edition 2 would do."""
 

@@ -14,6 +14,8 @@ from importlib import import_module
 from types import CodeType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, NoReturn
 
+from typing_extensions import override
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
     from types import CellType, FunctionType
@@ -29,6 +31,7 @@ def _import() -> Any:
 class _PlainPickler(pickle.Pickler):
     dispatch_table = copyreg.dispatch_table
 
+    @override
     def reducer_override(self, _value: object) -> Any:
         return NotImplemented
 

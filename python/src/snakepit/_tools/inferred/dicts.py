@@ -274,7 +274,7 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[
         return set()
     once = _changed_by_code(value, made, touched)
     kind: Any = type(made)
-    dumped = {name for name in once if dumping.current.get().may_dump(kind, name)}
+    dumped = {name for name in once if dumping.may_dump(kind, name)}
     digests = {n: once[n] for n in dumped if extendeddump.is_digest(value[n], once[n])}
     for name in _changed_again(value, made, traits, digests):
         doubts.log_repeated(kind, name, "looks like a digest")  # a secret may look so too

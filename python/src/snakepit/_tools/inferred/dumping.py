@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import contextvars
 import dis
 import functools
 import itertools
@@ -11,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, get_args
 
 from snakepit._tools.inferred.owncode import code_reached
 from snakepit._tools.results.traits import has_part, traits_of
+from snakepit._tools.results.way import tool_code
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -28,15 +27,6 @@ class ToolCode:
         self._package = module.partition(".")[0]
         self._functions = [f for f in functions if hasattr(f, "__closure__")]
         self._hints = hints
-
-    @contextlib.contextmanager
-    def as_current(self) -> Iterator[None]:
-        """Makes this the code of the result that the block sends."""
-        before = current.set(self)
-        try:
-            yield
-        finally:
-            current.reset(before)
 
     def may_dump(self, kind: Any, field: str) -> bool:
         """Reports whether the tool dumps an unknown object, or a model with code for field."""
@@ -89,6 +79,7 @@ def _dumped_variables(code: CodeType, dumpers: frozenset[str]) -> Iterator[str]:
             yield before.argrepr.split()[-1] if is_method and is_local else ""
 
 
-_NO_TOOL: Final = ToolCode("", (), {})
-current: Final = contextvars.ContextVar("tool_code", default=_NO_TOOL)
-"""Of the result that is being sent. pydantic's serializers pass no argument on."""
+def may_dump(kind: Any, field: str) -> bool:
+    """Is ToolCode.may_dump for the result that is being sent."""
+    code: ToolCode | None = tool_code.get()
+    return code is not None and code.may_dump(kind, field)

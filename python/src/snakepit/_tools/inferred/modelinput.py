@@ -74,7 +74,7 @@ def _is_doubtful_text(data: dict[Any, Any], name: str, kind: Any) -> bool:
     if type(text) is not str or name not in traits.parsed or not _SCALAR.fullmatch(text):
         return False
     takes_texts = _with_json_texts(traits.fields[name].rebuild_annotation(), "a") != "a"
-    may_be_dump = _may_be_dump(data, kind) and dumping.current.get().may_dump(kind, name)
+    may_be_dump = _may_be_dump(data, kind) and dumping.may_dump(kind, name)
     return takes_texts and not has_part(kind, name, str) and may_be_dump
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import types
 from collections.abc import AsyncIterable, Iterable
@@ -204,12 +203,13 @@ class Result:
         plan = self._plan(aliases=aliases)
         if not plan.declaring:
             return plan.forms.as_hinted(self.node, value)
-        before = dropped.current.set(self._dropped)
+        before = way.tool_code.set(self._code)
+        dropped_before = dropped.current.set(self._dropped)
         try:
-            with contextlib.nullcontext() if self._code is None else self._code.as_current():
-                return Shaping(plan, strict=strict).shape(self.node, value)
+            return Shaping(plan, strict=strict).shape(self.node, value)
         finally:
-            dropped.current.reset(before)
+            dropped.current.reset(dropped_before)
+            way.tool_code.reset(before)
 
     @functools.cached_property
     def _code(self) -> ToolCode | None:
