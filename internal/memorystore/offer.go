@@ -38,7 +38,7 @@ func (s *Store) serveRead(ctx context.Context, w wire, of checkpoint.Row) error 
 	}
 	defer s.readers.leave(of.Session)
 	if s.reads.take(ctx) != nil {
-		return nil //nolint:nilerr // the connection closes with ctx
+		return nil // The connection closes with ctx.
 	}
 	defer s.reads.release()
 	r, err := s.openReader(ctx, of.Manifest, of.Nodes)
@@ -47,7 +47,7 @@ func (s *Store) serveRead(ctx context.Context, w wire, of checkpoint.Row) error 
 		err = r.sendTo(ctx, w)
 	}
 	if err == nil || errors.Is(err, errConnection) || ctx.Err() != nil {
-		return nil //nolint:nilerr // the connection has ended
+		return nil
 	}
 	s.log.Error("the memory of a session can't be read", "session", of.Session, "error", err)
 	return err
