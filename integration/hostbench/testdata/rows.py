@@ -4,7 +4,6 @@ import time
 import timeit
 
 import pydantic
-
 import snakepit
 from snakepit._adapter import collect
 from snakepit._tools.results.result import DEFAULT_KNOBS
