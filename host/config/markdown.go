@@ -94,7 +94,7 @@ func intro() string {
 		"| kind | examples |\n" +
 		"|---|---|\n" +
 		"| number | `1000`, `1_000`, `1,000`. A share can be written as `25%` |\n" +
-		"| time | `500ms`, `2s`, `1h30m`, `7d`, `30 minutes`. A number without a unit is in seconds |\n" +
+		"| time | `500ms`, `2s`, `1h30m`, `7d`, `2w`, `30 minutes`. A number without a unit is in seconds |\n" +
 		"| size | `1048576`, `64K`, `512M`, `1.5 GiB`. All units count in steps of 1024, even `MB`, as in the limits of systemd and docker |\n" +
 		"| boolean | `true`, `yes`, `on`, `1`; `false`, `no`, `off`, `0` |\n" +
 		"| list | `[a, b]`, or as text `a, b` |\n" +

@@ -34,9 +34,8 @@ pydantic checks the fields of a model by its own rules.
 {results}
 
 A field that the returned model excludes or masks stays hidden, although the declared model has it.
-Validators and serializers don't run a second time on a dict that may come from `model_dump`. A
-returned instance isn't validated again; if its `revalidate_instances` would change it, the log has
-an error.
+The exception is a model inside a returned dict: the declared model reads it as in FastAPI.
+A returned instance isn't validated again, whatever its `revalidate_instances` says.
 
 ## Missing from snakepit_bridge
 

@@ -5,16 +5,19 @@ import functools
 import hashlib
 import html
 import inspect
+import json
 import logging
 import math
 import os
 import py_compile
+import re
 import subprocess
 import sys
 import textwrap
 from pathlib import Path
 from types import SimpleNamespace
 
+import fastapi
 import pydantic
 import pytest
 from pydantic import BaseModel, Field, computed_field, field_serializer, field_validator
@@ -25,7 +28,7 @@ from snakepit._tools import inferred
 from snakepit._tools.inferred.notes import notes_on
 from snakepit.testing import Harness
 
-FROZEN_LINES = 2586
+FROZEN_LINES = 2655
 
 
 class Item(BaseModel):
@@ -76,10 +79,17 @@ def sent(hint, value, **knobs):
         return tools.call("give")
 
 
-def by_pydantic(hint, value):
-    """Is what FastAPI does with a response model."""
-    adapter = pydantic.TypeAdapter(hint)
-    return adapter.dump_python(adapter.validate_python(value, from_attributes=True), mode="json")
+def by_fastapi(hint, value):
+    """Sends a request to a route with that response model, as a server would."""
+    app, messages = fastapi.FastAPI(), []
+    app.get("/", response_model=hint)(lambda: value)
+
+    async def send(message):
+        messages.append(message)
+
+    scope = {"type": "http", "method": "GET", "path": "/", "headers": [], "query_string": b""}
+    asyncio.run(app(scope, None, send))
+    return json.loads(messages[1]["body"])
 
 
 @pytest.mark.parametrize("check", [False, True])
@@ -98,7 +108,7 @@ def test_dict_is_validated_once_and_serialized_once(row, check, caplog):
         (Order, {"items": [row], "best": row}),
         (list[Order], [{"items": [row]}]),
     ]:
-        assert sent(hint, value, check_results=check) == by_pydantic(hint, value)
+        assert sent(hint, value, check_results=check) == by_fastapi(hint, value)
     assert [r for r in caplog.records if r.levelno >= logging.ERROR] == []
 
 
@@ -119,6 +129,17 @@ def test_validator_runs_once_for_each_dict_and_leaves_it_unchanged():
     assert sent(list[Cents], rows) == [{"price": 100}, {"price": 200}]
     assert sent(Cents, rows[0]) == {"price": 100}
     assert runs == [1, 2, 1]
+
+
+def test_model_that_revalidates_instances_validates_a_dict_once(caplog):
+    runs = []
+
+    class Out(BaseModel, revalidate_instances="always"):
+        text: str
+        note = field_validator("text")(lambda text: runs.append(text) or f"{text}!")
+
+    assert sent(list[Out], [{"text": "a"}]) == [{"text": "a!"}]
+    assert (runs, caplog.text) == (["a"], "")
 
 
 def test_overridden_model_dump_runs_once_on_a_dict():
@@ -378,6 +399,57 @@ def test_harness_refuses_another_edition_than_the_adapter_states(tmp_path):
     (tmp_path / "stating.py").write_text(TOOL + "snakepit.edition(2)")
     with pytest.raises(DefinitionError, match="states edition 2"):
         Harness(str(tmp_path / "stating.py"), edition=1)
+
+
+@pytest.mark.parametrize(("edition", "status"), [(1, 0), (2, 402)])
+@pytest.mark.parametrize("name", ["plain", "on_loop", "stream"])
+def test_status_that_an_error_assigns_itself_counts_under_edition_2(edition, status, name):
+    class UnpaidError(errors.DeniedError):
+        def __init__(self):
+            super().__init__("unpaid")
+            self.http_status = 402
+
+    class Tools:
+        @tool
+        def plain(self):
+            raise UnpaidError
+
+        @tool
+        async def on_loop(self):
+            raise UnpaidError
+
+        @tool
+        def stream(self):
+            yield 1
+            raise UnpaidError
+
+    with Harness(Tools, edition=edition) as tools, pytest.raises(errors.DeniedError) as raised:
+        list(tools.stream(name))
+    assert raised.value.http_status == status
+
+
+# The modules outside the guesses that read source or bytecode, with the fact that each needs.
+READERS = {
+    "_interpreter/confined/ipython.py": "a cell is source",
+    "_interpreter/confined/magics.py": "a cell is source",
+    "_interpreter/confined/source.py": "a cell is source",
+    "_interpreter/confined/objects.py": "which base class has set an attribute",
+    "_interpreter/heap.py": "which objects a code object holds",
+    "_sessions/memory/bytecode.py": "what a stored function needs on another Python",
+    "_sessions/memory/names.py": "which names a new worker binds alike",
+    "_sessions/memory/needs.py": "which globals a stored function uses",
+    "_tools/hints/names.py": "what a TYPE_CHECKING block imports",
+    "_tools/parameters.py": "the signature in a native module's stub",
+    "_values/frames.py": "the categories in the name of a polars type",
+}
+
+
+def test_no_further_module_reads_source_or_bytecode():
+    top = Path(inferred.__file__).parents[2]
+    reading = re.compile(r"^ *(import|from) (ast|dis)\b|\.co_(names|consts|code)\b|getsource", re.M)
+    paths = (path for path in top.rglob("*.py") if path.parent.name != "inferred")
+    found = {str(path.relative_to(top)) for path in paths if reading.search(path.read_text())}
+    assert found == READERS.keys(), "answer with a plain rule"
 
 
 def test_guesses_of_edition_1_do_not_grow():

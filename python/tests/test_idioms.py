@@ -717,35 +717,6 @@ def test_override_under_a_wrapper_without_wraps_has_its_own_defaults(load: Load)
     assert tools.call("f") is True
 
 
-def test_def_that_a_wrapper_with_own_parameters_hides_is_reported(load: Load, caplog) -> None:
-    load("""
-        def checked(f):
-            def wrapper(text):
-                return f(text)
-            return wrapper
-
-        def plain(text: str): ...
-
-        other = tool(name="other")(checked(plain))
-
-        def make():
-            @functools.cache
-            def load(n: int): ...
-
-            @tool
-            def made(n: int):
-                return load(n)
-            return made
-
-        made = make()
-
-        @tool
-        @checked
-        def shout(text: str): ...
-    """)
-    assert [record.args for record in caplog.records] == [("shout",)]
-
-
 def test_override_of_a_stream_cannot_return_a_text(load: Load) -> None:
     tools = load("""
         from collections.abc import Iterator

@@ -164,10 +164,96 @@ def test_file_that_was_put_back_is_named(session):
     assert "'log'" in session.wake(HEADER).worker.stderr()
 
 
-def test_setup_that_falls_back_to_an_empty_folder_logs_why(session):
-    setup, count = PROGRAMS["bare mkdir"]
-    session.start(setup).run(count)
-    assert "FileExistsError" in session.wake(setup).worker.stderr()
+@pytest.mark.parametrize(
+    "bare", ["os.mkdir('d'); os.mkdir('e')", "self.db = connect('create table t(x)')"]
+)
+def test_bare_creation_hides_no_other_file_from_setup(session, bare):
+    load, count = PROGRAMS["json"]
+    setup = f"{bare}; Path('n').exists() or Path('n').write_text('0'); {load}"
+    assert session.start(setup).run(count) == 1
+    host = session.wake(setup)
+    assert host.run(count) == 2
+    assert "setup runs without the session's" in host.worker.stderr()
+
+
+@pytest.mark.parametrize(
+    "newer",
+    [
+        "self.n = json.loads(Path('n').read_text())['n'] if Path('n').exists() else 0",
+        "assert not os.listdir(), 'it already exists'",
+        "connect('create table t(x)'); sqlite3.connect('two').execute('create table t(x)')",
+    ],
+)
+def test_setup_that_fails_on_the_files_lets_no_tool_overwrite_them(session, newer):
+    setup, count = PROGRAMS["json"]
+    session.start(setup).run(
+        f"[insert(connect({TABLE})), Path('two').write_bytes(Path('db').read_bytes()), {count}]"
+    )
+    host = session.start(newer)
+    for _ in range(2):
+        assert "setup fails when the session's files arrive" in session.load().message
+    assert "closed" in host.end(host.start("plain", code=count)).error.message
+    assert "hold" not in host.asked
+    assert (session.folder / "n").read_text() == "1"
+
+
+@pytest.mark.parametrize("mode", ["delete", "wal"])
+def test_schema_that_a_new_version_of_setup_extends_stays(session, mode):
+    setup = f"self.db = connect('pragma journal_mode={mode}', {TABLE}"
+    session.start(f"{setup})").run("insert(self.db)")
+    host = session.wake(f"{setup}, 'create table if not exists u(y)')")
+    assert host.run("[insert(self.db), self.db.execute('select * from u').fetchall()]") == [2, []]
+    assert (host.asked, host.worker.stderr()) == (["open", "hold"], "")
+
+
+def test_setup_that_moves_the_data_is_refused_since_the_old_file_would_come_back(session):
+    session.start().run("Path('old').write_text('1')")
+    session.start("Path('old').exists() and os.rename('old', 'new')")
+    assert "removed the session's 'old', and has made 'new'" in session.load().message
+
+
+def test_log_of_duckdb_is_not_put_back_under_its_connection(session):
+    session.start().run("[Path('d').write_text('12345678DUCK'), Path('d.wal').write_text('1')]")
+    session.start("self.log = open('d.wal', 'a', buffering=1); self.log.write('2\\n')")
+    assert "'d.wal'" in session.load().message
+
+
+SAVER = """
+def save_often(self):
+    while not self.closed.wait(0.01):
+        pass
+"""
+
+
+@pytest.mark.slow
+def test_thread_that_outlives_its_instance_could_overwrite_the_files_and_is_refused(session):
+    setup = "self.closed = threading.Event(); "
+    setup += "threading.Thread(target=self.save_often, name='saver', daemon=True).start()"
+    session.start().run("Path('f').touch()")
+    session.wake(setup, methods=f"{SAVER}def close(self): self.closed.set()").run("1")
+    session.start(setup, methods=SAVER)
+    assert "'saver' still uses the closed adapter" in session.load().message
+
+
+CACHED = """
+import functools
+
+@functools.cache
+def of_import():
+    EVENTS.append('loaded')
+
+@functools.lru_cache
+def listed():
+    return os.listdir()
+
+of_import()
+"""
+
+
+def test_cache_that_the_first_setup_has_filled_is_emptied(session):
+    session.start().run("Path('f').touch()")
+    host = session.wake("of_import(); self.seen = listed()", top=CACHED)
+    assert host.run("[self.seen, EVENTS]") == [["f"], ["loaded"]]
 
 
 def test_what_a_new_version_of_setup_adds_stays(session):

@@ -15,7 +15,7 @@ from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit import errors
 from snakepit._api import editions
@@ -26,10 +26,14 @@ from snakepit._tools import adapterargs, collection, hooks, marked, variables
 from snakepit._tools.resources import Resources
 
 if TYPE_CHECKING:
+    import threading
     from collections.abc import Callable, Mapping
 
     from snakepit._tools.toolbox import Toolbox
     from snakepit._tools.toolloop import ToolLoop
+
+# How long a thread may take to end after close, in seconds.
+_THREAD_GRACE: Final = 5.0
 
 
 def read_ahead(found: object, edition: int = editions.FIRST) -> None:
@@ -38,7 +42,7 @@ def read_ahead(found: object, edition: int = editions.FIRST) -> None:
     A forkserver does this once for all its workers.
     """
     _import_guesses(edition)
-    with editions.reading_tools(edition):
+    with editions.following(edition):
         _read_ahead(found)
 
 
@@ -76,7 +80,7 @@ def collect(
     """
     edition = edition or editions.stated_for(source) or editions.FIRST
     _import_guesses(edition)
-    with editions.reading_tools(edition):
+    with editions.following(edition):
         return replace(_toolbox_of(source, arguments), edition=edition)
 
 
@@ -106,7 +110,7 @@ def _for_class(source: object, arguments: Mapping[str, object]) -> dict[str, obj
 
 def preload(found: object, arguments: Mapping[str, object], edition: int = editions.FIRST) -> None:
     """Runs the @preload functions in a forkserver."""
-    with editions.reading_tools(edition):
+    with editions.following(edition):
         resources = Resources(found)
     resources.take(arguments)
     resources.preload()
@@ -120,7 +124,7 @@ def setup(toolbox: Toolbox, loop: ToolLoop) -> None:
         toolbox.resources.open(loop.run)
         before = dict(getattr(toolbox.adapter, "__dict__", {}))
         _call_if_defined(toolbox.adapter, "setup", loop)
-        with editions.reading_tools(toolbox.edition):
+        with editions.following(toolbox.edition):
             collection.follow_setup(toolbox, before)
         if toolbox.slots > 1:
             from snakepit._tools import threadsettings  # noqa: PLC0415  others start without it
@@ -151,6 +155,7 @@ class Renewable:
     """An adapter that is set up more than once. Only the main thread may use it.
 
     Each time it gets a new instance, and the context variables and working directory of the import.
+    A ``functools.cache`` that the import has left empty is emptied again.
     """
 
     def __init__(self, collect_anew: Callable[[], Toolbox], loop: ToolLoop) -> None:
@@ -159,6 +164,8 @@ class Renewable:
         self._collect_anew, self._loop = collect_anew, loop
         self._of_import, self._directory = contextvars.copy_context(), Path.cwd()
         self._variables = self._of_import
+        self._caches = ownmodules.empty_caches()
+        self._users: list[threading.Thread] = []  # of closed instances
         self._serve: Callable[[Toolbox], None] = lambda _toolbox: None
 
     def serve_by(self, serve: Callable[[Toolbox], None]) -> None:
@@ -168,6 +175,11 @@ class Renewable:
 
     def set_up(self) -> None:
         """Makes an instance, and does what setup does."""
+        for thread in self._users:
+            thread.join(_THREAD_GRACE)
+            if thread.is_alive():  # it could write its old data over the session's files
+                msg = f"the thread {thread.name!r} still uses the closed adapter; end it in close"
+                raise RuntimeError(msg)
         os.chdir(self._directory)
         self._variables, self._loop.setup_variables = self._of_import.copy(), None
         toolbox = self._variables.run(self._collect_anew)
@@ -185,9 +197,13 @@ class Renewable:
             self.close_for_good()
         except (Exception, SystemExit):
             logging.getLogger("snakepit").exception("the adapter's close has failed")
+        if self.toolbox.adapter is not None:
+            self._users += ownmodules.threads_with(self.toolbox.adapter)
         ownmodules.forget_adapter(self.toolbox.adapter)
         self._variables, self._loop.setup_variables = self._of_import.copy(), None
         self._use(_without_adapter(self.toolbox))
+        for cached in self._caches:
+            cached.cache_clear()
         gc.collect()  # a later finalizer would write its buffer over the session's file
 
     def close_for_good(self) -> None:

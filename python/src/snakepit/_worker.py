@@ -247,7 +247,6 @@ class _Worker:
 
         renewable = self._renewable = _adapter.Renewable(collect, self._loop)
         rerun = SetupRerun(folder, renewable, self._runner.run_on_main)
-        renewable.set_up()
         if _adapter.has_setup(renewable.toolbox):
             self._rerun = rerun
         return renewable.toolbox

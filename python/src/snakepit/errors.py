@@ -37,10 +37,7 @@ version doesn't know has the class that the sender has stated.
 
 from __future__ import annotations
 
-import functools
-import logging
 from dataclasses import dataclass, field
-from types import FunctionType
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from typing_extensions import override
@@ -232,22 +229,7 @@ class Error(Exception):
                 raise ValueError(msg)
             self.http_status = http_status
         if http_status or http_headers:
-            self._snakepit_response = http_status or 0, http_headers, None
-
-    @property
-    def _snakepit_response(self) -> _Response:
-        """What is sent of http_status, http_headers and http_detail."""
-        status, headers, detail = self._snakepit_given
-        status = _assigned(self, "http_status", status)
-        if status and status not in range(400, 600):
-            _report_unsent(type(self).__name__, "http_status", "it isn't from 400 to 599")
-            status = 0
-        headers = _assigned(self, "http_headers", headers)
-        return status, headers, _assigned(self, "http_detail", detail)
-
-    @_snakepit_response.setter
-    def _snakepit_response(self, response: _Response) -> None:
-        self._snakepit_given = response
+            self._snakepit_given = http_status or 0, http_headers, None
 
     @override
     def __str__(self) -> str:
@@ -498,36 +480,6 @@ def faults_of(error: Error) -> list[Fault]:
     """Gives an error's faults. A tool's own subclass may use the attribute for something else."""
     given: object = error.faults
     return [f for f in given if isinstance(f, Fault)] if isinstance(given, tuple | list) else []
-
-
-def _assigned(error: Error, name: str, given: Any) -> Any:
-    """Gives the value that was assigned to an attribute for HTTP, or else the given value."""
-    value = vars(error).get(name, given)
-    subclasses = [kind for kind in type(error).__mro__ if kind.__module__ != __name__]
-    if value is not given and any(_uses_name(kind, name) for kind in subclasses):
-        _report_unsent(type(error).__name__, name, "the class has its own attribute of that name")
-        return given
-    return value
-
-
-def _uses_name(kind: type, name: str) -> bool:
-    """Tells whether a class may keep its own data under a name, as earlier releases allowed."""
-    members = vars(kind)
-    if name in members:
-        return True
-    codes = [member.__code__ for member in members.values() if isinstance(member, FunctionType)]
-    return any(name in code.co_names for code in codes)
-
-
-@functools.lru_cache(maxsize=64)
-def _report_unsent(kind: str, name: str, why: str) -> None:
-    logging.getLogger("snakepit").warning(
-        "%s of the error %s isn't sent, because %s; the keywords http_status and http_headers "
-        "of snakepit.errors.Error choose the response",
-        name,
-        kind,
-        why,
-    )
 
 
 _REASON_OF_STATUS: Final = {

@@ -332,8 +332,7 @@ class Context:
         ``SimpleQueue`` or a bare lock. For transformers, write
         ``ctx.thread(model.generate, **inputs, streamer=streamer)`` and ``yield from streamer``.
 
-        If a thread that the tool has started in another way still works a second after a cancel,
-        the log has an error with the thread's name and line.
+        A thread that the tool starts in another way runs on after a cancel.
 
         Args:
             function: what to run, such as ``model.generate``.

@@ -1,7 +1,7 @@
 """Which edition's rules an adapter follows.
 
-Edition 1 infers in four places what an author means, by the code in ``_tools.inferred``. Edition 2
-has a plain rule for each.
+Edition 1 infers in several places what an author means, by the code in ``_tools.inferred``.
+Edition 2 has a plain rule for each.
 """
 
 from __future__ import annotations
@@ -24,7 +24,8 @@ VARIABLE: Final = "SNAKEPIT_WORKER_EDITION"
 
 _MARK: Final = "__snakepit_edition__"
 
-_of_tools: Final = contextvars.ContextVar("edition", default=FIRST)
+current: Final = contextvars.ContextVar("edition", default=FIRST)
+"""The edition of the tool that is being read or run. Tests have adapters of both editions."""
 statements: Final[dict[int, str]] = {}
 """For each edition that the adapter's import has stated, the first module that states it."""
 notes: Final[list[str]] = []
@@ -76,15 +77,15 @@ def stated_for(adapter: object) -> int | None:
 
 
 @contextlib.contextmanager
-def reading_tools(number: int) -> Iterator[None]:
-    """Sets the edition for the tools that the block reads. Tests have adapters of both editions."""
-    before = _of_tools.set(number)
+def following(number: int) -> Iterator[None]:
+    """Sets the current edition for a block."""
+    before = current.set(number)
     try:
         yield
     finally:
-        _of_tools.reset(before)
+        current.reset(before)
 
 
 def infers() -> bool:
-    """Reports whether the tools that are being read follow edition 1."""
-    return _of_tools.get() == FIRST
+    """Reports whether the current edition is 1."""
+    return current.get() == FIRST

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import logging
 import re
 import weakref
 from typing import TYPE_CHECKING, Any, Final
@@ -35,35 +34,11 @@ def origin_of(decorated: object, frame: FrameType, *, needs_name: bool) -> Any:
     parameters = layers.own_signature(innermost).parameters.values()
     passes_on = any(p.kind is p.VAR_POSITIONAL for p in parameters)
     if not passes_on and (hasattr(innermost, "__name__") or not needs_name):
-        _report_hidden(innermost, frame, needs_name=needs_name)
         return innermost
     # A wrapper without functools.wraps holds the function, whose first line is its first decorator.
     held = [innermost, *(way[-1] for way in layers.held_by(innermost))]
     above = [f for f in held if inspect.isfunction(f) and _begins_before(f, frame)]
     return max(above, key=lambda f: f.__code__.co_firstlineno, default=innermost)
-
-
-def _report_hidden(wrapper: object, frame: FrameType, *, needs_name: bool) -> None:
-    """Reports the ``def`` below ``@tool``, if a wrapper with parameters of its own hides it."""
-    if inspect.isfunction(wrapper):
-        is_the_def = any(c is wrapper.__code__ for c in frame.f_code.co_consts)
-        if is_the_def or "<locals>" not in wrapper.__qualname__:
-            return
-    for way in layers.held_by(wrapper):
-        hidden = way[-1]
-        if not inspect.isfunction(hidden):
-            continue
-        hints = read_annotations(hidden)
-        is_copied = hidden.__name__ == getattr(wrapper, "__name__", "")
-        is_copied = is_copied and hints == read_annotations(wrapper)
-        if is_copied or hidden.__name__ == "<lambda>":
-            continue
-        # The name of a def is bound only after its last decorator has run.
-        is_below = any(c is hidden.__code__ for c in frame.f_code.co_consts)
-        is_below = is_below and frame.f_locals.get(hidden.__name__) is not hidden
-        if is_below and (needs_name or hints):
-            text = "the name and the hints of %s don't count: its decorator needs functools.wraps"
-            logging.getLogger("snakepit").error(text, hidden.__qualname__)
 
 
 def _begins_before(function: FunctionType, frame: FrameType) -> bool:

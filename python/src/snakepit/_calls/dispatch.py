@@ -9,6 +9,7 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from snakepit import errors
+from snakepit._api import editions
 from snakepit._api.tool import NAME
 from snakepit._calls import batchoptions, inspection, interrupt, threadlimit
 from snakepit._calls.batch import Batch
@@ -26,6 +27,7 @@ from snakepit._tools.results.result import DEFAULT_KNOBS
 from snakepit._tools.toolloop import ToolLoop
 
 if TYPE_CHECKING:
+    import contextvars
     from collections.abc import Callable, Iterable
 
     from snakepit._calls.interrupt import Token
@@ -98,7 +100,7 @@ class Dispatcher:
         """Edition 2's, likewise."""
         self.fast_path: AbstractContextManager[None] = nullcontext()
         """Entering it moves the fast path's calls into _running and _waiting."""
-        self.new_variables = variables.snapshot()
+        self.new_variables = _variables_for(toolbox)
         """Makes the context variables of a call."""
         self.quick = QuickTools(toolbox.tools)
         self.stays: dict[str, Stay] = {}
@@ -127,7 +129,7 @@ class Dispatcher:
     def serve(self, toolbox: Toolbox) -> None:
         """Takes the same tools of another instance, and the context variables as they are now."""
         self.toolbox = toolbox
-        self.new_variables = variables.snapshot()
+        self.new_variables = _variables_for(toolbox)
         self.quick = QuickTools(toolbox.tools)
         if self._memories is not None:
             self._memories.serve(toolbox.adapter)
@@ -608,3 +610,8 @@ def _bad_request(request: Request) -> errors.Error | None:
     except errors.InvalidArgumentsError as e:
         return e
     return None
+
+
+def _variables_for(toolbox: Toolbox) -> Callable[[], contextvars.Context]:
+    with editions.following(toolbox.edition):
+        return variables.snapshot()

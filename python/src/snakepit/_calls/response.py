@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from snakepit import errors
+from snakepit._api import editions
 from snakepit._values.codec import JSON
 from snakepit.v1 import error_pb2
 
@@ -45,12 +46,55 @@ def _choose(
     error: errors.Error, status: int, headers: Mapping[str, str] | None, detail: Any
 ) -> None:
     error.http_status, error.http_headers, error.http_detail = status, headers, detail
-    error._snakepit_response = status, headers, detail  # noqa: SLF001  the SDK's own
+    error._snakepit_given = status, headers, detail  # noqa: SLF001  the SDK's own
+
+
+def _chosen(error: errors.Error) -> tuple[int, Mapping[str, str] | None, Any]:
+    """Gives what is sent of http_status, http_headers and http_detail."""
+    status, headers, detail = error._snakepit_given  # noqa: SLF001  the SDK's own
+    status = _assigned(error, "http_status", status)
+    if status and status not in _STATUSES:
+        _report_unsent(type(error).__name__, "http_status", "it isn't from 400 to 599")
+        status = 0
+    return (
+        status,
+        _assigned(error, "http_headers", headers),
+        _assigned(error, "http_detail", detail),
+    )
+
+
+def _assigned(error: errors.Error, name: str, given: Any) -> Any:
+    """Gives the value that was assigned to an attribute for HTTP, or else the given value."""
+    value = vars(error).get(name, given)
+    if value is given or not editions.infers():
+        return value
+    from snakepit._tools.inferred.mentions import has_own  # noqa: PLC0415  only for edition 1
+
+    if has_own(type(error), name):
+        _report_unsent(type(error).__name__, name, "the class has its own attribute of that name")
+        return given
+    return value
+
+
+@functools.lru_cache(maxsize=64)
+def _report_unsent(kind: str, name: str, why: str) -> None:
+    logging.getLogger("snakepit").warning(
+        "%s of the error %s isn't sent, because %s; the keywords http_status and http_headers "
+        "of snakepit.errors.Error choose the response",
+        name,
+        kind,
+        why,
+    )
+
+
+def settle(error: errors.Error) -> None:
+    """Notes what is sent of a tool's error, while the tool's edition is the current one."""
+    error._snakepit_given = _chosen(error)  # noqa: SLF001  the SDK's own
 
 
 def choose_by_class(error: errors.Error) -> None:
     """Gives a tool's error the status of its class, unless the tool has chosen one."""
-    status, headers, detail = error._snakepit_response  # noqa: SLF001  the SDK's own
+    status, headers, detail = _chosen(error)
     if not status and _status_by_class(error):
         _choose(error, _status_by_class(error), headers, detail)
 
@@ -69,7 +113,7 @@ def _status_by_class(error: errors.Error) -> int:
 
 def to_proto(error: errors.Error) -> error_pb2.ErrorResponse | None:
     """Converts what the tool has chosen; None if it has chosen nothing."""
-    chosen, given, detail = error._snakepit_response  # noqa: SLF001  the SDK's own
+    chosen, given, detail = _chosen(error)
     status, headers = int(chosen) if chosen in _STATUSES else 0, _safe_headers(given)
     if not status and not headers and detail is None:
         return None

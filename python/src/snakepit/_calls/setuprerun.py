@@ -1,30 +1,32 @@
 """Edition 2's rule: a session's files are in place when setup runs, and setup can't destroy them.
 
 A worker is set up before it has a session, so that a new session needn't wait. When a checkpoint
-brings files, the adapter is closed and set up anew on them. If that setup has changed or removed
-one, the checkpoint is read once more to put them back. A spare copy would count against the
-worker's limits.
+brings files, the adapter is closed and set up anew on them. If that setup has damaged one, the
+checkpoint is read once more to put them all back. A spare copy would count against the worker's
+limits.
+
+A setup that fails on the files fails the session's calls, since tools that began without the files
+would overwrite them. But a bare ``mkdir`` or ``CREATE TABLE`` can't be meant to read what it makes,
+so such a setup runs without that one folder or database.
 """
 
 from __future__ import annotations
 
-import contextlib
 import logging
 import os
-import stat
-import time
 from functools import partial
-from pathlib import Path
 from typing import TYPE_CHECKING, Final, Protocol
 
 from snakepit import errors
 from snakepit._calls import wire
 from snakepit._sessions import trees
-from snakepit._sessions.memory import files, restorefiles
-from snakepit._sessions.memory.setupfiles import SetupFiles
+from snakepit._sessions.memory import restorefiles
+from snakepit._sessions.memory.setupchanges import Restored, is_sqlite, stamps
+from snakepit._sessions.memory.setupfiles import SetupFiles, named
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from snakepit._calls.call import Call
     from snakepit._sessions.memory.image import Image
@@ -34,9 +36,9 @@ _ADVICE: Final = (
     "change a session's files in a tool or in on_session_restore, "
     "and let the adapter's close end what setup has opened"
 )
-_TWICE: Final = (
-    "the checkpoint is kept; setup runs again after close when a session's files arrive, "
-    "so move what can run only once in a process to the import or to @preload"
+_FAILED: Final = (
+    "the checkpoint is kept, and no tool has run; setup runs again when a session's files arrive, "
+    "so let it accept them, and move what can run only once in a process to @preload"
 )
 _logger: Final = logging.getLogger("snakepit")
 _put_back: Final = partial(restorefiles.restore, keeps_others=True)
@@ -54,7 +56,7 @@ class SetupRerun:
     def __init__(
         self, folder: Path, adapter: _Adapter, on_main: Callable[[Callable[[], None]], None]
     ) -> None:
-        """Is made after the import, and before the first setup.
+        """Runs the first setup, after the import.
 
         Args:
             folder: the session's.
@@ -64,9 +66,11 @@ class SetupRerun:
         self.is_unused = True
         """The folder has only what the import and the first setup have written."""
         self._folder, self._adapter, self._on_main = folder, adapter, on_main
-        self._of_import = set(folder.iterdir())
         self._left_open = SetupFiles(advice=_ADVICE)
         self._is_due = False  # the adapter was closed for a checkpoint
+        of_import = stamps(folder)
+        adapter.set_up()
+        self._made = stamps(folder).keys() - of_import.keys()
 
     def read(self, call: Call, read: Callable[[Restore], Image]) -> Image:
         """Reads a checkpoint. After a failure the adapter stays closed until the next attempt.
@@ -79,13 +83,13 @@ class SetupRerun:
         if not self._is_due:
             return image
         self._left_open.check()
-        restored = _stamps(self._folder)
-        time.sleep(files.TICK / 1e9)  # so that each write gives its file another time
+        restored = Restored(self._folder)
         try:
             self._set_up(call)
-            if not restored.items() <= _stamps(self._folder).items():
+            if damaged := restored.damaged():
                 del image  # it's to be freed before the next one is read
-                image = self._read_over_setup(read)
+                self._refuse_move(damaged, restored.added())
+                image = self._read_over_setup(read, damaged)
         except BaseException:
             self._close(call)
             raise
@@ -104,46 +108,55 @@ class SetupRerun:
         self._run(call, self._adapter.close)
 
     def _set_up(self, call: Call) -> None:
-        failure = self._try_setup(call)
-        if failure is None:
-            return
-        self._close(call)  # the failed instance may have files open
-        for path in set(self._folder.iterdir()) - self._of_import:
-            trees.remove(path)
-        if (again := self._try_setup(call)) is not None:
-            text = f"the adapter can't be set up a second time: {again.type}: {again.message}"
-            _logger.error("%s", again.traceback)  # with an exception, a deploy would hide the text
-            raise errors.InternalError(wire.cut(text), hint=_TWICE)
-        text = "setup has run in an empty folder, since it fails on the session's files: %s: %s"
-        _logger.error(text, failure.type, failure.message)
+        left_out: set[Path] = set()
+        while (path := self._try_setup(call, left_out)) is not None:
+            text = "setup runs without the session's %s, since it fails if that exists"
+            _logger.warning(text, named([path], self._folder))
+            left_out.add(path)
+            self._close(call)  # the failed instance may have files open
+            for made in filter(os.path.lexists, left_out):
+                trees.remove(made)
 
-    def _try_setup(self, call: Call) -> errors.RemoteException | None:
+    def _try_setup(self, call: Call, left_out: set[Path]) -> Path | None:
+        """Gives a further entry that is in the way of setup, or None if setup has run."""
         try:
             self._run(call, self._adapter.set_up)
         except (Exception, SystemExit) as e:  # noqa: BLE001  it's the adapter's code
-            return wire.describe(e)
-        return None
+            path, failure = self._in_the_way(e), wire.describe(e)
+        else:
+            return None
+        if path is not None and path not in left_out:
+            return path
+        _logger.error("%s", failure.traceback)  # with an exception, a deploy would hide the text
+        text = f"setup fails when the session's files arrive: {failure.type}: {failure.message}"
+        raise errors.InternalError(wire.cut(text), hint=_FAILED)
+
+    def _in_the_way(self, failure: BaseException) -> Path | None:
+        """Gives what setup makes in an empty folder, if the failure says that this exists."""
+        found: set[Path] = set()
+        if isinstance(failure, FileExistsError) and failure.filename:
+            named = os.path.realpath(os.fsdecode(failure.filename))
+            found = {path for path in self._made if os.path.realpath(path) == named}
+        elif "already exists" in str(failure):  # SQLite has no code for it, and names no file
+            found = {path for path in self._made if is_sqlite(path)}
+        return min(found) if len(found) == 1 else None
 
     def _run(self, call: Call, step: Callable[[], None]) -> None:
         with call.mask_interrupt():  # as at a start, the host ends a worker that takes too long
             self._on_main(step)
 
-    def _read_over_setup(self, read: Callable[[Restore], Image]) -> Image:
+    def _refuse_move(self, damaged: list[Path], added: list[Path]) -> None:
+        """Old files beside new ones would have each later setup move the old data over the new."""
+        if added:
+            old, new = named(damaged, self._folder), named(added, self._folder)
+            text = f"setup has changed or removed the session's {old}, and has made {new}"
+            raise errors.InternalError(text, hint=f"the checkpoint is kept; {_ADVICE}")
+
+    def _read_over_setup(self, read: Callable[[Restore], Image], damaged: list[Path]) -> Image:
         of_setup = SetupFiles(advice=_ADVICE)
         of_setup.note(self._folder)
         image = read(_put_back)
         of_setup.check()
+        text = "the session's files are put back, since setup has changed or removed %s; %s"
+        _logger.warning(text, named(damaged, self._folder), _ADVICE)
         return image
-
-
-def _stamps(folder: Path) -> dict[Path, tuple[int, ...]]:
-    """Gives each entry a value that changes with it. A folder's stays when it gets a new file."""
-    stamps: dict[Path, tuple[int, ...]] = {}
-    for parent, folders, names in os.walk(folder):
-        for path in (Path(parent, name) for name in folders + names):
-            with contextlib.suppress(OSError):  # it has vanished
-                status = path.lstat()
-                stamps[path] = (status.st_mode,)
-                if not stat.S_ISDIR(status.st_mode):
-                    stamps[path] += (status.st_ino, status.st_size, status.st_ctime_ns)
-    return stamps

@@ -45,7 +45,7 @@ class Session:
 
         Assigning a generator, a lock, a file or the like raises a TypeError. Between two
         checkpoints, the first 16 other values with a new key or type get a trial pickle of 64 KiB
-        too.
+        too. Under edition 2 that pickle is also loaded, which runs the code that restores it.
 
         Raises:
             UnimplementedError: the host doesn't keep the memory of sessions.
@@ -75,10 +75,9 @@ class Session:
         times, restored files get new times in the old order. ``take_loss().keys`` names what
         couldn't be read, or exceeded 100,000 entries or ``sandbox_folder_size``.
 
-        If a restore brings a file that ``setup`` has read or found missing, the session's calls
-        fail with ``internal``. The worker doesn't see all such reads: not those of C code, SQLite,
-        a child process or a listing. A file that ``setup`` has written is replaced. So keep the
-        worker's own files in ``TMPDIR``, and open the adapter's files by ``Path(__file__).parent``.
+        Under edition 2, ``setup`` runs again when a restore brings files, but the import doesn't.
+        Keep the worker's own files in ``TMPDIR``, and open the adapter's files by
+        ``Path(__file__).parent``.
 
         Raises:
             UnimplementedError: the pool's workers are shared by its sessions.

@@ -9,6 +9,7 @@ import logging
 from collections.abc import AsyncIterable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._api import editions
 from snakepit._tools.signature import LEFT_OUT
 
 if TYPE_CHECKING:
@@ -53,7 +54,7 @@ def _by_place(shape: Shape, signature: Signature) -> tuple[str, ...]:
         return shape.inferred.by_place(
             signature.name, shape.parameters, by_name, shape.by_place, extra=bool(signature.extra)
         )
-    if shape.infers:
+    if editions.infers():
         return shape.by_place
     return max(shape.by_place, _required_places(shape, signature), key=len)
 

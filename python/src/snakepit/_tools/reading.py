@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 import msgspec
 
+from snakepit._api import editions
 from snakepit._api.context import Context, Input
 from snakepit._api.tool import DefinitionError
 from snakepit._tools.check import Checker, why_unfillable
@@ -281,7 +282,7 @@ class _Reader:
         is_async, yields = self._shape.is_async, self._shape.yields
         origin: object = get_origin(plain) or plain
         shape = self._shape
-        maker = Maker(shape.module, shape.functions, self._hints) if shape.infers else None
+        maker = Maker(shape.module, shape.functions, self._hints) if editions.infers() else None
         if is_stream(hint, yields=yields):
             is_async = _among(origin, _ASYNC) if is_async is None else is_async
             chunk = next(iter(get_args(plain)), Any)

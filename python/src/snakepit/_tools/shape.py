@@ -57,8 +57,6 @@ class Shape:
     """The classes of the functions around it."""
     places: tuple[str, ...] = ()
     """The parameters that all wrappers can take by their place, in order."""
-    infers: bool = True
-    """It follows edition 1."""
     inferred: Wrappers | None = None
     """What edition 1 has read from the code of its wrappers, if it has any."""
     functions: tuple[Any, ...] = ()
@@ -177,7 +175,6 @@ def shape_of(
         validates=validates,
         names=local_names(chain[-1]),
         places=walk.places,
-        infers=editions.infers(),
         inferred=walk.inferred,
         functions=tuple(functions),
     )

@@ -112,7 +112,7 @@ class SetupFiles:
                 stale.append(path)  # the checkpoint lacks it, and later writes go nowhere
             if not file.has_changed(path):
                 continue
-            if file.is_shelf:
+            if file.is_shelf or (file.appenders and _is_log_of_duckdb(path)):
                 endangered.append(path)
                 continue
             if (file.is_written() or not file.was_read) and _is_noticed_by_sqlite(path, before):
@@ -124,22 +124,30 @@ class SetupFiles:
             elif file.writers or not file.is_written():
                 stale.append(path)
         if endangered:
+            names = named(endangered, self._folder)
             text = (
-                f"the adapter's setup has read, looked for or opened {self._named(endangered)}, "
+                f"the adapter's setup has read, looked for or opened {names}, "
                 "so the worker would miss or overwrite what the session's checkpoint has there"
             )
             raise errors.InternalError(text, hint=f"the checkpoint is kept; {self._advice}")
         if stale:
             logging.getLogger("snakepit").warning(
                 "a restore has changed or removed %s, which the adapter's setup has used; %s",
-                self._named(stale),
+                named(stale, self._folder),
                 self._advice,
             )
         self.forget()
 
-    def _named(self, paths: list[Path]) -> str:
-        names = sorted(repr(os.path.relpath(path, self._folder)) for path in paths)
-        return ", ".join(names[:_MAX_NAMED]) + (" and more" if len(names) > _MAX_NAMED else "")
+
+def named(paths: list[Path], folder: Path) -> str:
+    """Lists a few files of a folder for a message."""
+    names = sorted(repr(os.path.relpath(path, folder)) for path in paths)
+    return ", ".join(names[:_MAX_NAMED]) + (" and more" if len(names) > _MAX_NAMED else "")
+
+
+def _is_log_of_duckdb(path: Path) -> bool:
+    """DuckDB doesn't read its log again, and would append to it what can't be replayed."""
+    return path.suffix == ".wal" and journals.is_duckdb(head_of(path.with_suffix("")))
 
 
 def _add_reads(files: dict[Path, _File], reads: Reads) -> None:
@@ -173,7 +181,7 @@ def _survey(folder: Path) -> dict[Path, _File]:
             with contextlib.suppress(OSError):  # a thread has closed it
                 _note_descriptor(file, fd, is_mapped=status.st_ino in mapped)
     for path, file in files.items():  # last, since closing a file ends the process's locks on it
-        file.digest, file.head = _digest(path), _head(path)
+        file.digest, file.head = _digest(path), head_of(path)
     return files
 
 
@@ -212,7 +220,7 @@ def _is_noticed_by_sqlite(path: Path, before: dict[Path, _File]) -> bool:
     """Unless it keeps a lock, SQLite drops its cache when a counter or its log's index changes."""
     end = next((end for end in journals.OF_SQLITE if path.name.endswith(end)), "")
     database = path.with_name(path.name.removesuffix(end) or path.name)
-    head, index = _head(database), Path(f"{database}-shm")
+    head, index = head_of(database), Path(f"{database}-shm")
     if not journals.is_sqlite(head) or database not in before:
         return False
     old = before[database]
@@ -221,7 +229,8 @@ def _is_noticed_by_sqlite(path: Path, before: dict[Path, _File]) -> bool:
     return not old.has_lock and head[_COUNTERS] != old.head[_COUNTERS]
 
 
-def _head(path: Path) -> bytes:
+def head_of(path: Path) -> bytes:
+    """Gives enough of a file to tell a database. It ends this process's locks on the file."""
     with contextlib.suppress(OSError):
         if stat.S_ISREG(path.lstat().st_mode):
             with path.open("rb") as file:

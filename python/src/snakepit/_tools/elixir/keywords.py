@@ -7,10 +7,10 @@ Adapters that were written for this SDK may give the parameters other names.
 from __future__ import annotations
 
 import functools
-import inspect
 from types import FunctionType, MethodType
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._api import editions
 from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
@@ -22,12 +22,12 @@ NAMES: Final = ("tool_name", "arguments", "context")
 def needs_keywords(execute_tool: Callable[..., Any]) -> bool:
     """Tells whether a call by position would fail, or would differ from a call by keyword."""
     if isinstance(execute_tool, MethodType) and isinstance(execute_tool.__func__, FunctionType):
-        return _method_needs_keywords(execute_tool.__func__)
+        return _method_needs_keywords(execute_tool.__func__, editions.current.get())
     return _needs_keywords(execute_tool)
 
 
 @functools.lru_cache(maxsize=64)
-def _method_needs_keywords(function: FunctionType) -> bool:
+def _method_needs_keywords(function: FunctionType, _edition: int) -> bool:
     return _needs_keywords(MethodType(function, object()))
 
 
@@ -43,14 +43,8 @@ def _needs_keywords(execute_tool: Callable[..., Any]) -> bool:
         return True
     if any(by_position.get(name) != name for name in NAMES if name in signature.parameters):
         return True
-    innermost = inspect.unwrap(execute_tool, stop=_looks_into_keywords)
-    return _looks_into_keywords(innermost)
+    if not editions.infers():
+        return False  # as any wrapper, it gets required arguments by place
+    from snakepit._tools.inferred.mentions import reads_keywords  # noqa: PLC0415  on demand
 
-
-def _looks_into_keywords(function: Callable[..., Any]) -> bool:
-    """Recognizes a wrapper like ``(*args, **kwargs)`` that reads ``kwargs["tool_name"]``."""
-    code = getattr(function, "__code__", None)
-    both = inspect.CO_VARARGS | inspect.CO_VARKEYWORDS
-    if code is None or code.co_flags & both != both:
-        return False
-    return any(name in code.co_consts for name in NAMES)
+    return reads_keywords(execute_tool, NAMES)

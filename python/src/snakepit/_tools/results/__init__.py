@@ -11,6 +11,7 @@ that doesn't fit its hint. A call with an id keeps the form that its first calle
 - A dict for a pydantic model is input: the model validates it once and serializes it once, as in
   FastAPI. If the model refuses it, the call fails with ``invalid_result``. So return a model
   itself, and not its ``model_dump()``, on which your validators and serializers would run again.
+  If you override ``model_dump``, the serializers also run beside it, to find the declared fields.
 - Any other dict, a database row or another object gives the declared fields from its keys or
   attributes. A pydantic model validates them first. Fields that don't fit are sent as they are,
   unless the model has validators or a ``validation_alias``: then the call fails.

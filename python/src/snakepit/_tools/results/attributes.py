@@ -6,11 +6,11 @@ import functools
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._api import editions
 from snakepit._tools.hints.models import paths_of
 from snakepit._tools.results import aliasreads, masks
 from snakepit._tools.results.masks import read
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of, validates_whole_input
-from snakepit._tools.results.way import infers
 from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
@@ -105,7 +105,7 @@ def _with_other_fields(
     """Serves a validator of the whole input. It gets the object, as in pydantic."""
     raw = read(value, fields_of(type(value)))
     unread = {name: item for name, item in raw.items() if not _is_read(name, kind)}
-    if infers.get():
+    if editions.infers():
         from snakepit._tools.inferred import validators  # noqa: PLC0415  only for edition 1
 
         return validators.validated(value, data, unread, kind, validate)
@@ -122,7 +122,7 @@ def prepared(data: Any, kind: Any) -> Any:
     """Gives the input for a class's validator. It leaves the given dict unchanged."""
     if type(data) is not dict:
         return data
-    if infers.get():
+    if editions.infers():
         from snakepit._tools.inferred import modelinput  # noqa: PLC0415  only for edition 1
 
         data = modelinput.prepared(data, kind)

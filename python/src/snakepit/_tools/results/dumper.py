@@ -9,6 +9,7 @@ from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
+from snakepit._api import editions
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import (
     has_own_dump,
@@ -21,7 +22,7 @@ from snakepit._tools.hints.models import core_schema_of
 from snakepit._tools.results import held, inputs, owndump, sources
 from snakepit._tools.results.serializer import serializer_of
 from snakepit._tools.results.traits import MAX_CLASSES
-from snakepit._tools.results.way import Way, infers
+from snakepit._tools.results.way import Way
 from snakepit._values.convert import simpler
 from snakepit._values.libraries import is_secret
 
@@ -58,7 +59,7 @@ class Dumper:
         It gives None for any other list, and under edition 1.
         """
         is_model = is_pydantics(self._hint) and not self._has_own_dump and not self._is_root
-        if infers.get() or not is_model or set(map(type, items)) != {dict}:
+        if editions.infers() or not is_model or set(map(type, items)) != {dict}:
             return None
         made = _or_misfit(functools.partial(inputs.instances_of, kind=self._hint), items)
         dumped: list[Any] = self._dump_as(GenericAlias(list, self._hint), made)
@@ -86,7 +87,7 @@ class Dumper:
         return held.with_held(functools.partial(self._to_json, value))
 
     def _dict_by_own_dump(self, given: dict[Any, Any]) -> Any:
-        if not infers.get():
+        if not editions.infers():
             return self._by_own_dump(inputs.instance_of(given, [self._hint]))
         from snakepit._tools.inferred.overrides import Override  # noqa: PLC0415  only for edition 1
 

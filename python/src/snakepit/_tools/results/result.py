@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
 
 from snakepit import errors
+from snakepit._api import editions
 from snakepit._tools.hints import Definitions, Misfit, has_items, unaliased
 from snakepit._tools.results import dropped, dumper, way
 from snakepit._tools.results.declared import ResultReader
@@ -81,6 +82,7 @@ class Result:
         self.media_type = ""
         """The type that a resource declares, in which its pictures are written."""
         self._maker = maker
+        self._edition = editions.NEWEST if maker is None else editions.FIRST
         self._tool = tool
         self._dropped = dropped.DroppedFields(tool)
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
@@ -143,7 +145,7 @@ class Result:
         as_files = pictures is not None
         media_type = self.media_type or pictures or ""
         before = wish.set(Wish(as_files, media_type, sent) if declared or as_files else None)
-        inferred_before = way.infers.set(False) if self._maker is None else None
+        edition_before = editions.current.set(self._edition)  # any thread may send a chunk
         try:
             if knobs.check:
                 self._check(value)
@@ -158,8 +160,7 @@ class Result:
             hint = "the tool has run; correct what it returns, or its return hint"
             raise errors.InvalidResultError(text, path=path, hint=hint) from e.__cause__
         finally:
-            if inferred_before is not None:
-                way.infers.reset(inferred_before)
+            editions.current.reset(edition_before)
             wish.reset(before)
             if sent and sent_figures is None:
                 figures.close(sent)

@@ -14,19 +14,20 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._api import editions
 from snakepit._tools.hints.coreschema import (
     Core,
     children,
     is_file_check,
     with_children,
 )
+from snakepit._tools.hints.models import config_of
 from snakepit._tools.results import (
     containers,
     dropped,
     expired,
     held,
     inputs,
-    revalidation,
     schemakinds,
     sources,
 )
@@ -40,11 +41,12 @@ from snakepit._tools.results.schemakinds import (
     UNTYPED,
     WRAPPERS,
 )
-from snakepit._tools.results.way import Way, infers
 from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from snakepit._tools.results.way import Way
 
 _CONFIG: Final = {"ser_json_inf_nan": "constants"}  # else a NaN becomes None
 _FORMS: Final[dict[str, type]] = {
@@ -114,15 +116,15 @@ class _Rewriter:
             schemakinds.fitted, kinds, others, tuple(filter(None, self._rivals)), self._stand_in
         )
         made = _through(fit, self._as_given(schema))
-        if asking := list(filter(revalidation.is_asked_for, kinds)):
-            made = _through(functools.partial(revalidation.checked, kinds=asking), made)
+        if asking := list(filter(_asks_for_revalidation, kinds)):
+            made = _through(functools.partial(_checked_again, kinds=asking), made)
         return _through(expired.reloaded, made) if any(map(expired.may_expire, kinds)) else made
 
     def _stand_in(self, value: Any, kinds: list[Any]) -> Any:
         """Gives an instance for a value of another class, or else the finished JSON."""
         if not isinstance(value, Mapping):
             made = sources.as_model(value, kinds)
-        elif infers.get():
+        elif editions.infers():
             from snakepit._tools.inferred import dicts  # noqa: PLC0415  only for edition 1
 
             made = dicts.fitted(value, kinds, self._way)
@@ -344,3 +346,15 @@ def _with_extras(schema: Core) -> Core:
     if schema["type"] != "model-fields":
         return schema
     return {"extras_schema": _ANY} | schema | {"extra_behavior": "allow"}
+
+
+def _asks_for_revalidation(kind: Any) -> bool:
+    return config_of(kind).get("revalidate_instances") in ("always", "subclass-instances")
+
+
+def _checked_again(value: Any, kinds: list[Any]) -> Any:
+    if not editions.infers():
+        return value
+    from snakepit._tools.inferred import revalidation  # noqa: PLC0415  only for edition 1
+
+    return revalidation.checked(value, kinds)

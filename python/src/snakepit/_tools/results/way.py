@@ -12,9 +12,6 @@ if TYPE_CHECKING:
 refuses_doubt: Final = contextvars.ContextVar("refuses_doubt", default=False)
 """check_results is on."""
 
-infers: Final = contextvars.ContextVar("infers", default=True)
-"""The tool follows edition 1, in which a dict may be a model's own dump."""
-
 tool_code: Final = contextvars.ContextVar[Any]("tool_code", default=None)
 """The ToolCode from which edition 1 infers. It's here since a test may import the guesses anew."""
 

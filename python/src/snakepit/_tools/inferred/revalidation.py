@@ -8,16 +8,10 @@ import logging
 import weakref
 from typing import Any, Final
 
-from snakepit._tools.hints.models import config_of
 from snakepit._tools.results.traits import fields_of
 from snakepit._tools.results.way import differ
 
 _reported: Final = weakref.WeakSet[type]()
-
-
-def is_asked_for(kind: Any) -> bool:
-    """Reports whether a class has pydantic validate its instances again."""
-    return config_of(kind).get("revalidate_instances") in ("always", "subclass-instances")
 
 
 def checked(value: Any, kinds: list[Any]) -> Any:
