@@ -1,5 +1,7 @@
 """Under edition 2 a session's files are in place when setup runs, and setup can't destroy them."""
 
+# ruff: noqa: S608  the statements are the tests' own
+
 import itertools
 import os
 import tempfile
@@ -132,6 +134,14 @@ PROGRAMS = {
         f"self.db = connect('drop table if exists t', {TABLE})",
         "insert(self.db)",
     ),
+    "seeded table": (
+        f"self.db = connect('drop table if exists t', {TABLE}, 'insert into t values (0)')",
+        "insert(self.db) - 1",
+    ),
+    "log and a file of its own": (
+        "self.f = open('log', 'ab', 0); self.f.write(b'header\\n'); Path(str(os.getpid())).touch()",
+        "append()",
+    ),
     "shelf": (
         "self.s = shelve.open('s'); self.n = self.s.get('n', 0)",
         f"[{NEXT}, self.s.update(n=self.n), self.s.sync(), self.n][-1]",
@@ -161,7 +171,9 @@ def test_setup_that_changes_nothing_reads_the_checkpoint_once_and_is_quiet(sessi
 
 def test_file_that_was_put_back_is_named(session):
     session.start(HEADER).run("append()")
-    assert "'log'" in session.wake(HEADER).worker.stderr()
+    assert (
+        "put back, since setup has changed or removed 'log'" in session.wake(HEADER).worker.stderr()
+    )
 
 
 @pytest.mark.parametrize(
@@ -197,13 +209,13 @@ def test_setup_that_fails_on_the_files_lets_no_tool_overwrite_them(session, newe
     assert (session.folder / "n").read_text() == "1"
 
 
-@pytest.mark.parametrize("mode", ["delete", "wal"])
-def test_schema_that_a_new_version_of_setup_extends_stays(session, mode):
-    setup = f"self.db = connect('pragma journal_mode={mode}', {TABLE}"
-    session.start(f"{setup})").run("insert(self.db)")
-    host = session.wake(f"{setup}, 'create table if not exists u(y)')")
-    assert host.run("[insert(self.db), self.db.execute('select * from u').fetchall()]") == [2, []]
-    assert (host.asked, host.worker.stderr()) == (["open", "hold"], "")
+def test_new_log_of_a_database_is_refused_since_it_would_outlast_the_old_files(session):
+    wal = "'pragma journal_mode=wal'"
+    session.start().run(f"connect({wal}, {TABLE}, 'insert into t values (1)').close()")
+    assert session.wake(f"self.db = connect({wal}, {TABLE}); {COUNT}").run("self.n") == 1
+    session.host.run("self.db.close()")
+    session.start(f"self.db = connect({TABLE}, 'delete from t')")
+    assert "has made 'db-wal'" in session.load().message
 
 
 def test_setup_that_moves_the_data_is_refused_since_the_old_file_would_come_back(session):

@@ -176,7 +176,6 @@ class Renewable:
     def set_up(self) -> None:
         """Makes an instance, and does what setup does."""
         for thread in self._users:
-            thread.join(_THREAD_GRACE)
             if thread.is_alive():  # it could write its old data over the session's files
                 msg = f"the thread {thread.name!r} still uses the closed adapter; end it in close"
                 raise RuntimeError(msg)
@@ -186,7 +185,7 @@ class Renewable:
         try:
             self._variables.run(setup, toolbox, self._loop)
         except BaseException:
-            ownmodules.forget_adapter(toolbox.adapter)
+            self._let_go(toolbox.adapter)
             raise
         ownmodules.record_names()
         self._use(toolbox)
@@ -197,9 +196,7 @@ class Renewable:
             self.close_for_good()
         except (Exception, SystemExit):
             logging.getLogger("snakepit").exception("the adapter's close has failed")
-        if self.toolbox.adapter is not None:
-            self._users += ownmodules.threads_with(self.toolbox.adapter)
-        ownmodules.forget_adapter(self.toolbox.adapter)
+        self._let_go(self.toolbox.adapter)
         self._variables, self._loop.setup_variables = self._of_import.copy(), None
         self._use(_without_adapter(self.toolbox))
         for cached in self._caches:
@@ -209,6 +206,12 @@ class Renewable:
     def close_for_good(self) -> None:
         """Does what close does, at the worker's end."""
         self._variables.run(close, self.toolbox, self._loop)
+
+    def _let_go(self, adapter: object | None) -> None:
+        for thread in [] if adapter is None else ownmodules.threads_with(adapter):
+            thread.join(_THREAD_GRACE)
+            self._users.append(thread)
+        ownmodules.forget_adapter(adapter)
 
     def _use(self, toolbox: Toolbox) -> None:
         self.toolbox = toolbox

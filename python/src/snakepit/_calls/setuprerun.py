@@ -88,8 +88,7 @@ class SetupRerun:
             self._set_up(call)
             if damaged := restored.damaged():
                 del image  # it's to be freed before the next one is read
-                self._refuse_move(damaged, restored.added())
-                image = self._read_over_setup(read, damaged)
+                image = self._read_over_setup(read, damaged, restored.added())
         except BaseException:
             self._close(call)
             raise
@@ -135,8 +134,8 @@ class SetupRerun:
         """Gives what setup makes in an empty folder, if the failure says that this exists."""
         found: set[Path] = set()
         if isinstance(failure, FileExistsError) and failure.filename:
-            named = os.path.realpath(os.fsdecode(failure.filename))
-            found = {path for path in self._made if os.path.realpath(path) == named}
+            existing = os.path.realpath(os.fsdecode(failure.filename))
+            found = {path for path in self._made if os.path.realpath(path) == existing}
         elif "already exists" in str(failure):  # SQLite has no code for it, and names no file
             found = {path for path in self._made if is_sqlite(path)}
         return min(found) if len(found) == 1 else None
@@ -145,16 +144,16 @@ class SetupRerun:
         with call.mask_interrupt():  # as at a start, the host ends a worker that takes too long
             self._on_main(step)
 
-    def _refuse_move(self, damaged: list[Path], added: list[Path]) -> None:
-        """Old files beside new ones would have each later setup move the old data over the new."""
-        if added:
+    def _read_over_setup(
+        self, read: Callable[[Restore], Image], damaged: list[Path], added: list[Path]
+    ) -> Image:
+        of_setup = SetupFiles(advice=_ADVICE)
+        of_setup.note(self._folder)
+        # Setup may have moved data. With the old files back, each later one would do that again.
+        if added and not all(map(of_setup.is_appended_to, damaged)):
             old, new = named(damaged, self._folder), named(added, self._folder)
             text = f"setup has changed or removed the session's {old}, and has made {new}"
             raise errors.InternalError(text, hint=f"the checkpoint is kept; {_ADVICE}")
-
-    def _read_over_setup(self, read: Callable[[Restore], Image], damaged: list[Path]) -> Image:
-        of_setup = SetupFiles(advice=_ADVICE)
-        of_setup.note(self._folder)
         image = read(_put_back)
         of_setup.check()
         text = "the session's files are put back, since setup has changed or removed %s; %s"

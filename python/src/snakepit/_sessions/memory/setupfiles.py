@@ -90,6 +90,10 @@ class SetupFiles:
             _add_reads(files, self._reads)
         self._folder, self._files = folder, files
 
+    def is_appended_to(self, path: Path) -> bool:
+        """Tells whether a file was open for appending at the note, as a log is."""
+        return bool((self._files or {}).get(path, _File()).appenders)
+
     def forget(self) -> None:
         """Takes all files for the session's own from now on."""
         self._files = {}
@@ -112,7 +116,9 @@ class SetupFiles:
                 stale.append(path)  # the checkpoint lacks it, and later writes go nowhere
             if not file.has_changed(path):
                 continue
-            if file.is_shelf or (file.appenders and _is_log_of_duckdb(path)):
+            # Edition 1, which has reads, lets such a log go on as any other.
+            is_of_duckdb = self._reads is None and file.appenders and _is_log_of_duckdb(path)
+            if file.is_shelf or is_of_duckdb:
                 endangered.append(path)
                 continue
             if (file.is_written() or not file.was_read) and _is_noticed_by_sqlite(path, before):
