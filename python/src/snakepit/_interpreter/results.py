@@ -2,7 +2,7 @@
 
 # The annotations aren't postponed: msgspec reads them.
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 import msgspec
 
@@ -48,12 +48,30 @@ class CellError(msgspec.Struct):
     Attributes:
         type: the exception's class, or Timeout, or Crash if the process has died.
         message: the exception's text.
-        traceback: the traceback with the cell's lines; empty for Timeout and Crash.
+        traceback: the traceback with the cell's lines; empty for Crash. For Timeout it has the
+            lines that were running.
     """
 
     type: str
     message: str
     traceback: str = ""
+
+
+class Output(msgspec.Struct):
+    """One thing that a cell has written or shown.
+
+    Attributes:
+        type: stdout, stderr, display for what it has shown, or value for its last expression.
+        bundle: its forms by their media types, such as text/plain, text/html and image/png. JSON
+            is given as its text, and binary data in base64.
+    """
+
+    type: Literal["stdout", "stderr", "display", "value"]
+    bundle: dict[str, str]
+
+
+# By this keyword MCP's door and the web page know the bundles.
+_Outputs = Annotated[list[Output], msgspec.Meta(extra_json_schema={"x-bundles": True})]
 
 
 class Result(msgspec.Struct):
@@ -77,6 +95,7 @@ class Result(msgspec.Struct):
         previous_rolled_back: the previous cell was stopped without a result, and is undone.
         truncated: a part of the output, the value, the images or the list of files is left out.
         notes: sentences that explain the state and what is left out.
+        outputs: all that it has written and shown, in order. Only edition 2 has this field.
     """
 
     stdout: str
@@ -93,3 +112,4 @@ class Result(msgspec.Struct):
     previous_rolled_back: bool
     truncated: bool
     notes: list[str]
+    outputs: _Outputs | msgspec.UnsetType = msgspec.UNSET
