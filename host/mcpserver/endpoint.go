@@ -13,6 +13,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
 const (
@@ -97,7 +98,7 @@ func (e *Endpoint) prepare() {
 	e.starting.Do(func() {
 		e.node = newNode(e.Config)
 		e.started = time.Now()
-		e.relayName = endpointRelay + rand.Text()
+		e.relayName = toolhints.EndpointRelay + rand.Text()
 		e.stopped = make(chan struct{})
 		e.servers = map[string]*httpServer{}
 	})

@@ -23,11 +23,6 @@ import (
 )
 
 const (
-	// metadataKey tells a worker that its caller is an MCP client, and how to reach that client.
-	metadataKey = "snakepit-mcp"
-	// endpointRelay begins the names of the relays of HTTP endpoints, which share their clients.
-	endpointRelay = toolhints.RelayPrefix + "http."
-
 	peerTimeout = 2 * time.Second  // for a message that another node answers at once
 	remoteWait  = 10 * time.Second // for the news that another node follows
 	maxQuestion = 1 << 20
@@ -82,7 +77,7 @@ func (n *node) offerRelay(ctx context.Context, name string) {
 	}
 }
 
-// addressOf returns the value of metadataKey: the relay, the job's secret, the log's level and the client's
+// addressOf returns the value of toolhints.AddressKey: the relay, the job's secret, the log's level and the client's
 // abilities. snakepit/_api/mcpclient.py reads it.
 func (n *node) addressOf(job *mcptool.Job, c *client, in invocation) string {
 	level, can := c.logLevel(), c.abilities
@@ -195,7 +190,7 @@ func (n *node) broadcast(ctx context.Context, m message) map[string]reply {
 	var mu sync.Mutex // guards replies
 	replies := map[string]reply{}
 	for _, relay := range cluster.Relays() {
-		if relay == n.relay || !strings.HasPrefix(relay, endpointRelay) {
+		if relay == n.relay || !strings.HasPrefix(relay, toolhints.EndpointRelay) {
 			continue
 		}
 		sending.Go(func() {

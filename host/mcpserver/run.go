@@ -33,7 +33,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcptool.Jo
 		spec.Limit = c.principal.MaxRequests
 	}
 	return n.jobs.Start(ctx, spec, func(ctx context.Context, job *mcptool.Job) *mcptool.End {
-		req.Metadata[metadataKey] = n.addressOf(job, c, in)
+		req.Metadata[toolhints.AddressKey] = n.addressOf(job, c, in)
 		if req.Named && n.stdio == nil { // Over HTTP, a request ends alike for a cancel and for a lost connection.
 			ctx = callerloss.With(ctx, func() bool { return true })
 		}

@@ -36,6 +36,7 @@ type Config struct {
 	// still take to end; zero: 2 s; negative: not at all.
 	NeighbourGrace time.Duration
 	SessionTTL     time.Duration // zero: SessionTTL of the host; negative: for ever
+	KeepConnected  bool          // SessionTTL doesn't run while a session's MCP client is connected on standard input
 	RefuseExpired  bool          // a call under an expired session's id fails with session_expired, and opens no new session
 	Recycle        Recycle
 	Retry          Retry

@@ -10,6 +10,24 @@ import (
 // RelayPrefix begins the name of a relay: a host tool by which workers and other nodes reach an MCP server.
 const RelayPrefix = "snakepit-mcp."
 
+// EndpointRelay begins the names of the relays of HTTP endpoints, which share their clients. Any other relay is
+// offered for as long as its one client is connected.
+const EndpointRelay = RelayPrefix + "http."
+
+// AddressKey is the metadata that tells a worker how to reach the MCP client of its call. The value begins with the
+// relay's name, without RelayPrefix, and a comma.
+const AddressKey = "snakepit-mcp"
+
+// ClientRelay returns the relay that ends with the connection of a call's MCP client. It's empty if there is none.
+func ClientRelay(metadata map[string]string) string {
+	const maxName = 64
+	name, _, _ := strings.Cut(metadata[AddressKey], ",")
+	if name == "" || len(name) > maxName || strings.HasPrefix(RelayPrefix+name, EndpointRelay) {
+		return ""
+	}
+	return RelayPrefix + name
+}
+
 // IsRelay reports whether a tool is a relay. No list of tools shows one.
 func IsRelay(name string) bool { return strings.HasPrefix(name, RelayPrefix) }
 

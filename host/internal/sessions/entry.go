@@ -33,6 +33,7 @@ type Entry struct {
 	homeLock   chan struct{} // closed when the call that binds a new home, or runs the home's hook, is done; nil: there's no such call
 	search     chan struct{} // closed when the call that asks for the session's own worker is done; nil: there's no such call
 	lastUse    time.Time
+	client     connection
 	lastEpoch  uint64       // Table.lastEpoch, when this host got the session
 	departedAt uint64       // the epoch of the record whose home an earlier host has left in order; zero: none
 	memoryAt   *pool.Member // the worker that has the current dict of the session's memory; nil: none is known to

@@ -46,7 +46,7 @@ func (s *Entry) beginExpiry(now time.Time, own func(driver.Session) error) (x *e
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	unused := s.phase == phaseOpen && s.holders == 0 && s.pending == nil
-	isDue := unused && s.record.TTL > 0 && now.Sub(s.lastUse) > s.record.TTL && own(s.record) == nil
+	isDue := unused && s.record.TTL > 0 && now.Sub(s.client.lastHeard(s.lastUse)) > s.record.TTL && own(s.record) == nil
 	if s.expiry != nil || (!isDue && s.phase != phaseExpired) {
 		return s.expiry, false
 	}

@@ -28,6 +28,7 @@ type Config struct {
 	Reattacher  driver.Reattacher   // nil: no worker outlives its host
 	Adopt       func(ctx context.Context, from driver.Owner) []driver.Survivor
 	Retires     func(driver.WorkerID) bool
+	Offers      func(hostTool string) bool // on this node
 
 	MaxSessions, MaxSaved                                 int
 	SaveTimeout, CallTimeout, ShutdownTimeout, ResumeWait time.Duration
@@ -90,6 +91,7 @@ func (l *Lifecycle) Connect(pools *poolset.Set, calls Calls) { l.pools, l.calls 
 // Start expires sessions, takes their checkpoints, and restores those of TakeDeparted, until ctx ends. It doesn't block.
 func (l *Lifecycle) Start(ctx context.Context) {
 	l.life.Go(func() { l.Sweep(ctx, l.shortestTTL()) })
+	l.life.Go(func() { l.renewConnected(ctx) })
 	l.life.Go(func() { l.Memory.run(ctx) })
 	l.life.Go(func() { l.restoreDeparted(ctx) })
 }

@@ -147,6 +147,7 @@ func (t *Table) Enter(ctx context.Context, r *driver.Request, p *pool.Pool, tk *
 		if calls.OpOf(r) == calls.StartJob {
 			notePlaced(ctx)
 		}
+		s.noteClient(r, p)
 		return t.beginTurn(ctx, s, r, p, tk)
 	}
 }

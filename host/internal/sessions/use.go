@@ -24,7 +24,7 @@ func (s *Entry) Use(now time.Time) driver.SessionUse {
 		use.UsedAt = now
 	}
 	if s.record.TTL > 0 {
-		use.ExpiresAt = use.UsedAt.Add(s.record.TTL)
+		use.ExpiresAt = s.client.lastHeard(use.UsedAt).Add(s.record.TTL)
 	}
 	// a call that has its turn still waits until it's on a worker
 	use.Waiting = s.queue.Len() + max(s.holders-len(s.running), 0)

@@ -1,0 +1,60 @@
+package sessions
+
+import (
+	"context"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
+)
+
+// connection is the MCP client on standard input that has used a session last. The host drops a client's relay when
+// the client's process ends in any way, and the session's time to live begins then.
+type connection struct {
+	relay  string    // empty: no such client has used the session on this host
+	seenAt time.Time // when the relay was last found
+}
+
+// lastHeard returns the time from which a session's time to live runs.
+func (c connection) lastHeard(lastUse time.Time) time.Time {
+	if c.seenAt.After(lastUse) {
+		return c.seenAt
+	}
+	return lastUse
+}
+
+func (s *Entry) noteClient(r *driver.Request, p *pool.Pool) {
+	relay := toolhints.ClientRelay(r.Metadata)
+	if relay == "" || !p.Config().KeepConnected {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.client.relay = relay
+}
+
+// renewConnected keeps the sessions of connected clients from expiring, until ctx ends.
+func (l *Lifecycle) renewConnected(ctx context.Context) {
+	isConnected := func(relay string) bool { return l.cfg.Offers(relay) || len(l.cfg.Catalog.Named(relay)) > 0 }
+	for sleep.For(ctx, sweepMost) {
+		l.byID.Range(func(_, v any) bool {
+			s, _ := v.(*Entry)
+			s.renewIf(isConnected)
+			return true
+		})
+	}
+}
+
+func (s *Entry) renewIf(isConnected func(relay string) bool) {
+	s.mu.Lock()
+	relay := s.client.relay
+	s.mu.Unlock()
+	if relay == "" || !isConnected(relay) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.client.seenAt = time.Now()
+}
