@@ -15,7 +15,7 @@ from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
 from snakepit import errors
 from snakepit._api import editions
@@ -26,14 +26,10 @@ from snakepit._tools import adapterargs, collection, hooks, marked, variables
 from snakepit._tools.resources import Resources
 
 if TYPE_CHECKING:
-    import threading
     from collections.abc import Callable, Mapping
 
     from snakepit._tools.toolbox import Toolbox
     from snakepit._tools.toolloop import ToolLoop
-
-# How long a thread may take to end after close, in seconds.
-_THREAD_GRACE: Final = 5.0
 
 
 def read_ahead(found: object, edition: int = editions.FIRST) -> None:
@@ -151,22 +147,22 @@ def has_setup(toolbox: Toolbox) -> bool:
     return has_method or is_made or bool(toolbox.resources)
 
 
-class Renewable:
-    """An adapter that is set up more than once. Only the main thread may use it.
-
-    Each time it gets a new instance, and the context variables and working directory of the import.
-    A ``functools.cache`` that the import has left empty is emptied again.
-    """
+class Deferred:
+    """An adapter whose setup waits for a session. Only the main thread may use it."""
 
     def __init__(self, collect_anew: Callable[[], Toolbox], loop: ToolLoop) -> None:
-        """Is made after the import, and sets nothing up yet."""
-        self.toolbox: Toolbox
+        """Makes an instance after the import, and sets nothing up yet."""
         self._collect_anew, self._loop = collect_anew, loop
         self._of_import, self._directory = contextvars.copy_context(), Path.cwd()
-        self._variables = self._of_import
-        self._caches = ownmodules.empty_caches()
-        self._users: list[threading.Thread] = []  # of closed instances
+        self._variables = self._of_import.copy()
         self._serve: Callable[[Toolbox], None] = lambda _toolbox: None
+        self._has_instance = True
+        self.toolbox = replace(self._variables.run(collect_anew), awaits_setup=True)
+
+    @property
+    def is_set_up(self) -> bool:
+        """Setup has run, and close hasn't."""
+        return not self.toolbox.awaits_setup
 
     def serve_by(self, serve: Callable[[Toolbox], None]) -> None:
         """Calls serve with this toolbox and each later one, under its context variables."""
@@ -174,44 +170,37 @@ class Renewable:
         self._use(self.toolbox)
 
     def set_up(self) -> None:
-        """Makes an instance, and does what setup does."""
-        for thread in self._users:
-            if thread.is_alive():  # it could write its old data over the session's files
-                msg = f"the thread {thread.name!r} still uses the closed adapter; end it in close"
-                raise RuntimeError(msg)
-        os.chdir(self._directory)
-        self._variables, self._loop.setup_variables = self._of_import.copy(), None
-        toolbox = self._variables.run(self._collect_anew)
+        """Does what setup does. After close it makes a new instance for that."""
+        toolbox = replace(self.toolbox, awaits_setup=False)
+        if not self._has_instance:
+            os.chdir(self._directory)
+            toolbox = self._variables.run(self._collect_anew)
         try:
             self._variables.run(setup, toolbox, self._loop)
         except BaseException:
-            self._let_go(toolbox.adapter)
+            ownmodules.forget_adapter(toolbox.adapter)
             raise
         ownmodules.record_names()
         self._use(toolbox)
 
     def close(self) -> None:
-        """Does what close does, once, and frees the instance. Its tools refuse calls afterwards."""
+        """Does what close does, and frees the instance, whose constructor may have read files."""
         try:
             self.close_for_good()
         except (Exception, SystemExit):
             logging.getLogger("snakepit").exception("the adapter's close has failed")
-        self._let_go(self.toolbox.adapter)
+        ownmodules.forget_adapter(self.toolbox.adapter)
         self._variables, self._loop.setup_variables = self._of_import.copy(), None
+        self._has_instance = False
         self._use(_without_adapter(self.toolbox))
-        for cached in self._caches:
-            cached.cache_clear()
         gc.collect()  # a later finalizer would write its buffer over the session's file
 
     def close_for_good(self) -> None:
         """Does what close does, at the worker's end."""
-        self._variables.run(close, self.toolbox, self._loop)
-
-    def _let_go(self, adapter: object | None) -> None:
-        for thread in [] if adapter is None else ownmodules.threads_with(adapter):
-            thread.join(_THREAD_GRACE)
-            self._users.append(thread)
-        ownmodules.forget_adapter(adapter)
+        if self.is_set_up:
+            self._variables.run(close, self.toolbox, self._loop)
+        else:
+            self._variables.run(self.toolbox.resources.close)
 
     def _use(self, toolbox: Toolbox) -> None:
         self.toolbox = toolbox
@@ -224,12 +213,11 @@ def _without_adapter(toolbox: Toolbox) -> Toolbox:
     own_hooks = {name: replace(hook, function=_refuse) for name, hook in toolbox.hooks.items()}
     fallback = toolbox.fallback and replace(toolbox.fallback, function=_refuse)
     closed = replace(toolbox, tools=tools, hooks=own_hooks, fallback=fallback)
-    return replace(closed, adapter=None, resources=Resources())
+    return replace(closed, adapter=None, resources=Resources(), awaits_setup=True)
 
 
 def _refuse(*_positional: object, **_named: object) -> NoReturn:
-    text = "the adapter is closed until the session's files are restored"
-    raise errors.InternalError(text, hint="call again")
+    raise errors.InternalError("the adapter is closed", hint="call again")
 
 
 def _call_if_defined(adapter: object | None, name: str, loop: ToolLoop) -> None:

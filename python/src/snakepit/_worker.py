@@ -49,7 +49,7 @@ if TYPE_CHECKING:
 
     import grpc.aio
 
-    from snakepit._calls.setuprerun import SetupRerun
+    from snakepit._calls.latesetup import LateSetup
     from snakepit._sandbox.policy import Policy
     from snakepit._sessions.memory.setupfiles import Reads
     from snakepit._tools.toolbox import Toolbox
@@ -185,8 +185,8 @@ class _Worker:
         self._listener: LaneListener | None = None
         # For a session's folder: the first under edition 1, and the others under edition 2.
         self._reads: Reads | None = None
-        self._renewable: _adapter.Renewable | None = None
-        self._rerun: SetupRerun | None = None
+        self._deferred: _adapter.Deferred | None = None
+        self._late_setup: LateSetup | None = None
         self._closed = threading.Event()
         self._reporter = Reporter(service.host, running.loop)
         ignore_interrupts()
@@ -224,7 +224,7 @@ class _Worker:
                 toolbox = _collect(found, arguments)
                 _adapter.setup(toolbox, self._loop)
                 return toolbox
-        return self._set_up_renewably(folder, functools.partial(_collect, found, arguments))
+        return self._defer_setup(folder, functools.partial(_collect, found, arguments))
 
     @contextlib.contextmanager
     def _watching_reads(self, target: str, folder: Path | None) -> Iterator[None]:
@@ -242,20 +242,22 @@ class _Worker:
             if note := reads.note():
                 editions.notes.append(note)
 
-    def _set_up_renewably(self, folder: Path, collect: Callable[[], Toolbox]) -> Toolbox:
-        from snakepit._calls.setuprerun import SetupRerun  # noqa: PLC0415  others start without it
+    def _defer_setup(self, folder: Path, collect: Callable[[], Toolbox]) -> Toolbox:
+        from snakepit._calls.latesetup import LateSetup  # noqa: PLC0415  others start without it
 
-        renewable = self._renewable = _adapter.Renewable(collect, self._loop)
-        rerun = SetupRerun(folder, renewable, self._runner.run_on_main)
-        if _adapter.has_setup(renewable.toolbox):
-            self._rerun = rerun
-        return renewable.toolbox
+        deferred = self._deferred = _adapter.Deferred(collect, self._loop)
+        if _adapter.has_setup(deferred.toolbox):
+            deferred.toolbox.resources.preload()
+            self._late_setup = LateSetup(folder, deferred, self._runner.run_on_main)
+        else:
+            deferred.set_up()
+        return deferred.toolbox
 
     def _close(self) -> None:
         """Runs the adapter's close and its atexit functions; _shut_down limits their time."""
         try:
-            if self._renewable is not None:
-                self._renewable.close_for_good()
+            if self._deferred is not None:
+                self._deferred.close_for_good()
             elif self._dispatcher is not None:
                 _adapter.close(self._dispatcher.toolbox, self._loop)
         except BaseException:
@@ -276,9 +278,9 @@ class _Worker:
         if pool is not None:
             pool.dispatcher = dispatcher
         self._runner.open_fast_path(dispatcher, self._loop, pool)
-        dispatcher.setup_reads, dispatcher.setup_rerun = self._reads, self._rerun
-        if self._renewable is not None:
-            self._renewable.serve_by(dispatcher.serve)
+        dispatcher.setup_reads, dispatcher.late_setup = self._reads, self._late_setup
+        if self._deferred is not None:
+            self._deferred.serve_by(dispatcher.serve)
         dispatcher.on_change = self._runner.wake_standby
         self._runner.dispatcher = self._dispatcher = dispatcher
         self._runner.start_standby()

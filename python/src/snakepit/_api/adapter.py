@@ -54,10 +54,10 @@ class Adapter:
     # ``async def`` tools run.
 
     def setup(self) -> Awaitable[None] | None:
-        """Runs before the first call. An exception ends the worker.
+        """Runs once, before the first call. An exception ends the worker.
 
-        As ``def`` it runs on the main thread. It runs once, unless a checkpoint brings a session's
-        files under edition 2: the worker then closes this instance, and sets up a new one on them.
+        As ``def`` it runs on the main thread. With ``worker_per_session`` under edition 2, it runs
+        when the session and its files have come, and an exception fails that call.
 
         Each call starts with the context variables that the import and ``setup`` have set, and what
         it sets reaches no other call. Values in a ``threading.local``, such as PyTorch's gradient

@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from snakepit._calls.interrupt import Token
+    from snakepit._calls.latesetup import LateSetup
     from snakepit._calls.memories import Memories
     from snakepit._calls.memoryrequests import MemoryRequests
     from snakepit._calls.request import Request
     from snakepit._calls.runners import Runner
-    from snakepit._calls.setuprerun import SetupRerun
     from snakepit._sessions.memory.setupfiles import Reads
     from snakepit._sessions.memory.stay import Stay
     from snakepit._tools.toolbox import Tool, Toolbox
@@ -96,7 +96,7 @@ class Dispatcher:
         self.on_new_toolbox: Callable[[], None] = lambda: None
         self.setup_reads: Reads | None = None
         """Edition 1's view of a session's folder. A worker sets it before the first call."""
-        self.setup_rerun: SetupRerun | None = None
+        self.late_setup: LateSetup | None = None
         """Edition 2's, likewise."""
         self.fast_path: AbstractContextManager[None] = nullcontext()
         """Entering it moves the fast path's calls into _running and _waiting."""
@@ -128,8 +128,8 @@ class Dispatcher:
 
     def serve(self, toolbox: Toolbox) -> None:
         """Takes the same tools of another instance, and the context variables as they are now."""
-        self.toolbox = toolbox
         self.new_variables = _variables_for(toolbox)
+        self.toolbox = toolbox
         self.quick = QuickTools(toolbox.tools)
         if self._memories is not None:
             self._memories.serve(toolbox.adapter)
@@ -149,8 +149,8 @@ class Dispatcher:
             return made
         from snakepit._calls.memories import Memories  # noqa: PLC0415  few adapters need it
 
-        adapter, reads, rerun = self.toolbox.adapter, self.setup_reads, self.setup_rerun
-        made = Memories(self.stays, self.kept, adapter, self._loop, reads=reads, rerun=rerun)
+        adapter, reads, late = self.toolbox.adapter, self.setup_reads, self.late_setup
+        made = Memories(self.stays, self.kept, adapter, self._loop, reads=reads, late=late)
         made.edition = self.toolbox.edition
         with self._lock:  # several threads may be the first
             self._memories = self._memories or made
@@ -460,7 +460,8 @@ class Dispatcher:
     def _start(self, call: Call | None) -> None:
         """Takes a call that has a slot, or None. Without a thread it passes the slot on."""
         while call is not None:
-            runner = self.loop_runner if call.tool.signature.is_async else self._runner
+            is_for_thread = self._awaits_setup(call) or not call.tool.signature.is_async
+            runner = self._runner if is_for_thread else self.loop_runner
             try:
                 runner.start(call)
             except RuntimeError:
@@ -471,6 +472,14 @@ class Dispatcher:
                 if self._runner.catch_up():
                     self.on_change()
                 return
+
+    def _awaits_setup(self, call: Call) -> bool:
+        """Tells whether setup must run before a call, and else gives it its present tool."""
+        if self.late_setup is None or call.request.tool == memorytools.LOAD:
+            return False
+        toolbox, name = self.toolbox, call.request.tool
+        call.tool = toolbox.tools.get(name) or toolbox.find_unlisted(name) or call.tool
+        return toolbox.awaits_setup
 
     def _end_unstarted(self, call: Call) -> None:
         call.ended = True
@@ -516,11 +525,26 @@ class Dispatcher:
 
     def run(self, call: Call, token: Token) -> None:
         """Runs a call's tool in this thread, to its end, with context variables of its own."""
-        if call.tool.batch:
+        if self.late_setup is not None and not self._set_up_for(call, self.late_setup):
+            return
+        if call.tool.signature.is_async:  # it has come here for setup
+            call.main_thread = None
+            self._start(call)
+        elif call.tool.batch:
             batch = Batch(call.tool, token, self.new_variables)
             self.new_variables().run(self._run_batch, call, batch)
         else:
             self.new_variables().run(self._run_traced, call, token)
+
+    def _set_up_for(self, call: Call, setup: LateSetup) -> bool:
+        """Gives False if the call has ended, since setup has failed."""
+        try:
+            while self._awaits_setup(call):
+                setup.ensure(call)
+        except errors.Error as e:
+            self.finish(call, None, e)
+            return False
+        return True
 
     def _run_traced(self, call: Call, token: Token) -> None:
         with tracing.of_call(call.request.metadata):

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from snakepit._calls.keptcalls import KeptCalls
-    from snakepit._calls.setuprerun import SetupRerun
+    from snakepit._calls.latesetup import LateSetup
     from snakepit._sessions.memory.image import Image
     from snakepit._sessions.memory.restorefiles import Restore
     from snakepit._sessions.memory.setupfiles import Reads
@@ -106,11 +106,11 @@ class Memories:
         loop: ToolLoop,
         *,
         reads: Reads | None,
-        rerun: SetupRerun | None,
+        late: LateSetup | None,
     ) -> None:
         """Takes the table that the fast path reads, and what on_memory_migrate needs.
 
-        A worker whose session has a folder gives reads under edition 1, and rerun under edition 2.
+        A worker whose session has a folder gives reads under edition 1, and late under edition 2.
         """
         self.stays = stays
         self.load_tool = hook_tool(hooks.LOAD, self._run_load_hook, is_async=False)
@@ -124,7 +124,7 @@ class Memories:
         self._loop = loop
         self._reclaimer = Reclaimer()
         self._setup_files = SetupFiles(reads)
-        self._rerun = rerun
+        self._late_setup = late
         self._lock = threading.Lock()  # for changes of stays
         self._turns: dict[str, _Turn] = {}
         self.serve(adapter)
@@ -249,12 +249,10 @@ class Memories:
             return _load_by(self.keeper, Stay(opened.stay, loss=loss), opened, call)
         if not opened.ticket:
             self._setup_files.forget()
-            if self._rerun is not None:
-                self._rerun.is_unused = False
             return Stay(opened.stay, loss=loss, folder=self.folder_of(call.request.session))
         # A tool that asks for the memory runs on the adapter, which therefore can't be closed.
-        if self._rerun is not None and call.tool is self.load_tool:
-            image = self._rerun.read(call, _Rereader(call, opened).read)
+        if self._late_setup is not None and call.tool is self.load_tool:
+            image = self._late_setup.read(call, _Rereader(call, opened).read)
         else:
             self._setup_files.note(own_folder())
             image = self.read(opened.socket or "", opened.ticket, call.check_running)

@@ -90,7 +90,8 @@ class FastPath:
 
     def renew_tools(self) -> None:
         """Takes the tools of the dispatcher's new toolbox."""
-        self._tools = plain_tools(self.dispatcher.toolbox.tools, self.slots)
+        toolbox = self.dispatcher.toolbox
+        self._tools = plain_tools({} if toolbox.awaits_setup else toolbox.tools, self.slots)
 
     def _note_fork(self) -> None:
         self.in_child = True

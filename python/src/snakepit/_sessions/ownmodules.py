@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-import functools
 import os
 import sys
-import threading
-import traceback
 import weakref
 from types import FunctionType, ModuleType
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 _STANDARD_LIBRARY: Final = os.path.dirname(os.__file__) + os.sep  # noqa: PTH120  it's a prefix
 _INSTALLED: Final = frozenset({"site-packages", "dist-packages"})
-_CACHED: Final = type(functools.cache(len))
 
 _packages: Final[set[str]] = set()  # of the targets
 _own_modules: Final[dict[str, ModuleType]] = {}
@@ -78,33 +74,6 @@ def file_of(module: object) -> str | None:
 def is_of_start(name: str) -> bool:
     """Tells whether sys.modules has the module under a name that it had at the first call."""
     return name in _all_modules and sys.modules.get(name) is _all_modules[name]
-
-
-def empty_caches() -> list[Any]:
-    """Gives the own modules' functions and methods whose ``functools.cache`` holds nothing."""
-    found = [value for module in _own_modules.values() for value in _members(module)]
-    classes = [v for v in found if issubclass(type(v), type) and v.__module__ in _own_modules]
-    found += [value for kind in classes for value in _members(kind)]
-    found += [v.__func__ for v in found if type(v) in (staticmethod, classmethod)]
-    return [v for v in found if type(v) is _CACHED and not v.cache_info().currsize]
-
-
-def _members(owner: Any) -> list[Any]:
-    is_awake = type(owner) is ModuleType or issubclass(type(owner), type)  # a lazy module isn't
-    return list(vars(owner).values()) if is_awake else []
-
-
-def threads_with(value: object) -> list[threading.Thread]:
-    """Gives the threads in which a function of an own module has a value in a variable."""
-    tops = sys._current_frames()  # noqa: SLF001  documented
-
-    def has_it(thread: threading.Thread) -> bool:
-        top = tops.get(thread.ident or 0)
-        frames = [frame for frame, _ in traceback.walk_stack(top)] if top else []
-        own = (frame for frame in frames if frame.f_globals.get("__name__") in _own_modules)
-        return any(found is value for frame in own for found in list(frame.f_locals.values()))
-
-    return list(filter(has_it, threading.enumerate()))
 
 
 def record_names() -> None:

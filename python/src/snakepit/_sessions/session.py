@@ -75,7 +75,7 @@ class Session:
         times, restored files get new times in the old order. ``take_loss().keys`` names what
         couldn't be read, or exceeded 100,000 entries or ``sandbox_folder_size``.
 
-        Under edition 2, ``setup`` runs again when a restore brings files, but the import doesn't.
+        Under edition 2, ``setup`` runs when the files are in place, and the import before that.
         Keep the worker's own files in ``TMPDIR``, and open the adapter's files by
         ``Path(__file__).parent``.
 

@@ -87,6 +87,8 @@ class Toolbox:
     fallback: Tool | None = None
     """Serves every other name, with the capability any_tool."""
     edition: int = editions.FIRST
+    awaits_setup: bool = False
+    """No tool may run yet."""
 
     def __post_init__(self) -> None:
         uritemplate.check_offers({name: t.signature.input_schema for name, t in self.tools.items()})

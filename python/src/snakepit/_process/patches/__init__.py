@@ -7,6 +7,7 @@ module         changes                               installed by
 ``exits``      os._exit                              a worker
 ``eventloop``  get_event_loop of asyncio's policy    a worker, and a harness until it's closed
 ``finalizers`` sys.unraisablehook                    a worker, and a harness until it's closed
+``creations``  os.mkdir, sqlite3.connect             a worker, for a setup's second attempt
 =============  ====================================  =========================================
 
 ``snakepit.plugin`` replaces the standard streams itself, since it also serves programs that aren't

@@ -11,7 +11,6 @@ from typing import Final
 
 from snakepit._sessions import journals
 from snakepit._sessions.memory import files
-from snakepit._sessions.memory.setupfiles import head_of
 
 _LOGS: Final = (*journals.OF_SQLITE, ".wal")
 
@@ -21,18 +20,20 @@ class Restored:
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
-        self._stamps = stamps(folder)
+        self._before = _stamps(folder)
         time.sleep(files.TICK / 1e9)  # so that each write gives its file another time
 
     def damaged(self) -> list[Path]:
         """Gives what is changed or gone. A database also changes by a new log."""
-        now = stamps(self._folder)
+        now = _stamps(self._folder)
         logged = {Path(str(path).removesuffix(end)) for path in self.added() for end in _LOGS}
-        return [p for p, was in self._stamps.items() if now.get(p) != was or p in logged]
+        return [p for p, was in self._before.items() if now.get(p) != was or p in logged]
 
     def added(self) -> list[Path]:
         """Gives the new files, without those that only a connection to a database has made."""
-        new = (path for path in stamps(self._folder).keys() - self._stamps.keys() if path.is_file())
+        new = (
+            path for path in _stamps(self._folder).keys() - self._before.keys() if path.is_file()
+        )
         return [path for path in new if not _is_of_connection(path)]
 
 
@@ -40,12 +41,7 @@ def _is_of_connection(path: Path) -> bool:
     return path.name.endswith("-shm") or (path.name.endswith(_LOGS) and not path.stat().st_size)
 
 
-def is_sqlite(path: Path) -> bool:
-    """Tells a database of SQLite. It ends this process's locks on the file."""
-    return journals.is_sqlite(head_of(path))
-
-
-def stamps(folder: Path) -> dict[Path, tuple[int, ...]]:
+def _stamps(folder: Path) -> dict[Path, tuple[int, ...]]:
     """Gives each entry a value that changes with it. A folder's stays when it gets a new file."""
     found: dict[Path, tuple[int, ...]] = {}
     for parent, folders, names in os.walk(folder):

@@ -153,7 +153,7 @@ def named(paths: list[Path], folder: Path) -> str:
 
 def _is_log_of_duckdb(path: Path) -> bool:
     """DuckDB doesn't read its log again, and would append to it what can't be replayed."""
-    return path.suffix == ".wal" and journals.is_duckdb(head_of(path.with_suffix("")))
+    return path.suffix == ".wal" and journals.is_duckdb(_head(path.with_suffix("")))
 
 
 def _add_reads(files: dict[Path, _File], reads: Reads) -> None:
@@ -187,7 +187,7 @@ def _survey(folder: Path) -> dict[Path, _File]:
             with contextlib.suppress(OSError):  # a thread has closed it
                 _note_descriptor(file, fd, is_mapped=status.st_ino in mapped)
     for path, file in files.items():  # last, since closing a file ends the process's locks on it
-        file.digest, file.head = _digest(path), head_of(path)
+        file.digest, file.head = _digest(path), _head(path)
     return files
 
 
@@ -226,7 +226,7 @@ def _is_noticed_by_sqlite(path: Path, before: dict[Path, _File]) -> bool:
     """Unless it keeps a lock, SQLite drops its cache when a counter or its log's index changes."""
     end = next((end for end in journals.OF_SQLITE if path.name.endswith(end)), "")
     database = path.with_name(path.name.removesuffix(end) or path.name)
-    head, index = head_of(database), Path(f"{database}-shm")
+    head, index = _head(database), Path(f"{database}-shm")
     if not journals.is_sqlite(head) or database not in before:
         return False
     old = before[database]
@@ -235,8 +235,7 @@ def _is_noticed_by_sqlite(path: Path, before: dict[Path, _File]) -> bool:
     return not old.has_lock and head[_COUNTERS] != old.head[_COUNTERS]
 
 
-def head_of(path: Path) -> bytes:
-    """Gives enough of a file to tell a database. It ends this process's locks on the file."""
+def _head(path: Path) -> bytes:
     with contextlib.suppress(OSError):
         if stat.S_ISREG(path.lstat().st_mode):
             with path.open("rb") as file:

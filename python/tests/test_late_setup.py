@@ -177,15 +177,15 @@ def test_file_that_was_put_back_is_named(session):
 
 
 @pytest.mark.parametrize(
-    "bare", ["os.mkdir('d'); os.mkdir('e')", "self.db = connect('create table t(x)')"]
+    ("bare", "name"),
+    [("os.mkdir('d'); os.chdir('d'); Path('e').mkdir()", "json"), ("connect(BARE)", "rows")],
 )
-def test_bare_creation_hides_no_other_file_from_setup(session, bare):
-    load, count = PROGRAMS["json"]
-    setup = f"{bare}; Path('n').exists() or Path('n').write_text('0'); {load}"
-    assert session.start(setup).run(count) == 1
-    host = session.wake(setup)
-    assert host.run(count) == 2
-    assert "setup runs without the session's" in host.worker.stderr()
+def test_bare_creation_hides_nothing_from_setup(session, bare, name):
+    load, count = PROGRAMS[name]
+    setup, top = f"{bare}; {load}", "BARE = 'create table t(x)'"
+    assert session.start(setup, top=top).run(count) == 1
+    assert session.wake(setup, top=top).run(count) == 2
+    assert session.host.run("[type(os.mkdir), type(sqlite3.connect)] == 2 * [type(len)]")
 
 
 @pytest.mark.parametrize(
@@ -193,17 +193,15 @@ def test_bare_creation_hides_no_other_file_from_setup(session, bare):
     [
         "self.n = json.loads(Path('n').read_text())['n'] if Path('n').exists() else 0",
         "assert not os.listdir(), 'it already exists'",
-        "connect('create table t(x)'); sqlite3.connect('two').execute('create table t(x)')",
+        "open('n', 'x')",
     ],
 )
 def test_setup_that_fails_on_the_files_lets_no_tool_overwrite_them(session, newer):
     setup, count = PROGRAMS["json"]
-    session.start(setup).run(
-        f"[insert(connect({TABLE})), Path('two').write_bytes(Path('db').read_bytes()), {count}]"
-    )
+    session.start(setup).run(count)
     host = session.start(newer)
     for _ in range(2):
-        assert "setup fails when the session's files arrive" in session.load().message
+        assert "the adapter's setup has failed" in session.load().message
     assert "closed" in host.end(host.start("plain", code=count)).error.message
     assert "hold" not in host.asked
     assert (session.folder / "n").read_text() == "1"
@@ -230,42 +228,26 @@ def test_log_of_duckdb_is_not_put_back_under_its_connection(session):
     assert "'d.wal'" in session.load().message
 
 
-SAVER = """
-def save_often(self):
-    while not self.closed.wait(0.01):
-        pass
-"""
-
-
-@pytest.mark.slow
-def test_thread_that_outlives_its_instance_could_overwrite_the_files_and_is_refused(session):
-    setup = "self.closed = threading.Event(); "
-    setup += "threading.Thread(target=self.save_often, name='saver', daemon=True).start()"
+def test_setup_runs_once_so_no_thread_or_cache_knows_an_empty_folder(session):
     session.start().run("Path('f').touch()")
-    session.wake(setup, methods=f"{SAVER}def close(self): self.closed.set()").run("1")
-    session.start(setup, methods=SAVER)
-    assert "'saver' still uses the closed adapter" in session.load().message
+    assert session.wake("EVENTS.append(os.listdir())").run("EVENTS") == [["f"]]
 
 
-CACHED = """
-import functools
-
-@functools.cache
-def of_import():
-    EVENTS.append('loaded')
-
-@functools.lru_cache
-def listed():
-    return os.listdir()
-
-of_import()
-"""
+@pytest.mark.parametrize("slots", ["1", "4"])
+@pytest.mark.parametrize("first", ["plain", "on_loop"])
+def test_first_calls_of_a_new_session_wait_for_one_setup(session, slots, first):
+    host = session.start("EVENTS.append(VARIABLE.set(1) and 1)", SNAKEPIT_WORKER_SLOTS=slots)
+    calls = [
+        host.start(name, code="[EVENTS, VARIABLE.get()]") for name in (first, "on_loop", "run")
+    ]
+    assert list(map(host.result, calls)) == 3 * [[[1], 1]]
 
 
-def test_cache_that_the_first_setup_has_filled_is_emptied(session):
-    session.start().run("Path('f').touch()")
-    host = session.wake("of_import(); self.seen = listed()", top=CACHED)
-    assert host.run("[self.seen, EVENTS]") == [["f"], ["loaded"]]
+def test_setup_that_raises_fails_the_call_and_runs_again_for_the_next(session):
+    host = session.start("EVENTS.append(1); assert len(EVENTS) > 1, 'the service is down'")
+    error = host.end(host.start("plain", code="1")).error
+    assert ("the service is down" in error.message, error.may_have_run) == (True, False)
+    assert host.plain("EVENTS") == [1, 1]
 
 
 def test_what_a_new_version_of_setup_adds_stays(session):
@@ -274,7 +256,7 @@ def test_what_a_new_version_of_setup_adds_stays(session):
     assert host.run("[append(), Path('out').is_dir()]") == [2, True]
 
 
-def test_checkpoint_without_files_needs_no_second_setup(session):
+def test_checkpoint_without_files_keeps_what_setup_makes(session):
     session.start().run("m.update(n=1)")
     host = session.wake("EVENTS.append('setup'); os.mkdir('out')")
     assert host.run("[m['n'], EVENTS, os.listdir()]") == [1, ["setup"], ["out"]]
@@ -300,13 +282,10 @@ def model() -> None:
 """
 
 
-def test_all_but_preload_is_closed_before_the_files_come_and_made_anew_after(session):
+def test_only_the_constructor_and_preload_run_before_the_files_come(session):
     session.start().run("Path('f').touch()")
     events = session.wake(methods=ORDER, top=RESOURCE).plain("EVENTS")
-    assert events == [
-        *(["init"], ["open"], ["preload"], ["close"], ["end"]),
-        *(["init", "f"], ["open", "f"]),
-    ]
+    assert events == [["init"], ["preload"], ["init", "f"], ["open", "f"]]
 
 
 @pytest.mark.parametrize("slots", ["1", "4"])
@@ -334,7 +313,7 @@ async def close(self):
 """
 
 
-def test_async_setup_runs_again_on_the_loop_of_the_tools(session):
+def test_async_setup_runs_on_the_loop_of_the_tools(session):
     session.start().run("insert(connect('create table t(x)'))")
     host = session.wake(methods=ASYNC)
     assert host.result(host.start("on_loop", code="[insert(self.db), VARIABLE.get()]")) == [
@@ -373,14 +352,6 @@ def test_file_that_is_emptied_and_kept_open_for_updates_is_refused_each_time(ses
     for _ in range(2):
         assert "'f'" in session.load().message
     assert "closed" in host.end(host.start("plain", code="1")).error.message
-
-
-def test_setup_that_can_run_only_once_is_told_so(session):
-    session.start().run("Path('f').touch()")
-    session.start("assert not EVENTS, 'registered twice'; EVENTS.append(1)")
-    error = session.load()
-    assert ("registered twice" in error.message, "@preload" in error.hint) == (True, True)
-    assert "hold" not in session.host.asked
 
 
 def test_load_that_the_store_has_cut_short_can_be_repeated(session):

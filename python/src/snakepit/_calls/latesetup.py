@@ -1,0 +1,151 @@
+"""Edition 2's rule: a session's files are in place when setup runs, and setup can't destroy them.
+
+A worker with a session's folder waits with its import and its preload done. Setup runs when the
+session comes: after its checkpoint's files, or else before its first call. An earlier setup would
+leave threads and caches that know an empty folder, and would write that over the files.
+
+If setup has damaged a file, the checkpoint is read once more to put them all back. A spare copy
+would count against the worker's limits.
+"""
+
+from __future__ import annotations
+
+import logging
+import threading
+from functools import partial
+from typing import TYPE_CHECKING, Final, Protocol
+
+from snakepit import errors
+from snakepit._calls import wire
+from snakepit._process.patches import creations
+from snakepit._sessions.memory import restorefiles
+from snakepit._sessions.memory.setupchanges import Restored
+from snakepit._sessions.memory.setupfiles import SetupFiles, named
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from snakepit._calls.call import Call
+    from snakepit._sessions.memory.image import Image
+    from snakepit._sessions.memory.restorefiles import Fill, Restore
+
+_ADVICE: Final = "change a session's files in a tool or in on_session_restore"
+_FAILED: Final = "no tool has run, and the session's data is kept; the next call runs setup again"
+_logger: Final = logging.getLogger("snakepit")
+_put_back: Final = partial(restorefiles.restore, keeps_others=True)
+
+
+class _Adapter(Protocol):
+    @property
+    def is_set_up(self) -> bool: ...
+
+    def set_up(self) -> None: ...
+
+    def close(self) -> None: ...
+
+
+class LateSetup:
+    """Runs an adapter's setup on the files of the worker's session."""
+
+    def __init__(
+        self, folder: Path, adapter: _Adapter, on_main: Callable[[Callable[[], None]], None]
+    ) -> None:
+        """Runs nothing yet.
+
+        Args:
+            folder: the session's.
+            adapter: is set up, and closed if files arrive.
+            on_main: runs a function on the main thread, and waits for it.
+        """
+        self._folder, self._adapter, self._on_main = folder, adapter, on_main
+        self._left_open = SetupFiles(advice=_ADVICE)
+        self._lock = threading.Lock()
+        self._is_restoring = False  # files have begun to arrive, and setup hasn't accepted them
+
+    def ensure(self, call: Call) -> None:
+        """Runs setup before a call, unless it has run.
+
+        Raises:
+            InternalError: it has failed, or a restore has.
+        """
+        with self._lock:
+            if self._is_restoring:
+                text = "the adapter is closed until the session's files are restored"
+                raise errors.InternalError(text, hint="call again")
+            if not self._adapter.is_set_up:
+                self._set_up(call)
+
+    def read(self, call: Call, read: Callable[[Restore], Image]) -> Image:
+        """Reads a checkpoint. After a failure the adapter stays closed until the next attempt.
+
+        Args:
+            call: the load hook.
+            read: reads the checkpoint anew each time, and has a function write its files.
+        """
+        with self._lock:
+            image = read(partial(self._close_and_restore, call))
+            self._left_open.check()
+            restored = Restored(self._folder)
+            try:
+                self._set_up(call)
+                if self._is_restoring and (damaged := restored.damaged()):
+                    del image  # it's to be freed before the next one is read
+                    image = self._read_over_setup(read, damaged, restored.added())
+            except BaseException:
+                self._run(call, self._adapter.close)
+                raise
+            self._is_restoring = False
+            return image
+
+    def _close_and_restore(self, call: Call, folder: Path, index_size: int, fill: Fill) -> bool:
+        is_unused = not self._is_restoring and not self._adapter.is_set_up
+        if is_unused and index_size == restorefiles.EMPTY_INDEX:
+            return _put_back(folder, index_size, fill)  # what the import has written stays
+        self._is_restoring = True
+        self._run(call, self._adapter.close)
+        self._left_open.note(folder, only_written=True)
+        return restorefiles.restore(folder, index_size, fill)
+
+    def _set_up(self, call: Call) -> None:
+        failure = self._attempt(call, self._adapter.set_up)
+        if failure is not None and self._is_restoring and creations.is_refusal(failure):
+            failure = self._attempt(call, self._set_up_over_existing)
+        if failure is not None:
+            _logger.error("%s", failure.traceback)  # with an exception, a deploy would hide it
+            text = f"the adapter's setup has failed: {failure.type}: {failure.message}"
+            raise errors.InternalError(wire.cut(text), hint=_FAILED)
+
+    def _set_up_over_existing(self) -> None:
+        with creations.skipped_below(self._folder):
+            self._adapter.set_up()
+
+    def _attempt(self, call: Call, step: Callable[[], None]) -> errors.RemoteException | None:
+        try:
+            self._run(call, step)
+        except (Exception, SystemExit) as e:  # noqa: BLE001  it's the adapter's code
+            failure = wire.describe(e)
+        else:
+            return None
+        self._run(call, self._adapter.close)  # the failed instance may have files open
+        return failure
+
+    def _run(self, call: Call, step: Callable[[], None]) -> None:
+        with call.mask_interrupt():  # as at a start, the host ends a worker that takes too long
+            self._on_main(step)
+
+    def _read_over_setup(
+        self, read: Callable[[Restore], Image], damaged: list[Path], added: list[Path]
+    ) -> Image:
+        of_setup = SetupFiles(advice=_ADVICE)
+        of_setup.note(self._folder)
+        # Setup may have moved data. With the old files back, each later one would do that again.
+        if added and not all(map(of_setup.is_appended_to, damaged)):
+            old, new = named(damaged, self._folder), named(added, self._folder)
+            text = f"setup has changed or removed the session's {old}, and has made {new}"
+            raise errors.InternalError(text, hint=f"the checkpoint is kept; {_ADVICE}")
+        image = read(_put_back)
+        of_setup.check()
+        text = "the session's files are put back, since setup has changed or removed %s; %s"
+        _logger.warning(text, named(damaged, self._folder), _ADVICE)
+        return image
