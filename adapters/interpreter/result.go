@@ -26,6 +26,18 @@ type Result struct {
 	PreviousRolledBack bool     `json:"previous_rolled_back"`
 	Truncated          bool     `json:"truncated"` // a part of the output, the value, the images or the files is left out
 	Notes              []string `json:"notes"`     // sentences for people and models about all of that
+
+	// Outputs has all that the cell has written and shown, in order. It's nil unless the pool has edition 2.
+	// The pictures among them are also in Images.
+	Outputs []Output `json:"outputs,omitzero"`
+}
+
+// Output is one thing that a cell has written or shown.
+type Output struct {
+	Type string `json:"type"` // stdout, stderr, display, or value for the last expression
+	// Bundle has its forms by their media types, such as text/plain, text/html and image/png. JSON is given as
+	// its text, and binary data in base64. The cell has written them, so HTML and SVG may have scripts.
+	Bundle map[string]string `json:"bundle"`
 }
 
 // State says what has become of a session's variables.
@@ -43,7 +55,7 @@ const (
 type CellError struct {
 	Type      string `json:"type"` // the exception's class, or Timeout, or Crash
 	Message   string `json:"message"`
-	Traceback string `json:"traceback"` // empty for Timeout and Crash
+	Traceback string `json:"traceback"` // for Timeout, the lines that were running; empty for Crash
 }
 
 // Error implements error.

@@ -33,7 +33,7 @@ func Result(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 		return nil, err
 	}
 	b := builder{tool: t.Name}
-	if err := b.add(payload); err != nil {
+	if err := b.add(withoutBundles(t, payload)); err != nil {
 		return nil, err
 	}
 	if _, isFile := fileOf(payload); isFile {
