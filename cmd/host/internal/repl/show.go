@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/internal/media"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -18,6 +19,7 @@ func (r *REPL) show(result interpreter.Result) error {
 	if result.Value != "" {
 		err = r.print(r.Out, result.Value+"\n")
 	}
+	r.noteUnseen(result.Outputs)
 	if e := result.Error; e != nil {
 		r.note(strings.TrimRight(cmp.Or(e.Traceback, e.Error()), "\n"))
 	}
@@ -28,6 +30,16 @@ func (r *REPL) show(result interpreter.Result) error {
 		r.note("not_kept: " + strings.Join(result.NotKept, ", "))
 	}
 	return errors.Join(err, r.save(result.Images))
+}
+
+func (r *REPL) noteUnseen(outputs []interpreter.Output) {
+	var bundles []map[string]string
+	for _, o := range outputs {
+		bundles = append(bundles, o.Bundle)
+	}
+	if unseen := media.Unseen(bundles); len(unseen) > 0 {
+		r.note("The cell has shown what a terminal can't: " + strings.Join(unseen, ", ") + ". With -o json, it's in outputs.")
+	}
 }
 
 // save writes pictures into files, and prints their paths.
