@@ -11,7 +11,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"github.com/snakepit-go/snakepit/internal/toolhints"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -19,10 +19,9 @@ import (
 func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) error {
 	n := newNode(cfg)
 	n.stdio = newSession(rand.Text(), nil)
-	n.offerRelay(ctx, toolhints.RelayPrefix+rand.Text())
 	s := newServer(n, nil)
 	s.mcp.AddReceivingMiddleware(s.withOpenRevision)
-	s.offer(ctx)
+	awaitHost := s.attach(ctx)
 	defer n.closeHostSessions(ctx, n.stdio)
 	defer n.jobs.Close()
 	defer n.jobs.StopTasks()
@@ -31,6 +30,11 @@ func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) er
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	following.Go(func() {
+		if awaitHost(ctx) != nil {
+			sleep.For(ctx, farewell)
+			cancel()
+			return
+		}
 		every(ctx, func() {
 			s.offer(ctx)
 			n.jobs.Sweep(n.Knobs.ResultTTL)
@@ -40,7 +44,7 @@ func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) er
 }
 
 // withOpenRevision keeps server/discover from settling the connection's revision. A client waits only seconds
-// for that answer, and then sends initialize. A host that has installed packages first finds both in its input.
+// for that answer, and then sends initialize. A host that has started slowly finds both in its input.
 // The SDK would refuse the second, so it gets the first in a session that nobody uses.
 func (s *server) withOpenRevision(next mcp.MethodHandler) mcp.MethodHandler {
 	return func(ctx context.Context, method string, r mcp.Request) (mcp.Result, error) {

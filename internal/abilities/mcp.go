@@ -13,6 +13,12 @@ type StartingHost interface {
 	StartingPools(ctx context.Context) []string
 }
 
+// LateHost doesn't exist yet when its server begins to read standard input.
+type LateHost interface {
+	// Await blocks until the host has started, or has failed to. No other method is called before it has returned nil.
+	Await(ctx context.Context) error
+}
+
 // OfferingHost takes host tools.
 type OfferingHost interface {
 	Offer(ctx context.Context, tool snakepit.HostTool) error

@@ -4,13 +4,17 @@ package cli
 
 import (
 	"context"
+	"sync"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/mcpserver"
+	"github.com/snakepit-go/snakepit/internal/abilities"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 )
 
-// serveMCP serves one client on standard input and output.
+// serveMCP serves one client on standard input and output. It begins when the host is there, or when the host begins
+// to build an environment, which may take longer than a client waits for its first answer.
 // The knobs of MCP and the timeouts come from this command's own configuration, also when it uses a running host.
 func (p *program) serveMCP(ctx context.Context, f callFlags, tools []string) error {
 	c, err := p.configuration(f.config, f.hostFlags)
@@ -20,10 +24,57 @@ func (p *program) serveMCP(ctx context.Context, f callFlags, tools []string) err
 	if len(tools) == 0 {
 		tools = c.MCPTools
 	}
-	return p.call(ctx, f, "", nil, func(ctx context.Context, h backend.Host, _ callFlags, _ string, _ []string) error {
-		cfg := mcpserver.Config{Host: backend.ForMCP{Host: h}, Version: version(), Tools: tools, Knobs: &c.Settings}
-		cfg.OwnsHost = f.adapter != "" || f.config != ""
-		err := mcpserver.ServeStdio(ctx, cfg, p.stdin, p.stdout)
-		return output.UnlessDone(ctx, err)
+	cfg := mcpserver.Config{Version: version(), Tools: tools, Knobs: &c.Settings, OwnsHost: f.adapter != "" || f.config != ""}
+	var beginning sync.Once
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	var served error
+	begin := func(h mcpserver.Host) {
+		beginning.Do(func() {
+			cfg.Host = h
+			serving.Go(func() { served = mcpserver.ServeStdio(ctx, cfg, p.stdin, p.stdout) })
+		})
+	}
+	late := &lateHost{settled: make(chan struct{})}
+	starting := envbuilder.WithObserver(ctx, func(string) (ended func()) {
+		begin(late)
+		return func() {}
+	})
+	err = p.call(starting, f, "", nil, func(ctx context.Context, h backend.Host, _ callFlags, _ string, _ []string) error {
+		late.settle(h, nil)
+		begin(backend.ForMCP{Host: h})
+		serving.Wait()
+		return output.UnlessDone(ctx, served)
+	})
+	late.settle(nil, err)
+	return err
+}
+
+// lateHost is a host that is still being started.
+type lateHost struct {
+	backend.ForMCP // set before settled is closed, as err is
+
+	err      error
+	settling sync.Once
+	settled  chan struct{}
+}
+
+var _ abilities.LateHost = (*lateHost)(nil)
+
+// Await implements abilities.LateHost.
+func (l *lateHost) Await(ctx context.Context) error {
+	select {
+	case <-l.settled:
+		return l.err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// settle records how the start has ended. Only its first call counts.
+func (l *lateHost) settle(h backend.Host, err error) {
+	l.settling.Do(func() {
+		l.Host, l.err = h, err
+		close(l.settled)
 	})
 }

@@ -1,0 +1,68 @@
+package mcpserver
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/snakepit-go/snakepit/host/internal/mcptool"
+	"github.com/snakepit-go/snakepit/internal/abilities"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// farewell is how long the server goes on telling its client why the host hasn't started.
+const farewell = time.Second
+
+// attach offers the relay and the tools to the client on standard input. For an abilities.LateHost, awaitHost does
+// that, and the requests that need the host wait for it.
+func (s *server) attach(ctx context.Context) (awaitHost func(context.Context) error) {
+	offer := func() {
+		s.offerRelay(ctx, toolhints.RelayPrefix+rand.Text())
+		s.offer(ctx)
+	}
+	late, isLate := s.Host.(abilities.LateHost)
+	if !isLate {
+		offer()
+		return func(context.Context) error { return nil }
+	}
+	start := &hostStart{ended: make(chan struct{})}
+	s.mcp.AddReceivingMiddleware(start.hold)
+	return func(ctx context.Context) error {
+		defer close(start.ended)
+		start.err = late.Await(ctx)
+		if start.err == nil {
+			offer()
+		}
+		return start.err
+	}
+}
+
+// hostStart is the start of an abilities.LateHost.
+type hostStart struct {
+	ended chan struct{}
+	err   error // set before ended is closed
+}
+
+// hold sets no deadline, because a build may take minutes and a client may list only once.
+func (h *hostStart) hold(next mcp.MethodHandler) mcp.MethodHandler {
+	withoutHost := []string{"initialize", "server/discover", "ping", "logging/setLevel", "subscriptions/listen"}
+	return func(ctx context.Context, method string, r mcp.Request) (mcp.Result, error) {
+		if slices.Contains(withoutHost, method) || strings.HasPrefix(method, "notifications/") {
+			return next(ctx, method, r)
+		}
+		select {
+		case <-h.ended:
+		case <-ctx.Done():
+			return nil, errdefs.Ended(ctx, "while the host was starting")
+		}
+		if h.err != nil {
+			return nil, protocolError(mcptool.Failed(h.err))
+		}
+		return next(ctx, method, r)
+	}
+}
