@@ -4,6 +4,7 @@ package integration_test
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -30,6 +31,19 @@ func TestPageFormsAndListsUnderASubPath(t *testing.T) {
 	defer proxy.Close()
 	address := strings.Replace(decode[struct{ Page string }](t, d.ready).Page, d.URL, proxy.URL+"/api", 1)
 	p.foreign(t, "TOKEN="+token, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")).exec(t, "node", "browser_forms.mjs", chromium, address)
+}
+
+func TestPageShowsOutputsInOrderAndRunsNoneOfThem(t *testing.T) {
+	slow.System(t)
+	chromium := chromiumPath(t)
+	elsewhere := httptest.NewUnstartedServer(http.NotFoundHandler())
+	elsewhere.Config.ConnState = func(net.Conn, http.ConnState) { t.Error("an output has made the browser connect to another server") }
+	elsewhere.Start()
+	defer elsewhere.Close()
+	p := newPlace(t)
+	s := p.serve(t, p.adapter(t, "outputs.py"), append(knobs("env.ELSEWHERE="+elsewhere.URL), "--workers", "1", "-o", "json")...)
+	address := decode[struct{ Page string }](t, s.ready).Page
+	p.foreign(t, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")).exec(t, "node", "browser_outputs.mjs", chromium, address)
 }
 
 func TestActivityCoversAllNodesWithinATokensPools(t *testing.T) {

@@ -14,8 +14,12 @@
 // it sends. The texts of a stream are joined as they are if one of them begins or ends with white space, and
 // otherwise get a line each. An RGB or RGBA array of at least 16 by 16 pixels is shown as a picture.
 //
-// The page shows 100,000 characters and 200 files of a result, 1,000,000 characters of a stream's text, and
-// the first 200 and the newest of other chunks. "Save as JSON" has the rest, up to 128 MiB of a stream.
+// A member of a result whose schema has the keyword x-bundles is a list of a cell's outputs. They are shown in order,
+// each by its richest form. HTML and SVG go into frame.html, whose own policy allows styles and no script.
+//
+// The page shows 100,000 characters and 200 files or outputs of a result, 1,000,000 characters of a stream's
+// text, and the first 200 and the newest of other chunks. "Save as JSON" has the rest, up to 128 MiB of a
+// stream.
 //
 // This package isn't meant for use outside this module. Its names are kept, and none are added.
 //

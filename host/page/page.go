@@ -16,7 +16,12 @@ var assets embed.FS
 
 // policy lets no text become code: there are no inline scripts, and no markup is made of strings.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; media-src data:; " +
-	"frame-ancestors 'none'; base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'"
+	"frame-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'"
+
+// framePolicy is for frame.html, in which the page shows a cell's markup. No script runs there, and nothing is loaded.
+// The frame has the page's origin, so that the page can fill it.
+const framePolicy = "sandbox allow-same-origin; default-src 'none'; style-src 'unsafe-inline'; img-src data:; media-src data:; " +
+	"frame-ancestors 'self'; base-uri 'none'; form-action 'none'"
 
 // Routes lists the page's routes. The assets need no token: they hold no data, and show where to sign in.
 func (p *Page) Routes() []web.Route {
@@ -48,6 +53,9 @@ func serveAsset(w http.ResponseWriter, r *http.Request) error {
 	}
 	types := map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 	w.Header().Set("Content-Security-Policy", policy)
+	if name == "frame.html" {
+		w.Header().Set("Content-Security-Policy", framePolicy)
+	}
 	web.WriteCached(w, r, types[path.Ext(name)]+"; charset=utf-8", content)
 	return nil
 }

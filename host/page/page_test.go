@@ -45,7 +45,9 @@ func TestEachAssetIsServedWithItsTypeAndAPolicyAgainstForeignCode(t *testing.T) 
 	types := map[string]string{"": "text/html", ".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 	targets := []string{"/"}
 	for _, asset := range assets {
-		targets = append(targets, "/assets/"+asset.Name())
+		if asset.Name() != "frame.html" {
+			targets = append(targets, "/assets/"+asset.Name())
+		}
 	}
 	for _, target := range targets {
 		got := get(&page.Page{}, target)
@@ -53,6 +55,14 @@ func TestEachAssetIsServedWithItsTypeAndAPolicyAgainstForeignCode(t *testing.T) 
 		if got.Code != http.StatusOK || got.Header().Get("Content-Type") != types[path.Ext(target)]+"; charset=utf-8" || !strings.Contains(policy, "script-src 'self';") {
 			t.Errorf("%s: %d %v", target, got.Code, got.Header())
 		}
+	}
+}
+
+func TestFrameForMarkupRunsNoScriptAndLoadsNothing(t *testing.T) {
+	t.Parallel()
+	policy := get(&page.Page{}, "/assets/frame.html").Header().Get("Content-Security-Policy")
+	if !strings.HasPrefix(policy, "sandbox allow-same-origin; default-src 'none';") || strings.Contains(policy, "script") || strings.Contains(policy, "-src 'self'") {
+		t.Errorf("its policy is %s", policy)
 	}
 }
 

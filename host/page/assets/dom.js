@@ -1,4 +1,4 @@
-// Elements are made of nodes and text, never of markup, so what users wrote stays text.
+// Elements are made of nodes and text, never of markup, so what users wrote stays text. Only frame.js reads markup.
 
 import { patch } from "./patch.js";
 

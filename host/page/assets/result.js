@@ -2,6 +2,7 @@
 
 import { h, pre, save } from "./dom.js";
 import { bytes, count } from "./format.js";
+import { frame } from "./frame.js";
 import { bytesOf, pngOf } from "./pixels.js";
 import { fileKind, mapParts, optionsOf, partOf, resolve } from "./schema.js";
 
@@ -15,6 +16,11 @@ const MEDIA = {
   "audio/wav": /^RIFF.{4}WAVE/s, "audio/mp3": /^(ID3|\xff\xfb)/, "audio/ogg": /^OggS/, "audio/flac": /^fLaC/,
 };
 
+const PICTURES = ["image/png", "image/jpeg", "image/gif", "image/webp"];
+/** The forms of an output that the page can show, the richest first. */
+const FORMS = ["text/html", "image/svg+xml", ...PICTURES, "text/markdown", "text/latex", "application/json", "text/plain"];
+const CHARTS = { "application/vnd.plotly.": "A plotly chart", "application/vnd.vega": "A Vega chart" };
+
 /** Says that only the beginning of something is shown. @param {number} shown @param {number} all @param {string} what */
 export const cutNote = (shown, all, what) =>
   h("p", { class: "quiet" }, `Only the first ${count(shown)} of ${count(all)} ${what} are shown. "Save as JSON" gives them all.`);
@@ -27,21 +33,58 @@ export function resultOf(tool, value) {
   const root = tool.output_schema;
   const figures = [];
   let files = 0;
+  const outputs = [];
   const withoutFiles = (part, schema, path) => {
+    if (schema["x-bundles"] && Array.isArray(part)) {
+      for (const output of part) outputs.push(output);
+      return "‹shown above›";
+    }
     const file = fileOf(part, schema, root);
     if (!file) return mapParts(part, (inner, key) => withoutFiles(inner, partOf(schema, key, root), [...path, key]));
     const suffix = mediaOf(file.content)?.split("/")[1] ?? "bin";
     const name = file.name ?? `${path.join("-")}.${suffix}`;
     files++;
-    if (files <= MAX_FILES) figures.push(figure(name, file.content));
+    if (files <= MAX_FILES) figures.push({ name, content: file.content });
     return `‹${name}›`;
   };
   const rest = withoutFiles(value, schemaOf(tool), [tool.name]);
   const text = typeof rest === "string" ? rest : JSON.stringify(rest, null, 2);
   const isOnlyFile = files > 0 && typeof rest === "string";
+  const drawn = outputs.slice(0, MAX_FILES);
+  const inOutputs = new Set(drawn.flatMap((output) => PICTURES.map((type) => output?.bundle?.[type]?.trim?.())));
   return h("div", {},
+    drawn.map((output, i) => outputOf(output, `${tool.name}-${i + 1}`)), outputs.length > MAX_FILES && cutNote(MAX_FILES, outputs.length, "outputs"),
     !isOnlyFile && pre(text.slice(0, MAX_TEXT)), text.length > MAX_TEXT && cutNote(MAX_TEXT, text.length, "characters"),
-    figures, files > MAX_FILES && cutNote(MAX_FILES, files, "files"));
+    figures.filter(({ content }) => !inOutputs.has(content)).map(({ name, content }) => figure(name, content)),
+    files > MAX_FILES && cutNote(MAX_FILES, files, "files"));
+}
+
+/** Shows an output of a cell by its richest form, and offers a form that the page can't show as a file.
+ * @param {any} output @param {string} name for files, without a suffix */
+function outputOf(output, name) {
+  const bundle = new Map(Object.entries(output?.bundle ?? {}).filter(([, form]) => typeof form === "string"));
+  const hasScripts = /<script/i.test(bundle.get("text/html") ?? "");
+  const picture = PICTURES.find((type) => isBase64(bundle.get(type)?.trim()));
+  const richest = (hasScripts && picture) || FORMS.find((type) => bundle.has(type) && (type === picture || !PICTURES.includes(type)));
+  const unshown = [...bundle.keys()].find((type) => !FORMS.includes(type)) ?? (hasScripts && "text/html");
+  return h("div", { class: output?.type === "stderr" ? "output bad" : "output" },
+    richest !== undefined && formOf(richest, bundle.get(richest), name), unshown && offer(unshown, bundle.get(unshown), name));
+}
+
+function formOf(type, form, name) {
+  if (type === "text/html" || type === "image/svg+xml") return frame(form, name);
+  if (PICTURES.includes(type)) return figure(`${name}.${type.split("/")[1]}`, form.trim());
+  return [pre(form.slice(0, MAX_TEXT)), form.length > MAX_TEXT && cutNote(MAX_TEXT, form.length, "characters")];
+}
+
+function offer(type, form, stem) {
+  const chart = Object.entries(CHARTS).find(([prefix]) => type.startsWith(prefix))?.[1];
+  const scripted = chart ?? (type === "text/html" && (form.includes("vegaEmbed") ? "A Vega chart" : "This HTML"));
+  const name = `${stem}.${type.split(/\W/).at(-1)}`;
+  const isBinary = !/^text\/|json$|xml$|javascript$/.test(type) && isBase64(form.trim());
+  return h("p", { class: "row" },
+    h("span", { class: "quiet" }, scripted ? `${scripted} needs scripts, which don't run here.` : `The page can't show ${type.slice(0, 100)}.`),
+    h("button", { "aria-label": `Save ${name}`, onclick: () => save(name, isBinary ? bytesOf(form) : form) }, "Save"));
 }
 
 /** Gives the schema of the result, or of one chunk. @param {Record<string, any>} tool */
