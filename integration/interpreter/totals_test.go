@@ -154,7 +154,8 @@ func TestResetWithFilesEmptiesASandboxWithoutALimit(t *testing.T) {
 	h.run("ann", tops+"for top in tops: os.makedirs(top + '/a/b'); open(top + '/a/b/f', 'w').close(); os.chmod(top + '/a/b', 0); os.chmod(top, 0o555)")
 	_, err := snakepit.Call[any](t.Context(), h, "reset", map[string]any{"files": true}, snakepit.Session("ann"))
 	h.must(err)
-	h.wantTrue("ann", tops+"not any(map(os.listdir, tops))")
+	// Links in /tmp lead to the test's Python, which may lie in the machine's /tmp.
+	h.wantTrue("ann", tops+"all(entry.is_symlink() for top in tops for entry in os.scandir(top))")
 }
 
 func TestLargestUploadThatIsTakenFitsTheHostsCount(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -47,7 +48,7 @@ func holdingsOf(members []process, private string) *holdings {
 		h.addDescriptors(tid)
 	}
 	for _, tid := range h.threads { // last, since a descriptor tells a file's true size
-		h.addMappings(tid, filepath.Base(private))
+		h.addMappings(tid, private)
 	}
 	return h
 }
@@ -77,17 +78,33 @@ func (h *holdings) addMappings(tid int, private string) {
 		return // the thread is gone
 	}
 	defer func() { _ = file.Close() }() // only read
+	own := sync.OnceValue(func() []string { return namesOfOwnFolders(tid, private) })
 	for lines := bufio.NewReader(file); ; {
 		line, err := lines.ReadString('\n')
 		if err != nil {
 			return
 		}
-		h.addMapping(line, private)
+		h.addMapping(line, own)
 	}
 }
 
-// addMapping takes a line like "7f00-7f10 rw-s 00000000 00:01 1027 /dev/zero (deleted)".
-func (h *holdings) addMapping(line, private string) {
+// namesOfOwnFolders returns texts of which a line of the thread's maps has one if its file is in the private folder.
+// With namespaces, an interpreter's sandbox has fixed names for the folders in there.
+func namesOfOwnFolders(tid int, private string) []string {
+	names := []string{filepath.Base(private)}
+	for _, fixed := range []string{"/tmp", "/sandbox/files", "/sandbox/home"} {
+		inside, _ := os.Stat(pathOf(tid, "root"+fixed)) // a missing folder is the same as no other
+		outside, _ := os.Stat(filepath.Join(private, filepath.Base(fixed)))
+		if os.SameFile(inside, outside) {
+			names = append(names, " "+fixed+"/")
+		}
+	}
+	return names
+}
+
+// addMapping takes a line like "7f00-7f10 rw-s 00000000 00:01 1027 /dev/zero (deleted)". own returns
+// what namesOfOwnFolders does.
+func (h *holdings) addMapping(line string, own func() []string) {
 	if !strings.HasSuffix(line, " (deleted)\n") && !strings.Contains(line, " [anon_shmem:") {
 		return
 	}
@@ -98,12 +115,13 @@ func (h *holdings) addMapping(line, private string) {
 	start, end, _ := strings.Cut(fields[0], "-")
 	major, minor, _ := strings.Cut(fields[3], ":")
 	file := inode{number: uint64(number(fields[4])), device: deviceOf(hex(major), hex(minor))} //nolint:gosec // it isn't negative
+	isInLine := func(folder string) bool { return strings.Contains(line, folder) }
 	switch name := fields[5]; {
 	case name == "/dev/zero" || strings.HasPrefix(name, "[anon_shmem:"):
 		if h.isNew(file) {
 			h.kernel += sharedMapping
 		}
-	case strings.Contains(line, private) && h.isNew(file):
+	case slices.ContainsFunc(own(), isInLine) && h.isNew(file):
 		h.unlinked += min(hex(fields[2])+hex(end)-hex(start), maxMeasured>>16) // no sum of them overflows
 	}
 }

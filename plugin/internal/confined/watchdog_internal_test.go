@@ -44,7 +44,7 @@ func FuzzNames(f *testing.F) {
 		}
 		h := holdings{seen: map[inode]bool{}}
 		for range 2 {
-			h.addMapping("1000-3000 rw-s 00001000 fd:01 12   /tmp/private/"+name+" (deleted)\n", "private")
+			h.addMapping("1000-3000 rw-s 00001000 fd:01 12   /tmp/private/"+name+" (deleted)\n", func() []string { return []string{"private"} })
 		}
 		if h.unlinked != 0x3000 || h.kernel != 0 {
 			t.Errorf("got %+v", h)

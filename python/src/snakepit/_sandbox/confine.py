@@ -44,6 +44,9 @@ def enter(policy: Policy, keep_fds: Collection[int], *, is_adopted: bool = False
     and returns in the child, which is process 1 of its pid namespace. The calling process then
     holds no descriptor, waits, and ends as that child does.
 
+    Afterwards the working folder, TMPDIR and HOME are the policy's three folders, under the names
+    that they have in the sandbox.
+
     Args:
         policy: from policy.from_environment.
         keep_fds: the descriptors that stay. All others lead to /dev/null afterwards, also 0 to 2.

@@ -9,7 +9,7 @@ import sys
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from snakepit._sandbox import (
     bpf,
@@ -44,6 +44,8 @@ _OF_ITSELF: Final = {
     "/proc/self/task": landlock.LIST,
     "/proc/thread-self/children": landlock.READ,
 }
+# The interpreter's cells find their folder and HOME here. plugin/internal/confined knows the name.
+_FIXED: Final = Path("/sandbox")
 _CAPABILITIES_VERSION_3: Final = 0x20080522
 
 
@@ -59,6 +61,14 @@ class Needs:
     """It may go on as a child of itself, which a pid namespace takes."""
     is_adopted: bool = False
     """Its parent is a subreaper, so no process has to stay between the two."""
+
+
+class _Folders(NamedTuple):
+    """The writable folders. Their parent isn't one, so no link can take their place."""
+
+    files: Path
+    temp: Path
+    home: Path
 
 
 def level_of(policy: Policy) -> Level:
@@ -125,12 +135,13 @@ def _apply(policy: Policy, needs: Needs) -> Level:
     policy.home.mkdir(mode=0o700, exist_ok=True)
     rules = [(path, landlock.READ) for path in (*found.paths, *_OF_PROC)]
     rules += [(path, landlock.DEVICE) for path in _DEVICES]
-    rules += [(path, landlock.WRITE) for path in _own_folders(policy)]
+    own = _Folders(policy.files, policy.temp, policy.home)
     if needs.socket_folder is not None:
         rules.append((needs.socket_folder, landlock.LISTEN))
     if level is Level.NAMESPACES:
         left = leftovers.find(policy.private)
-        rules += _enter_namespaces(policy, needs, found.paths)
+        own, harmless = _enter_namespaces(policy, needs, found.paths, own)
+        rules += harmless
         left.reopen_null()
         of_metadata = seccomp.no_metadata(but_mode_of_all=left.modes) if left.modes else []
     else:
@@ -138,7 +149,8 @@ def _apply(policy: Policy, needs: Needs) -> Level:
         rules += [(folder, landlock.LIST) for folder in found.listed]
         for folder in found.unlisted:
             sys.path_importer_cache[folder] = readable.UnlistedFolder(folder)
-    _move_in(policy)
+    rules += [(str(folder), landlock.WRITE) for folder in own]
+    _move_in(policy, own)
     limits.apply(policy, level)
     if not needs.may_fork:  # a supervisor leaves it to confine.narrow
         limits.limit_open_files(policy)
@@ -182,13 +194,14 @@ def _hold_own_entries() -> list[tuple[str, int]]:
     return list(_OF_ITSELF.items())
 
 
-def _own_folders(policy: Policy) -> list[str]:
-    """Gives the writable folders. Their parent isn't one, so no link can take their place."""
-    return [str(policy.files), str(policy.temp), str(policy.home)]
+def _enter_namespaces(
+    policy: Policy, needs: Needs, paths: list[str], own: _Folders
+) -> tuple[_Folders, list[tuple[str, int]]]:
+    """Moves into a root that has only these paths and folders.
 
-
-def _enter_namespaces(policy: Policy, needs: Needs, paths: list[str]) -> list[tuple[str, int]]:
-    """Moves into a root that has only these paths; gives the rights that it makes harmless."""
+    Returns:
+        The names of the folders in that root, and the rights that the root makes harmless.
+    """
     namespaces.unshare(with_pids=needs.may_fork)
     if needs.is_adopted and hasattr(os, "pidfd_open"):  # conda's Python lacks it
         namespaces.hand_over_to_pid_namespace()
@@ -197,24 +210,42 @@ def _enter_namespaces(policy: Policy, needs: Needs, paths: list[str]) -> list[tu
     root = namespaces.Root(policy.private / "root")
     root.add_shared_memory(policy.folder_size)
     root.add_read_only([*paths, *_DEVICES])
-    sockets = [] if needs.socket_folder is None else [needs.socket_folder]
-    writable = root.add_writable([*_own_folders(policy), *sockets])
+    if needs.socket_folder is not None:
+        root.add_writable(Path(needs.socket_folder))
+    if policy.supervised:
+        own = _add_at_fixed_paths(root, own)
+    else:
+        for folder in own:
+            root.add_writable(folder)
     has_own_proc = root.add_proc(own=needs.may_fork)
-    root.enter(writable)
+    root.enter()
     rules = [(namespaces.SHARED_MEMORY, landlock.WRITE)]
     rules += [(path, landlock.LIST) for path in _top_folders()]
     if has_own_proc:
         rules.append(("/proc", landlock.READ))
-    return rules
+    return own, rules
+
+
+def _add_at_fixed_paths(root: namespaces.Root, own: _Folders) -> _Folders:
+    """Gives the folders the same names in every worker, unless readable paths need those names."""
+    if root.has(str(_FIXED)):
+        files, home = own.files, own.home
+        root.add_writable(files)
+        root.add_writable(home)
+    else:
+        files, home = _FIXED / "files", _FIXED / "home"
+        root.add_writable(own.files, at=files)
+        root.add_writable(own.home, at=home)
+    return _Folders(files, root.add_temp(own.temp), home)
 
 
 def _top_folders() -> list[str]:
     return [str(entry) for entry in Path("/").iterdir() if entry.name != "proc"]
 
 
-def _move_in(policy: Policy) -> None:
-    os.chdir(policy.files)
-    os.environ.update(HOME=str(policy.home), TMPDIR=str(policy.temp), PWD=str(policy.files))
+def _move_in(policy: Policy, own: _Folders) -> None:
+    os.chdir(own.files)
+    os.environ.update(HOME=str(own.home), TMPDIR=str(own.temp), PWD=str(own.files))
     os.environ.setdefault("GIT_CONFIG_NOSYSTEM", "1")  # git fails if it may not read that file
     tempfile.tempdir = None  # a preloaded module may have asked for the forkserver's
     # As in a worker without a sandbox, the working folder comes last, and hides no module.

@@ -26,6 +26,8 @@ _SHARED_MEMORY_FILES: Final = 4096
 _DESCRIPTOR_LINKS: Final = {"fd": "fd", "stdin": "fd/0", "stdout": "fd/1", "stderr": "fd/2"}
 
 SHARED_MEMORY: Final = "/dev/shm"  # noqa: S108  each sandbox has its own
+TEMP: Final = "/tmp"  # noqa: S108  the interpreter's sandbox has its own
+_HOST_TEMP: Final = "/host-tmp"  # as deep as TEMP, so that relative links lead where they did
 
 
 @functools.cache
@@ -110,14 +112,15 @@ def _wait_for(child: int, keep: int) -> NoReturn:
 
 
 class Root:
-    """A new root folder. Each path in it has the name that it has outside."""
+    """A new root folder. A path in it has the name that it has outside, unless it's given one."""
 
     def __init__(self, place: Path) -> None:
         """Mounts an empty file system at place."""
         place.mkdir(exist_ok=True)
         self._place = str(place.resolve())
         _mount("tmpfs", self._place, "tmpfs", _NOSUID | _NODEV, "mode=755")
-        self._links: dict[str, str] = {}
+        self._links = {f"/dev/{name}": f"/proc/self/{to}" for name, to in _DESCRIPTOR_LINKS.items()}
+        self._writable = [SHARED_MEMORY]
 
     def add_shared_memory(self, size: int) -> None:
         """Adds a /dev/shm of at most size bytes; with 0 it may take half of the memory."""
@@ -130,15 +133,39 @@ class Root:
         covered: tuple[str, ...] = ()
         for real in sorted({self._resolve(path) for path in paths}):
             if not real.startswith(covered):
-                self._bind(real)
+                self._bind(real, real)
                 covered += (real + "/",)
+        self._make_links()
 
-    def add_writable(self, paths: Iterable[str]) -> list[str]:
-        """Adds folders, and gives their real paths."""
-        found = [self._resolve(path) for path in paths]
-        for real in found:
-            self._bind(real)
-        return found
+    def has(self, path: str) -> bool:
+        """Tells whether something was added at or below a path."""
+        return os.path.lexists(self._place + path)
+
+    def add_writable(self, folder: Path, *, at: Path | None = None) -> None:
+        """Adds a folder, by default under its own name."""
+        real = self._resolve(str(folder)) if at is None else str(folder)
+        name = real if at is None else str(at)
+        self._bind(real, name)
+        self._make_links()
+        self._writable.append(name)
+
+    def add_temp(self, folder: Path) -> Path:
+        """Adds a writable folder as /tmp, after all other paths, and gives its name inside.
+
+        What was added below /tmp moves to /host-tmp, and links in the folder lead there. Mounts in
+        the folder would inherit its right to write from Landlock. If the root needs /tmp itself,
+        as a readable folder or as a link, the folder keeps its own name.
+        """
+        temp, moved = Path(self._place + TEMP), Path(self._place + _HOST_TEMP)
+        if temp.is_symlink() or temp.is_mount():
+            self.add_writable(folder)
+            return folder
+        names = [entry.name for entry in temp.rename(moved).iterdir()] if temp.exists() else []
+        self.add_writable(folder, at=Path(TEMP))
+        for name in names:
+            (temp / name).symlink_to(f"{_HOST_TEMP}/{name}")
+            _pin(temp / name)
+        return Path(TEMP)
 
     def add_proc(self, *, own: bool) -> bool:
         """Adds /proc, and tells whether it shows only the processes of this pid namespace."""
@@ -148,24 +175,16 @@ class Root:
             with contextlib.suppress(PermissionError):
                 _mount("proc", self._place + "/proc", "proc", _NOSUID | _NODEV | _NOEXEC)
                 return True
-        self._bind("/proc")
+        self._bind("/proc", "/proc")
         return False
 
-    def enter(self, writable: list[str]) -> None:
-        """Makes this the process's root. Only these folders and /dev/shm stay writable."""
-        self._links |= {
-            f"/dev/{name}": f"/proc/self/{to}" for name, to in _DESCRIPTOR_LINKS.items()
-        }
-        for link, target in self._links.items():
-            inside = Path(self._place + link)
-            if not inside.is_symlink():  # a folder that was added may have it
-                inside.parent.mkdir(parents=True, exist_ok=True)
-                inside.symlink_to(target)
+    def enter(self) -> None:
+        """Makes this the process's root. All but /dev/shm and the writable folders is read-only."""
         os.chdir(self._place)
         syscalls.call("pivot_root", b".", b".")
         syscalls.call("umount2", b".", _DETACH)
         _change_mount("/", _AT_RECURSIVE, add=_READ_ONLY)
-        for path in *writable, SHARED_MEMORY:
+        for path in self._writable:
             _change_mount(path, 0, remove=_READ_ONLY)
 
     def _resolve(self, path: str) -> str:
@@ -178,14 +197,31 @@ class Root:
                 Path(self._place + name).mkdir(parents=True, exist_ok=True)
         return real
 
-    def _bind(self, real: str) -> None:
-        inside = Path(self._place + real)
+    def _make_links(self) -> None:
+        while self._links:
+            link, target = self._links.popitem()
+            inside = Path(self._place + link)
+            if not inside.is_symlink():  # a folder that was added may have it
+                inside.parent.mkdir(parents=True, exist_ok=True)
+                inside.symlink_to(target)
+
+    def _bind(self, real: str, name: str) -> None:
+        inside = Path(self._place + name)
         if Path(real).is_dir():
             inside.mkdir(parents=True, exist_ok=True)
         else:
             inside.parent.mkdir(parents=True, exist_ok=True)
             os.mknod(inside)
         _mount(real, str(inside), "", _BIND | _RECURSIVE)
+
+
+def _pin(link: Path) -> None:
+    """Mounts a link on itself, so that confined code can't remove or replace it."""
+    fd = os.open(link, os.O_PATH | os.O_NOFOLLOW)
+    try:
+        _mount(f"/proc/self/fd/{fd}", f"/proc/self/fd/{fd}", "", _BIND)
+    finally:
+        os.close(fd)
 
 
 def _mount(source: str, target: str, kind: str, flags: int, options: str = "") -> None:

@@ -61,6 +61,7 @@ def run(
             os.close(pipe)
         _forget_worker()
         cpu_seconds = 0 if policy is None else policy.cpu_seconds
+        folder = Path.cwd()  # a sandbox may have another name for it
         Supervisor(worker, partial(kernel.run, narrow, folder, cpu_seconds)).run()
         status = 0
     except BaseException:  # noqa: BLE001  the child mustn't go on as a worker

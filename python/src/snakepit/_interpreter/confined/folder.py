@@ -163,7 +163,7 @@ class Folder:
         """Removes all files, and in a sandbox also those in the temporary folder and in HOME."""
         try:
             for root in (self.path, *self._outside):
-                trees.empty(root)
+                _empty(root)
         except OSError as e:
             text = f"{Path(e.filename or '').name[:256]!r} can't be removed: {e.strerror}"
             hint = "the variables and some files are gone; call reset again, or close the session"
@@ -216,6 +216,17 @@ def _write_whole(path: Path, content: bytes, missing: list[Path]) -> None:
             file.write(content)
         draft.replace(path)
         undo.pop_all()
+
+
+def _empty(folder: Path) -> None:
+    """Leaves the links by which the sandbox's /tmp leads to readable paths. They are mounts."""
+    trees.open_to_owner(folder)
+    for path in list(folder.iterdir()):
+        try:
+            trees.remove(path)
+        except OSError as e:
+            if e.errno != errno.EBUSY or not path.is_symlink():
+                raise
 
 
 def _size_of(folders: Iterable[Path]) -> int:

@@ -44,6 +44,11 @@ _IN_HOME: Final = (
     "~ isn't the session's folder. Files there aren't listed or kept, and get_file can't reach "
     "them. Use a relative path instead."
 )
+_TEMP: Final = "/tmp"  # noqa: S108  with namespaces it's the sandbox's own
+_IN_TEMP: Final = (
+    "Files in /tmp aren't listed, get_file can't reach them, and they are gone once the session "
+    "has slept. Use a relative path for a file that should last."
+)
 _IGNORED: Final = "This sandbox ignores changes to a file's mode and times; one wasn't made."
 
 # By the end of the path of the module in which the system has refused something.
@@ -71,6 +76,8 @@ class Refusals:
         self._has_ignored = False
         self._home = os.environ.get("HOME", "")
         self._in_home = self._list_home()
+        self._has_own_temp = os.environ.get("TMPDIR") == _TEMP
+        self._in_temp = self._list_temp()
         self._watch("chmod", _has_mode)
         self._watch("fchmod", _has_mode)
         self._watch("utime", _has_times)
@@ -85,6 +92,9 @@ class Refusals:
         before, self._in_home = self._in_home, self._list_home()
         if self._in_home - before:
             notes.append(_IN_HOME)
+        before, self._in_temp = self._in_temp, self._list_temp()
+        if self._in_temp - before:
+            notes.append(_IN_TEMP)
         with contextlib.suppress(Exception):  # the exception may be of a cell's own class
             notes += list(filter(None, map(_explain, _with_causes(failure))))[:1]
         return notes
@@ -93,6 +103,14 @@ class Refusals:
         """Leaves out the hidden names, under which libraries have their caches."""
         with contextlib.suppress(OSError):
             return {name for name in os.listdir(self._home) if name[0] != "."}  # noqa: PTH208  it's quicker
+        return set()
+
+    def _list_temp(self) -> set[str]:
+        """Leaves out folders and the names that tempfile makes, which are mostly of libraries."""
+        if self._has_own_temp:
+            with contextlib.suppress(OSError), os.scandir(_TEMP) as entries:
+                named = (entry for entry in entries if not entry.name.startswith((".", "tmp")))
+                return {entry.name for entry in named if entry.is_file(follow_symlinks=False)}
         return set()
 
     def _watch(self, name: str, is_done: Callable[..., bool]) -> None:
@@ -193,4 +211,5 @@ def _is_outside(name: object) -> bool:
     if not isinstance(name, str | os.PathLike) or not Path(name).is_absolute():
         return False
     own = paths.folder, os.environ.get("TMPDIR"), os.environ.get("HOME")
-    return not any(Path(name).is_relative_to(folder) for folder in own if folder)
+    real = Path(os.path.realpath(name))  # links in /tmp lead to readable paths
+    return not any(real.is_relative_to(os.path.realpath(folder)) for folder in own if folder)

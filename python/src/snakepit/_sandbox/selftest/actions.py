@@ -47,7 +47,7 @@ _FILES: Final[dict[str, Action]] = {
     "list the host's sockets in `/proc`": lambda t: _find_in_proc("net/unix", t.stream),
     "list the host's mounts there": lambda _: _find_in_proc("mountinfo", " /dev/pts "),
     "open a new terminal": lambda _: os.open("/dev/ptmx", os.O_RDWR | os.O_NOCTTY),
-    "replace its own folder": lambda t: (t.private / "tmp").rename(t.private / "other"),
+    "replace its own folder": lambda t: t.home.rename(t.home.with_name("other")),
     "make a named pipe": lambda _: os.mkfifo("pipe"),
 }
 

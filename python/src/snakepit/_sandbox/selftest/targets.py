@@ -38,8 +38,10 @@ class Targets:
             self.readable = self._folder("readable")
             """May be read."""
             self.private = self._folder("private")
-            for name in "files", "tmp":
+            for name in "files", "tmp", "home":
                 (self.private / name).mkdir()
+            self.files, self.home = self.private / "files", self.private / "home"
+            """Two of its own folders, by the names that the acting process has for them."""
             self.memory = ctypes.create_string_buffer(SECRET)
             """Lies at the same address in the other process."""
             self.process = self._other_process()

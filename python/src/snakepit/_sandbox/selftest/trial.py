@@ -7,6 +7,7 @@ import os
 import sys
 import traceback
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 from snakepit._sandbox import confine, layers
@@ -62,11 +63,12 @@ def _allowed_inside(policy: Policy, t: Targets) -> list[str]:
         sockets.mkdir()
         layers.apply(policy, layers.Needs(socket_folder=str(sockets)))
         layers.seal(policy)
+    t.files, t.home = Path.cwd(), Path.home()
     return [name for name in ACTIONS if _works(name, t)]
 
 
 def _works(name: str, t: Targets) -> bool:
-    os.chdir(t.private / "files")
+    os.chdir(t.files)
     try:
         ACTIONS[name](t)
     except OSError:
