@@ -18,6 +18,12 @@ func TestPythonCallers(t *testing.T) {
 	runCallers(t, newPlace(t), "test_client.py", "test_statuses.py")
 }
 
+func TestPythonCallersOfTheInterpreter(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	runCallers(t, newPlace(t), "test_interpreter.py")
+}
+
 func TestPythonCallersWithHostsOfTheirOwn(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

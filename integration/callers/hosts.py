@@ -39,9 +39,10 @@ class Log(str):
 
 
 class Host:
-    def __init__(self, *flags, program=PROGRAM, **knobs):
+    def __init__(self, *flags, program=PROGRAM, adapter=TOOLS, **knobs):
         self._folder = tempfile.TemporaryDirectory(prefix="sp-", dir="/tmp")
         self._program = program
+        self._adapter = adapter
         self.data_dir = self._folder.name
         self.http = free_address()
         usual = {"python": sys.executable, "pool_size": 1, "slots": 8, "http_listen": self.http}
@@ -58,7 +59,7 @@ class Host:
         self._folder.cleanup()
 
     def start(self):
-        command = self._command("serve", TOOLS, "-o", "json", *self._flags)
+        command = self._command("serve", self._adapter, "-o", "json", *self._flags)
         self._process = subprocess.Popen(command, stdout=subprocess.PIPE)
         self.socket = json.loads(self._process.stdout.readline())["socket"]
 

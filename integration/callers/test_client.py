@@ -275,6 +275,7 @@ def test_workers_do_not_import_the_client():
 
 def test_the_manuals_examples_run(host):
     page = (Path(__file__).parents[2] / "docs" / "python-client.md").read_text()
+    page = page.partition("## The interpreter")[0]  # test_interpreter.py runs the rest
     blocks = re.findall(r"^```python\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)
     assert len(blocks) > 3
     exec("".join(blocks), {})

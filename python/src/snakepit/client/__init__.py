@@ -1,8 +1,24 @@
-"""Calls the tools of a running host. ``snakepit`` has both clients under the same names."""
+"""Calls the tools of a running host.
+
+``snakepit`` has ``Client`` and ``AsyncClient`` under the same names. ``CellResult`` is the type of
+[the result of a cell](#the-result-of-a-cell).
+"""
 
 from snakepit.client._awaiting import AsyncClient, AsyncStream
 from snakepit.client._blocking import Client, Stream
+from snakepit.client._interpreter import AsyncInterpreter, CellResult, Interpreter
 from snakepit.client._options import Options, Progress
 from snakepit.client._queries import OfferedTool
 
-__all__ = ["AsyncClient", "AsyncStream", "Client", "OfferedTool", "Options", "Progress", "Stream"]
+__all__ = [
+    "AsyncClient",
+    "AsyncInterpreter",
+    "AsyncStream",
+    "CellResult",
+    "Client",
+    "Interpreter",
+    "OfferedTool",
+    "Options",
+    "Progress",
+    "Stream",
+]
