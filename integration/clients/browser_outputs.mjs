@@ -25,7 +25,7 @@ test("markup keeps its style, and its frame fits it", async () => {
   await frame("show-4").locator("circle").waitFor();
   const [colour, height] = await page.evaluate(() => {
     const [table, svg] = document.querySelectorAll("iframe");
-    return [getComputedStyle(table.contentDocument.querySelector("td")).color, svg.clientHeight];
+    return [table.contentWindow.getComputedStyle(table.contentDocument.querySelector("td")).color, svg.clientHeight];
   });
   assert.equal(colour, "rgb(0, 0, 200)");
   assert.ok(height >= 200 && height < 240, `${height} pixels`);

@@ -31,7 +31,10 @@ def show() -> Shown:
     bundles = [
         {"text/plain": "first <b>line</b>"},
         {"text/plain": "<Styler>", "text/html": TABLE},
-        {"text/plain": "<Figure>", "image/png": base64.b64encode(png.getvalue()).decode()},
+        {
+            "text/plain": "<Figure>",
+            "image/png": base64.b64encode(png.getvalue()).decode(),
+        },
         {"image/svg+xml": SVG},
         {"application/vnd.plotly.v1+json": '{"data": []}'},
         {"text/html": UNRULY},

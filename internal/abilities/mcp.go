@@ -15,7 +15,7 @@ type StartingHost interface {
 
 // LateHost doesn't exist yet when its server begins to read standard input.
 type LateHost interface {
-	// Await blocks until the host has started, or has failed to. No other method is called before it has returned nil.
+	// Await blocks until the start of the host has ended. No other method is called before it has returned nil.
 	Await(ctx context.Context) error
 }
 

@@ -16,9 +16,6 @@ import (
 const unseenAdvice = ". You aren't sent that, and the user sees it only if the client shows this result's outputs. " +
 	"To be sure, show a PNG or print text."
 
-// emptyValues are null, false, 0, "", [] and {} in msgpack.
-var emptyValues = []string{"", "\xc0", "\xc2", "\x00", "\xa0", "\x90", "\x80"}
-
 // withoutBundles returns the result of a cell as a model reads it: with a sentence in place of outputs, and without data,
 // which repeats value, and the empty fields. It returns any result without outputs as it is.
 func withoutBundles(t driver.Tool, payload []byte) []byte {
@@ -59,9 +56,14 @@ func membersForModel(payload []byte) (members []any, err error) {
 		if err := d.DecodeMulti(&key, &value); err != nil {
 			return nil, err
 		}
-		if key != "outputs" && key != "data" && !slices.Contains(emptyValues, string(value)) {
+		if key != "outputs" && key != "data" && !isEmpty(value) {
 			members = append(members, key, value)
 		}
 	}
 	return members, nil
+}
+
+// isEmpty reports whether a value is null, false, 0, "", [] or {}. The decoder gives no bytes for null.
+func isEmpty(value msgpack.RawMessage) bool {
+	return slices.Contains([]string{"", "\xc0", "\xc2", "\x00", "\xa0", "\x90", "\x80"}, string(value))
 }
