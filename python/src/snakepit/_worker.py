@@ -32,7 +32,7 @@ from snakepit._lane.attachment import Attachment
 from snakepit._lane.listener import LaneListener, bind_beside
 from snakepit._lane.mainthread import MainRunner
 from snakepit._process import childsockets, exitfunctions, greenthreads, openfiles, stackdump
-from snakepit._process.patches import eventloop, finalizers, logs
+from snakepit._process.patches import creations, eventloop, finalizers, logs
 from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
 from snakepit._sessions import ownmodules
@@ -248,7 +248,8 @@ class _Worker:
         deferred = self._deferred = _adapter.Deferred(collect, self._loop)
         if _adapter.has_setup(deferred.toolbox):
             deferred.toolbox.resources.preload()
-            self._late_setup = LateSetup(folder, deferred, self._runner.run_on_main)
+            on_main = self._runner.run_on_main
+            self._late_setup = LateSetup(folder, deferred, on_main, creations.skipped_below)
         else:
             deferred.set_up()
         return deferred.toolbox

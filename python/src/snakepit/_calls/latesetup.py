@@ -17,13 +17,13 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from snakepit import errors
 from snakepit._calls import wire
-from snakepit._process.patches import creations
 from snakepit._sessions.memory import restorefiles
 from snakepit._sessions.memory.setupchanges import Restored
 from snakepit._sessions.memory.setupfiles import SetupFiles, named
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from contextlib import AbstractContextManager
     from pathlib import Path
 
     from snakepit._calls.call import Call
@@ -49,7 +49,11 @@ class LateSetup:
     """Runs an adapter's setup on the files of the worker's session."""
 
     def __init__(
-        self, folder: Path, adapter: _Adapter, on_main: Callable[[Callable[[], None]], None]
+        self,
+        folder: Path,
+        adapter: _Adapter,
+        on_main: Callable[[Callable[[], None]], None],
+        skipping_creations: Callable[[Path], AbstractContextManager[None]],
     ) -> None:
         """Runs nothing yet.
 
@@ -57,7 +61,9 @@ class LateSetup:
             folder: the session's.
             adapter: is set up, and closed if files arrive.
             on_main: runs a function on the main thread, and waits for it.
+            skipping_creations: lets a block make what exists in a folder.
         """
+        self._skipping_creations = skipping_creations
         self._folder, self._adapter, self._on_main = folder, adapter, on_main
         self._left_open = SetupFiles(advice=_ADVICE)
         self._lock = threading.Lock()
@@ -109,7 +115,7 @@ class LateSetup:
 
     def _set_up(self, call: Call) -> None:
         failure = self._attempt(call, self._adapter.set_up)
-        if failure is not None and self._is_restoring and creations.is_refusal(failure):
+        if failure is not None and self._is_restoring and _is_for_existing(failure):
             failure = self._attempt(call, self._set_up_over_existing)
         if failure is not None:
             _logger.error("%s", failure.traceback)  # with an exception, a deploy would hide it
@@ -117,7 +123,7 @@ class LateSetup:
             raise errors.InternalError(wire.cut(text), hint=_FAILED)
 
     def _set_up_over_existing(self) -> None:
-        with creations.skipped_below(self._folder):
+        with self._skipping_creations(self._folder):
             self._adapter.set_up()
 
     def _attempt(self, call: Call, step: Callable[[], None]) -> errors.RemoteException | None:
@@ -149,3 +155,8 @@ class LateSetup:
         text = "the session's files are put back, since setup has changed or removed %s; %s"
         _logger.warning(text, named(damaged, self._folder), _ADVICE)
         return image
+
+
+def _is_for_existing(failure: errors.RemoteException) -> bool:
+    """Tells whether something couldn't be made since it exists. SQLite has no code for that."""
+    return failure.type == "FileExistsError" or "already exists" in failure.message

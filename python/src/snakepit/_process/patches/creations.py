@@ -12,13 +12,6 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from snakepit import errors
-
-
-def is_refusal(failure: errors.RemoteException) -> bool:
-    """Tells whether something couldn't be made since it exists. SQLite has no code for that."""
-    return failure.type == "FileExistsError" or "already exists" in failure.message
-
 
 @contextlib.contextmanager
 def skipped_below(folder: Path) -> Iterator[None]:
