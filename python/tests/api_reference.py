@@ -28,6 +28,8 @@ TOPICS = {
     "Modules as adapters": ["_tools.library"],
     "The result of a cell": ["_interpreter.results:Result", "_interpreter.cellrun"],
     "What a cell can contain": ["_interpreter.confined.cell"],
+    "What a cell can contain under edition 1": ["_interpreter.confined.imitation.evaluator"],
+    "Settings that survive a sleep": ["_interpreter.confined.settings"],
     "Rollbacks": ["_interpreter.confined.takeover"],
 }
 INTRODUCTION = """# Python reference

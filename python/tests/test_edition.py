@@ -431,8 +431,10 @@ def test_status_that_an_error_assigns_itself_counts_under_edition_2(edition, sta
 # The modules outside the guesses that read source or bytecode, with the fact that each needs.
 READERS = {
     "_interpreter/confined/ipython.py": "a cell is source",
-    "_interpreter/confined/magics.py": "a cell is source",
-    "_interpreter/confined/source.py": "a cell is source",
+    "_interpreter/confined/imitation/magics.py": "a cell is source",
+    "_interpreter/confined/imitation/source.py": "a cell is source",
+    "_interpreter/confined/notebook.py": "a cell is source",
+    "_interpreter/confined/outline.py": "a cell is source",
     "_interpreter/confined/objects.py": "which base class has set an attribute",
     "_interpreter/heap.py": "which objects a code object holds",
     "_sessions/memory/bytecode.py": "what a stored function needs on another Python",

@@ -15,9 +15,18 @@ from worker_host import PATIENCE
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
 
 
+WITHOUT_IPYTHON = """
+import importlib.util
+def hide(name, *more, find=importlib.util.find_spec):
+    return None if name == "IPython" else find(name, *more)
+importlib.util.find_spec = hide
+"""
+
+
 @pytest.fixture(scope="module")
 def nb():
     with notebook() as made:
+        made.value(WITHOUT_IPYTHON)
         made.tools["echo"] = lambda q: q
         yield made
 

@@ -5,7 +5,7 @@
 from base64 import b64decode
 from collections.abc import Callable
 from pathlib import PurePosixPath
-from typing import Annotated, Final, cast
+from typing import Annotated, Final, TypeVar, cast
 
 import msgspec
 from typing_extensions import override
@@ -16,7 +16,7 @@ from snakepit._api.file import File
 from snakepit._api.tool import tool
 from snakepit._calls.call import Call
 from snakepit._calls.memories import running_call
-from snakepit._interpreter import launch, messages, notes, output
+from snakepit._interpreter import description, launch, messages, notes, output
 from snakepit._interpreter.results import FileEntry, Result, Variable, file_entry
 from snakepit._interpreter.session import Session
 from snakepit._sessions.memory.keeper import Keeper
@@ -25,6 +25,15 @@ from snakepit._sessions.memory.store import Connection
 
 # What a result of get_file needs beside the content, in bytes.
 _ENVELOPE: Final = 8 << 10
+
+
+F = TypeVar("F")
+
+
+def _with_description_of_pool(function: F) -> F:
+    text = " ".join(description.of_pool().split())  # a line break would end the indentation
+    function.__doc__ = (function.__doc__ or "").replace("{pool}", text)
+    return function
 
 
 class Interpreter(Adapter, Keeper):
@@ -60,6 +69,7 @@ class Interpreter(Adapter, Keeper):
     # This is no generator, so that a caller who doesn't stream gets one result and no list. It
     # sends chunks through its Call if the caller streams.
     @tool(cancel="cooperative", title="Run Python")
+    @_with_description_of_pool
     def run(
         self,
         code: str,
@@ -75,6 +85,8 @@ class Interpreter(Adapter, Keeper):
 
         A cell that raises keeps what it has done. After a crash, a timeout or a MemoryError the
         variables are as before the cell. Read `notes` whenever `state` isn't "kept".
+
+        {pool}
 
         Args:
             code: the cell's source.

@@ -2,27 +2,32 @@
 
 ``data`` is null unless the value consists of ``None``, booleans, numbers, texts, lists, tuples,
 dicts with text keys and numpy's arrays. NaN and ``NaT`` become null, and dates ISO 8601 texts.
-``images`` also has the objects with ``_repr_png_``, ``_repr_jpeg_`` or ``_repr_mimebundle_``.
+``images`` also has the objects with ``_repr_png_``, ``_repr_jpeg_`` or ``_repr_mimebundle_``, and
+``stdout`` the text of whatever else a cell displays. Only ``outputs`` follows ``clear_output``.
 Output that is written between two cells comes with the next one.
 
 A text beyond ``max_output`` loses its middle, and such ``data`` is null. A result has at most 20
-images of 16 MiB in all, and 1,000 names in ``files`` and in ``not_kept``. The whole result is cut
-to fit ``max_payload``. Chunks look like ``{"stdout": "…"}``, and end at ``sandbox_output`` or 8
-MiB.
+images of 16 MiB in all, 1,000 bundles of 24 MiB in all, and 1,000 names in ``files`` and in
+``not_kept``. The whole result is cut to fit ``max_payload``. Chunks look like ``{"stdout": "…"}``,
+and end at ``sandbox_output`` or 8 MiB.
 """
 
 from __future__ import annotations
 
+import binascii
+import contextlib
 import math
+import re
 import time
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
 from snakepit import errors
+from snakepit._api import editions
 from snakepit._api.file import File
 from snakepit._api.tool import NAME, RESERVED
-from snakepit._interpreter import messages, notes, readpaths
+from snakepit._interpreter import messages, notes, readpaths, results, shown, stacks
 from snakepit._interpreter.exchange import KernelGoneError
 from snakepit._interpreter.plain import NotPlainError, cut, plain
 from snakepit._interpreter.results import CellError, FileEntry, Result, State
@@ -36,6 +41,7 @@ if TYPE_CHECKING:
 _MARGIN: Final = 1.0
 _MAX_PICTURES: Final = 20
 _SUFFIXES: Final = {b"\x89PNG": "png", b"\xff\xd8\xff": "jpg", b"GIF8": "gif"}
+_PICTURES: Final = ("image/png", "image/jpeg", "image/gif")
 # Room for the mark that a kernel has put into a text that it has cut.
 _MARK: Final = 64
 
@@ -69,6 +75,10 @@ class CellRun:
         self._texts = ["", ""]
         self._has_cut_text = False
         self._is_console = False
+        self._code = ""
+        self._room = min(messages.MAX_SHOWN, call.link.max_payload // 2)
+        self._sequence = None if editions.infers() else shown.Sequence(outputs, self._room)
+        self._in_order: list[results.Output] = []
 
     @property
     def folder_size(self) -> int:
@@ -84,7 +94,7 @@ class CellRun:
 
     def request(self, code: str, *, console: bool) -> messages.Run:
         """Makes the request for the kernel."""
-        self._is_console = console
+        self._is_console, self._code = console, code
         return messages.Run(code, self._outputs[0].limit, self._call.link.tables, console)
 
     def follow(self, exchange: Exchange) -> None:
@@ -107,8 +117,16 @@ class CellRun:
             self.error, self.files = self._ended.error, self._ended.files
             self.is_rolled_back = self._ended.must_roll_back
 
-    def note_undone(self, cause: str) -> None:
-        """Takes how the kernel has ended. That's the error, unless the cell has asked for it."""
+    def note_undone(self, cause: str, stack: str) -> None:
+        """Takes how and where the kernel has ended.
+
+        That's the error, unless the cell has asked for it.
+        """
+        if self.error is not None and self.has_timed_out:
+            lines = re.split(r"\r\n?|\n", self._code)
+            while self._sequence is not None and lines and not lines[0].strip():
+                del lines[0]  # IPython doesn't count it
+            self.error.traceback = stacks.traceback_of(stack, f"<cell {self.number}>", lines)
         if self.error is None or self.has_died_late:
             text = f"the process that ran the cell has ended: {self.fault or cause}"
             self.error = CellError("Crash", text)
@@ -121,6 +139,11 @@ class CellRun:
             output.drain()
         chunks = [chunk for output in self._outputs for chunk in self._chunks_of(output)]
         self._texts = [output.text() for output in self._outputs]
+        if self._sequence is not None:
+            self._in_order = self._sequence.outputs()
+            if self._sequence.has_left_out:
+                text = f"Outputs are left out: a result has at most {shown.MAX_OUTPUTS}, "
+                self._left_out[f"{text}of {self._room} bytes in all."] = None
         for output in self._outputs:
             self._note_gaps(output)
             output.clear()
@@ -155,6 +178,7 @@ class CellRun:
             previous_rolled_back=news.previous_rolled_back,
             truncated=bool(left_out) or self._has_cut_text,
             notes=[*self._notes(news), *self._ended.notes, *self._ended.file_notes, *left_out],
+            outputs=msgspec.UNSET if self._sequence is None else self._in_order,
         )
 
     def _note_gaps(self, output: Output) -> None:
@@ -189,6 +213,9 @@ class CellRun:
                 return message
             if isinstance(message, messages.Picture):
                 self._add_picture(message.content)
+            elif isinstance(message, messages.Shown) and self._sequence is not None:
+                self._show(message, self._sequence)
+                exchange.send(messages.Proceed())
             elif isinstance(message, messages.HostCall):
                 exchange.send(self._ask_host(message))
             else:
@@ -198,6 +225,8 @@ class CellRun:
         self._call.raise_if_stopped()
         if time.monotonic() >= self._end:
             raise OverdueError
+        if self._sequence is not None:
+            self._sequence.catch_up()
         if not self._call.request.stream:
             return
         for output in self._outputs:
@@ -209,6 +238,20 @@ class CellRun:
     def _chunks_of(self, output: Output) -> list[dict[str, str]]:
         texts = iter(output.next_chunk, "") if self._call.request.stream else ()
         return [{output.name: text} for text in texts]
+
+    def _show(self, message: messages.Shown, sequence: shown.Sequence) -> None:
+        """Also fills the fields for callers that read no bundles."""
+        for output in self._outputs:
+            output.drain()
+        sequence.catch_up()
+        sequence.add(message)
+        picture = next(filter(None, map(message.bundle.get, _PICTURES)), None)
+        if picture is not None:
+            with contextlib.suppress(ValueError):  # it isn't base64
+                self._add_picture(binascii.a2b_base64(picture))
+        elif message.kind != "value" and "text/plain" in message.bundle:
+            self._outputs[0].add(f"{message.bundle['text/plain']}\n".encode())
+            sequence.skip(self._outputs[0])
 
     def _add_picture(self, content: bytes) -> None:
         suffix = next((s for magic, s in _SUFFIXES.items() if content.startswith(magic)), None)

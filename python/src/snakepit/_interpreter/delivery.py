@@ -86,6 +86,9 @@ def _shrunk(result: Result, size: int) -> Result:
         room -= len(image.content)
         if room >= 0:
             images.append(image)
+    outputs = result.outputs
+    if outputs is not msgspec.UNSET:
+        outputs = [o for o in outputs[: size // 64] if sum(map(len, o.bundle.values())) <= size]
     return msgspec.structs.replace(
         result,
         stdout=cut(result.stdout, size),
@@ -97,5 +100,6 @@ def _shrunk(result: Result, size: int) -> Result:
         error=error,
         not_kept=result.not_kept[: size // 128],
         truncated=True,
+        outputs=outputs,
         notes=[*(cut(note, size) for note in result.notes[: size // 64]), _SHRUNK],
     )

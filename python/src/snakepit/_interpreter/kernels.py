@@ -154,13 +154,9 @@ class Kernels:
         """Ends the kernel, its standby and their children, and starts an empty kernel."""
         return self._replace_or_exit(messages.FRESH)
 
-    def promote(self, *, looks: bool = False) -> Change:
-        """Ends the kernel and its children, and makes its standby the kernel.
-
-        Args:
-            looks: first find out whether the kernel computes.
-        """
-        return self._replace_or_exit(messages.LOOK_AND_PROMOTE if looks else messages.PROMOTE)
+    def promote(self, order: bytes = messages.PROMOTE) -> Change:
+        """Ends the kernel and its children, and makes its standby the kernel."""
+        return self._replace_or_exit(order)
 
     def _replace_or_exit(self, order: bytes) -> Change:
         try:

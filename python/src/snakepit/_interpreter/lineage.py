@@ -45,6 +45,8 @@ class Lineage:
         """No process has the variables, and there is no kernel."""
         self.cause = ""
         """How the kernel before the last rollback has ended."""
+        self.stack = ""
+        """What the last kernel has written when it was stopped for its time."""
         self.files: list[FileEntry] = []
         """The files that had changed at rollbacks, and that no result has named."""
         self.folder_size = 0
@@ -122,7 +124,12 @@ class Lineage:
         """
         # The cell may have waited for a thread that an earlier rollback has taken for needless.
         is_suspect = occasion == "timeout" and self._has_lost_threads
-        change = self.kernels.promote(looks=is_suspect)
+        if occasion == "timeout":
+            change = self._stop(
+                messages.LOOK_AND_PROMOTE if is_suspect else messages.STOP_AND_PROMOTE
+            )
+        else:
+            change = self.kernels.promote()
         is_suspect &= not change.was_computing
         self.cause = fault or change.cause()
         status = self._status_after(change)
@@ -143,6 +150,12 @@ class Lineage:
             self.news.add(News(explanations=[notes.MAY_HAVE_WAITED]))
         if status.misses_threads or status.has_stale_connections or is_suspect:
             self._move()
+
+    def _stop(self, order: bytes) -> Change:
+        change, stderr = self.kernels.promote(order), self.kernels.outputs[1]
+        stderr.drain()
+        self.stack = stderr.text()
+        return change
 
     def restore(
         self, read: messages.Read, fd: int, check: Callable[[], None]

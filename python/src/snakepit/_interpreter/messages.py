@@ -6,8 +6,9 @@ no later request. A frame is its length in four bytes, big-endian, and then msgp
 
 # The annotations aren't postponed: msgspec reads them.
 
+import signal
 import struct
-from typing import Annotated, Final
+from typing import Annotated, Final, Literal
 
 import msgspec
 
@@ -19,6 +20,8 @@ MAX_LISTED: Final = 10_000
 """How many files or variables a listing has."""
 MAX_EXPLANATIONS: Final = 20
 MAX_PICTURE: Final = 16 << 20
+MAX_SHOWN: Final = 24 << 20
+"""The bytes of all bundles of a cell. The largest picture fits in base64."""
 MAX_HOST_CALL: Final = 32 << 20
 
 Count = Annotated[int, msgspec.Meta(ge=0, le=1 << 40)]
@@ -33,8 +36,12 @@ Files = Annotated[list[FileEntry], msgspec.Meta(max_length=MAX_NAMES)]
 # of each path of sandbox.read.
 FRESH: Final = b"f"
 PROMOTE: Final = b"p"
+STOP_AND_PROMOTE: Final = b"t"
+"""Is PROMOTE after STACK_SIGNAL."""
 LOOK_AND_PROMOTE: Final = b"l"
-"""Is PROMOTE after a short look whether the kernel computes."""
+"""Is STOP_AND_PROMOTE after a short look whether the kernel computes."""
+STACK_SIGNAL: Final = signal.SIGVTALRM
+"""A kernel writes its stack to standard error, and dies."""
 DIED: Final = b"d"
 FAILED: Final = b"!"
 """The sandbox can't be entered, and standard error says why."""
@@ -119,7 +126,7 @@ class _Message(msgspec.Struct, tag=True):
 
 
 class Run(_Message):
-    """Is answered by Ready, and after Proceed by any Pictures and HostCalls, and by Ended."""
+    """Is answered by Ready, and after Proceed by any messages of OfCell, and by Ended."""
 
     code: str
     max_value: int
@@ -220,6 +227,15 @@ class Picture(_Message):
     content: bytes
 
 
+class Shown(_Message):
+    """An output of edition 2. Is answered by Proceed, once what was printed before it is read."""
+
+    kind: Literal["display", "value", "update", "clear", "clear_later"]
+    bundle: Annotated[dict[Name, str], msgspec.Meta(max_length=64)] = {}
+    name: Name = ""
+    """An update replaces the outputs with its name."""
+
+
 class HostCall(_Message):
     """Calls a host tool. The worker passes the arguments on without decoding them."""
 
@@ -295,6 +311,9 @@ class Unpacked(_Message):
 class Done(_Message):
     """The request has succeeded."""
 
+    is_partial: bool = False
+    """A checkpoint lacks a variable that the kernel can still use."""
+
 
 class Refusal(_Message):
     """Answers any request but Run."""
@@ -317,19 +336,8 @@ Request = (
     | Unpack
 )
 Order = Request | Proceed | HostAnswer
-Reply = (
-    Ready
-    | Picture
-    | HostCall
-    | Ended
-    | Listing
-    | Content
-    | Variables
-    | Status
-    | Unpacked
-    | Done
-    | Refusal
-)
+OfCell = Picture | Shown | HostCall
+Reply = Ready | OfCell | Ended | Listing | Content | Variables | Status | Unpacked | Done | Refusal
 
 requests: Final = msgspec.msgpack.Decoder(Order)
 replies: Final = msgspec.msgpack.Decoder(Reply)

@@ -72,8 +72,10 @@ def of_news(news: News) -> list[str]:
     if news.is_restored:
         notes.append(
             "The variables are restored copies, so sets may have another order. "
-            "Seeds and other settings inside modules are reset, "
-            "and what cells have registered with them."
+            "Seeds, os.environ, filters of warnings, and the options and styles of numpy, pandas "
+            "and matplotlib are kept. Other settings inside modules are reset, "
+            "and what cells have registered with them. "
+            "A sleep or a move also loses the files in the temporary folder and in HOME."
         )
     if news.has_ended_background:
         notes.append("The threads and programs that earlier cells had started have been ended.")
@@ -83,7 +85,6 @@ def of_news(news: News) -> list[str]:
     if news.new_folder:
         notes.append(
             f"The session's folder is now {news.new_folder}. Variables that are paths have "
-            "followed it, but not paths in longer texts, arrays, frames, files or code. "
-            "Files in the temporary folder and in HOME aren't kept."
+            "followed it, but not paths in longer texts, arrays, frames, files or code."
         )
     return notes

@@ -5,7 +5,7 @@ from __future__ import annotations
 import codecs
 import os
 import select
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Literal
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -21,10 +21,10 @@ _READS_TO_EMPTY: Final = 17
 class Output:
     """One of the two pipes, and what has come through it since the last cell's end."""
 
-    def __init__(self, name: str, fd: int) -> None:
+    def __init__(self, name: Literal["stdout", "stderr"], fd: int) -> None:
         """Takes the reading end."""
         os.set_blocking(fd, False)
-        self.name = name
+        self.name: Final = name
         self.fd = fd
         self.is_open = True
         self.limit = DEFAULT_LIMIT
@@ -37,7 +37,7 @@ class Output:
         """Forgets what has been read."""
         self._head = bytearray()
         self._tail = bytearray()
-        self._size = 0
+        self.size = 0
         self._unsent = bytearray()
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
 
@@ -53,8 +53,8 @@ class Output:
 
     def add(self, data: bytes, left_out: int = 0) -> None:
         """Takes the next output, or what untold has given."""
-        self._unsent += data[: max(self.max_streamed - self._size, 0)]
-        self._size += len(data) + left_out
+        self._unsent += data[: max(self.max_streamed - self.size, 0)]
+        self.size += len(data) + left_out
         room = self.limit // 2 - len(self._head)
         self._head += data[:room]
         self._tail += data[room:]
@@ -74,7 +74,7 @@ class Output:
 
     def left_out(self) -> int:
         """Counts the bytes that text lacks."""
-        return self._size - len(self._head) - len(self._tail)
+        return self.size - len(self._head) - len(self._tail)
 
     def untold(self) -> tuple[bytes, int]:
         """Gives the bytes that text has, and how many it lacks."""
@@ -82,12 +82,16 @@ class Output:
 
     def not_streamed(self) -> int:
         """Counts the bytes that the chunks lack."""
-        return max(self._size - self.max_streamed, 0)
+        return max(self.size - self.max_streamed, 0)
 
-    def text(self) -> str:
-        """Gives the text for the result."""
-        gap = f"\n[… {self.left_out()} bytes left out …]\n" if self.left_out() else ""
-        return (self._head + gap.encode() + self._tail).decode(errors="replace")
+    def text(self, start: int = 0, end: int | None = None) -> str:
+        """Gives the text for the result, or its part between two offsets."""
+        end = self.size if end is None else end
+        gap_start, gap_end = len(self._head), self.size - len(self._tail)
+        has_gap = self.left_out() and start <= gap_start < end
+        gap = f"\n[… {self.left_out()} bytes left out …]\n" if has_gap else ""
+        tail = self._tail[max(start - gap_end, 0) : max(end - gap_end, 0)]
+        return (self._head[start:end] + gap.encode() + tail).decode(errors="replace")
 
 
 def await_output(outputs: Iterable[Output]) -> None:

@@ -141,8 +141,12 @@ class Session:
                 news.discount(delivery.read_told_calls(call))
             self._stay, self._lineage.is_lost = stay, False
 
-    def save(self, store: Connection) -> None:
-        """Lets a child of the kernel write a checkpoint. Calls go on once that child is forked."""
+    def save(self, store: Connection) -> bool:
+        """Lets a child of the kernel write a checkpoint. Calls go on once that child is forked.
+
+        Returns:
+            Whether the checkpoint lacks a variable.
+        """
         with contextlib.ExitStack() as stack:
             with self._turn(store.check):
                 if self._lineage.is_lost:
@@ -158,7 +162,7 @@ class Session:
                     raise errors.make("worker_busy", "the interpreter is being replaced") from None
             exchange.detach()
             try:
-                exchange.expect(messages.Done, store.check, None)
+                return exchange.expect(messages.Done, store.check, None).is_partial
             except KernelGoneError:
                 raise errors.InternalError("the writer of the checkpoint has died") from None
             except errors.ConflictError as e:
@@ -311,7 +315,7 @@ class Session:
         def conclude() -> Encoded:
             lineage = self._lineage
             if not cell.has_died_late or lineage.cells != cell.number:
-                cell.note_undone(lineage.cause)
+                cell.note_undone(lineage.cause, lineage.stack)
             result = self._result(call, cell)
             self._note_told(call, cell)
             return result
@@ -323,7 +327,7 @@ class Session:
                 text = "the cell's process has died just after the cell's end"
                 hint = "the next result has previous_rolled_back if the cell is undone"
                 raise errors.InternalError(text, hint=hint) from None
-            cell.note_undone("it has died")
+            cell.note_undone("it has died", self._lineage.stack)
             self._has_answered_early = True
             self._sent.add(Sent(call.request.id, News(), [], is_rolled_back=True))
             return delivery.encode(call, cell.result(News(has_unnamed_files=True)))
@@ -343,6 +347,7 @@ class Session:
 
     def _begin_rollback(self, occasion: Occasion, fault: str = "", ended_cell: int = 0) -> None:
         """ended_cell is the number of a cell without a result that the standby may have."""
+        self._lineage.stack = ""
         work = partial(self._roll_back, occasion, fault, ended_cell)
         self._rollback = threading.Thread(target=work, name="interpreter-rollback", daemon=True)
         try:

@@ -13,6 +13,8 @@ from snakepit._interpreter.messages import MAX_EXPLANATIONS, MAX_NAMES, News
 from snakepit._interpreter.plain import cut
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from snakepit._interpreter.confined.workspace import Surroundings
 
 _WITHOUT_EXTRAS: Final = (
@@ -51,6 +53,8 @@ _SETTINGS: Final = (
     "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
     "Set these up again: {}."
 )
+NO_SETTINGS: Final = "But this checkpoint has no seeds, options or styles, so set them again."
+_LOST_SETTINGS: Final = "These settings couldn't be kept, so set them again: {}."
 DEFAULT_CONNECTION: Final = (
     "The default connection of duckdb is a new one. The tables and views that duckdb.sql has made "
     "are gone, and their names may now find a frame instead."
@@ -70,6 +74,11 @@ def not_kept(reasons: dict[str, str]) -> News:
 def of_extras(names: list[str]) -> News:
     """Names the variables that are pickled without what cells have set on their objects."""
     return _told((_WITHOUT_EXTRAS, names))
+
+
+def of_lost_settings(keys: Iterable[tuple[str, str]]) -> News:
+    """Names entries of the table in `settings`."""
+    return _told((_LOST_SETTINGS, sorted(" ".join(key).strip() for key in keys)))
 
 
 def of_pickled(items: dict[str, Any]) -> News:

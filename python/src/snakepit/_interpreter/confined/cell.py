@@ -4,15 +4,9 @@
   A failure raises the SDK's error.
 - With ``await`` at the top level, the cell runs on the session's event loop. Tasks go on only
   during such cells.
-- ``display(x)`` makes a picture of ``x``, or prints it. ``IPython.display`` works without IPython,
-  and shows Markdown and HTML as their text.
-- ``!command`` and ``lines = !command`` run bash in the sandbox, with ``{expression}`` and
-  ``$variable`` filled in.
-- ``%time``, ``%timeit``, ``%cd``, ``%pwd``, ``%ls``, ``%%time``, ``%%timeit``, ``%%bash``,
-  ``%%sh``, ``%%writefile``, ``name?`` and ``name??`` work as in IPython.
-- ``pip install``, ``%matplotlib``, ``%config``, ``%load_ext``, ``%reload_ext`` and ``%autoreload``
-  are skipped. Any other magic is a ``UsageError``, and the cell doesn't run.
-- ``_`` is the last value. There is no ``In``, ``Out`` or ``get_ipython``.
+- Under edition 2 the shell is IPython's, with its magics, ``display``, ``In`` and ``Out``.
+  ``%matplotlib`` always chooses the inline backend. There are no widgets.
+- ``!command`` runs bash in the sandbox. ``pip install`` is skipped.
 - ``import mine`` also finds ``mine.py`` in the session's folder, after the installed modules.
 - ``input()`` raises ``EOFError``. ``sys.exit()`` ends the cell, and a status other than 0 is an
   error. The child of ``os.fork()`` exits at the cell's end.
@@ -20,29 +14,24 @@
 
 from __future__ import annotations
 
-import asyncio
 import builtins
 import contextlib
-import contextvars
-import inspect
 import mmap
 import os
-import selectors
 import sys
-from typing import TYPE_CHECKING, Any, Final, NoReturn
+from typing import TYPE_CHECKING, Final, NoReturn, Protocol
 
 import msgspec
 
+from snakepit._api import editions
 from snakepit._interpreter import messages
-from snakepit._interpreter.confined import magics, moduleobjects, source, streams, tracebacks
+from snakepit._interpreter.confined import moduleobjects, streams, tracebacks
 from snakepit._interpreter.confined.hostlink import Host, HostLink
-from snakepit._interpreter.confined.pictures import Pictures, text_of
 from snakepit._interpreter.confined.refusals import Refusals, lacks_memory, with_memory_limit
 from snakepit._interpreter.plain import NotPlainError, TooLargeError, cut, plain
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from types import CodeType
+    from collections.abc import Callable, Iterator
 
     from snakepit._interpreter.confined.channel import Channel
     from snakepit._interpreter.confined.folder import Folder
@@ -52,27 +41,44 @@ if TYPE_CHECKING:
 _RESERVE: Final = 16 << 20
 
 
+class Evaluator(Protocol):
+    """Runs a cell's code, and sends what that shows."""
+
+    def evaluate(self, code: str, request: messages.Run) -> tuple[object, str] | None:
+        """Gives the last expression and its text, or raises what the cell has raised."""
+
+    def show_open_figures(self) -> None:
+        """Sends and closes the figures of pyplot."""
+
+    def take_left_out(self) -> list[str]:
+        """Ends a cell, and says what its result lacks."""
+
+
+def evaluator_class() -> Callable[[Workspace, HostLink], Evaluator]:
+    """Imports the evaluator of the current edition, and not the other."""
+    if editions.infers():
+        from snakepit._interpreter.confined.imitation.evaluator import Imitation  # noqa: PLC0415
+
+        return Imitation
+    from snakepit._interpreter.confined.notebook import Notebook  # noqa: PLC0415
+
+    return Notebook
+
+
 class Cells:
     """Makes this process a place for cells, and runs them."""
 
     def __init__(
         self, workspace: Workspace, folder: Folder, buffers: WriteBuffers, *, is_confined: bool
     ) -> None:
-        """Adds host and display to the builtins, and replaces input and the standard streams."""
+        """Adds host to the builtins, and replaces input and the standard streams."""
         self._workspace = workspace
         self._folder = folder
         self._buffers = buffers
         self._refusals = Refusals() if is_confined else None
         self._link = HostLink()
-        self._pictures = Pictures(self._link)
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._context = contextvars.copy_context()  # decimal and numpy keep their settings there
-        vars(builtins).update(
-            host=Host(self._link),
-            display=self._pictures.display,
-            input=_input,
-            __magics__=magics,
-        )
+        self._evaluator = evaluator_class()(workspace, self._link)
+        vars(builtins).update(host=Host(self._link), input=_input)
         streams.replace()
         moduleobjects.note("sys")
         moduleobjects.note("builtins")
@@ -80,15 +86,13 @@ class Cells:
     def run(self, request: messages.Run, channel: Channel) -> messages.Ended:
         """Runs a cell. Its pictures and calls of host tools go through the channel."""
         self._workspace.cells += 1
-        name = f"<cell {self._workspace.cells}>"
         ended = messages.Ended()
         pid = os.getpid()
-        self._pictures.keeps_figures = request.console
         self._link.open(channel, tables=request.tables)
         if self._refusals is not None:
             self._refusals.begin_cell()
         with _memory_in_reserve():
-            failure = self._attempt(request, name, ended)
+            failure = self._attempt(request, ended)
         if os.getpid() != pid:
             _end_fork(failure)
         if failure is not None and (request.console or not _is_clean_exit(failure)):
@@ -101,64 +105,29 @@ class Cells:
         if "open" in request.code:
             self._buffers.expect_new_files()
         if not ended.must_roll_back:
-            self._context.run(self._show_figures, ended, request.max_value)
+            self._workspace.context.run(self._show_figures, ended, request.max_value)
             self._list_files(ended)
         if ended.error is not None and len(ended.error.traceback) > request.max_value:
             ended.left_out.append("The middle of the error is left out.")
         streams.flush()
         self._link.close()
-        ended.left_out += self._pictures.take_left_out()
+        ended.left_out += self._evaluator.take_left_out()
         return ended
 
-    def has_tasks(self) -> bool:
-        """Tells whether a later cell that awaits would go on with tasks of earlier ones."""
-        return self._loop is not None and bool(asyncio.all_tasks(self._loop))
-
-    def _attempt(
-        self, request: messages.Run, name: str, ended: messages.Ended
-    ) -> BaseException | None:
+    def _attempt(self, request: messages.Run, ended: messages.Ended) -> BaseException | None:
         try:
             streams.reopen()
             code = request.code.replace("\r\n", "\n").replace("\r", "\n")
-            self._workspace.add_source(name, code)
-            cell = source.compile_cell(code, name, self._workspace.futures)
-            self._workspace.futures = cell.futures
-            self._workspace.imports.update(dict.fromkeys(cell.imports))
-            self._pictures.prepare(cell.imports)
-            with magics.timed() if cell.is_timed else contextlib.nullcontext():
-                value = self._evaluate([cell.body, *filter(None, [cell.last])])
-            if value is not None:
-                self._context.run(self._show, value, ended, request)
+            if (last := self._evaluator.evaluate(code, request)) is not None:
+                self._workspace.context.run(self._describe, *last, ended, request)
         except BaseException as e:  # noqa: BLE001  sys.exit ends only the cell
             return e
-        if not cell.has_definitions:
-            self._workspace.drop_source(name)
         return None
 
-    def _evaluate(self, parts: list[CodeType]) -> Any:
-        """Gives the last part's value. If one part awaits, all run on the loop."""
-        if not any(map(_awaits, parts)):
-            return [self._context.run(eval, code, self._workspace.namespace) for code in parts][-1]
-        if self._loop is None or self._loop.is_closed():
-            # A standby would share an epoll object with its kernel.
-            self._loop = asyncio.SelectorEventLoop(selectors.PollSelector())
-        asyncio.set_event_loop(self._loop)
-        task = self._loop.create_task(self._evaluate_on_loop(parts), context=self._context)
-        return self._loop.run_until_complete(task)
-
-    async def _evaluate_on_loop(self, parts: list[CodeType]) -> Any:
-        value = None
-        for code in parts:
-            value = eval(code, self._workspace.namespace)  # noqa: S307  that's the job
-            if _awaits(code):
-                value = await value
-        return value
-
-    def _show(self, value: object, ended: messages.Ended, request: messages.Run) -> None:
+    def _describe(
+        self, value: object, text: str, ended: messages.Ended, request: messages.Run
+    ) -> None:
         limit = request.max_value
-        vars(builtins)["_"] = value
-        self._pictures.show(value)
-        text = text_of(value)
         ended.value = cut(text, limit)
         if len(text) > limit:
             ended.left_out.append("The middle of value is left out.")
@@ -172,7 +141,7 @@ class Cells:
 
     def _show_figures(self, ended: messages.Ended, limit: int) -> None:
         try:
-            self._pictures.show_open_figures()
+            self._evaluator.show_open_figures()
         except Exception as e:  # noqa: BLE001  a figure is drawn only now
             ended.error = ended.error or tracebacks.describe(e, limit)
 
@@ -182,10 +151,6 @@ class Cells:
         ended.folder_size = self._folder.size()
         ended.files = changed[: messages.MAX_NAMES]
         ended.has_unnamed_files = self._folder.lacks_names(changed)
-
-
-def _awaits(code: CodeType) -> bool:
-    return bool(code.co_flags & inspect.CO_COROUTINE)
 
 
 @contextlib.contextmanager

@@ -34,7 +34,7 @@ class Channel:
         with contextlib.suppress(ConnectionError):
             self._socket.sendall(messages.frame(message))
 
-    def transfer(self, message: messages.Picture | messages.HostCall) -> Transfer:
+    def transfer(self, message: messages.OfCell) -> Transfer:
         """Prepares a message of a running cell."""
         return Transfer(self._socket, message)
 
@@ -74,11 +74,11 @@ class Transfer:
     records that in one call, so no count is ever lost.
     """
 
-    def __init__(self, link: socket.socket, message: messages.Picture | messages.HostCall) -> None:
+    def __init__(self, link: socket.socket, message: messages.OfCell) -> None:
         """Sends nothing yet."""
         self._socket = link
         self._frame = memoryview(messages.frame(message))
-        self._has_answer = isinstance(message, messages.HostCall)
+        self._has_answer = not isinstance(message, messages.Picture)
         self._sent: list[int] = []
         self._head: list[bytes] = []
         self._body: list[bytes] = []

@@ -116,7 +116,7 @@ def _pack_and_send(
                 packed = packing.pack(workspace, request.news, blame)
                 os.write(tell, b".")
                 send(packed)
-                channel.send(messages.Done())
+                channel.send(messages.Done(packed.is_partial))
             except Exception as e:  # noqa: BLE001  as above
                 os.write(tell, b".")
                 channel.refuse(_for_worker(e))

@@ -49,12 +49,12 @@ class HostLink:
             except BaseException:  # noqa: BLE001, S112  from a handler, and the cell is over
                 continue
 
-    def send_picture(self, content: bytes) -> None:
-        """Adds a picture to the result; does nothing between cells and in a forked child."""
+    def show(self, message: messages.Picture | messages.Shown) -> None:
+        """Adds an output to the result; does nothing between cells and in a forked child."""
         if self._pid == os.getpid():
             with self._lock:
                 if self._channel is not None:
-                    self._exchange(self._channel.transfer(messages.Picture(content)))
+                    self._exchange(self._channel.transfer(message))
 
     def call(self, tool: str, arguments: dict[str, object]) -> Any:
         """Calls a host tool.

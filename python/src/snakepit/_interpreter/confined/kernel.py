@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import faulthandler
 import os
 import select
 import signal
@@ -56,6 +57,7 @@ def run(
     reserve.set_aside()
     processes.end_with_parent()
     signal.signal(signal.SIGINT, signal.default_int_handler)
+    faulthandler.register(messages.STACK_SIGNAL, 2, all_threads=False, chain=True)
     libraries.prepare_kernel()
     is_confined = narrow is not None
     files = Folder(folder, is_confined=is_confined)
@@ -193,8 +195,9 @@ class _Kernel:
         self._standby.buffers.flush()
         if background.has_python_threads() or self._standby.has_programs():
             request.news.has_ended_background = True  # for the kernel that loads this checkpoint
-        if self._cells.has_tasks():
+        if self._workspace.has_tasks():
             request.news.add(messages.News(explanations=[_ENDED_TASKS]))
+        self._workspace.note_settings()
         pid = processes.fork_group()
         if pid == 0:
             with contextlib.suppress(Exception):  # this child mustn't go on as the kernel

@@ -7,21 +7,27 @@ import importlib
 import os
 import sys
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
-from snakepit._interpreter.confined import homes, moduleobjects
+from snakepit._api import editions
+from snakepit._interpreter.confined import homes, moduleobjects, settings
 
 _VARIABLES: Final = {
-    "MPLBACKEND": "agg",
     # Arrow's own allocator reserves 1 GiB of limit_memory, and takes huge pages for small tables.
     "ARROW_DEFAULT_MEMORY_POOL": "system",
     "PYTHONUNBUFFERED": "1",  # for the programs that cells start
+}
+_OF_IMITATION: Final = {"MPLBACKEND": "agg"}
+_OF_IPYTHON: Final = {
+    "MPLBACKEND": "module://matplotlib_inline.backend_inline",
+    "PLOTLY_RENDERER": "plotly_mimetype",
 }
 
 
 def set_variables() -> None:
     """Sets the environment variables that the pool doesn't set, before the libraries' imports."""
-    for name, value in _VARIABLES.items():
+    of_edition = _OF_IMITATION if editions.infers() else _OF_IPYTHON
+    for name, value in (_VARIABLES | of_edition).items():
         os.environ.setdefault(name, value)
 
 
@@ -43,6 +49,8 @@ def prepare_kernel() -> None:
     set_variables()
     moduleobjects.watch_imports(_set_up)
     homes.watch_imports()
+    settings.note_defaults("os")
+    settings.note_defaults("warnings")
     _move_cache_of_tex()
     if "numpy.random" in sys.modules:  # each kernel of a session would draw the same numbers
         sys.modules["numpy.random"].seed()
@@ -54,10 +62,30 @@ def prepare_kernel() -> None:
             vars(importlib.import_module("threadpoolctl"))["_HAS_PROCFS"] = False
 
 
-def _set_up(module: str) -> None:
-    if module == "pandas":  # as in a notebook; for a terminal it hides columns beyond the width
-        with contextlib.suppress(Exception):  # it may be a session's own file of that name
-            sys.modules[module].set_option("display.max_columns", 20)
+def _set_up(name: str) -> None:
+    module = sys.modules.get(name)
+    with contextlib.suppress(Exception):  # it may be a session's own file of that name
+        if name == "pandas":  # as in a notebook; for a terminal it hides columns beyond the width
+            vars(module)["set_option"]("display.max_columns", 20)
+        elif name == "tqdm.std":  # each rollback would copy the variables for its idle thread
+            vars(module)["tqdm"].monitor_interval = 0
+        elif name == "altair" and not editions.infers():
+            _add_vega_to_html(vars(module)["renderers"])
+    settings.note_defaults(name)
+
+
+def _add_vega_to_html(renderers: Any) -> None:
+    """Gives a chart a form that needs no scripts from the web."""
+    as_html = renderers.get()
+    renderers.enable("mimetype")
+    as_vega = renderers.get()
+
+    def render(spec: object, **options: object) -> Any:
+        forms = as_vega(spec, **options)[0].items()
+        return {kind: form for kind, form in forms if "vega" in kind} | as_html(spec, **options)
+
+    renderers.register("notebook_and_vega", render)
+    renderers.enable("notebook_and_vega")
 
 
 def _move_cache_of_tex() -> None:

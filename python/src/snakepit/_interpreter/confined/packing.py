@@ -3,7 +3,7 @@
 A variable that fails either way is left out and named.
 
 Such a variable stays usable until the session is restored. Unlike a key of ``session.memory``, it
-doesn't keep the session awake, and fails no ``sync`` call.
+fails no ``sync`` call.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import gc
 import importlib
+import io
 import pickle
 from dataclasses import dataclass, field
 from functools import partial
@@ -19,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from typing_extensions import override
 
-from snakepit._interpreter.confined import caveats, extras, homes, reducers
+from snakepit._interpreter.confined import caveats, extras, homes, reducers, settings
 from snakepit._interpreter.confined.blame import FATAL
 from snakepit._interpreter.confined.workspace import Surroundings  # noqa: TC001  for msgspec
 from snakepit._interpreter.messages import News
@@ -43,6 +44,15 @@ if TYPE_CHECKING:
 _IMPORT_STALLS: Final = 3
 # The step after the pickle. Those of the variables count from 1.
 _SEARCH: Final = -1
+# That of a setting: after those of any imports, and after the search.
+_FIRST_SETTING: Final = -(1 << 20)
+_FILES: Final = (
+    io.TextIOWrapper,
+    io.BufferedReader,
+    io.BufferedWriter,
+    io.BufferedRandom,
+    io.FileIO,
+)
 _GIVEN_UP: Final = "too many variables crash or hang when they are loaded"
 
 
@@ -50,6 +60,8 @@ class _Header(msgspec.Struct):
     news: News
     names: list[str]
     surroundings: Surroundings
+    settings: list[tuple[str, str, bytes]] | None = None
+    """Each has a key's two parts and a pickle. Earlier releases write none, and skip them."""
 
 
 @dataclass(slots=True)
@@ -60,6 +72,8 @@ class Packed:
     pieces: list[Any] = field(default_factory=list)
     """Together they are the pickle."""
     buffers: list[Any] = field(default_factory=list)
+    is_partial: bool = False
+    """It lacks a variable that is of use."""
 
 
 def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
@@ -77,6 +91,8 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
             items = {name: value for name, value in items.items() if name not in reasons}
             packed = _dumped(dump, items, blame)
         news.add(caveats.not_kept(reasons))
+        packed.is_partial = not all(_is_closed(workspace.namespace.get(n)) for n in reasons)
+        pickled = _pickled_settings(dump, workspace, blame, news)
         if blame.begin(_SEARCH):
             news.add(caveats.of_pickled(items))
         else:
@@ -84,8 +100,29 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
     if "duckdb" in workspace.imports:
         news.add(News(explanations=[caveats.DEFAULT_CONNECTION]))
     names = [cut(name, 256) for name in items]
-    packed.header = msgspec.msgpack.encode(_Header(news, names, workspace.surroundings()))
+    packed.header = msgspec.msgpack.encode(_Header(news, names, workspace.surroundings(), pickled))
     return packed
+
+
+def _is_closed(value: Any) -> bool:
+    """Tells what ``with open(…) as f`` has left, which nobody misses."""
+    return type(value) in _FILES and bool(value.closed)
+
+
+def _pickled_settings(
+    dump: Callable[..., None], workspace: Workspace, blame: Blame, news: News
+) -> list[tuple[str, str, bytes]]:
+    """Gives each a pickle of its own, so that one that fails costs no other, and no variable."""
+    pickled, lost = [], set(workspace.settings)
+    for step, (key, value) in enumerate(workspace.settings.items()):
+        if blame.begin(_FIRST_SETTING - step):
+            with contextlib.suppress(BaseException):
+                sink = _Sink(blame, takes_buffers=False)
+                dump({"": value}, sink)
+                pickled.append((*key, b"".join(sink.packed.pieces)))
+                lost.remove(key)
+    news.add(caveats.of_lost_settings(lost))
+    return pickled
 
 
 def _unpicklable(
@@ -124,8 +161,9 @@ def _rank(value: Any) -> tuple[int, ...]:
 class _Sink:
     """Keeps each large text and array as a part of its own, so that its chunks never shift."""
 
-    def __init__(self, blame: Blame) -> None:
+    def __init__(self, blame: Blame, *, takes_buffers: bool = True) -> None:
         self.packed = Packed(pieces=[bytearray()])
+        self._takes_buffers = takes_buffers
         self._blame = blame
 
     def write(self, data: Any, /) -> None:
@@ -138,9 +176,10 @@ class _Sink:
     def take_buffer(self, buffer: pickle.PickleBuffer, /) -> bool:
         self._blame.progress()
         view = buffer.raw()
-        if len(view) >= MIN_PART:
+        is_inline = len(view) < MIN_PART or not self._takes_buffers
+        if not is_inline:
             self.packed.buffers.append(view)
-        return len(view) < MIN_PART
+        return is_inline
 
 
 def unpack(
@@ -154,10 +193,14 @@ def unpack(
     reasons: dict[str, str] = {}
     if not gives_up:
         with blame.attempt(), workspace.finder(header.surroundings, reimports.expect) as finder:
+            _restore_settings(header, workspace, blame, before_imports=True)
             _import(header.surroundings, finder, blame)
             items, reasons = _loaded(packed, blame)
-    in_order = {name: items[name] for name in header.names if name in items}
-    workspace.namespace.update(in_order | items)
+            in_order = {name: items[name] for name in header.names if name in items}
+            workspace.namespace.update(in_order | items)
+            _restore_settings(header, workspace, blame, before_imports=False)
+    if gives_up or header.settings is None:
+        header.news.add(News(explanations=[caveats.NO_SETTINGS]))
     loaded = {cut(name, 256) for name in items}
     missing = [name for name in header.names if name not in loaded]
     header.news.add(caveats.not_kept({name: reasons.get(name, _GIVEN_UP) for name in missing}))
@@ -165,6 +208,24 @@ def unpack(
     if header.surroundings.folder != str(workspace.folder):
         header.news.new_folder = cut(str(workspace.folder), 1024)
     return header.news
+
+
+def _restore_settings(
+    header: _Header, workspace: Workspace, blame: Blame, *, before_imports: bool
+) -> None:
+    """Imports read the environment, and may change any other setting."""
+    lost = []
+    for step, (row, entry, data) in enumerate(header.settings or ()):
+        if before_imports and row != settings.ENVIRONMENT:
+            continue
+        lost.append((row, entry))
+        if blame.begin(_FIRST_SETTING - step, _IMPORT_STALLS):
+            with contextlib.suppress(BaseException):
+                value = _Unpickler(io.BytesIO(data)).load()[1][""]
+                workspace.context.run(settings.restore, (row, entry), value)
+                lost.pop()
+    blame.end_step()
+    header.news.add(caveats.of_lost_settings(lost))
 
 
 def _import(found: Surroundings, finder: Finder, blame: Blame) -> None:

@@ -111,6 +111,19 @@ def can_be_stopped(child: int) -> bool:
     return False
 
 
+def end_by(child: int, number: int) -> None:
+    """Sends a child a signal, and gives it a tenth of a second to die. It isn't reaped."""
+    if not IS_LINUX or child <= 0:
+        return
+    end = time.monotonic() + _PAUSES * _PAUSE
+    with contextlib.suppress(OSError):
+        os.kill(child, number)
+        while time.monotonic() < end:
+            if os.waitid(os.P_PID, child, os.WEXITED | os.WNOHANG | os.WNOWAIT):
+                return
+            time.sleep(_SHORT_PAUSE)
+
+
 def end_with_group(child: int) -> int:
     """Kills a child and the group that it leads, reaps the child, and gives its exit code."""
     for target in (-child, child):

@@ -86,6 +86,8 @@ class Supervisor:
         # SIGKILL doesn't say who has sent it, so the kernel is stopped before it's killed. Only a
         # kernel that has lost its socket and lives on can be stopped.
         was_alive = order == messages.PROMOTE and processes.can_be_stopped(self._kernel)
+        if order in (messages.STOP_AND_PROMOTE, messages.LOOK_AND_PROMOTE):
+            processes.end_by(self._kernel, messages.STACK_SIGNAL)
         with socket.socket(fileno=fds[0]) as control:
             self._end_kernel()
             if order == messages.FRESH:

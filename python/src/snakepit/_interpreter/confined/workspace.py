@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 import builtins
 import contextlib
+import contextvars
 import itertools
 import linecache
 import os
 import reprlib
+import selectors
 import sys
 import types
 from pathlib import Path
@@ -16,14 +19,14 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from snakepit import errors
-from snakepit._interpreter.confined import homes, paths
+from snakepit._interpreter.confined import homes, paths, settings
 from snakepit._interpreter.confined.homes import Home
 from snakepit._interpreter.messages import MAX_LISTED
 from snakepit._interpreter.plain import cut
 from snakepit._interpreter.results import Variable
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Coroutine
 
 # The sources of the newest cells that define functions are kept for tracebacks; in characters.
 _MAX_SOURCES: Final = 1 << 20
@@ -68,6 +71,13 @@ class Workspace:
         """How many cells have run."""
         self.imports: dict[str, None] = {}
         """What the cells' import statements name. Not all of it is a module."""
+        self.hidden: dict[str, Any] = {}
+        """What IPython has bound itself, such as Out. These aren't variables."""
+        self.context = contextvars.copy_context()
+        """The cells' context variables, in which decimal and numpy keep their settings."""
+        self.settings: dict[settings.Key, Any] = {}
+        """As note_settings has found them."""
+        self._loop: asyncio.AbstractEventLoop | None = None
         self._sources: dict[str, str] = {}
         self._worker_main = sys.modules["__main__"]  # its functions are still running
         module = sys.modules["__main__"] = types.ModuleType("__main__")
@@ -84,7 +94,28 @@ class Workspace:
     def variables(self) -> dict[str, Any]:
         """Gives what the cells have bound."""
         items: Any = self.namespace.copy().items()  # a cell can put any key there
-        return {k: v for k, v in items if isinstance(k, str) and k not in _NOT_VARIABLES}
+        named = {k: v for k, v in items if isinstance(k, str) and k not in _NOT_VARIABLES}
+        return {k: v for k, v in named.items() if k not in self.hidden or self.hidden[k] is not v}
+
+    def run_on_loop(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        """Awaits a cell on the session's event loop."""
+        if self._loop is None or self._loop.is_closed():
+            # A standby would share an epoll object with its kernel.
+            self._loop = asyncio.SelectorEventLoop(selectors.PollSelector())
+        asyncio.set_event_loop(self._loop)
+        try:
+            context = self.context.run(lambda: self.context)
+        except RuntimeError:  # a magic runs this cell inside another, which has entered it
+            context = contextvars.copy_context()
+        return self._loop.run_until_complete(self._loop.create_task(coroutine, context=context))
+
+    def has_tasks(self) -> bool:
+        """Tells whether a later cell that awaits would go on with tasks of earlier ones."""
+        return self._loop is not None and bool(asyncio.all_tasks(self._loop))
+
+    def note_settings(self) -> None:
+        """Comes before the fork of a checkpoint's writer, in which Python seeds random anew."""
+        self.settings = self.context.run(settings.changed)
 
     def listing(self) -> list[Variable]:
         """Describes the variables, and runs none of the cells' code for that."""

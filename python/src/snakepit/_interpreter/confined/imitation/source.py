@@ -8,7 +8,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from snakepit._interpreter.confined import ipython
+from snakepit._interpreter.confined import commands, ipython, outline
 
 if TYPE_CHECKING:
     from types import CodeType
@@ -20,10 +20,6 @@ _SPECIAL: Final = re.compile(r"(?P<target>[\w.,\[\]'\" *]+=\s*)?(?P<line>[%!].*)
 _QUESTION: Final = re.compile(r"(\?{0,2})([^\W\d][\w.\[\]'\"]*)(\?{0,2})")
 _CELL_MAGIC: Final = re.compile(r"((?:[ \t]*(?:#.*)?\n)*)[ \t]*%%(\w+)(.*)\n?")
 _CELL_MAGICS: Final = ("time", "timeit", "bash", "sh", "writefile")
-_INSTALLS: Final = re.compile(
-    r"[%!]?\s*(\S*python\S* -m |\{sys.executable\} -m |uv )?"
-    r"(pip3?|conda|mamba|apt|apt-get) .*install"
-)
 # The functions of `magics` that take the rest of the line.
 _LINE_MAGICS: Final = {
     "%time": "time_once",
@@ -34,7 +30,6 @@ _LINE_MAGICS: Final = {
 }
 # These set a notebook up, and change nothing that a result shows.
 _NEEDLESS: Final = re.compile(r"%(matplotlib|config|load_ext|reload_ext)\b")
-_DEFINITIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.GeneratorExp)
 
 
 class UsageError(Exception):
@@ -70,24 +65,15 @@ def compile_cell(code: str, name: str, futures: int) -> Compiled:
     tree, code = _parse(code, name)
     nodes = list(ast.walk(tree))
     ipython.redirect_imports(nodes)
-    imports = [name for node in nodes for name in _imported_by(node)]
+    imports = outline.imports_in(nodes)
     last = None
     if tree.body and isinstance(tree.body[-1], ast.Expr) and not _is_muted(code, tree.body[-1]):
         expression = ast.Expression(tree.body[-1].value)
         last = compile(expression, name, "eval", _FLAGS, dont_inherit=True)
         del tree.body[-1]
     body = compile(tree, name, "exec", _FLAGS | futures, dont_inherit=True)
-    has_definitions = any(isinstance(n, _DEFINITIONS) for n in nodes)
+    has_definitions = outline.has_definitions(nodes)
     return Compiled(body, last, imports, has_definitions, body.co_flags & _FUTURES, is_timed)
-
-
-def _imported_by(node: ast.AST) -> list[str]:
-    """Gives the names of modules, and of what may be their submodules."""
-    if isinstance(node, ast.Import):
-        return [alias.name for alias in node.names]
-    if isinstance(node, ast.ImportFrom) and node.module:
-        return [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
-    return []
 
 
 def _dedented(code: str) -> str:
@@ -147,7 +133,7 @@ def _parse(code: str, name: str) -> tuple[ast.Module, str]:
 def _statement_for(line: str) -> str | None:
     if _NEEDLESS.match(line):
         return "pass"
-    if _INSTALLS.match(line):
+    if commands.INSTALLS.match(line):
         return f"__magics__.skip_install({line!r})"
     question = _QUESTION.fullmatch(line)
     if question is not None and "?" in line:

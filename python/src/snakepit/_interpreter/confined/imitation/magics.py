@@ -6,14 +6,11 @@ import argparse
 import ast
 import contextlib
 import inspect
-import io
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import sys
-import tempfile
 import time
 import timeit
 from pathlib import Path
@@ -22,8 +19,9 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from typing_extensions import override
 
-from snakepit._interpreter.confined.expansion import expanded
-from snakepit._interpreter.confined.source import UsageError
+from snakepit._interpreter.confined import commands
+from snakepit._interpreter.confined.imitation.expansion import expanded
+from snakepit._interpreter.confined.imitation.source import UsageError
 from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
@@ -56,31 +54,12 @@ def skip_autoreload(_line: str) -> None:
 
 def skip_install(line: str) -> None:
     """Stands for a line like ``!pip install``."""
-    text = "packages can't be installed from a cell; import those that the pool has"
-    sys.stderr.write(f"Skipped `{line}`: {text}.\n")
+    commands.skip_install(line)
 
 
 def shell(command: str) -> None:
     """Runs ``!command``."""
-    line = expanded(command, _names_of_caller())
-    fd = _descriptor_of(sys.stdout)
-    if fd is not None:
-        _run(line, fd)
-        return
-    # Unlike a pipe, a file needs no wait for the programs in the background.
-    with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace", newline="") as file:
-        _run(line, file.fileno())
-        file.seek(0)
-        shutil.copyfileobj(file, sys.stdout)
-
-
-def _descriptor_of(stream: object) -> int | None:
-    """Gives None if the text must go through the stream, as under redirect_stdout or a tee."""
-    if type(stream) is io.TextIOWrapper:
-        with contextlib.suppress(OSError, ValueError):
-            stream.flush()
-            return stream.fileno()
-    return None
+    commands.show(expanded(command, _names_of_caller()))
 
 
 def shell_lines(command: str) -> list[str]:
@@ -88,7 +67,7 @@ def shell_lines(command: str) -> list[str]:
 
     It waits for background programs too, if they keep the output open.
     """
-    return _run(expanded(command, _names_of_caller()), subprocess.PIPE).splitlines()
+    return commands.output_of(expanded(command, _names_of_caller())).splitlines()
 
 
 def script(program: str, line: str, body: str) -> None:
@@ -232,21 +211,6 @@ def time_often(line: str, body: str | None = None) -> SimpleNamespace | None:
 def _names_of_caller() -> dict[str, Any]:
     frame = sys._getframe(2)  # noqa: SLF001  the cell's
     return {**frame.f_globals, **frame.f_locals}
-
-
-def _run(command: str, output: int) -> str:
-    errors = subprocess.STDOUT if output == subprocess.PIPE else None
-    shell = shutil.which("bash") or "/bin/sh"  # notebooks are written for bash
-    done = subprocess.run([shell, "-c", command], check=False, stdout=output, stderr=errors)  # noqa: S603
-    _tell_status(done.returncode)
-    return (done.stdout or b"").decode(errors="replace")
-
-
-def _tell_status(status: int) -> None:
-    if status > 0:
-        sys.stderr.write(f"The command has exited with status {status}.\n")
-    elif status < 0:
-        sys.stderr.write(f"The command was ended by signal {-status}.\n")
 
 
 def _duration(seconds: float) -> str:

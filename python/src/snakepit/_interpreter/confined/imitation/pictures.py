@@ -5,30 +5,22 @@ from __future__ import annotations
 import array
 import base64
 import contextlib
-import functools
 import hashlib
 import importlib
-import io
 import math
 import sys
 import weakref
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._interpreter.confined import display
+from snakepit._interpreter.confined import display, figures
 from snakepit._interpreter.confined.imported import class_of
-from snakepit._interpreter.messages import MAX_PICTURE
+from snakepit._interpreter.messages import MAX_PICTURE, Picture
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from snakepit._interpreter.confined.hostlink import HostLink
 
 _MODES_OF_PNG: Final = ("1", "L", "LA", "P", "RGB", "RGBA", "I;16")
 _PICTURE_TYPES: Final = ("image/png", "image/jpeg")
-_EMPTY_FIGURE: Final = (
-    "savefig has saved an empty figure. Figures are closed by plt.show() and at the end of a "
-    "notebook's cell, so draw and save in one cell, before plt.show().\n"
-)
 
 
 class Pictures:
@@ -42,20 +34,10 @@ class Pictures:
         self.keeps_figures = False
         """Figures stay open until they are shown, as at Python's own prompt."""
 
-    def prepare(self, imports: Iterable[str]) -> None:
+    def prepare(self, imports: list[str]) -> None:
         """Makes the methods ``show`` send pictures, in the libraries that a cell may use."""
-        named = {name.partition(".")[0] for name in imports}
-        if not named.isdisjoint({"matplotlib", "pylab"}) or "matplotlib" in sys.modules:
-            with contextlib.suppress(ImportError):  # the cell's own import tells
-                # plt.show and Figure.show end here, also after matplotlib.use("Agg").
-                manager = importlib.import_module("matplotlib.backend_bases").FigureManagerBase
-                manager.show = lambda shown: self._show_and_close(shown.canvas.figure)
-                _watch_savefig(importlib.import_module("matplotlib.figure").Figure)
-        if "PIL" in named or "PIL.Image" in sys.modules:
-            with contextlib.suppress(ImportError):
-                image = importlib.import_module("PIL.Image").Image
-                image.show = lambda shown, *_, **__: self.display(shown)
-        if "IPython" in named:
+        figures.prepare(imports, self._show_and_close, self.display)
+        if "IPython" in {name.partition(".")[0] for name in imports}:
             with contextlib.suppress(ImportError):  # without a shell, its own only prints a repr
                 vars(importlib.import_module("IPython.display"))["display"] = display.display
 
@@ -75,24 +57,17 @@ class Pictures:
         if not _is_of(value, "matplotlib.figure", "Figure"):
             return self._send(_encode(value))
         if self.keeps_figures:
-            return not _is_empty(value) and self._send(_encode(value))
+            return not figures.is_empty(value) and self._send(_encode(value))
         try:
             content = _encode(value)
         finally:
-            _close(value)
+            figures.close(value)
         return self._displayed.pop(value, None) == _digest(content) or self._send(content)
 
     def show_open_figures(self) -> None:
         """Sends and closes the figures of pyplot, as a notebook does at the end of a cell."""
-        pyplot = sys.modules.get("matplotlib.pyplot")
-        if pyplot is None or self.keeps_figures or not pyplot.get_fignums():
-            return
-        try:
-            for figure in map(pyplot.figure, pyplot.get_fignums()):
-                if not _is_empty(figure):
-                    self.show(figure)
-        finally:
-            pyplot.close("all")
+        if not self.keeps_figures:
+            figures.show_open(self.show)
 
     def take_left_out(self) -> list[str]:
         """Ends a cell, and says what its result lacks."""
@@ -112,12 +87,12 @@ class Pictures:
         if content is not None and len(content) > MAX_PICTURE:
             self._left_out = [f"A picture of more than {MAX_PICTURE} bytes is left out."]
         elif content is not None:
-            self._link.send_picture(content)
+            self._link.show(Picture(content))
         return content is not None
 
     def _show_and_close(self, figure: Any) -> None:
         self.show(figure)
-        _close(figure)
+        figures.close(figure)
 
 
 def text_of(value: object) -> str:
@@ -132,38 +107,8 @@ def text_of(value: object) -> str:
     return repr(value)
 
 
-class _Picture(io.BytesIO):
-    """Takes a picture for the result, unlike a file of the cell's."""
-
-
-def _watch_savefig(kind: Any) -> None:
-    """Makes savefig tell of an empty figure."""
-    original = kind.savefig
-    if hasattr(original, "is_watched"):
-        return
-
-    @functools.wraps(original)
-    def savefig(figure: Any, fname: Any, *arguments: Any, **options: Any) -> Any:
-        saved = original(figure, fname, *arguments, **options)
-        if _is_empty(figure) and not isinstance(fname, _Picture):
-            sys.stderr.write(_EMPTY_FIGURE)
-        return saved
-
-    vars(savefig)["is_watched"] = True
-    kind.savefig = savefig
-
-
-def _is_empty(figure: Any) -> bool:
-    return len(figure.get_children()) <= 1  # its background
-
-
-def _close(figure: Any) -> None:
-    if "matplotlib.pyplot" in sys.modules:
-        sys.modules["matplotlib.pyplot"].close(figure)
-
-
 def _encode(value: Any) -> bytes | None:
-    file = _Picture()
+    file = figures.Picture()
     if _is_of(value, "matplotlib.figure", "Figure"):
         value.savefig(file, format="png", bbox_inches="tight")
         return file.getvalue()

@@ -1,0 +1,157 @@
+"""Under edition 2 cells run in IPython's shell, and a result has all their outputs in order."""
+
+import json
+import sys
+
+import pytest
+
+from interpreter_host import LANDLOCK, SEGFAULT, notebook
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
+
+
+@pytest.fixture(scope="module")
+def nb():
+    with notebook(LANDLOCK, SNAKEPIT_WORKER_EDITION="2") as made:
+        made.value("import asyncio\nfrom IPython.display import *")
+        yield made
+
+
+def texts(result):
+    return [(output["type"], output["bundle"].get("text/plain")) for output in result.outputs]
+
+
+@pytest.mark.parametrize(
+    ("code", "stdout", "value"),
+    [
+        ("{3, 1, 2}, int", "", "({1, 2, 3}, int)"),
+        ("1;", "", None),
+        ("%%capture kept\nprint(1)", "", None),
+        ("%env LEVEL=2\n!echo $LEVEL", "env: LEVEL=2\n2\n", None),
+        ("open('s.py', 'w').write('c = 3')\n%run s.py\nc", "", "3"),
+        ("def f(y):\n    !echo {y}\nf(5)", "5\n", None),
+        ("x = !echo a\nx.s", "", "'a'"),
+        ("import asyncio\nawait asyncio.sleep(0, 4)", "", "4"),
+        ("%%capture\nawait asyncio.sleep(0)", "", None),
+        ("%%bash\necho 1", "1\n", None),
+        ("display([1])", "[1]\n", None),
+        ("!pip install tea", "", None),
+        ("import sys; sys.exit(0)", "", None),
+    ],
+)
+def test_cell_does_what_it_does_in_jupyter(nb, code, stdout, value):
+    result = nb.run(code)
+    assert (result.error, result.stdout, result.value) == (None, stdout, value)
+
+
+def test_history_has_the_numbers_of_the_cells_and_is_no_variable(nb):
+    cell = nb.run("(n for n in 'ab')").cell
+    assert nb.value(f"[next(_), next(Out[{cell}]), In[{cell}]]") == ["a", "b", "(n for n in 'ab')"]
+    assert {"In", "Out", "_", f"_{cell}"}.isdisjoint(v["name"] for v in nb.call("variables"))
+
+
+@pytest.mark.parametrize(
+    ("code", "kind", "line"),
+    [
+        ("def f():\n    1 / 0\nf()", "ZeroDivisionError", "    1 / 0\n"),
+        ("1 +", "SyntaxError", "    1 +\n"),
+        ("%nothing", "UsageError", "`%nothing` not found"),
+        ("await asyncio.sleep('a')", "TypeError", "    await asyncio.sleep('a')\n"),
+    ],
+)
+def test_error_has_the_cells_lines_and_none_of_the_shell(nb, code, kind, line):
+    result = nb.run(code)
+    assert (result.error["type"], result.stdout, result.stderr) == (kind, "", "")
+    assert line in result.error["traceback"]
+    assert "IPython/core" not in result.error["traceback"]
+
+
+def test_outputs_keep_their_order(nb):
+    result = nb.run("for i in range(50):\n    print(i); display(HTML(f'<b>{i}'))\n7")
+    pairs = [
+        [("stdout", f"{i}\n"), ("display", "<IPython.core.display.HTML object>")] for i in range(50)
+    ]
+    assert texts(result) == [*(text for pair in pairs for text in pair), ("value", "7")]
+    assert result.outputs[3]["bundle"]["text/html"] == "<b>1"
+
+
+def test_outputs_follow_updates_and_clear_output(nb):
+    code = "print(1); clear_output(wait=True); h = display(2, display_id=True); print(3)\n"
+    result = nb.run(code + "h.update(4); clear_output(wait=True)")
+    assert texts(result) == [("display", "4"), ("stdout", "3\n")]
+
+
+def test_outputs_beyond_the_limits_are_left_out_and_told(nb):
+    result = nb.run("for i in range(1010):\n    display(i)\nprint('x' * 99999)")
+    assert (len(result.outputs), result.truncated) == (1001, True)
+    assert "bytes left out" in result.outputs[-1]["bundle"]["text/plain"]
+    result = nb.run("HTML('x' * (25 << 20))")
+    assert (list(result.outputs[0]["bundle"]), result.truncated) == (["text/plain"], True)
+
+
+@pytest.mark.parametrize(
+    ("code", "kind", "part"),
+    [
+        ("import pandas as pd; pd.DataFrame({'tea': [1]}).style", "text/html", "tea"),
+        ("Math('x^2')", "text/latex", "x^2"),
+        ("SVG('<svg><g/></svg>')", "image/svg+xml", "<g/>"),
+        (
+            "import plotly.graph_objects as go; go.Figure(go.Bar(x=['tea'])).show()",
+            "application/vnd.plotly.v1+json",
+            '"tea"',
+        ),
+        (
+            "import altair as alt; alt.Chart(alt.Data(values=[{'tea': 1}])).mark_bar()",
+            "application/vnd.vegalite",
+            '"tea"',
+        ),
+    ],
+)
+def test_rich_forms_arrive(nb, code, kind, part):
+    (output,) = nb.run(code).outputs
+    (form,) = (form for name, form in output["bundle"].items() if name.startswith(kind))
+    assert part in form
+    assert not kind.startswith("application") or json.loads(form)
+
+
+def test_figure_is_a_picture_unless_it_is_empty(nb):
+    result = nb.run("import matplotlib.pyplot as plt\nplt.plot([1]); plt.show(); print(1)")
+    assert [list(o["bundle"]) for o in result.outputs] == [
+        ["text/plain", "image/png"],
+        ["text/plain"],
+    ]
+    assert (len(result.images), result.stdout) == (1, "1\n")
+    assert nb.run("plt.figure();").images == []
+    assert nb.run("plt.plot([1]);", console=True).images == []
+    assert len(nb.run("plt.show()", console=True).images) == 1
+    assert len(nb.run("plt.switch_backend('agg'); plt.plot([1]);").images) == 1
+
+
+def test_rollback_after_bash_keeps_a_generator_and_the_outputs(nb):
+    nb.run("%%bash\ntrue")
+    nb.value("g = iter(n for n in (1, 2))")
+    result = nb.run(f"next(g); display(5); {SEGFAULT}")
+    assert (result.state, texts(result)) == ("rolled_back", [("display", "5")])
+    assert nb.value("next(g)") == 1
+
+
+def test_variables_and_functions_with_magics_survive_a_sleep():
+    with notebook(LANDLOCK, SNAKEPIT_WORKER_EDITION="2") as nb:
+        nb.value(
+            "def f():\n    x = !echo 1\n    return x[0] + 1\nip = get_ipython()\nopen('f', 'w')"
+        )
+        nb.sleep()
+        result = nb.run("assert ip is get_ipython(); f()")
+        assert (result.state, result.not_kept, result.error["type"]) == (
+            "restored",
+            [],
+            "TypeError",
+        )
+        assert "return x[0] + 1" in result.error["traceback"]
+        assert not nb.value("import sys; [m for m in sys.modules if 'imitation' in m]")
+
+
+def test_edition_1_has_no_outputs_and_no_shell():
+    with notebook() as nb:
+        assert "outputs" not in nb.call("run", code="1")
+        assert nb.value("import sys; 'IPython' in sys.modules") is False
