@@ -7,7 +7,7 @@ import { h, save, show } from "./dom.js";
 import { bytes, count } from "./format.js";
 import { parse, plain } from "./json.js";
 import { inUse } from "./patch.js";
-import { isText, resultOf } from "./result.js";
+import { hasOutputs, isText, resultOf } from "./result.js";
 import { TextRun } from "./textrun.js";
 
 const MAX_KEPT = 128 * 2 ** 20; // characters of JSON
@@ -62,6 +62,10 @@ export class Output {
       return;
     }
     this.#kept.push(json);
+    if (!this.#tool.stream && hasOutputs(this.#tool, chunk)) { // they repeat what the cell has streamed
+      this.#parts = [];
+      this.#list.replaceChildren();
+    }
     if (this.#tool.stream && isText(this.#tool, chunk)) this.#addText(chunk);
     else this.#parts.push(json);
   }

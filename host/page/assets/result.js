@@ -28,6 +28,9 @@ export const cutNote = (shown, all, what) =>
 /** Reports whether a chunk is a text, and no file in base64. @param {Record<string, any>} tool @param {unknown} value */
 export const isText = (tool, value) => typeof value === "string" && !fileOf(value, schemaOf(tool), tool.output_schema);
 
+/** Reports whether a chunk is a cell's result with its outputs. @param {Record<string, any>} tool @param {any} value */
+export const hasOutputs = (tool, value) => Array.isArray(value?.outputs) && Boolean(partOf(schemaOf(tool), "outputs", tool.output_schema)["x-bundles"]);
+
 /** @param {Record<string, any>} tool @param {unknown} value */
 export function resultOf(tool, value) {
   const root = tool.output_schema;
