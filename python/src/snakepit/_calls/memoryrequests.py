@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 _SAVE_THREADS: Final = 16
 _MAX_WAITING: Final = 1024  # as many as a lane may have open
+_PARTIAL: Final = msgspec.msgpack.encode({"is_partial": True})
 
 
 class _Arguments(msgspec.Struct):
@@ -87,7 +88,7 @@ class MemoryRequests:
         stay = self._memories.stays.get(arguments.session)
         return stay if stay is not None and stay.number == arguments.stay else None
 
-    def _save(self, call: Call, arguments: _Arguments) -> None:
+    def _save(self, call: Call, arguments: _Arguments) -> bytes | None:
         stay = self._stay_of(arguments)
         if stay is None:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
@@ -106,8 +107,9 @@ class MemoryRequests:
             store.open(arguments.socket, arguments.ticket)
             if self._memories.keeper is None:
                 save(stay, store)
-            else:
-                self._memories.keeper.save_memory(store)
+            elif self._memories.keeper.save_memory(store):
+                return _PARTIAL
+        return None
 
     def _confirm(self, arguments: _Arguments) -> None:
         stay = self._stay_of(arguments)
@@ -133,10 +135,10 @@ def _check(call: Call) -> None:
     call.raise_if_stopped()
 
 
-def _answer(call: Call, work: Callable[[], None]) -> None:
-    error = None
+def _answer(call: Call, work: Callable[[], bytes | None]) -> None:
+    result = error = None
     try:
-        work()
+        result = work()
     except errors.Cancelled as e:
         error = stopped(e.reason, call.request.tool, call.request.id, ran=True)
     except errors.Error as e:
@@ -146,7 +148,7 @@ def _answer(call: Call, work: Callable[[], None]) -> None:
         text = f"the session's memory can't be saved: {described.type}: {described.message}"
         error = errors.ToolFailedError(wire.cut(text), exception=described)
     call.ended = True
-    call.link.end(b"", error)
+    call.link.end(result or b"", error)
 
 
 class _Queue:

@@ -4,6 +4,7 @@
 
 from base64 import b64decode
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import PurePosixPath
 from typing import Annotated, Final, TypeVar, cast
 
@@ -13,7 +14,7 @@ from typing_extensions import override
 from snakepit import errors
 from snakepit._api.adapter import Adapter
 from snakepit._api.file import File
-from snakepit._api.tool import tool
+from snakepit._api.tool import MARK, definition_of, tool
 from snakepit._calls.call import Call
 from snakepit._calls.memories import running_call
 from snakepit._interpreter import description, launch, messages, notes, output
@@ -33,6 +34,14 @@ F = TypeVar("F")
 def _with_description_of_pool(function: F) -> F:
     text = " ".join(description.of_pool().split())  # a line break would end the indentation
     function.__doc__ = (function.__doc__ or "").replace("{pool}", text)
+    return function
+
+
+def _marked_as_cell(function: F) -> F:
+    """Lets the other nodes of a cluster know the tool whose timeout extends a call's deadline."""
+    mark = definition_of(function)
+    assert mark is not None  # noqa: S101  it's above @tool
+    setattr(function, MARK, replace(mark, annotations=(*mark.annotations, ("cell", True))))
     return function
 
 
@@ -68,6 +77,7 @@ class Interpreter(Adapter, Keeper):
 
     # This is no generator, so that a caller who doesn't stream gets one result and no list. It
     # sends chunks through its Call if the caller streams.
+    @_marked_as_cell
     @tool(cancel="cooperative", title="Run Python")
     @_with_description_of_pool
     def run(
@@ -90,8 +100,9 @@ class Interpreter(Adapter, Keeper):
 
         Args:
             code: the cell's source.
-            timeout: after so many seconds the cell is stopped and undone. It's stopped before the
-                call's deadline in any case.
+            timeout: after so many seconds the cell is stopped and undone. Give it for a cell that
+                needs more than the default time. The operator's limits and a deadline of the
+                whole call still hold.
             console: for a prompt that sends single lines. Figures stay open until plt.show(), and
                 each sys.exit() is an error, at which the prompt can end.
         """
@@ -169,8 +180,8 @@ class Interpreter(Adapter, Keeper):
         self._session.load(self._call(), stay, store, check)
 
     @override
-    def save_memory(self, store: Connection) -> None:
-        self._session.save(store)
+    def save_memory(self, store: Connection) -> bool:
+        return self._session.save(store)
 
     def _call(self) -> Call:
         """Gives the running call, and refuses it if this worker has served another caller."""

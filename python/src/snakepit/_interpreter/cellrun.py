@@ -44,6 +44,9 @@ _SUFFIXES: Final = {b"\x89PNG": "png", b"\xff\xd8\xff": "jpg", b"GIF8": "gif"}
 _PICTURES: Final = ("image/png", "image/jpeg", "image/gif")
 # Room for the mark that a kernel has put into a text that it has cut.
 _MARK: Final = 64
+# The host's metadata, as proto/SANDBOX.md describes them.
+_LIMIT_KEY: Final = "snakepit-limit"
+_UNMETERED_KEY: Final = "snakepit-unmetered"
 
 
 class OverdueError(Exception):
@@ -95,7 +98,9 @@ class CellRun:
     def request(self, code: str, *, console: bool) -> messages.Run:
         """Makes the request for the kernel."""
         self._is_console, self._code = console, code
-        return messages.Run(code, self._outputs[0].limit, self._call.link.tables, console)
+        request = messages.Run(code, self._outputs[0].limit, self._call.link.tables, console)
+        request.is_unmetered = _UNMETERED_KEY in self._call.request.metadata
+        return request
 
     def follow(self, exchange: Exchange) -> None:
         """Lets a cell begin, and serves it until it ends or must be rolled back.
@@ -201,10 +206,18 @@ class CellRun:
     def _why_overdue(self) -> str:
         if self._seconds == self._timeout:
             return f"the cell was stopped at its timeout of {self._seconds:g} s"
-        return (
-            f"the cell was stopped after {self._seconds:.1f} s, just before the call's deadline; "
-            "for a later one, give the call a timeout of its own, or raise call_timeout"
-        )
+        stopped = f"the cell was stopped after {self._seconds:.1f} s"
+        limit = self._call.request.metadata.get(_LIMIT_KEY)
+        if limit in ("call_timeout", "stream_timeout"):
+            return f"{stopped} by the host's {limit}; split the work, or have that knob raised"
+        if limit == "default" and self._timeout is None:
+            return f"{stopped} by the default call_timeout; for more time, give run a timeout"
+        if limit == "default":
+            return f"{stopped}, since its call had used up call_timeout before it began; try again"
+        stopped += ", just before the deadline of the whole call"
+        if self._timeout is None:
+            return f"{stopped}; for more time, give run a timeout, and the call no earlier deadline"
+        return f"{stopped}, which came before the cell's timeout"
 
     def _serve(self, exchange: Exchange) -> messages.Ended:
         while True:

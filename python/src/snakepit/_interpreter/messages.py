@@ -136,6 +136,8 @@ class Run(_Message):
     """Figures stay open until they are shown."""
     untold_files: list[str] = []
     """Ended names these files too, if they still exist."""
+    is_unmetered: bool = False
+    """The cell may use any CPU time."""
 
 
 class PutFile(_Message):

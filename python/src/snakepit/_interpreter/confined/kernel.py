@@ -144,7 +144,7 @@ class _Kernel:
         channel.send(messages.Ready(lacks_standby=not has_standby))
         if channel.receive() is None:
             return False
-        self._limit_cpu(self._cpu_seconds)
+        self._limit_cpu(0 if request.is_unmetered else self._cpu_seconds)
         self._standby.duck_threads.restart()
         self._folder.forget(request.untold_files)
         ended = self._cells.run(request, channel)

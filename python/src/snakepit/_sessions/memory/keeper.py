@@ -26,5 +26,5 @@ class Keeper(abc.ABC):
         """
 
     @abc.abstractmethod
-    def save_memory(self, store: Connection) -> None:
-        """Writes a checkpoint to an open connection."""
+    def save_memory(self, store: Connection) -> bool:
+        """Writes a checkpoint to an open connection, and tells whether it lacks a variable."""
