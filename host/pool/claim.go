@@ -23,6 +23,7 @@ type claim struct {
 	caller    string           // whose bound it counts against; empty: nobody's, or no call has said that since a restart
 	hasServed bool             // a tool of the adapter has had a slot, so the worker may have variables of the session
 	keptUntil time.Time        // it isn't ended before, although it's unused
+	lingers   bool             // see Pool.Linger
 	loads     loads
 }
 
@@ -100,6 +101,9 @@ func (p *Pool) refuseClaim(t *Ticket) error {
 	for c := range p.claimsInUse() {
 		if t.isHook || (t.session != "" && c.session == t.session) {
 			return nil
+		}
+		if c.lingers {
+			continue
 		}
 		all++
 		if c.countsAgainst(t.caller) {

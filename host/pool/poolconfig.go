@@ -46,6 +46,8 @@ type Config struct {
 	Memory         checkpoint.Settings
 	SessionWorkers SessionWorkers // only with Settings.PerSession
 	HostTools      []string       // patterns of the host tools that its workers may call, with * for any text; nil: all
+	Interpreter    bool           // the adapter is builtin:interpreter
+	DefaultCPUTime bool           // the operator hasn't chosen the sandbox's CPU time, so a cell with a timeout may use more
 }
 
 // SessionWorkers bounds the workers of a pool that gives each session its own. Size and Spares are then the

@@ -57,9 +57,9 @@ func (p Config) WithWorkersOf(was Config) Config {
 		p.SessionWorkers, p.Scale, p.Prefetch, p.AutoPrefetch = was.SessionWorkers, was.Scale, was.Prefetch, was.AutoPrefetch
 	}
 	if p.Settings.Sandbox != was.Settings.Sandbox {
-		p.HostTools = was.HostTools
+		p.HostTools, p.DefaultCPUTime = was.HostTools, was.DefaultCPUTime
 	}
-	p.Command, p.Settings = was.Command, was.Settings
+	p.Command, p.Settings, p.Interpreter = was.Command, was.Settings, was.Interpreter
 	return p
 }
 

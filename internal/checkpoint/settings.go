@@ -20,6 +20,8 @@ type Settings struct {
 	Interval   time.Duration // without Sync, how long a change waits for its checkpoint; zero: 5 s
 	SleepAfter time.Duration // how long an unused session stays in its worker; zero: 10 min; negative: for ever
 	Limit      int64         // bytes of one session's checkpoint; zero: 4 GiB
+	// KeepPartial keeps a session whose checkpoint lacks a variable awake beyond SleepAfter, until memory or seats run short.
+	KeepPartial bool
 }
 
 // WithDefaults fills in what is zero.

@@ -72,6 +72,12 @@ func (m Memory) Fullest() (fullest Use) {
 	return fullest
 }
 
+// IsShort reports whether the machine or the fullest cgroup has less than a quarter of its memory left.
+func (m Memory) IsShort() bool {
+	machine, cgroup := m.read("proc/meminfo"), m.Fullest()
+	return sumOf(machine, "MemAvailable:") < sumOf(machine, "MemTotal:")/4 || cgroup.Room < cgroup.Limit/4
+}
+
 // foldersIn returns the folders of a cgroup and its ancestors, if a line of mountinfo shows them. A container
 // without a cgroup namespace has only its own part of the tree mounted.
 func (m Memory) foldersIn(line, cgroup string) (folders []string) {

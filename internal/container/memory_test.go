@@ -60,3 +60,28 @@ func TestLimitAndRoomAreReadFromBothVersions(t *testing.T) {
 		}
 	}
 }
+
+func TestMemoryIsShortBelowAQuarterOfTheMachineOrTheCgroup(t *testing.T) {
+	t.Parallel()
+	pod := files{
+		"proc/self/cgroup": "0::/\n", "proc/self/mountinfo": mountV2, top + "memory.max": "1000\n", top + "memory.current": "700\n",
+		"proc/meminfo": "MemTotal:  1000 kB\nMemAvailable:   300 kB\n",
+	}
+	for _, c := range []struct {
+		have files
+		want bool
+	}{
+		{nil, false},
+		{pod, false},
+		{with(pod, files{top + "memory.current": "800\n"}), true},
+		{files{"proc/meminfo": "MemTotal:  1000 kB\nMemAvailable:   200 kB\n"}, true},
+	} {
+		root := fstest.MapFS{}
+		for name, text := range c.have {
+			root[name] = &fstest.MapFile{Data: []byte(text)}
+		}
+		if got := container.FindMemory(root).IsShort(); got != c.want {
+			t.Errorf("%v: %t", c.have, got)
+		}
+	}
+}

@@ -20,6 +20,9 @@ type dict struct {
 	hasJob   atomic.Bool
 	isEnding atomic.Bool // its worker is about to be stopped, and runs no further hook
 
+	isPartial atomic.Bool // the worker has said that its last checkpoint lacks a variable
+	isEvicted atomic.Bool // evictLingering is putting it to sleep
+
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
 	parked   sync.Map                   // the *pool.Grant of the calls in awaitMove
 

@@ -29,6 +29,7 @@ type Config struct {
 	Adopt       func(ctx context.Context, from driver.Owner) []driver.Survivor
 	Retires     func(driver.WorkerID) bool
 	Offers      func(hostTool string) bool // on this node
+	LacksMemory func() bool                // may be nil
 
 	MaxSessions, MaxSaved                                 int
 	SaveTimeout, CallTimeout, ShutdownTimeout, ResumeWait time.Duration

@@ -53,6 +53,11 @@ type dictRequest struct {
 	Call     string           `msgpack:"call,omitempty"`
 }
 
+// saveResult is the result of saveTool.
+type saveResult struct {
+	IsPartial bool `msgpack:"is_partial"`
+}
+
 // worker waits until the dict's worker takes requests.
 func (d *dict) worker(ctx context.Context) (driver.Worker, error) {
 	w := d.member.Worker()
@@ -78,7 +83,12 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 	unsaved, _ := d.unsaved()
 	r.IsLast, r.IsUnused, r.HasLoss = d.isEnding.Load(), d.isUnused(), unsaved.missedHooks > 0
 	r.IsSync = d.settings().Sync
-	_, err := ask(ctx, w, saveTool, r)
+	answer, err := ask(ctx, w, saveTool, r)
+	if err == nil {
+		var result saveResult
+		_ = msgpack.Unmarshal(answer, &result) // A whole checkpoint has no result.
+		d.isPartial.Store(result.IsPartial)
+	}
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
 		d.transition(dictMissing)
 	}

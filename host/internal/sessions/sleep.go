@@ -17,7 +17,15 @@ const (
 )
 
 // sleep takes a session out of its worker, unless it's in use.
-func (k *Keeper) sleep(ctx context.Context, d *dict) {
+func (k *Keeper) sleep(ctx context.Context, d *dict) { k.sleepIf(ctx, d, d.maySleep) }
+
+// sleepUnlessLingering is sleep for sleep_after.
+func (k *Keeper) sleepUnlessLingering(ctx context.Context, d *dict) {
+	k.sleepIf(ctx, d, func() bool { return d.maySleep() && !k.lingers(d) })
+}
+
+// sleepIf asks maySleep once the dict has its checkpoint.
+func (k *Keeper) sleepIf(ctx context.Context, d *dict, maySleep func() bool) {
 	s := d.entry.Load()
 	usedAt := s.Use(time.Now()).UsedAt
 	if d.hasHooks() {
@@ -41,7 +49,7 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 		d.postpone()
 		return
 	}
-	if !d.maySleep() {
+	if !maySleep() {
 		return
 	}
 	k.departToSleep(ctx, s, d)
@@ -75,7 +83,8 @@ func (k *Keeper) saveWithTurnKept(ctx context.Context, d *dict) error {
 	}
 	defer m.unlock()
 	k.noteMissingFiles(d)
-	if d.isClean() {
+	mayBePartial := d.saves == 0 && d.settings().KeepPartial // Only an earlier host was told.
+	if d.isClean() && !mayBePartial {
 		return nil
 	}
 	return m.saveAtRest(ctx, d, staysInWorker)

@@ -23,6 +23,7 @@ const (
 // look begins the jobs that are due. It doesn't block.
 func (k *Keeper) look(ctx context.Context, awake []*dict) {
 	k.isHurried.Store(len(awake) > 0 && k.store.IsMajorityEnding())
+	k.evictLingering(ctx, awake)
 	byWorker := map[*pool.Member][]*dict{}
 	for _, d := range awake {
 		byWorker[d.member] = append(byWorker[d.member], d)
@@ -82,8 +83,8 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	case isLost:
 		return k.noteLoss
 	case at.Record.Local(): // Its next call must not need the registry.
-	case isIdle && settings.SleepAfter > 0 && now.Sub(use.UsedAt) >= settings.SleepAfter && d.maySleep():
-		return k.sleep
+	case isIdle && settings.SleepAfter > 0 && now.Sub(use.UsedAt) >= settings.SleepAfter && d.maySleep() && !k.lingers(d):
+		return k.sleepUnlessLingering
 	case isIdle && now.Sub(use.UsedAt) >= idleBeforeSeal && !d.is(dictSealed) && !settings.Sync:
 		return k.sealIdle
 	}
