@@ -191,7 +191,7 @@ func (c *Call) failure(ctx context.Context, err error) error {
 	if leavesIDFree := c.req.Named && e.NotBegun; errdefs.FromContext(e) && !leavesIDFree {
 		e.MayHaveRun = true
 	}
-	if c.hasDefaultDeadline && e.Reason == errdefs.Deadline && e.Hint == "" {
+	if c.hasDefaultDeadline && e.Reason == errdefs.Deadline && e.Hint == "" && !c.isExtended() {
 		e.Hint = "the call has no deadline of its own, so " + c.host.of(c.isLong()).name + " was its"
 	}
 	return e

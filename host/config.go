@@ -57,6 +57,10 @@ type Config struct {
 
 	MaxCallIDs  int  // ids of named calls that are remembered at once; zero: a million
 	IDsInMemory bool // ids aren't claimed in Registry, so that a repeat may run after a stop or the loss of a node
+	// DefaultCallTimeout says that the operator hasn't chosen CallTimeout, so an interpreter's cell may ask for more.
+	DefaultCallTimeout bool
+	// LacksMemory reports whether the machine's or the container's memory is short; nil: it never is.
+	LacksMemory func() bool
 	// Retires reports whether a worker of the last host only finishes its calls, and then ends; may be nil.
 	Retires func(driver.WorkerID) bool
 }

@@ -14,16 +14,18 @@ type deadlines struct {
 // deadline is a timeout with the name and the error that say which knob it comes from.
 type deadline struct {
 	after time.Duration
+	knob  string
 	name  string
 	cause error
 }
 
 func newDeadlines(cfg Config) deadlines {
-	of := func(knob string, after time.Duration) deadline {
-		name := knob + ", " + after.String() + ","
-		return deadline{after, name, errdefs.New(errdefs.Deadline, "%s passed", name)}
-	}
-	return deadlines{call: of("call_timeout", cfg.CallTimeout), stream: of("stream_timeout", cfg.StreamTimeout)}
+	return deadlines{call: newDeadline("call_timeout", cfg.CallTimeout), stream: newDeadline("stream_timeout", cfg.StreamTimeout)}
+}
+
+func newDeadline(knob string, after time.Duration) deadline {
+	name := knob + ", " + after.String() + ","
+	return deadline{after, knob, name, errdefs.New(errdefs.Deadline, "%s passed", name)}
 }
 
 // of is the deadline of a call or of a stream.

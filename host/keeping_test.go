@@ -25,6 +25,8 @@ type keeping struct {
 	onHook func(name string, c *hosttest.Call) error
 	// endsWrite has the close hook and the stop hook add their names to the memory, as resources do at their end.
 	endsWrite bool
+	// isPartial has each save say that the checkpoint lacks a variable.
+	isPartial bool
 
 	store checkpointStore
 
@@ -256,18 +258,22 @@ func (w keepingWorker) Start(ctx context.Context, inv host.Invocation) (host.Run
 	case <-w.Done():
 		return nil, errdefs.New(errdefs.WorkerCrashed, "the worker is gone")
 	default:
-		return answered{err: w.adapter.serveMemory(w.Spec.Worker, inv)}, nil
+		return answered{err: w.adapter.serveMemory(w.Spec.Worker, inv), isPartial: w.adapter.isPartial && inv.Tool == checkpoint.SaveTool}, nil
 	}
 }
 
-// answered is a run that has ended without a result.
+// answered is a run that has ended without a result, or with that of a partial save.
 type answered struct {
 	host.Running
 
-	err error
+	err       error
+	isPartial bool
 }
 
 func (a answered) Recv(context.Context) (host.Message, error) {
+	if a.isPartial {
+		return host.Message{Last: true, Payload: []byte("\x81\xaais_partial\xc3")}, a.err
+	}
 	return host.Message{Last: true, Payload: []byte{0xc0}}, a.err
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/cells"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -52,7 +53,11 @@ func (h *Host) start(ctx context.Context, c *Call) (*Call, error) {
 // newCall makes a call and the context that bounds it.
 func (h *Host) newCall(ctx context.Context, req driver.Request) (context.Context, *Call) {
 	c := &Call{host: h, req: req, op: calls.OpOf(&req), arrived: h.clock()}
-	c.ctx.bound(ctx, h.epoch.Add(c.arrived), h.of(c.isLong())) // the host's clock was read for arrived already
+	own := h.of(c.isLong())
+	if req.Tool == cells.Tool {
+		own = c.cellDeadline(ctx, own)
+	}
+	c.ctx.bound(ctx, h.epoch.Add(c.arrived), own) // the host's clock was read for arrived already
 	c.hasDefaultDeadline = c.ctx.cause != nil
 	return &c.ctx, c
 }
@@ -315,6 +320,9 @@ func (c *Call) invocation(g *pool.Grant, turn *sessions.Turn, atHome bool) drive
 		ID: c.id, Tool: r.Tool, Payload: r.Payload, Session: r.Session, Deadline: c.ctx.deadline, Stream: r.Stream, Input: r.Input,
 		Metadata: r.Metadata, Tables: r.Tables, Declared: r.Declared, MorePayload: r.MorePayload, Revocable: g.Revocable(), InPlace: r.InPlace,
 		Identity: r.Identity,
+	}
+	if r.Tool == cells.Tool {
+		inv.Metadata = cellMetadata(g.Pool().Config(), r)
 	}
 	if turn != nil {
 		inv.Epoch, inv.Local = turn.Terms()

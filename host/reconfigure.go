@@ -27,6 +27,7 @@ func (h *Host) Reconfigure(ctx context.Context, pools []pool.Config) ([]pool.Cha
 		return nil, err
 	}
 	defer release()
+	defer h.toolPublisher.Wake() // The description of a tool may name knobs.
 	changes := h.refusedPools(pools)
 	for i := range pools {
 		p := h.pools.Named(pools[i].Name)

@@ -205,7 +205,7 @@ func (h *Host) ownTools(pool string) []driver.OfferedTool {
 	for _, p := range h.pools.Serving() {
 		if t := p.Tools(); t != nil && (pool == "" || pool == p.Name()) {
 			for tool := range t.All() {
-				list = append(list, driver.OfferedTool{Tool: *tool, Pool: p.Name()})
+				list = append(list, driver.OfferedTool{Tool: h.described(p.Config(), *tool), Pool: p.Name()})
 			}
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/cells"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
@@ -220,8 +221,11 @@ func (w *worker) beginConfinedCall(ctx context.Context, req *lane.Request) {
 	if w.proc.sandbox.Supervised {
 		whenOver(req, w.watchdog.WatchRoom())
 	}
-	if req.Tool == checkpoint.SaveTool || req.Tool == checkpoint.LoadTool {
-		w.excuseCheckpoint(ctx, req)
+	// What a checkpoint takes depends on all earlier calls, and a worker that is ended for it would lose them.
+	isCheckpoint := req.Tool == checkpoint.SaveTool || req.Tool == checkpoint.LoadTool
+	isUnmeteredCell := w.proc.sandbox.Supervised && req.Tool == cells.Tool && req.Metadata[cells.UnmeteredKey] != ""
+	if isCheckpoint || isUnmeteredCell {
+		w.excuse(ctx, req)
 	}
 	w.proc.log.allowance.renew()
 	if w.proc.isUntrusted() {
@@ -229,9 +233,8 @@ func (w *worker) beginConfinedCall(ctx context.Context, req *lane.Request) {
 	}
 }
 
-// excuseCheckpoint lets a request use the CPU until it's over, or until the host gives it up. What a checkpoint
-// takes depends on all earlier calls, and a worker that is ended for it would lose them.
-func (w *worker) excuseCheckpoint(ctx context.Context, req *lane.Request) {
+// excuse lets a request use the CPU until it's over, or until the host gives it up.
+func (w *worker) excuse(ctx context.Context, req *lane.Request) {
 	end := sync.OnceFunc(w.watchdog.Excuse())
 	var stop func() bool
 	if req.Deadline.IsZero() {

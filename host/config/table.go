@@ -234,13 +234,13 @@ func callKnobs() []Knob {
 				{"grpc_command_timeout", Milliseconds},
 				{"grpc_client_execute_timeout", Milliseconds},
 			}, Kind: Duration, Default: "30s", Min: "1ms", Max: "720h", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "The deadline of a call whose caller gives none. It includes the time in the queue.",
+			Text: "The deadline of a call whose caller gives none. It includes the time in the queue. Unless you set it or a `timeout_profile`, the `timeout` of an interpreter's cell is added to it, up to `stream_timeout`.",
 			slot: in(func(s *Settings) *time.Duration { return &s.CallTimeout }),
 		},
 		{
 			Name: "stream_timeout", Aliases: []Alias{{"pool_streaming_timeout", Milliseconds}, {"grpc_worker_stream_timeout", Milliseconds}},
 			Kind: Duration, Default: "15m", Min: "1ms", Max: "720h", Words: forever(), Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "The deadline of a stream whose caller gives none. It includes the time in the queue.",
+			Text: "The deadline of a stream whose caller gives none. It includes the time in the queue. It's also the most that an interpreter's cell can ask for.",
 			slot: in(func(s *Settings) *time.Duration { return &s.StreamTimeout }),
 		},
 		{

@@ -17,7 +17,7 @@ func memoryKnobs() []Knob {
 		},
 		{
 			Name: "sleep_after", Kind: Duration, Default: "10m", Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "A session's memory leaves its worker when the session has had no call for this long. The next call loads it from its checkpoint.",
+			Text: "A session's memory leaves its worker when the session has had no call for this long. The next call loads it from its checkpoint. Unless you set it, an interpreter with a variable that can't be saved stays awake until memory or seats run short.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SleepAfter }),
 		},
 		{

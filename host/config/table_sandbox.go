@@ -27,7 +27,7 @@ func sandboxKnobs() []Knob {
 		},
 		{
 			Name: "sandbox_cpu_time", Kind: Duration, Default: "1m", Min: "1s", Max: "720h", Words: []Word{{"unlimited", Forever}}, Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "How much CPU time the processes in a sandbox may use from the start of one call to the start of the next. The time for writing and loading a checkpoint doesn't count, and an idle worker may use 2 % of a CPU. The interpreter's copies for a rollback do count.",
+			Text: "How much CPU time the processes in a sandbox may use from the start of one call to the start of the next. The time for writing and loading a checkpoint doesn't count, and an idle worker may use 2 % of a CPU. The interpreter's copies for a rollback do count. Unless you set it, it doesn't apply to an interpreter's cell that has a `timeout`.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SandboxCPUTime }),
 		},
 		{

@@ -31,6 +31,7 @@ func poolConfig(p config.Pool, folder string, besideAdapter bool) (host.PoolConf
 // withWorkers is poolConfig for workers whose command and settings are known.
 func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) host.PoolConfig {
 	k := p.Settings
+	isInterpreter := k.Adapter == "builtin:interpreter"
 	return host.PoolConfig{
 		Name: p.Name, Command: cmd, Settings: settings,
 		Size: k.PoolSize, Spares: k.SpareWorkers, Scale: scale(k),
@@ -51,8 +52,10 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 		Memory: checkpoint.Settings{
 			Sync: k.SessionDurability == "sync", Interval: k.CheckpointInterval,
 			SleepAfter: unbounded(k.SleepAfter, config.Forever, -1), Limit: k.MaxSessionMemory,
+			KeepPartial: isInterpreter && p.Origin("sleep_after") == (config.Origin{}),
 		},
 		SessionWorkers: sessionWorkers(p), HostTools: hostTools(k),
+		Interpreter: isInterpreter, DefaultCPUTime: isInterpreter && p.Origin("sandbox_cpu_time") == (config.Origin{}),
 	}
 }
 

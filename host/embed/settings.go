@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster"
@@ -13,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/container"
 	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -180,9 +182,16 @@ func fileError(name string, err error) error {
 // network: an election there takes one second.
 const quorumWait = 2 * time.Second
 
+// choosesCallTimeout reports whether the operator has set call_timeout, also by a timeout_profile.
+func choosesCallTimeout(c *config.Config) bool {
+	origin := c.Origin("call_timeout")
+	return origin != (config.Origin{}) && origin != (config.Origin{Kind: config.Derived, Name: "queue_timeout"})
+}
+
 // engineConfig translates the settings into the engine's.
 func (h *Host) engineConfig(l host.Launcher) host.Config {
 	k := h.set.host
+	memory := sync.OnceValue(func() container.Memory { return container.FindMemory(os.DirFS("/")) })
 	cfg := host.Config{
 		Node: k.Node, Pools: h.set.pools, Launcher: l, Logger: h.logger, Events: h.telemetry.PoolEvent, Tracer: h.telemetry.Tracer(),
 		CallTimeout: k.CallTimeout, StreamTimeout: k.StreamTimeout, ShutdownTimeout: k.ShutdownTimeout, LeaveWait: k.UpgradeWait,
@@ -192,6 +201,8 @@ func (h *Host) engineConfig(l host.Launcher) host.Config {
 		MaxCallIDs: k.MaxCallIDs, IDsInMemory: k.CallIDs == "memory",
 		LaunchLimit: k.LaunchLimit, HostToolLimit: k.HostToolLimit,
 		Machine: h.machine(), SaveTimeout: k.SaveTimeout, MaxSaved: orNone(int(k.MaxSaved)),
+		DefaultCallTimeout: !choosesCallTimeout(h.set.loaded),
+		LacksMemory:        func() bool { return memory().IsShort() },
 	}
 	if h.hasPage() {
 		cfg.OnFailure = h.activity.Journal.AddFailure

@@ -206,3 +206,24 @@ func TestThreadsAreZeroUnlessSomebodyHasSetThem(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyDefaultLimitsYieldToACell(t *testing.T) {
+	t.Parallel()
+	python := "python=" + filepath.Join(adapterFolder(t), "env")
+	for knob, want := range map[string][3]bool{
+		"queue_timeout=1m":                  {true, true, true},
+		"call_timeout=30s":                  {false, true, true},
+		"timeout_profile=production_strict": {false, true, true},
+		"sandbox_cpu_time=1m":               {true, false, true},
+		"sleep_after=10m":                   {true, true, false},
+	} {
+		s, err := loadSettings(Config{Adapter: "builtin:interpreter", Set: []string{python, knob}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := s.pools[0]
+		if got := [3]bool{!choosesCallTimeout(s.loaded), p.DefaultCPUTime, p.Memory.KeepPartial}; got != want || !p.Interpreter {
+			t.Errorf("%s: %v", knob, got)
+		}
+	}
+}

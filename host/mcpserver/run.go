@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 	"github.com/snakepit-go/snakepit/host/jsontool"
+	"github.com/snakepit-go/snakepit/internal/cells"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/internal/tooltypes"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -53,7 +54,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcptool.Jo
 		if job.Task && n.stdio == nil {
 			run = detached(run, in.starts)
 		}
-		payload, err := n.runInTurn(ctx, run, job, req)
+		payload, err := n.runInTurn(ctx, run, job, in.tool.Tool, req)
 		if err != nil {
 			return mcptool.Failed(n.replaceExpired(ctx, c, req, err))
 		}
@@ -84,10 +85,10 @@ func requestOf(c *client, in invocation) (req driver.Request, err error) {
 }
 
 // runInTurn makes a call, and queues it again while it waits behind its client's other calls.
-func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcptool.Job, req driver.Request) (payload []byte, err error) {
+func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcptool.Job, tool driver.Tool, req driver.Request) (payload []byte, err error) {
 	began := time.Now()
 	for {
-		attempt, cancel := n.boundAttempt(ctx, job)
+		attempt, cancel := n.boundAttempt(ctx, job, tool, req)
 		err = run(attempt, req, func(m driver.Message) error {
 			if p := m.Progress; p != nil {
 				job.Note(mcptool.Note{Progress: &driver.Progress{Done: tooltypes.Finite(p.Done), Total: tooltypes.Finite(p.Total), Message: p.Message}})
@@ -112,9 +113,12 @@ func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcptool.Job, r
 
 // boundAttempt gives a call on the command's own host the time of the client's other calls too. An adapter with batches
 // takes more calls than it has slots, so a call may wait in its worker, where its deadline is running.
-func (n *node) boundAttempt(ctx context.Context, job *mcptool.Job) (context.Context, context.CancelFunc) {
+func (n *node) boundAttempt(ctx context.Context, job *mcptool.Job, tool driver.Tool, req driver.Request) (context.Context, context.CancelFunc) {
 	calls := n.jobs.Count(job.Owner)
 	if _, hasDeadline := ctx.Deadline(); hasDeadline || !n.OwnsHost || calls < 2 {
+		return ctx, func() {}
+	}
+	if req.Tool == cells.Tool && toolhints.Of(tool).Cell && cells.AskedTime(req) > 0 { // The host gives it that time.
 		return ctx, func() {}
 	}
 	each := min(n.Knobs.CallTimeout, n.longTimeout())

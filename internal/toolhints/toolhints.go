@@ -33,6 +33,7 @@ type Hints struct {
 	Destructive *bool  `json:"destructive"` // it may delete or overwrite; nil: unknown
 	OpenWorld   *bool  `json:"open_world"`  // it reaches outside systems, such as the web; nil: unknown
 	Task        bool   `json:"task"`        // MCP clients may run it as a task
+	Cell        bool   `json:"cell"`        // it runs the cells of builtin:interpreter
 
 	Kind      Kind   `json:"kind"`
 	URI       string `json:"uri"`       // of a resource: its address, or a template of RFC 6570

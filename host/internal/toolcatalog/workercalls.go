@@ -58,7 +58,7 @@ func (t *HostTools) claim(name string) (*HostTool, error) {
 	}
 	tool := t.Find(name)
 	if tool == nil || !tool.Exposed {
-		return nil, hostToolNotFound(name, t.callableNames())
+		return nil, hostToolNotFound(name, t.CallableNames())
 	}
 	select {
 	case t.running <- struct{}{}:
@@ -151,7 +151,8 @@ func (t *HostTools) callable() []driver.OfferedTool {
 	return slices.DeleteFunc(list, IsRelay)
 }
 
-func (t *HostTools) callableNames() iter.Seq[string] {
+// CallableNames gives the names of the host tools that workers may call, sorted.
+func (t *HostTools) CallableNames() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, x := range t.callable() {
 			if !yield(x.Name) {
