@@ -6,7 +6,7 @@ import itertools
 import os
 import tempfile
 import textwrap
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import pytest
@@ -213,13 +213,38 @@ def test_new_log_of_a_database_is_refused_since_it_would_outlast_the_old_files(s
     assert session.wake(f"self.db = connect({wal}, {TABLE}); {COUNT}").run("self.n") == 1
     session.host.run("self.db.close()")
     session.start(f"self.db = connect({TABLE}, 'delete from t')")
-    assert "has made 'db-wal'" in session.load().message
+    assert "has written 'db-wal'" in session.load().message
 
 
 def test_setup_that_moves_the_data_is_refused_since_the_old_file_would_come_back(session):
     session.start().run("Path('old').write_text('1')")
     session.start("Path('old').exists() and os.rename('old', 'new')")
-    assert "removed the session's 'old', and has made 'new'" in session.load().message
+    assert "removed the session's 'old', and has written 'new'" in session.load().message
+
+
+def test_setup_that_moves_the_data_into_another_file_is_refused(session):
+    session.start().run("[Path('old').write_text('1'), Path('db').touch()]")
+    session.start("Path('db').write_text(Path('old').read_text()); os.remove('old')")
+    assert "has written 'db'" in session.load().message
+
+
+THREAD = "threading.Thread(target=threading.Event().wait, name='saver', daemon=True).start()"
+
+
+def test_no_second_instance_runs_beside_a_thread_of_the_first(session):
+    session.start().run("os.mkdir('d')")
+    session.start(methods=f"def __init__(self): {THREAD}")
+    assert "constructor has started the thread 'saver'" in session.load().message
+
+
+def test_no_setup_is_repeated_beside_a_thread_of_an_earlier_one(session):
+    session.start().run("os.mkdir('d')")
+    host = session.start(f"{THREAD}; os.mkdir('d')")
+    assert "FileExistsError" in session.load().message
+    with suppress(EOFError, ConnectionError, AssertionError):  # the lane ends
+        session.load()
+    assert host.worker.process.wait() == 1
+    assert "'saver' of an earlier setup" in host.worker.stderr()
 
 
 def test_log_of_duckdb_is_not_put_back_under_its_connection(session):

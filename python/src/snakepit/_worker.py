@@ -27,6 +27,7 @@ from snakepit._api import context, editions
 from snakepit._api.tool import DefinitionError
 from snakepit._calls import pathhint, wire
 from snakepit._calls.dispatch import Dispatcher
+from snakepit._calls.leftthreads import LeftThreads
 from snakepit._calls.runners import ThreadRunner
 from snakepit._lane.attachment import Attachment
 from snakepit._lane.listener import LaneListener, bind_beside
@@ -245,11 +246,18 @@ class _Worker:
     def _defer_setup(self, folder: Path, collect: Callable[[], Toolbox]) -> Toolbox:
         from snakepit._calls.latesetup import LateSetup  # noqa: PLC0415  others start without it
 
-        deferred = self._deferred = _adapter.Deferred(collect, self._loop)
+        threads = LeftThreads()
+        with threads.noting():
+            deferred = self._deferred = _adapter.Deferred(collect, self._loop)
         if _adapter.has_setup(deferred.toolbox):
             deferred.toolbox.resources.preload()
-            on_main = self._runner.run_on_main
-            self._late_setup = LateSetup(folder, deferred, on_main, creations.skipped_below)
+            self._late_setup = LateSetup(
+                folder,
+                deferred,
+                self._runner.run_on_main,
+                skipping_creations=creations.skipped_below,
+                of_constructor=threads,
+            )
         else:
             deferred.set_up()
         return deferred.toolbox

@@ -11,12 +11,14 @@ would count against the worker's limits.
 from __future__ import annotations
 
 import logging
+import os
 import threading
 from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol
 
 from snakepit import errors
 from snakepit._calls import wire
+from snakepit._calls.leftthreads import LeftThreads
 from snakepit._sessions.memory import restorefiles
 from snakepit._sessions.memory.setupchanges import Restored
 from snakepit._sessions.memory.setupfiles import SetupFiles, named
@@ -53,7 +55,9 @@ class LateSetup:
         folder: Path,
         adapter: _Adapter,
         on_main: Callable[[Callable[[], None]], None],
+        *,
         skipping_creations: Callable[[Path], AbstractContextManager[None]],
+        of_constructor: LeftThreads,
     ) -> None:
         """Runs nothing yet.
 
@@ -62,7 +66,9 @@ class LateSetup:
             adapter: is set up, and closed if files arrive.
             on_main: runs a function on the main thread, and waits for it.
             skipping_creations: lets a block make what exists in a folder.
+            of_constructor: the threads of the instance that has described the tools.
         """
+        self._of_constructor, self._of_setup = of_constructor, LeftThreads()
         self._skipping_creations = skipping_creations
         self._folder, self._adapter, self._on_main = folder, adapter, on_main
         self._left_open = SetupFiles(advice=_ADVICE)
@@ -110,12 +116,21 @@ class LateSetup:
             return _put_back(folder, index_size, fill)  # what the import has written stays
         self._is_restoring = True
         self._run(call, self._adapter.close)
+        if (thread := self._of_constructor.survivor()) is not None:
+            text = f"the adapter's constructor has started the thread {thread!r} without the files"
+            raise errors.InternalError(text, hint="the checkpoint is kept; start it in setup")
         self._left_open.note(folder, only_written=True)
         return restorefiles.restore(folder, index_size, fill)
 
     def _set_up(self, call: Call) -> None:
+        if (thread := self._of_setup.survivor()) is not None:
+            _logger.error(
+                "the worker ends, since the thread %r of an earlier setup runs on", thread
+            )
+            os._exit(1)  # the host gives the session a new one
         failure = self._attempt(call, self._adapter.set_up)
-        if failure is not None and self._is_restoring and _is_for_existing(failure):
+        may_repeat = failure is not None and self._is_restoring and _is_for_existing(failure)
+        if may_repeat and self._of_setup.survivor() is None:
             failure = self._attempt(call, self._set_up_over_existing)
         if failure is not None:
             _logger.error("%s", failure.traceback)  # with an exception, a deploy would hide it
@@ -128,7 +143,8 @@ class LateSetup:
 
     def _attempt(self, call: Call, step: Callable[[], None]) -> errors.RemoteException | None:
         try:
-            self._run(call, step)
+            with self._of_setup.noting():
+                self._run(call, step)
         except (Exception, SystemExit) as e:  # noqa: BLE001  it's the adapter's code
             failure = wire.describe(e)
         else:
@@ -146,9 +162,12 @@ class LateSetup:
         of_setup = SetupFiles(advice=_ADVICE)
         of_setup.note(self._folder)
         # Setup may have moved data. With the old files back, each later one would do that again.
-        if added and not all(map(of_setup.is_appended_to, damaged)):
-            old, new = named(damaged, self._folder), named(added, self._folder)
-            text = f"setup has changed or removed the session's {old}, and has made {new}"
+        sources = [path for path in damaged if not of_setup.is_appended_to(path)]
+        written = [path for path in sources if os.path.lexists(path)]
+        targets = added or (written if written != sources else [])
+        if sources and targets:
+            old, new = named(sources, self._folder), named(targets, self._folder)
+            text = f"setup has changed or removed the session's {old}, and has written {new}"
             raise errors.InternalError(text, hint=f"the checkpoint is kept; {_ADVICE}")
         image = read(_put_back)
         of_setup.check()
