@@ -29,7 +29,7 @@ func TestGuidesWorkAsWritten(t *testing.T) {
 		"docs/adapters.md":        (*place).usePlainPython,
 		"docs/environments.md":    (*place).useUV,
 		"docs/sessions.md":        (*place).useOurEnvironment,
-		"docs/interpreter.md":     (*place).useOurEnvironment,
+		"docs/interpreter.md":     (*place).useOurEnvironmentAndAnIndex,
 		"docs/models.md":          (*place).useOurEnvironment,
 		"docs/testing.md":         (*place).useOurEnvironment,
 		"docs/http.md":            (*place).useOurEnvironment,
@@ -127,6 +127,13 @@ func (p *place) useOurEnvironment(t *testing.T) {
 	bin := filepath.Dir(program.Python(t))
 	p.env = append(p.env, "VIRTUAL_ENV="+filepath.Dir(bin), "PATH="+filepath.Dir(binary)+":"+bin+":"+os.Getenv("PATH"), "TMPDIR="+p.dir)
 	p.env = append(p.env, "no_proxy=*") // These pages install nothing, and curl must reach the host directly.
+}
+
+// useOurEnvironmentAndAnIndex is for a page whose pools install packages.
+func (p *place) useOurEnvironmentAndAnIndex(t *testing.T) {
+	t.Helper()
+	p.useOurEnvironment(t)
+	p.env = append(p.env, "no_proxy="+os.Getenv("no_proxy"), "XDG_CACHE_HOME="+p.dir+"/cache")
 }
 
 // link puts a program on the PATH of usePlainPython.

@@ -34,6 +34,12 @@ def texts(result):
         ("import asyncio\nawait asyncio.sleep(0, 4)", "", "4"),
         ("%%capture\nawait asyncio.sleep(0)", "", None),
         ("%%bash\necho 1", "1\n", None),
+        ("%mkdir d\n%cd -q d\n%cd -q ..", "", None),
+        (
+            "%precision 2\nz = 1\n%xdel z\n%reset_selective -f nothing\n%precision\n1 / 4",
+            "",
+            "0.25",
+        ),
         ("display([1])", "[1]\n", None),
         ("!pip install tea", "", None),
         ("import sys; sys.exit(0)", "", None),

@@ -9,6 +9,7 @@ import warnings
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from IPython.core.interactiveshell import ExecutionResult
 from IPython.display import display
 
 from snakepit._interpreter import messages
@@ -117,7 +118,7 @@ class Notebook:
             if other is not failure:
                 sys.stderr.write(tracebacks.describe(other, self._request.max_value).traceback)
         self._shell.failures.clear()
-        self._shell.last_execution_result = None
+        self._shell.last_execution_result = ExecutionResult(None)
         # %%bash leaves a thread, for which each rollback would have to copy the variables.
         scripts = self._shell.magics_manager.registry.get("ScriptMagics")
         if getattr(scripts, "event_loop", None) is not None and not scripts.bg_processes:

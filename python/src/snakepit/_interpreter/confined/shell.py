@@ -136,7 +136,7 @@ def instance() -> Shell:
             display_pub_class=_Publisher,
         )
     atexit.unregister(shell.atexit_operations)
-    shell.failures = []
+    shell.failures, shell.db = [], {}  # %cd keeps its history there
     globals()["made"] = shell  # a variable that holds it comes back as the next kernel's
     moduleobjects.note(__name__)
     return shell
