@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -56,25 +57,33 @@ func (h *Host) isCell(ctx context.Context, r driver.Request) bool {
 	if p := h.sessions.PoolOf(r.Session); p != nil {
 		name = cmp.Or(name, p.Name())
 	}
+	isOrdinary := false // A pool here has such a tool, so its calls needn't search the catalog.
 	for _, p := range h.pools.Serving() {
-		if p.Config().Interpreter && (name == "" || name == p.Name()) {
+		if name != "" && name != p.Name() {
+			continue
+		}
+		if p.Config().Interpreter {
 			return true
 		}
+		if tools := p.Tools(); tools != nil && tools.Find(r.Tool) != nil {
+			isOrdinary = true
+		}
 	}
-	return slices.ContainsFunc(h.catalog.Named(r.Tool), func(t driver.NodeTool) bool {
+	return !isOrdinary && slices.ContainsFunc(h.catalog.Named(r.Tool), func(t driver.NodeTool) bool {
 		return (name == "" || name == t.Pool) && toolhints.Of(t.Tool).Cell
 	})
 }
 
-// cellMetadata frees a cell with a timeout from a sandbox_cpu_time that the operator hasn't set. A caller's own entry
-// for that is dropped.
-func cellMetadata(conf *pool.Config, r driver.Request) map[string]string {
+// cellMetadata frees a cell with a timeout from a sandbox_cpu_time that the operator hasn't set, if it ends within
+// stream_timeout. A caller's own entry for that is dropped.
+func (c *Call) cellMetadata(conf *pool.Config, r driver.Request) map[string]string {
 	if !conf.Interpreter {
 		return r.Metadata
 	}
 	metadata := maps.Clone(r.Metadata)
 	delete(metadata, cells.UnmeteredKey)
-	if conf.DefaultCPUTime && cells.AskedTime(r) > 0 {
+	deadline, _ := c.ctx.Deadline()
+	if asked := cells.AskedTime(r); conf.DefaultCPUTime && asked > 0 && min(asked, time.Until(deadline)) <= c.host.cfg.StreamTimeout {
 		return withEntry(metadata, cells.UnmeteredKey, "1")
 	}
 	return metadata

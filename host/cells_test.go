@@ -60,6 +60,9 @@ func TestCellGetsTheTimeThatItAsksFor(t *testing.T) {
 		ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
 		defer cancel()
 		r.wantTerms(ctx, host.Request{}, 120, cellTerms{time.Minute, "", true})
+		long, cancel := context.WithTimeout(r.Context(), time.Hour)
+		defer cancel()
+		r.wantTerms(long, host.Request{}, 3000, cellTerms{time.Hour, "", false})
 	})
 }
 

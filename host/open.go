@@ -322,7 +322,7 @@ func (c *Call) invocation(g *pool.Grant, turn *sessions.Turn, atHome bool) drive
 		Identity: r.Identity,
 	}
 	if r.Tool == cells.Tool {
-		inv.Metadata = cellMetadata(g.Pool().Config(), r)
+		inv.Metadata = c.cellMetadata(g.Pool().Config(), r)
 	}
 	if turn != nil {
 		inv.Epoch, inv.Local = turn.Terms()

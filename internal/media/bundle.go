@@ -1,6 +1,7 @@
 package media
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -18,6 +19,14 @@ func Unseen(bundles []map[string]string) (all []string) {
 		}
 	}
 	return all
+}
+
+// Prose returns the Markdown or LaTeX of a bundle whose plain text says nothing, or else "".
+func Prose(bundle map[string]string) string {
+	if hasContent(bundle["text/plain"]) {
+		return ""
+	}
+	return cmp.Or(bundle["text/markdown"], bundle["text/latex"])
 }
 
 // unseen is empty if the bundle's picture or its text will do, as the text of a data frame does.

@@ -40,6 +40,7 @@ def texts(result):
             "",
             "0.25",
         ),
+        ("display({f'a/{i}': '' for i in range(65)}, raw=True)", "", None),
         ("display([1])", "[1]\n", None),
         ("!pip install tea", "", None),
         ("import sys; sys.exit(0)", "", None),

@@ -56,6 +56,7 @@ def test_settings_survive_each_sleep(nb):
 def test_seed_survives_and_a_setting_that_cannot_be_saved_is_named(nb):
     nb.value("import random, threading, warnings; random.seed(7)")
     nb.value("warnings.filters.append(('ignore', None, Warning, None, threading.Lock()))")
+    nb.value("import io; detached = io.TextIOWrapper(io.BytesIO()); detached.detach();")
     nb.sleep()
     result = nb.run("random.random() == random.Random(7).random()")
     assert result.data is True

@@ -16,6 +16,9 @@ import (
 const unseenAdvice = ". You aren't sent that, and the user sees it only if the client shows this result's outputs. " +
 	"To be sure, show a PNG or print text."
 
+// maxProse is how many bytes of a cell's Markdown and LaTeX a model gets.
+const maxProse = 64 << 10
+
 // withoutBundles returns the result of a cell as a model reads it: with a sentence in place of outputs, and without data,
 // which repeats value, and the empty fields. It returns any result without outputs as it is.
 func withoutBundles(t driver.Tool, payload []byte) []byte {
@@ -28,10 +31,19 @@ func withoutBundles(t driver.Tool, payload []byte) []byte {
 		return payload
 	}
 	var bundles []map[string]string
+	var prose []string
+	room := maxProse
 	for _, output := range *cell.Outputs {
-		bundles = append(bundles, output.Bundle)
+		if text := media.Prose(output.Bundle); text != "" && len(text) <= room {
+			prose, room = append(prose, text), room-len(text)
+		} else {
+			bundles = append(bundles, output.Bundle)
+		}
 	}
 	members, err := membersForModel(payload)
+	if len(prose) > 0 {
+		members = append(members, "shown_texts", prose)
+	}
 	if unseen := media.Unseen(bundles); len(unseen) > 0 {
 		members = append(members, "shown", "The cell has shown "+strings.Join(unseen, ", ")+unseenAdvice)
 	}

@@ -41,6 +41,7 @@ func TestOnlyAResultWithDeclaredOutputsIsShortened(t *testing.T) {
 		want   string
 	}{
 		{withBundles, map[string]any{"data": nil, "outputs": []any{}}, `{}`},
+		{withBundles, map[string]any{"outputs": []interpreter.Output{{Bundle: map[string]string{"text/markdown": "# 42"}}}}, `{"shown_texts":["# 42"]}`},
 		{withBundles, map[string]any{"data": nil}, `{"data":null}`},
 		{withBundles, map[string]any{"outputs": 1}, `{"outputs":1}`},
 		{withBundles, []any{[]any{}}, `[[]]`},

@@ -22,6 +22,8 @@ MAX_EXPLANATIONS: Final = 20
 MAX_PICTURE: Final = 16 << 20
 MAX_SHOWN: Final = 24 << 20
 """The bytes of all bundles of a cell. The largest picture fits in base64."""
+MAX_FORMS: Final = 64
+"""How many media types a bundle has."""
 MAX_HOST_CALL: Final = 32 << 20
 
 Count = Annotated[int, msgspec.Meta(ge=0, le=1 << 40)]
@@ -233,7 +235,7 @@ class Shown(_Message):
     """An output of edition 2. Is answered by Proceed, once what was printed before it is read."""
 
     kind: Literal["display", "value", "update", "clear", "clear_later"]
-    bundle: Annotated[dict[Name, str], msgspec.Meta(max_length=64)] = {}
+    bundle: Annotated[dict[Name, str], msgspec.Meta(max_length=MAX_FORMS)] = {}
     name: Name = ""
     """An update replaces the outputs with its name."""
 

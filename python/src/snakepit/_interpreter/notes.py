@@ -74,7 +74,7 @@ def of_news(news: News) -> list[str]:
             "The variables are restored copies, so sets may have another order. "
             "Seeds, os.environ, filters of warnings, and the options and styles of numpy, pandas "
             "and matplotlib are kept. Other settings inside modules are reset, "
-            "and what cells have registered with them. "
+            "and what cells have registered with them. The history of values, such as _, is empty. "
             "A sleep or a move also loses the files in the temporary folder and in HOME."
         )
     if news.has_ended_background:

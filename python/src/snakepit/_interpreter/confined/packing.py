@@ -106,7 +106,10 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
 
 def _is_closed(value: Any) -> bool:
     """Tells what ``with open(…) as f`` has left, which nobody misses."""
-    return type(value) in _FILES and bool(value.closed)
+    try:
+        return type(value) in _FILES and bool(value.closed)
+    except ValueError:  # its buffer is detached
+        return True
 
 
 def _pickled_settings(

@@ -143,7 +143,8 @@ def instance() -> Shell:
 
 
 def _as_texts(bundle: dict[str, Any]) -> dict[str, str]:
-    return {str(kind): _as_text(kind, form) for kind, form in bundle.items()}
+    forms = list(bundle.items())[: messages.MAX_FORMS]
+    return {str(kind)[:256]: _as_text(kind, form) for kind, form in forms}
 
 
 def _as_text(kind: str, form: object) -> str:
