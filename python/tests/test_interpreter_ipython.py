@@ -41,6 +41,8 @@ def texts(result):
             "0.25",
         ),
         ("display({f'a/{i}': '' for i in range(65)}, raw=True)", "", None),
+        ("exit()", "", None),
+        ("import multiprocessing as m\nm.get_start_method()", "", "'fork'"),
         ("display([1])", "[1]\n", None),
         ("!pip install tea", "", None),
         ("import sys; sys.exit(0)", "", None),
@@ -128,6 +130,8 @@ def test_figure_is_a_picture_unless_it_is_empty(nb):
         ["text/plain"],
     ]
     assert (len(result.images), result.stdout) == (1, "1\n")
+    frames = "for i in range(3):\n    clear_output(wait=True); plt.plot([i]); plt.show()"
+    assert len(nb.run(frames).images) == 1
     assert nb.run("plt.figure();").images == []
     assert nb.run("plt.plot([1]);", console=True).images == []
     assert len(nb.run("plt.show()", console=True).images) == 1
@@ -147,6 +151,7 @@ def test_variables_and_functions_with_magics_survive_a_sleep():
         nb.value(
             "def f():\n    x = !echo 1\n    return x[0] + 1\nip = get_ipython()\nopen('f', 'w')"
         )
+        nb.value("ip.ast_node_interactivity = 'all'")
         nb.sleep()
         result = nb.run("assert ip is get_ipython(); f()")
         assert (result.state, result.not_kept, result.error["type"]) == (
@@ -155,6 +160,7 @@ def test_variables_and_functions_with_magics_survive_a_sleep():
             "TypeError",
         )
         assert "return x[0] + 1" in result.error["traceback"]
+        assert nb.run("1\n2").value == "1\n2"
         assert not nb.value("import sys; [m for m in sys.modules if 'imitation' in m]")
 
 

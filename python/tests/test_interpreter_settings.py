@@ -69,6 +69,8 @@ def test_timeout_shows_the_running_lines_and_a_finished_bar_costs_nothing(nb):
     lines = result.error["traceback"].splitlines()
     assert (lines[2::2], result.stderr) == (["    wait()", "    time.sleep(60)"], "")
     assert nb.value("next(g)") == 5
+    result = nb.run("import asyncio\nawait asyncio.sleep(60)", timeout=0.3)
+    assert result.error["traceback"] == "The cell was waiting at an await.\n"
 
 
 def test_description_names_the_libraries_and_the_readable_folders(tmp_path):

@@ -3,7 +3,8 @@
 ``data`` is null unless the value consists of ``None``, booleans, numbers, texts, lists, tuples,
 dicts with text keys and numpy's arrays. NaN and ``NaT`` become null, and dates ISO 8601 texts.
 ``images`` also has the objects with ``_repr_png_``, ``_repr_jpeg_`` or ``_repr_mimebundle_``, and
-``stdout`` the text of whatever else a cell displays. Only ``outputs`` follows ``clear_output``.
+``stdout`` the text of whatever else a cell displays. ``clear_output`` empties ``outputs`` and
+``images``.
 Output that is written between two cells comes with the next one.
 
 A text beyond ``max_output`` loses its middle, and such ``data`` is null. A result has at most 20
@@ -80,7 +81,9 @@ class CellRun:
         self._is_console = False
         self._code = ""
         self._room = min(messages.MAX_SHOWN, call.link.max_payload // 2)
-        self._sequence = None if editions.infers() else shown.Sequence(outputs, self._room)
+        self._sequence = (
+            None if editions.infers() else shown.Sequence(outputs, self._room, self._images.clear)
+        )
         self._in_order: list[results.Output] = []
 
     @property

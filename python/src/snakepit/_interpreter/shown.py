@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Final
 from snakepit._interpreter import results
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from snakepit._interpreter.messages import Shown
     from snakepit._interpreter.output import Output
 
@@ -35,8 +37,11 @@ class _Bundle:
 class Sequence:
     """The outputs of one cell. A kernel waits after each bundle, until its streams are read."""
 
-    def __init__(self, streams: tuple[Output, Output], room: int) -> None:
+    def __init__(
+        self, streams: tuple[Output, Output], room: int, on_clear: Callable[[], None]
+    ) -> None:
         """Takes how many characters all bundles may have."""
+        self._on_clear = on_clear
         self.has_left_out = False
         self._read = dict.fromkeys(streams, 0)
         self._room = room
@@ -109,3 +114,4 @@ class Sequence:
     def _clear(self) -> None:
         self._parts, self._size = [], 0
         self.has_left_out = self._clears_at_next = False
+        self._on_clear()

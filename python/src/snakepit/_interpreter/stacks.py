@@ -17,7 +17,10 @@ def traceback_of(written: str, name: str, lines: list[str]) -> str:
     It reads no file, since the kernel has chosen the names.
     """
     frames = _FRAME.findall(written.rpartition(_HEAD)[2])[::-1]
-    first = next((i for i, frame in enumerate(frames) if frame[0].startswith("<cell ")), 0)
+    first = next((i for i, frame in enumerate(frames) if frame[0].startswith("<cell ")), None)
+    if first is None:  # a coroutine that waits is on no stack
+        is_waiting = any("/asyncio/" in file for file, *_ in frames)
+        return "The cell was waiting at an await.\n" if is_waiting else ""
     text = ""
     for file, number, function in frames[first:]:
         if any(part in file for part in _OF_RUNNERS):

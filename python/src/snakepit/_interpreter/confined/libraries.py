@@ -69,6 +69,10 @@ def _set_up(name: str) -> None:
             vars(module)["set_option"]("display.max_columns", 20)
         elif name == "tqdm.std":  # each rollback would copy the variables for its idle thread
             vars(module)["tqdm"].monitor_interval = 0
+        elif name == "multiprocessing" and sys.platform == "linux":
+            # Only a fork has the cells' functions, and the newer default needs a socket.
+            context = vars(module)["context"]
+            vars(vars(context)["_default_context"])["_default_context"] = context.ForkContext()
         elif name == "altair" and not editions.infers():
             _add_vega_to_html(vars(module)["renderers"])
     settings.note_defaults(name)

@@ -13,7 +13,7 @@ from IPython.core.interactiveshell import ExecutionResult
 from IPython.display import display
 
 from snakepit._interpreter import messages
-from snakepit._interpreter.confined import figures, outline, shell, tracebacks
+from snakepit._interpreter.confined import figures, outline, settings, shell, tracebacks
 from snakepit._interpreter.plain import cut
 
 if TYPE_CHECKING:
@@ -52,8 +52,7 @@ class Notebook:
         found.history_manager.dir_hist[:] = [Path.cwd()]
         found.home_dir = str(Path.home())
         found.init_user_ns()
-        for name in ("exit", "quit", "open"):  # Python's own are right without a terminal
-            workspace.namespace.pop(name, None)
+        settings.note_defaults("IPython")
         workspace.hidden = found.user_ns_hidden
 
     def evaluate(self, code: str, request: messages.Run) -> tuple[object, str] | None:

@@ -2,8 +2,9 @@
 
 These settings come back: the state of ``random``, ``numpy.random`` and torch's generator; numpy's
 print options and ``seterr``; the options of pandas and scikit-learn; matplotlib's ``rcParams``,
-named colours and inline formats; plotly's default template; the filters of ``warnings``; and the
-changes to ``os.environ``. Whatever else a module holds is as a new import makes it.
+named colours and inline formats; plotly's default template; IPython's ``ast_node_interactivity``;
+the filters of ``warnings``; and the changes to ``os.environ``. Whatever else a module holds is as
+a new import makes it.
 """
 
 from __future__ import annotations
@@ -119,6 +120,11 @@ _TABLE: Final = {
         "matplotlib_inline.config",
         _inline,
         lambda config, key, value: setattr(config.InlineBackend.instance(), key, value),
+    ),
+    "InteractiveShell": _Row(
+        "IPython",
+        lambda found: {"ast_node_interactivity": found.get_ipython().ast_node_interactivity},
+        lambda found, key, value: setattr(found.get_ipython(), key, value),
     ),
     "plotly.io.templates": _Row(
         "plotly.io._templates",

@@ -9,7 +9,8 @@ import functools
 import os
 import sys
 import tempfile
-from typing import TYPE_CHECKING, Any
+import warnings
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 from IPython.core.compilerop import CachingCompiler
@@ -25,6 +26,9 @@ from snakepit._interpreter.confined import commands, moduleobjects
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+# IPython replaces these for a terminal.
+_OF_PYTHON: Final = ("exit", "quit", "open")
 
 
 class _Publisher(DisplayPublisher):
@@ -83,6 +87,12 @@ class Shell(InteractiveShell):
         """The pool has chosen the environment."""
 
     @override
+    def init_user_ns(self) -> None:
+        super().init_user_ns()
+        for name in _OF_PYTHON:
+            self.user_ns.pop(name, None)
+
+    @override
     def enable_gui(self, gui: object = None) -> None:
         pass
 
@@ -136,6 +146,9 @@ def instance() -> Shell:
             display_pub_class=_Publisher,
         )
     atexit.unregister(shell.atexit_operations)
+    for name in _OF_PYTHON:
+        shell.builtin_trap.auto_builtins.pop(name, None)
+    warnings.filterwarnings("ignore", "To exit: use")
     shell.failures, shell.db = [], {}  # %cd keeps its history there
     globals()["made"] = shell  # a variable that holds it comes back as the next kernel's
     moduleobjects.note(__name__)
