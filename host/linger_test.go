@@ -66,6 +66,7 @@ func TestChosenSleepAfterHoldsForAnUnsavedVariable(t *testing.T) {
 }
 
 func TestLingeringSessionsYieldTheirSeats(t *testing.T) {
+	t.Parallel()
 	for caller, seats := range map[string]pool.SessionWorkers{"": {Max: 4}, "shop": {MaxPerCaller: 4}} {
 		t.Run(fmt.Sprint(seats), func(t *testing.T) {
 			inBubble(t, withPartialSaves(func(c *host.Config) { c.Pools[0].SessionWorkers = seats }), func(r *rig) {

@@ -10,7 +10,8 @@ from PIL import Image
 from snakepit import File, tool
 
 ELSEWHERE = os.environ["ELSEWHERE"]
-UNRULY = f"""<p>unruly</p><script>alert(1)</script><img alt="" src="{ELSEWHERE}/a" onerror="alert(2)">
+UNRULY = f"""<p>unruly</p><script>alert(1)</script>
+<img alt="" src="{ELSEWHERE}/a" onerror="alert(2)">
 <link rel="preconnect" href="{ELSEWHERE}"><meta http-equiv="refresh" content="0;{ELSEWHERE}">
 <style>@import "{ELSEWHERE}/b"; p {{ background: url({ELSEWHERE}/c) }}</style>
 <iframe src="{ELSEWHERE}"></iframe><a href="{ELSEWHERE}">link</a>

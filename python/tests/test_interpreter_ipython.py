@@ -102,6 +102,7 @@ def test_outputs_beyond_the_limits_are_left_out_and_told(nb):
     ("code", "kind", "part"),
     [
         ("import pandas as pd; pd.DataFrame({'tea': [1]}).style", "text/html", "tea"),
+        ("import datetime; JSON({None: datetime.date.min})", "application/json", '"0001-01-01"'),
         ("Math('x^2')", "text/latex", "x^2"),
         ("SVG('<svg><g/></svg>')", "image/svg+xml", "<g/>"),
         (
@@ -151,6 +152,7 @@ def test_variables_and_functions_with_magics_survive_a_sleep():
         nb.value(
             "def f():\n    x = !echo 1\n    return x[0] + 1\nip = get_ipython()\nopen('f', 'w')"
         )
+        nb.value("from __future__ import annotations\nip.push({'np': 1}, interactive=False)")
         nb.value("ip.ast_node_interactivity = 'all'")
         nb.sleep()
         result = nb.run("assert ip is get_ipython(); f()")
@@ -160,6 +162,7 @@ def test_variables_and_functions_with_magics_survive_a_sleep():
             "TypeError",
         )
         assert "return x[0] + 1" in result.error["traceback"]
+        assert nb.value("def g(x: Later): ...\nnp") == 1
         assert nb.run("1\n2").value == "1\n2"
         assert not nb.value("import sys; [m for m in sys.modules if 'imitation' in m]")
 

@@ -30,8 +30,8 @@ def test_error_of_a_socket_is_explained(nb):
         assert "no network" in note
 
 
-def test_error_of_a_path_outside_is_explained(nb):
-    for code in ("open('/no-such-folder/out.csv', 'w')", "open('/no-such-folder/missing.csv')"):
+def test_error_of_a_path_outside_is_explained(nb, tmp_path):
+    for code in (f"open('{tmp_path}/out.csv', 'w')", f"open('{tmp_path}/missing.csv')"):
         (note,) = nb.run(code).notes
         assert "relative path" in note
 

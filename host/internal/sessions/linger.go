@@ -14,7 +14,7 @@ func (k *Keeper) lingers(d *dict) bool {
 }
 
 // evictLingering puts lingering sessions to sleep, the longest idle first: those that leave their pool no free seat,
-// and one more at each look while memory is short. It doesn't block.
+// and one after the other while memory is short. It doesn't block.
 func (k *Keeper) evictLingering(ctx context.Context, awake []*dict) {
 	overdue := k.overdue(awake, time.Now())
 	byPool := map[*pool.Pool][]*pool.Member{}
@@ -30,7 +30,8 @@ func (k *Keeper) evictLingering(ctx context.Context, awake []*dict) {
 	for p, members := range byPool {
 		inTheWay[p] = p.Linger(members)
 	}
-	lacksMemory := len(overdue) > 0 && k.lifecycle.cfg.LacksMemory != nil && k.lifecycle.cfg.LacksMemory()
+	isAnyLeaving := slices.ContainsFunc(overdue, func(d *dict) bool { return d.isEvicted.Load() })
+	lacksMemory := len(overdue) > 0 && !isAnyLeaving && k.lifecycle.cfg.LacksMemory != nil && k.lifecycle.cfg.LacksMemory()
 	for _, d := range overdue {
 		if (!lacksMemory && !inTheWay[d.member.Pool()][d.member]) || d.isEvicted.Swap(true) {
 			continue

@@ -46,7 +46,7 @@ def _of_sandbox() -> Iterator[str]:
         return
     if policy.read:
         yield f"Beside their own folder, cells can read {cut(', '.join(policy.read), _MAX_LIST)}."
-    sizes = {"memory": policy.memory, "files in all": policy.folder_size}
+    sizes = {"memory for each process": policy.memory, "files in all": policy.folder_size}
     limits = [f"{size / 2**20:.0f} MiB of {what}" for what, size in sizes.items() if size]
     if limits:
         yield f"A session may have {' and '.join(limits)}."

@@ -53,7 +53,9 @@ _SETTINGS: Final = (
     "Loggers have lost their levels and handlers, and no context of decimal is the current one. "
     "Set these up again: {}."
 )
-NO_SETTINGS: Final = "But this checkpoint has no seeds, options or styles, so set them again."
+NO_SETTINGS: Final = (
+    "But this checkpoint lacks the seeds, os.environ, options and styles; set them."
+)
 _LOST_SETTINGS: Final = "These settings couldn't be kept, so set them again: {}."
 DEFAULT_CONNECTION: Final = (
     "The default connection of duckdb is a new one. The tables and views that duckdb.sql has made "

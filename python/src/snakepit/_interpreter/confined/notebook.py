@@ -1,6 +1,7 @@
 """Runs a cell's code in IPython's shell, as Jupyter's kernel does."""
 
 from __future__ import annotations
+import __future__
 
 import ast
 import contextlib
@@ -53,6 +54,7 @@ class Notebook:
         found.home_dir = str(Path.home())
         found.init_user_ns()
         settings.note_defaults("IPython")
+        workspace.namespace.pop("__builtin__", None)
         workspace.hidden = found.user_ns_hidden
 
     def evaluate(self, code: str, request: messages.Run) -> tuple[object, str] | None:
@@ -61,7 +63,9 @@ class Notebook:
         self._sources, self._values, self._has_definitions = [], [], False
         self._count_as(self._workspace.cells)
         _choose_backend()
+        self._shell.compile.flags |= self._workspace.futures
         result = self._run(code)
+        self._workspace.futures = self._shell.compile.flags & __future__.annotations.compiler_flag
         failure = result.error_before_exec or result.error_in_exec
         self._tidy_up(failure)
         if failure is not None:

@@ -212,4 +212,6 @@ def _is_outside(name: object) -> bool:
         return False
     own = paths.folder, os.environ.get("TMPDIR"), os.environ.get("HOME")
     real = Path(os.path.realpath(name))  # links in /tmp lead to readable paths
+    if real.is_relative_to(_TEMP) and own[1] == _TEMP and not real.parent.is_dir():
+        return True  # it may be a folder in the machine's /tmp
     return not any(real.is_relative_to(os.path.realpath(folder)) for folder in own if folder)

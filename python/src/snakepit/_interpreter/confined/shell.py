@@ -6,7 +6,7 @@ import atexit
 import base64
 import contextlib
 import functools
-import os
+import json
 import sys
 import tempfile
 import warnings
@@ -165,9 +165,11 @@ def _as_text(kind: str, form: object) -> str:
         return base64.b64encode(form).decode()
     if isinstance(form, str) and not str(kind).endswith("json"):
         return form.encode(errors="backslashreplace").decode()
-    return msgspec.json.encode(form, enc_hook=_plain).decode()
+    # json takes any key, and msgspec writes null for the NaN that JSON lacks.
+    return msgspec.json.encode(json.loads(json.dumps(form, default=_plain))).decode()
 
 
 def _plain(value: Any) -> object:
-    """Takes numpy's values and paths, which the bundles of charts may have."""
-    return os.fspath(value) if isinstance(value, os.PathLike) else value.tolist()
+    """Takes arrays, times and whatever else a cell's data may have."""
+    convert = getattr(value, "tolist", None) or getattr(value, "isoformat", None)
+    return str(value) if convert is None else convert()

@@ -9,6 +9,7 @@ import contextvars
 import itertools
 import linecache
 import os
+import re
 import reprlib
 import selectors
 import sys
@@ -34,6 +35,8 @@ _REMOVED_FOLDER: Final = "/dev/null/removed"
 """Stands for a working folder that has no path any more. Nothing can have this one."""
 _OF_MODULE: Final = ("__name__", "__doc__", "__package__", "__loader__", "__spec__", "__builtins__")
 _NOT_VARIABLES: Final = frozenset({*_OF_MODULE, "__warningregistry__"})
+# IPython also hides what %pylab imports.
+_OF_SHELL: Final = re.compile(r"In|Out|get_ipython|_.*")
 _SHORT: Final = (type(None), bool, int, float, complex, str, bytes, range)
 _SIZED: Final = (list, tuple, dict, set, frozenset, bytearray)
 _WITH_SHAPES: Final = ("numpy", "pandas", "polars", "pyarrow", "scipy", "torch")
@@ -95,7 +98,8 @@ class Workspace:
         """Gives what the cells have bound."""
         items: Any = self.namespace.copy().items()  # a cell can put any key there
         named = {k: v for k, v in items if isinstance(k, str) and k not in _NOT_VARIABLES}
-        return {k: v for k, v in named.items() if k not in self.hidden or self.hidden[k] is not v}
+        history = {k for k, v in named.items() if k in self.hidden and self.hidden[k] is v}
+        return {k: v for k, v in named.items() if k not in history or not _OF_SHELL.fullmatch(k)}
 
     def run_on_loop(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         """Awaits a cell on the session's event loop."""
