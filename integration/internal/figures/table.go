@@ -109,11 +109,11 @@ func memoryFigures() []figure {
 
 func interpreterFigures() []figure {
 	return []figure{
-		{"first-cell", "0.018 to 0.026", 0.029, "a new session's first answer with pandas, to that of a new ipykernel"},
+		{"first-cell", "0.018 to 0.028", 0.029, "a new session's first answer with pandas, to that of a new ipykernel"},
 		{"small-cell", "0.37 to 0.91", 1, "a small cell after a pause, to ipykernel's"},
-		{"rollback-ms", "18 to 40 ms", 44, "the answer after a crash, with 1 GiB of data"},
+		{"rollback-ms", "18 to 43 ms", 44, "the answer after a crash, with 1 GiB of data"},
 		{"live-GiB@3.11", "15 GiB", 16.5, "the memory (PSS) of 500 live sessions with pandas, on Python 3.11"},
-		{"live-GiB@later", "7.0 to 7.7 GiB", 8.4, "the memory (PSS) of 500 live sessions with pandas, on Python 3.12 or later"},
+		{"live-GiB@later", "7.0 to 8.1 GiB", 8.4, "the memory (PSS) of 500 live sessions with pandas, on Python 3.12 or later"},
 	}
 }
 
