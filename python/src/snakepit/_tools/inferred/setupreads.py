@@ -100,7 +100,7 @@ class SetupReads:
         named = ", ".join(names[:_MAX_NAMED]) + (" and more" if len(names) > _MAX_NAMED else "")
         return (
             f"setup has asked for {named} in the session's folder, so a session whose checkpoint "
-            "has other content there may be refused; edition 2 runs setup again on its files"
+            "has other content there may be refused; edition 2 runs setup after its files come"
         )
 
     def _note_open(self, file: Any, mode: str = "r", *_more: Any, **_options: Any) -> None:
