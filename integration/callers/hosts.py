@@ -39,10 +39,10 @@ class Log(str):
 
 
 class Host:
-    def __init__(self, *flags, program=PROGRAM, adapter=TOOLS, **knobs):
+    def __init__(self, *flags, program=PROGRAM, adapter=None, **knobs):
         self._folder = tempfile.TemporaryDirectory(prefix="sp-", dir="/tmp")
         self._program = program
-        self._adapter = adapter
+        self._adapter = adapter or TOOLS
         self.data_dir = self._folder.name
         self.http = free_address()
         usual = {"python": sys.executable, "pool_size": 1, "slots": 8, "http_listen": self.http}

@@ -295,18 +295,22 @@ INTERPRETER_KEEPS = [
         "mine.n == 22",
     ),
     Kept(
-        "what modules hold: options, log levels, the context of `decimal`, `os.environ`",
-        "It's as after a new import.",
-        "pd.options.display.max_rows = 3; logging.getLogger('a').setLevel(10)\n"
-        "decimal.getcontext().prec = 3; os.environ['MINE'] = '1'",
-        "pd.options.display.max_rows != 3 and logging.getLogger('a').level == 0"
-        " and decimal.getcontext().prec == 28 and 'MINE' not in os.environ",
+        "seeds, options, styles, filters of warnings and `os.environ`",
+        "Those of [one table](python.md#settings-that-survive-a-sleep) are kept.",
+        "pd.options.display.max_rows = 3; os.environ['MINE'] = '1'",
+        "pd.options.display.max_rows == 3 and os.environ['MINE'] == '1'",
     ),
     Kept(
-        "an object of a module, as after `from os import environ`",
+        "whatever else modules hold, such as log levels and the context of `decimal`",
+        "It's as after a new import.",
+        "logging.getLogger('a').setLevel(10); decimal.getcontext().prec = 3",
+        "logging.getLogger('a').level == 0 and decimal.getcontext().prec == 28",
+    ),
+    Kept(
+        "an object of a module, as after `from sys import argv`",
         "It's the module's object again, without the cells' changes.",
-        "from os import environ; environ['OTHER'] = '1'",
-        "environ is os.environ and 'OTHER' not in environ",
+        "from sys import argv; argv.append('mine')",
+        "argv is __import__('sys').argv and 'mine' not in argv",
     ),
     Kept(
         "a function under `functools.cache`",
