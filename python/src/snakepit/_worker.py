@@ -27,13 +27,12 @@ from snakepit._api import context, editions
 from snakepit._api.tool import DefinitionError
 from snakepit._calls import pathhint, wire
 from snakepit._calls.dispatch import Dispatcher
-from snakepit._calls.leftthreads import LeftThreads
 from snakepit._calls.runners import ThreadRunner
 from snakepit._lane.attachment import Attachment
 from snakepit._lane.listener import LaneListener, bind_beside
 from snakepit._lane.mainthread import MainRunner
 from snakepit._process import childsockets, exitfunctions, greenthreads, openfiles, stackdump
-from snakepit._process.patches import creations, eventloop, finalizers, logs
+from snakepit._process.patches import eventloop, finalizers, logs
 from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
 from snakepit._sessions import ownmodules
@@ -245,6 +244,8 @@ class _Worker:
 
     def _defer_setup(self, folder: Path, collect: Callable[[], Toolbox]) -> Toolbox:
         from snakepit._calls.latesetup import LateSetup  # noqa: PLC0415  others start without it
+        from snakepit._calls.leftthreads import LeftThreads  # noqa: PLC0415  likewise
+        from snakepit._process.patches import creations  # noqa: PLC0415  likewise
 
         threads = LeftThreads()
         with threads.noting():

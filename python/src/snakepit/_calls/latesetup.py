@@ -101,9 +101,10 @@ class LateSetup:
             restored = Restored(self._folder)
             try:
                 self._set_up(call)
-                if self._is_restoring and (damaged := restored.damaged()):
+                damaged, added = restored.changes()
+                if self._is_restoring and damaged:
                     del image  # it's to be freed before the next one is read
-                    image = self._read_over_setup(read, damaged, restored.added())
+                    image = self._read_over_setup(read, damaged, added)
             except BaseException:
                 self._run(call, self._adapter.close)
                 raise

@@ -23,18 +23,16 @@ class Restored:
         self._before = _stamps(folder)
         time.sleep(files.TICK / 1e9)  # so that each write gives its file another time
 
-    def damaged(self) -> list[Path]:
-        """Gives what is changed or gone. A database also changes by a new log."""
-        now = _stamps(self._folder)
-        logged = {Path(str(path).removesuffix(end)) for path in self.added() for end in _LOGS}
-        return [p for p, was in self._before.items() if now.get(p) != was or p in logged]
+    def changes(self) -> tuple[list[Path], list[Path]]:
+        """Gives what is changed or gone, and the new files.
 
-    def added(self) -> list[Path]:
-        """Gives the new files, without those that only a connection to a database has made."""
-        new = (
-            path for path in _stamps(self._folder).keys() - self._before.keys() if path.is_file()
-        )
-        return [path for path in new if not _is_of_connection(path)]
+        A database also changes by a new log. What only a connection to it has made doesn't count.
+        """
+        now = _stamps(self._folder)
+        new = now.keys() - self._before.keys()
+        added = [path for path in new if path.is_file() and not _is_of_connection(path)]
+        logged = {Path(str(path).removesuffix(end)) for path in added for end in _LOGS}
+        return [p for p, was in self._before.items() if now.get(p) != was or p in logged], added
 
 
 def _is_of_connection(path: Path) -> bool:
