@@ -45,7 +45,7 @@ func layers() []layer {
 			folders: []string{
 				"host/embed", "host/snakepittest", "host/telemetry", "host/watch", "host/internal/datadir",
 				"host/internal/deploy", "host/internal/formation", "host/internal/node", "host/internal/takeover",
-				"internal/joining", "internal/otelenv",
+				"internal/joining", "internal/otelenv", "internal/pack",
 			},
 		},
 		{

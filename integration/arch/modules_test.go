@@ -39,8 +39,8 @@ func TestPackagesForUsersKeepTheirBudgetsOfModules(t *testing.T) {
 		budget     int
 	}{
 		{"host/client", "", 12},
-		{"host/embed", "", 66},
-		{"host/embed", bothTags, 41},
+		{"host/embed", "", 67},
+		{"host/embed", bothTags, 42},
 	} {
 		if got := modulesOf(t, c.name, c.tags); len(got) > c.budget {
 			t.Errorf("%s with the tags %q brings %d modules, and may bring %d:\n%s", c.name, c.tags, len(got), c.budget, strings.Join(got, "\n"))

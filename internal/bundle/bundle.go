@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"strings"
 
@@ -33,6 +34,9 @@ func Short(hash string) string { return hash[:min(len(hash), 12)] }
 
 // Tally counts entries against the limits.
 type Tally struct {
+	MaxEntries int   // zero: that of a bundle
+	MaxSize    int64 // zero: that of a bundle
+
 	entries int
 	size    int64
 	largest string // the name of the largest file
@@ -47,13 +51,14 @@ func (t *Tally) Add(name string, size int64) error {
 	if size > t.most {
 		t.largest, t.most = name, size
 	}
+	maxEntries, maxSize := cmp.Or(t.MaxEntries, MaxEntries), cmp.Or(t.MaxSize, MaxSize)
 	switch {
 	case len(name) > maxPath:
 		return Refusef(errdefs.InvalidArguments, "the path %.100q… is longer than %d bytes", name, maxPath)
-	case t.entries == MaxEntries:
-		return Refusef(errdefs.PayloadTooLarge, "with %q, the bundle has more than %d files and folders", name, MaxEntries)
-	case size > MaxSize-t.size:
-		return Refusef(errdefs.PayloadTooLarge, "with %q, the bundle is larger than %d MiB", t.largest, MaxSize>>20)
+	case t.entries == maxEntries:
+		return Refusef(errdefs.PayloadTooLarge, "with %q, the bundle has more than %d files and folders", name, maxEntries)
+	case size > maxSize-t.size:
+		return Refusef(errdefs.PayloadTooLarge, "with %q, the bundle is larger than %d MiB", t.largest, maxSize>>20)
 	}
 	t.entries++
 	t.size += size

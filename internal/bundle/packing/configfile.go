@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -76,20 +75,12 @@ func (f *Folder) packageKnobs() (lines []string) {
 	has := func(name string) bool {
 		return slices.ContainsFunc(f.entries, func(e entry) bool { return e.name == name && !e.mode.IsDir() })
 	}
-	switch {
-	case has("requirements.txt"):
-		lines = append(lines, "requirements: requirements.txt")
-	case has("pylock.toml"):
-		lines = append(lines, "requirements: pylock.toml")
+	requirements, project := bundle.ListsAmong(f.root, has)
+	if requirements != "" {
+		lines = append(lines, "requirements: "+filepath.Base(requirements))
 	}
-	if has("pyproject.toml") && describesProject(filepath.Join(f.root, "pyproject.toml")) {
+	if project != "" {
 		lines = append(lines, "project: .")
 	}
 	return lines
-}
-
-// describesProject is false for a pyproject.toml that only has the settings of linters and the like.
-func describesProject(file string) bool {
-	text, _ := os.ReadFile(file) // Pack reports the error
-	return regexp.MustCompile(`\[\s*project\b|dependencies|dependency-groups`).Match(text)
 }

@@ -1,6 +1,6 @@
 // Package packing makes a bundle of a folder, without what the nodes don't need or shouldn't get.
 //
-// Only the command `deploy` uses it, so a program that embeds a host doesn't get its dependencies.
+// Only the commands `deploy` and `pack` use it, so a program that embeds a host doesn't get its dependencies.
 //
 // # Errors
 //

@@ -1,6 +1,7 @@
 package packing
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -50,6 +51,22 @@ func Scan(source string) (*Folder, error) {
 	return f, err
 }
 
+// ScanCode lists the absolute folder dir as Scan does, but without a ConfigFile, and under the limits of tally.
+// config is the name of the folder's configuration; empty: the usual one.
+func ScanCode(dir, config string, tally bundle.Tally) (*Folder, error) {
+	f := &Folder{tally: tally}
+	return f, f.listAll(dir, cmp.Or(config, configIn(dir)))
+}
+
+// All yields the name of each file and folder, and its path on disk.
+func (f *Folder) All(yield func(name, source string) bool) {
+	for _, e := range f.entries {
+		if !yield(e.name, e.source) {
+			return
+		}
+	}
+}
+
 // Size is the number of bytes in all files.
 func (f *Folder) Size() int64 { return f.tally.Size() }
 
@@ -58,24 +75,29 @@ func scan(source string) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Folder{Files: 1, omitted: map[string]bool{}}
-	if f.root, err = filepath.EvalSymlinks(dir); err != nil {
-		return nil, err
-	}
-	top, err := topIgnores(f.root, config)
-	if err != nil {
-		return nil, err
-	}
-	if err := f.list(visit{dirs: []string{f.root}, ignores: top}); err != nil {
-		return nil, err
-	}
-	if err := f.checkLinks(); err != nil {
+	f := &Folder{Files: 1}
+	if err := f.listAll(dir, config); err != nil {
 		return nil, err
 	}
 	if f.config, err = f.readConfig(config); err != nil {
 		return nil, err
 	}
 	return f, f.tally.Add(bundle.ConfigFile, int64(len(f.config)))
+}
+
+func (f *Folder) listAll(dir, config string) (err error) {
+	f.omitted = map[string]bool{}
+	if f.root, err = filepath.EvalSymlinks(dir); err != nil {
+		return err
+	}
+	top, err := topIgnores(f.root, config)
+	if err != nil {
+		return err
+	}
+	if err := f.list(visit{dirs: []string{f.root}, ignores: top}); err != nil {
+		return err
+	}
+	return f.checkLinks()
 }
 
 func (f *Folder) list(v visit) error {
