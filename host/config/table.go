@@ -33,7 +33,7 @@ func workerKnobs() []Knob {
 	return []Knob{
 		{
 			Name: "adapter", Kind: Text, Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "The code that has the tools: FILE.py, FILE.py:CLASS, MODULE or MODULE:CLASS. Use module:NAME for the functions of any Python module, and exec:COMMAND for a worker in another language. In a configuration file, a relative path starts at that file's folder.",
+			Text: "The code that has the tools: FILE.py, FILE.py:CLASS, MODULE, MODULE:CLASS, or a FILE.pack that `snakepit pack` has written. Use module:NAME for the functions of any Python module, and exec:COMMAND for a worker in another language. In a configuration file, a relative path starts at that file's folder.",
 			home: adapterHome, slot: in(func(s *Settings) *string { return &s.Adapter }),
 		},
 		{

@@ -35,7 +35,7 @@ func (h *Host) reloadPools(ctx context.Context, next settings, out *config.Reloa
 		out.Changes = append(out.Changes, poolChanges(added, removed, config.ByRestart)...)
 		return h.keptPools(next)
 	}
-	h.watchAdded(ctx, next.pools)
+	h.watchAdded(ctx, next)
 	if err := h.changePools(ctx, next.pools); err != nil {
 		h.logger.Error("no pool was added or removed", "error", err)
 		failure := *errdefs.Of(err)

@@ -2,6 +2,7 @@ package embed
 
 import (
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"time"
@@ -23,8 +24,8 @@ type Config struct {
 	// knobs: they override File, and the fields below override them. ${NAME} in File
 	// stands for a variable's value. Nil: the program's own environment isn't read.
 	Environ []string
-	// Adapter is FILE.py, FILE.py:Class, MODULE or MODULE:Class, or exec:COMMAND for a
-	// worker in another language. It's the form for a single pool, which is called
+	// Adapter is FILE.py, FILE.py:Class, MODULE or MODULE:Class, FILE.pack, or exec:COMMAND
+	// for a worker in another language. It's the form for a single pool, which is called
 	// "default".
 	Adapter string
 	// Workers is the size of that pool; zero: the knob pool_size.
@@ -77,7 +78,7 @@ type Config struct {
 	// Debugger is where a tool's breakpoint() leads: a port on loopback for debugpy, or the socket
 	// of the command line's terminal; empty: nowhere.
 	Debugger string
-	// Progress gets lines while a Python environment is built; nil: Logger does.
+	// Progress gets lines while a Python environment is built or a pack is unpacked; nil: the log does.
 	Progress io.Writer
 	// OnCall is called at the end of each call, which waits for it; may be nil.
 	OnCall func(where errdefs.Where, took time.Duration, err error)
@@ -86,6 +87,11 @@ type Config struct {
 	// S3 lets the host write backups to s3://BUCKET/PREFIX. Set it to Driver() of the package host/s3.
 	// Nil: such a backup_dir is refused, and the program needs no library for S3.
 	S3 bucket.Driver
+	// FS has the Python code that the program carries: packs, or adapters with their modules, data and
+	// locks. Modules, and the relative paths of the knobs adapter, requirements and project, are then looked
+	// for in FS and not on disk. A start copies them to the user's cache once. Write //go:embed all:FOLDER, since
+	// Go otherwise leaves out each __init__.py. Nil: the code is on disk.
+	FS fs.FS
 }
 
 // notices returns the logger for plugin.Config.Notices; nil if the host has a log.

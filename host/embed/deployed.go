@@ -22,6 +22,9 @@ import (
 // bundles differ, so that a deploy replaces the workers of a pool that names no path in its bundle.
 const bundleVariable = "SNAKEPIT_BUNDLE_DIR"
 
+// anyModule stands for an adapter where only the interpreter is looked for.
+const anyModule = "snakepit"
+
 // deployment is the release whose pools a host runs beside, or in place of, those of its configuration.
 type deployment struct {
 	deploy.Release
@@ -143,7 +146,6 @@ func (s *settings) withInterpreter(p config.Pool) config.Pool {
 	if !s.deployed.Has(p.Name) || p.Settings.Python != "" {
 		return p
 	}
-	const anyModule = "snakepit"
 	for _, adapter := range []string{s.host.Adapter, anyModule} {
 		if cmd, err := (python.Target{Adapter: adapter, Dir: s.loaded.Folder()}).Command(); err == nil {
 			p.Settings.Python = cmd.Path

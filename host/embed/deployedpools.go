@@ -162,7 +162,7 @@ func (d *deployedPools) Switch(ctx context.Context, r deploy.Release) error {
 		}
 	}
 	h.logNewWarnings(h.applied.Load().loaded, next.loaded)
-	h.applied.Store(&next)
+	next.releaseCopies(h.applied.Swap(&next).pools)
 	h.telemetry.Emit(events.Event{Kind: events.ConfigReloaded, Detail: fmt.Sprintf("deployed version: %d", r.Number)})
 	return nil
 }

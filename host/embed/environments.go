@@ -28,31 +28,46 @@ type PoolEnvironment struct {
 
 // Setup builds the environments of a configuration's pools, and writes their locks. upgrade takes the
 // newest versions instead of the locked ones. A pool that names no packages gets the SDK alone.
+// A pack is unpacked, and the result doesn't list its pool.
 func Setup(ctx context.Context, cfg Config, upgrade bool) (all []PoolEnvironment, err error) {
 	s, err := loadSettings(cfg)
 	if err != nil {
 		return nil, err
 	}
 	for i, p := range s.loaded.Pools {
-		spec := s.environmentOf(i)
-		if spec.Python == "" {
-			continue
-		}
-		spec.Setup, spec.Upgrade = true, upgrade
-		env, err := spec.Ensure(ctx, cfg.progress())
+		env, err := s.setUp(ctx, cfg, i, upgrade)
 		if err != nil {
 			return all, s.nameMissingRight(cfg, withPool(err, p, s.loaded.Multi))
 		}
-		all = append(all, PoolEnvironment{p.Name, env})
+		if env.Dir != "" {
+			all = append(all, PoolEnvironment{p.Name, env})
+		}
 	}
 	return all, nil
 }
 
-func (c Config) progress() io.Writer {
-	if c.Progress != nil || c.Logger == nil {
-		return cmp.Or(c.Progress, io.Discard)
+// setUp is Setup for pool i. Shipped code gets what a start would give it, since its versions are decided.
+func (s *settings) setUp(ctx context.Context, cfg Config, i int, upgrade bool) (environment.Environment, error) {
+	spec, err := s.unpackPool(ctx, cfg, i)
+	if err != nil || spec.Python == "" {
+		return environment.Environment{}, err
 	}
-	return c.Logger.StandardWriter(&hclog.StandardLoggerOptions{ForceLevel: hclog.Info})
+	if _, isShipped := s.shippedCode(cfg, s.knobsOf(i)); !isShipped {
+		spec.Setup, spec.Upgrade = true, upgrade
+	}
+	return spec.Ensure(ctx, cfg.progress())
+}
+
+func (c Config) progress() io.Writer {
+	switch {
+	case c.Progress != nil:
+		return c.Progress
+	case c.Logger != nil:
+		return c.Logger.StandardWriter(&hclog.StandardLoggerOptions{ForceLevel: hclog.Info})
+	case c.Slog != nil:
+		return slog.NewLogLogger(c.Slog.Handler(), slog.LevelInfo).Writer()
+	}
+	return io.Discard
 }
 
 // loadWithEnvironments is loadWithDeployment for pools that are about to run.
@@ -67,23 +82,35 @@ func loadWithEnvironments(ctx context.Context, cfg Config, over config.Overrides
 // withEnvironments builds the environments that the pools lack, and lets the pools run in theirs.
 func withEnvironments(ctx context.Context, cfg Config, s settings) (settings, error) {
 	for i := range s.pools {
-		p := s.knobsOf(i)
-		env, err := ensureObserved(ctx, p.Name, s.environmentOf(i), cfg.progress())
-		if err == nil && env.Dir != "" && s.prunesEnvironmentOf(p) {
-			err = s.deployed.store.NoteEnvironment(s.deployed.Release, env.Dir)
+		if err := s.giveEnvironment(ctx, cfg, i); err != nil {
+			return s, err
 		}
-		if err != nil {
-			return s, withPool(err, p, s.loaded.Multi)
-		}
-		if env.Warning != "" {
-			s.warnOfEnvironment(cfg, p.Name, env.Warning)
-		}
-		if file := moduleWithMetadata(p.Settings, s.pools[i].Command); file != "" {
-			s.warnOfEnvironment(cfg, p.Name, "the script block of "+file+" isn't read, since the adapter is named as a module: name the file")
-		}
-		runIn(&s.pools[i].Command, env)
 	}
 	return s, nil
+}
+
+// giveEnvironment is withEnvironments for pool i.
+func (s *settings) giveEnvironment(ctx context.Context, cfg Config, i int) error {
+	p := s.knobsOf(i)
+	spec, err := s.unpackPool(ctx, cfg, i)
+	if err != nil {
+		return withPool(err, p, s.loaded.Multi)
+	}
+	env, err := ensureObserved(ctx, p.Name, spec, cfg.progress())
+	if err == nil && env.Dir != "" && s.prunesEnvironmentOf(p) {
+		err = s.deployed.store.NoteEnvironment(s.deployed.Release, env.Dir)
+	}
+	if err != nil {
+		return withPool(err, p, s.loaded.Multi)
+	}
+	if env.Warning != "" {
+		s.warnOfEnvironment(cfg, p.Name, env.Warning)
+	}
+	if file := moduleWithMetadata(p.Settings, s.pools[i].Command); file != "" {
+		s.warnOfEnvironment(cfg, p.Name, "the script block of "+file+" isn't read, since the adapter is named as a module: name the file")
+	}
+	runIn(&s.pools[i].Command, env)
+	return nil
 }
 
 // moduleWithMetadata returns the file of an adapter that is named as a module, if the file has a
@@ -108,7 +135,7 @@ func (s *settings) warnOfEnvironment(cfg Config, pool, text string) {
 	switch {
 	case cfg.Logger == nil && cfg.Slog == nil && cfg.Progress == nil:
 		slog.Default().Warn("snakepit: a pool's environment may not be what its requirements say", "pool", pool, "warning", text)
-	case cfg.Logger == nil || !cfg.Logger.IsWarn():
+	case cfg.Progress != nil && (cfg.Logger == nil || !cfg.Logger.IsWarn()):
 		_, _ = io.WriteString(cfg.progress(), "warning: "+text+"\n") // progress may be lost
 	}
 }
@@ -119,36 +146,56 @@ func runIn(cmd *driver.Command, env environment.Environment) {
 	}
 }
 
-// environmentOf describes the Python environment of pool i. It's empty for a pool in another language.
+// environmentOf describes the Python environment of pool i. It's empty for a pool in another language, and for
+// shipped code that isn't unpacked.
 func (s *settings) environmentOf(i int) environment.Spec {
-	p := s.knobsOf(i)
-	k, cmd := p.Settings, s.pools[i].Command
-	if strings.HasPrefix(k.Adapter, exec.Prefix) {
+	p, cmd := s.knobsOf(i), s.pools[i].Command
+	if strings.HasPrefix(p.Settings.Adapter, exec.Prefix) || cmd.Path == "" {
 		return environment.Spec{}
 	}
-	whole := func(knob, path string) string {
-		if path != "" && !filepath.IsAbs(path) {
-			path = filepath.Join(folderOfKnob(p, knob), path)
-		}
-		abs, _ := datadir.Absolute(path) // without a current folder the file isn't found
-		return cmp.Or(abs, path)
-	}
-	cache, _ := os.UserCacheDir() // A service without a home has its environments beside its configuration.
-	spec := environment.Spec{
-		Python: cmd.Path, Named: k.Python != "", Packages: k.Packages, Dir: whole("", cmp.Or(s.folderOf(p), ".")),
-		Requirements: whole("requirements", k.Requirements), Project: strings.TrimSuffix(whole("project", k.Project), "pyproject.toml"),
-	}
-	cache = cmp.Or(cache, filepath.Join(spec.Dir, ".cache"))
-	spec.Cache = cmp.Or(whole("environment_dir", k.EnvironmentDir), filepath.Join(cache, "snakepit", "environments"))
+	spec := environmentFor(p, cmd.Path, cmp.Or(s.folderOf(p), "."))
 	if s.prunesEnvironmentOf(p) {
 		spec.Cache = s.deployed.store.Environments()
 	}
+	return spec
+}
+
+// environmentFor describes the environment that a pool's knobs ask for. It's made of base, and folder has the pool's lock.
+func environmentFor(p config.Pool, base, folder string) environment.Spec {
+	k := p.Settings
+	spec := environment.Spec{
+		Python: base, Named: k.Python != "", Packages: k.Packages, Dir: pathOfKnob(p, "", folder),
+		Requirements: pathOfKnob(p, "requirements", k.Requirements), Project: strings.TrimSuffix(pathOfKnob(p, "project", k.Project), "pyproject.toml"),
+	}
+	// A service without a home has its environments beside its configuration.
+	spec.Cache = cmp.Or(environmentsOf(p), filepath.Join(spec.Dir, ".cache", "snakepit", "environments"))
 	spec.Lock = filepath.Join(spec.Dir, "snakepit."+p.Name+".lock")
-	if file := whole("adapter", python.File(k.Adapter)); environment.HasMetadata(file) {
+	if file := pathOfKnob(p, "adapter", python.File(k.Adapter)); environment.HasMetadata(file) {
 		spec.Script = file
-		if k.Requirements == "" && k.Project == "" && len(k.Packages) == 0 {
+		if !namesPackages(k) {
 			spec.Dir, spec.Lock = filepath.Dir(file), file+".snakepit.lock"
 		}
 	}
 	return spec
+}
+
+// environmentsOf returns the knob environment_dir, or its default. That is empty for a user without a home.
+func environmentsOf(p config.Pool) string {
+	if cache, err := os.UserCacheDir(); err == nil && p.Settings.EnvironmentDir == "" {
+		return filepath.Join(cache, "snakepit", "environments")
+	}
+	return pathOfKnob(p, "environment_dir", p.Settings.EnvironmentDir)
+}
+
+func namesPackages(k config.Settings) bool {
+	return k.Requirements != "" || k.Project != "" || len(k.Packages) > 0
+}
+
+// pathOfKnob makes the path in a knob absolute. An empty one stays empty.
+func pathOfKnob(p config.Pool, knob, path string) string {
+	if path != "" && !filepath.IsAbs(path) {
+		path = filepath.Join(folderOfKnob(p, knob), path)
+	}
+	abs, _ := datadir.Absolute(path) // without a current folder the file isn't found
+	return cmp.Or(abs, path)
 }

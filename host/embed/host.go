@@ -99,7 +99,7 @@ type Host struct {
 func Start(ctx context.Context, cfg Config) (*Host, error) {
 	set, err := loadForStart(cfg)
 	if err != nil {
-		return nil, err
+		return nil, set.nameMissingPack(cfg, err)
 	}
 	health, err := set.openProbes(ctx, &cfg)
 	if err != nil {
@@ -109,7 +109,7 @@ func Start(ctx context.Context, cfg Config) (*Host, error) {
 	if err != nil {
 		health.Close()
 	}
-	return h, set.nameMissingRight(cfg, err)
+	return h, set.nameMissingPack(cfg, set.nameMissingRight(cfg, err))
 }
 
 // start is the part of Start that may take long, and during which the host is live and not ready.

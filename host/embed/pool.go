@@ -17,18 +17,9 @@ import (
 	"github.com/snakepit-go/snakepit/internal/safetext"
 )
 
-// poolConfig translates a pool's settings into the engine's. In the engine's, zero
+// withWorkers translates a pool's settings into the engine's. In the engine's, zero
 // means the default and a negative number means none. In config.Settings each value
 // means itself.
-func poolConfig(p config.Pool, folder string, besideAdapter bool) (host.PoolConfig, error) {
-	cmd, err := commandOf(p, folder, besideAdapter)
-	if err != nil {
-		return host.PoolConfig{}, err
-	}
-	return withWorkers(p, cmd, workerSettings(p)), nil
-}
-
-// withWorkers is poolConfig for workers whose command and settings are known.
 func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) host.PoolConfig {
 	k := p.Settings
 	isInterpreter := k.Adapter == "builtin:interpreter"
@@ -162,15 +153,16 @@ func orNone[T int | float64 | time.Duration](v T) T {
 
 // commandOf asks the adapter's package for the command that starts a worker. An adapter
 // that is named in the configuration file is relative to that file's folder.
-func commandOf(p config.Pool, folder string, besideAdapter bool) (host.Command, error) {
+func commandOf(p config.Pool, folder string) (host.Command, error) {
 	dir := ""
 	if p.Origin("adapter").Kind == config.FromFile {
 		dir = folder
 	}
-	cmd, err := adapterCommand(p.Settings.Adapter, interpreter(p, dir), dir)
-	if err != nil {
-		return host.Command{}, err
-	}
+	return adapterCommand(p.Settings.Adapter, interpreter(p, dir), dir)
+}
+
+// withKnobs gives an adapter's command the variables and the working folder that a pool's knobs ask for.
+func withKnobs(cmd host.Command, p config.Pool, folder string, besideAdapter bool) (_ host.Command, err error) {
 	cmd.Adapter = safetext.HideCredentials(cmd.Adapter) // Statuses and errors show it, and an exec: adapter has arguments.
 	if cmd.Former == nil {
 		former := cmd

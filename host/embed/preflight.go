@@ -34,7 +34,7 @@ type PoolPreflight struct {
 }
 
 // Examine looks at what a host with this configuration would use. It fails as Check does, and changes
-// nothing. cfg.DataDir must be the data directory of the instance.
+// nothing but the cache, into which it unpacks packs and Config.FS. cfg.DataDir must be the data directory of the instance.
 func Examine(cfg Config) (Preflight, error) {
 	s, err := loadSettings(cfg)
 	if err != nil {
@@ -45,9 +45,14 @@ func Examine(cfg Config) (Preflight, error) {
 		Config: s.loaded, OpenFiles: s.checkOpenFiles(maxOpenFiles()), RunBase: folders.RunBase, RunError: folders.RunError,
 		DataFolder: folders.DataFolder, Writable: folders.Writable, Disk: datadir.DiskOf(folders.DataFolder),
 	}
-	for i, p := range s.pools {
+	for i := range s.pools {
+		env, err := s.unpackPool(context.Background(), cfg, i)
+		if err != nil {
+			return Preflight{}, withPool(err, s.loaded.Pools[i], s.loaded.Multi)
+		}
+		p := s.pools[i]
 		spec := driver.Spec{Pool: p.Name, Worker: "trial", Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout, Examined: true}
-		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], s.environmentOf(i), spec, ownPaths(s.loaded, cfg.DataDir)})
+		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], env, spec, ownPaths(s.loaded, cfg.DataDir)})
 	}
 	return f, nil
 }

@@ -1,6 +1,7 @@
 package embed
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"slices"
@@ -20,7 +21,8 @@ import (
 // by it. It blocks until the last old worker has ended. progress, which may be nil, is
 // called after each step. If a new worker can't start, Reload returns that error and
 // the remaining old workers serve on. When ctx ends no further worker is replaced.
-// A pool keeps its environment; the log has an error if its requirements have changed.
+// A pool keeps its environment; the log has an error if its requirements have changed. A pool of a pack or
+// of Config.FS gets the code and the packages that are there now.
 func (h *Host) Reload(ctx context.Context, pool string, progress func(host.ReloadProgress)) error {
 	if err := h.refuseEnded(); err != nil {
 		return err
@@ -29,7 +31,14 @@ func (h *Host) Reload(ctx context.Context, pool string, progress func(host.Reloa
 }
 
 func (h *Host) reloadWorkers(ctx context.Context, pool string, opts host.ReloadOptions) error {
-	err := h.engine.Reload(ctx, pool, opts)
+	pools := []string{pool}
+	if pool == "" {
+		pools = h.poolNames()
+	}
+	var err error
+	for _, name := range pools {
+		err = cmp.Or(err, h.reloadPool(ctx, name, opts))
+	}
 	h.reportOutdatedEnvironments(ctx, pool) // also after a failure, whose cause may be a missing package
 	return err
 }
@@ -65,7 +74,7 @@ func (h *Host) openWatchers() error {
 			_ = os.RemoveAll(adaptercode.ImportList(h.dirs.Run(), p.Name)) // An earlier host may have watched. A list that stays is only written in vain.
 			continue
 		}
-		w, err := h.openWatcher(p)
+		w, err := h.openWatcher(&h.set, p)
 		if err != nil {
 			return err
 		}
@@ -74,7 +83,13 @@ func (h *Host) openWatchers() error {
 	return nil
 }
 
-func (h *Host) openWatcher(p host.PoolConfig) (watched, error) {
+func (h *Host) openWatcher(s *settings, p host.PoolConfig) (watched, error) {
+	if code, isShipped := s.shippedCodeOf(h.cfg, p.Name); isShipped {
+		if code.fsys != nil {
+			return watched{}, errdefs.New(errdefs.InvalidConfig, "pool %s: the files of Config.FS can't be watched: leave out FS or Watch", p.Name)
+		}
+		p.Command.Sources = []string{code.file}
+	}
 	if strings.HasPrefix(p.Command.Adapter, exec.Prefix) {
 		return watched{}, errInstalled(p)
 	}
@@ -89,13 +104,13 @@ func (h *Host) openWatcher(p host.PoolConfig) (watched, error) {
 	return watched{p.Name, w}, nil
 }
 
-// watchAdded watches those of pools that the host doesn't have yet, if Config.Watch is set.
-func (h *Host) watchAdded(ctx context.Context, pools []host.PoolConfig) {
-	for _, p := range pools {
+// watchAdded watches those pools of next that the host doesn't have yet, if Config.Watch is set.
+func (h *Host) watchAdded(ctx context.Context, next settings) {
+	for _, p := range next.pools {
 		if !h.cfg.Watch || slices.Contains(h.poolNames(), p.Name) {
 			continue
 		}
-		w, err := h.openWatcher(p)
+		w, err := h.openWatcher(&next, p)
 		if err != nil {
 			h.logger.Error("a new pool's files aren't watched", "pool", p.Name, "error", err)
 			continue

@@ -112,6 +112,7 @@ func (h *Host) keptPools(next settings) []host.PoolConfig {
 // starts them.
 func (h *Host) applyReload(next settings, done []host.PoolChange) []*errdefs.Error {
 	was := h.applied.Load()
+	defer next.releaseCopies(slices.Concat(was.pools, next.pools))
 	var failures []*errdefs.Error
 	for _, d := range done {
 		if d.Err == nil {

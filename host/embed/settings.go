@@ -85,21 +85,40 @@ func mergeSources(src config.Sources, over config.Overrides, d deployment) (_ se
 	return settings{src: src, over: over, loaded: loaded, host: loaded.Settings, deployed: d}, nil
 }
 
-// addPool finds a pool's adapter and interpreter.
+// addPool finds a pool's adapter and interpreter. A pool with shipped code has no command until unpackPool.
 func (s *settings) addPool(cfg Config, p config.Pool) error {
-	pc, err := poolConfig(s.withInterpreter(p), s.folderOf(p), cfg.BesideAdapter)
+	pc, err := s.findPool(cfg, p)
 	if err != nil {
-		return withPool(err, p, s.loaded.Multi)
-	}
-	if s.deployed.Has(p.Name) {
-		pc.Command.Env = withVariables(pc.Command.Env, map[string]string{bundleVariable: s.deployed.Dir})
-		pc.Command.Former = nil // No earlier version has started a deployed worker.
-	}
-	if err := addSandbox(&pc, p); err != nil {
 		return withPool(err, p, s.loaded.Multi)
 	}
 	s.pools = append(s.pools, pc)
 	return nil
+}
+
+func (s *settings) findPool(cfg Config, p config.Pool) (host.PoolConfig, error) {
+	if code, isShipped := s.shippedCode(cfg, p); isShipped {
+		return withWorkers(p, host.Command{}, workerSettings(p)), code.check()
+	}
+	cmd, err := commandOf(s.withInterpreter(p), s.folderOf(p))
+	if err != nil {
+		return host.PoolConfig{}, err
+	}
+	return s.poolWith(p, cmd, cfg.BesideAdapter)
+}
+
+// poolWith returns the engine's configuration of a pool whose adapter is started by cmd.
+func (s *settings) poolWith(p config.Pool, cmd host.Command, besideAdapter bool) (host.PoolConfig, error) {
+	cmd, err := withKnobs(cmd, p, s.folderOf(p), besideAdapter)
+	if err != nil {
+		return host.PoolConfig{}, err
+	}
+	if s.deployed.Has(p.Name) {
+		cmd.Env = withVariables(cmd.Env, map[string]string{bundleVariable: s.deployed.Dir})
+		cmd.Former = nil // No earlier version has started a deployed worker.
+	}
+	pc := withWorkers(p, cmd, workerSettings(p))
+	err = addSandbox(&pc, p)
+	return pc, err
 }
 
 // knobsOf returns the knobs of pool i, which addPool has added.

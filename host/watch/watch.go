@@ -13,6 +13,7 @@ import (
 	"github.com/fsnotify/fsnotify"
 
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
+	"github.com/snakepit-go/snakepit/internal/pack"
 )
 
 const (
@@ -40,7 +41,7 @@ type Watcher struct {
 
 // New watches the Python files and pyproject.toml of each root. For a folder it also
 // watches the packages in it, however deep. For a file it watches the folder with the
-// file. Symbolic links on the way to them are watched as well. A root that is a folder of
+// file, but a pack alone. Symbolic links on the way to them are watched as well. A root that is a folder of
 // package adaptercode stands for the files in that list, wherever they are. New fails if a root
 // doesn't exist, or the system has no watches left.
 func New(roots []string) (*Watcher, error) {
@@ -88,7 +89,14 @@ func (w *Watcher) addRoot(root string) error {
 	if st.IsDir() {
 		return w.add(root)
 	}
-	return w.add(filepath.Dir(root))
+	if !strings.HasSuffix(root, pack.Extension) {
+		return w.add(filepath.Dir(root))
+	}
+	file, err := w.follow(root)
+	if err == nil {
+		w.notice(file)
+	}
+	return err
 }
 
 // add watches a folder and the packages in it. A package that is removed meanwhile is

@@ -1,0 +1,83 @@
+package embed
+
+import (
+	"context"
+	"reflect"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/adapters/python/venv"
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/internal/pack"
+)
+
+// reloadPool replaces the workers of one pool. Shipped code is unpacked as it is now.
+func (h *Host) reloadPool(ctx context.Context, pool string, opts host.ReloadOptions) error {
+	if _, isShipped := h.applied.Load().shippedCodeOf(h.cfg, pool); !isShipped {
+		return h.engine.Reload(ctx, pool, opts)
+	}
+	moved, err := h.moveToNewCopy(ctx, pool)
+	if err != nil {
+		return err
+	}
+	if !moved {
+		return h.engine.Reload(ctx, pool, opts)
+	}
+	for _, p := range h.engine.Status().Pools {
+		if p.Name == pool && opts.Progress != nil {
+			opts.Progress(host.ReloadProgress{Pool: pool, Total: p.Ready, Replaced: p.Ready})
+		}
+	}
+	return nil
+}
+
+// moveToNewCopy replaces a pool's workers if its shipped code has changed, and reports whether it has.
+func (h *Host) moveToNewCopy(ctx context.Context, pool string) (bool, error) {
+	release, err := h.lockConfig(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer release()
+	was := h.applied.Load()
+	i := slices.Index(namesOf(was.pools), pool)
+	if _, isShipped := was.shippedCodeOf(h.cfg, pool); i < 0 || !isShipped {
+		return false, nil
+	}
+	next := *was
+	next.pools, next.loaded = slices.Clone(was.pools), new(*was.loaded)
+	next.loaded.Warnings = nil
+	loading, loaded := h.untilShutdown(ctx)
+	err = next.giveEnvironment(loading, h.cfg, i)
+	loaded()
+	if err != nil || reflect.DeepEqual(next.pools[i].Command, was.pools[i].Command) {
+		return false, err
+	}
+	h.logWarnings(next.loaded.Warnings)
+	next.loaded = was.loaded
+	done, err := h.engine.Reconfigure(ctx, next.pools)
+	if err != nil {
+		return false, err
+	}
+	if failures := h.applyReload(next, done); len(failures) > 0 {
+		return false, failures[0]
+	}
+	return slices.ContainsFunc(done, func(c host.PoolChange) bool { return c.Reload }), nil
+}
+
+// shippedCodeOf is shippedCode by a pool's name.
+func (s *settings) shippedCodeOf(cfg Config, pool string) (_ shipped, isShipped bool) {
+	for _, p := range s.loaded.Pools {
+		if p.Name == pool {
+			return s.shippedCode(cfg, p)
+		}
+	}
+	return shipped{}, false
+}
+
+// releaseCopies lets the packs of former pools be pruned, unless one of the settings' pools runs in them.
+func (s *settings) releaseCopies(former []host.PoolConfig) {
+	for _, was := range former {
+		if !slices.ContainsFunc(s.pools, func(p host.PoolConfig) bool { return p.Command.Path == was.Command.Path }) {
+			pack.Release(venv.Of(was.Command.Path))
+		}
+	}
+}
