@@ -104,7 +104,7 @@ func parses(line string) error {
 	if err != nil {
 		return err
 	}
-	if cmd.HasAvailableSubCommands() && cmd.Name() != "deploy" && len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
+	if cmd.HasAvailableSubCommands() && cmd.Name() != "deploy" && cmd.Name() != "pack" && len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
 		return output.Usagef("no command %s", rest[0])
 	}
 	cmd.InitDefaultHelpFlag()

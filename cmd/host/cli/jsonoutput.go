@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/host/events"
+	packfile "github.com/snakepit-go/snakepit/internal/pack"
 	"github.com/snakepit-go/snakepit/internal/tokens"
 )
 
@@ -54,6 +55,8 @@ func jsonOutputs() map[string][]jsonOutput {
 		"token list":       one([]tokens.Listed{}),
 		"token import":     one(importedTokens{}),
 		"token revoke":     one(revokedToken{}),
+		"pack":             one(packfile.Manifest{}),
+		"pack show":        one(packfile.Manifest{}),
 		"setup":            one([]embed.PoolEnvironment{}),
 		"doctor":           one([]doctor.Finding{}),
 		"gen adapter":      one(generated{}),

@@ -152,7 +152,7 @@ failed, and 2 if the command line is wrong.`,
 	p.addGlobalFlags(root)
 	p.runAlone(root)
 	finds := p.findsOnlyHost
-	addGroup(root, "Start", p.installSDKCommand(), p.genCommand(), p.setupCommand(), p.devCommand(), p.serveCommand(), p.stopCommand())
+	addGroup(root, "Start", p.installSDKCommand(), p.genCommand(), p.setupCommand(), p.packCommand(), p.devCommand(), p.serveCommand(), p.stopCommand())
 	addGroup(root, "Call",
 		finds(p.callCommand()), finds(p.resultCommand()), finds(p.toolsCommand()), finds(p.replCommand()), finds(p.mcpCommand()), finds(p.benchCommand()))
 	addGroup(root, "Watch",

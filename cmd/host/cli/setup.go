@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
+	packfile "github.com/snakepit-go/snakepit/internal/pack"
 )
 
 // noAdapter stands in for an adapter where only the interpreter and the SDK matter.
@@ -32,7 +34,7 @@ damaged. After a change of the requirements, each locked version stays that stil
 
 Without a file, the command uses snakepit.yaml, or else the pyproject.toml and requirements.txt of
 this folder. If all pools share one environment, .venv becomes a link to it, unless you already have
-a .venv of your own.`,
+a .venv of your own. A pack is only unpacked.`,
 		Example: `  snakepit setup
   snakepit setup tools.py --set python=python3.13`,
 		Args:              oneSource,
@@ -50,9 +52,9 @@ a .venv of your own.`,
 		if err := p.printEnvironments(all, linkEnvironment(all)); err != nil || !prune {
 			return err
 		}
-		return p.pruneBeside(ctx, all)
+		return errors.Join(p.pruneBeside(ctx, all), p.prunePacks(ctx, cfg))
 	})
-	cmd.Flags().BoolVar(&prune, "prune", false, "then remove the environments that no process uses and no pool is set up with")
+	cmd.Flags().BoolVar(&prune, "prune", false, "then remove the environments and unpacked packs that no process uses and no pool is set up with")
 	cmd.Flags().BoolVar(&upgrade, "upgrade", false, "take the newest versions, not the locked ones")
 	return cmd
 }
@@ -61,7 +63,7 @@ a .venv of your own.`,
 // folder's lists of packages, and use the same lock.
 func (p *program) warnOfUnreadRequirements(args []string) {
 	f, err := p.sourceOrUsual(args)
-	if err != nil || f.adapter == "" || f.config != "" {
+	if err != nil || f.adapter == "" || f.config != "" || isPack(f.adapter) {
 		return
 	}
 	c, err := p.configuration("", f)
@@ -145,6 +147,15 @@ func (p *program) pruneBeside(ctx context.Context, all []embed.PoolEnvironment) 
 		}
 	}
 	return nil
+}
+
+// prunePacks removes the unused copies of packs from the pools' caches.
+func (p *program) prunePacks(ctx context.Context, cfg embed.Config) error {
+	found, err := embed.Examine(cfg)
+	for _, pool := range found.Pools {
+		err = errors.Join(err, packfile.Cache{Environments: pool.Environment.Cache, Progress: p.stderr}.Prune(ctx))
+	}
+	return err
 }
 
 func (p *program) printEnvironments(all []embed.PoolEnvironment, linked bool) error {

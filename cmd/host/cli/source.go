@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/arguments"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	packfile "github.com/snakepit-go/snakepit/internal/pack"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -23,8 +24,11 @@ func isConfiguration(word string) bool {
 // isCode reports whether a word names Python code or a program, and not a tool: FILE.py, a
 // path, or MODULE:CLASS.
 func isCode(word string) bool {
-	return word != "" && !isConfiguration(word) && (strings.HasSuffix(word, ".py") || strings.ContainsAny(word, `/\:`))
+	return word != "" && !isConfiguration(word) && (strings.HasSuffix(word, ".py") || strings.ContainsAny(word, `/\:`) || isPack(word))
 }
+
+// isPack reports whether a word names a pack. A tool or a module may have such a name too, so the file must exist.
+func isPack(word string) bool { return strings.HasSuffix(word, packfile.Extension) && fileExists(word) }
 
 // isProgram reports whether a word is exec:COMMAND.
 func isProgram(word string) bool { return strings.HasPrefix(word, "exec:") }
@@ -72,7 +76,7 @@ func completeSource(_ *cobra.Command, args []string, _ string) ([]cobra.Completi
 // what stands after it. A tool may be called a.py too: only a second name makes the first name a file.
 func (f *callFlags) readSource(words []string) (tool string, rest []string, err error) {
 	first := words[0]
-	mayBeFile := isCode(first) || isConfiguration(first)
+	mayBeFile := isCode(first) || isConfiguration(first) || strings.HasSuffix(first, packfile.Extension)
 	fileBeforeTool := mayBeFile && len(words) > 1 && names.Valid(words[1])
 	if namesSource(first) || fileBeforeTool {
 		if err := f.setSource(first); err != nil {

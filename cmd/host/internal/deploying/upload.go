@@ -86,15 +86,16 @@ func (c Client) announce(folder *packing.Folder, hash string) {
 		c.sayf("the folder has no %s, so it runs with {%s}", bundle.ConfigFile, strings.Join(folder.Assumed, ", "))
 	}
 	if len(folder.LeftOut) > 0 {
-		c.sayf("left out: %s", listPaths(folder.LeftOut))
+		c.sayf("left out: %s", ListPaths(folder.LeftOut))
 	}
 	if len(folder.WithKeys) > 0 {
 		const warning = "warning: all nodes get the private keys in %s; in %s, a line `NAME` leaves a file out, and `!NAME` ends this warning\n"
-		_, _ = fmt.Fprintf(c.Warnings, warning, output.Cell(listPaths(folder.WithKeys)), bundle.IgnoreFile) // a failed write can't be reported
+		_, _ = fmt.Fprintf(c.Warnings, warning, output.Cell(ListPaths(folder.WithKeys)), bundle.IgnoreFile) // a failed write can't be reported
 	}
 }
 
-func listPaths(paths []string) string {
+// ListPaths joins the first hundred paths.
+func ListPaths(paths []string) string {
 	const most = 100
 	if len(paths) > most {
 		return fmt.Sprintf("%s, and %d more", strings.Join(paths[:most], ", "), len(paths)-most)

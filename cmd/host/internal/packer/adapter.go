@@ -1,0 +1,121 @@
+package packer
+
+import (
+	"cmp"
+	"context"
+	"debug/buildinfo"
+	"path"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+
+	"github.com/snakepit-go/snakepit/adapters/exec"
+	"github.com/snakepit-go/snakepit/adapters/python"
+	"github.com/snakepit-go/snakepit/adapters/python/environment"
+	"github.com/snakepit-go/snakepit/cmd/host/internal/deploying"
+	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/bundle/packing"
+	"github.com/snakepit-go/snakepit/internal/files"
+	"github.com/snakepit-go/snakepit/internal/pack"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// source is the code that is to be packed.
+type source struct {
+	folder  string // absolute
+	adapter string // relative to folder
+	config  string // the name of the configuration in folder; empty: none was named
+	spec    environment.Spec
+}
+
+// findSource chooses the folder: the configuration's, else the project's, else that of the adapter's file, else the current one.
+func findSource(cfg embed.Config) (source, error) {
+	found, err := embed.Examine(cfg)
+	if err != nil {
+		return source{}, err
+	}
+	if len(found.Pools) != 1 {
+		return source{}, pack.Refusef("pack each pool's adapter by itself", "a pack has one adapter, and %s has %d pools", cfg.File, len(found.Pools))
+	}
+	s := source{adapter: found.Pools[0].Settings.Adapter, spec: found.Pools[0].Environment}
+	if strings.HasPrefix(s.adapter, exec.Prefix) || strings.HasPrefix(s.adapter, "builtin:") || s.spec.Lock == "" {
+		return s, pack.Refusef("name a Python file or a module", "the adapter %s can't be packed", s.adapter)
+	}
+	if cfg.File != "" {
+		s.config = filepath.Base(cfg.File)
+	}
+	if err := s.locate(found.Config.Folder()); err != nil {
+		return s, err
+	}
+	if !s.namesPackages() {
+		s.spec.Requirements, s.spec.Project = bundle.ListsIn(s.folder)
+		s.spec.Dir, s.spec.Lock = s.folder, filepath.Join(s.folder, filepath.Base(s.spec.Lock))
+	}
+	return s, nil
+}
+
+// locate sets folder, and makes adapter relative to it.
+func (s *source) locate(ofConfig string) (err error) {
+	named := python.File(s.adapter)
+	s.folder, err = filepath.Abs(cmp.Or(ofConfig, s.spec.Project, filepath.Dir(named)))
+	if err != nil || named == "" {
+		return err
+	}
+	file := named
+	if !filepath.IsAbs(file) {
+		file, _ = filepath.Abs(filepath.Join(ofConfig, file)) // Examine has found it
+	}
+	inside, err := filepath.Rel(s.folder, file)
+	if err != nil || !filepath.IsLocal(inside) {
+		return pack.Refusef("move the adapter into that folder", "the pack gets the folder %s, and %s is outside it", s.folder, file)
+	}
+	s.adapter = inside + strings.TrimPrefix(s.adapter, named)
+	return nil
+}
+
+func (s *source) namesPackages() bool {
+	return s.spec.Requirements != "" || s.spec.Project != "" || s.spec.Script != "" || len(s.spec.Packages) > 0
+}
+
+func (d *draft) addAdapter(context.Context) error {
+	folder, err := packing.ScanCode(d.source.folder, d.source.config, bundle.Tally{MaxEntries: pack.MaxEntries, MaxSize: pack.MaxSize})
+	if err != nil {
+		return pack.Refusef("the file "+bundle.IgnoreFile+" in that folder can list what the pack doesn't need",
+			"%s can't be packed: %s", d.source.folder, errdefs.Of(err).Message)
+	}
+	leftOut := folder.LeftOut
+	for name, file := range folder.All {
+		if d.belongsToHost(name, file) {
+			leftOut = append(leftOut, name)
+		} else if err := d.entries.Add(path.Join(pack.AppFolder, name), file); err != nil {
+			return err
+		}
+	}
+	if len(leftOut) > 0 {
+		d.sayf("left out: %s", deploying.ListPaths(leftOut))
+	}
+	if len(folder.WithKeys) > 0 {
+		d.warnf("the pack has the private keys in %s; in %s, a line `NAME` leaves a file out, and `!NAME` ends this warning",
+			deploying.ListPaths(folder.WithKeys), bundle.IgnoreFile)
+	}
+	if file := python.File(d.source.adapter); file != "" && d.entries[path.Join(pack.AppFolder, file)].Source == "" {
+		return pack.Refusef("a line `!"+file+"` in "+bundle.IgnoreFile+" takes it in", "an ignore file leaves out the adapter %s", file)
+	}
+	return d.removePasswords()
+}
+
+// belongsToHost reports whether a file is a host's configuration, a pack, or a part of the Go program that
+// carries the pack. Each pack would otherwise contain the one before it.
+func (d *draft) belongsToHost(name, file string) bool {
+	switch base := path.Base(name); {
+	case name == d.source.config, name == "snakepit.yml", files.Same(file, d.Out), pack.IsFile(nil, file):
+		return true
+	case base == "go.mod", base == "go.sum", path.Ext(base) == ".go":
+		return true
+	}
+	build, err := buildinfo.ReadFile(file)
+	isSnakepit := func(m *debug.Module) bool { return m.Path == "github.com/snakepit-go/snakepit" }
+	return err == nil && slices.ContainsFunc(append(build.Deps, &build.Main), isSnakepit)
+}
