@@ -70,6 +70,22 @@ search: need-go ## Search sentences by meaning with a model from the hub, or fro
 	@.ci/step "building examples/search" go build -o bin/search ./examples/search
 	@bin/search -python "$$(.ci/python find)" -model "$${MODEL:-}" $${QUERY:+"$$QUERY"}
 
+MOVABLE_PYTHON ?= $(BIN)/movable
+
+.PHONY: onefile
+onefile: STEPS := 1
+onefile: build $(if $(filter file,$(origin MOVABLE_PYTHON)),movable-python) ## Build the digits example as one file with its Python, and run it
+	bin/snakepit pack examples/digits/digits.py --python $(MOVABLE_PYTHON) --out examples/onefile/packs/digits.pack
+	CGO_ENABLED=0 go build -o bin/onefile ./examples/onefile
+	bin/onefile
+
+.PHONY: movable-python
+movable-python:
+	@if [ -x $(BIN)/movable/bin/python3 ]; then :; \
+	elif command -v micromamba >/dev/null; then .ci/step "installing a Python for packs" $(CONDA_CREATE) $(BIN)/movable python=3.13; \
+	elif command -v uv >/dev/null; then uv python install --no-bin --install-dir $(BIN)/uv-python 3.13; ln -sfn $(BIN)/uv-python/cpython-3.13.* $(BIN)/movable; \
+	else echo "packs need a Python that can be moved: install uv or micromamba" >&2; fi
+
 .PHONY: need-go
 need-go:
 	@command -v go >/dev/null || { echo "Go 1.26 or newer is needed: see https://go.dev/dl" >&2; exit 1; }

@@ -14,7 +14,7 @@ SEED ?= 0
 MEMORY_FAULTS ?= 300
 # The memory of all sessions in `make bench-bucket`.
 MIB ?= 2048
-# The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are ids, ray and models.
+# The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are ids, packs, ray and models.
 PARTS ?= calls workers memory interpreter $(if $(filter 0,$(shell id -u)),failover)
 
 # By default each program with the race detector sleeps for a second at its end.
@@ -101,7 +101,7 @@ in_turn = $(MAKE) -j1 --keep-going
 test-slow: ## The slow tests that need no set-up of their own
 	@$(in_turn) slow-go slow-lean slow-python slow-installers
 
-slow-go: need-cc build dev python-clients $(BIN)/rclone
+slow-go: need-cc build dev python-clients $(BIN)/rclone movable-python
 	@$(call marked,test-slow,Test) -race
 
 slow-lean: need-go dev
@@ -117,7 +117,7 @@ slow-installers: dev python-clients
 	[ -z "$$files" ] || $(call pytest,$(VENV),test-slow+installers,-q -p no:cacheprovider $(IN_PARALLEL) $$files)
 
 .PHONY: test-system
-test-system: need-cc build $(VENV)/.lint system-packages python-clients tools-proto generators $(BIN)/containers/.ready $(if $(TWELFTH),,cross) ## The tests with root, a browser or containers; installs system packages
+test-system: need-cc build $(VENV)/.lint system-packages python-clients tools-proto generators movable-python $(BIN)/containers/.ready $(if $(TWELFTH),,cross) ## The tests with root, a browser or containers; installs system packages
 	@$(call marked,$@,System) -race
 
 # The Python stands in for that of the base image.
@@ -213,7 +213,7 @@ bench-check: need-go ## Fail when a figure of the manual is beyond its limit; PA
 # measure BENCHMARKS,ROUNDS,FOLDER runs benchmarks of a folder of integration/.
 measure = go test -tags integration,models -timeout 60m -run '^$$' -bench '^Benchmark$(1)' -benchtime $(2)x ./integration/$(3)
 
-.PHONY: measure-calls measure-workers measure-memory measure-interpreter measure-failover measure-ids measure-ray measure-models
+.PHONY: measure-calls measure-workers measure-memory measure-interpreter measure-failover measure-ids measure-packs measure-ray measure-models
 measure-calls: build $(BENCH_VENV)/.ready
 	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check
 
@@ -235,6 +235,9 @@ measure-ids: dev
 	$(call measure,WriteOfState,500,failover)
 	$(call measure,CallsWithIDs,8,failover)
 	$(call measure,MillionIDs,1,failover)
+
+measure-packs: movable-python
+	$(call measure,Pack,1,packs)
 
 measure-ray: build $(BENCH_VENV)/.ray
 	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check --ray --only 'ratio/.*-ray'

@@ -32,6 +32,13 @@ func parts() []part {
 			{"ids-memory-MiB", "49 to 62 MiB", 68, "a node's memory during a million ids with `result_ttl: 10s`"},
 			{"ids-disk-MiB", "40 MiB", 48, "its registry on disk meanwhile"},
 		}},
+		{"packs", "a Python that can be moved", []figure{
+			{"pack-MiB", "54 MiB", 60, "the pack's size"},
+			{"unpack/tar", "1.13", 1.5, "what a first start adds to a start without a pack, to `tar --zstd -x`"},
+			{"pack-start", "1.01", 1.1, "a later start, to a start without a pack"},
+			{"packing-MiB", "115 MiB", 160, "the peak memory of packing, with 1 GiB more in 30,000 files"},
+			{"unpacking-MiB", "71 MiB", 100, "the same of unpacking"},
+		}},
 		{"ray", "Ray", []figure{
 			{"array-ray", "1.15", 1.4, "time for a numpy array of 8 MiB: client to Ray"},
 			{"huge-ray", "1.19", 1.45, "time for 16 MiB: client to Ray"},
