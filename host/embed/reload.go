@@ -22,7 +22,7 @@ import (
 // called after each step. If a new worker can't start, Reload returns that error and
 // the remaining old workers serve on. When ctx ends no further worker is replaced.
 // A pool keeps its environment; the log has an error if its requirements have changed. A pool of a pack or
-// of Config.FS gets the code and the packages that are there now.
+// of Config.FS gets the code and the packages that are there now; if they are new, progress is called only at the end.
 func (h *Host) Reload(ctx context.Context, pool string, progress func(host.ReloadProgress)) error {
 	if err := h.refuseEnded(); err != nil {
 		return err

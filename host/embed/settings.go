@@ -1,6 +1,7 @@
 package embed
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"runtime/debug"
@@ -97,7 +98,8 @@ func (s *settings) addPool(cfg Config, p config.Pool) error {
 
 func (s *settings) findPool(cfg Config, p config.Pool) (host.PoolConfig, error) {
 	if code, isShipped := s.shippedCode(cfg, p); isShipped {
-		return withWorkers(p, host.Command{}, workerSettings(p)), code.check()
+		pc, err := s.poolWith(p, host.Command{}, false)
+		return pc, cmp.Or(code.check(), err)
 	}
 	cmd, err := commandOf(s.withInterpreter(p), s.folderOf(p))
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/program"
 	"github.com/snakepit-go/snakepit/adapters/python"
 	"github.com/snakepit-go/snakepit/adapters/python/environment"
+	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
@@ -52,9 +53,11 @@ func (s *settings) nameMissingPack(cfg Config, err error) error {
 		return err
 	}
 	for _, p := range s.loaded.Pools {
-		if code, isShipped := s.shippedCode(cfg, p); code.isPack && !isShipped {
-			e := *errdefs.Of(err)
-			e.Hint = "there is no file " + code.file + ", so the adapter was taken for a module"
+		e := *errdefs.Of(err)
+		_, wasFound := s.pool(p.Name)
+		isOfPool := !wasFound || e.Where.Pool == p.Name
+		if code, isShipped := s.shippedCode(cfg, p); code.isPack && !isShipped && isOfPool {
+			e.Hint = strings.TrimSuffix("there is no file "+code.file+", so the adapter was taken for a module; "+e.Hint, "; ")
 			return &e
 		}
 	}
@@ -101,18 +104,31 @@ func (s *settings) unpackPool(ctx context.Context, cfg Config, i int) (spec envi
 		Observe: func() func() { return envbuilder.ObserverOf(ctx)(p.Name) },
 	}
 	var cmd driver.Command
+	var folder string
 	if code.isPack {
 		cmd, err = s.fromPack(ctx, cfg, p, code, cache)
-		spec = environment.Spec{Python: cmd.Path, Cache: cache.Environments}
-	} else {
-		cmd, spec, err = fromFiles(ctx, p, code, cache)
+		spec, folder = environment.Spec{Python: cmd.Path, Cache: cache.Environments}, filepath.Join(venv.Of(cmd.Path), pack.AppFolder)
+	} else if folder, err = cache.Copy(ctx, code.fsys); err == nil {
+		cmd, spec, err = fromFiles(ctx, p, folder, cache)
 	}
 	if err != nil {
 		return spec, err
 	}
 	cmd.Adapter, cmd.Former = p.Settings.Adapter, nil
+	p.Settings.SandboxRead = inFolder(folder, p.Settings.SandboxRead)
 	s.pools[i], err = s.poolWith(p, cmd, cfg.BesideAdapter && code.fsys == nil)
 	return spec, err
+}
+
+// inFolder replaces each relative path that folder has by its path there.
+func inFolder(folder string, paths []string) (all []string) {
+	for _, name := range paths {
+		if _, err := os.Stat(filepath.Join(folder, name)); err == nil && filepath.IsLocal(name) {
+			name = filepath.Join(folder, name)
+		}
+		all = append(all, name)
+	}
+	return all
 }
 
 func (s *settings) fromPack(ctx context.Context, cfg Config, p config.Pool, code shipped, cache pack.Cache) (driver.Command, error) {
@@ -150,17 +166,15 @@ func (s *settings) fromPack(ctx context.Context, cfg Config, p config.Pool, code
 
 // machinesPython finds the interpreter for a pack that has none. The result is empty if it has one, or the machine has none.
 func machinesPython(p config.Pool, wanted pack.Python) (string, error) {
-	if wanted.Included {
+	switch {
+	case wanted.Included:
 		return "", nil
+	case p.Settings.Python != "":
+		return findPython(p)
 	}
-	if found, ok := program.OnPath("python" + wanted.Series()); ok && p.Settings.Python == "" {
-		return found, nil
-	}
-	found, err := findPython(p)
-	if p.Settings.Python == "" {
-		return found, nil
-	}
-	return found, err
+	fitting, _ := program.OnPath("python" + wanted.Series())
+	usual, _ := findPython(p) // the unpacking says which Python is missing
+	return cmp.Or(fitting, usual), nil
 }
 
 // findPython resolves the knob python, whatever the pool's adapter.

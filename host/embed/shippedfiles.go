@@ -1,10 +1,13 @@
 package embed
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/adapters/program"
@@ -17,33 +20,31 @@ import (
 	"github.com/snakepit-go/snakepit/internal/pack"
 )
 
-// fromFiles copies Config.FS to the cache, and returns the command and the environment of a pool in that copy.
-func fromFiles(ctx context.Context, p config.Pool, code shipped, cache pack.Cache) (cmd driver.Command, spec environment.Spec, err error) {
-	root, err := cache.Copy(ctx, code.fsys)
+var requiresPython = regexp.MustCompile(`(?m)^#? *requires-python *= *["']([^"']+)["']`)
+
+// fromFiles returns the command and the environment of a pool in root, the copy of Config.FS.
+func fromFiles(ctx context.Context, p config.Pool, root string, cache pack.Cache) (cmd driver.Command, spec environment.Spec, err error) {
+	spec = environmentInCopy(p, root)
+	spec.Cache = cache.EnvironmentsFor(root)
+	spec.Python, err = findPython(p)
+	if env := venv.Of(spec.Python); env == "" || !venv.HasSDK(env) {
+		spec.Packages = append(slices.Clip(spec.Packages), "snakepit-sdk") // A shipped program has no `install-sdk`.
+		if uv, ok := program.OnPath("uv"); ok && !spec.Named {
+			spec.Python, err = pythonOfUV(ctx, uv, spec)
+		}
+	}
 	if err != nil {
 		return cmd, spec, err
 	}
-	base, err := findPython(p)
-	if uv, ok := program.OnPath("uv"); ok && p.Settings.Python == "" && !isRecentPython(ctx, base) {
-		base, err = pythonOfUV(ctx, uv, cache)
-	}
-	if err != nil {
-		return cmd, spec, err
-	}
-	if cmd, err = (python.Target{Adapter: p.Settings.Adapter, Interpreter: base, Dir: root}).Command(); err != nil {
-		return cmd, spec, err
-	}
-	spec = environmentInCopy(p, base, root, filepath.Join(root, filepath.Dir(code.file)))
-	if cache.Environments == "" || !strings.HasPrefix(root, cache.Environments) { // That folder can't be written.
-		spec.Cache = filepath.Join(filepath.Dir(root), "environments")
-	}
-	return cmd, spec, nil
+	cmd, err = python.Target{Adapter: p.Settings.Adapter, Interpreter: spec.Python, Dir: root}.Command()
+	return cmd, spec, err
 }
 
-// environmentInCopy describes the environment of a pool whose files are below root. folder has the adapter.
-func environmentInCopy(p config.Pool, base, root, folder string) environment.Spec {
+// environmentInCopy describes the packages of a pool whose files are below root. Its lock is there, or beside its adapter.
+func environmentInCopy(p config.Pool, root string) environment.Spec {
 	k := &p.Settings
 	k.Adapter = python.File(k.Adapter)
+	folder := filepath.Join(root, filepath.Dir(k.Adapter))
 	for _, named := range []*string{&k.Adapter, &k.Requirements, &k.Project} {
 		if *named != "" && !filepath.IsAbs(*named) {
 			*named = filepath.Join(root, *named)
@@ -51,31 +52,28 @@ func environmentInCopy(p config.Pool, base, root, folder string) environment.Spe
 	}
 	if !namesPackages(*k) && !environment.HasMetadata(k.Adapter) {
 		k.Requirements, k.Project = bundle.ListsIn(folder)
-		if env := venv.Of(base); env == "" || !venv.HasSDK(env) {
-			k.Packages = []string{"snakepit-sdk"} // A shipped program has no `install-sdk`.
-		}
 	}
-	spec := environmentFor(p, base, root)
+	spec := environmentFor(p, "", root)
 	if _, err := os.Stat(spec.Lock); err != nil {
-		return environmentFor(p, base, folder)
+		return environmentFor(p, "", folder)
 	}
 	return spec
 }
 
-func isRecentPython(ctx context.Context, python string) bool {
-	return exec.CommandContext(ctx, python, "-ISc", "import sys;sys.exit(sys.version_info<(3,11))").Run() == nil
-}
-
-// pythonOfUV returns an interpreter that uv has, or downloads.
-func pythonOfUV(ctx context.Context, uv string, cache pack.Cache) (string, error) {
+// pythonOfUV returns an interpreter that fits the SDK and the pool's requires-python. uv finds or downloads it.
+func pythonOfUV(ctx context.Context, uv string, spec environment.Spec) (string, error) {
+	wanted := ">=3.11"
+	text, _ := os.ReadFile(cmp.Or(spec.Script, filepath.Join(cmp.Or(spec.Project, spec.Dir), "pyproject.toml"))) // the builder reports it
+	if found := requiresPython.FindSubmatch(text); found != nil {
+		wanted += "," + string(found[1])
+	}
+	const show = "import sys;print(sys._base_executable)"
 	var said strings.Builder
-	cmd := exec.CommandContext(ctx, uv, "run", "--no-project", "--python", ">=3.11", "python", "-Ic", "import sys;print(sys._base_executable)")
+	cmd := exec.CommandContext(ctx, uv, "run", "--no-project", "--no-cache", "--python", wanted, "python", "-Ic", show) //nolint:gosec // no shell reads it
 	cmd.Stderr = &said
-	ended := cache.Observe()
-	defer ended()
 	out, err := cmd.Output()
 	if err != nil {
-		return "", pack.Refusef("install Python 3.11 or newer, or ship a pack", "this machine has no Python that fits, and uv can't get one: %v: %s", err, &said)
+		return "", pack.Refusef("install such a Python, or ship a pack", "uv can't get a Python %s: %v: %s", wanted, err, &said)
 	}
 	return strings.TrimSpace(string(out)), nil
 }

@@ -12,11 +12,18 @@ import (
 
 // reloadPool replaces the workers of one pool. Shipped code is unpacked as it is now.
 func (h *Host) reloadPool(ctx context.Context, pool string, opts host.ReloadOptions) error {
-	if _, isShipped := h.applied.Load().shippedCodeOf(h.cfg, pool); !isShipped {
-		return h.engine.Reload(ctx, pool, opts)
+	var moved bool
+	var err error
+	now := h.applied.Load()
+	running, _ := now.pool(pool)
+	switch code, isShipped := now.shippedCodeOf(h.cfg, pool); {
+	case isShipped:
+		moved, err = h.moveToNewCopy(ctx, pool)
+	case code.isPack && pack.IsCopy(venv.Of(running.Command.Path)): // The pack's file is gone.
+		err = code.check()
 	}
-	moved, err := h.moveToNewCopy(ctx, pool)
 	if err != nil {
+		h.logger.Error("the pool keeps its code", "pool", pool, "error", err)
 		return err
 	}
 	if !moved {

@@ -43,6 +43,7 @@ func TestPackIsTheSameFromAnotherFolderAndCache(t *testing.T) {
 	p.run("snakepit call app/first.pack beside --session s", "\n__pycache__ requirements-dev.txt tools.py tools.py.snakepit.lock\n")
 	p.run(`! grep -rlE "s3cret|$PWD" cache/packs --exclude pyvenv.cfg`)
 	p.run("snakepit call app/first.pack data --set sandbox=true", "creme CEST 42")
+	p.run("snakepit call app/first.pack beside --session s --set sandbox=true --set sandbox_read=.", "requirements-dev.txt")
 }
 
 func TestProjectIsPackedForAMachineWithItsOwnPython(t *testing.T) {

@@ -92,13 +92,15 @@ func (p *place) countInSessions(h *embed.Host) (stop func()) {
 func TestNewerPackIsReloadedUnderCalls(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	h := p.start(embed.Config{Adapter: p.smallPack("1"), Workers: 2, Set: []string{"start=fork"}})
+	p.smallPack("1")
+	h := p.start(embed.Config{File: p.write("a.yaml", "adapter: tools.pack\npool_size: 2\nstart: fork\n")})
 	defer p.countInSessions(h)()
 	p.smallPack("2")
 	p.check(h.Reload(t.Context(), "", nil))
 	p.wantVersion(h, 2)
 	for want, spoil := range map[string]func(){
 		"ZeroDivisionError": func() { p.smallPack("1/0") },
+		"no such file":      func() { p.check(os.Remove(p.smallPack("9"))) },
 		"cut short":         func() { p.check(os.Truncate(p.smallPack("9"), 600)) },
 	} {
 		spoil()

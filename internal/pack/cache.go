@@ -55,6 +55,14 @@ func temporaryCache() string {
 	return dir
 }
 
+// EnvironmentsFor returns the folder for the environments of a copy. It's in the temporary cache if the copy is.
+func (c Cache) EnvironmentsFor(dir string) string {
+	if filepath.Dir(dir) == temporaryCache() {
+		return filepath.Join(temporaryCache(), "environments")
+	}
+	return c.Environments
+}
+
 // ensure returns the folder of a whole copy, which is held until [Release].
 func (c Cache) ensure(ctx context.Context, of content) (string, error) {
 	dir, err := c.place(of)
@@ -132,8 +140,8 @@ func (c Cache) unpack(ctx context.Context, of content, dir string) error {
 	}
 	cache := filepath.Dir(dir)
 	c.removeUnused(cache, keptUnused)
-	t := &tree{dir: filepath.Join(cache, draftFolder), buffer: make([]byte, 256<<10)}
-	if err := os.Mkdir(t.dir, folderMode); err != nil {
+	t, err := newTree(ctx, filepath.Join(cache, draftFolder))
+	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(t.dir) }() // the next unpacking tries again

@@ -55,13 +55,8 @@ func Split(adapter string) (file, class string) {
 }
 
 // Open reads the manifest of a pack in fsys, or on disk if fsys is nil. Only an unpacking reads the rest.
-func Open(fsys fs.FS, name string) (_ *File, err error) {
-	f := &File{name: name}
-	if fsys == nil {
-		f.file, err = os.Open(name)
-	} else {
-		f.file, err = fsys.Open(name)
-	}
+func Open(fsys fs.FS, name string) (*File, error) {
+	f, err := openFile(fsys, name)
 	if err != nil {
 		return nil, Refusef("name a file that `snakepit pack` has written", "the pack can't be read: %v", err)
 	}
@@ -70,6 +65,30 @@ func Open(fsys fs.FS, name string) (_ *File, err error) {
 		return nil, err
 	}
 	return f, nil
+}
+
+// IsFile reports whether Open's file is named and begins as a pack. It may be cut short, or of any format.
+func IsFile(fsys fs.FS, name string) bool {
+	if !strings.HasSuffix(name, Extension) {
+		return false
+	}
+	f, err := openFile(fsys, name)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	_, err = f.readHead()
+	return err == nil
+}
+
+func openFile(fsys fs.FS, name string) (f *File, err error) {
+	f = &File{name: name}
+	if fsys == nil {
+		f.file, err = os.Open(name)
+	} else {
+		f.file, err = fsys.Open(name)
+	}
+	return f, err
 }
 
 // Close closes the file.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"strings"
 
 	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -92,16 +91,4 @@ func Skip(e fs.DirEntry) error {
 		return fs.SkipDir
 	}
 	return nil
-}
-
-// IsFile reports whether a file in fsys is a pack. A nil fsys is the disk.
-func IsFile(fsys fs.FS, name string) bool {
-	if !strings.HasSuffix(name, Extension) {
-		return false
-	}
-	f, err := Open(fsys, name)
-	if err == nil {
-		f.Close()
-	}
-	return err == nil
 }

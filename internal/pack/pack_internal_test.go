@@ -207,6 +207,9 @@ func TestUserWithoutAHomeGetsAPrivateTemporaryCache(t *testing.T) {
 func TestLooseFilesAreNamedByTheirContent(t *testing.T) {
 	t.Parallel()
 	c, code := newCache(t), fstest.MapFS{"app/a.py": {Data: []byte("1")}}
+	for range 2 {
+		must(c.Copy(t.Context(), fstest.MapFS{"only.pack": {Data: handmade(nil)}}))
+	}
 	first := must(c.Copy(t.Context(), code))
 	code["b.pack"], code["app/__pycache__/a.pyc"] = &fstest.MapFile{Data: handmade(nil)}, &fstest.MapFile{}
 	if again := must(c.Copy(t.Context(), code)); again != first {

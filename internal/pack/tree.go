@@ -31,6 +31,12 @@ type tree struct {
 	buffer []byte
 }
 
+// newTree makes the folder dir. That is the first entry, so no list is empty.
+func newTree(ctx context.Context, dir string) (*tree, error) {
+	t := &tree{dir: dir, buffer: make([]byte, 256<<10)}
+	return t, t.add(ctx, ".", fs.ModeDir, nil)
+}
+
 func (t *tree) add(ctx context.Context, name string, mode fs.FileMode, content io.Reader) error {
 	if err := checkPath(name); err != nil {
 		return err
@@ -68,15 +74,18 @@ func (t *tree) publish(dir string) error {
 	return os.Rename(filepath.Join(t.dir, listFile), filepath.Join(dir, listFile))
 }
 
+// IsCopy reports whether a folder is a copy in a cache.
+func IsCopy(dir string) bool { return exists(filepath.Join(dir, listFile)) }
+
 // firstDamaged returns an entry of a copy that is missing or has another size; empty: the copy is whole. That finds
 // the work of a cleaner of old files, and of a power cut, against which an unpacking doesn't sync.
 func firstDamaged(dir string) string {
 	list, _ := os.ReadFile(filepath.Join(dir, listFile)) // a missing list is damaged
-	if !strings.HasSuffix(string(list), "\x00\x00") || list[0] == 0 {
+	if !strings.HasSuffix(string(list), "\x00\x00") {
 		return listFile
 	}
 	for name := range damaged(dir, string(list)) {
-		return name
+		return cmp.Or(name, listFile)
 	}
 	return ""
 }

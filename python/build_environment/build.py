@@ -50,6 +50,7 @@ def build(r: Request, needs: Needs, pins: Pins, series: str, *, can_do_without: 
     try:
         (folder / store.BUILDING).touch()
         with tempfile.TemporaryDirectory(prefix="snakepit-build-") as scratch:
+            provide_cache(scratch)
             steps = Build(r, needs, pins, folder, Path(scratch))
             steps.run(overruled, can_do_without=can_do_without)
             steps.complete(series)
@@ -57,6 +58,15 @@ def build(r: Request, needs: Needs, pins: Pins, series: str, *, can_do_without: 
         shutil.rmtree(folder)
         raise
     return folder
+
+
+def provide_cache(scratch: str) -> None:
+    """Gives installers a cache for this build if the user can have none, since uv needs one."""
+    try:
+        home = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
+        home.mkdir(parents=True, exist_ok=True)
+    except (OSError, RuntimeError):
+        os.environ["XDG_CACHE_HOME"] = scratch
 
 
 def check_uv_locks(r: Request, needs: Needs) -> dict[str, str]:

@@ -34,7 +34,7 @@ damaged. After a change of the requirements, each locked version stays that stil
 
 Without a file, the command uses snakepit.yaml, or else the pyproject.toml and requirements.txt of
 this folder. If all pools share one environment, .venv becomes a link to it, unless you already have
-a .venv of your own. A pack is only unpacked.`,
+a .venv of your own. A pack is only unpacked, and --prune removes the unused copies of other packs.`,
 		Example: `  snakepit setup
   snakepit setup tools.py --set python=python3.13`,
 		Args:              oneSource,
@@ -54,7 +54,7 @@ a .venv of your own. A pack is only unpacked.`,
 		}
 		return errors.Join(p.pruneBeside(ctx, all), p.prunePacks(ctx, cfg))
 	})
-	cmd.Flags().BoolVar(&prune, "prune", false, "then remove the environments and unpacked packs that no process uses and no pool is set up with")
+	cmd.Flags().BoolVar(&prune, "prune", false, "then remove the environments that no process uses and no pool is set up with")
 	cmd.Flags().BoolVar(&upgrade, "upgrade", false, "take the newest versions, not the locked ones")
 	return cmd
 }

@@ -85,6 +85,9 @@ func (d *draft) addAdapter(context.Context) error {
 		return pack.Refusef("the file "+bundle.IgnoreFile+" in that folder can list what the pack doesn't need",
 			"%s can't be packed: %s", d.source.folder, errdefs.Of(err).Message)
 	}
+	if config := cmp.Or(d.source.config, packing.ConfigOf(d.source.folder)); config != "" {
+		d.sayf("the knobs of %s aren't packed: set them, such as sandbox or env, where the pack runs", filepath.Base(config))
+	}
 	leftOut := folder.LeftOut
 	for name, file := range folder.All {
 		if d.belongsToHost(name, file) {

@@ -24,7 +24,8 @@ var ofThisMachine = regexp.MustCompile(`^(lib64|include|[^/]*\.[^/]*)$` +
 // addEnvironment builds and locks the environment as `setup` does, and adds its packages.
 func (d *draft) addEnvironment(ctx context.Context) error {
 	if !d.source.namesPackages() {
-		d.warnf("no script block, requirements.txt or pyproject.toml names packages, so the pack has only the SDK")
+		d.warnf("the pack has only the SDK, since %s has no requirements.txt or pyproject.toml, and the adapter no script block; "+
+			"for a project around it, add --set project=FOLDER", d.source.folder)
 	}
 	spec := d.source.spec
 	spec.Setup = true

@@ -13,9 +13,11 @@ func TestOnlyPasswordsForInstallersAreRemoved(t *testing.T) {
 		"app/deps.txt":              "-i https://me:GONE@example.com\r\nshop @ git+https://me:GONE@example.com/shop@v1\r\n",
 		"app/Dockerfile":            "ENV PIP_INDEX_URL=https://me:GONE@example.com\n",
 		"app/tools.py":              "# /// script\n# [[tool.uv.index]]\n# url = 'https://me:GONE@example.com'\n# ///\nAPI = 'https://me:kept@example.com'\n",
+		"app/prod.yaml":             "packages: ['x @ https://me:GONE@example.com/x.zip']\n",
+		"app/run.py":                "run('pip install git+https://me:kept@example.com/x')\n",
 		"app/settings.toml":         "search_index = 'https://me:kept@example.com'\n",
 	} {
-		if got, want := withoutIndexPasswords(text, ofInstallers.MatchString(name)), strings.ReplaceAll(text, "me:GONE@", ""); got != want {
+		if got, want := withoutIndexPasswords(name, text), strings.ReplaceAll(text, "me:GONE@", ""); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}

@@ -16,21 +16,29 @@ var (
 	credentials = regexp.MustCompile(`(?i)(https?://)[^\s/"'?#]+@`)
 	// ofInstallers matches the paths of files that only installers read.
 	ofInstallers = regexp.MustCompile(`(?i)(requirements|constraints).*\.(txt|in)$|\.lock$|/(pyproject|uv|pdm|poetry|pylock[^/]*)\.toml$|/(pip\.conf|pip\.ini|setup\.cfg|Pipfile|PKG-INFO)$`)
-	// forInstallers matches what other files say to an installer: a script's block, a line that names an index, and a requirement with a URL.
-	forInstallers = regexp.MustCompile(`(?im)# /// script\s*\n(#.*\n)+|^.*(--(extra-|default-)?index|find-links|(PIP|UV)_\w*(INDEX|LINKS)|pip3? install).*|^\s*(-[ifrce] |git\+|[\w.\[\],-]+ ?@ ?(git\+)?https?:).*`)
+	scriptBlock  = regexp.MustCompile(`# /// script\s*\n(#.*\n)+`)
+	// forInstallers matches a line that names an index, or a requirement with a URL.
+	forInstallers = regexp.MustCompile(`(?im)^(\s*-[ifrce] |.*(index-url|--(default-)?index|find-links|(PIP|UV)_\w+|pip3? install|git\+|@ ?https?:|\.whl|/simple\b)).*`)
+	// password matches what may be a password for anything.
+	password = regexp.MustCompile(`://[^\s/"'?#:]*:[^\s/"'?#$]+@|UV_\w+_PASSWORD`)
 )
 
-// removePasswords takes the credentials out of the URLs that the adapter's folder has for installers. Other
-// URLs stay as they are, since the tools may need them.
+// removePasswords takes the credentials out of the URLs that the adapter's folder has for installers. It only
+// warns of other passwords, since the tools may need them.
 func (d *draft) removePasswords() error {
-	var changed []string
+	var changed, doubtful []string
 	for _, name := range d.entries.Names() {
 		own, isOwn := strings.CutPrefix(name, pack.AppFolder+"/")
 		if !isOwn {
 			continue
 		}
-		isList := ofInstallers.MatchString(name) || path.Join(d.source.folder, own) == d.source.spec.Requirements
-		had, err := d.rewrite(name, func(text string) (string, error) { return withoutIndexPasswords(text, isList), nil })
+		had, err := d.rewrite(name, func(text string) (string, error) {
+			text = withoutIndexPasswords(name, text)
+			if !strings.Contains(text, "\x00") && password.MatchString(text) {
+				doubtful = append(doubtful, own)
+			}
+			return text, nil
+		})
 		if err != nil {
 			return err
 		}
@@ -41,22 +49,28 @@ func (d *draft) removePasswords() error {
 	if len(changed) > 0 {
 		d.sayf("left out the passwords of indexes in: %s", deploying.ListPaths(changed))
 	}
+	if len(doubtful) > 0 {
+		d.warnf("anyone who has the pack can read what look like passwords in %s", deploying.ListPaths(doubtful))
+	}
 	return nil
 }
 
-func withoutIndexPasswords(raw string, isList bool) string {
+// withoutIndexPasswords changes no code, and of a file that isn't an installer's only single lines.
+func withoutIndexPasswords(name, raw string) string {
 	decoded, err := userfile.Document([]byte(raw))
 	if err != nil {
 		decoded = []byte(raw)
 	}
-	text := string(decoded)
-	if slices.Contains(decoded, 0) || !strings.Contains(text, "://") || !credentials.MatchString(text) {
+	text, parts := string(decoded), forInstallers
+	switch {
+	case slices.Contains(decoded, 0) || !strings.Contains(text, "://") || !credentials.MatchString(text):
 		return raw
-	}
-	if isList {
+	case ofInstallers.MatchString(name):
 		return withoutCredentials(text)
+	case path.Ext(name) == ".py":
+		parts = scriptBlock
 	}
-	if clean := forInstallers.ReplaceAllStringFunc(text, withoutCredentials); clean != text {
+	if clean := parts.ReplaceAllStringFunc(text, withoutCredentials); clean != text {
 		return clean
 	}
 	return raw
