@@ -34,7 +34,8 @@ type PoolPreflight struct {
 }
 
 // Examine looks at what a host with this configuration would use. It fails as Check does, and changes
-// nothing but the cache, into which it unpacks packs and Config.FS. cfg.DataDir must be the data directory of the instance.
+// nothing but caches: it unpacks packs and Config.FS, for which uv may fetch a Python.
+// cfg.DataDir must be the data directory of the instance.
 func Examine(cfg Config) (Preflight, error) {
 	s, err := loadSettings(cfg)
 	if err != nil {

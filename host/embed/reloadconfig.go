@@ -45,6 +45,7 @@ func (h *Host) ReloadConfig(ctx context.Context) (config.Reload, error) {
 	if err != nil && h.stopping() {
 		return config.Reload{}, errdefs.New(errdefs.Draining, "this host was told to stop")
 	}
+	err = next.nameMissingPack(h.cfg, err)
 	if err == nil {
 		err = next.checkOpenFiles(maxOpenFiles())
 	}

@@ -52,10 +52,9 @@ func (s *settings) nameMissingPack(cfg Config, err error) error {
 	if err == nil || s.loaded == nil {
 		return err
 	}
-	for _, p := range s.loaded.Pools {
-		e := *errdefs.Of(err)
-		_, wasFound := s.pool(p.Name)
-		isOfPool := !wasFound || e.Where.Pool == p.Name
+	e := *errdefs.Of(err)
+	for i, p := range s.loaded.Pools {
+		isOfPool := i == len(s.pools) || e.Where.Pool == p.Name // addPool has failed for it, or its worker has
 		if code, isShipped := s.shippedCode(cfg, p); code.isPack && !isShipped && isOfPool {
 			e.Hint = strings.TrimSuffix("there is no file "+code.file+", so the adapter was taken for a module; "+e.Hint, "; ")
 			return &e
@@ -107,9 +106,10 @@ func (s *settings) unpackPool(ctx context.Context, cfg Config, i int) (spec envi
 	var folder string
 	if code.isPack {
 		cmd, err = s.fromPack(ctx, cfg, p, code, cache)
-		spec, folder = environment.Spec{Python: cmd.Path, Cache: cache.Environments}, filepath.Join(venv.Of(cmd.Path), pack.AppFolder)
+		spec = environment.Spec{Python: cmd.Path, Cache: cache.Environments}
+		folder = filepath.Join(venv.Of(cmd.Path), pack.AppFolder)
 	} else if folder, err = cache.Copy(ctx, code.fsys); err == nil {
-		cmd, spec, err = fromFiles(ctx, p, folder, cache)
+		cmd, spec, err = s.fromFiles(ctx, cfg, p, folder, cache)
 	}
 	if err != nil {
 		return spec, err

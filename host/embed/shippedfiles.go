@@ -23,8 +23,12 @@ import (
 var requiresPython = regexp.MustCompile(`(?m)^#? *requires-python *= *["']([^"']+)["']`)
 
 // fromFiles returns the command and the environment of a pool in root, the copy of Config.FS.
-func fromFiles(ctx context.Context, p config.Pool, root string, cache pack.Cache) (cmd driver.Command, spec environment.Spec, err error) {
+func (s *settings) fromFiles(ctx context.Context, cfg Config, p config.Pool, root string, cache pack.Cache) (cmd driver.Command, spec environment.Spec, err error) {
 	spec = environmentInCopy(p, root)
+	if _, err := os.Stat(spec.Lock); err != nil && (spec.Requirements != "" || spec.Script != "" || len(spec.Packages) > 0) {
+		s.warnOfEnvironment(cfg, p.Name, "Config.FS has no "+strings.TrimPrefix(spec.Lock, root+string(filepath.Separator))+
+			", so each machine takes the newest versions that fit: run `snakepit setup`, and ship that lock")
+	}
 	spec.Cache = cache.EnvironmentsFor(root)
 	spec.Python, err = findPython(p)
 	if env := venv.Of(spec.Python); env == "" || !venv.HasSDK(env) {
@@ -70,7 +74,7 @@ func pythonOfUV(ctx context.Context, uv string, spec environment.Spec) (string, 
 	const show = "import sys;print(sys._base_executable)"
 	var said strings.Builder
 	cmd := exec.CommandContext(ctx, uv, "run", "--no-project", "--no-cache", "--python", wanted, "python", "-Ic", show) //nolint:gosec // no shell reads it
-	cmd.Stderr = &said
+	cmd.Dir, cmd.Stderr = spec.Dir, &said
 	out, err := cmd.Output()
 	if err != nil {
 		return "", pack.Refusef("install such a Python, or ship a pack", "uv can't get a Python %s: %v: %s", wanted, err, &said)

@@ -27,6 +27,10 @@ func TestPageOnShippingWorksAsWritten(t *testing.T) {
 		p.buildGo()
 		p.run(`cd /; env `+variables+` XDG_CACHE_HOME="$OLDPWD/cache" "$OLDPWD/product"`, "1.5 <nil>")
 	}
+	p.write("main.go", loose)
+	p.run("rm app/*.lock")
+	p.buildGo()
+	p.run(`XDG_CACHE_HOME="$PWD/cache" ./product`, "Config.FS has no app/tools.py.snakepit.lock", "1.5 <nil>")
 }
 
 func TestPackIsTheSameFromAnotherFolderAndCache(t *testing.T) {

@@ -3,7 +3,6 @@
 package packer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -127,7 +126,10 @@ func (d *draft) rewrite(name string, change func(text string) (string, error)) (
 		return false, err
 	}
 	file := d.scratchFile()
-	return true, cmp.Or(os.WriteFile(file, []byte(text), e.Mode), d.entries.Add(name, file))
+	if err := os.WriteFile(file, []byte(text), e.Mode); err != nil {
+		return false, err
+	}
+	return true, d.entries.Add(name, file)
 }
 
 func (d *draft) scratchFile() string {

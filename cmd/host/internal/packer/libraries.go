@@ -65,7 +65,8 @@ func readBinary(name string) (b binary) {
 	}
 	paths = filepath.SplitList(strings.Join(paths, ":"))
 	for i, library := range b.needed { // uv's Python can name its library by a path.
-		paths, b.needed[i] = append(paths, path.Dir(library)), path.Base(library)
+		paths = append(paths, path.Dir(library))
+		b.needed[i] = path.Base(library)
 	}
 	for _, folder := range paths {
 		if rest, moves := strings.CutPrefix(strings.Replace(folder, "${ORIGIN}", "$ORIGIN", 1), "$ORIGIN"); moves {

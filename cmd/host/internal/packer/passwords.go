@@ -18,7 +18,7 @@ var (
 	ofInstallers = regexp.MustCompile(`(?i)(requirements|constraints).*\.(txt|in)$|\.lock$|/(pyproject|uv|pdm|poetry|pylock[^/]*)\.toml$|/(pip\.conf|pip\.ini|setup\.cfg|Pipfile|PKG-INFO)$`)
 	scriptBlock  = regexp.MustCompile(`# /// script\s*\n(#.*\n)+`)
 	// forInstallers matches a line that names an index, or a requirement with a URL.
-	forInstallers = regexp.MustCompile(`(?im)^(\s*-[ifrce] |.*(index-url|--(default-)?index|find-links|(PIP|UV)_\w+|pip3? install|git\+|@ ?https?:|\.whl|/simple\b)).*`)
+	forInstallers = regexp.MustCompile(`(?im)^(\s*-[ifrce] |.*(index-url|--(default-)?index|find-links|(PIP|UV)_\w+|pip3? install|git\+|@ ?https?:|\.whl)).*`)
 	// password matches what may be a password for anything.
 	password = regexp.MustCompile(`://[^\s/"'?#:]*:[^\s/"'?#$]+@|UV_\w+_PASSWORD`)
 )

@@ -18,8 +18,9 @@ import (
 //go:embed describe.py
 var describeProgram string
 
-// unneeded matches the parts of the standard library that serve builds, tests, windows and terminals.
-var unneeded = regexp.MustCompile(`^(site-packages|test|ensurepip|config-3[^/]*|idlelib|tkinter|turtle\.py|turtledemo|lib-dynload/(_tkinter|readline|_test|_ctypes_test|_?xx(test|limited|subtype)).*)$`)
+// unneeded matches the parts of the standard library that serve builds, tests, windows and terminals. _crypt needs a
+// library that many systems lack, and _dbm can bring Berkeley DB with its copyleft.
+var unneeded = regexp.MustCompile(`^(site-packages|test|ensurepip|config-3[^/]*|idlelib|tkinter|turtle\.py|turtledemo|lib-dynload/(_tkinter|readline|_crypt|_dbm|_test|_ctypes_test|_?xx(test|limited|subtype)).*)$`)
 
 // interpreter is what describe.py prints. It says what the fields mean.
 type interpreter struct {
