@@ -1,13 +1,13 @@
 package arena
 
 import (
-	"bytes"
 	"errors"
 	"runtime"
 	"runtime/debug"
-	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"unsafe"
 )
 
 const (
@@ -37,14 +37,22 @@ func access(copying func()) (err error) {
 	return nil
 }
 
-// copyOut returns a copy of a message in an arena. Join doesn't clear the memory first, which
-// gains as much as a second core would.
-func copyOut(from []byte) (message []byte, err error) {
-	err = access(func() {
-		pieces := slices.Collect(slices.Chunk(from, pieceSize))
-		message = bytes.Join(pieces, nil)
-	})
-	return message, err
+// copyOut returns a copy of a message in an arena.
+func copyOut(from []byte) ([]byte, error) {
+	message := uncleared(len(from))
+	if err := copyPart(message, from); err != nil {
+		return nil, err
+	}
+	return message, nil
+}
+
+// uncleared returns bytes that the caller must overwrite. Clearing them would cost half as much as the copy,
+// and a strings.Builder is the one way in which Go gives out memory without that.
+func uncleared(size int) []byte {
+	var b strings.Builder
+	b.Grow(size)
+	b.WriteByte(0)                                           // An empty string needn't point at its memory.
+	return unsafe.Slice(unsafe.StringData(b.String()), size) //nolint:gosec // Grow has allocated so much, and nothing else has the string
 }
 
 // copyIn copies parts behind each other into an arena.
@@ -64,23 +72,26 @@ func copyPart(to, from []byte) error {
 		return access(func() { copy(to, from) })
 	}
 	var taken atomic.Int64
-	pieces := func() {
+	pieces := func() error {
 		size := int64(len(from))
 		for {
 			start := taken.Add(pieceSize) - pieceSize
 			if start >= size {
-				return
+				return nil
 			}
-			copy(to[start:], from[start:min(start+pieceSize, size)])
+			// The call of a function is where the runtime can preempt this loop.
+			if err := access(func() { copy(to[start:], from[start:min(start+pieceSize, size)]) }); err != nil {
+				return err
+			}
 		}
 	}
 	copiers := max(1, min(len(from)/bytesPerCopier, maxCopiers, runtime.GOMAXPROCS(0)))
 	errs := make([]error, copiers)
 	var helpers sync.WaitGroup
 	for i := 1; i < len(errs); i++ {
-		helpers.Go(func() { errs[i] = access(pieces) })
+		helpers.Go(func() { errs[i] = pieces() })
 	}
-	errs[0] = access(pieces)
+	errs[0] = pieces()
 	helpers.Wait()
 	return errors.Join(errs...)
 }
