@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -78,6 +79,9 @@ func (n *Node) checkRules(c *snakepitv1.RegistryCommand) error {
 		return nil
 	}
 	level, _ := n.machine.Level()
+	if level >= replicated.LatestRules {
+		return nil
+	}
 	if needed := fsm.RulesFor(c); needed > level {
 		e := errdefs.New(errdefs.VersionMismatch, "not all nodes know version %d of the registry's rules", needed)
 		e.Hint = "wait until the last one runs the newer program; `snakepit cluster status` shows each node's version"

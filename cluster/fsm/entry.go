@@ -69,11 +69,13 @@ func highest(m protoreflect.Message) (number protoreflect.FieldNumber) {
 // knows the rest.
 func DecodeEntry(data []byte) (*snakepitv1.RegistryEntry, error) {
 	e := &snakepitv1.RegistryEntry{}
-	if err := proto.Unmarshal(data, e); err != nil {
-		return nil, errdefs.Wrap(errdefs.Internal, err, "it isn't an entry of the registry")
-	}
-	if err := checkVersion(e.GetVersion(), e); err != nil {
-		return nil, err
+	if !decodeKnown(data, e) {
+		if err := proto.Unmarshal(data, e); err != nil {
+			return nil, errdefs.Wrap(errdefs.Internal, err, "it isn't an entry of the registry")
+		}
+		if err := checkVersion(e.GetVersion(), e); err != nil {
+			return nil, err
+		}
 	}
 	for _, c := range e.GetCommands() {
 		if c.GetCommand() == nil {
@@ -81,6 +83,13 @@ func DecodeEntry(data []byte) (*snakepitv1.RegistryEntry, error) {
 		}
 	}
 	return e, nil
+}
+
+// decodeKnown reports whether data is an entry of a known version whose known fields account for all its
+// bytes. That spares the search for unknown fields, which costs as much as the decoding.
+func decodeKnown(data []byte, e *snakepitv1.RegistryEntry) bool {
+	err := proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, e)
+	return err == nil && e.GetVersion() > 0 && e.GetVersion() <= replicated.LatestRules && proto.Size(e) == len(data)
 }
 
 // knownTo refuses a version of the rules that is higher than knows.
