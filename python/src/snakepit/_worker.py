@@ -292,6 +292,7 @@ class _Worker:
         if self._deferred is not None:
             self._deferred.serve_by(dispatcher.serve)
         dispatcher.on_change = self._runner.wake_standby
+        dispatcher.on_deadline = self._runner.watch_deadline
         self._runner.dispatcher = self._dispatcher = dispatcher
         self._runner.start_standby()
         self._reserve_threads(dispatcher, pool)

@@ -10,6 +10,8 @@ import os
 import threading
 import time
 from dataclasses import dataclass
+from functools import partial
+from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Final, Protocol, runtime_checkable
 
 from snakepit import _values, errors
@@ -24,6 +26,7 @@ from snakepit._tools import check
 from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs, Result
 from snakepit._tools.toolloop import call_in_loop
 from snakepit._values import figures
+from snakepit._values.exact import SCALARS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -393,6 +396,8 @@ class Call:
 
     def encode(self, value: object) -> _values.Parts:
         """Encodes a result in the form that the caller and the knobs ask for."""
+        if not self._is_shaped and type(value) in SCALARS:
+            return self.request.codec.encode_parts(value, strict=self.strict)
         return self._encode(value, self.tool.signature.result)
 
     def _encode(self, value: object, result: Result) -> _values.Parts:
@@ -744,14 +749,14 @@ class Call:
             finally:
                 self._watchers.remove(self.main_thread.wake)
             return
-        changed = threading.Event()
-        self._watchers.append(changed.set)
+        changes: SimpleQueue[None] = SimpleQueue()  # unlike an Event, it runs no bytecode
+        watcher = partial(changes.put, None)
+        self._watchers.append(watcher)
         try:
             while not ready():
-                changed.wait()
-                changed.clear()
+                changes.get()
         finally:
-            self._watchers.remove(changed.set)
+            self._watchers.remove(watcher)
 
     async def _wait_async(self, ready: Callable[[], bool]) -> None:
         if not ready() and self.reason is None:

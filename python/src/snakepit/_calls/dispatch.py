@@ -91,6 +91,8 @@ class Dispatcher:
         """The pool's other knobs for results."""
         self.on_change: Callable[[], None] = lambda: None
         """Called after each change that can make expire due earlier than its last result said."""
+        self.on_deadline: Callable[[float], None] = lambda _deadline: self.on_change()
+        """Is called instead for a new call whose only such change is its deadline."""
         self.on_free_slot: Callable[[], None] = lambda: None
         """Called when a call has ended, and none has waited for its slot."""
         self.on_new_toolbox: Callable[[], None] = lambda: None
@@ -249,7 +251,10 @@ class Dispatcher:
         if tool.batch:
             for first in list(self._batches):
                 first.notify()
-        self.on_change()
+        if tool.batch or tool.timeout:
+            self.on_change()
+        elif request.deadline is not None:
+            self.on_deadline(request.deadline)
         return call
 
     def free_slots(self) -> int:

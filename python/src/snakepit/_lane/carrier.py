@@ -112,7 +112,7 @@ class LocalCarrier:
 
     def _take_frames(self, lane: LocalLane) -> None:
         buffer, start, end = self._buffer, 0, self._filled
-        need = 0
+        need = lane.replies_due = 0
         while end - start >= _LENGTH_PREFIX:
             (length,) = _length_at(buffer, start)
             size = length % compact.MARK
@@ -123,6 +123,7 @@ class LocalCarrier:
             if end - start < need:
                 break
             frame = buffer[start + _LENGTH_PREFIX : start + need]
+            lane.has_unread = start + need < end
             if size == length:
                 lane.receive(lane_pb2.Frame.FromString(frame))  # type: ignore[arg-type]
             else:

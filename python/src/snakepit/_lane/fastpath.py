@@ -104,6 +104,8 @@ class FastPath:
                 return False
             if self.waiting and (lane is not self._lane or first != self._next_number()):
                 return False
+            if self.slots > 1 and self._would_give_way(calls[0]):
+                return False
             has_room = self._has_room(len(calls))
             if not (has_room or self._may_queue(calls)):
                 return False
@@ -116,6 +118,15 @@ class FastPath:
         if not has_room:
             self._main.wake_standby()  # for promote_overdue
         return True
+
+    def _would_give_way(self, asked: CompactCall) -> bool:
+        """Tells whether begin would promote a call at once, after waking the standby reader."""
+        if self.waiting or self.place is not Place.MAIN or self.dispatcher.is_full():
+            return False
+        tool = self._tools.get(asked.tool)
+        return tool is None or (
+            tool.must_be_quick and not self.dispatcher.quick.is_quick(asked.tool)
+        )
 
     def _next_number(self) -> int:
         return self._number + 2 * len(self.waiting)

@@ -186,6 +186,10 @@ class Lane:
         """Copies a call's result into shared memory; None: the frames have to carry it."""
         return None
 
+    def finish_now(self, inbound: Inbound, payload: bytes) -> bool:  # noqa: ARG002  LocalLane can
+        """Writes a call's result without queueing it; False: finish must end the call."""
+        return False
+
     def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
         """Ends a peer's call."""
         with self.lock:
@@ -243,8 +247,8 @@ class Lane:
             self._last_out += 2
             asked = Outbound(self, self._last_out, call)
             self._out[asked.number] = asked  # first: the reader looks here without the lock
-            # Calls must be written in the order of their numbers, so none may overtake an open one.
-            is_sent = len(self._out) == 1 and self._ask_now(asked.number, opening, payload)
+            # Calls are written in the order of their numbers, so none may overtake a queued one.
+            is_sent = self._writer.is_drained() and self._ask_now(asked.number, opening, payload)
             if not is_sent:
                 asked.outbox.append(Message(payload, call=opening))
                 self._writer.schedule(asked)

@@ -14,6 +14,7 @@ from snakepit._lane.limits import LaneError, report_lane_error
 from snakepit._lane.sharing import NOTHING
 from snakepit._lane.streams import Inbound
 from snakepit._lane.writer import Carrier
+from snakepit._sessions import memorytools
 from snakepit.v1 import lane_pb2
 
 if TYPE_CHECKING:
@@ -30,6 +31,11 @@ if TYPE_CHECKING:
 
 # The frames whose handlers look for a call of the host's.
 _ABOUT_CALLS: Final = frozenset({"call", "cancel", "data", "half_close"})
+# These requests take no slot, and look at no call.
+_OF_CHECKPOINTS: Final = frozenset({memorytools.SAVE, memorytools.CONFIRM})
+# The frames after which a result or a call of a host tool is likely to follow soon.
+_WITH_REPLY: Final = frozenset({"call", "end"})
+_EMPTY_END: Final = lane_pb2.End()
 
 
 class _Socket(Carrier, Protocol):
@@ -60,6 +66,11 @@ class LocalLane(Lane):
         self._socket = carrier
         self._sharing = sharing
         self._fast_path = fast_path
+        # The carrier sets these two for each read. A wrong value costs a write, or a millisecond.
+        self.replies_due = 0
+        """Counts the calls and answers of the last read that this side hasn't replied to."""
+        self.has_unread = False
+        """More frames of that read are yet to be handled."""
         # A smaller result is neither lent, nor cut, nor refused.
         self._small = min(theirs.max_frame, theirs.max_payload)
         self._max_compact_chunk = self._small if compact_chunks else 0
@@ -69,7 +80,10 @@ class LocalLane(Lane):
 
     @override
     def receive(self, frame: Frame) -> None:
-        if frame.WhichOneof("kind") in _ABOUT_CALLS:
+        kind = frame.WhichOneof("kind")
+        if kind in _WITH_REPLY:
+            self.replies_due += 1
+        if kind in _ABOUT_CALLS and frame.call.tool not in _OF_CHECKPOINTS:
             self._fast_path.promote_all()
         super().receive(frame)
 
@@ -84,6 +98,7 @@ class LocalLane(Lane):
             self._socket.expect_burst()
         fits = cost <= ours.max_payload and len(fast_path.waiting) + len(calls) <= ours.max_calls
         if not (fits and fast_path.offer(self, first, calls)):
+            self.replies_due += len(calls)
             with fast_path:
                 self.open_all(first, calls, monotonic())
 
@@ -125,6 +140,36 @@ class LocalLane(Lane):
             self._pump()
 
     @override
+    def finish_now(self, inbound: Inbound, payload: bytes) -> bool:
+        size = len(payload)
+        is_compact = size < self._max_compact_chunk and size < self._small
+        if not is_compact or inbound.request.input:
+            return False
+        if size:
+            frame, cost = result_head(RESULT + size, inbound.number) + payload, FRAME_COST + size
+        else:  # a compact frame can't be empty
+            frame, cost = serialize(lane_pb2.Frame(call_id=inbound.number, end=_EMPTY_END)), 0
+        with self.lock:
+            if inbound.closed or inbound.finishing or inbound.outbox:
+                return False
+            send = self._sender()
+            is_sent = self._writer.is_drained() and self._writer.write_now(send, frame, cost, None)
+            if is_sent:
+                inbound.finishing = True
+                self._forget(inbound)
+        if self._writer.dirty:
+            self._pump()
+        return is_sent
+
+    def _sender(self) -> Callable[[bytes], bool]:
+        """Lets the replies to frames that have arrived together travel together."""
+        self.replies_due -= 1
+        if self.replies_due <= 0 and not self.has_unread:
+            return self._socket.send
+        self._socket.expect_burst()
+        return self._socket.send_soon
+
+    @override
     def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
         loan = self.lend(inbound, [payload])
         if loan is not None:
@@ -138,7 +183,7 @@ class LocalLane(Lane):
         frame = lane_pb2.Frame(call_id=number, call=opening)
         frame.call.payload = payload
         cost = FRAME_COST + len(payload)
-        return self._writer.write_now(self._socket.send, serialize(frame), cost, None)
+        return self._writer.write_now(self._sender(), serialize(frame), cost, None)
 
     # For the fast path.
 

@@ -11,6 +11,7 @@ then does both in its place.
 from __future__ import annotations
 
 import functools
+import math
 import os
 import threading
 import time
@@ -87,7 +88,7 @@ class MainRunner:
         self.waker = Waker()
         self._poller = Poller(self.waker)
         self.busy = False  # a tool's own code runs
-        self.awaits_host = False  # the main thread is in wait_until
+        self.awaits_host = False  # the thread that has the turn waits for the lane
         self.started = 0  # how often busy became true
         self._standby = _StandbyReader(self)
 
@@ -135,6 +136,11 @@ class MainRunner:
     def wake_standby(self) -> None:
         """Makes the standby reader look at the calls' deadlines again."""
         self._standby.wake()
+
+    def watch_deadline(self, deadline: float) -> None:
+        """Does what wake_standby does, unless the standby reader looks before that time anyway."""
+        if deadline < self._standby.sleeps_until:
+            self._standby.wake()
 
     def withdraw(self, _call: Call, /) -> bool:
         """Takes nothing back: with one slot, no call that was started waits for another."""
@@ -268,12 +274,19 @@ class MainRunner:
             return False
         try:
             reader = self.reader
-            if reader is None or (timeout is not None and not is_readable(reader, timeout)):
+            if reader is None or (timeout is not None and not self._await_host(reader, timeout)):
                 return False
             self._step(reader)
             return True
         finally:
             self._release_read_lock()
+
+    def _await_host(self, reader: Reader, timeout: float) -> bool:
+        self.awaits_host = True
+        try:
+            return is_readable(reader, timeout)
+        finally:
+            self.awaits_host = False
 
     def _release_read_lock(self) -> None:
         self.read_lock.release()
@@ -306,6 +319,8 @@ class _StandbyReader:
         self._waker = Waker()
         self._poller = Poller(self._waker)
         self._sleeping = False
+        self.sleeps_until = math.inf
+        """The end of its sleep; infinite while that isn't known."""
 
     def start(self) -> None:
         threading.Thread(target=self._run, name="lane-standby", daemon=True).start()
@@ -337,7 +352,6 @@ class _StandbyReader:
                 self._poller.wait(None, self._tick(begun))
             else:
                 self._sleep(started)
-                idle = 0
 
     def _tick(self, begun: int) -> int:
         """Gives the milliseconds to the next look, after so many calls have begun."""
@@ -367,7 +381,10 @@ class _StandbyReader:
         # A change before _sleeping was set is seen by the checks below; a later one calls wake().
         next_deadline = self._expire()
         if self._runner.started == started and not self._busy_reading():
+            if next_deadline is not None:
+                self.sleeps_until = time.monotonic() + next_deadline / 1000
             self._poller.wait(None, next_deadline)
+            self.sleeps_until = math.inf
         self._sleeping = False
 
     def _take_over(self) -> bool:

@@ -85,6 +85,10 @@ class Connection(Protocol):
         """Copies a call's result into shared memory; None: the frames have to carry it."""
         ...
 
+    def finish_now(self, inbound: Inbound, payload: bytes) -> bool:
+        """Writes a call's result without queueing it; False: finish must end the call."""
+        ...
+
     def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
         """Ends a call that the peer has opened."""
         ...
@@ -281,6 +285,8 @@ class Inbound(Stream, Link):
         if self.report is not None:
             frame = lane_pb2.Frame(call_id=self.number, optional=True, progress=self.report)
             self.lane.control(frame)
+        if error is None and self._loan is None and self.lane.finish_now(self, payload):
+            return
         end = lane_pb2.End(loan=self._loan, error=None if error is None else wire.to_proto(error))
         if error is not None and self.call is not None and self.call.stack:
             end.error.diagnosis.stack.extend(self.call.stack)

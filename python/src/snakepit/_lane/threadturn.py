@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from snakepit._lane.poller import LaneReading
 
 # For so many milliseconds a pool's thread waits for further calls.
-_LINGER: Final = 2
+_LINGER: Final = 20
 
 
 def run_waiting(path: FastPath, token: Token) -> bool:

@@ -125,6 +125,10 @@ class Writer:
             raise LaneError("more credit than the lane's window")
         self._credit += n
 
+    def is_drained(self) -> bool:
+        """Tells whether nothing that could be sent is queued. The lock is held."""
+        return not (self._senders or self._control)
+
     def clear(self) -> None:
         """Drops everything that waits."""
         self._control.clear()
