@@ -19,6 +19,8 @@ import (
 )
 
 const (
+	// tinyArray keeps a checkpoint small enough for the journal, until the list has grown.
+	tinyArray  = 1 << 10
 	smallArray = 128 << 10
 	// largeArray is above what a worker copies, so a forked child writes its checkpoints.
 	largeArray = 10 << 20
@@ -79,6 +81,8 @@ func (s *site) startTallies() *tallies {
 		l.sessions = append(l.sessions,
 			&tally{id: pool + "-a", pool: pool, size: smallArray, pause: 50 * time.Millisecond},
 			&tally{id: pool + "-b", pool: pool, size: smallArray, pause: 70 * time.Millisecond},
+			&tally{id: pool + "-tiny", pool: pool, size: tinyArray, pause: 150 * time.Millisecond},
+			&tally{id: pool + "-tiny-sleepy", pool: pool, size: tinyArray, pause: napTime},
 			&tally{id: pool + "-large", pool: pool, size: largeArray, pause: 250 * time.Millisecond},
 			&tally{id: pool + "-sleepy", pool: pool, size: smallArray, pause: napTime},
 		)

@@ -46,7 +46,13 @@ type Ticket struct {
 	Secret []byte
 	// IsUnreadable reports whether the store has told the worker that it can't send the checkpoint. Only Offer sets it.
 	IsUnreadable func() bool
+	// TakeSmall takes a checkpoint of one chunk that the worker has sent in its answer, in the place of a
+	// connection. Only Receive sets it, and only for an Upload that IsAwaited.
+	TakeSmall func(layout, chunk []byte)
 }
+
+// MaxSmall is the size in bytes of the largest chunk for Ticket.TakeSmall.
+const MaxSmall = 32 << 10
 
 // Origin is the one write by which a checkpoint can enter the registry. It's part of the manifest.
 type Origin struct {
@@ -60,6 +66,8 @@ type Upload struct {
 	Origin Origin
 	Base   Hash  // the session's last checkpoint. The worker must send all chunks but those of Base
 	Limit  int64 // bytes
+	// IsAwaited says that a call waits for the checkpoint, so that the next call is likely to replace it soon.
+	IsAwaited bool
 	// To is the id of another node, whose disk takes the checkpoint in the place of this node's; empty: none.
 	To string
 	// Ask has the worker send the checkpoint, and blocks until the worker has ended that.

@@ -25,22 +25,38 @@ const (
 
 // disk is the store's folder. A file gets its name only after its bytes are durable.
 type disk struct {
-	dir   string
-	fsync func(*os.File) error
-	space func(dir string) (free, size int64) // both zero: unknown
+	dir       string
+	fsync     func(*os.File) error
+	fdatasync func(*os.File) error                // for the journal, which a store without syncs doesn't write
+	space     func(dir string) (free, size int64) // both zero: unknown
+
+	journal *journal // has the files that aren't in their folders yet; a read looks there first
 }
 
 func newDisk(dir string, noSync bool) *disk {
-	d := &disk{dir: dir, fsync: (*os.File).Sync, space: diskSpace}
+	d := &disk{dir: dir, fsync: (*os.File).Sync, fdatasync: syncData, space: diskSpace}
+	d.journal = newJournal(d)
 	if noSync {
 		d.fsync = func(*os.File) error { return nil }
 	}
 	return d
 }
 
-func (d *disk) chunkPath(h hash) string { return filepath.Join(d.dir, chunksFolder, h.String()) }
+// fileName names a chunk or a manifest.
+type fileName struct {
+	folder string
+	hash   hash
+}
 
-func (d *disk) manifestPath(h hash) string { return filepath.Join(d.dir, manifestsFolder, h.String()) }
+func chunkName(h hash) fileName { return fileName{chunksFolder, h} }
+
+func manifestName(h hash) fileName { return fileName{manifestsFolder, h} }
+
+func (d *disk) pathOf(n fileName) string { return filepath.Join(d.dir, n.folder, n.hash.String()) }
+
+func (d *disk) chunkPath(h hash) string { return d.pathOf(chunkName(h)) }
+
+func (d *disk) manifestPath(h hash) string { return d.pathOf(manifestName(h)) }
 
 // exists reports whether the folder is there, or may be.
 func (d *disk) exists() bool {
@@ -58,11 +74,11 @@ func (d *disk) checkFormat() error {
 	format, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || format < 1 {
 		e := errdefs.New(errdefs.InvalidConfig, "%s doesn't have the number of a format", path)
-		e.Hint = fmt.Sprintf("if this program has written the folder, write %d into that file", Format)
+		e.Hint = fmt.Sprintf("if this program has written the folder, write %d into that file", journalFormat)
 		return e
 	}
-	if format > Format {
-		e := errdefs.New(errdefs.VersionMismatch, "the memory of sessions in %s has format %d, and this program knows format %d", d.dir, format, Format)
+	if format > journalFormat {
+		e := errdefs.New(errdefs.VersionMismatch, "the memory of sessions in %s has format %d, and this program knows format %d", d.dir, format, journalFormat)
 		e.Hint = "run the newer program that has written it; this one leaves the folder alone"
 		return e
 	}
@@ -82,7 +98,14 @@ func (d *disk) create() error {
 	if err := errors.Join(d.syncFolder(""), d.syncFolder("..")); err != nil {
 		return err
 	}
-	if err := d.write(filepath.Join(d.dir, formatFile), fmt.Appendln(nil, Format)); err != nil {
+	if _, err := os.Stat(d.journal.path()); err == nil {
+		return d.setFormat(journalFormat)
+	}
+	return d.setFormat(Format)
+}
+
+func (d *disk) setFormat(format int) error {
+	if err := d.write(filepath.Join(d.dir, formatFile), fmt.Appendln(nil, format)); err != nil {
 		return err
 	}
 	return d.syncFolder("")
@@ -108,7 +131,8 @@ func (d *disk) removeTemporary() error {
 	return errors.Join(errs...)
 }
 
-// list returns the hashes that have a file in a folder. It leaves out files with other names.
+// list returns the hashes that have a file in a folder. It leaves out files with other names. One that
+// the journal has too comes twice.
 func (d *disk) list(folder string) ([]hash, error) {
 	f, err := os.Open(filepath.Join(d.dir, folder))
 	if err != nil {
@@ -116,7 +140,7 @@ func (d *disk) list(folder string) ([]hash, error) {
 	}
 	defer f.Close() //nolint:errcheck // nothing was written
 	names, err := f.Readdirnames(0)
-	all := make([]hash, 0, len(names))
+	all := d.journal.list(folder)
 	for _, name := range names {
 		if b, err := hex.DecodeString(name); err == nil && len(b) == len(hash{}) {
 			all = append(all, hash(b))
@@ -155,8 +179,17 @@ func (d *disk) syncFolder(name string) error {
 	return errors.Join(d.fsync(f), f.Close())
 }
 
+// remove removes a file, wherever it is.
+func (d *disk) remove(n fileName) error {
+	d.journal.forget(n)
+	return ignoreMissing(os.Remove(d.pathOf(n)))
+}
+
 // readManifest reads and checks a manifest.
 func (d *disk) readManifest(h hash) (*manifest, error) {
+	if encoded := d.journal.read(manifestName(h)); encoded != nil {
+		return parseManifest(h, encoded)
+	}
 	encoded, err := os.ReadFile(d.manifestPath(h))
 	if err != nil {
 		return nil, err
@@ -166,12 +199,19 @@ func (d *disk) readManifest(h hash) (*manifest, error) {
 
 // hasChunk reports whether a chunk has a file of the right size.
 func (d *disk) hasChunk(r ref) bool {
+	if data := d.journal.read(chunkName(r.hash)); data != nil {
+		return len(data) == int(r.size)
+	}
 	st, err := os.Stat(d.chunkPath(r.hash))
 	return err == nil && st.Size() == int64(r.size)
 }
 
 // readChunk fills data with a chunk's file, which must have that size. It doesn't check the hash.
 func (d *disk) readChunk(h hash, data []byte) error {
+	if kept := d.journal.read(chunkName(h)); kept != nil && len(kept) == len(data) {
+		copy(data, kept)
+		return nil
+	}
 	f, err := os.Open(d.chunkPath(h))
 	if err != nil {
 		return err

@@ -24,6 +24,7 @@ const (
 type call struct {
 	snakepitv1.MemoryClient
 
+	node     Member
 	progress func() // tells that the node has taken or given something
 }
 
@@ -97,7 +98,7 @@ func (h *hedge[T]) try(ctx context.Context, a *attempt) (value T, err error) {
 	if err != nil {
 		return value, err
 	}
-	return h.ask(ctx, call{snakepitv1.NewMemoryClient(conn), a.progress})
+	return h.ask(ctx, call{snakepitv1.NewMemoryClient(conn), a.node, a.progress})
 }
 
 func (h *hedge[T]) checkProgress(ctx context.Context) {

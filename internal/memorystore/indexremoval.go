@@ -2,7 +2,6 @@ package memorystore
 
 import (
 	"maps"
-	"os"
 	"slices"
 )
 
@@ -57,7 +56,7 @@ func (x *index) removeManifestFrom(h hash, stage surplusStage) error {
 	if !isIdle {
 		return nil
 	}
-	if err := ignoreMissing(os.Remove(x.disk.manifestPath(h))); err != nil {
+	if err := x.disk.remove(manifestName(h)); err != nil {
 		return err
 	}
 	x.mu.Lock()
@@ -83,7 +82,7 @@ func (x *index) removeChunk(h hash) error {
 	if !isUnused {
 		return nil
 	}
-	if err := ignoreMissing(os.Remove(x.disk.chunkPath(h))); err != nil {
+	if err := x.disk.remove(chunkName(h)); err != nil {
 		return err
 	}
 	x.mu.Lock()

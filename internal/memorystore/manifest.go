@@ -12,8 +12,12 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-// Format is the number of the format on disk.
-const Format = 1
+const (
+	// Format is the number of the format of manifests, and of a folder without a journal.
+	Format = 1
+	// journalFormat is that of a folder while it has a journal.
+	journalFormat = 2
+)
 
 const (
 	manifestMagic = "SPKM"

@@ -26,6 +26,7 @@ func (s *Store) open() error {
 		return s.diskError(err)
 	}
 	close(s.opened)
+	s.noteSmall()
 	return nil
 }
 
@@ -68,6 +69,9 @@ func (s *Store) openFolder() error {
 	}
 	if err := s.disk.removeTemporary(); err != nil {
 		s.log.Warn("temporary files of the last process stay until the next start", "error", err)
+	}
+	if err := s.disk.journal.replay(); err != nil {
+		return err
 	}
 	manifests, err := s.disk.list(manifestsFolder)
 	if err != nil {

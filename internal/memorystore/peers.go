@@ -57,9 +57,10 @@ type peers struct {
 
 	patience time.Duration // hedgeAfter, except in tests
 
-	mu       sync.Mutex        // guards all below
-	broken   map[string]uint64 // the incarnations of the nodes whose last request has failed, and not merely stalled
-	failedAt map[string]time.Time
+	mu         sync.Mutex        // guards all below
+	broken     map[string]uint64 // the incarnations of the nodes whose last request has failed, and not merely stalled
+	failedAt   map[string]time.Time
+	smallLinks map[string]smallLink // to the nodes that have said whether they read journals
 }
 
 func newPeers(c Cluster) *peers {

@@ -68,7 +68,7 @@ func (s *Store) copyTo(ctx context.Context, h hash, of checkpoint.Row, targets [
 		return "", err
 	}
 	defer s.copiesOut.release()
-	r, err := s.openReader(ctx, h, of.Nodes)
+	r, err := s.openSource(ctx, h, of.Nodes)
 	if err != nil {
 		return "", err
 	}
@@ -83,6 +83,19 @@ func (s *Store) copyTo(ctx context.Context, h hash, of checkpoint.Row, targets [
 		return "", errdefs.Ended(ctx, "while the checkpoint was copied to another node")
 	}
 	return "", noCopy(append(failed, down...))
+}
+
+// source is a checkpoint that is open to be sent.
+type source interface {
+	put(ctx context.Context, c call, base hash) error
+	close()
+}
+
+func (s *Store) openSource(ctx context.Context, h hash, nodes []string) (source, error) {
+	if one, isFound := s.disk.journal.small(h); isFound {
+		return smallSource{one, s.peers}, nil
+	}
+	return s.openReader(ctx, h, nodes)
 }
 
 // noCopy is the error for a checkpoint that no other node has taken. It has the reason of the first

@@ -23,13 +23,18 @@ func (s *Store) admit(ctx context.Context, m *manifest) ([]ref, error) {
 	if err := s.disk.create(); err != nil { // The folder may have been removed under the running host.
 		return nil, s.writeError(err)
 	}
+	return s.reserve(ctx, m, s.lacking)
+}
+
+// reserve is admit for a caller that sees to the folder. toWrite lists the chunks that need room.
+func (s *Store) reserve(ctx context.Context, m *manifest, toWrite func(*manifest) []ref) ([]ref, error) {
 	s.awaitSize(ctx)
-	lacking, _, err := s.tryAdmit(m)
+	lacking, _, err := s.tryAdmit(m, toWrite)
 	if err == nil {
 		return lacking, nil
 	}
 	_ = s.collect(ctx) // the regular collection reports what can't be removed
-	lacking, needed, err := s.tryAdmit(m)
+	lacking, needed, err := s.tryAdmit(m, toWrite)
 	if err != nil {
 		s.noteRefusal(needed)
 	}
@@ -48,11 +53,11 @@ func (s *Store) awaitSize(ctx context.Context) {
 }
 
 // tryAdmit also returns how many bytes the manifest needs.
-func (s *Store) tryAdmit(m *manifest) (lacking []ref, needed int64, err error) {
+func (s *Store) tryAdmit(m *manifest, toWrite func(*manifest) []ref) (lacking []ref, needed int64, err error) {
 	if needed, ok := s.index.pin(m, s.cfg.Limit); !ok {
 		return nil, needed, s.aboveLimit(needed)
 	}
-	lacking = s.lacking(m)
+	lacking = toWrite(m)
 	needed = blocksOf(len(m.encoded)) * blockSize
 	for _, r := range lacking {
 		needed += blocksOf(int(r.size)) * blockSize

@@ -78,6 +78,9 @@ func (v *Server) ReadManifest(_ context.Context, request *snakepitv1.MemoryReadM
 	if err != nil {
 		return nil, errdefs.ToStatus(err)
 	}
+	if kept := s.disk.journal.read(manifestName(h)); kept != nil {
+		return &snakepitv1.MemoryReadManifestResponse{Data: kept[min(int(request.GetOffset()), len(kept)):]}, nil
+	}
 	piece, err := readPiece(s.disk.manifestPath(h), int64(request.GetOffset()))
 	if err != nil {
 		return nil, errdefs.ToStatus(s.readError(err))

@@ -47,6 +47,7 @@ type Store struct {
 
 	collecting    slots         // capacity 1: held during a collection
 	changed       chan struct{} // capacity 1: there may be something new to collect
+	hasSmall      chan struct{} // capacity 1: the journal may have records
 	unreplicated  atomic.Int64
 	damagedChunks atomic.Uint64
 	lastCensus    atomic.Pointer[census]
@@ -65,7 +66,7 @@ func New(cfg Config) *Store {
 		helpers: make(slots, maxHelpers), largeBlocks: make(slots, maxLargeBlocks), pinStreams: make(slots, maxTransfers),
 		readers: readerCount{bySession: map[driver.SessionID]int{}},
 		opened:  make(chan struct{}), loaded: make(chan struct{}),
-		collecting: make(slots, 1), changed: make(chan struct{}, 1),
+		collecting: make(slots, 1), changed: make(chan struct{}, 1), hasSmall: make(chan struct{}, 1),
 	}
 	s.index = newIndex(s.disk)
 	s.room.refused = make(chan struct{}, 1)
@@ -87,6 +88,7 @@ func (s *Store) Run(ctx context.Context) {
 	duties.Go(func() { s.keepCollecting(ctx) })
 	duties.Go(func() { s.keepCheckingAlone(ctx) })
 	duties.Go(func() { s.keepScrubbing(ctx) })
+	duties.Go(func() { s.keepFlushing(ctx) })
 	if s.repair != nil {
 		duties.Go(func() { s.repair.run(ctx) })
 		duties.Go(func() { s.settleIn(ctx) })
@@ -95,6 +97,7 @@ func (s *Store) Run(ctx context.Context) {
 	s.socket.serve(ctx, s.tickets)
 	duties.Wait()
 	s.tickets.revokeAll()
+	s.closeJournal(ctx)
 }
 
 // Usage is what a store holds. Right after a start, the figures grow while the manifests are read.

@@ -150,14 +150,14 @@ func TestManifestOfFormatOneKeepsItsBytes(t *testing.T) {
 func TestNewerFormatIsRefusedAndLeftAlone(t *testing.T) {
 	old := newRig(t)
 	old.save("ann", dict("a"))
-	must(t, os.WriteFile(filepath.Join(old.cfg.Dir, formatFile), []byte("2\n"), 0o600))
+	must(t, os.WriteFile(filepath.Join(old.cfg.Dir, formatFile), []byte("3\n"), 0o600))
 	must(t, os.WriteFile(filepath.Join(old.cfg.Dir, tempFolder, "x"), nil, 0o600))
 	r := makeRig(t, old.registry, old.cfg.Dir)
 	r.runAll()
 	_, err := r.receive("ann", dict("b"))
-	wantReason(t, err, errdefs.VersionMismatch, "format 2")
+	wantReason(t, err, errdefs.VersionMismatch, "format 3")
 	_, err = r.read("ann")
-	wantWords(t, err, "format 2")
+	wantWords(t, err, "format 3")
 	r.registry.close(t, "ann")
 	r.stop()
 	if got := r.files(); got != [3]int{1, 1, 1} {

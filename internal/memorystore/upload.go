@@ -21,6 +21,8 @@ type upload struct {
 	s     *Store
 	taken func() // calls Upload.Taken once
 
+	layout, chunk []byte // of a checkpoint that has come with the worker's answer
+
 	m       *manifest // the base itself, if nothing has changed
 	leftOut []checkpoint.LeftOut
 	writer  *writer  // nil: nothing is to be written
@@ -103,11 +105,8 @@ func (up *upload) readList(ctx context.Context, w wire) ([]byte, error) {
 // plan makes room for the checkpoint, and returns the chunks that the worker must send.
 func (up *upload) plan(ctx context.Context) ([]ref, error) {
 	base := up.readBase()
-	if base != nil && up.m.hasContentOf(base) {
-		up.m = base
-		if len(up.s.lacking(base)) == 0 {
-			return nil, nil
-		}
+	if up.isUnchanged(base) {
+		return nil, nil
 	}
 	lacking, err := up.s.admit(ctx, up.m)
 	if err != nil {
@@ -117,6 +116,15 @@ func (up *upload) plan(ctx context.Context) ([]ref, error) {
 	up.writer = up.s.newWriter(up.m)
 	up.writer.stageManifest()
 	return toSend(up.m, base, lacking), nil
+}
+
+// isUnchanged takes base as the manifest if it has the same content, and reports whether this node has all of it.
+func (up *upload) isUnchanged(base *manifest) bool {
+	if base == nil || !up.m.hasContentOf(base) {
+		return false
+	}
+	up.m = base
+	return len(up.s.lacking(base)) == 0
 }
 
 // readBase returns the session's last manifest; nil: this node can't read it.

@@ -254,6 +254,32 @@ def test_worker_asks_once_for_each_epoch_and_at_each_load(host):
     assert host.run("result = m") == {}
 
 
+@pytest.mark.parametrize(
+    ("code", "check"),
+    [
+        ("m['a'] = m['b'] = [{1}, (2.5, b'x')]", "m['a'] is m['b'] and m['a'][0] == {1}"),
+        ("m['a'] = [m]", "m['a'][0] is m"),
+        ("m['a'] = [Node(), np.arange(3)]", "type(m['a'][0]) is Node and int(m['a'][1][2]) == 2"),
+    ],
+)
+def test_small_checkpoint_comes_in_the_answer_and_loads(host, code, check):
+    host.run(code)
+    sent = host.result(host.request("save", small=1000))
+    key = hashlib.sha256(sent["chunk"]).digest()
+    host.chunks[key] = sent["chunk"]
+    host.checkpoint = sent["layout"], struct.pack(">32sI", key, len(sent["chunk"]))
+    host.drop()
+    assert host.run(f"result = {check}") is True
+
+
+@pytest.mark.parametrize("value", ["'x' * 1000", "bytes(1 << 20)", "threading.Lock()"])
+def test_checkpoint_that_is_large_or_lacks_a_key_takes_the_socket(host, value):
+    host.run(f"m['a'] = []; m['a'].append({value})")
+    upload = Upload(host, host.request("save", socket=host.path, ticket=b"t" * 16, small=1000))
+    assert upload.finish() == ""
+    assert upload.sent > 1000 or list(upload.left_out) == ["a"]
+
+
 def test_conflict_begins_again_and_another_error_keeps_the_dict(host):
     host.answers["hold"] = ["conflict", "no_quorum"]
     assert host.end(host.start("size")).error.reason == "no_quorum"

@@ -149,7 +149,9 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	}
 	origin := checkpoint.Origin{Session: m.id, Epoch: row.Epoch, Number: m.nextNumber(row)}
 	takenAt := time.Now()
-	stored, err := m.receive(ctx, d, w, checkpoint.Upload{Origin: origin, Base: row.Manifest, Limit: d.settings().Limit, To: m.storesAt, Taken: u.taken})
+	stored, err := m.receive(ctx, d, w, checkpoint.Upload{
+		Origin: origin, Base: row.Manifest, Limit: d.settings().Limit, To: m.storesAt, Taken: u.taken, IsAwaited: u.isSync,
+	})
 	if err != nil {
 		return nil, err
 	}

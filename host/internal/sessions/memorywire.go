@@ -51,11 +51,14 @@ type dictRequest struct {
 	IsUnused bool             `msgpack:"is_unused,omitempty"`
 	IsSync   bool             `msgpack:"is_sync,omitempty"`
 	Call     string           `msgpack:"call,omitempty"`
+	Small    int              `msgpack:"small,omitempty"`
 }
 
 // saveResult is the result of saveTool.
 type saveResult struct {
-	IsPartial bool `msgpack:"is_partial"`
+	IsPartial bool   `msgpack:"is_partial"`
+	Layout    []byte `msgpack:"layout"`
+	Chunk     []byte `msgpack:"chunk"`
 }
 
 // worker waits until the dict's worker takes requests.
@@ -83,11 +86,17 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 	unsaved, _ := d.unsaved()
 	r.IsLast, r.IsUnused, r.HasLoss = d.isEnding.Load(), d.isUnused(), unsaved.missedHooks > 0
 	r.IsSync = d.settings().Sync
+	if t.TakeSmall != nil {
+		r.Small = checkpoint.MaxSmall
+	}
 	answer, err := ask(ctx, w, saveTool, r)
 	if err == nil {
 		var result saveResult
-		_ = msgpack.Unmarshal(answer, &result) // A whole checkpoint has no result.
+		_ = msgpack.Unmarshal(answer, &result) // A whole checkpoint on the socket has no result.
 		d.isPartial.Store(result.IsPartial)
+		if result.Chunk != nil && t.TakeSmall != nil {
+			t.TakeSmall(result.Layout, result.Chunk)
+		}
 	}
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
 		d.transition(dictMissing)

@@ -214,6 +214,153 @@ func (x *MemoryPutResponse) GetWanted() []byte {
 	return nil
 }
 
+// MemoryPutSmallRequest has the checkpoints that were under way together.
+type MemoryPutSmallRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 32.
+	Checkpoints   []*SmallCheckpoint `protobuf:"bytes,1,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryPutSmallRequest) Reset() {
+	*x = MemoryPutSmallRequest{}
+	mi := &file_snakepit_v1_memory_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryPutSmallRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryPutSmallRequest) ProtoMessage() {}
+
+func (x *MemoryPutSmallRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_memory_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryPutSmallRequest.ProtoReflect.Descriptor instead.
+func (*MemoryPutSmallRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *MemoryPutSmallRequest) GetCheckpoints() []*SmallCheckpoint {
+	if x != nil {
+		return x.Checkpoints
+	}
+	return nil
+}
+
+// SmallCheckpoint is a manifest with its only chunk.
+type SmallCheckpoint struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The manifest's hash.
+	Hash []byte `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	// At most 32 KiB.
+	Manifest []byte `protobuf:"bytes,2,opt,name=manifest,proto3" json:"manifest,omitempty"`
+	// At most 32 KiB.
+	Chunk         []byte `protobuf:"bytes,3,opt,name=chunk,proto3" json:"chunk,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SmallCheckpoint) Reset() {
+	*x = SmallCheckpoint{}
+	mi := &file_snakepit_v1_memory_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SmallCheckpoint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SmallCheckpoint) ProtoMessage() {}
+
+func (x *SmallCheckpoint) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_memory_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SmallCheckpoint.ProtoReflect.Descriptor instead.
+func (*SmallCheckpoint) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *SmallCheckpoint) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *SmallCheckpoint) GetManifest() []byte {
+	if x != nil {
+		return x.Manifest
+	}
+	return nil
+}
+
+func (x *SmallCheckpoint) GetChunk() []byte {
+	if x != nil {
+		return x.Chunk
+	}
+	return nil
+}
+
+// MemoryPutSmallResponse says that all checkpoints are on the disk.
+type MemoryPutSmallResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryPutSmallResponse) Reset() {
+	*x = MemoryPutSmallResponse{}
+	mi := &file_snakepit_v1_memory_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryPutSmallResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryPutSmallResponse) ProtoMessage() {}
+
+func (x *MemoryPutSmallResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_memory_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryPutSmallResponse.ProtoReflect.Descriptor instead.
+func (*MemoryPutSmallResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{6}
+}
+
 // MemoryReadManifestRequest names a piece of a manifest.
 type MemoryReadManifestRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -227,7 +374,7 @@ type MemoryReadManifestRequest struct {
 
 func (x *MemoryReadManifestRequest) Reset() {
 	*x = MemoryReadManifestRequest{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[4]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -239,7 +386,7 @@ func (x *MemoryReadManifestRequest) String() string {
 func (*MemoryReadManifestRequest) ProtoMessage() {}
 
 func (x *MemoryReadManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[4]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -252,7 +399,7 @@ func (x *MemoryReadManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryReadManifestRequest.ProtoReflect.Descriptor instead.
 func (*MemoryReadManifestRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{4}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *MemoryReadManifestRequest) GetManifest() []byte {
@@ -280,7 +427,7 @@ type MemoryReadManifestResponse struct {
 
 func (x *MemoryReadManifestResponse) Reset() {
 	*x = MemoryReadManifestResponse{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[5]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -292,7 +439,7 @@ func (x *MemoryReadManifestResponse) String() string {
 func (*MemoryReadManifestResponse) ProtoMessage() {}
 
 func (x *MemoryReadManifestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[5]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -305,7 +452,7 @@ func (x *MemoryReadManifestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryReadManifestResponse.ProtoReflect.Descriptor instead.
 func (*MemoryReadManifestResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{5}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MemoryReadManifestResponse) GetData() []byte {
@@ -328,7 +475,7 @@ type MemoryReadChunkRequest struct {
 
 func (x *MemoryReadChunkRequest) Reset() {
 	*x = MemoryReadChunkRequest{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[6]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -340,7 +487,7 @@ func (x *MemoryReadChunkRequest) String() string {
 func (*MemoryReadChunkRequest) ProtoMessage() {}
 
 func (x *MemoryReadChunkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[6]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -353,7 +500,7 @@ func (x *MemoryReadChunkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryReadChunkRequest.ProtoReflect.Descriptor instead.
 func (*MemoryReadChunkRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{6}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *MemoryReadChunkRequest) GetChunk() []byte {
@@ -381,7 +528,7 @@ type MemoryReadChunkResponse struct {
 
 func (x *MemoryReadChunkResponse) Reset() {
 	*x = MemoryReadChunkResponse{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[7]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -393,7 +540,7 @@ func (x *MemoryReadChunkResponse) String() string {
 func (*MemoryReadChunkResponse) ProtoMessage() {}
 
 func (x *MemoryReadChunkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[7]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -406,7 +553,7 @@ func (x *MemoryReadChunkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryReadChunkResponse.ProtoReflect.Descriptor instead.
 func (*MemoryReadChunkResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{7}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MemoryReadChunkResponse) GetData() []byte {
@@ -427,7 +574,7 @@ type MemoryCheckRequest struct {
 
 func (x *MemoryCheckRequest) Reset() {
 	*x = MemoryCheckRequest{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[8]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -439,7 +586,7 @@ func (x *MemoryCheckRequest) String() string {
 func (*MemoryCheckRequest) ProtoMessage() {}
 
 func (x *MemoryCheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[8]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -452,7 +599,7 @@ func (x *MemoryCheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryCheckRequest.ProtoReflect.Descriptor instead.
 func (*MemoryCheckRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{8}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MemoryCheckRequest) GetManifest() []byte {
@@ -473,7 +620,7 @@ type MemoryCheckResponse struct {
 
 func (x *MemoryCheckResponse) Reset() {
 	*x = MemoryCheckResponse{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[9]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -485,7 +632,7 @@ func (x *MemoryCheckResponse) String() string {
 func (*MemoryCheckResponse) ProtoMessage() {}
 
 func (x *MemoryCheckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[9]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -498,7 +645,7 @@ func (x *MemoryCheckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryCheckResponse.ProtoReflect.Descriptor instead.
 func (*MemoryCheckResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{9}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MemoryCheckResponse) GetComplete() bool {
@@ -519,7 +666,7 @@ type MemoryPinRequest struct {
 
 func (x *MemoryPinRequest) Reset() {
 	*x = MemoryPinRequest{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[10]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -531,7 +678,7 @@ func (x *MemoryPinRequest) String() string {
 func (*MemoryPinRequest) ProtoMessage() {}
 
 func (x *MemoryPinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[10]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -544,7 +691,7 @@ func (x *MemoryPinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryPinRequest.ProtoReflect.Descriptor instead.
 func (*MemoryPinRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{10}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MemoryPinRequest) GetManifest() []byte {
@@ -565,7 +712,7 @@ type MemoryPinResponse struct {
 
 func (x *MemoryPinResponse) Reset() {
 	*x = MemoryPinResponse{}
-	mi := &file_snakepit_v1_memory_proto_msgTypes[11]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -577,7 +724,7 @@ func (x *MemoryPinResponse) String() string {
 func (*MemoryPinResponse) ProtoMessage() {}
 
 func (x *MemoryPinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_memory_proto_msgTypes[11]
+	mi := &file_snakepit_v1_memory_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -590,7 +737,7 @@ func (x *MemoryPinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryPinResponse.ProtoReflect.Descriptor instead.
 func (*MemoryPinResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{11}
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MemoryPinResponse) GetRefusal() string {
@@ -613,7 +760,14 @@ const file_snakepit_v1_memory_proto_rawDesc = "" +
 	"\x04data\x18\x03 \x01(\fR\x04data\x12\x12\n" +
 	"\x04base\x18\x04 \x01(\fR\x04base\"+\n" +
 	"\x11MemoryPutResponse\x12\x16\n" +
-	"\x06wanted\x18\x01 \x01(\fR\x06wanted\"O\n" +
+	"\x06wanted\x18\x01 \x01(\fR\x06wanted\"W\n" +
+	"\x15MemoryPutSmallRequest\x12>\n" +
+	"\vcheckpoints\x18\x01 \x03(\v2\x1c.snakepit.v1.SmallCheckpointR\vcheckpoints\"W\n" +
+	"\x0fSmallCheckpoint\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x1a\n" +
+	"\bmanifest\x18\x02 \x01(\fR\bmanifest\x12\x14\n" +
+	"\x05chunk\x18\x03 \x01(\fR\x05chunk\"\x18\n" +
+	"\x16MemoryPutSmallResponse\"O\n" +
 	"\x19MemoryReadManifestRequest\x12\x1a\n" +
 	"\bmanifest\x18\x01 \x01(\fR\bmanifest\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\rR\x06offset\"0\n" +
@@ -631,9 +785,10 @@ const file_snakepit_v1_memory_proto_rawDesc = "" +
 	"\x10MemoryPinRequest\x12\x1a\n" +
 	"\bmanifest\x18\x01 \x01(\fR\bmanifest\"-\n" +
 	"\x11MemoryPinResponse\x12\x18\n" +
-	"\arefusal\x18\x01 \x01(\tR\arefusal2\xff\x03\n" +
+	"\arefusal\x18\x01 \x01(\tR\arefusal2\xd4\x04\n" +
 	"\x06Memory\x12H\n" +
-	"\x03Put\x12\x1d.snakepit.v1.MemoryPutRequest\x1a\x1e.snakepit.v1.MemoryPutResponse(\x010\x01\x12_\n" +
+	"\x03Put\x12\x1d.snakepit.v1.MemoryPutRequest\x1a\x1e.snakepit.v1.MemoryPutResponse(\x010\x01\x12S\n" +
+	"\bPutSmall\x12\".snakepit.v1.MemoryPutSmallRequest\x1a#.snakepit.v1.MemoryPutSmallResponse\x12_\n" +
 	"\fReadManifest\x12&.snakepit.v1.MemoryReadManifestRequest\x1a'.snakepit.v1.MemoryReadManifestResponse\x12V\n" +
 	"\tReadChunk\x12#.snakepit.v1.MemoryReadChunkRequest\x1a$.snakepit.v1.MemoryReadChunkResponse\x12J\n" +
 	"\x05Check\x12\x1f.snakepit.v1.MemoryCheckRequest\x1a .snakepit.v1.MemoryCheckResponse\x12H\n" +
@@ -652,39 +807,45 @@ func file_snakepit_v1_memory_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_memory_proto_rawDescData
 }
 
-var file_snakepit_v1_memory_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_snakepit_v1_memory_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_snakepit_v1_memory_proto_goTypes = []any{
 	(*MemoryAwaitRepairRequest)(nil),   // 0: snakepit.v1.MemoryAwaitRepairRequest
 	(*MemoryAwaitRepairResponse)(nil),  // 1: snakepit.v1.MemoryAwaitRepairResponse
 	(*MemoryPutRequest)(nil),           // 2: snakepit.v1.MemoryPutRequest
 	(*MemoryPutResponse)(nil),          // 3: snakepit.v1.MemoryPutResponse
-	(*MemoryReadManifestRequest)(nil),  // 4: snakepit.v1.MemoryReadManifestRequest
-	(*MemoryReadManifestResponse)(nil), // 5: snakepit.v1.MemoryReadManifestResponse
-	(*MemoryReadChunkRequest)(nil),     // 6: snakepit.v1.MemoryReadChunkRequest
-	(*MemoryReadChunkResponse)(nil),    // 7: snakepit.v1.MemoryReadChunkResponse
-	(*MemoryCheckRequest)(nil),         // 8: snakepit.v1.MemoryCheckRequest
-	(*MemoryCheckResponse)(nil),        // 9: snakepit.v1.MemoryCheckResponse
-	(*MemoryPinRequest)(nil),           // 10: snakepit.v1.MemoryPinRequest
-	(*MemoryPinResponse)(nil),          // 11: snakepit.v1.MemoryPinResponse
+	(*MemoryPutSmallRequest)(nil),      // 4: snakepit.v1.MemoryPutSmallRequest
+	(*SmallCheckpoint)(nil),            // 5: snakepit.v1.SmallCheckpoint
+	(*MemoryPutSmallResponse)(nil),     // 6: snakepit.v1.MemoryPutSmallResponse
+	(*MemoryReadManifestRequest)(nil),  // 7: snakepit.v1.MemoryReadManifestRequest
+	(*MemoryReadManifestResponse)(nil), // 8: snakepit.v1.MemoryReadManifestResponse
+	(*MemoryReadChunkRequest)(nil),     // 9: snakepit.v1.MemoryReadChunkRequest
+	(*MemoryReadChunkResponse)(nil),    // 10: snakepit.v1.MemoryReadChunkResponse
+	(*MemoryCheckRequest)(nil),         // 11: snakepit.v1.MemoryCheckRequest
+	(*MemoryCheckResponse)(nil),        // 12: snakepit.v1.MemoryCheckResponse
+	(*MemoryPinRequest)(nil),           // 13: snakepit.v1.MemoryPinRequest
+	(*MemoryPinResponse)(nil),          // 14: snakepit.v1.MemoryPinResponse
 }
 var file_snakepit_v1_memory_proto_depIdxs = []int32{
-	2,  // 0: snakepit.v1.Memory.Put:input_type -> snakepit.v1.MemoryPutRequest
-	4,  // 1: snakepit.v1.Memory.ReadManifest:input_type -> snakepit.v1.MemoryReadManifestRequest
-	6,  // 2: snakepit.v1.Memory.ReadChunk:input_type -> snakepit.v1.MemoryReadChunkRequest
-	8,  // 3: snakepit.v1.Memory.Check:input_type -> snakepit.v1.MemoryCheckRequest
-	10, // 4: snakepit.v1.Memory.Pin:input_type -> snakepit.v1.MemoryPinRequest
-	0,  // 5: snakepit.v1.Memory.AwaitRepair:input_type -> snakepit.v1.MemoryAwaitRepairRequest
-	3,  // 6: snakepit.v1.Memory.Put:output_type -> snakepit.v1.MemoryPutResponse
-	5,  // 7: snakepit.v1.Memory.ReadManifest:output_type -> snakepit.v1.MemoryReadManifestResponse
-	7,  // 8: snakepit.v1.Memory.ReadChunk:output_type -> snakepit.v1.MemoryReadChunkResponse
-	9,  // 9: snakepit.v1.Memory.Check:output_type -> snakepit.v1.MemoryCheckResponse
-	11, // 10: snakepit.v1.Memory.Pin:output_type -> snakepit.v1.MemoryPinResponse
-	1,  // 11: snakepit.v1.Memory.AwaitRepair:output_type -> snakepit.v1.MemoryAwaitRepairResponse
-	6,  // [6:12] is the sub-list for method output_type
-	0,  // [0:6] is the sub-list for method input_type
-	0,  // [0:0] is the sub-list for extension type_name
-	0,  // [0:0] is the sub-list for extension extendee
-	0,  // [0:0] is the sub-list for field type_name
+	5,  // 0: snakepit.v1.MemoryPutSmallRequest.checkpoints:type_name -> snakepit.v1.SmallCheckpoint
+	2,  // 1: snakepit.v1.Memory.Put:input_type -> snakepit.v1.MemoryPutRequest
+	4,  // 2: snakepit.v1.Memory.PutSmall:input_type -> snakepit.v1.MemoryPutSmallRequest
+	7,  // 3: snakepit.v1.Memory.ReadManifest:input_type -> snakepit.v1.MemoryReadManifestRequest
+	9,  // 4: snakepit.v1.Memory.ReadChunk:input_type -> snakepit.v1.MemoryReadChunkRequest
+	11, // 5: snakepit.v1.Memory.Check:input_type -> snakepit.v1.MemoryCheckRequest
+	13, // 6: snakepit.v1.Memory.Pin:input_type -> snakepit.v1.MemoryPinRequest
+	0,  // 7: snakepit.v1.Memory.AwaitRepair:input_type -> snakepit.v1.MemoryAwaitRepairRequest
+	3,  // 8: snakepit.v1.Memory.Put:output_type -> snakepit.v1.MemoryPutResponse
+	6,  // 9: snakepit.v1.Memory.PutSmall:output_type -> snakepit.v1.MemoryPutSmallResponse
+	8,  // 10: snakepit.v1.Memory.ReadManifest:output_type -> snakepit.v1.MemoryReadManifestResponse
+	10, // 11: snakepit.v1.Memory.ReadChunk:output_type -> snakepit.v1.MemoryReadChunkResponse
+	12, // 12: snakepit.v1.Memory.Check:output_type -> snakepit.v1.MemoryCheckResponse
+	14, // 13: snakepit.v1.Memory.Pin:output_type -> snakepit.v1.MemoryPinResponse
+	1,  // 14: snakepit.v1.Memory.AwaitRepair:output_type -> snakepit.v1.MemoryAwaitRepairResponse
+	8,  // [8:15] is the sub-list for method output_type
+	1,  // [1:8] is the sub-list for method input_type
+	1,  // [1:1] is the sub-list for extension type_name
+	1,  // [1:1] is the sub-list for extension extendee
+	0,  // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_memory_proto_init() }
@@ -698,7 +859,7 @@ func file_snakepit_v1_memory_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_memory_proto_rawDesc), len(file_snakepit_v1_memory_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -20,6 +20,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Memory_Put_FullMethodName          = "/snakepit.v1.Memory/Put"
+	Memory_PutSmall_FullMethodName     = "/snakepit.v1.Memory/PutSmall"
 	Memory_ReadManifest_FullMethodName = "/snakepit.v1.Memory/ReadManifest"
 	Memory_ReadChunk_FullMethodName    = "/snakepit.v1.Memory/ReadChunk"
 	Memory_Check_FullMethodName        = "/snakepit.v1.Memory/Check"
@@ -36,6 +37,9 @@ type MemoryClient interface {
 	// Put stores a checkpoint. The caller sends the manifest, gets one response, and sends the chunks that
 	// the response asks for. The call succeeds when the checkpoint is on the node's disk.
 	Put(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[MemoryPutRequest, MemoryPutResponse], error)
+	// PutSmall stores whole checkpoints of one chunk each, and returns when they are on the node's disk. A node
+	// that has this call reads format 2 of the store, so a request without checkpoints asks for that.
+	PutSmall(ctx context.Context, in *MemoryPutSmallRequest, opts ...grpc.CallOption) (*MemoryPutSmallResponse, error)
 	// ReadManifest returns a piece of a manifest. The caller checks the hash of the whole.
 	ReadManifest(ctx context.Context, in *MemoryReadManifestRequest, opts ...grpc.CallOption) (*MemoryReadManifestResponse, error)
 	// ReadChunk returns a chunk. It fails with not_found if the node lacks the chunk, or finds it damaged.
@@ -69,6 +73,16 @@ func (c *memoryClient) Put(ctx context.Context, opts ...grpc.CallOption) (grpc.B
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Memory_PutClient = grpc.BidiStreamingClient[MemoryPutRequest, MemoryPutResponse]
+
+func (c *memoryClient) PutSmall(ctx context.Context, in *MemoryPutSmallRequest, opts ...grpc.CallOption) (*MemoryPutSmallResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MemoryPutSmallResponse)
+	err := c.cc.Invoke(ctx, Memory_PutSmall_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
 
 func (c *memoryClient) ReadManifest(ctx context.Context, in *MemoryReadManifestRequest, opts ...grpc.CallOption) (*MemoryReadManifestResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -132,6 +146,9 @@ type MemoryServer interface {
 	// Put stores a checkpoint. The caller sends the manifest, gets one response, and sends the chunks that
 	// the response asks for. The call succeeds when the checkpoint is on the node's disk.
 	Put(grpc.BidiStreamingServer[MemoryPutRequest, MemoryPutResponse]) error
+	// PutSmall stores whole checkpoints of one chunk each, and returns when they are on the node's disk. A node
+	// that has this call reads format 2 of the store, so a request without checkpoints asks for that.
+	PutSmall(context.Context, *MemoryPutSmallRequest) (*MemoryPutSmallResponse, error)
 	// ReadManifest returns a piece of a manifest. The caller checks the hash of the whole.
 	ReadManifest(context.Context, *MemoryReadManifestRequest) (*MemoryReadManifestResponse, error)
 	// ReadChunk returns a chunk. It fails with not_found if the node lacks the chunk, or finds it damaged.
@@ -155,6 +172,9 @@ type UnimplementedMemoryServer struct{}
 
 func (UnimplementedMemoryServer) Put(grpc.BidiStreamingServer[MemoryPutRequest, MemoryPutResponse]) error {
 	return status.Error(codes.Unimplemented, "method Put not implemented")
+}
+func (UnimplementedMemoryServer) PutSmall(context.Context, *MemoryPutSmallRequest) (*MemoryPutSmallResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutSmall not implemented")
 }
 func (UnimplementedMemoryServer) ReadManifest(context.Context, *MemoryReadManifestRequest) (*MemoryReadManifestResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadManifest not implemented")
@@ -198,6 +218,24 @@ func _Memory_Put_Handler(srv interface{}, stream grpc.ServerStream) error {
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Memory_PutServer = grpc.BidiStreamingServer[MemoryPutRequest, MemoryPutResponse]
+
+func _Memory_PutSmall_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MemoryPutSmallRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MemoryServer).PutSmall(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Memory_PutSmall_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MemoryServer).PutSmall(ctx, req.(*MemoryPutSmallRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
 
 func _Memory_ReadManifest_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(MemoryReadManifestRequest)
@@ -285,6 +323,10 @@ var Memory_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "snakepit.v1.Memory",
 	HandlerType: (*MemoryServer)(nil),
 	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "PutSmall",
+			Handler:    _Memory_PutSmall_Handler,
+		},
 		{
 			MethodName: "ReadManifest",
 			Handler:    _Memory_ReadManifest_Handler,

@@ -14,6 +14,8 @@ from snakepit import errors
 from snakepit._calls import threadlimit, wire
 from snakepit._calls.call import Call, stopped
 from snakepit._sessions import memorytools
+from snakepit._sessions.memory import layout, plain
+from snakepit._sessions.memory.memory import renew_trials
 from snakepit._sessions.memory.save import save
 from snakepit._sessions.memory.store import Connection
 
@@ -23,9 +25,11 @@ if TYPE_CHECKING:
     from snakepit._calls.call import Link
     from snakepit._calls.memories import Memories
     from snakepit._calls.request import Request
+    from snakepit._sessions.memory.snapshot import Snapshot
     from snakepit._sessions.memory.stay import Stay
 
 _SAVE_THREADS: Final = 16
+_LINGER: Final = 0.1  # seconds for which a thread waits for the next job, which spares a start
 _MAX_WAITING: Final = 1024  # as many as a lane may have open
 _PARTIAL: Final = msgspec.msgpack.encode({"is_partial": True})
 
@@ -42,6 +46,10 @@ class _Arguments(msgspec.Struct):
     has_loss: bool = False
     is_sync: bool = False
     call: str = ""
+    small: int = 0
+
+
+_decode_arguments: Final = msgspec.msgpack.Decoder(_Arguments).decode
 
 
 class MemoryRequests:
@@ -62,8 +70,8 @@ class MemoryRequests:
     def open(self, request: Request, link: Link) -> Call | None:
         """Takes a request as Dispatcher.open does. The Call only carries a cancel."""
         try:
-            arguments = msgspec.convert(request.codec.decode(request.payload), _Arguments)
-        except (errors.Error, msgspec.ValidationError) as e:
+            arguments = _decode_arguments(request.payload)
+        except (msgspec.DecodeError, UnicodeError) as e:
             link.end(b"", errors.InvalidArgumentsError(f"{request.tool}: {e}"))
             return None
         if request.tool == memorytools.CONFIRM:  # at once, so that no drop overtakes it
@@ -74,8 +82,10 @@ class MemoryRequests:
             self._note_withheld(arguments)
             link.end(b"", None)
             return None
-        call = link.call = Call(request, self._memories.load_tool, link, strict=True)
         is_save = request.tool == memorytools.SAVE
+        if is_save and self._save_at_once(arguments, link):
+            return None
+        call = link.call = Call(request, self._memories.load_tool, link, strict=True)
         queue, work = (self._saves, self._save) if is_save else (self._drops, self._drop)
         trouble = queue.add(partial(_answer, call, partial(work, call, arguments)))
         if trouble is not None:
@@ -93,6 +103,29 @@ class MemoryRequests:
         if stay is None:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
             raise errors.make("session_not_found", text)
+        self._begin_save(stay, arguments)
+        with Connection(partial(_check, call)) as store:
+            connect = partial(store.open, arguments.socket, arguments.ticket)
+            if self._memories.keeper is None:
+                small = save(stay, store, connect, arguments.small)
+                return None if small is None else _result_with(stay, small)
+            connect()
+            return _PARTIAL if self._memories.keeper.save_memory(store) else None
+
+    def _save_at_once(self, arguments: _Arguments, link: Link) -> bool:
+        """Answers for a small memory of built-in values, for which a thread would cost the most."""
+        stay = self._stay_of(arguments)
+        if stay is None or not arguments.small or arguments.is_last or self._memories.keeper:
+            return False
+        self._begin_save(stay, arguments)
+        taken = plain.take(stay, arguments.small)
+        if taken is not None:
+            link.end(_result_with(stay, taken), None)
+        return taken is not None
+
+    def _begin_save(self, stay: Stay, arguments: _Arguments) -> None:
+        """Notes what the host says about a checkpoint. It may be repeated."""
+        renew_trials(stay.memory)
         stay.last_save = arguments.number, time.monotonic()
         stay.is_sync = arguments.is_sync
         if arguments.has_loss or (arguments.is_last and self._awaits_end(arguments.session)):
@@ -103,13 +136,6 @@ class MemoryRequests:
             stay.keep_saved(arguments.session, arguments.saved)
         elif not stay.awaits_restore:  # a later host lacks the bytes that the hook is to get
             stay.newly_saved = stay.restored_with
-        with Connection(partial(_check, call)) as store:
-            store.open(arguments.socket, arguments.ticket)
-            if self._memories.keeper is None:
-                save(stay, store)
-            elif self._memories.keeper.save_memory(store):
-                return _PARTIAL
-        return None
 
     def _confirm(self, arguments: _Arguments) -> None:
         stay = self._stay_of(arguments)
@@ -125,6 +151,11 @@ class MemoryRequests:
 
     def _drop(self, _call: Call, arguments: _Arguments) -> None:
         self._memories.drop(arguments.session, arguments.stay)
+
+
+def _result_with(stay: Stay, small: Snapshot) -> bytes:
+    stay.size = small.layout.size()
+    return msgspec.msgpack.encode({"layout": layout.encode(small.layout), "chunk": small.parts[0]})
 
 
 def _check(call: Call) -> None:
@@ -152,7 +183,7 @@ def _answer(call: Call, work: Callable[[], bytes | None]) -> None:
 
 
 class _Queue:
-    """Runs jobs in order on a few threads, which end when no job waits unless one is reserved."""
+    """Runs jobs in order on a few threads, which end soon after the last unless one is reserved."""
 
     def __init__(self, name: str, threads: int) -> None:
         self._name = name
@@ -163,7 +194,7 @@ class _Queue:
         self._starter = threadlimit.Starter()
         self._threads = 0
         self._keeps_one = False
-        self._is_one_idle = False
+        self._idle = 0
 
     def reserve_thread(self) -> None:
         """Lets the last thread wait for the next job."""
@@ -177,8 +208,7 @@ class _Queue:
         with self._changed:
             if len(self._jobs) >= _MAX_WAITING:
                 return f"{_MAX_WAITING} such requests wait already"
-            if self._is_one_idle:
-                self._is_one_idle = False
+            if self._idle > len(self._jobs):
                 self._changed.notify()
             elif self._threads < self._most:
                 self._add_thread()
@@ -202,9 +232,13 @@ class _Queue:
         """Gives None to a thread that is to end."""
         with self._changed:
             while not self._jobs:
-                if not self._keeps_one or self._threads > 1:
+                self._idle += 1
+                is_notified = self._changed.wait(None if self._is_reserved() else _LINGER)
+                self._idle -= 1
+                if not (is_notified or self._jobs or self._is_reserved()):
                     self._threads -= 1
                     return None
-                self._is_one_idle = True
-                self._changed.wait()
             return self._jobs.popleft()
+
+    def _is_reserved(self) -> bool:
+        return self._keeps_one and self._threads == 1

@@ -14,7 +14,7 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18snakepit/v1/memory.proto\x12\x0bsnakepit.v1\"\x1a\n\x18MemoryAwaitRepairRequest\"\x1b\n\x19MemoryAwaitRepairResponse\"W\n\x10MemoryPutRequest\x12\x10\n\x08manifest\x18\x01 \x01(\x0c\x12\x15\n\rmanifest_size\x18\x02 \x01(\r\x12\x0c\n\x04\x64\x61ta\x18\x03 \x01(\x0c\x12\x0c\n\x04\x62\x61se\x18\x04 \x01(\x0c\"#\n\x11MemoryPutResponse\x12\x0e\n\x06wanted\x18\x01 \x01(\x0c\"=\n\x19MemoryReadManifestRequest\x12\x10\n\x08manifest\x18\x01 \x01(\x0c\x12\x0e\n\x06offset\x18\x02 \x01(\r\"*\n\x1aMemoryReadManifestResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\"5\n\x16MemoryReadChunkRequest\x12\r\n\x05\x63hunk\x18\x01 \x01(\x0c\x12\x0c\n\x04size\x18\x02 \x01(\r\"\'\n\x17MemoryReadChunkResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\"&\n\x12MemoryCheckRequest\x12\x10\n\x08manifest\x18\x01 \x01(\x0c\"\'\n\x13MemoryCheckResponse\x12\x10\n\x08\x63omplete\x18\x01 \x01(\x08\"$\n\x10MemoryPinRequest\x12\x10\n\x08manifest\x18\x01 \x01(\x0c\"$\n\x11MemoryPinResponse\x12\x0f\n\x07refusal\x18\x01 \x01(\t2\xff\x03\n\x06Memory\x12H\n\x03Put\x12\x1d.snakepit.v1.MemoryPutRequest\x1a\x1e.snakepit.v1.MemoryPutResponse(\x01\x30\x01\x12_\n\x0cReadManifest\x12&.snakepit.v1.MemoryReadManifestRequest\x1a\'.snakepit.v1.MemoryReadManifestResponse\x12V\n\tReadChunk\x12#.snakepit.v1.MemoryReadChunkRequest\x1a$.snakepit.v1.MemoryReadChunkResponse\x12J\n\x05\x43heck\x12\x1f.snakepit.v1.MemoryCheckRequest\x1a .snakepit.v1.MemoryCheckResponse\x12H\n\x03Pin\x12\x1d.snakepit.v1.MemoryPinRequest\x1a\x1e.snakepit.v1.MemoryPinResponse(\x01\x30\x01\x12\\\n\x0b\x41waitRepair\x12%.snakepit.v1.MemoryAwaitRepairRequest\x1a&.snakepit.v1.MemoryAwaitRepairResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18snakepit/v1/memory.proto\x12\x0bsnakepit.v1\"\x1a\n\x18MemoryAwaitRepairRequest\"\x1b\n\x19MemoryAwaitRepairResponse\"W\n\x10MemoryPutRequest\x12\x10\n\x08manifest\x18\x01 \x01(\x0c\x12\x15\n\rmanifest_size\x18\x02 \x01(\r\x12\x0c\n\x04\x64\x61ta\x18\x03 \x01(\x0c\x12\x0c\n\x04\x62\x61se\x18\x04 \x01(\x0c\"#\n\x11MemoryPutResponse\x12\x0e\n\x06wanted\x18\x01 \x01(\x0c\"J\n\x15MemoryPutSmallRequest\x12\x31\n\x0b\x63heckpoints\x18\x01 \x03(\x0b\x32\x1c.snakepit.v1.SmallCheckpoint\"@\n\x0fSmallCheckpoint\x12\x0c\n\x04hash\x18\x01 \x01(\x0c\x12\x10\n\x08manifest\x18\x02 \x01(\x0c\x12\r\n\x05\x63hunk\x18\x03 \x01(\x0c\"\x18\n\x16MemoryPutSmallResponse\"=\n\x19MemoryReadManifestRequest\x12\x10\n\x08manifest\x18\x01 \x01(\x0c\x12\x0e\n\x06offset\x18\x02 \x01(\r\"*\n\x1aMemoryReadManifestResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\"5\n\x16MemoryReadChunkRequest\x12\r\n\x05\x63hunk\x18\x01 \x01(\x0c\x12\x0c\n\x04size\x18\x02 \x01(\r\"\'\n\x17MemoryReadChunkResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\"&\n\x12MemoryCheckRequest\x12\x10\n\x08manifest\x18\x01 \x01(\x0c\"\'\n\x13MemoryCheckResponse\x12\x10\n\x08\x63omplete\x18\x01 \x01(\x08\"$\n\x10MemoryPinRequest\x12\x10\n\x08manifest\x18\x01 \x01(\x0c\"$\n\x11MemoryPinResponse\x12\x0f\n\x07refusal\x18\x01 \x01(\t2\xd4\x04\n\x06Memory\x12H\n\x03Put\x12\x1d.snakepit.v1.MemoryPutRequest\x1a\x1e.snakepit.v1.MemoryPutResponse(\x01\x30\x01\x12S\n\x08PutSmall\x12\".snakepit.v1.MemoryPutSmallRequest\x1a#.snakepit.v1.MemoryPutSmallResponse\x12_\n\x0cReadManifest\x12&.snakepit.v1.MemoryReadManifestRequest\x1a\'.snakepit.v1.MemoryReadManifestResponse\x12V\n\tReadChunk\x12#.snakepit.v1.MemoryReadChunkRequest\x1a$.snakepit.v1.MemoryReadChunkResponse\x12J\n\x05\x43heck\x12\x1f.snakepit.v1.MemoryCheckRequest\x1a .snakepit.v1.MemoryCheckResponse\x12H\n\x03Pin\x12\x1d.snakepit.v1.MemoryPinRequest\x1a\x1e.snakepit.v1.MemoryPinResponse(\x01\x30\x01\x12\\\n\x0b\x41waitRepair\x12%.snakepit.v1.MemoryAwaitRepairRequest\x1a&.snakepit.v1.MemoryAwaitRepairResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -30,22 +30,28 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_MEMORYPUTREQUEST']._serialized_end=185
   _globals['_MEMORYPUTRESPONSE']._serialized_start=187
   _globals['_MEMORYPUTRESPONSE']._serialized_end=222
-  _globals['_MEMORYREADMANIFESTREQUEST']._serialized_start=224
-  _globals['_MEMORYREADMANIFESTREQUEST']._serialized_end=285
-  _globals['_MEMORYREADMANIFESTRESPONSE']._serialized_start=287
-  _globals['_MEMORYREADMANIFESTRESPONSE']._serialized_end=329
-  _globals['_MEMORYREADCHUNKREQUEST']._serialized_start=331
-  _globals['_MEMORYREADCHUNKREQUEST']._serialized_end=384
-  _globals['_MEMORYREADCHUNKRESPONSE']._serialized_start=386
-  _globals['_MEMORYREADCHUNKRESPONSE']._serialized_end=425
-  _globals['_MEMORYCHECKREQUEST']._serialized_start=427
-  _globals['_MEMORYCHECKREQUEST']._serialized_end=465
-  _globals['_MEMORYCHECKRESPONSE']._serialized_start=467
-  _globals['_MEMORYCHECKRESPONSE']._serialized_end=506
-  _globals['_MEMORYPINREQUEST']._serialized_start=508
-  _globals['_MEMORYPINREQUEST']._serialized_end=544
-  _globals['_MEMORYPINRESPONSE']._serialized_start=546
-  _globals['_MEMORYPINRESPONSE']._serialized_end=582
-  _globals['_MEMORY']._serialized_start=585
-  _globals['_MEMORY']._serialized_end=1096
+  _globals['_MEMORYPUTSMALLREQUEST']._serialized_start=224
+  _globals['_MEMORYPUTSMALLREQUEST']._serialized_end=298
+  _globals['_SMALLCHECKPOINT']._serialized_start=300
+  _globals['_SMALLCHECKPOINT']._serialized_end=364
+  _globals['_MEMORYPUTSMALLRESPONSE']._serialized_start=366
+  _globals['_MEMORYPUTSMALLRESPONSE']._serialized_end=390
+  _globals['_MEMORYREADMANIFESTREQUEST']._serialized_start=392
+  _globals['_MEMORYREADMANIFESTREQUEST']._serialized_end=453
+  _globals['_MEMORYREADMANIFESTRESPONSE']._serialized_start=455
+  _globals['_MEMORYREADMANIFESTRESPONSE']._serialized_end=497
+  _globals['_MEMORYREADCHUNKREQUEST']._serialized_start=499
+  _globals['_MEMORYREADCHUNKREQUEST']._serialized_end=552
+  _globals['_MEMORYREADCHUNKRESPONSE']._serialized_start=554
+  _globals['_MEMORYREADCHUNKRESPONSE']._serialized_end=593
+  _globals['_MEMORYCHECKREQUEST']._serialized_start=595
+  _globals['_MEMORYCHECKREQUEST']._serialized_end=633
+  _globals['_MEMORYCHECKRESPONSE']._serialized_start=635
+  _globals['_MEMORYCHECKRESPONSE']._serialized_end=674
+  _globals['_MEMORYPINREQUEST']._serialized_start=676
+  _globals['_MEMORYPINREQUEST']._serialized_end=712
+  _globals['_MEMORYPINRESPONSE']._serialized_start=714
+  _globals['_MEMORYPINRESPONSE']._serialized_end=750
+  _globals['_MEMORY']._serialized_start=753
+  _globals['_MEMORY']._serialized_end=1349
 # @@protoc_insertion_point(module_scope)

@@ -1,6 +1,7 @@
+from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from typing import ClassVar as _ClassVar, Optional as _Optional
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -29,6 +30,26 @@ class MemoryPutResponse(_message.Message):
     WANTED_FIELD_NUMBER: _ClassVar[int]
     wanted: bytes
     def __init__(self, wanted: _Optional[bytes] = ...) -> None: ...
+
+class MemoryPutSmallRequest(_message.Message):
+    __slots__ = ("checkpoints",)
+    CHECKPOINTS_FIELD_NUMBER: _ClassVar[int]
+    checkpoints: _containers.RepeatedCompositeFieldContainer[SmallCheckpoint]
+    def __init__(self, checkpoints: _Optional[_Iterable[_Union[SmallCheckpoint, _Mapping]]] = ...) -> None: ...
+
+class SmallCheckpoint(_message.Message):
+    __slots__ = ("hash", "manifest", "chunk")
+    HASH_FIELD_NUMBER: _ClassVar[int]
+    MANIFEST_FIELD_NUMBER: _ClassVar[int]
+    CHUNK_FIELD_NUMBER: _ClassVar[int]
+    hash: bytes
+    manifest: bytes
+    chunk: bytes
+    def __init__(self, hash: _Optional[bytes] = ..., manifest: _Optional[bytes] = ..., chunk: _Optional[bytes] = ...) -> None: ...
+
+class MemoryPutSmallResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
 
 class MemoryReadManifestRequest(_message.Message):
     __slots__ = ("manifest", "offset")

@@ -45,6 +45,11 @@ class MemoryStub(object):
                 request_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryPutRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryPutResponse.FromString,
                 _registered_method=True)
+        self.PutSmall = channel.unary_unary(
+                '/snakepit.v1.Memory/PutSmall',
+                request_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryPutSmallRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryPutSmallResponse.FromString,
+                _registered_method=True)
         self.ReadManifest = channel.unary_unary(
                 '/snakepit.v1.Memory/ReadManifest',
                 request_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryReadManifestRequest.SerializeToString,
@@ -79,6 +84,14 @@ class MemoryServicer(object):
     def Put(self, request_iterator, context):
         """Put stores a checkpoint. The caller sends the manifest, gets one response, and sends the chunks that
         the response asks for. The call succeeds when the checkpoint is on the node's disk.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def PutSmall(self, request, context):
+        """PutSmall stores whole checkpoints of one chunk each, and returns when they are on the node's disk. A node
+        that has this call reads format 2 of the store, so a request without checkpoints asks for that.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -127,6 +140,11 @@ def add_MemoryServicer_to_server(servicer, server):
                     servicer.Put,
                     request_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryPutRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryPutResponse.SerializeToString,
+            ),
+            'PutSmall': grpc.unary_unary_rpc_method_handler(
+                    servicer.PutSmall,
+                    request_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryPutSmallRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryPutSmallResponse.SerializeToString,
             ),
             'ReadManifest': grpc.unary_unary_rpc_method_handler(
                     servicer.ReadManifest,
@@ -182,6 +200,33 @@ class Memory(object):
             '/snakepit.v1.Memory/Put',
             snakepit_dot_v1_dot_memory__pb2.MemoryPutRequest.SerializeToString,
             snakepit_dot_v1_dot_memory__pb2.MemoryPutResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PutSmall(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Memory/PutSmall',
+            snakepit_dot_v1_dot_memory__pb2.MemoryPutSmallRequest.SerializeToString,
+            snakepit_dot_v1_dot_memory__pb2.MemoryPutSmallResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -19,7 +19,6 @@ from snakepit import errors
 from snakepit._sessions.memory import clone, snapshot
 from snakepit._sessions.memory.child import Child, Report
 from snakepit._sessions.memory.files import Files
-from snakepit._sessions.memory.memory import renew_trials
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -40,23 +39,31 @@ _children: Final = threading.BoundedSemaphore(_MAX_CHILDREN)
 _copies: Final = threading.BoundedSemaphore(_MAX_COPIES)
 
 
-def save(stay: Stay, store: Connection) -> None:
-    """Writes a checkpoint to an open connection.
+def save(stay: Stay, store: Connection, connect: Callable[[], None], small: int) -> Snapshot | None:
+    """Writes a checkpoint to the store, after connect has opened that.
+
+    Returns:
+        The checkpoint instead, if it's whole and one chunk of at most small bytes.
 
     Raises:
         ExhaustedError: worker_busy. A child has failed or a file has changed, and the next save
             goes another way.
         Exception: the store's errors, and a failure to pickle that no key is at fault for.
     """
-    renew_trials(stay.memory)
     if stay.folder is None:
-        _save_beside_calls(stay, store)
-        return
+        taken = _take(stay, store.check)
+        if taken is not None and taken.is_within(small):
+            return taken
+        connect()
+        _save_beside_calls(stay, taken, store)
+        return None
+    connect()
     stay.files = Files(stay.folder, store.check)
     try:
         _save_with_files(stay, stay.files, store)
     finally:
         stay.files = None
+    return None
 
 
 def _save_with_files(stay: Stay, files: Files, store: Connection) -> None:
@@ -65,18 +72,16 @@ def _save_with_files(stay: Stay, files: Files, store: Connection) -> None:
         if calls_wait or not files.freeze():
             _write(stay, snapshot.take(stay, store.check), store)
         else:
-            _save_beside_calls(stay, store)
+            _save_beside_calls(stay, _take(stay, store.check), store)
     except errors.Error as e:
         stay.calls_await_files = e.reason == "worker_busy"
         raise
 
 
-def _save_beside_calls(stay: Stay, store: Connection) -> None:
-    can_fork = stay.can_fork and clone.is_supported()
-    taken = _take(stay, store.check, has_child=can_fork and stay.can_pickle_in_child)
+def _save_beside_calls(stay: Stay, taken: Snapshot | None, store: Connection) -> None:
     if taken is not None and taken.changeable_size() <= snapshot.MAX_COPY:
         _write_copy(stay, taken, store)
-    elif not (can_fork and _write_in_child(stay, taken, store)):
+    elif not (_can_fork(stay) and _write_in_child(stay, taken, store)):
         _write(stay, taken or snapshot.take(stay, store.check), store)
 
 
@@ -93,9 +98,13 @@ def _write(stay: Stay, taken: Snapshot, store: Connection) -> None:
     stay.size = taken.layout.size()
 
 
-def _take(stay: Stay, check: Callable[[], None], *, has_child: bool) -> Snapshot | None:
+def _can_fork(stay: Stay) -> bool:
+    return stay.can_fork and clone.is_supported()
+
+
+def _take(stay: Stay, check: Callable[[], None]) -> Snapshot | None:
     """Pickles the memory; None if a child is to do that."""
-    if not has_child:
+    if not (_can_fork(stay) and stay.can_pickle_in_child):
         return snapshot.take(stay, check)
     if stay.is_slow:
         return None

@@ -63,6 +63,10 @@ class Snapshot:
             lost = MemoryLoss(keys=tuple(files.left_out[:MAX_KEYS]))
             self.layout.loss = combined(self.layout.loss, lost)
 
+    def is_within(self, size: int) -> bool:
+        """Tells whether it lacks no key, and is only a pickle of at most so many bytes."""
+        return len(self.parts) == 1 and not self.left_out and len(self.parts[0]) <= size
+
     def changeable_size(self) -> int:
         """Counts the bytes of the parts that calls can change."""
         return sum(len(part) for part in self.parts if isinstance(part, memoryview))

@@ -1,0 +1,231 @@
+package memorystore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// withJournal lets a rig write a journal. Its syncs still cost nothing.
+func (r *rig) withJournal() *rig {
+	r.cfg.NoSync, r.disk.fdatasync = false, r.disk.fsync
+	return r
+}
+
+func (r *rig) receiveSmall(id driver.SessionID, chunk string) (checkpoint.Stored, error) {
+	u := r.upload(id, func(_ context.Context, t checkpoint.Ticket) error {
+		t.TakeSmall([]byte("layout"), []byte(chunk))
+		return nil
+	})
+	u.IsAwaited = true
+	return r.Receive(r.tb.Context(), u)
+}
+
+func (r *rig) saveSmall(id driver.SessionID, chunk string) {
+	r.tb.Helper()
+	stored, err := r.receiveSmall(id, chunk)
+	must(r.tb, err)
+	nodes, err := r.Replicate(r.tb.Context(), stored.Manifest, r.registry.row(r.tb, id))
+	must(r.tb, err)
+	r.registry.commit(r.tb, id, stored.Manifest, nodes...)
+}
+
+func (r *rig) wantFormat(want string) {
+	r.tb.Helper()
+	got, err := os.ReadFile(filepath.Join(r.cfg.Dir, formatFile))
+	_, missing := os.Stat(r.disk.journal.path())
+	if err != nil || string(got) != want+"\n" || (missing == nil) != (want == "2") {
+		r.tb.Fatalf("the format is %q, %v, and the journal gives %v; want %s", got, err, missing, want)
+	}
+}
+
+func TestFolderGoesFromFormatOneToTwoAndBack(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).withJournal()
+	r.save("old", dict("in files"))
+	r.wantFormat("1")
+	for i := range 10 {
+		r.saveSmall("s", fmt.Sprint("call ", i))
+	}
+	r.wantFormat("2")
+	r.wantFiles(1, 1)
+	r = r.restart()
+	must(t, r.load(t.Context()))
+	r.collectNow()
+	r.closeJournal(t.Context())
+	r.wantFormat("1")
+	r.wantFiles(2, 2)
+	r = r.restart()
+	r.wantMemory("old", "in files")
+	r.wantMemory("s", "call 9")
+}
+
+// A power cut takes each byte of the journal that no sync has covered, and some syncs fail.
+func TestAnsweredSmallCheckpointsOutliveAPowerCut(t *testing.T) {
+	t.Parallel()
+	dice, want := rand.New(rand.NewPCG(1, 2)), map[driver.SessionID]string{}
+	r := newRig(t)
+	for range 20 {
+		r.withJournal()
+		durable, _ := os.ReadFile(r.disk.journal.path())
+		r.disk.fsync = func(f *os.File) error {
+			if content, _ := os.ReadFile(f.Name()); bytes.HasPrefix(content, []byte(recordMagic)) {
+				durable = content
+			}
+			return nil
+		}
+		r.disk.fdatasync = func(f *os.File) error {
+			if dice.IntN(10) == 0 {
+				return syscall.EIO
+			}
+			return r.disk.fsync(f)
+		}
+		for range 1 + dice.IntN(12) {
+			id, text := driver.SessionID(fmt.Sprint("s", dice.IntN(4))), fmt.Sprint("text ", dice.IntN(6))
+			switch dice.IntN(6) {
+			case 0:
+				r.collectNow()
+			case 1:
+				must(t, r.disk.journal.flush(t.Context(), 0))
+			case 2:
+				r.save(id, dict(text))
+				want[id] = text
+			default:
+				r.saveSmall(id, text)
+				want[id] = text
+			}
+		}
+		if r.disk.journal.exists {
+			must(t, os.WriteFile(r.disk.journal.path(), durable, 0o600))
+		}
+		r = r.restart()
+		must(t, r.load(t.Context()))
+		for id, text := range want {
+			r.wantMemory(id, text)
+		}
+	}
+}
+
+func TestDamageInAJournalCostsOnlyTheRecordThatItHits(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).withJournal()
+	for _, id := range []driver.SessionID{"first", "second", "third"} {
+		r.saveSmall(id, "of the "+string(id))
+	}
+	content, err := os.ReadFile(r.disk.journal.path())
+	must(t, err)
+	content[bytes.Index(content, []byte("of the second"))-2]++ // in its length
+	must(t, os.WriteFile(r.disk.journal.path(), content, 0o600))
+	r = r.restart()
+	r.wantMemory("first", "of the first")
+	r.wantMemory("third", "of the third")
+	if got, err := r.read("second"); err == nil {
+		t.Errorf("the damaged checkpoint gives %q", got)
+	}
+}
+
+func TestJournalFollowsWhatIsKeptAndNotWhatWasWritten(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).withJournal()
+	r.saveSmall("quiet", "kept")
+	for i := range 200 {
+		r.saveSmall("busy", fmt.Sprintf("%0*d", checkpoint.MaxSmall, i))
+		r.collectNow()
+	}
+	if st, err := os.Stat(r.disk.journal.path()); err != nil || st.Size() > 2*journalSlack {
+		t.Errorf("the journal is %v, %v", st, err)
+	}
+	r.restart().wantMemory("quiet", "kept")
+}
+
+func TestFullJournalLeavesCheckpointsToFiles(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).withJournal()
+	r.disk.journal.add(chunkName(hash{}), make([]byte, maxJournal))
+	r.saveSmall("s", "text")
+	r.wantFiles(1, 1)
+	for _, chunk := range []string{"", strings.Repeat("x", checkpoint.MaxSmall+1)} {
+		if _, err := r.receiveSmall("s", chunk); errdefs.ReasonOf(err) != errdefs.Protocol {
+			t.Errorf("a chunk of %d bytes gives %v", len(chunk), err)
+		}
+	}
+}
+
+func TestRemovedJournalIsWrittenAgainBeforeTheNextAnswer(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).withJournal()
+	r.saveSmall("a", "before")
+	must(t, os.RemoveAll(r.cfg.Dir))
+	r.saveSmall("b", "after")
+	r = r.restart()
+	r.wantMemory("a", "before")
+	r.wantMemory("b", "after")
+}
+
+func TestNoJournalIsWrittenUntilAllNodesReadIt(t *testing.T) {
+	t.Parallel()
+	n, a, b, c := newNetwork(t)
+	ask := func() {
+		a.withJournal().peers.askAboutJournals(t.Context())
+		b.withJournal().peers.askAboutJournals(t.Context())
+	}
+	c.setFault(func(context.Context) error { return errdefs.New(errdefs.Unimplemented, "an earlier program") })
+	ask()
+	a.saveSmall("s", "mixed")
+	a.wantFormat("1")
+	b.wantFormat("1")
+
+	c.setFault(nil)
+	n.change(func() { c.member.Incarnation++ })
+	ask()
+	a.saveSmall("s", "upgraded")
+	n.wantNodes("s", "a", "b")
+	a.wantFormat("2")
+	b.wantFiles(1, 1)
+	c.wantMemory("s", "upgraded")
+	b.restart().wantMemory("s", "upgraded")
+}
+
+func TestCallersShareABatchAndOutliveItsFirst(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		written, gate := 0, make(chan struct{})
+		b := newBatcher(func(ctx context.Context, all []small) error {
+			select {
+			case <-gate:
+				written += len(all)
+				return nil
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		})
+		leaving, leave := context.WithCancel(t.Context())
+		var errs [5]error
+		var callers sync.WaitGroup
+		for i, ctx := range []context.Context{t.Context(), leaving, t.Context(), t.Context(), t.Context()} {
+			callers.Go(func() { errs[i] = b.share(ctx, small{}) })
+			synctest.Wait()
+		}
+		leave()
+		synctest.Wait()
+		gate <- struct{}{}
+		gate <- struct{}{}
+		callers.Wait()
+		if written != 4 || errs[1] == nil || errors.Join(errs[0], errs[2], errs[3], errs[4]) != nil {
+			t.Errorf("two writes have taken %d checkpoints, with the errors %v", written, errs)
+		}
+	})
+}

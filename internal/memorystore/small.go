@@ -1,0 +1,81 @@
+package memorystore
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// maxBatch is how many small checkpoints one message has at most.
+const maxBatch = 32
+
+// small is a whole checkpoint of one chunk, which matches its manifest.
+type small struct {
+	m     *manifest
+	chunk []byte
+}
+
+// commitSmall stores the checkpoint that has come with the worker's answer, and returns when it's durable.
+func (up *upload) commitSmall(ctx context.Context) (_ checkpoint.Stored, err error) {
+	if up.m != nil || len(up.chunk) > checkpoint.MaxSmall {
+		return checkpoint.Stored{}, errdefs.New(errdefs.Protocol, "the worker's answer has a second checkpoint, or one that is too large")
+	}
+	sum := sha256.Sum256(up.chunk)
+	list := binary.BigEndian.AppendUint32(sum[:], uint32(len(up.chunk))) //nolint:gosec // it's at most MaxSmall
+	if up.m, err = newManifest(up.Origin, up.layout, list); err != nil {
+		return checkpoint.Stored{}, errdefs.Wrap(errdefs.Protocol, err, "the worker's checkpoint")
+	}
+	if err := up.checkSize(); err != nil {
+		return checkpoint.Stored{}, err
+	}
+	if up.isUnchanged(up.readBase()) {
+		return checkpoint.Stored{Manifest: up.m.hash, Size: up.m.size}, nil
+	}
+	if err := up.s.storeSmall(ctx, small{up.m, up.chunk}); err != nil {
+		return checkpoint.Stored{}, err
+	}
+	return checkpoint.Stored{Manifest: up.m.hash, Size: up.m.size, Written: int64(len(up.chunk))}, nil
+}
+
+// storeSmall returns when the checkpoints are durable, in the journal if that can take them.
+func (s *Store) storeSmall(ctx context.Context, all ...small) error {
+	defer s.noteSmall()
+	fits := s.disk.journal.used() < maxJournal && !s.cfg.NoSync && (s.peers == nil || s.peers.allReadJournals())
+	for _, one := range all {
+		if _, err := s.reserve(ctx, one.m, func(m *manifest) []ref { return m.distinct }); err != nil {
+			return err
+		}
+		defer s.unpin(one.m.hash)
+		fits = fits && len(one.m.encoded) <= checkpoint.MaxSmall
+	}
+	// The pins must last until the write has ended. A disk without room for a journal may have it for two files.
+	if !fits || s.disk.journal.appends.share(context.WithoutCancel(ctx), all...) != nil {
+		return s.writeFiles(all)
+	}
+	for _, one := range all {
+		s.index.markIntact(one.m.chunks[0].hash)
+		s.index.markStored(one.m.hash)
+	}
+	s.noteChange()
+	return nil
+}
+
+// writeFiles stores pinned checkpoints as larger ones are stored.
+func (s *Store) writeFiles(all []small) error {
+	if err := s.disk.create(); err != nil {
+		return s.writeError(err)
+	}
+	for _, one := range all {
+		w := s.newWriter(one.m)
+		w.stageManifest()
+		_ = w.putChunk(one.m.chunks[0], buffer{data: one.chunk}) // commit returns its error
+		if err := w.commit(); err != nil {
+			w.abort()
+			return err
+		}
+	}
+	return nil
+}
