@@ -14,7 +14,7 @@ SEED ?= 0
 MEMORY_FAULTS ?= 300
 # The memory of all sessions in `make bench-bucket`.
 MIB ?= 2048
-# The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are ids, packs, ray and models.
+# The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are durable, ids, packs, ray and models.
 PARTS ?= calls workers memory interpreter $(if $(filter 0,$(shell id -u)),failover)
 
 # By default each program with the race detector sleeps for a second at its end.
@@ -213,7 +213,7 @@ bench-check: need-go ## Fail when a figure of the manual is beyond its limit; PA
 # measure BENCHMARKS,ROUNDS,FOLDER runs benchmarks of a folder of integration/.
 measure = go test -tags integration,models -timeout 60m -run '^$$' -bench '^Benchmark$(1)' -benchtime $(2)x ./integration/$(3)
 
-.PHONY: measure-calls measure-workers measure-memory measure-interpreter measure-failover measure-ids measure-packs measure-ray measure-models
+.PHONY: measure-calls measure-workers measure-memory measure-interpreter measure-failover measure-durable measure-ids measure-packs measure-ray measure-models
 measure-calls: build $(BENCH_VENV)/.ready
 	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check
 
@@ -230,6 +230,12 @@ measure-interpreter: $(BIN)/sandbox/.ready
 measure-failover: dev
 	$(call measure,FailoverTimes,5,failover)
 	$(call measure,LostMachine,1,failover)
+
+$(BIN)/etcd/bin/etcd:
+	@.ci/step "installing etcd" $(CONDA_CREATE) $(BIN)/etcd etcd=3.4
+
+measure-durable: build $(BENCH_VENV)/.ready $(BIN)/etcd/bin/etcd
+	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check --etcd $(BIN)/etcd/bin/etcd --only ratio/durable
 
 measure-ids: dev
 	$(call measure,WriteOfState,500,failover)

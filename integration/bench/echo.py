@@ -29,6 +29,18 @@ def count(ctx: Context) -> int:
 
 
 @tool
+def write(ctx: Context, data: str) -> str:
+    ctx.session.state["last"] = data
+    return data
+
+
+@tool
+def keep(ctx: Context, data: str) -> str:
+    ctx.session.memory["last"] = data
+    return data
+
+
+@tool
 def echo_array(data: Any) -> Any:
     return data
 

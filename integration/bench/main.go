@@ -35,7 +35,7 @@ const (
 
 type options struct {
 	python, program, out, only, profile string
-	hostProfiles, child                 string
+	hostProfiles, child, etcd           string
 	set                                 []string
 	rounds                              int
 	each                                time.Duration
@@ -60,6 +60,7 @@ func main() {
 	pflag.BoolVar(&o.check, "check", false, "measure only what has a limit, and print it as go test -bench does")
 	pflag.BoolVar(&o.metrics, "metrics", false, "print the figures as go test -bench does too")
 	pflag.BoolVar(&o.ray, "ray", false, "measure Ray too")
+	pflag.StringVar(&o.etcd, "etcd", "", "measure durable calls too, beside this `PROGRAM`")
 	pflag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, o)

@@ -44,7 +44,7 @@ func (r *report) memoryTable() [][]string {
 	table := [][]string{{"MEMORY", "HOST", "WORKERS", "FOR EACH MORE CALLER OR SESSION"}}
 	for _, t := range targets() {
 		many, few := r.find(t.ours), r.find(t.beside)
-		if many == nil || few == nil || !many.apart {
+		if many == nil || few == nil || !few.apart {
 			continue
 		}
 		table = append(table, []string{
@@ -59,7 +59,7 @@ func (r *report) memoryMetrics() map[string]float64 {
 	metrics := map[string]float64{}
 	for _, t := range targets() {
 		many, few := r.find(t.ours), r.find(t.beside)
-		if many == nil || few == nil || !many.apart {
+		if many == nil || few == nil || !few.apart {
 			continue
 		}
 		name := "caller-KiB"

@@ -49,7 +49,7 @@ func newReport(o options) (*report, error) {
 	r := &report{}
 	for _, w := range workloads() {
 		for _, s := range w.systems {
-			if o.selects(rowName{w.Name, s}, only) {
+			if o.selects(rowName{w.Name, s}, only) && (w.stage < durableStage || o.etcd != "") {
 				r.Rows = append(r.Rows, &row{workload: w, System: s})
 			}
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -22,7 +23,7 @@ type sessionVisits struct {
 
 func newSessionVisits(sp snakepit.Caller, w workload) *sessionVisits {
 	v := &sessionVisits{sp: sp, w: w, value: w.value(), counts: make([]int, w.sessions)}
-	prefix := "echo-"
+	prefix := cmp.Or(w.durable, "echo") + "-"
 	if w.counts {
 		prefix = "count-"
 	}
@@ -60,6 +61,9 @@ func (v *sessionVisits) callNext(ctx context.Context, caller int) (int, error) {
 // call returns how many bytes have come back. It fails if a counter has lost or repeated a write.
 func (v *sessionVisits) call(ctx context.Context, session int) (int, error) {
 	in := snakepit.Session(v.ids[session])
+	if v.w.durable != "" {
+		return callDurably(ctx, v.sp, v.w, in)
+	}
 	if !v.w.counts {
 		got, err := snakepit.Call[[]byte](ctx, v.sp, "echo", arguments{v.value}, in)
 		return len(got), err

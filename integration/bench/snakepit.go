@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"os"
 	"slices"
@@ -24,6 +25,9 @@ func (o options) knobs(w workload, more ...string) []string {
 	knobs := []string{"python=" + o.python, "pool_size=" + strconv.Itoa(workers)}
 	if w.slots > 0 {
 		knobs = append(knobs, "slots="+strconv.Itoa(w.slots))
+	}
+	if w.durable != "" {
+		knobs = append(knobs, "session_durability=sync", "max_sessions=20000", "queue_size=5000")
 	}
 	return slices.Concat(knobs, more, o.set)
 }
@@ -71,6 +75,10 @@ func callsOf(sp snakepit.Caller) system {
 		switch {
 		case w.put:
 			return timedPut(ctx, sp, w, d)
+		case w.sessions == 0 && w.durable != "":
+			return timed(ctx, w, d, func(ctx context.Context, _ int) (int, error) {
+				return callDurably(ctx, sp, w, snakepit.CallID(rand.Text()))
+			})
 		case w.sessions == 0:
 			return timed(ctx, w, d, echoBy(sp, w, w.value()))
 		case visits[w.Name] == nil:

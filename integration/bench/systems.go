@@ -82,6 +82,12 @@ func (s *systems) start(ctx context.Context, name string, w workload) (system, e
 		return s.startFramed(ctx)
 	case grpcUnary, grpcOverTCP, grpcBidi:
 		return s.startGRPC(ctx, name)
+	case etcd:
+		return s.startEtcd(ctx)
+	case command:
+		return runsOf(s.program, "call", adapter, "echo_text", "data=x", "--set", "python="+s.python), nil
+	case bareImport:
+		return runsOf(s.python, "-c", "import grpc, msgspec"), nil
 	case fastAPI:
 		return s.startFastAPI(ctx)
 	}
@@ -148,6 +154,13 @@ func (s *systems) startInPython(ctx context.Context, name string) (system, error
 	return func(_ context.Context, w workload, d time.Duration) (figures, error) {
 		return p.measure(fmt.Sprint(w.Size, w.Callers, w.Array, d.Seconds()))
 	}, err
+}
+
+// runsOf measures a command from its start to its end.
+func runsOf(path string, args ...string) system {
+	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
+		return timed(ctx, w, d, func(ctx context.Context, _ int) (int, error) { return 0, exec.CommandContext(ctx, path, args...).Run() }) //nolint:gosec // the user's own
+	}
 }
 
 // timed measures an echo, which returns how many bytes have come back.

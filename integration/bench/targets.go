@@ -28,11 +28,12 @@ type target struct {
 }
 
 func targets() []target {
-	return []target{
+	return append([]target{
 		{"small", latency, rowName{small, embedded}, rowName{small, grpcUnary}},
 		{"small-client", latency, rowName{small, client}, rowName{small, grpcUnary}},
 		{"small-framed", latency, rowName{small, embedded}, rowName{small, framed}},
 		{"embedded", rate, rowName{crowded, embedded}, rowName{crowded, grpcBidi}},
+		{"embedded-framed", rate, rowName{crowded, embedded}, rowName{crowded, framed}},
 		{"sessions", rate, rowName{inSessions, embedded}, rowName{crowded, embedded}},
 		{"async", rate, rowName{crowdedAsync, embedded}, rowName{crowded, embedded}},
 		{"client", rate, rowName{crowded, client}, rowName{crowded, embedded}},
@@ -52,7 +53,8 @@ func targets() []target {
 		{"scale-callers-client", cpu, rowName{manyCallers, client}, rowName{fewCallers, client}},
 		{"scale-sessions", cpu, rowName{manySessions, embedded}, rowName{fewSessions, embedded}},
 		{"scale-sessions-client", cpu, rowName{manySessions, client}, rowName{fewSessions, client}},
-	}
+		{"cold", latency, rowName{cold, command}, rowName{cold, bareImport}},
+	}, durableTargets()...)
 }
 
 // String says what is compared, and names a shared workload or system once.

@@ -18,6 +18,9 @@ const (
 	fastAPI         = "FastAPI"
 	processPool     = "ProcessPoolExecutor"
 	ray             = "Ray"
+	etcd            = "etcd"
+	command         = "snakepit call"
+	bareImport      = "import of grpc and msgspec"
 )
 
 // The workloads that have targets.
@@ -37,6 +40,7 @@ const (
 	manyCallers  = "scale: 640 callers"
 	fewSessions  = "scale: 1,000 sessions"
 	manySessions = "scale: 10,000 sessions"
+	cold         = "a cold start"
 )
 
 // stage is a group of workloads that take turns. Its systems are ended before the next stage begins,
@@ -48,6 +52,12 @@ const (
 	stateStage
 	httpStage
 	scaleStage
+	coldStage
+	// The stages from here on need etcd.
+	durableStage
+	stateScaleStage
+	idsScaleStage
+	memoryScaleStage
 	stages
 )
 
@@ -61,6 +71,7 @@ type workload struct {
 	sessions int    // each caller has an equal share of them, and calls them in turn
 	async    bool   // the tool is an async def
 	counts   bool   // nothing is sent: the tool increments a counter in its session's state
+	durable  string // the tool, which gets a new text in each call; without sessions, each call has an id
 	put      bool   // it's placed once, and only its length comes back
 	inPlace  bool   // the tool reads its arguments in place, and the caller its result
 	slots    int    // of each worker; zero: the default
@@ -74,7 +85,7 @@ func workloads() []workload {
 	all := []string{embedded, client, framed, grpcUnary, grpcBidi, processPool, ray}
 	large := []string{embedded, client, framed, grpcUnary, processPool, ray}
 	ours := []string{embedded, client}
-	return []workload{
+	return append([]workload{
 		{Name: small, Size: 100, Callers: 1, systems: all},
 		{Name: "100 B, async", Size: 100, Callers: 1, async: true, systems: []string{embedded}},
 		{Name: "100 B, async, 8 slots, 64 callers", Size: 100, Callers: 64, async: true, slots: 8, systems: []string{embedded}},
@@ -95,5 +106,6 @@ func workloads() []workload {
 		{Name: manyCallers, Size: 100, Callers: 640, apart: true, stage: scaleStage, systems: ours},
 		{Name: fewSessions, Size: 100, Callers: 64, sessions: 1000, apart: true, stage: scaleStage, systems: ours},
 		{Name: manySessions, Size: 100, Callers: 64, sessions: 10000, apart: true, stage: scaleStage, systems: ours},
-	}
+		{Name: cold, Callers: 1, stage: coldStage, systems: []string{command, bareImport}},
+	}, durableWorkloads()...)
 }
