@@ -5,6 +5,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -35,7 +37,8 @@ type journal struct {
 	writing   sync.Mutex // held while the file changes; guards the fields up to mu
 	file      *os.File   // nil: the next append writes a new file
 	end, size int64      // of its records, and of the zeros behind them
-	exists    bool       // the folder may have a journal, or its format
+	rewritten time.Time
+	exists    bool // the folder may have a journal, or its format
 	isClosed  bool
 
 	naming sync.RWMutex // shared while a record gets its file, and held while one is forgotten
@@ -59,30 +62,47 @@ func newJournal(d *disk) *journal {
 
 func (j *journal) path() string { return filepath.Join(j.disk.dir, journalFile) }
 
-// replay reads the journal of the last process. It searches for each record, so damage costs only the records that it hits.
-func (j *journal) replay() error {
+// replay reads the journal of the last process. It searches for each record, so damage costs only the records
+// that it hits. It counts those, of which a power cut may leave some that were never acknowledged.
+func (j *journal) replay() (damaged int, err error) {
 	j.writing.Lock()
 	defer j.writing.Unlock()
-	f, err := os.OpenFile(j.path(), os.O_RDWR, 0)
-	if err != nil {
-		return ignoreMissing(err)
+	rest, err := j.readDurably()
+	if errors.Is(err, fs.ErrNotExist) {
+		format, _ := os.ReadFile(filepath.Join(j.disk.dir, formatFile)) // checkFormat has read it
+		j.exists = string(format) == fmt.Sprintln(journalFormat)
+		return 0, nil
 	}
-	if err := errors.Join(j.disk.fsync(f), f.Close(), j.disk.syncFolder("")); err != nil { // That process may have died before its sync.
-		return err
-	}
-	rest, err := os.ReadFile(j.path())
 	if err != nil {
-		return err
+		return 0, err
 	}
 	j.exists = true
-	for len(rest) > 0 {
-		_, rest, _ = bytes.Cut(rest, []byte(recordMagic))
-		if name, data, after := cutRecord(rest); data != nil {
-			j.add(name, bytes.Clone(data))
-			rest = after
+	for {
+		_, next, isFound := bytes.Cut(rest, []byte(recordMagic))
+		if !isFound {
+			return damaged, nil
 		}
+		name, data, after := cutRecord(next)
+		if data == nil {
+			damaged++
+			rest = next
+			continue
+		}
+		j.add(name, bytes.Clone(data))
+		rest = after
 	}
-	return nil
+}
+
+// readDurably syncs first, since the last process may have died before its sync.
+func (j *journal) readDurably() ([]byte, error) {
+	f, err := os.OpenFile(j.path(), os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(j.disk.fsync(f), f.Close(), j.disk.syncFolder("")); err != nil {
+		return nil, err
+	}
+	return os.ReadFile(j.path())
 }
 
 func appendRecord(b []byte, n fileName, data []byte) []byte {
@@ -168,6 +188,7 @@ func (j *journal) rewrite(encoded []byte) (err error) {
 	if err := errors.Join(j.disk.write(j.path(), content), j.disk.syncFolder("")); err != nil {
 		return err
 	}
+	j.rewritten = time.Now()
 	j.file, err = os.OpenFile(j.path(), os.O_WRONLY, 0)
 	return err
 }
@@ -240,4 +261,11 @@ func (j *journal) used() int {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.bytes
+}
+
+// owed is the room on the disk that the records may yet need: for their files, and for a rewrite.
+func (j *journal) owed() int64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return int64(len(j.records)*blockSize + 3*j.bytes)
 }

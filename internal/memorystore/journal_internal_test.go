@@ -229,3 +229,36 @@ func TestCallersShareABatchAndOutliveItsFirst(t *testing.T) {
 		}
 	})
 }
+
+func TestFormatOfAJournalThatWasNeverWrittenIsTakenBack(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	must(t, r.open())
+	must(t, r.disk.setFormat(journalFormat))
+	r = r.restart()
+	must(t, r.disk.journal.flush(t.Context(), flushAge))
+	r.wantFormat("1")
+}
+
+func TestClosedSessionLeavesAJournalThatIsInUse(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).withJournal()
+	r.saveSmall("closed", "private")
+	r.saveSmall("open", "kept")
+	r.registry.close(t, "closed")
+	r.collectNow()
+	must(t, r.disk.journal.tidy(0))
+	content, err := os.ReadFile(r.disk.journal.path())
+	if err != nil || bytes.Contains(content, []byte("private")) || !bytes.Contains(content, []byte("kept")) {
+		t.Errorf("the journal has %q, %v", bytes.TrimRight(content, "\x00"), err)
+	}
+}
+
+func TestFilesThatTheJournalOwesCountAgainstTheDisk(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).withJournal()
+	r.disk.space = func(string) (free, size int64) { return maxReserve + 3*blockSize, 1 << 40 }
+	r.saveSmall("first", "fits")
+	_, err := r.receiveSmall("second", "doesn't")
+	wantReason(t, err, errdefs.DiskFull)
+}

@@ -3,6 +3,7 @@ package memorystore
 import (
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"time"
 
@@ -32,8 +33,9 @@ func (s *Store) keepFlushing(ctx context.Context) {
 		if s.peers != nil {
 			s.peers.askAboutJournals(ctx)
 		}
-		trouble(ctx, s.disk.journal.flush(ctx, flushAge))
-		if s.disk.journal.used() > 0 {
+		err := s.writeError(s.disk.journal.flush(ctx, flushAge))
+		trouble(ctx, err)
+		if err != nil || s.disk.journal.used() > 0 {
 			s.noteSmall()
 		}
 		sleep.For(ctx, flushEvery)
@@ -62,24 +64,45 @@ func (s *Store) closeJournal(ctx context.Context) {
 	}
 }
 
-// flush gives the records of at least that age their files, until ctx ends. It removes a journal without records.
+// flush gives the records of at least that age their files, until ctx ends or one fails. It then tidies the journal.
 func (j *journal) flush(ctx context.Context, age time.Duration) error {
-	flushed := map[fileName]*record{}
-	var writers errgroup.Group
+	due := j.all()
+	maps.DeleteFunc(due, func(_ fileName, r *record) bool { return time.Since(r.added) < age })
+	var err error
+	if len(due) > 0 {
+		err = j.moveToFiles(ctx, due)
+	}
+	return errors.Join(err, j.tidy(age))
+}
+
+func (j *journal) moveToFiles(ctx context.Context, due map[fileName]*record) error {
+	if err := j.disk.create(); err != nil {
+		return err
+	}
+	written := make(chan fileName, len(due))
+	writers, ctx := errgroup.WithContext(ctx)
 	writers.SetLimit(helpersPerTransfer)
-	for name, r := range j.all() {
-		if time.Since(r.added) >= age && ctx.Err() == nil {
-			flushed[name] = r
-			writers.Go(func() error { return j.writeFile(name, r) })
+	for name, r := range due {
+		if ctx.Err() != nil {
+			break
 		}
+		writers.Go(func() error {
+			err := j.writeFile(name, r)
+			if err == nil {
+				written <- name
+			}
+			return err
+		})
 	}
-	if len(flushed) > 0 {
-		if err := errors.Join(writers.Wait(), j.disk.syncFolder(chunksFolder), j.disk.syncFolder(manifestsFolder)); err != nil {
-			return errors.Join(err, j.tidy())
-		}
-		j.dropAll(flushed)
+	failure := writers.Wait()
+	close(written)
+	if err := errors.Join(j.disk.syncFolder(chunksFolder), j.disk.syncFolder(manifestsFolder)); err != nil {
+		return err
 	}
-	return j.tidy()
+	for name := range written {
+		j.dropUnlessNewer(name, due[name])
+	}
+	return failure
 }
 
 // writeFile makes no file for a record that is removed meanwhile.
@@ -96,25 +119,24 @@ func (j *journal) writeFile(n fileName, r *record) error {
 	return files.Publish(temp, j.disk.pathOf(n))
 }
 
-// dropAll spares a record that was added anew, since its file may have been removed in between.
-func (j *journal) dropAll(flushed map[fileName]*record) {
+// dropUnlessNewer spares a record that was added anew, since its file may have been removed in between.
+func (j *journal) dropUnlessNewer(n fileName, r *record) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for name, r := range flushed {
-		if j.records[name] == r {
-			j.drop(name)
-		}
+	if j.records[n] == r {
+		j.drop(n)
 	}
 }
 
-// tidy removes a journal that has no records, and writes one again that someone else has removed.
-func (j *journal) tidy() error {
+// tidy removes a journal that has no records. It rewrites one that someone else has removed, and one of at least
+// that age, so that the data of closed sessions leaves the disk.
+func (j *journal) tidy(age time.Duration) error {
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	switch {
 	case !j.exists:
 		return nil
-	case j.used() > 0 && (j.isClosed || j.isInPlace()):
+	case j.used() > 0 && (j.isClosed || j.isInPlace() && time.Since(j.rewritten) < age):
 		return nil
 	case j.used() > 0:
 		return j.rewrite(nil)

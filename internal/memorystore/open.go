@@ -70,8 +70,12 @@ func (s *Store) openFolder() error {
 	if err := s.disk.removeTemporary(); err != nil {
 		s.log.Warn("temporary files of the last process stay until the next start", "error", err)
 	}
-	if err := s.disk.journal.replay(); err != nil {
+	damaged, err := s.disk.journal.replay()
+	if err != nil {
 		return err
+	}
+	if damaged > 0 {
+		s.log.Warn("records of the journal are damaged, or were cut short by a power loss", "file", s.disk.journal.path(), "records", damaged)
 	}
 	manifests, err := s.disk.list(manifestsFolder)
 	if err != nil {

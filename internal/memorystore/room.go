@@ -79,7 +79,7 @@ func (s *Store) aboveLimit(needed int64) error {
 // checkDisk refuses bytes that would take from the disk's reserve.
 func (s *Store) checkDisk(needed int64) error {
 	free, size := s.disk.space(s.cfg.Dir)
-	reserve := min(size/reserveShare, maxReserve)
+	reserve := min(size/reserveShare, maxReserve) + s.disk.journal.owed()
 	if size == 0 || free-needed >= reserve {
 		return nil
 	}

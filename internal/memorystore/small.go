@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -34,6 +36,10 @@ func (up *upload) commitSmall(ctx context.Context) (_ checkpoint.Stored, err err
 	if up.isUnchanged(up.readBase()) {
 		return checkpoint.Stored{Manifest: up.m.hash, Size: up.m.size}, nil
 	}
+	if err := up.s.uploads.take(ctx); err != nil {
+		return checkpoint.Stored{}, err
+	}
+	defer up.s.uploads.release()
 	if err := up.s.storeSmall(ctx, small{up.m, up.chunk}); err != nil {
 		return checkpoint.Stored{}, err
 	}
@@ -51,8 +57,12 @@ func (s *Store) storeSmall(ctx context.Context, all ...small) error {
 		defer s.unpin(one.m.hash)
 		fits = fits && len(one.m.encoded) <= checkpoint.MaxSmall
 	}
-	// The pins must last until the write has ended. A disk without room for a journal may have it for two files.
-	if !fits || s.disk.journal.appends.share(context.WithoutCancel(ctx), all...) != nil {
+	if !fits {
+		return s.writeFiles(all)
+	}
+	// The pins must last until the write has ended.
+	if err := s.disk.journal.appends.share(context.WithoutCancel(ctx), all...); err != nil {
+		s.log.Debug("small checkpoints get files, since the journal can't be written", "error", err)
 		return s.writeFiles(all)
 	}
 	for _, one := range all {
@@ -63,19 +73,20 @@ func (s *Store) storeSmall(ctx context.Context, all ...small) error {
 	return nil
 }
 
-// writeFiles stores pinned checkpoints as larger ones are stored.
+// writeFiles stores pinned checkpoints as larger ones are stored, and all at once.
 func (s *Store) writeFiles(all []small) error {
 	if err := s.disk.create(); err != nil {
 		return s.writeError(err)
 	}
+	var writers errgroup.Group
 	for _, one := range all {
-		w := s.newWriter(one.m)
-		w.stageManifest()
-		_ = w.putChunk(one.m.chunks[0], buffer{data: one.chunk}) // commit returns its error
-		if err := w.commit(); err != nil {
-			w.abort()
-			return err
-		}
+		writers.Go(func() error {
+			w := s.newWriter(one.m)
+			defer w.abort()
+			w.stageManifest()
+			_ = w.putChunk(one.m.chunks[0], buffer{data: one.chunk}) // commit returns its error
+			return w.commit()
+		})
 	}
-	return nil
+	return writers.Wait()
 }

@@ -33,6 +33,10 @@ func (s *Store) takeSmallCopies(ctx context.Context, sent []*snakepitv1.SmallChe
 	if err := s.openToWrite(); err != nil {
 		return err
 	}
+	if err := s.copiesIn.take(ctx); err != nil {
+		return err
+	}
+	defer s.copiesIn.release()
 	all := make([]small, len(sent))
 	for i, c := range sent {
 		if i == maxBatch || len(c.GetHash()) != len(hash{}) || len(c.GetChunk()) > checkpoint.MaxSmall {
@@ -59,7 +63,10 @@ type smallSource struct {
 
 func (s smallSource) put(ctx context.Context, c call, base hash) error {
 	if link := s.peers.smallLinkTo(c.node); link != nil {
-		return link.share(ctx, s.small)
+		// A node without room for the whole batch may have it for this checkpoint.
+		if err := link.share(ctx, s.small); errdefs.ReasonOf(errdefs.FromStatus(err)) != errdefs.DiskFull {
+			return err
+		}
 	}
 	return sender{s.m, s.each}.put(ctx, c, base)
 }
