@@ -156,6 +156,16 @@ func TestSyncMemoryKeepsEveryAnsweredCall(t *testing.T) {
 	h.session(t, "ann").want(1, 2, 3)
 }
 
+func TestSyncMemoryMayBeLargerThanAPayload(t *testing.T) {
+	t.Parallel()
+	d := newPlace(t).diaryHost(t, "session_durability=sync", "max_payload=4KiB").session(t, "ann")
+	d.do("fill_with_text", map[string]any{"size": 8 << 10})
+	killWorker(t, d.read().PID)
+	if got := d.read(); len(got.Entries) != 1 || got.Loss != nil {
+		t.Errorf("after the worker's death: %v and %+v", got.Entries, got.Loss)
+	}
+}
+
 func TestAsyncMemoryCountsWhatADeadWorkerHasLost(t *testing.T) {
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "checkpoint_interval=1h")

@@ -100,6 +100,10 @@ class Diary(Adapter):
         ctx.session.memory["filling"] = np.frombuffer(bytearray(os.urandom(size)), dtype=np.uint8)
 
     @tool
+    def fill_with_text(self, ctx: Context, size: int) -> None:
+        ctx.session.memory.update(entries=[size], text="x" * size)
+
+    @tool
     def hide_lock(self, ctx: Context) -> None:
         ctx.session.memory.setdefault("box", []).append(threading.Lock())
 

@@ -82,6 +82,8 @@ class MemoryRequests:
             self._note_withheld(arguments)
             link.end(b"", None)
             return None
+        if link.max_payload < 2 * arguments.small:  # the answer needs room for the layout too
+            arguments.small = 0
         is_save = request.tool == memorytools.SAVE
         if is_save and self._save_at_once(arguments, link):
             return None

@@ -112,7 +112,8 @@ class LocalCarrier:
 
     def _take_frames(self, lane: LocalLane) -> None:
         buffer, start, end = self._buffer, 0, self._filled
-        need = lane.replies_due = 0
+        need = 0
+        lane.replies_due = 0
         while end - start >= _LENGTH_PREFIX:
             (length,) = _length_at(buffer, start)
             size = length % compact.MARK

@@ -38,8 +38,9 @@ if TYPE_CHECKING:
 # How often the standby reader checks whether a tool runs long, in milliseconds. It takes over after
 # one to two ticks.
 _TICK: Final = 2
-# The tick while a tool waits for the host. The main thread reads then, and most such tools end soon
-# after the answer, so a quick tick would take a tenth of a writing worker's time for nothing.
+# The tick while a tool waits for the host. The thread with the turn reads then, and most such tools
+# end soon after the answer, so a quick tick would take a tenth of a writing worker's time for
+# nothing. A tool that runs long right afterwards is noticed that much later.
 _SLOW_TICK: Final = 10
 # The tick of a worker with one slot in which more than _BUSY_CALLS calls have begun since the last
 # tick. Each tick takes the interpreter's lock from them, and no other slot waits for a takeover.
