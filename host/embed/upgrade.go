@@ -91,7 +91,11 @@ func (h *Host) startSuccessor(ctx context.Context) (*upgrade.Successor, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := next.CheckRules(h.registry.Overview().Level); err != nil {
+	err = next.CheckRules(h.registry.Overview().Level)
+	if err == nil && !next.ReadsJournal() {
+		err = h.memory.store.EndJournal(ctx)
+	}
+	if err != nil {
 		next.End()
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func hostGoesBack(t *testing.T, old, today version) {
 	t.Helper()
 	const data = "alone"
 	copyFile(t, os.DirFS("testdata"), "diary.py", old.dir)
-	install(t, today).serve(t, data, "--adapter", "diary.py")
+	install(t, today).serve(t, data, "--adapter", "diary.py", "--set", "session_durability=sync")
 	defer stopHeir(t, today, data)
 	today.must(t, data, "call", "write", "word=tea", "--session", "s")
 	for i, v := range []version{old, today} {

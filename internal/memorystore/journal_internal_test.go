@@ -52,6 +52,16 @@ func (r *rig) wantFormat(want string) {
 	}
 }
 
+func TestFolderKeepsFormatOneAfterTheJournalsEnd(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).withJournal()
+	r.saveSmall("a", "before")
+	must(t, r.EndJournal(t.Context()))
+	r.saveSmall("b", "after")
+	r.wantFormat("1")
+	r.wantFiles(2, 2)
+}
+
 func TestFolderGoesFromFormatOneToTwoAndBack(t *testing.T) {
 	t.Parallel()
 	r := newRig(t).withJournal()

@@ -50,16 +50,24 @@ func (s *Store) noteSmall() {
 	}
 }
 
-// closeJournal leaves a folder of format 1, if that takes little time.
-func (s *Store) closeJournal(ctx context.Context) {
+// EndJournal leaves a folder of format 1, which earlier programs open. Later checkpoints get files.
+func (s *Store) EndJournal(ctx context.Context) error {
 	j := s.disk.journal
 	j.writing.Lock()
 	j.isClosed = true
 	j.closeFile()
 	j.writing.Unlock()
+	if err := j.flush(ctx, 0); err != nil {
+		return s.writeError(err)
+	}
+	return ctx.Err()
+}
+
+// closeJournal ends the journal, if that takes little time.
+func (s *Store) closeJournal(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastFlushWait)
 	defer cancel()
-	if err := j.flush(ctx, 0); err != nil || j.used() > 0 {
+	if err := s.EndJournal(ctx); err != nil {
 		s.log.Info("small checkpoints stay in the journal until the next start", "error", err)
 	}
 }
