@@ -73,7 +73,7 @@ func pythonOfUV(ctx context.Context, uv string, spec environment.Spec) (string, 
 	}
 	const show = "import sys;print(sys._base_executable)"
 	var said strings.Builder
-	cmd := exec.CommandContext(ctx, uv, "run", "--no-project", "--no-cache", "--python", wanted, "python", "-Ic", show) //nolint:gosec // no shell reads it
+	cmd := exec.CommandContext(ctx, uv, "run", "--no-project", "--no-cache", "--python", wanted, "python", "-Ic", show)
 	cmd.Dir, cmd.Stderr = spec.Dir, &said
 	out, err := cmd.Output()
 	if err != nil {
