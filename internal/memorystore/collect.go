@@ -37,12 +37,7 @@ func (s *Store) Discard(manifest checkpoint.Hash) {
 }
 
 // noteChange asks for a collection. It doesn't block.
-func (s *Store) noteChange() {
-	select {
-	case s.changed <- struct{}{}:
-	default:
-	}
-}
+func (s *Store) noteChange() { signal(s.changed) }
 
 // keepCollecting builds the index once the folder is open, and then collects until ctx ends.
 func (s *Store) keepCollecting(ctx context.Context) {

@@ -43,12 +43,7 @@ func (s *Store) keepFlushing(ctx context.Context) {
 }
 
 // noteSmall wakes keepFlushing. It doesn't block.
-func (s *Store) noteSmall() {
-	select {
-	case s.hasSmall <- struct{}{}:
-	default:
-	}
-}
+func (s *Store) noteSmall() { signal(s.hasSmall) }
 
 // EndJournal leaves a folder of format 1, which earlier programs open. Later checkpoints get files.
 func (s *Store) EndJournal(ctx context.Context) error {

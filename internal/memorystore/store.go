@@ -158,3 +158,11 @@ func isClosed(c <-chan struct{}) bool {
 		return false
 	}
 }
+
+// signal wakes the duty that waits for c, which has capacity 1. It doesn't block.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -52,10 +52,7 @@ func (s *Store) Trouble() error {
 // noteRefusal has the store look at its room. It doesn't block.
 func (s *Store) noteRefusal(bytes int64) {
 	s.room.last.Store(&refusal{bytes: bytes, at: time.Now()})
-	select {
-	case s.room.refused <- struct{}{}:
-	default:
-	}
+	signal(s.room.refused)
 }
 
 // writeError is diskError for a write. It notes the refusal, unless err has a reason, and so isn't the disk's.
