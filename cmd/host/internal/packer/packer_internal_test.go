@@ -14,10 +14,12 @@ func TestOnlyPasswordsForInstallersAreRemoved(t *testing.T) {
 		"app/Dockerfile":            "ENV PIP_INDEX_URL=https://me:GONE@example.com\n",
 		"app/tools.py":              "# /// script\n# [[tool.uv.index]]\n# url = 'https://me:GONE@example.com'\n# ///\nAPI = 'https://me:kept@example.com'\n",
 		"app/prod.yaml":             "packages: ['x @ https://me:GONE@example.com/x.zip']\n",
+		"app/constraints.txt":       "-i https://it's:me:GONE@example.com/simple\n",
+		"app/weather.yaml":          "uv_api: https://me:kept@example.com\n",
 		"app/run.py":                "run('pip install git+https://me:kept@example.com/x')\n",
 		"app/settings.toml":         "search_index = 'https://me:kept@example.com'\n",
 	} {
-		if got, want := withoutIndexPasswords(name, text), strings.ReplaceAll(text, "me:GONE@", ""); got != want {
+		if got, want := withoutIndexPasswords(name, text), strings.NewReplacer("it's:", "", "me:GONE@", "").Replace(text); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}

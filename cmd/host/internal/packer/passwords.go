@@ -13,14 +13,14 @@ import (
 
 var (
 	// credentials matches a user or a token with the password, as the URL of an index or a repository has them.
-	credentials = regexp.MustCompile(`(?i)(https?://)[^\s/"'?#]+@`)
+	credentials = regexp.MustCompile(`(?i)(https?://)[^\s/"?#]+@`)
 	// ofInstallers matches the paths of files that only installers read.
 	ofInstallers = regexp.MustCompile(`(?i)(requirements|constraints).*\.(txt|in)$|\.lock$|/(pyproject|uv|pdm|poetry|pylock[^/]*)\.toml$|/(pip\.conf|pip\.ini|setup\.cfg|Pipfile|PKG-INFO)$`)
 	scriptBlock  = regexp.MustCompile(`# /// script\s*\n(#.*\n)+`)
 	// forInstallers matches a line that names an index, or a requirement with a URL.
-	forInstallers = regexp.MustCompile(`(?im)^(\s*-[ifrce] |.*(index-url|--(default-)?index|find-links|(PIP|UV)_\w+|pip3? install|git\+|@ ?https?:|\.whl)).*`)
+	forInstallers = regexp.MustCompile(`(?im)^(\s*-[ifrce] |.*(index-url|--(default-)?index|find-links|(?-i:\b(PIP|UV)_\w+)|pip3? install|git\+|@ ?https?:|\.whl)).*`)
 	// password matches what may be a password for anything.
-	password = regexp.MustCompile(`://[^\s/"'?#:]*:[^\s/"'?#$]+@|UV_\w+_PASSWORD`)
+	password = regexp.MustCompile(`://[^\s/"?#:]*:[^\s/"?#$]+@|UV_\w+_PASSWORD`)
 )
 
 // removePasswords takes the credentials out of the URLs that the adapter's folder has for installers. It only
