@@ -7,8 +7,8 @@ import (
 )
 
 // maxGroupWait bounds how long a write waits for others to share its round, once on its own node and
-// once on the leader.
-const maxGroupWait = 4 * time.Millisecond
+// once on the leader. The wait follows the last round's time, which a stall may have made far longer.
+const maxGroupWait = 20 * time.Millisecond
 
 // entryGroups lets the entries of several nodes share a round on the leader: one write to each disk,
 // and one message to each follower. A worker waits for its tool's write, so few writes are under way,
