@@ -202,6 +202,8 @@ class Call:
     """The sessions that are leaving the worker, or have left it; the dispatcher sets it."""
     last_stay: Stay | None = None
     """The empty memory of a close hook whose worker doesn't have the session's."""
+    host_time = 0.0
+    """The seconds that its calls of host tools took."""
 
     def __init__(
         self,
@@ -529,10 +531,13 @@ class Call:
     def ask(self, tool: str, arguments: Mapping[str, object]) -> Any:
         """Calls a host tool and waits in this thread."""
         self._refuse_in_child()
+        began = time.monotonic()
         with self.mask_interrupt():
             if not self._may_ask():
                 self.wait(self._may_ask)
-            return self.await_answer(self._open(tool, arguments))
+            answer = self.await_answer(self._open(tool, arguments))
+        self.host_time += time.monotonic() - began
+        return answer
 
     def await_answer(self, asked: HostCall) -> Any:
         """Waits for a host tool, which the fast path may have called. The interrupt is masked."""

@@ -574,7 +574,7 @@ class Dispatcher:
             return
         call.interrupt_by(token)
         value, failure = interrupt.run(token, lambda: run_tool(call, positional, named))
-        self.quick.note(call.tool.name, time.monotonic() - call.started)
+        self.quick.note(call.tool.name, time.monotonic() - call.started, call.host_time)
         if failure is not None:
             failure = call.described(failure)
         self.finish(call, value, failure)

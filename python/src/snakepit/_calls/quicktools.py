@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from collections.abc import Container
 
-# All in seconds. A run without a thread of its own saves about so much.
+# All in seconds. A run without a thread of its own saves about so much, and as much again if it
+# calls a host tool.
 _HAND_OVER: Final = 0.0001
 # Other calls wait for such a run until it ends, or until the standby reader gives them threads.
 _MAX_WAIT: Final = 0.004
@@ -24,11 +25,12 @@ class QuickTools:
         self._tools = tools
         self._scores: dict[str, float] = {}
 
-    def note(self, tool: str, seconds: float) -> None:
-        """Scores a run."""
+    def note(self, tool: str, seconds: float, host_time: float = 0) -> None:
+        """Scores a run. The time of its calls of host tools holds up no other call."""
         if tool not in self._tools:  # an adapter may take any name
             return
-        score = self._scores.get(tool, 0) + _HAND_OVER - min(seconds, _MAX_WAIT)
+        saved = 2 * _HAND_OVER if host_time else _HAND_OVER
+        score = self._scores.get(tool, 0) + saved - min(seconds - host_time, _MAX_WAIT)
         self._scores[tool] = min(max(score, 0), _MOST)
 
     def is_quick(self, tool: str) -> bool:

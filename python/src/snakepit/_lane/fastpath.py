@@ -9,14 +9,18 @@ The fast path uses the slots that the dispatcher's calls leave free. Code that l
 or adds one, does so inside ``with fast_path``, which promotes them all.
 
 One thread at a time has the *turn*: it reads the lane and runs the calls. The turn goes to the
-thread that the next tool belongs on, and back to the main thread with each promotion.
+thread that the next tool belongs on, and back to the main thread with each promotion. With several
+slots, a ``def`` tool that waits for a host tool steps *aside*: it passes the turn on, and keeps its
+slot and its thread until it ends.
 """
 
 from __future__ import annotations
 
+import math
 import os
 import threading
 from collections import deque
+from queue import SimpleQueue
 from time import monotonic
 from typing import TYPE_CHECKING, Final, Protocol
 
@@ -55,6 +59,8 @@ class _Main(MainThread, Protocol):
 
     def wake_standby(self) -> None: ...
 
+    def watch_deadline(self, deadline: float) -> None: ...
+
     def wait_until(self, end: float, ready: Callable[[], bool]) -> None: ...
 
 
@@ -81,6 +87,9 @@ class FastPath:
         """The thread that has the turn; 0 while the place's thread hasn't taken it."""
         self.running: dict[int, PlainCall] = {}
         """By number. Only an event loop runs several."""
+        self.aside: dict[int, PlainCall] = {}
+        """The calls that have left running, by number."""
+        self._aside_until = math.inf  # they are promoted then, in time for their first deadline
         self.waiting: deque[CompactCall] = deque()
         # The lane of the waiting calls, the number of the first of them, and when it arrived.
         self._lane: PlainLane
@@ -134,7 +143,9 @@ class FastPath:
     def _has_room(self, more: int) -> bool:
         """Tells whether no call would depend on the end of one of the dispatcher's."""
         free = self.dispatcher.free_slots()
-        return free == self.slots or free >= len(self.running) + len(self.waiting) + more
+        if free == self.slots:
+            return True
+        return free >= len(self.running) + len(self.aside) + len(self.waiting) + more
 
     def _may_queue(self, calls: list[CompactCall]) -> bool:
         """Tells whether calls may wait here until the dispatcher has a slot.
@@ -163,15 +174,19 @@ class FastPath:
             self._main.wake()
 
     def promote_overdue(self, now: float) -> float | None:
-        """Promotes calls that wait for the dispatcher too long; gives the seconds until they do."""
-        if not self.waiting:
+        """Promotes calls that wait for the dispatcher too long, or are aside near a deadline.
+
+        Returns:
+            The seconds until that is due.
+        """
+        due = self._aside_until
+        if self.waiting and not self._has_room(0):
+            due = min(due, self._arrived + _MAX_AGE)
+        elif self.waiting and self.place is Place.MAIN and not self.running:
+            self._main.wake()  # a cancel or a batch makes room without the end of a call
+        if due == math.inf or (due <= now and self.promote_all(wait=False)):
             return None
-        if self._has_room(0):
-            if self.place is Place.MAIN and not self.running:
-                self._main.wake()  # a cancel or a batch makes room without the end of a call
-            return None
-        left = self._arrived + _MAX_AGE - now
-        return None if left <= 0 and self.promote_all(wait=False) else max(left, 0)
+        return max(due - now, 0)
 
     def take_turn(self, place: Place) -> bool:
         """Gives the turn to this thread; False if the invitation is out of date."""
@@ -181,6 +196,12 @@ class FastPath:
             self.thread = threading.get_ident()
             return True
 
+    def leave_turn(self) -> None:
+        """Gives the turn back to the main thread, if this thread has it and no calls to run."""
+        with self.lock:
+            if self.thread == threading.get_ident():
+                self._return_turn()
+
     # For the thread that has the turn, with the lock held. The time of a small call is that of its
     # bytecode, so begin and end are not split further.
 
@@ -189,6 +210,9 @@ class FastPath:
         asked, number, now = self.waiting[0], self._number, monotonic()
         tool = self._tools.get(asked.tool)
         if tool is None or (tool.must_be_quick and not self.dispatcher.quick.is_quick(asked.tool)):
+            self._give_way(now)
+            return None
+        if self.aside and len(self.aside) + len(self.running) >= self.slots:
             self._give_way(now)
             return None
         if tool.place is not self.place:
@@ -215,12 +239,13 @@ class FastPath:
 
         The lock is held until the result is written, since a drain ends the process after that.
         """
-        is_last = not self.waiting
+        is_aside = plain.wakeups is not None
+        is_last = not (plain.lane.expects_replies() if is_aside else self.waiting)
         if plain.call is not None or not plain.lane.end_plain(plain.number, result, is_last):
             return False
         if plain.asked.keep:
             self.dispatcher.kept.add_result(plain.asked, result)
-        del self.running[plain.number]
+        del (self.aside if is_aside else self.running)[plain.number]
         return True
 
     def _give_way(self, now: float) -> None:
@@ -251,18 +276,37 @@ class FastPath:
 
     def has(self, plain: PlainCall) -> bool:
         """Tells whether the call runs in this process, and isn't promoted."""
-        return self.running.get(plain.number) is plain and not self.in_child
+        calls = self.running if plain.wakeups is None else self.aside
+        return calls.get(plain.number) is plain and not self.in_child
 
     def may_wait(self, plain: PlainCall) -> bool:
         """Tells whether this thread may wait for a host tool without a promotion."""
-        is_on_main = plain.tool.place is Place.MAIN and threading.get_ident() == self._main_thread
-        return is_on_main and self.has(plain) and monotonic() - plain.started < _MAX_AGE
+        if threading.get_ident() != plain.token.thread or not self.has(plain):
+            return False
+        return plain.tool.place is Place.POOL or monotonic() - plain.started < _MAX_AGE
 
     def wait(self, plain: PlainCall, asked: Outbound) -> None:
-        """Reads the lane until there is an answer, or the call needs a promotion."""
-        self._main.wait_until(
-            plain.started + _MAX_AGE, lambda: asked.done or plain.call is not None
-        )
+        """Returns when there is an answer, or the call needs a promotion."""
+        if plain.tool.place is Place.MAIN:
+            end = plain.started + _MAX_AGE
+            self._main.wait_until(end, lambda: asked.done or plain.call is not None)
+            return
+        wakeups = asked.wakeups = plain.wakeups or self._step_aside(plain)
+        while not asked.done and plain.call is None:
+            wakeups.get()
+
+    def _step_aside(self, plain: PlainCall) -> SimpleQueue[None]:
+        wakeups: SimpleQueue[None] = SimpleQueue()
+        deadline = plain.asked.deadline(plain.arrived) or math.inf
+        with self.lock:
+            if plain.call is not None:
+                return wakeups
+            until = min(deadline - _MIN_TIME, self._aside_until if self.aside else math.inf)
+            plain.wakeups, self._aside_until = wakeups, until
+            self.aside[plain.number] = self.running.pop(plain.number)
+            self._pass_turn(Place.POOL if len(self.aside) < self.slots else Place.MAIN, 0.0)
+        self._main.watch_deadline(until)
+        return wakeups
 
     # Promotion, from any thread.
 
@@ -297,8 +341,10 @@ class FastPath:
             return plain.call
 
     def _promote_all(self) -> None:
-        running, thread = list(self.running.values()), self.thread
+        running, thread = [*self.aside.values(), *self.running.values()], self.thread
+        self.aside.clear()
         self.running.clear()
+        self._aside_until = math.inf
         self._return_turn()
         for plain in running:
             self._adopt(plain, thread)
@@ -317,6 +363,8 @@ class FastPath:
             call.main_thread = self._main
         self.dispatcher.adopt(call)
         plain.call = call
+        if plain.wakeups is not None:
+            plain.wakeups.put(None)
 
     def _call_of(self, plain: PlainCall, inbound: Inbound) -> Call:
         tool = self.dispatcher.toolbox.tools[plain.asked.tool]

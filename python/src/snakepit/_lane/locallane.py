@@ -87,6 +87,11 @@ class LocalLane(Lane):
             self._fast_path.promote_all()
         super().receive(frame)
 
+    @override
+    def _on_credit(self, frame: Frame) -> None:
+        with self._fast_path.lock:  # its calls spend credit under that lock, on any thread
+            super()._on_credit(frame)
+
     def receive_calls(self, first: int, cost: int, calls: list[CompactCall]) -> None:
         """Does what receive does, for a compact frame."""
         fast_path, ours = self._fast_path, self.ours
@@ -97,8 +102,10 @@ class LocalLane(Lane):
         if len(calls) > 1:
             self._socket.expect_burst()
         fits = cost <= ours.max_payload and len(fast_path.waiting) + len(calls) <= ours.max_calls
-        if not (fits and fast_path.offer(self, first, calls)):
+        is_taken = fits and fast_path.offer(self, first, calls)
+        if not is_taken or fast_path.slots > 1:
             self.replies_due += len(calls)
+        if not is_taken:
             with fast_path:
                 self.open_all(first, calls, monotonic())
 
@@ -163,11 +170,15 @@ class LocalLane(Lane):
 
     def _sender(self) -> Callable[[bytes], bool]:
         """Lets the replies to frames that have arrived together travel together."""
+        return self._socket.send_soon if self.expects_replies() else self._socket.send
+
+    def expects_replies(self) -> bool:
+        """Counts a reply to the last read, and tells whether more are likely to follow at once."""
         self.replies_due -= 1
         if self.replies_due <= 0 and not self.has_unread:
-            return self._socket.send
+            return False
         self._socket.expect_burst()
-        return self._socket.send_soon
+        return True
 
     @override
     def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:

@@ -357,7 +357,7 @@ class _StandbyReader:
     def _tick(self, begun: int) -> int:
         """Gives the milliseconds to the next look, after so many calls have begun."""
         fast_path = self._runner.fast_path
-        if self._runner.awaits_host:
+        if self._runner.awaits_host or (fast_path is not None and fast_path.aside):
             return _SLOW_TICK
         if begun > _BUSY_CALLS and fast_path is not None and fast_path.slots == 1:
             return _BUSY_TICK

@@ -15,8 +15,10 @@ from snakepit._sessions import state
 
 if TYPE_CHECKING:
     import asyncio
+    import threading
     from collections.abc import Awaitable, Mapping, Sequence
     from pathlib import Path
+    from queue import SimpleQueue
 
     from snakepit._api.children import Children
     from snakepit._calls.call import Call
@@ -48,6 +50,10 @@ class PlainLane(Connection, Protocol):
         """
         ...
 
+    def expects_replies(self) -> bool:
+        """Counts a reply to the last read, and tells whether more are likely to follow at once."""
+        ...
+
     def adopt(self, number: int, asked: CompactCall, arrived: float) -> Inbound:
         """Gives an Inbound to a call that runs already."""
         ...
@@ -62,6 +68,7 @@ class PlainPath(Protocol):
 
     dispatcher: Dispatcher
     in_child: bool
+    lock: threading.RLock
 
     def has(self, plain: PlainCall) -> bool:
         """Tells whether the call runs in this process, and isn't promoted."""
@@ -72,7 +79,7 @@ class PlainPath(Protocol):
         ...
 
     def wait(self, plain: PlainCall, asked: Outbound) -> None:
-        """Reads the lane until there is an answer, or the call needs a promotion."""
+        """Returns when there is an answer, or the call needs a promotion."""
         ...
 
     def promote(self, plain: PlainCall) -> Call:
@@ -95,6 +102,10 @@ class PlainCall(msgspec.Struct, eq=False):
     """Runs an ``async def`` tool."""
     call: Call | None = None
     """What it was promoted to."""
+    wakeups: SimpleQueue[None] | None = None
+    """Is there once the call has stepped aside. An answer or a promotion puts an item in."""
+    host_time: float = 0.0
+    """The seconds that its calls of host tools took."""
     _context: Context | None = None
 
     def context(self) -> Context:
@@ -168,11 +179,19 @@ class PlainCall(msgspec.Struct, eq=False):
         carried = self._take_state(tool)
         if carried:
             return _values.decode(carried)
+        began = monotonic()
+        try:
+            return self._ask_host(tool, arguments)
+        finally:
+            self.host_time += monotonic() - began
+
+    def _ask_host(self, tool: str, arguments: Mapping[str, object]) -> Any:
         if not self.path.may_wait(self):
             return self.promoted().ask(tool, arguments)
         with self.token:
             payload = _values.encode(dict(arguments), strict=True, tables=self.lane.theirs.tables)
-            asked = self.lane.ask(tool, payload, self.asked.deadline(self.arrived), parent=self)
+            with self.path.lock:  # a result that meets this write would need a promotion
+                asked = self.lane.ask(tool, payload, self.asked.deadline(self.arrived), parent=self)
             try:
                 self.path.wait(self, asked)
             except BaseException:  # from a signal handler of the adapter's

@@ -20,6 +20,7 @@ from snakepit.v1 import lane_pb2
 if TYPE_CHECKING:
     import threading
     from collections.abc import Sequence
+    from queue import SimpleQueue
 
     from snakepit._calls.call import Call
     from snakepit._lane.compact import CompactCall
@@ -305,6 +306,7 @@ class Outbound(Stream):
     def __init__(self, lane: Connection, number: int, call: Call | None) -> None:
         super().__init__(lane, number)
         self.call = call
+        self.wakeups: SimpleQueue[None] | None = None  # of a call on the fast path
         self.done = False
         self.abandoned = False
         self.parts: list[bytes] = []
@@ -332,6 +334,8 @@ class Outbound(Stream):
         self.payload, self.error, self.done = payload, error, True
         if self.call is not None:
             self.call.notify()
+        elif self.wakeups is not None:
+            self.wakeups.put(None)
 
 
 def request_of(opened: lane_pb2.Call | CompactCall) -> Request:

@@ -38,7 +38,7 @@ def run_waiting(path: FastPath, token: Token) -> bool:
         run = plainrun.run_traced if plain.asked.metadata else plainrun.run_tool
         result, failure = variables.run(run, plain)
         if plain.tool.must_be_quick:
-            dispatcher.quick.note(plain.asked.tool, monotonic() - plain.started)
+            dispatcher.quick.note(plain.asked.tool, monotonic() - plain.started, plain.host_time)
         lock.acquire()
         if failure is not None or not path.end(plain, result):
             call = plain.promoted()
@@ -56,4 +56,4 @@ def take_pool_turn(path: FastPath, main: LaneReading) -> None:
     token, thread = thread_token(), threading.get_ident()
     while run_waiting(path, token) and path.thread == thread:
         if not main.read_in_turn(_LINGER):
-            path.promote_all()
+            path.leave_turn()

@@ -40,6 +40,11 @@ def is_plain(value: Any, depth: int) -> bool:
         items = value.values()
     elif kind is not list:
         return False
+    if len(value) <= _FEW_ROWS and depth < MAX_DEPTH - 1:  # the sets below cost more
+        for item in items:
+            if type(item) not in SCALARS and not is_plain(item, depth + 1):
+                return False
+        return True
     inner = set(map(type, items)) - SCALARS
     if not inner:
         return True
