@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
+import gc
 import os
 import sys
+from typing import TYPE_CHECKING
 
 from snakepit.plugin import claim_stdout
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 
 def main() -> None:
@@ -21,8 +27,9 @@ def main() -> None:
 
         stackdump.print_during_start()  # a slow machine may use up the time in the imports below
 
-        from snakepit import _target  # noqa: PLC0415
-        from snakepit._process import activation  # noqa: PLC0415
+        with _without_collections():
+            from snakepit import _target  # noqa: PLC0415
+            from snakepit._process import activation  # noqa: PLC0415
 
         activation.activate()
         _target.set_argv(arguments[0])
@@ -35,13 +42,28 @@ def main() -> None:
 
             forkserver.serve(arguments[0])
 
-        from snakepit import _worker  # noqa: PLC0415
+        with _without_collections():
+            from snakepit import _worker  # noqa: PLC0415
 
         _worker.serve(arguments[0])
 
     from snakepit._process import cli  # noqa: PLC0415
 
     raise SystemExit(cli.run(arguments))
+
+
+@contextlib.contextmanager
+def _without_collections() -> Iterator[None]:
+    """Spares the collector the objects of imports, which stay for the process's life."""
+    collects = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.freeze()
+        gc.unfreeze()  # they are in the oldest generation now
+        if collects:
+            gc.enable()
 
 
 if __name__ == "__main__":

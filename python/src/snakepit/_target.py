@@ -13,9 +13,11 @@ import logging
 import os
 import re
 import sys
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
+
+import msgspec
 
 from snakepit._adapter import collect
 from snakepit._api import editions
@@ -38,8 +40,7 @@ INTERPRETER: Final = "builtin:interpreter"
 _INTERPRETER_MODULE: Final = "snakepit._interpreter.adapter"
 
 
-@dataclass(frozen=True)
-class _Library:
+class _Library(msgspec.Struct, frozen=True):
     """What module:NAME names."""
 
     module: ModuleType

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
+
+import msgspec
 
 from snakepit import errors
 from snakepit._api import mcpclient
@@ -17,8 +18,7 @@ MAX_METADATA: Final = 16
 MAX_METADATA_BYTES: Final = 4 << 10
 
 
-@dataclass(slots=True)
-class Request:
+class Request(msgspec.Struct):
     """What a caller asks for."""
 
     tool: str
@@ -35,7 +35,7 @@ class Request:
     """The caller takes chunks; else they're gathered into a list."""
     input: bool = False
     """The caller sends chunks."""
-    metadata: Mapping[str, str] = field(default_factory=dict[str, str])
+    metadata: Mapping[str, str] = msgspec.field(default_factory=dict[str, str])
     codec: Codec = MSGPACK
     declared: bool = False
     """The result is to be what the tool's output schema says."""

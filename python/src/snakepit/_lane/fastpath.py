@@ -304,7 +304,8 @@ class FastPath:
             until = min(deadline - _MIN_TIME, self._aside_until if self.aside else math.inf)
             plain.wakeups, self._aside_until = wakeups, until
             self.aside[plain.number] = self.running.pop(plain.number)
-            self._pass_turn(Place.POOL if len(self.aside) < self.slots else Place.MAIN, 0.0)
+            has_thread = len(self.aside) < self.slots
+            self._pass_turn(Place.POOL if has_thread else Place.MAIN, monotonic())
         self._main.watch_deadline(until)
         return wakeups
 

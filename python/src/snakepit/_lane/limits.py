@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import platform
 import sys
-from dataclasses import dataclass
 from typing import Final
+
+import msgspec
 
 from snakepit._version import __version__
 from snakepit.v1 import lane_pb2
@@ -19,8 +20,7 @@ class LaneError(Exception):
     """The peer has broken a rule of proto/LANE.md; the lane ends."""
 
 
-@dataclass(frozen=True, slots=True)
-class Limits:
+class Limits(msgspec.Struct, frozen=True):
     """What one side of a lane accepts. Sizes are in bytes."""
 
     max_frame: int = 256 << 10

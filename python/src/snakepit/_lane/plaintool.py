@@ -5,7 +5,6 @@ from __future__ import annotations
 import enum
 import types
 import typing
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -35,8 +34,7 @@ class Place(enum.Enum):
     """An ``async def`` tool."""
 
 
-@dataclass(frozen=True, slots=True)
-class PlainTool:
+class PlainTool(msgspec.Struct, frozen=True):
     """A tool that returns, takes its arguments by name, and has no timeout or cache."""
 
     function: Callable[..., Any]

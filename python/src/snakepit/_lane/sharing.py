@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import contextlib
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
+
+import msgspec
 
 from snakepit._lane.arena import Arenas
 from snakepit._lane.claims import Claims
@@ -22,8 +23,7 @@ _CLAIMS: Final = "claims"
 _MARKS: Final = "marks"
 
 
-@dataclass(frozen=True, slots=True)
-class Sharing:
+class Sharing(msgspec.Struct, frozen=True):
     """The features of a lane that need descriptors. A feature that the lane lacks is None."""
 
     arenas: Arenas | None = None

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import threading
 from collections import OrderedDict
-from dataclasses import dataclass
 from typing import Final
+
+import msgspec
 
 MAX_SESSIONS: Final = 10_000
 MAX_BYTES: Final = 16 << 20
 
 
-@dataclass(slots=True)
-class Departure:
+class Departure(msgspec.Struct):
     """A session that the adapter has saved, or may not have."""
 
     epoch: int

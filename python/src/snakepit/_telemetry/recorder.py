@@ -8,6 +8,8 @@ from bisect import bisect_left
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+import msgspec
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -41,8 +43,7 @@ class Declaration:
     bounds: tuple[float, ...] = ()
 
 
-@dataclass(slots=True)
-class _Series:
+class _Series(msgspec.Struct):
     value: float
     counts: list[int]
     changed: bool = True

@@ -13,8 +13,10 @@ from __future__ import annotations
 import difflib
 import functools
 import inspect
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
 
 from snakepit import errors
 from snakepit._api.context import Context
@@ -34,8 +36,7 @@ if TYPE_CHECKING:
 _PREFIX: Final = "on_session_"
 
 
-@dataclass(frozen=True, slots=True)
-class Hook:
+class Hook(msgspec.Struct, frozen=True):
     """A hook that an adapter may have."""
 
     attribute: str

@@ -32,9 +32,11 @@ import contextlib
 import functools
 import inspect
 import sys
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from types import MethodType, ModuleType
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+import msgspec
 
 from snakepit._api import layers
 from snakepit._api.tool import Definition, definition_of, marked_in, may_be_marked
@@ -57,8 +59,7 @@ _OF_ANOTHER_CLASS: Final = (
 )
 
 
-@dataclass(frozen=True, slots=True)
-class Marked:
+class Marked(msgspec.Struct, frozen=True):
     """A name in a module or a class that stands for a tool."""
 
     attribute: str

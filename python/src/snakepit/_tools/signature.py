@@ -27,8 +27,7 @@ _convert: Final = msgspec.convert
 _UNCALLABLE: Final = "can't be called: "
 
 
-@dataclass(frozen=True, slots=True)
-class Unfillable:
+class Unfillable(msgspec.Struct, frozen=True):
     """A parameter that every call must give, and for which no caller can send a value."""
 
     parameter: str

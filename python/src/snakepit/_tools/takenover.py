@@ -7,8 +7,10 @@ the restore hook before the session's first call, and the worker decides. That h
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
 
 from snakepit._api.adapter import Adapter
 from snakepit._tools.hooks import CLOSE, RESTORE, SAVE, own_method
@@ -25,8 +27,7 @@ if TYPE_CHECKING:
 CAPABILITY: Final = "tracks_sessions"
 
 
-@dataclass(frozen=True, slots=True)
-class _Run:
+class _Run(msgspec.Struct, frozen=True):
     """One run of a hook."""
 
     session: str
@@ -35,8 +36,7 @@ class _Run:
     departures: Departures
 
 
-@dataclass(frozen=True, slots=True)
-class _Answer:
+class _Answer(msgspec.Struct, frozen=True):
     """The result of a hook for which no code of the adapter runs."""
 
     value: bytes | None = None

@@ -8,8 +8,9 @@ import contextvars
 import importlib
 import io
 import math
-from dataclasses import dataclass
 from typing import Any, Final
+
+import msgspec
 
 from snakepit._values import figures
 from snakepit._values.contents import Unfaithful
@@ -19,8 +20,7 @@ _MAX_PNG: Final = 3 << 20
 """A larger PNG is a photo, and in base64 it nears the size at which providers refuse an image."""
 
 
-@dataclass(slots=True)
-class Wish:
+class Wish(msgspec.Struct):
     """Asks for figures as files."""
 
     images: bool

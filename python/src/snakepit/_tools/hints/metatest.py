@@ -13,9 +13,9 @@ import logging
 import sys
 import threading
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, get_origin
 
+import msgspec
 from typing_extensions import override
 
 from snakepit._tools.hints.inapplicable import type_error
@@ -92,8 +92,7 @@ class _Step:
         return make(self._function, schema=handler(source))
 
 
-@dataclass(slots=True)
-class _Findings:
+class _Findings(msgspec.Struct):
     """What the steps have found for one value."""
 
     reached: bool = False

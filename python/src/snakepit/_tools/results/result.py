@@ -5,8 +5,9 @@ from __future__ import annotations
 import functools
 import types
 from collections.abc import AsyncIterable, Iterable
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
+
+import msgspec
 
 from snakepit import errors
 from snakepit._api import editions
@@ -27,8 +28,7 @@ if TYPE_CHECKING:
     from snakepit._values.codec import Codec
 
 
-@dataclass(frozen=True, slots=True)
-class Knobs:
+class Knobs(msgspec.Struct, frozen=True):
     """The pool's knobs for results."""
 
     aliases: bool = False
@@ -49,8 +49,7 @@ def knobs_of(*, aliases: bool, check: bool, whole: bool = False) -> Knobs:
     return DEFAULT_KNOBS if knobs == DEFAULT_KNOBS else knobs
 
 
-@dataclass(frozen=True, slots=True)
-class Maker:
+class Maker(msgspec.Struct, frozen=True):
     """The code that makes the results of a tool of edition 1, which infers from it."""
 
     module: str

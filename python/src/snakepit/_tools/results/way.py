@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import contextvars
-import dataclasses
 from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -16,8 +17,7 @@ tool_code: Final = contextvars.ContextVar[Any]("tool_code", default=None)
 """The ToolCode from which edition 1 infers. It's here since a test may import the guesses anew."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class Way:
+class Way(msgspec.Struct, frozen=True):
     """How one result is serialized."""
 
     dump_as: Callable[[Any, Any], Any]

@@ -23,8 +23,7 @@ if TYPE_CHECKING:
 _CONTAINERS: Final = (list, dict, set, frozenset, tuple)
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class Member:
+class Member(msgspec.Struct, frozen=True):
     """A field of a class, or a parameter."""
 
     name: str
