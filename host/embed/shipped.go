@@ -56,7 +56,8 @@ func (s *settings) nameMissingPack(cfg Config, err error) error {
 	for i, p := range s.loaded.Pools {
 		isOfPool := i == len(s.pools) || e.Where.Pool == p.Name // addPool has failed for it, or its worker has
 		if code, isShipped := s.shippedCode(cfg, p); code.isPack && !isShipped && isOfPool {
-			e.Hint = strings.TrimSuffix("there is no file "+code.file+", so the adapter was taken for a module; "+e.Hint, "; ")
+			e.Message = "there is no file " + code.file + ", so the adapter was taken for a module: " + e.Message
+			e.Hint = "correct the pack's path; if it's a module: " + cmp.Or(e.Hint, "correct its name or its code")
 			return &e
 		}
 	}
