@@ -89,6 +89,13 @@ def test_calls_in_all_slots_wait_for_the_host_without_a_promotion(host, times):
     assert any(runs_on_fast_path(host, SLOTS, times) for _ in range(2000))
 
 
+def test_the_last_free_slot_gets_its_answers_without_a_promotion(host):
+    for _ in range(SLOTS - 1):
+        host.open_together(ask(times=0, then="spin"))
+    host.wait_until_busy()
+    assert any(runs_on_fast_path(host) for _ in range(20_000))
+
+
 def test_a_cancel_ends_the_wait_and_spares_the_other_calls(host):
     first, second = host.open_together(ask(), ask(n=5))
     asked = {question.call.parent: question for question in questions(host, 2)}

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 # calls a host tool.
 _HAND_OVER: Final = 0.0001
 # Other calls wait for such a run until it ends, or until the standby reader gives them threads.
-_MAX_WAIT: Final = 0.004
+_MAX_WAIT: Final = 0.01
 # A tool is quick once it would have saved so much. It can't save up for a long series of slow runs.
 _ENOUGH: Final = 0.02
 _MOST: Final = 0.04

@@ -128,6 +128,10 @@ class ThreadRunner:
         self._claim_thread()
         self._jobs.put(job)
 
+    def has_spare_thread(self) -> bool:
+        """Tells whether a job would begin at once, on a thread that is there."""
+        return self._spare > 0
+
     def _claim_thread(self) -> bool:
         """Finds the thread for one more job; False if the limits allow none.
 

@@ -73,6 +73,8 @@ class FastPath:
         self.slots = dispatcher.toolbox.slots
         self.invite: dict[Place, Callable[[], None]] = {}
         """Asks the thread of a place other than MAIN to call take_turn."""
+        self.has_spare_thread: Callable[[], bool] = lambda: False
+        """Tells whether the pool can take the turn at once. No tool's thread starts another."""
         self.in_child = False  # cheaper for each call than getpid
         os.register_at_fork(after_in_child=self._note_fork)
         self._main = main
@@ -304,8 +306,7 @@ class FastPath:
             until = min(deadline - _MIN_TIME, self._aside_until if self.aside else math.inf)
             plain.wakeups, self._aside_until = wakeups, until
             self.aside[plain.number] = self.running.pop(plain.number)
-            has_thread = len(self.aside) < self.slots
-            self._pass_turn(Place.POOL if has_thread else Place.MAIN, monotonic())
+            self._pass_turn(Place.POOL if self.has_spare_thread() else Place.MAIN, monotonic())
         self._main.watch_deadline(until)
         return wakeups
 

@@ -180,6 +180,7 @@ class MainRunner:
         if pool is not None:
             take_turn = functools.partial(take_pool_turn, path, self)
             path.invite[Place.POOL] = functools.partial(pool.submit, take_turn)
+            path.has_spare_thread = pool.has_spare_thread
 
     def start_standby(self) -> None:
         """Starts the thread that reads the lane while a tool runs. It needs the dispatcher."""
