@@ -41,8 +41,8 @@ func parts() []part {
 			{"unpacking-MiB", "71 MiB", 100, "the same of unpacking"},
 		}},
 		{"ray", "Ray", []figure{
-			{"array-ray", "0.95 to 1.22", 1.35, "time for a numpy array of 8 MiB: client to Ray"},
-			{"huge-ray", "0.93 to 1.05", 1.16, "time for 16 MiB: client to Ray"},
+			{"array-ray", "0.95 to 1.37", 1.4, "time for a numpy array of 8 MiB: client to Ray"},
+			{"huge-ray", "0.93 to 1.19", 1.31, "time for 16 MiB: client to Ray"},
 		}},
 		{"models", "torch and a model", []figure{
 			{"search/plain", "1.02", 0.82, "texts a second of `examples/search`, to two plain Python processes with full batches"},
@@ -57,7 +57,7 @@ func callFigures() []figure {
 		{"small-client", "0.49", 0.59, "time for 100 B: client to gRPC unary"},
 		{"small-framed", "3.0", 3.6, "time for 100 B: embedded to the framed socket"},
 		{"embedded", "8.7 to 10.3", 8, "calls a second of 64 callers: embedded to gRPC bidi"},
-		{"embedded-framed", "0.55 to 0.57", 0.49, "the same: embedded to the framed socket"},
+		{"embedded-framed", "0.40 to 0.57", 0.36, "the same: embedded to the framed socket"},
 		{"sessions", "0.77 to 0.94", 0.7, "the same, embedded: with sessions to without"},
 		{"async", "0.68 to 0.74", 0.61, "the same, embedded: `async def` to `def`"},
 		{"client", "0.46 to 0.54", 0.42, "the same: client to embedded"},
@@ -79,7 +79,7 @@ func callFigures() []figure {
 		{"session-KiB", "1.2 to 2.8 KiB", 3.1, "the same for each further session"},
 		{"telemetry-%", "1.7 to 4.1 %", 5, "calls a second that telemetry costs"},
 		{"telemetry-us", "3 µs", 3, "time that telemetry adds to a call"},
-		{"cold", "2.8 to 3.3", 3.6, "time for a cold `snakepit call`, to Python's start with the import of grpc and msgspec"},
+		{"cold", "2.3 to 2.8", 3.1, "time for a cold `snakepit call`, to Python's start with the import of grpc and msgspec"},
 		{"start-fork", "0.10", 0.14, "time until one more worker is ready: `start: fork` to `exec`"},
 		{"start-spare", "0.018", 0.025, "the same with `spare_workers: 1`"},
 		{"start-fork-memory", "0.41", 0.49, "that worker's memory (PSS): `fork` to `exec`"},
@@ -88,16 +88,16 @@ func callFigures() []figure {
 
 func durableFigures() []figure {
 	return []figure{
-		{"durable-state", "0.34 to 0.36", 0.31, "writes of state a second by 64 callers, to etcd's puts"},
-		{"durable-ids", "0.69 to 0.75", 0.62, "the same for calls with an id"},
-		{"durable-memory", "0.24 to 0.26", 0.21, "the same for changes of a `sync` memory"},
-		{"durable-state-alone", "2.3 to 3.0", 3.3, "time for a write of state by one caller, to a put"},
-		{"durable-ids-alone", "2.6 to 2.7", 3, "that time for a call with an id"},
-		{"durable-memory-alone", "3.8 to 4.2", 4.7, "that time for a change of a `sync` memory"},
-		{"durable-state-callers", "0.78 to 0.88", 1, "CPU time of a write of state: 640 callers to 64"},
+		{"durable-state", "0.51 to 0.52", 0.45, "writes of state a second by 64 callers, to etcd's puts"},
+		{"durable-ids", "0.78 to 0.80", 0.69, "the same for calls with an id"},
+		{"durable-memory", "0.31 to 0.32", 0.28, "the same for changes of a `sync` memory"},
+		{"durable-state-alone", "1.9 to 2.5", 2.8, "time for a write of state by one caller, to a put"},
+		{"durable-ids-alone", "2.2 to 2.3", 2.6, "that time for a call with an id"},
+		{"durable-memory-alone", "3.0 to 3.6", 4, "that time for a change of a `sync` memory"},
+		{"durable-state-callers", "0.75 to 0.88", 1, "CPU time of a write of state: 640 callers to 64"},
 		{"durable-ids-callers", "0.56 to 0.61", 0.7, "CPU time of a call with an id: 640 callers to 64"},
 		{"durable-memory-callers", "0.43 to 0.50", 0.55, "CPU time of a change of memory: 640 callers to 64"},
-		{"durable-state-sessions", "0.88 to 0.96", 1.06, "CPU time of a write of state: 10,000 sessions to 1,000"},
+		{"durable-state-sessions", "0.88 to 1.04", 1.06, "CPU time of a write of state: 10,000 sessions to 1,000"},
 		{"durable-memory-sessions", "1.04 to 1.15", 1.27, "CPU time of a change of memory: 10,000 sessions to 1,000"},
 	}
 }
