@@ -199,7 +199,7 @@ class FastPath:
             return True
 
     def leave_turn(self) -> None:
-        """Gives the turn back to the main thread, if this thread has it and no calls to run."""
+        """Gives the turn back to the main thread, if this thread has it."""
         with self.lock:
             if self.thread == threading.get_ident():
                 self._return_turn()
