@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
@@ -31,13 +32,27 @@ func (r memoryRegistry) Row(id driver.SessionID) (checkpoint.Row, bool) {
 
 // Rows implements checkpoint.Registry.
 func (r memoryRegistry) Rows() []checkpoint.Row {
-	var rows []checkpoint.Row
-	for _, s := range r.node.machine.Sessions() {
-		if s.Memory != nil {
-			rows = append(rows, r.rowOf(s))
-		}
+	sessions := r.sessions()
+	rows := make([]checkpoint.Row, len(sessions))
+	for i, s := range sessions {
+		rows[i] = r.rowOf(s)
 	}
 	return rows
+}
+
+// Manifests implements checkpoint.Registry.
+func (r memoryRegistry) Manifests() []checkpoint.Hash {
+	sessions := r.sessions()
+	named := make([]checkpoint.Hash, len(sessions))
+	for i, s := range sessions {
+		named[i] = s.Memory.Manifest
+	}
+	return named
+}
+
+// sessions lists those that use their memory.
+func (r memoryRegistry) sessions() []*fsm.Session {
+	return slices.DeleteFunc(r.node.machine.Sessions(), func(s *fsm.Session) bool { return s.Memory == nil })
 }
 
 // Consistent implements checkpoint.Registry.

@@ -86,6 +86,17 @@ func (l localMemories) Rows() []Row {
 	return rows
 }
 
+// Manifests implements Registry.
+func (l localMemories) Manifests() []Hash {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	named := make([]Hash, 0, len(l.records))
+	for _, record := range l.records {
+		named = append(named, record.Manifest)
+	}
+	return named
+}
+
 // Consistent implements Registry. Reads are never behind.
 func (localMemories) Consistent(context.Context) error { return nil }
 

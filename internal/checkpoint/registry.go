@@ -19,6 +19,8 @@ type Registry interface {
 	Row(id driver.SessionID) (Row, bool)
 	// Rows lists the sessions that use their memory, all as of one moment, in no order.
 	Rows() []Row
+	// Manifests lists what the records of Rows name, perhaps repeatedly. It costs far less than Rows.
+	Manifests() []Hash
 	// Consistent returns once reads show every write that was acknowledged, on any node, before the call.
 	Consistent(ctx context.Context) error
 	// SetMemory replaces a session's record. If next has the manifest from, the record keeps its Nodes.

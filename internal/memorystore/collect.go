@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -27,7 +28,7 @@ func (s *Store) Discard(manifest checkpoint.Hash) {
 	if !isKnown {
 		return
 	}
-	if _, isNamed := s.namedManifests()[manifest]; isNamed {
+	if slices.Contains(s.cfg.Registry.Manifests(), manifest) {
 		s.log.Warn("a checkpoint that a session names isn't discarded", "session", origin.Session, "manifest", manifest)
 		return
 	}
@@ -129,7 +130,7 @@ func (s *Store) garbage(ctx context.Context) map[hash]checkpoint.Origin {
 	if s.index.usage().Checkpoints == 0 {
 		return nil
 	}
-	found := s.index.idleExcept(s.namedManifests())
+	found := s.index.idleExcept(s.cfg.Registry.Manifests())
 	s.keepWritable(found)
 	if len(found) == 0 {
 		return nil
@@ -141,7 +142,7 @@ func (s *Store) garbage(ctx context.Context) map[hash]checkpoint.Origin {
 	// The origins are read before the rows. A write that commits between the two reads then either had
 	// an origin that was still writable, or shows in the rows. In the other order it would hide from both.
 	s.keepWritable(found)
-	for h := range s.namedManifests() {
+	for _, h := range s.cfg.Registry.Manifests() {
 		delete(found, h)
 	}
 	return found
@@ -153,15 +154,6 @@ func (s *Store) keepWritable(candidates map[hash]checkpoint.Origin) {
 		row, exists := s.cfg.Registry.Row(origin.Session)
 		return exists && row.Epoch == origin.Epoch && row.Number < origin.Number
 	})
-}
-
-func (s *Store) namedManifests() map[hash]struct{} {
-	rows := s.cfg.Registry.Rows()
-	named := make(map[hash]struct{}, len(rows))
-	for i := range rows {
-		named[rows[i].Manifest] = struct{}{}
-	}
-	return named
 }
 
 // sweep removes the chunks that no manifest names. It returns the error of one that stays.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
 // settle loads the index, waits for the reads that still have pins, and collects.
@@ -224,7 +225,7 @@ func TestStoreHasExactlyWhatItsSessionsNeed(t *testing.T) {
 			r.wantMemory(id, want...)
 			chunks[want[0]], chunks[want[1]] = true, true
 		}
-		manifests := len(r.namedManifests())
+		manifests := len(groupRows(r.registry.Rows(), func(*checkpoint.Row) bool { return true }))
 		r.wantFiles(manifests, len(chunks))
 		if got := r.Usage().Bytes; got != int64(manifests+len(chunks))*blockSize {
 			t.Fatalf("%d bytes for %d manifests and %d chunks", got, manifests, len(chunks))

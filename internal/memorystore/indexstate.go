@@ -75,12 +75,16 @@ func (x *index) isSound(h hash) bool {
 }
 
 // idleExcept returns the origins of the manifests that are neither pinned nor in named.
-func (x *index) idleExcept(named map[hash]struct{}) map[hash]checkpoint.Origin {
+func (x *index) idleExcept(named []hash) map[hash]checkpoint.Origin {
+	isNamed := make(map[hash]bool, len(named))
+	for _, h := range named {
+		isNamed[h] = true
+	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	idle := map[hash]checkpoint.Origin{}
 	for h, e := range x.manifests {
-		if _, isNamed := named[h]; !isNamed && e.pins == 0 {
+		if !isNamed[h] && e.pins == 0 {
 			idle[h] = e.origin
 		}
 	}

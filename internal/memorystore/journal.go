@@ -43,9 +43,10 @@ type journal struct {
 
 	naming sync.RWMutex // shared while a record gets its file, and held while one is forgotten
 
-	mu      sync.Mutex // guards all below
-	records map[fileName]*record
-	bytes   int
+	mu        sync.Mutex // guards all below
+	records   map[fileName]*record
+	bytes     int
+	lastAdded time.Time
 }
 
 // record is a file that is durable in the journal. It never changes.
@@ -202,7 +203,8 @@ func (j *journal) add(n fileName, data []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.drop(n)
-	j.records[n] = &record{data, time.Now()}
+	j.lastAdded = time.Now()
+	j.records[n] = &record{data, j.lastAdded}
 	j.bytes += len(data) + recordCost
 }
 

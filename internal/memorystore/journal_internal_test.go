@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -172,6 +173,29 @@ func TestFullJournalLeavesCheckpointsToFiles(t *testing.T) {
 			t.Errorf("a chunk of %d bytes gives %v", len(chunk), err)
 		}
 	}
+}
+
+func TestBusyJournalGivesFewFilesUntilItIsQuietOrHalfFull(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		j, old := newJournal(nil), 3*busyFlush
+		wantDue := func(when string, want int) {
+			t.Helper()
+			if got := len(j.due(flushAge)); got != want {
+				t.Errorf("%s, %d records are due; want %d", when, got, want)
+			}
+		}
+		for i := range old {
+			j.add(chunkName(hash{byte(i)}), []byte("old"))
+		}
+		wantDue("at first", 0)
+		time.Sleep(flushAge)
+		wantDue("without calls", old)
+		j.add(manifestName(hash{}), []byte("young"))
+		wantDue("under calls", busyFlush)
+		j.add(manifestName(hash{}), make([]byte, maxJournal/2))
+		wantDue("with little room", old)
+	})
 }
 
 func TestRemovedJournalIsWrittenAgainBeforeTheNextAnswer(t *testing.T) {

@@ -3,7 +3,6 @@ package memorystore
 import (
 	"context"
 	"errors"
-	"maps"
 	"os"
 	"time"
 
@@ -14,9 +13,12 @@ import (
 )
 
 const (
-	// flushAge is how long a record stays in the journal before it gets its file.
+	// flushAge is how long a record stays in the journal at least before it gets its file.
 	flushAge   = 30 * time.Second
 	flushEvery = 2 * time.Second
+	// busyFlush is how many records get their files at a time while calls still write to a journal that has room.
+	// A file costs more than a call, and is wasted if its session is called again.
+	busyFlush = 32
 	// lastFlushWait bounds the flush at the end of Run. The rest stays in the journal.
 	lastFlushWait = time.Second
 )
@@ -67,15 +69,31 @@ func (s *Store) closeJournal(ctx context.Context) {
 	}
 }
 
-// flush gives the records of at least that age their files, until ctx ends or one fails. It then tidies the journal.
+// flush gives the records that are due their files, until ctx ends or one fails. It then tidies the journal.
 func (j *journal) flush(ctx context.Context, age time.Duration) error {
-	due := j.all()
-	maps.DeleteFunc(due, func(_ fileName, r *record) bool { return time.Since(r.added) < age })
 	var err error
-	if len(due) > 0 {
+	if due := j.due(age); len(due) > 0 {
 		err = j.moveToFiles(ctx, due)
 	}
 	return errors.Join(err, j.tidy(age))
+}
+
+// due returns the records of at least that age: all of them if none was added for so long or the journal is half full,
+// and else any busyFlush.
+func (j *journal) due(age time.Duration) map[fileName]*record {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	now, limit := time.Now(), len(j.records)
+	if now.Sub(j.lastAdded) < age && j.bytes < maxJournal/2 {
+		limit = busyFlush
+	}
+	due := map[fileName]*record{}
+	for name, r := range j.records {
+		if len(due) < limit && now.Sub(r.added) >= age {
+			due[name] = r
+		}
+	}
+	return due
 }
 
 func (j *journal) moveToFiles(ctx context.Context, due map[fileName]*record) error {

@@ -22,7 +22,7 @@ const (
 	repairWorkers = 4
 	// absenceGrace is how long a node may be down or silent before its copies are replaced.
 	absenceGrace = 15 * time.Second
-	// firstCheckAfter spares the checkpoints of busy sessions, which are replaced earlier, their check.
+	// firstCheckAfter spares the checkpoints of busy sessions, which are replaced earlier, their check after a node's start.
 	firstCheckAfter = 10 * time.Second
 	// checkEvery is how often the nodes of a record are asked whether they have the checkpoint.
 	checkEvery = 5 * time.Minute
@@ -37,8 +37,9 @@ type repair struct {
 	visiting slots                 // capacity 1: held while a round visits checkpoints
 	trouble  atomic.Pointer[error] // why the last visit of some checkpoint has failed; nil: none has
 
-	nodes  map[string]nodeHistory
-	visits map[hash]*visit
+	nodes     map[string]nodeHistory
+	lastStart time.Time // when observe last found that a node has started
+	visits    map[hash]*visit
 }
 
 type nodeHistory struct {
@@ -104,6 +105,7 @@ func (r *repair) observe(now time.Time) clusterView {
 			view.isAbsent[m.ID] = now.Sub(next.downSince) >= absenceGrace
 		}
 		if !isKnown || was.incarnation != m.Incarnation {
+			r.lastStart = now
 			for _, v := range r.visits {
 				v.due = now
 			}
@@ -121,7 +123,7 @@ func (r *repair) schedule(groups []group, view clusterView, now time.Time) []gro
 	for _, g := range groups {
 		v := r.visits[g.manifest]
 		if v == nil {
-			v = &visit{due: now.Add(firstCheckAfter)}
+			v = &visit{due: now.Add(r.untilFirstCheck(g))}
 		}
 		visits[g.manifest] = v
 		lacksCopy := slices.ContainsFunc(g.rows, func(row *checkpoint.Row) bool { return !view.isSettled(view.present(row.Nodes)) })
@@ -135,6 +137,14 @@ func (r *repair) schedule(groups []group, view clusterView, now time.Time) []gro
 	r.visits = visits
 	slices.SortFunc(due, func(a, b group) int { return visits[a.manifest].due.Compare(visits[b.manifest].due) })
 	return append(urgent, due...)
+}
+
+// untilFirstCheck counts the answers to a checkpoint's copying as a check, unless a node has started since.
+func (r *repair) untilFirstCheck(g group) time.Duration {
+	if g.rows[0].TakenAt.After(r.lastStart) {
+		return checkEvery
+	}
+	return firstCheckAfter
 }
 
 // publish tells other goroutines how many rows have too few live copies, and why a repair fails.

@@ -17,9 +17,11 @@ import (
 // repairAt runs a round at each of these times after a fixed moment.
 func (n *testNode) repairAt(times ...time.Duration) {
 	for _, after := range times {
-		n.repair.round(n.tb.Context(), time.Unix(1e9, 0).Add(after))
+		n.repair.round(n.tb.Context(), moment(after))
 	}
 }
+
+func moment(after time.Duration) time.Time { return time.Unix(1e9, 0).Add(after) }
 
 func (n *testNode) wantUnreplicated(want int) {
 	n.tb.Helper()
@@ -117,6 +119,23 @@ func TestLostFilesAreFoundAfterARestartAndFromTimeToTime(t *testing.T) {
 	a.repairAt(time.Minute + checkEvery)
 	a.wantFiles(1, 2)
 	n.wantNodes("ann", "a", "b")
+}
+
+func TestNewCheckpointIsCheckedEarlyOnlyIfANodeHasStartedSince(t *testing.T) {
+	for starts, firstCheck := range []time.Duration{checkEvery, firstCheckAfter} {
+		n, a, b, _ := newNetwork(t)
+		a.repairAt(0)
+		a.save("ann", dict("a", "b"))
+		row := a.registry.row(t, "ann")
+		row.Number, row.TakenAt = row.Number+1, moment(time.Second)
+		must(t, a.registry.SetMemory(t.Context(), "ann", row.Epoch, row.Manifest, row.Record))
+		must(t, os.RemoveAll(b.cfg.Dir))
+		n.change(func() { b.member.Incarnation += uint64(starts) })
+		a.repairAt(repairPause, firstCheck)
+		b.wantFiles(0, 0)
+		a.repairAt(repairPause + firstCheck)
+		b.wantFiles(1, 2)
+	}
 }
 
 func TestNodeThatIsUpAndDoesNotAnswerLosesItsCopy(t *testing.T) {

@@ -73,6 +73,11 @@ func (r *registry) Rows() []checkpoint.Row {
 	return rows
 }
 
+func (r *registry) Manifests() []hash {
+	defer r.read()
+	return r.Registry.Manifests()
+}
+
 func (r *registry) Consistent(context.Context) error {
 	var hook func() error
 	r.change(func() { hook = r.consistent })

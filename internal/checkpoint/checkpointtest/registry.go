@@ -4,6 +4,7 @@
 package checkpointtest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -120,8 +121,15 @@ func (f fixture) wantListed(want ...driver.SessionID) {
 	f.must(f.memories.Consistent(f.Context()))
 	rows := f.memories.Rows()
 	got := make([]driver.SessionID, 0, len(rows))
+	named := f.memories.Manifests()
+	if len(named) != len(rows) {
+		f.Errorf("%d rows name %d manifests", len(rows), len(named))
+	}
 	for _, listed := range rows {
 		got = append(got, listed.Session)
+		if !slices.Contains(named, listed.Manifest) {
+			f.Errorf("Manifests lacks that of %s", listed.Session)
+		}
 		if row, _ := f.memories.Row(listed.Session); !cmp.Equal(row, listed) {
 			f.Errorf("Rows has %+v, and Row %+v", listed, row)
 		}
