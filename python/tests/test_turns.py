@@ -251,6 +251,12 @@ def test_a_tool_is_quick_while_it_saves_more_than_it_costs() -> None:
     assert not quick.is_quick("t")
 
 
+def test_waits_of_several_threads_make_no_slow_tool_quick() -> None:
+    quick = QuickTools({"t"})
+    quick.note("t", 0.15, host_time=0.4)
+    assert not quick.is_quick("t")
+
+
 BESIDE_A_BATCH = """
 import threading
 from snakepit import Adapter, tool

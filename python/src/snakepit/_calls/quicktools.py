@@ -30,7 +30,8 @@ class QuickTools:
         if tool not in self._tools:  # an adapter may take any name
             return
         saved = 2 * _HAND_OVER if host_time else _HAND_OVER
-        score = self._scores.get(tool, 0) + saved - min(seconds - host_time, _MAX_WAIT)
+        own_time = max(seconds - host_time, 0)  # several threads may have waited at once
+        score = self._scores.get(tool, 0) + saved - min(own_time, _MAX_WAIT)
         self._scores[tool] = min(max(score, 0), _MOST)
 
     def is_quick(self, tool: str) -> bool:

@@ -45,7 +45,8 @@ if TYPE_CHECKING:
 # after its start. A call with fewer seconds left than this takes the long way.
 _MIN_TIME: Final = 0.05
 # The standby reader doesn't take over while other calls keep beginning. So a call is also promoted
-# when it has run, or waited for the dispatcher's calls, for so many seconds.
+# when it has run, or waited for the dispatcher's calls, for so many seconds. A call that is aside
+# holds up no other, so only its deadline promotes it.
 _MAX_AGE: Final = 0.025
 # With several slots, calls of tools that belong on different threads run side by side. Passing the
 # turn among them costs more than it saves, so after such a mix the fast path rests for so long.
@@ -241,9 +242,11 @@ class FastPath:
 
         The lock is held until the result is written, since a drain ends the process after that.
         """
+        if plain.call is not None:
+            return False
         is_aside = plain.wakeups is not None
         is_last = not (plain.lane.expects_replies() if is_aside else self.waiting)
-        if plain.call is not None or not plain.lane.end_plain(plain.number, result, is_last):
+        if not plain.lane.end_plain(plain.number, result, is_last):
             return False
         if plain.asked.keep:
             self.dispatcher.kept.add_result(plain.asked, result)
