@@ -29,13 +29,14 @@ type index struct {
 
 // entry is a manifest that is on the disk, or is being written.
 type entry struct {
-	origin    checkpoint.Origin
-	chunks    []hash
-	bytes     int64 // of the manifest's file; zero: the file is damaged, and origin and chunks are unknown
-	pins      int32 // transfers that use it
-	isStored  bool
-	isDoubted bool // it may lack chunks: a fetch has begun, or the last look has missed one
-	surplus   surplusStage
+	origin      checkpoint.Origin
+	chunks      []hash
+	bytes       int64 // of the manifest's file; zero: the file is damaged, and origin and chunks are unknown
+	pins        int32 // transfers that use it
+	isStored    bool
+	isDoubted   bool // it may lack chunks: a fetch has begun, or the last look has missed one
+	surplus     surplusStage
+	copiedAfter uint64 // repair.starts when this node began to make the copies; zero: it hasn't made them
 }
 
 type chunkUse struct {

@@ -63,6 +63,24 @@ func (x *index) setDoubted(h hash, isDoubted bool) {
 	}
 }
 
+// markCopied notes that this node has made a checkpoint's copies, after so many starts of nodes.
+func (x *index) markCopied(h hash, starts uint64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if e := x.manifests[h]; e != nil {
+		e.copiedAfter = starts
+	}
+}
+
+func (x *index) copiedAfter(h hash) (starts uint64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if e := x.manifests[h]; e != nil {
+		return e.copiedAfter
+	}
+	return 0
+}
+
 // isSound reports whether a manifest is stored, and none of its files may be missing or damaged.
 func (x *index) isSound(h hash) bool {
 	x.mu.Lock()

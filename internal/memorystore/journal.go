@@ -43,10 +43,9 @@ type journal struct {
 
 	naming sync.RWMutex // shared while a record gets its file, and held while one is forgotten
 
-	mu        sync.Mutex // guards all below
-	records   map[fileName]*record
-	bytes     int
-	lastAdded time.Time
+	mu      sync.Mutex // guards all below
+	records map[fileName]*record
+	bytes   int
 }
 
 // record is a file that is durable in the journal. It never changes.
@@ -203,8 +202,7 @@ func (j *journal) add(n fileName, data []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.drop(n)
-	j.lastAdded = time.Now()
-	j.records[n] = &record{data, j.lastAdded}
+	j.records[n] = &record{data, time.Now()}
 	j.bytes += len(data) + recordCost
 }
 

@@ -175,26 +175,25 @@ func TestFullJournalLeavesCheckpointsToFiles(t *testing.T) {
 	}
 }
 
-func TestBusyJournalGivesFewFilesUntilItIsQuietOrHalfFull(t *testing.T) {
+func TestOldRecordsGetFilesOnceTheyAreHalfOfAllOrTheJournalIsHalfFull(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		j, old := newJournal(nil), 3*busyFlush
+		j := newJournal(nil)
 		wantDue := func(when string, want int) {
 			t.Helper()
 			if got := len(j.due(flushAge)); got != want {
 				t.Errorf("%s, %d records are due; want %d", when, got, want)
 			}
 		}
-		for i := range old {
-			j.add(chunkName(hash{byte(i)}), []byte("old"))
-		}
+		j.add(chunkName(hash{1}), []byte("old"))
 		wantDue("at first", 0)
 		time.Sleep(flushAge)
-		wantDue("without calls", old)
-		j.add(manifestName(hash{}), []byte("young"))
-		wantDue("under calls", busyFlush)
-		j.add(manifestName(hash{}), make([]byte, maxJournal/2))
-		wantDue("with little room", old)
+		j.add(chunkName(hash{2}), []byte("young"))
+		wantDue("beside one young record", 1)
+		j.add(chunkName(hash{3}), []byte("young"))
+		wantDue("beside two", 0)
+		j.add(chunkName(hash{3}), make([]byte, maxJournal/2))
+		wantDue("with little room", 1)
 	})
 }
 

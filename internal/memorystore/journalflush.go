@@ -16,9 +16,6 @@ const (
 	// flushAge is how long a record stays in the journal at least before it gets its file.
 	flushAge   = 30 * time.Second
 	flushEvery = 2 * time.Second
-	// busyFlush is how many records get their files at a time while calls still write to a journal that has room.
-	// A file costs more than a call, and is wasted if its session is called again.
-	busyFlush = 32
 	// lastFlushWait bounds the flush at the end of Run. The rest stays in the journal.
 	lastFlushWait = time.Second
 )
@@ -78,22 +75,21 @@ func (j *journal) flush(ctx context.Context, age time.Duration) error {
 	return errors.Join(err, j.tidy(age))
 }
 
-// due returns the records of at least that age: all of them if none was added for so long or the journal is half full,
-// and else any busyFlush.
+// due returns the records of at least that age, once they are half of all or the journal is half full. While most
+// are younger, calls replace the records anyway, and a file costs more than a call.
 func (j *journal) due(age time.Duration) map[fileName]*record {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	now, limit := time.Now(), len(j.records)
-	if now.Sub(j.lastAdded) < age && j.bytes < maxJournal/2 {
-		limit = busyFlush
-	}
-	due := map[fileName]*record{}
+	old, now := map[fileName]*record{}, time.Now()
 	for name, r := range j.records {
-		if len(due) < limit && now.Sub(r.added) >= age {
-			due[name] = r
+		if now.Sub(r.added) >= age {
+			old[name] = r
 		}
 	}
-	return due
+	if 2*len(old) < len(j.records) && 2*j.bytes < maxJournal {
+		return nil
+	}
+	return old
 }
 
 func (j *journal) moveToFiles(ctx context.Context, due map[fileName]*record) error {

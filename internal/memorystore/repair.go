@@ -22,7 +22,7 @@ const (
 	repairWorkers = 4
 	// absenceGrace is how long a node may be down or silent before its copies are replaced.
 	absenceGrace = 15 * time.Second
-	// firstCheckAfter spares the checkpoints of busy sessions, which are replaced earlier, their check after a node's start.
+	// firstCheckAfter spares the checkpoints of busy sessions, which are replaced earlier, their check.
 	firstCheckAfter = 10 * time.Second
 	// checkEvery is how often the nodes of a record are asked whether they have the checkpoint.
 	checkEvery = 5 * time.Minute
@@ -36,10 +36,10 @@ type repair struct {
 
 	visiting slots                 // capacity 1: held while a round visits checkpoints
 	trouble  atomic.Pointer[error] // why the last visit of some checkpoint has failed; nil: none has
+	starts   atomic.Uint64         // counts the starts of nodes that observe has seen, with this node's
 
-	nodes     map[string]nodeHistory
-	lastStart time.Time // when observe last found that a node has started
-	visits    map[hash]*visit
+	nodes  map[string]nodeHistory
+	visits map[hash]*visit
 }
 
 type nodeHistory struct {
@@ -105,7 +105,7 @@ func (r *repair) observe(now time.Time) clusterView {
 			view.isAbsent[m.ID] = now.Sub(next.downSince) >= absenceGrace
 		}
 		if !isKnown || was.incarnation != m.Incarnation {
-			r.lastStart = now
+			r.starts.Add(1)
 			for _, v := range r.visits {
 				v.due = now
 			}
@@ -139,9 +139,9 @@ func (r *repair) schedule(groups []group, view clusterView, now time.Time) []gro
 	return append(urgent, due...)
 }
 
-// untilFirstCheck counts the answers to a checkpoint's copying as a check, unless a node has started since.
+// untilFirstCheck counts the answers to this node's copying of a checkpoint as a check, unless a node has started since.
 func (r *repair) untilFirstCheck(g group) time.Duration {
-	if g.rows[0].TakenAt.After(r.lastStart) {
+	if r.s.index.copiedAfter(g.manifest) == r.starts.Load() {
 		return checkEvery
 	}
 	return firstCheckAfter

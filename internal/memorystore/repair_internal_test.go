@@ -17,11 +17,9 @@ import (
 // repairAt runs a round at each of these times after a fixed moment.
 func (n *testNode) repairAt(times ...time.Duration) {
 	for _, after := range times {
-		n.repair.round(n.tb.Context(), moment(after))
+		n.repair.round(n.tb.Context(), time.Unix(1e9, 0).Add(after))
 	}
 }
-
-func moment(after time.Duration) time.Time { return time.Unix(1e9, 0).Add(after) }
 
 func (n *testNode) wantUnreplicated(want int) {
 	n.tb.Helper()
@@ -126,9 +124,6 @@ func TestNewCheckpointIsCheckedEarlyOnlyIfANodeHasStartedSince(t *testing.T) {
 		n, a, b, _ := newNetwork(t)
 		a.repairAt(0)
 		a.save("ann", dict("a", "b"))
-		row := a.registry.row(t, "ann")
-		row.Number, row.TakenAt = row.Number+1, moment(time.Second)
-		must(t, a.registry.SetMemory(t.Context(), "ann", row.Epoch, row.Manifest, row.Record))
 		must(t, os.RemoveAll(b.cfg.Dir))
 		n.change(func() { b.member.Incarnation += uint64(starts) })
 		a.repairAt(repairPause, firstCheck)

@@ -22,7 +22,12 @@ func (s *Store) Replicate(ctx context.Context, manifest checkpoint.Hash, of chec
 	if s.peers == nil {
 		return nil, nil
 	}
-	return s.ReplicateFrom(ctx, s.peers.ID(), manifest, of)
+	starts := s.repair.starts.Load()
+	nodes, err := s.ReplicateFrom(ctx, s.peers.ID(), manifest, of)
+	if err == nil {
+		s.index.markCopied(manifest, starts)
+	}
+	return nodes, err
 }
 
 // ReplicateFrom implements [checkpoint.Store].
