@@ -181,6 +181,9 @@ func TestBackupTakesItsFilesPlaceOnlyWhenItIsWhole(t *testing.T) {
 	if o := runOn(t, h, "cluster", "backup", "-"); o.stdout != "half of the sec" || o.stderr != "" {
 		t.Errorf("%q %q", o.stdout, o.stderr)
 	}
+	if o := runOn(t, h, "cluster", "backup", dir); o.code == 0 || !strings.Contains(o.stderr, "is a folder") {
+		t.Errorf("%d %q", o.code, o.stderr)
+	}
 	if o := runOn(t, h, "cluster", "backup", filepath.Join(dir, "no", "folder")); o.code != 1 {
 		t.Errorf("%d %q", o.code, o.stderr)
 	}

@@ -83,6 +83,11 @@ func (p *program) clusterBackup(ctx context.Context, b *backupRun, name string) 
 	if err != nil {
 		return err
 	}
+	if st, err := os.Stat(path); err == nil && st.IsDir() {
+		e := errdefs.New(errdefs.InvalidArguments, "%s is a folder, and a backup is one file; nothing was written", name)
+		e.Hint = "name a file in that folder"
+		return e
+	}
 	size, err := b.writeFile(ctx, path)
 	if err != nil {
 		return err
