@@ -15,7 +15,7 @@ from test_memory_worker import Host
 from worker_host import WorkerProcess
 
 ADAPTER = """
-import contextvars, json, os, shelve, signal, sqlite3, sys, threading
+import contextvars, dbm.dumb, json, os, shelve, signal, sqlite3, sys, threading
 from collections.abc import Iterator
 from pathlib import Path
 import snakepit
@@ -142,8 +142,8 @@ PROGRAMS = {
         "self.f = open('log', 'ab', 0); self.f.write(b'header\\n'); Path(str(os.getpid())).touch()",
         "append()",
     ),
-    "shelf": (
-        "self.s = shelve.open('s'); self.n = self.s.get('n', 0)",
+    "shelf": (  # shelve.open may take ndbm, whose sync writes nothing
+        "self.s = shelve.Shelf(dbm.dumb.open('s')); self.n = self.s.get('n', 0)",
         f"[{NEXT}, self.s.update(n=self.n), self.s.sync(), self.n][-1]",
     ),
     "open for appending": (
