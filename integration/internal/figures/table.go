@@ -79,7 +79,7 @@ func callFigures() []figure {
 		{"session-KiB", "1.2 to 2.8 KiB", 3.1, "the same for each further session"},
 		{"telemetry-%", "1.7 to 4.1 %", 5, "calls a second that telemetry costs"},
 		{"telemetry-us", "3 µs", 3, "time that telemetry adds to a call"},
-		{"cold", "2.3 to 2.8", 3.1, "time for a cold `snakepit call`, to Python's start with the import of grpc and msgspec"},
+		{"cold", "2.2 to 2.8", 3.1, "time for a cold `snakepit call`, to Python's start with the import of grpc and msgspec"},
 		{"start-fork", "0.10", 0.14, "time until one more worker is ready: `start: fork` to `exec`"},
 		{"start-spare", "0.018", 0.025, "the same with `spare_workers: 1`"},
 		{"start-fork-memory", "0.41", 0.49, "that worker's memory (PSS): `fork` to `exec`"},
@@ -88,17 +88,17 @@ func callFigures() []figure {
 
 func durableFigures() []figure {
 	return []figure{
-		{"durable-state", "0.51 to 0.52", 0.45, "writes of state a second by 64 callers, to etcd's puts"},
-		{"durable-ids", "0.78 to 0.80", 0.69, "the same for calls with an id"},
-		{"durable-memory", "0.31 to 0.32", 0.28, "the same for changes of a `sync` memory"},
-		{"durable-state-alone", "1.9 to 2.5", 2.8, "time for a write of state by one caller, to a put"},
-		{"durable-ids-alone", "2.2 to 2.3", 2.6, "that time for a call with an id"},
+		{"durable-state", "0.48 to 0.57", 0.45, "writes of state a second by 64 callers, to etcd's puts"},
+		{"durable-ids", "0.75 to 0.89", 0.69, "the same for calls with an id"},
+		{"durable-memory", "0.29 to 0.33", 0.28, "the same for changes of a `sync` memory"},
+		{"durable-state-alone", "1.8 to 2.5", 2.8, "time for a write of state by one caller, to a put"},
+		{"durable-ids-alone", "2.0 to 2.3", 2.6, "that time for a call with an id"},
 		{"durable-memory-alone", "3.0 to 3.6", 4, "that time for a change of a `sync` memory"},
 		{"durable-state-callers", "0.75 to 0.88", 1, "CPU time of a write of state: 640 callers to 64"},
-		{"durable-ids-callers", "0.56 to 0.61", 0.7, "CPU time of a call with an id: 640 callers to 64"},
+		{"durable-ids-callers", "0.56 to 0.69", 0.7, "CPU time of a call with an id: 640 callers to 64"},
 		{"durable-memory-callers", "0.43 to 0.50", 0.55, "CPU time of a change of memory: 640 callers to 64"},
 		{"durable-state-sessions", "0.88 to 1.04", 1.06, "CPU time of a write of state: 10,000 sessions to 1,000"},
-		{"durable-memory-sessions", "1.04 to 1.15", 1.27, "CPU time of a change of memory: 10,000 sessions to 1,000"},
+		{"durable-memory-sessions", "0.88 to 1.15", 1.27, "CPU time of a change of memory: 10,000 sessions to 1,000"},
 	}
 }
 
