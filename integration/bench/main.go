@@ -86,6 +86,10 @@ func run(ctx context.Context, o options) error {
 	if o.child != "" {
 		return runAsChild(ctx, o)
 	}
+	// The SDK is installed in place, so only an import compiles it. pip has compiled its peers.
+	if err := os.Unsetenv("PYTHONDONTWRITEBYTECODE"); err != nil {
+		return err
+	}
 	r, err := newReport(o)
 	if err != nil {
 		return err

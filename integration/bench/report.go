@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,7 +27,7 @@ type figures struct {
 	P50  float64 `json:"p50"`
 	P99  float64 `json:"p99"`
 	Rate float64 `json:"rate"`
-	CPU  float64 `json:"cpu"` // of the whole machine, for each call
+	CPU  float64 `json:"cpu"` // for each call: of a cluster's processes and their client, else of the whole machine
 
 	// In bytes, without the pages of files; zero unless the workload has hosts of its own.
 	HostMemory   uint64 `json:"host_memory,omitempty"`
@@ -81,12 +82,13 @@ func (r *row) measure(ctx context.Context, all *systems, d time.Duration) error 
 	if err != nil {
 		return err
 	}
+	d *= time.Duration(r.stage.stretch())
 	if _, err := s(ctx, r.workload, d/2); err != nil {
 		return err
 	}
 	before, began := busySeconds(), time.Now()
 	f, err := s(ctx, r.workload, d)
-	f.CPU = (busySeconds() - before) / time.Since(began).Seconds() / f.Rate
+	f.CPU = cmp.Or(f.CPU, (busySeconds()-before)/time.Since(began).Seconds()/f.Rate)
 	r.rounds = append(r.rounds, f)
 	r.figures = figures{
 		P50:          median(r.rounds, latency.of),
@@ -116,14 +118,6 @@ func pairedMedian(ours, theirs []figures, of func(ours, theirs figures) float64)
 		pairs[i] = of(ours[i], theirs[i])
 	}
 	return median(pairs, func(x float64) float64 { return x })
-}
-
-// busySeconds is the CPU time that the machine has used.
-func busySeconds() float64 {
-	stat, _ := os.ReadFile("/proc/stat") // without it the column is zero
-	var user, nice, system, idle, wait, irq, softIRQ float64
-	_, _ = fmt.Sscanf(string(stat), "cpu %f %f %f %f %f %f %f", &user, &nice, &system, &idle, &wait, &irq, &softIRQ)
-	return (user + nice + system + irq + softIRQ) / 100
 }
 
 func (r *report) write(o options) error {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -81,12 +82,20 @@ func (s *systems) startClient(ctx context.Context, w workload) (system, error) {
 	if !w.apart {
 		return callsOf(sp), nil
 	}
+	pids, err := h.workerPIDs(ctx)
+	return withMemory(callsOf(sp), h.pid, pids), err
+}
+
+func (h *servedHost) workerPIDs(ctx context.Context) (pids []int, _ error) {
+	sp, err := hostclient.Dial(ctx, h.socket)
+	if err != nil {
+		return nil, err
+	}
 	all, err := sp.Workers(ctx, "")
-	var pids []int
 	for _, worker := range all {
 		pids = append(pids, int(worker.GetPid()))
 	}
-	return withMemory(callsOf(sp), h.pid, pids), err
+	return pids, errors.Join(err, sp.Close())
 }
 
 // startTCPClient calls a cluster of one node at its port.
@@ -112,19 +121,32 @@ func (s *systems) startCluster(ctx context.Context, w workload) (system, error) 
 	if err != nil {
 		return nil, err
 	}
-	addresses := []string{founder.Address}
-	for len(addresses) < nodes {
+	hosts := []*servedHost{founder}
+	for len(hosts) < nodes {
 		h, err := s.serve(ctx, "joiner", w, "--cluster-listen", anyPort, "--join", founder.Address, "--join-token", token)
 		if err != nil {
 			return nil, err
 		}
-		addresses = append(addresses, h.Address)
+		hosts = append(hosts, h)
 	}
 	if err := founder.awaitVoters(ctx); err != nil {
 		return nil, err
 	}
+	return s.callsOfCluster(ctx, hosts)
+}
+
+func (s *systems) callsOfCluster(ctx context.Context, hosts []*servedHost) (system, error) {
+	var addresses []string
+	var pids []int
+	for _, h := range hosts {
+		workers, err := h.workerPIDs(ctx)
+		if err != nil {
+			return nil, err
+		}
+		addresses, pids = append(addresses, h.Address), slices.Concat(pids, workers, []int{h.pid})
+	}
 	sp, err := s.dial(ctx, addresses...)
-	return callsOf(sp), err
+	return withOwnCPU(callsOf(sp), pids), err
 }
 
 // awaitVoters returns when all nodes vote. Until then, a write needs no second node.

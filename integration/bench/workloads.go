@@ -61,6 +61,15 @@ const (
 	stages
 )
 
+// stretch is how many times the usual length the stage's turns have. A turn of changes of memory must span
+// a round of the store's collection and repair, whose work grows with the sessions.
+func (s stage) stretch() int {
+	if s == memoryScaleStage {
+		return 5
+	}
+	return 1
+}
+
 // workload is what is sent, and sent back.
 type workload struct {
 	Name     string `json:"name"`
