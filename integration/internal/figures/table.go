@@ -94,11 +94,11 @@ func durableFigures() []figure {
 		{"durable-state-alone", "1.8 to 2.5", 2.8, "time for a write of state by one caller, to a put"},
 		{"durable-ids-alone", "2.0 to 2.3", 2.6, "that time for a call with an id"},
 		{"durable-memory-alone", "3.0 to 3.6", 4, "that time for a change of a `sync` memory"},
-		{"durable-state-callers", "0.75 to 0.88", 1, "CPU time of a write of state: 640 callers to 64"},
-		{"durable-ids-callers", "0.56 to 0.69", 0.7, "CPU time of a call with an id: 640 callers to 64"},
-		{"durable-memory-callers", "0.43 to 0.50", 0.55, "CPU time of a change of memory: 640 callers to 64"},
-		{"durable-state-sessions", "0.88 to 1.04", 1.06, "CPU time of a write of state: 10,000 sessions to 1,000"},
-		{"durable-memory-sessions", "0.88 to 1.15", 1.27, "CPU time of a change of memory: 10,000 sessions to 1,000"},
+		{"durable-state-callers", "0.68 to 0.70", 1, "CPU time of a write of state: 640 callers to 64"},
+		{"durable-ids-callers", "0.48 to 0.55", 0.7, "CPU time of a call with an id: 640 callers to 64"},
+		{"durable-memory-callers", "0.54 to 0.56", 0.62, "CPU time of a change of memory: 640 callers to 64"},
+		{"durable-state-sessions", "0.91 to 1.06", 1.06, "CPU time of a write of state: 10,000 sessions to 1,000"},
+		{"durable-memory-sessions", "1.11 to 1.27", 1.27, "CPU time of a change of memory: 10,000 sessions to 1,000"},
 	}
 }
 
