@@ -137,6 +137,19 @@ func TestRebalanceTellsWhatCameOfItOnceItIsOver(t *testing.T) {
 	}
 }
 
+func TestRebalanceDoesNotBlameItsHostForANodeThatIsUnreachable(t *testing.T) {
+	t.Parallel()
+	h := clusterHostFake()
+	h.moves.steps = []*snakepitv1.ClusterRebalanceResponse{
+		planStep(&snakepitv1.ClusterBalance{Moves: 1}), shiftStep("a", errdefs.New(errdefs.HostUnreachable, "node %q", "id-b")),
+	}
+	o := runOn(t, h, "cluster", "rebalance")
+	want := "snakepit: host_unreachable: 1 of 1 sessions weren't moved\n  hint: they go on where they are; the same command tries again\n"
+	if o.code != 1 || !strings.HasSuffix(o.stderr, want) {
+		t.Errorf("%d %s", o.code, o.stderr)
+	}
+}
+
 func TestRebalanceThatIsCutShortSaysHowFarItCame(t *testing.T) {
 	t.Parallel()
 	h := evenedOut()

@@ -194,7 +194,7 @@ func (r *rebalanceResult) failure() error {
 	}
 	e := errdefs.New(errdefs.Reason(failed[0].Reason), "%d of %d sessions weren't moved", len(failed), r.Planned)
 	e.Hint = "they go on where they are; the same command tries again"
-	return e
+	return answeredError{e}
 }
 
 func (p *program) printRebalanced(r *rebalanceResult) error {

@@ -7,11 +7,19 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
+// answeredError is an error that a command has made of a host's answer. Its reason may be about another node.
+type answeredError struct{ error }
+
+func (e answeredError) Unwrap() error { return e.error }
+
 // unreachable says which host didn't answer, and what to do about it. Other
 // errors stay as they are.
 func unreachable(err error, target string) error {
 	var e *errdefs.Error
 	if target == "" || !errors.As(err, &e) || e.Reason != errdefs.HostUnreachable || e.Where != (errdefs.Where{}) {
+		return err
+	}
+	if errors.As(err, &answeredError{}) {
 		return err
 	}
 	why := rootCause(e.Message)
