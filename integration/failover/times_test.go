@@ -60,7 +60,11 @@ func (f repeatedFault) round(tr *trial) []time.Duration {
 func (tr *trial) spread() {
 	tr.t.Helper()
 	tr.eventually("an answer from each node", func() bool {
-		tr.nodes[0].tool("cluster", "rebalance")
+		// A node is up before each of the others has a new connection to it.
+		if _, err := tr.nodes[0].try("cluster", "rebalance"); err != nil {
+			tr.t.Log(err)
+			return false
+		}
 		since, from := bootTime(), map[string]bool{}
 		tr.eventually("an answer for every session", func() bool { return tr.answered(since) >= sessionsUnderLoad })
 		for _, a := range tr.load.seen() {
