@@ -157,13 +157,13 @@ func TestClusterTriesCheckpointsAndTellsOfStrandedSessionsOnEachNode(t *testing.
 	n1.want("call add --session ann", "exit 1…Line")
 	n1.want("sessions move ann n3", "exit 0")
 	for _, n := range nodes {
-		n.want("cluster status -o json", `"degraded"…memory_unloadable…n3: 1 session has`)
-		n.want("sessions", "asleep…the checkpoint can't be loaded")
+		n.wantSoon("cluster status -o json", `"degraded"…memory_unloadable…n3: 1 session has`)
+		n.wantSoon("sessions", "asleep…the checkpoint can't be loaded")
 	}
 	n1.want("deploy --rollback --protect-sessions", "exit 0…!warning")
 	n1.want("cluster status -o json", "exit 0…!memory_stranded")
 	n1.want("call add --session ann", "2 of Line")
-	n2.want("cluster status -o json", "exit 0…!memory_unloadable")
+	n2.wantSoon("cluster status -o json", "exit 0…!memory_unloadable")
 }
 
 func TestDamagedCheckpointIsCountedAndHoldsUpNoDeploy(t *testing.T) {

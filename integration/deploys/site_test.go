@@ -130,13 +130,20 @@ func (s *site) begin(cmd *exec.Cmd) (wait func() string) {
 	}
 }
 
-// has checks that a text has each part of want. "…" separates them, and a part with "!" must be missing.
-func (s *site) has(text, want string) {
-	s.Helper()
+// matches reports whether a text has each part of want. "…" separates them, and a part with "!" must be missing.
+func matches(text, want string) bool {
 	for part := range strings.SplitSeq(want, "…") {
 		if part, missing := strings.CutPrefix(part, "!"); strings.Contains(text, part) == missing {
-			s.Fatalf("want %q, got:\n%s", want, text)
+			return false
 		}
+	}
+	return true
+}
+
+func (s *site) has(text, want string) {
+	s.Helper()
+	if !matches(text, want) {
+		s.Fatalf("want %q, got:\n%s", want, text)
 	}
 }
 
@@ -238,6 +245,12 @@ func (n *node) run(args ...string) string { return n.begin(n.command(args...))()
 func (n *node) want(command, want string) {
 	n.Helper()
 	n.has(n.run(strings.Fields(command)...), want)
+}
+
+// wantSoon is want for a command that only reads what another node has written: a follower applies that a little later.
+func (n *node) wantSoon(command, want string) {
+	n.Helper()
+	n.eventually(fmt.Sprintf("%s on %s has %q", command, n.name, want), func() bool { return matches(n.run(strings.Fields(command)...), want) })
 }
 
 func (n *node) output(args ...string) string {
