@@ -4,8 +4,9 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strings"
 	"time"
+
+	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
 // ticksPerSecond is the unit of times in /proc.
@@ -26,13 +27,8 @@ func withOwnCPU(run system, pids []int) system {
 // usedSeconds is the CPU time that these processes have used.
 func usedSeconds(pids []int) (seconds float64) {
 	for _, pid := range pids {
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		_, afterName, _ := strings.Cut(string(stat), ") ")
-		if fields := strings.Fields(afterName); len(fields) > 12 {
-			var user, system float64
-			_, _ = fmt.Sscan(fields[11]+" "+fields[12], &user, &system)
-			seconds += (user + system) / ticksPerSecond
-		}
+		id, _ := proc.Identify(pid) // one that is gone counts as zero
+		seconds += proc.CPUSeconds(id)
 	}
 	return seconds
 }
