@@ -105,6 +105,9 @@ func testKnobs(r rig) {
 		`inherit_env: [], packages: ["six>=1,<3"], mcp_tools: [12345678], socket: /tmp/s, socket_group: staff, socket_mode: 0660, trace_ratio: 0`,
 		`adapter_args: {sizes: [1, 2], deep: {a: b}}, mcp_instructions: "one, \"two\"\nthree"`, "pool_config: {slots: 2}",
 	}
+	for _, mode := range []string{"600", "660", "666", "0600", "0666", "0o660", `"660"`, `"0660"`} {
+		cases = append(cases, "socket: /tmp/s, socket_mode: "+mode)
+	}
 	for _, k := range config.Knobs() {
 		if k.Kind != config.TextMap && k.Kind != config.ValueMap && k.Kind != config.Counts {
 			continue

@@ -50,7 +50,8 @@
 {{- include "snakepit.flatten" (dict "into" $.into "prefix" (print $key "_") "knobs" $value) }}
 {{- if eq $name "sandbox" }}{{ $_ := set $.into $key "true" }}{{ end }}
 {{- else if and (eq $name "socket_mode") (not (kindIs "string" $value)) }}
-{{- $_ := set $.into $key (printf "%04o" (int $value)) }}{{/* Helm has read 0660 as an octal number. */}}
+{{- /* Helm has read 660 as a decimal number, and 0660 as an octal one, which is below 512. */}}
+{{- $_ := set $.into $key (printf (ternary "%04o" "%d" (lt (int $value) 512)) (int $value)) }}
 {{- else }}
 {{- $_ := set $.into $key (include "snakepit.text" $value) }}
 {{- end }}
