@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/files"
+	"github.com/snakepit-go/snakepit/internal/lineends"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -155,7 +156,7 @@ func readFile(path string) ([]byte, error) {
 		return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "a file of certificates")
 	}
 	if text, err := userfile.Document(content); err == nil {
-		return text, nil
+		return lineends.Normalize(text), nil
 	}
 	return content, nil // it's no text, and so no PEM: the caller says what it has to be
 }

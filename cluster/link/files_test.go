@@ -3,6 +3,7 @@ package link_test
 import (
 	"encoding/binary"
 	"os"
+	"strings"
 	"testing"
 	"unicode/utf16"
 
@@ -14,6 +15,7 @@ func TestFilesOfCertificatesMayHaveAByteOrderMark(t *testing.T) {
 	a, _ := newAuthority(t)
 	for name, save := range map[string]func(text string) []byte{
 		"UTF-8": func(text string) []byte { return []byte("\ufeff" + text) },
+		"CR":    func(text string) []byte { return []byte(strings.ReplaceAll(text, "\n", "\r")) },
 		"UTF-16": func(text string) (b []byte) {
 			for _, unit := range utf16.Encode([]rune("\ufeff" + text)) {
 				b = binary.LittleEndian.AppendUint16(b, unit)

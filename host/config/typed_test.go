@@ -56,7 +56,7 @@ func TestAFileMayHaveAnyMarkedEncoding(t *testing.T) {
 	for _, unit := range utf16.Encode([]rune("\ufeff" + text)) {
 		wide = binary.LittleEndian.AppendUint16(wide, unit)
 	}
-	for _, content := range []string{text, "\ufeff" + text, string(wide), string(wide[2:])} {
+	for _, content := range []string{text, "\ufeff" + text, string(wide), string(wide[2:]), "# knobs\r" + strings.ReplaceAll(text, "\r\n", "\r")} {
 		c, err := file(content)
 		if err != nil || c.Pools[0].Settings.Env["A"] != "Gr\u00fc\u00dfe" {
 			t.Errorf("%q: %v", content, err)
@@ -71,6 +71,8 @@ func TestCharactersThatOnlyLookRightAreNamed(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"adapter: x\nnode: caf\xe9\n":                        "snakepit.yaml:2: column 10: the byte 0xE9 isn't UTF-8",
+		"adapter: x\rnode: caf\xe9\r":                        "snakepit.yaml:2: column 10: the byte 0xE9 isn't UTF-8",
+		"retry:\r\tmax_attempts: 2\r":                        "snakepit.yaml:2: not YAML: found character that cannot start any token (column 1 has a tab",
 		"adapter: x\npool_size:\u00a03\n":                    "snakepit.yaml:2: not YAML: could not find expected ':' (column 11 has a no-break space",
 		"retry:\n\tmax_attempts: 2\n":                        "snakepit.yaml:2: not YAML: found character that cannot start any token (column 1 has a tab",
 		"retry:\n  max_attempts: 2\n\tbackoff: 1s\n":         "snakepit.yaml:3: not YAML: found a tab character that violates indentation (column 1 has a tab",

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/lineends"
 )
 
 // MaxFile is how large a configuration may be, in bytes.
@@ -62,7 +63,7 @@ func (r *reader) document() *yaml.Node {
 		r.undecodable(whole, err)
 		return nil
 	}
-	r.text = text
+	r.text = lineends.Normalize(text)
 	dec := yaml.NewDecoder(bytes.NewReader(text))
 	var doc, more yaml.Node
 	if err := dec.Decode(&doc); err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/lineends"
 	"github.com/snakepit-go/snakepit/internal/pack"
 )
 
@@ -68,7 +69,7 @@ func environmentInCopy(p config.Pool, root string) environment.Spec {
 func pythonOfUV(ctx context.Context, uv string, spec environment.Spec) (string, error) {
 	wanted := ">=3.11"
 	text, _ := os.ReadFile(cmp.Or(spec.Script, filepath.Join(cmp.Or(spec.Project, spec.Dir), "pyproject.toml"))) // the builder reports it
-	if found := requiresPython.FindSubmatch(text); found != nil {
+	if found := requiresPython.FindSubmatch(lineends.Normalize(text)); found != nil {
 		wanted += "," + string(found[1])
 	}
 	const show = "import sys;print(sys._base_executable)"

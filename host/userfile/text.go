@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/snakepit-go/snakepit/internal/lineends"
 )
 
 // EncodingError says where a text stops being valid.
@@ -95,6 +97,7 @@ func notUTF8(content []byte) error {
 
 // at is an error after the text that could be read.
 func at(before []byte, what string) error {
+	before = lineends.Normalize(before)
 	last := before[bytes.LastIndexByte(before, '\n')+1:]
 	return &EncodingError{Line: 1 + bytes.Count(before, []byte{'\n'}), Column: 1 + utf8.RuneCount(last), Text: what}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/internal/edge"
+	"github.com/snakepit-go/snakepit/internal/lineends"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -74,7 +75,7 @@ func (c Config) tls(own *authority) (*tls.Config, error) {
 		cfg.GetCertificate = own.certificate
 	}
 	if c.Cert != "" {
-		pair, err := tls.LoadX509KeyPair(c.Cert, c.Key)
+		pair, err := c.keyPair()
 		if err != nil {
 			return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "http_tls_cert and http_tls_key")
 		}
@@ -83,7 +84,7 @@ func (c Config) tls(own *authority) (*tls.Config, error) {
 	if c.ClientCA == "" {
 		return cfg, nil
 	}
-	text, err := os.ReadFile(c.ClientCA)
+	text, err := readPEM(c.ClientCA)
 	if err != nil {
 		return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "http_client_ca")
 	}
@@ -92,4 +93,21 @@ func (c Config) tls(own *authority) (*tls.Config, error) {
 		return nil, errdefs.New(errdefs.InvalidConfig, "http_client_ca: %s has no certificate in PEM", c.ClientCA)
 	}
 	return cfg, nil
+}
+
+func (c Config) keyPair() (tls.Certificate, error) {
+	cert, err := readPEM(c.Cert)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := readPEM(c.Key)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
+func readPEM(path string) ([]byte, error) {
+	text, err := os.ReadFile(path)
+	return lineends.Normalize(text), err
 }

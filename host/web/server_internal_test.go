@@ -103,6 +103,19 @@ func TestClientCertificatesCountByTheirPresentAuthority(t *testing.T) {
 	}
 }
 
+func TestLoneCREndsALineOfACertificate(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	must(openAuthority(Config{Dir: dir}))
+	cfg := Config{Cert: dir + "/http-ca.crt", Key: dir + "/http-ca.key", ClientCA: dir + "/http-ca.crt"}
+	for _, path := range []string{cfg.Cert, cfg.Key} {
+		must(0, os.WriteFile(path, []byte(strings.ReplaceAll(string(must(os.ReadFile(path))), "\n", "\r")), 0o600))
+	}
+	if _, err := cfg.tls(nil); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestADamagedAuthorityIsNamed(t *testing.T) {
 	t.Parallel()
 	cfg := Config{Dir: t.TempDir()}

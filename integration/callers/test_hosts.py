@@ -199,6 +199,9 @@ def test_tls_at_both_ports(tmp_path, monkeypatch):
     with Host("--cluster-listen", address, tls_dir=tmp_path / "tls", http_tls_auto="true") as host:
         [certificate] = tmp_path.glob("**/reports/client.pem")
         assert Client(address, tls_dir=certificate.parent).call("add", a=1, b=2) == 3
+        for file in certificate.parent.glob("*.pem"):
+            file.write_bytes(file.read_bytes().replace(b"\n", b"\r"))
+        assert Client(address, tls_dir=certificate.parent).call("add", a=1, b=2) == 3
         monkeypatch.setenv("SNAKEPIT_TOKEN", host.output("token", "create", "a"))
         url, authority = f"https://{host.http}", f"{host.data_dir}/http-ca.crt"
         with pytest.raises(errors.UnavailableError, match="ca_file"):

@@ -5,7 +5,7 @@ import hashlib
 import re
 import reprlib
 import tomllib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, get_args, get_origin
 
@@ -31,7 +31,12 @@ OF_PROJECT: Table = {
 
 
 def text_of(path: Path) -> str:
-    """Reads UTF-8 or UTF-16, with or without carriage returns, as editors and shells save it."""
+    """Reads UTF-8 or UTF-16 with any ends of lines, as editors and shells save it."""
+    return with_lone_cr(path).replace("\r", "\n")
+
+
+def with_lone_cr(path: Path) -> str:
+    """Reads a text as earlier versions did, for which only LF and CR LF ended a line."""
     data = path.read_bytes()
     wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     return data.decode("utf-16" if wide else "utf-8-sig", "replace").replace("\r\n", "\n")
@@ -100,17 +105,19 @@ def has_shape(value: object, shape: Any) -> bool:
     return type(value) is (get_origin(shape) or shape)
 
 
-def lines_of(path: Path, seen: set[Path]) -> Iterator[tuple[str, Path]]:
+def lines_of(
+    path: Path, seen: set[Path], read: Callable[[Path], str] = text_of
+) -> Iterator[tuple[str, Path]]:
     """Gives the lines of a file of requirements and of those that it includes, with their files."""
     seen.add(path.resolve())
-    without_comments = re.sub(r"(?m)(^|[ \t]+)(#.*)?$", "", text_of(path))
+    without_comments = re.sub(r"(?m)(^|[ \t]+)(#.*)?$", "", read(path))
     for line in without_comments.split("\n"):
         if not line:
             continue
         yield line, path
         included = re.match(r"\s*(?:-[rc]|--requirement|--constraint)[ =]*(?!.*://)(.+)", line)
         if included and (path.parent / included[1]).resolve() not in seen:
-            yield from lines_of(path.parent / included[1], seen)
+            yield from lines_of(path.parent / included[1], seen, read)
 
 
 def name_of(requirement: str) -> str:

@@ -5,10 +5,12 @@ with different packages. A pin moves only if the installer names it in a conflic
 another version.
 """
 
-from dataclasses import dataclass
+import contextlib
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
 from pathlib import Path
 
-from .formats import name_of, text_of
+from .formats import lines_of, name_of, text_of, with_lone_cr
 from .request import Request
 from .store import Record
 from .wanted import Needs
@@ -32,7 +34,7 @@ def pins_of(r: Request, needs: Needs) -> Pins:
     first, _, rest = text_of(Path(r.lock)).partition("\n")
     if first == HEADING + needs.digest():
         return Pins(rest.split(), current=True)
-    if first != HEADING + needs.former_digest() and not r.setup:
+    if not r.setup and first not in former_headings(r, needs):
         msg = f"the requirements have changed since {r.lock} was written: run `snakepit setup`"
         msg += ". If another configuration in that folder has a pool of this name, rename one"
         raise ValueError(msg)
@@ -41,6 +43,16 @@ def pins_of(r: Request, needs: Needs) -> Pins:
     decided = {p["name"] for d in needs.documents for p in d.locked if r.setup}
     lines = [line for line in rest.split() if "==" in line.strip("=")]
     return Pins([line for line in lines if name_of(line) not in decided], current=False)
+
+
+def former_headings(r: Request, needs: Needs) -> Iterator[str]:
+    """Gives the first lines that earlier versions have written for the same requirements."""
+    yield HEADING + needs.former_digest()
+    if r.requirements:
+        with contextlib.suppress(OSError):  # then an earlier version has failed too
+            lines = list(lines_of(Path(r.requirements), set(), with_lone_cr))
+            misread = replace(needs, lines=lines)
+            yield from (HEADING + misread.digest(), HEADING + misread.former_digest())
 
 
 def update_lock(r: Request, needs: Needs, record: Record) -> None:

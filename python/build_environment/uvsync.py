@@ -7,7 +7,7 @@ a mirror: a tree of links to the user's files, with copies of the files that uv 
 import contextlib
 import json
 import os
-import shutil
+import re
 import tempfile
 from dataclasses import replace
 from pathlib import Path
@@ -96,7 +96,8 @@ def mirror(d: Document, root: Path) -> Path:
                 if entry not in copied and entry not in d.path.parents and entry.name != ".venv":
                     (twin / entry.name).symlink_to(entry)
     for file in filter(Path.exists, copied):
-        shutil.copyfile(file, root / file.relative_to(file.anchor))
+        content = re.sub(rb"\r(?!\n)", b"\n", file.read_bytes())  # TOML has no lone CR
+        (root / file.relative_to(file.anchor)).write_bytes(content)
     return root / d.path.relative_to(d.path.anchor)
 
 

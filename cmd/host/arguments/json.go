@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/snakepit-go/snakepit/internal/lineends"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -61,6 +62,7 @@ func brokenJSON(text []byte, err error) error {
 
 // position is "character 7", or a line and a column, of the last of n bytes.
 func position(text []byte, n int) string {
+	text = lineends.Normalize(text)
 	before := text[:n]
 	start := bytes.LastIndexByte(before, '\n') + 1
 	column := 0

@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/lineends"
 )
 
 const (
@@ -140,7 +141,8 @@ func readIgnoreFile(file string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}
-	return string(text), nil
+	// The usual .gitignore for macOS names the file "Icon\r" with the pattern Icon[\r].
+	return strings.ReplaceAll(string(lineends.Normalize(text)), "[\n]", "[\r]"), nil
 }
 
 func parsePatterns(base, text string) (all []pattern) {

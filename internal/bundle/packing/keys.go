@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/lineends"
 )
 
 // keySearch is how much of a file is searched for a key. It's above a key with all public authorities.
@@ -41,7 +42,7 @@ func findKey(e entry) keyUse {
 	// OpenSSL writes attributes, certificates or the key's numbers before a key.
 	isProgram := bytes.HasPrefix(text, []byte("#!")) || bytes.Contains(text, []byte{0})
 	extensions := []string{"", ".pem", ".key", ".crt", ".cer", ".cert", ".p8", ".priv", ".asc", ".txt", ".bak", ".old"}
-	if bytes.HasSuffix(before, []byte("\n")) && !isProgram && slices.Contains(extensions, strings.ToLower(filepath.Ext(e.name))) {
+	if bytes.HasSuffix(lineends.Normalize(before), []byte("\n")) && !isProgram && slices.Contains(extensions, strings.ToLower(filepath.Ext(e.name))) {
 		return keyFile
 	}
 	return quotedKey

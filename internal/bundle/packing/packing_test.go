@@ -176,6 +176,18 @@ func TestPrivateKeyIsLeftOutUnderAnyName(t *testing.T) {
 	}
 }
 
+func TestLoneCREndsALine(t *testing.T) {
+	t.Parallel()
+	key := "subject\r-----BEGIN PRIVATE KEY-----\r" + strings.Repeat("A", 64) + "\r"
+	for _, name := range []string{".snakepitignore", ".gitignore", ".dockerignore"} {
+		f, err := packing.Scan(folder(t, name+"=# secrets\rcredentials.json\rIcon[\r]\r", "credentials.json", "Icon\r", "id.pem="+key))
+		check(t, err)
+		if got := strings.Join(f.LeftOut, " "); got != "Icon\r credentials.json id.pem" {
+			t.Errorf("%s leaves out %q", name, got)
+		}
+	}
+}
+
 func TestIgnoreFilesWorkTogether(t *testing.T) {
 	t.Parallel()
 	key := string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: make([]byte, 99)}))

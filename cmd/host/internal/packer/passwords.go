@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/internal/deploying"
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/lineends"
 	"github.com/snakepit-go/snakepit/internal/pack"
 )
 
@@ -70,10 +71,21 @@ func withoutIndexPasswords(name, raw string) string {
 	case path.Ext(name) == ".py":
 		parts = scriptBlock
 	}
-	if clean := parts.ReplaceAllStringFunc(text, withoutCredentials); clean != text {
+	if clean := withoutCredentialsIn(text, parts); clean != text {
 		return clean
 	}
 	return raw
+}
+
+// withoutCredentialsIn changes only the parts of a text that match, and none of its ends of lines.
+func withoutCredentialsIn(text string, parts *regexp.Regexp) string {
+	var clean strings.Builder
+	done := 0
+	for _, at := range parts.FindAllIndex(lineends.Normalize([]byte(text)), -1) {
+		clean.WriteString(text[done:at[0]] + withoutCredentials(text[at[0]:at[1]]))
+		done = at[1]
+	}
+	return clean.String() + text[done:]
 }
 
 func withoutCredentials(text string) string { return credentials.ReplaceAllString(text, "$1") }

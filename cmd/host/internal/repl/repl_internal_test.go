@@ -33,7 +33,7 @@ func TestScriptIsCutBetweenItsStatements(t *testing.T) {
 		"try:\n\tf()\nexcept(A):\n\tpass\nfinally:\n\tpass", `s = """a` + "\n\nb: \\\"\"\"\n" + `"""`, "t = 'it\\'s (' + \\\n'#'",
 		"print('open", "match x:\n    case 1: pass", "last",
 	}
-	for _, end := range []string{"\n", "\r\n"} {
+	for _, end := range []string{"\n", "\r\n", "\r"} {
 		text := "\uFEFF" + strings.ReplaceAll(strings.Join(want, "\n"), "\n", end)
 		if got := allCells(t, (&script{in: bufio.NewReader(strings.NewReader(text))}).cell); !slices.Equal(got, want) {
 			t.Errorf("got %q", got)

@@ -45,5 +45,7 @@ func (s *script) line() (string, error) {
 	if line != "" && errors.Is(err, io.EOF) {
 		err = nil
 	}
-	return strings.TrimRight(strings.TrimPrefix(line, "\uFEFF"), "\r\n"), err
+	lines := strings.Split(strings.TrimRight(strings.TrimPrefix(line, "\uFEFF"), "\r\n"), "\r")
+	s.ahead = lines[1:]
+	return lines[0], err
 }

@@ -172,7 +172,7 @@ def _pem(path: Path) -> bytes:
     if b"-----BEGIN " not in content:
         text = f"{path} isn't a PEM file"
         raise _wrong(text)
-    return content
+    return b"\n".join(content.splitlines()) + b"\n"  # gRPC takes a lone CR for no end of a line
 
 
 def _wrong(text: str) -> errors.Error:
