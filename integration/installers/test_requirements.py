@@ -1,11 +1,12 @@
 """What the real installers make of requirements, locks and local paths."""
 
+import json
 import re
 import shutil
 from pathlib import Path
 
 import pytest
-from machine import BACKEND, BuildError, own, project, publish_uv, script, sha256
+from machine import BACKEND, LIST, BuildError, own, project, publish_uv, script, sha256
 from tiny_backend import write_wheel
 
 EXPLICIT = """[[tool.uv.index]]
@@ -602,8 +603,67 @@ def test_uv_is_fetched_for_a_constraint_in_its_configuration(bare):
     assert own(bare.ask(packages=["alpha"])) == ["alpha==1.0"]
 
 
-@pytest.mark.parametrize("pin", ["==0.1.0", "~=0.1", ">=0.1", ">=1"])
+@pytest.mark.parametrize("pin", ["==0.1.0", "~=0.1", ">=0.1", ">=1", "==1.0.0"])
 def test_a_file_may_pin_the_sdk_of_an_earlier_release(either, pin):
     either.write({"r.txt": f"snakepit-sdk{pin}\n"})
     built = either.ask(requirements="r.txt")
     either.run(f"{built['dir']}/bin/python", "-c", "import snakepit")
+
+
+def sdk_of(machine, built):
+    return json.loads(machine.run(f"{built['dir']}/bin/python", "-c", LIST))["snakepit-sdk"]
+
+
+@pytest.mark.parametrize(
+    ("pin", "version"),
+    [(">=0.1.0,<0.2.0", "0.1.0+1.1.0"), ("~=1.0.0", "1.0.0+1.1.0"), (">=1,<2", "1.1.0")],
+)
+def test_a_package_may_pin_the_sdk_of_an_earlier_release(either, pin, version):
+    either.publish("shop", "1.0", f"snakepit_sdk[tls]{pin}")
+    either.publish("cryptography", "1.0")
+    assert sdk_of(either, either.ask(packages=["shop"])) == version
+
+
+def test_a_project_with_sources_may_pin_the_sdk_of_an_earlier_release(with_uv):
+    with_uv.publish("shop", "1.0", "snakepit-sdk<=1.0.0")
+    wheel = with_uv.publish("alpha", "1.0", index="wheels")
+    sources = f'[tool.uv.sources]\nalpha = {{path = "{wheel}"}}'
+    needs = "alpha", "shop", "snakepit-sdk<0.2"
+    with_uv.write({"pyproject.toml": project("app", *needs, more=sources)})
+    built = with_uv.ask(project=".")
+    assert (sdk_of(with_uv, built), built.get("warning")) == ("0.1.0+1.1.0", None)
+
+
+def test_no_locked_version_moves_for_its_pin_of_an_earlier_sdk(either):
+    either.publish("alpha", "1.0")
+    either.publish("shop", "1.0", "snakepit-sdk==1.0.0")
+    either.ask(packages=["shop"], setup=True)
+    either.publish("shop", "2.0")
+    assert own(either.ask(packages=["alpha", "shop"], setup=True)) == ["alpha==1.0", "shop==1.0"]
+
+
+def test_a_pin_of_the_sdk_that_no_release_meets_is_a_conflict_with_the_real_version(either):
+    either.publish("shop", "1.0", "snakepit-sdk>=7")
+    with pytest.raises(BuildError, match=r"snakepit.sdk>=7") as failure:
+        either.ask(packages=["shop"])
+    assert "+1.1.0" not in str(failure.value)
+
+
+def test_a_lone_cr_ends_a_line(either):
+    either.publish("alpha", "1.0")
+    for knob, value, file, text in (
+        ("requirements", "r.txt", "r.txt", "# what we need\nalpha\n"),
+        ("script", "a.py", "a.py", script("alpha")),
+        ("project", ".", "pyproject.toml", project("app", "alpha")),
+    ):
+        either.write({file: text.replace("\n", "\r")})
+        built = either.ask(**{knob: value})
+        assert (own(built), built.get("warning")) == (["alpha==1.0"], None), knob
+
+
+def test_lock_holds_that_a_release_has_written_for_requirements_with_lone_crs(bare):
+    for name, version in ("alpha", "1.0"), ("alpha", "2.0"), ("beta", "1.0"):
+        bare.publish(name, version)
+    heading = "# Written by `snakepit setup`, for the requirements 2306e9010750ba26"
+    bare.write({"r.txt": "alpha\rbeta\r", "the.lock": f"{heading}\nalpha==1.0\nbeta==1.0\n"})
+    assert own(bare.ask(requirements="r.txt")) == ["alpha==1.0", "beta==1.0"]

@@ -3,10 +3,14 @@
 package releases_test
 
 import (
+	"bytes"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/internal/release"
+	"github.com/snakepit-go/snakepit/integration/program"
 )
 
 // TestHostsStartOtherVersionsOfTheSDK has subtests RELEASE/HOST/START. A host and its pool's
@@ -49,5 +53,17 @@ func warnsOfUndeclaredResults(t *testing.T, v version) {
 	h.stop(t)
 	if got := strings.Count(h.log.String(), "doesn't know declared results"); got != 1 {
 		t.Errorf("%d warnings that the SDK ignores check_results, want 1:\n%s", got, &h.log)
+	}
+}
+
+func TestBuilderKnowsTheVersionOfEachReleasesSDK(t *testing.T) {
+	t.Parallel()
+	builder := readFile(t, os.DirFS(program.Root(t)), "python/build_environment/sdkversion.py")
+	known := regexp.MustCompile(`(?m)^RELEASED = .*`).Find(builder)
+	for _, r := range release.All() {
+		project := readFile(t, filesOf(t, r), "python/pyproject.toml")
+		if quoted := regexp.MustCompile(`(?m)^version = (".+")$`).FindSubmatch(project)[1]; !bytes.Contains(known, quoted) {
+			t.Errorf("add %s, the version of %s, to RELEASED in python/build_environment/sdkversion.py", quoted, r)
+		}
 	}
 }

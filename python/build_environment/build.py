@@ -29,7 +29,7 @@ from .local import Locals, Origin, archives_in, content_of, leftovers_in, origin
 from .lock import Pins, moved
 from .passwords import anonymous, hosts_only
 from .request import CannotBuildError, InstallError, Request
-from .sdkversion import meet_former_pin
+from .sdkversion import SdkWheel
 from .uvlock import UvLock
 from .variables import is_on
 from .versions import fits, normal_pin
@@ -165,9 +165,7 @@ class Build:
     def run(self, overruled: dict[str, str], *, can_do_without: bool) -> None:
         """Fills the folder. overruled is the result of `check_uv_locks`."""
         self.warnings += overruled.values()
-        source, installer = Path(self.request.source), self.installer
-        meet_former_pin(source, self.needs.files)
-        programs.run(sys.executable, source / "build_wheel.py", source, source)
+        wheel, installer = SdkWheel(Path(self.request.source), self.scratch), self.installer
         start = time.time()
         can_use_pip = not installer.uv and not self.beyond_pip()
         if not installer.uv and (self.beyond_pip() or self.local_sources()):
@@ -181,7 +179,6 @@ class Build:
                 raise
             msg = f"`python -m venv` has failed: {programs.reason_of(e)}"
             raise CannotBuildError(msg) from e
-        wheel = next(source.glob("*.whl"))
         filler = Filler(installer, self.needs, wheel, self.scratch, set(overruled), self.locks)
         try:
             if can_use_pip and installer.uv:

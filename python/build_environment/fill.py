@@ -21,6 +21,7 @@ from .installers import Installer
 from .keep import keeping
 from .local import ARCHIVES
 from .request import SDK, InstallError
+from .sdkversion import SdkWheel
 from .uvlock import UvLock
 from .variables import leave_out_dev
 from .versions import applies, normal_pin
@@ -61,8 +62,7 @@ class Filler:
 
     installer: Installer
     needs: Needs
-    wheel: Path
-    """The SDK."""
+    wheel: SdkWheel
     scratch: Path
     """A folder that only this user can read, and that is removed after the build."""
     overruled: set[str]
@@ -91,15 +91,21 @@ class Filler:
                 choices += [f"--extra={extra}" for extra in self.needs.own_extras()]
             elif self.needs.project:
                 choices.append(f"--no-install-package={self.needs.project.name}")
-            added = [self.sdk(), *synced_with(d, self.needs.packages)]
+            added = synced_with(d, self.needs.packages)
             added += [p for line in self.named_in_file() for p in synced_with(d, [line])]
-            uvsync.sync(self.installer, d, added, choices, self.scratch)
+            self.sync(d, added, choices)
         if self.needs.packages or self.needs.lines:
             synced = set(self.installer.installed())
             beside_sync = replace(self, installer=self.installer.sparing(synced))
             beside_sync.install_beside_documents(pins + self.kept())
             self.warn_of_unused_sources(synced)
         self.check_fit([name for d in self.needs.documents for name in self.left_to_others(d)])
+
+    def sync(self, d: Document, added: list[str], choices: list[str]) -> None:
+        """Installs a document's packages, the SDK and those added."""
+        self.wheel.fitting(
+            lambda: uvsync.sync(self.installer, d, [self.sdk(), *added], choices, self.scratch)
+        )
 
     def named_in_file(self) -> list[str]:
         """Gives the lines of the knob requirements' own file, without their options.
@@ -205,7 +211,8 @@ class Filler:
             files += ["-r", self.write("urls.txt", urls)]
         if versions:
             files += ["-c", self.write("pins.txt", versions + self.installer.own_constraints())]
-        self.installer.install(*files, "--", self.sdk(), *(p for p in packages if p not in urls))
+        named = [p for p in packages if p not in urls]
+        self.wheel.fitting(lambda: self.installer.install(*files, "--", self.sdk(), *named))
 
     def against_hashes(self) -> list[str]:
         """Names what `uv sync` has installed from files that the listed hashes exclude."""
@@ -232,7 +239,7 @@ class Filler:
     def sdk(self) -> str:
         """Gives the requirement for the SDK's wheel."""
         extras = ",".join(self.needs.sdk_extras())
-        return f"{SDK}[{extras}] @ {self.wheel.as_uri()}" if extras else str(self.wheel)
+        return f"{SDK}[{extras}] @ {self.wheel.path.as_uri()}" if extras else str(self.wheel.path)
 
     def write(self, name: str, lines: list[str]) -> Path:
         """Writes a file for the installer."""
