@@ -34,7 +34,9 @@ requirements.txt and pyproject.toml of the adapter's folder. They are installed 
 setup. The Python must be one that can be moved, such as uv's or conda-forge's.
 
 The pack leaves out what deploy does, other packs, and Go's sources and programs. It has no knobs:
-of a configuration with one pool, it takes only the adapter, the packages and the Python.`,
+of a configuration with one pool, it takes only the adapter, the packages and the Python.
+
+A syntax error in the adapter's own file, or a script block without its end, gives a warning.`,
 		Example: `  snakepit pack app/tools.py --out tools.pack
   snakepit pack app/tools.py --python "$(uv python find --managed-python 3.13)"
   snakepit call tools.pack add a=1 b=2`,

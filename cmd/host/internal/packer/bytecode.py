@@ -23,7 +23,10 @@ def bytecode_of(source: bytes, name: str) -> bytes:
 
 
 def main() -> None:
-    """Writes no bytecode for a file that isn't valid Python, such as a package's template."""
+    """Writes no bytecode for a file that isn't valid Python, such as a package's template.
+
+    Such a file gets its error instead, at the path for its bytecode with ".error".
+    """
     paths = iter(sys.stdin.buffer.read().split(b"\0"))
     for name, source, target in zip(paths, paths, paths, strict=False):
         os.write(1, b".")
@@ -31,7 +34,9 @@ def main() -> None:
             text = file.read()
         try:
             bytecode = bytecode_of(text, os.fsdecode(name))
-        except (SyntaxError, ValueError, RecursionError):
+        except (SyntaxError, ValueError, RecursionError) as error:
+            with open(target + b".error", "wb") as file:
+                file.write(str(error).encode(errors="replace"))
             continue
         with open(target, "wb") as file:
             file.write(bytecode)

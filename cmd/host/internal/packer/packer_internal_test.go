@@ -15,12 +15,39 @@ func TestOnlyPasswordsForInstallersAreRemoved(t *testing.T) {
 		"app/tools.py":              "# /// script\n# [[tool.uv.index]]\n# url = 'https://me:GONE@example.com'\n# ///\nAPI = 'https://me:kept@example.com'\n",
 		"app/prod.yaml":             "packages: ['x @ https://me:GONE@example.com/x.zip']\n",
 		"app/constraints.txt":       "-i https://it's:me:GONE@example.com/simple\n",
+		"app/Makefile":              "PIP_INDEX_URL=https://me:GONE@example.com\nAPI=https://me:kept@example.com\n",
 		"app/weather.yaml":          "uv_api: https://me:kept@example.com\n",
 		"app/run.py":                "run('pip install git+https://me:kept@example.com/x')\n",
 		"app/settings.toml":         "search_index = 'https://me:kept@example.com'\n",
 	} {
-		if got, want := withoutIndexPasswords(name, text), strings.NewReplacer("it's:", "", "me:GONE@", "").Replace(text); got != want {
-			t.Errorf("%s: got %q, want %q", name, got, want)
+		for _, text := range []string{text, strings.ReplaceAll(text, "\n", "\r")} {
+			if got, want := withoutIndexPasswords(name, text), strings.NewReplacer("it's:", "", "me:GONE@", "").Replace(text); got != want {
+				t.Errorf("%s: got %q, want %q", name, got, want)
+			}
+		}
+	}
+}
+
+func TestOnlyABlockThatBeginsAndDoesNotEndIsOpen(t *testing.T) {
+	t.Parallel()
+	for script, want := range map[string]bool{
+		"# /// script\n# dependencies = []\n# ///\n": false, "print('# /// script')\n": false, "# /// script \n# ///": false,
+		"\ufeff# /// script\n# dependencies = []\n": true, "# ///\n# /// script\n#///\n": true,
+	} {
+		for _, end := range []string{"\n", "\r\n", "\r"} {
+			if got := hasOpenBlock([]byte(strings.ReplaceAll(script, "\n", end))); got != want {
+				t.Errorf("%q with %q: %t", script, end, got)
+			}
+		}
+	}
+}
+
+func TestAdaptersOwnFileIsFoundForAFileAndForAModule(t *testing.T) {
+	t.Parallel()
+	for adapter, name := range map[string]string{"a/b.py:C": "app/a/b.py", "shop.tools:C": "app/src/shop/tools.py", "shop": "app/shop/__init__.py"} {
+		s := source{adapter: adapter}
+		if !s.isAdapter(name) || s.isAdapter("lib/"+name) || s.isAdapter("app/myshop/tools.py") {
+			t.Errorf("%s isn't %s alone", adapter, name)
 		}
 	}
 }
