@@ -159,7 +159,7 @@ lint-proto: need-go tools-proto
 
 # ruff reads all Python, the type checker the SDK's source alone.
 # One file there is no Python, for a test of what the host says of it.
-RUFF_TESTS = --config python/pyproject.toml --exclude syntax_error.py integration cmd packaging/chart
+RUFF_TESTS = --config python/pyproject.toml --exclude syntax_error.py integration cmd internal/pack packaging/chart
 
 .PHONY: lint-python
 lint-python: $(VENV)/.lint

@@ -4,18 +4,22 @@ import (
 	"context"
 	"sync"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/internal/pack"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // restoringLauncher is a launcher whose folders a cleaner of the temporary folder may remove. It restores the
-// run folder before each start, and knows which workers have lost their own folder.
+// run folder and the copy of shipped code for each start, and knows which workers have lost their own folder.
 type restoringLauncher struct {
 	*plugin.Launcher
 
-	dirs *datadir.Dirs
+	dirs   *datadir.Dirs
+	logger hclog.Logger
 
 	mu      sync.Mutex // guards workers
 	workers []launched
@@ -41,7 +45,15 @@ func (l *restoringLauncher) Launch(ctx context.Context, spec driver.Spec, serve 
 	if err := l.dirs.Restore(); err != nil {
 		return nil, errdefs.Wrap(errdefs.StartFailed, err, "adapter %s", spec.Command.Adapter)
 	}
+	// A look at each file would slow every start, so that waits for a sign of damage.
+	code := copyOf(spec.Command)
+	if code != nil && !pack.IsCopy(code.Dir) {
+		mendCopy(ctx, code, l.logger)
+	}
 	w, err := l.Launcher.Launch(ctx, spec, serve)
+	if code != nil && err != nil {
+		mendCopy(ctx, code, l.logger)
+	}
 	l.note(w, spec)
 	return w, err
 }

@@ -66,6 +66,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	parts.Go(func() { h.pruneWorkerLogs(engineCtx) })
 	parts.Go(func() { h.keepRunFolder(engineCtx) })
 	parts.Go(func() { h.refreshRunFolder(engineCtx) })
+	parts.Go(func() { h.keepCopies(engineCtx) })
 	parts.Go(func() { h.followOverrides(engineCtx) })
 	parts.Go(func() { h.checkReadLinks(engineCtx) })
 	var deploying sync.WaitGroup

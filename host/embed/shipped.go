@@ -152,7 +152,7 @@ func (s *settings) fromPack(ctx context.Context, cfg Config, p config.Pool, code
 		adapter += class
 	}
 	cmd, err := python.Target{Adapter: adapter, Interpreter: dir, Dir: filepath.Join(dir, pack.AppFolder)}.Command()
-	cmd.Env, cmd.Hints = withVariables(cmd.Env, f.Variables(dir)), nil
+	cmd.Env, cmd.Hints = append(cmd.Env, f.Variables(dir, p.Settings.Env, p.Settings.Sandbox)...), nil
 	// A package may never load the file that needs a library, so only a worker can tell whether it's fatal.
 	if missing := pack.MissingLibraries(f.Libraries); len(missing) > 0 {
 		text := code.file + " needs system libraries that this machine lacks: install " + strings.Join(missing, ", ")

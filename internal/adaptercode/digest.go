@@ -4,8 +4,19 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"slices"
+	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+// With these prefixes a command's variables can change while its digest stays. So two versions of the host take over
+// each other's workers, also in an upgrade, for which Command.Former doesn't count.
+const (
+	// AddedPrefix begins a variable that earlier versions didn't set. A digest lacks it.
+	AddedPrefix = "_SNAKEPIT_ADDED_"
+	// FormerPrefix stands before a variable that only earlier versions set. A digest has it without the prefix.
+	FormerPrefix = "_SNAKEPIT_FORMER_"
 )
 
 // Digest is equal for two specs that start the same worker: by the same command, and with
@@ -21,7 +32,7 @@ func Digest(spec driver.Spec) string {
 // DigestAsReleased is also the fingerprint that a released launcher has recorded for spec.
 func DigestAsReleased(spec driver.Spec) string {
 	c := spec.Command
-	of := []any{c.Path, c.Args, c.Env, c.Dir}
+	of := []any{c.Path, c.Args, asReleased(c.Env), c.Dir}
 	// Defaults are left out, so that a fingerprint equals that of a host from before these
 	// knobs.
 	s := driver.WorkerSettings{Slots: spec.Settings.Slots, Threads: spec.Settings.Threads, GPUs: spec.Settings.GPUs, Limits: spec.Settings.Limits}
@@ -43,6 +54,14 @@ func DigestAsReleased(spec driver.Spec) string {
 	b, _ := json.Marshal(of) // strings and numbers always encode
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:16])
+}
+
+func asReleased(env []string) []string {
+	env = slices.DeleteFunc(slices.Clone(env), func(pair string) bool { return strings.HasPrefix(pair, AddedPrefix) })
+	for i, pair := range env {
+		env[i] = strings.TrimPrefix(pair, FormerPrefix)
+	}
+	return env
 }
 
 // MatchesDigest reports whether spec would start a process with the recorded fingerprint, or an earlier

@@ -40,6 +40,8 @@ type content struct {
 	size     int64
 	executes bool // it has programs or libraries
 	fill     func(context.Context, *tree) error
+
+	keepsChanged bool // only missing files are replaced in a copy that exists
 }
 
 // folders returns the places of copies, the preferred first.
@@ -72,19 +74,24 @@ func (c Cache) ensure(ctx context.Context, of content) (string, error) {
 	if of.executes && isNoExec(filepath.Dir(dir)) {
 		return "", Refusef(otherCache, "%s can't run from %s, which is mounted noexec", of.name, filepath.Dir(dir))
 	}
-	if hold(dir) && firstDamaged(dir) == "" {
+	if hold(dir) && of.firstDamaged(dir) == "" {
 		return dir, nil
 	}
+	return dir, c.write(ctx, of, dir)
+}
+
+// write makes or mends the copy in dir.
+func (c Cache) write(ctx context.Context, of content, dir string) error {
 	ended := c.Observe()
 	defer ended()
-	err = withLock(ctx, filepath.Dir(dir), func() error { return c.unpack(ctx, of, dir) })
+	err := withLock(ctx, filepath.Dir(dir), func() error { return c.unpack(ctx, of, dir) })
 	switch {
 	case ctx.Err() != nil:
-		return "", errdefs.Ended(ctx, "while "+of.name+" was unpacked")
+		return errdefs.Ended(ctx, "while "+of.name+" was unpacked")
 	case err != nil && errdefs.ReasonOf(err) == "":
-		return "", Refusef(fmt.Sprintf("it needs %d MiB there: make room, or %s", of.size>>20+1, otherCache), "%s can't be unpacked: %v", of.name, err)
+		return Refusef(fmt.Sprintf("it needs %d MiB there: make room, or %s", of.size>>20+1, otherCache), "%s can't be unpacked: %v", of.name, err)
 	}
-	return dir, err
+	return err
 }
 
 // place returns the copy's path in the first cache that can be written, or that has the whole copy.
@@ -94,7 +101,7 @@ func (c Cache) place(of content) (dir string, err error) {
 		if err = makeCache(cache); err != nil {
 			continue
 		}
-		if err = checkWritable(cache); err == nil || firstDamaged(dir) == "" {
+		if err = checkWritable(cache); err == nil || of.firstDamaged(dir) == "" {
 			return dir, nil
 		}
 	}
@@ -130,7 +137,7 @@ func openLock(cache string) (*os.File, error) {
 // unpack needs the cache's lock.
 func (c Cache) unpack(ctx context.Context, of content, dir string) error {
 	defer hold(dir)
-	switch name := firstDamaged(dir); name {
+	switch name := of.firstDamaged(dir); name {
 	case "": // Another program was first.
 		return nil
 	case listFile:
@@ -148,7 +155,7 @@ func (c Cache) unpack(ctx context.Context, of content, dir string) error {
 	if err := of.fill(ctx, t); err != nil {
 		return err
 	}
-	return t.publish(dir)
+	return t.publish(dir, of)
 }
 
 // withLock calls f while no other process changes the cache, and after removing the draft of one that was killed.

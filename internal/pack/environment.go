@@ -24,13 +24,25 @@ func (c Cache) Unpack(ctx context.Context, f *File, python string) (dir string, 
 		}
 		hash = hashOf([]byte(f.Hash + link))
 	}
-	dir, err = c.ensure(ctx, content{name: f.name, hash: hash, size: f.Size, executes: true, fill: f.extract})
-	if err != nil {
+	of := content{name: f.name, hash: hash, size: f.Size, executes: true, fill: f.extract}
+	if dir, err = c.ensure(ctx, of); err != nil {
 		return "", err
 	}
 	if err := makeEnvironment(ctx, dir, link); err != nil {
 		return "", Refusef(otherCache, "%s can't be unpacked: %v", f.name, err)
 	}
+	// Another user's copy, which an earlier version has unpacked, runs without the startup module.
+	err = f.addStartup(ctx, dir)
+	f.hasStartup = err == nil
+	if err != nil {
+		c.sayf("warning: the host's PYTHONPATH can replace packages of %s, and its tools' programs get no configuration of OpenSSL: %v; "+
+			"run `snakepit setup` as the owner of that folder", f.name, err)
+	}
+	of.fill = f.extractAgain
+	c.remember(dir, of, func(ctx context.Context) error {
+		_ = f.addStartup(ctx, dir) // the start has warned of a copy that can't be written
+		return makeEnvironment(ctx, dir, link)
+	})
 	return dir, nil
 }
 
@@ -66,31 +78,19 @@ func makeEnvironment(ctx context.Context, dir, python string) error {
 	if !filepath.IsAbs(python) {
 		python = filepath.Join(dir, "bin", python)
 	}
-	file, want := filepath.Join(dir, "pyvenv.cfg"), "home = "+filepath.Dir(python)+"\ninclude-system-site-packages = false\n"
+	return provide(ctx, dir, "pyvenv.cfg", "home = "+filepath.Dir(python)+"\ninclude-system-site-packages = false\n")
+}
+
+// provide gives the copy in dir a file that isn't the pack's, unless it has that file with this content.
+func provide(ctx context.Context, dir, name, want string) error {
+	file := filepath.Join(dir, name)
 	if have, _ := os.ReadFile(file); string(have) == want {
 		return nil
 	}
 	return withLock(ctx, filepath.Dir(dir), func() error {
+		if err := os.MkdirAll(filepath.Dir(file), folderMode); err != nil {
+			return err
+		}
 		return files.Replace(file, []byte(want), files.Options{Mode: bundle.PlainMode(0), Sync: files.SyncNothing})
 	})
-}
-
-// Variables returns the variables that keep a pack's Python from looking in the folder where it was installed.
-// On this machine that folder is missing, or belongs to someone else. The host's own values stay, and the
-// machine's certificates and time zones come before those of the copy in dir.
-func (m Manifest) Variables(dir string) map[string]string {
-	all := map[string]string{}
-	if !m.Python.Included {
-		return all
-	}
-	for name, value := range map[string]string{
-		"SSL_CERT_FILE": cmp.Or(SystemCertificates(), filepath.Join(dir, Certificates)),
-		"SSL_CERT_DIR":  "/etc/ssl/certs",
-		"OPENSSL_CONF":  os.DevNull,
-		"PYTHONTZPATH":  "/usr/share/zoneinfo:" + filepath.Join(dir, TimeZones),
-	} {
-		all[name] = cmp.Or(os.Getenv(name), value)
-	}
-	all["PYTHONHOME"] = "" // It's meant for another Python.
-	return all
 }

@@ -37,8 +37,11 @@ type File struct {
 
 	Hash string // of the manifest, which has the hash of all else
 
+	fsys fs.FS // nil: the disk
 	name string
 	file fs.File // positioned at the archive
+
+	hasStartup bool // its copy has startup.py
 }
 
 // Split divides FILE.pack:CLASS, where class keeps its colon. file is empty for any other form of adapter.
@@ -82,7 +85,7 @@ func IsFile(fsys fs.FS, name string) bool {
 }
 
 func openFile(fsys fs.FS, name string) (f *File, err error) {
-	f = &File{name: name}
+	f = &File{fsys: fsys, name: name}
 	if fsys == nil {
 		f.file, err = os.Open(name)
 	} else {
@@ -152,6 +155,19 @@ func (f *File) extract(ctx context.Context, t *tree) error {
 		return f.damaged("its files don't match their hash")
 	}
 	return nil
+}
+
+// extractAgain is extract for a pack that was closed.
+func (f *File) extractAgain(ctx context.Context, t *tree) error {
+	again, err := Open(f.fsys, f.name)
+	if err != nil {
+		return err
+	}
+	defer again.Close()
+	if again.Hash != f.Hash {
+		return Refusef("reload, or put the former pack back", "%s has been replaced by another pack", f.name)
+	}
+	return again.extract(ctx, t)
 }
 
 func (f *File) extractEntries(ctx context.Context, archive *tar.Reader, t *tree) error {

@@ -35,7 +35,13 @@ func (c Cache) Copy(ctx context.Context, fsys fs.FS) (string, error) {
 		}
 		return err
 	}
-	return c.ensure(ctx, content{name: looseName, hash: hash, size: size, fill: fill})
+	of := content{name: looseName, hash: hash, size: size, fill: fill}
+	dir, err := c.ensure(ctx, of)
+	if err != nil {
+		return "", err
+	}
+	c.remember(dir, of, nil)
+	return dir, nil
 }
 
 func hashFiles(ctx context.Context, fsys fs.FS) (hash string, size int64, err error) {

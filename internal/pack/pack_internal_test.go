@@ -162,6 +162,28 @@ func TestDamagedCopyIsMendedInPlace(t *testing.T) {
 	}
 }
 
+func TestMendingUnderWorkersKeepsWhatAToolHasWrittenAndTakesNoOtherPack(t *testing.T) {
+	t.Parallel()
+	c, code := newCache(t), fstest.MapFS{"a.pack": {Data: handmade(nil, tar.Header{Name: "notes"})}}
+	f := must(Open(code, "a.pack"))
+	dir := must(c.Unpack(t.Context(), f, ""))
+	f.Close()
+	running := Find(dir + "/bin/python")
+	must(0, os.WriteFile(dir+"/notes", []byte("tea"), 0o600))
+	if must(running.Mend(t.Context())) {
+		t.Error("a changed file counts as damage")
+	}
+	must(0, os.Remove(dir+"/app/a.py"))
+	if !must(running.Mend(t.Context())) || sizeOf(dir+"/app/a.py") != "100" || sizeOf(dir+"/notes") != "3" {
+		t.Errorf("a.py is %s, and notes %s", sizeOf(dir+"/app/a.py"), sizeOf(dir+"/notes"))
+	}
+	must(0, os.RemoveAll(dir))
+	code["a.pack"].Data = handmade(nil)
+	if _, err := running.Mend(t.Context()); err == nil || !strings.Contains(err.Error(), "replaced by another pack") || len(leftIn(c)) > 0 {
+		t.Errorf("got %v, and the cache has %v", err, leftIn(c))
+	}
+}
+
 func TestPruningSparesCopiesInUse(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	c := newCache(t)

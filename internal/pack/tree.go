@@ -20,6 +20,8 @@ const (
 	listFile = ".snakepit-files"
 	// folderSize stands for a folder in that list.
 	folderSize = -1
+	// missing stands for the size of an entry that a copy lacks.
+	missing = "missing"
 	// folderMode lets a host use the copy that another user has made while an image was built.
 	folderMode = 0o755
 )
@@ -59,14 +61,14 @@ func (t *tree) create(ctx context.Context, path string, mode fs.FileMode, conten
 }
 
 // publish makes dir a whole copy. If dir exists, workers may run in it, so only its damaged entries are replaced.
-func (t *tree) publish(dir string) error {
+func (t *tree) publish(dir string, of content) error {
 	if err := os.WriteFile(filepath.Join(t.dir, listFile), append(t.list, 0), bundle.PlainMode(0)); err != nil {
 		return err
 	}
 	if _, err := os.Lstat(dir); err != nil {
 		return os.Rename(t.dir, dir)
 	}
-	for name := range damaged(dir, string(t.list)) {
+	for name := range of.damaged(dir, string(t.list)) {
 		if err := os.Rename(filepath.Join(t.dir, name), filepath.Join(dir, name)); err != nil {
 			return err
 		}
@@ -79,22 +81,24 @@ func IsCopy(dir string) bool { return exists(filepath.Join(dir, listFile)) }
 
 // firstDamaged returns an entry of a copy that is missing or has another size; empty: the copy is whole. That finds
 // the work of a cleaner of old files, and of a power cut, against which an unpacking doesn't sync.
-func firstDamaged(dir string) string {
+func (of content) firstDamaged(dir string) string {
 	list, _ := os.ReadFile(filepath.Join(dir, listFile)) // a missing list is damaged
 	if !strings.HasSuffix(string(list), "\x00\x00") {
 		return listFile
 	}
-	for name := range damaged(dir, string(list)) {
+	for name := range of.damaged(dir, string(list)) {
 		return cmp.Or(name, listFile)
 	}
 	return ""
 }
 
-func damaged(dir, list string) iter.Seq[string] {
+func (of content) damaged(dir, list string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for entry := range strings.SplitSeq(strings.TrimRight(list, "\x00"), "\x00") {
 			size, name, _ := strings.Cut(entry, " ")
-			if sizeOf(dir+"/"+name) != size && !yield(name) {
+			has := sizeOf(dir + "/" + name)
+			isDamaged := has == missing || has != size && !of.keepsChanged
+			if isDamaged && !yield(name) {
 				return
 			}
 		}
@@ -105,7 +109,7 @@ func sizeOf(path string) string {
 	st, err := os.Lstat(path)
 	switch {
 	case err != nil:
-		return "missing"
+		return missing
 	case st.IsDir():
 		return strconv.Itoa(folderSize)
 	}
