@@ -26,8 +26,9 @@ const waitTime = 3 * time.Minute
 
 // version is the program and the SDK of a release or of the working tree, in one test's folder.
 type version struct {
-	program, sdk string
+	program, sdk string // sdk is empty for a pack, which has its own
 	dir          string
+	env          []string // further variables of its commands
 }
 
 // versions builds the programs of a release and of the working tree, which share a new folder.
@@ -80,7 +81,7 @@ func commandLines(t *testing.T) string {
 func (v version) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := command(ctx, v.dir, v.program, args...)
 	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "SNAKEPIT_") })
-	cmd.Env = append(inherited, "HOME="+v.dir, "XDG_STATE_HOME="+v.dir, "XDG_RUNTIME_DIR="+v.dir)
+	cmd.Env = slices.Concat(inherited, []string{"HOME=" + v.dir, "XDG_STATE_HOME=" + v.dir, "XDG_RUNTIME_DIR=" + v.dir}, v.env)
 	return cmd
 }
 
@@ -129,7 +130,10 @@ func (v version) launch(t *testing.T, data string, more ...string) *host {
 	t.Helper()
 	args := []string{
 		"serve", "-o", "json", "--adapter", filepath.Join(v.dir, "keeper.py"), "--workers", "1", "--data-dir", filepath.Join(v.dir, data),
-		"--set", "python=" + program.Python(t), "--set", "env=PYTHONPATH=" + v.sdk, "--set", "orphan_grace=0", "--set", "node=" + data,
+		"--set", "python=" + program.Python(t), "--set", "orphan_grace=0", "--set", "node=" + data,
+	}
+	if v.sdk != "" {
+		args = append(args, "--set", "env=PYTHONPATH="+v.sdk)
 	}
 	h := &host{cmd: v.command(context.WithoutCancel(t.Context()), append(args, more...)...)}
 	h.cmd.Stderr, h.wait = &h.log, sync.OnceValue(h.cmd.Wait)

@@ -38,6 +38,9 @@ func storesOf(r release.Release) map[string]func(t *testing.T, old, today versio
 			all[name] = kept.opens
 		}
 	}
+	if hasPacks(r) {
+		all["journal"], all["bucket"], all["pack"] = journalOpens, bucketOpens, packOpens
+	}
 	return all
 }
 

@@ -16,6 +16,9 @@ import (
 // hasMemory reports whether a release has the memory of sessions, and all else that came with it.
 func hasMemory(r release.Release) bool { return slices.Index(release.All(), r) >= 2 }
 
+// hasPacks reports whether a release has packs, and with them the journal of checkpoints and backups in a bucket.
+func hasPacks(r release.Release) bool { return slices.Index(release.All(), r) >= 3 }
+
 // keptSession is what a release keeps of one session.
 type keptSession struct {
 	serve []string   // the host's further flags
@@ -110,6 +113,41 @@ func answers(t *testing.T, v version, data, session string, calls [][]string) st
 		all = append(all, v.must(t, data, slices.Concat([]string{"call", "--session", session, "-o", "json"}, call)...))
 	}
 	return strings.Join(all, "\n")
+}
+
+// journalOpens kills a release while the checkpoints of small memories are in its journal, which is format 2 of
+// the store. One of the sessions is closed.
+func journalOpens(t *testing.T, old, today version) {
+	t.Helper()
+	const data = "journal"
+	copyFile(t, os.DirFS("testdata"), "tally.py", old.dir)
+	flags := []string{"--adapter", "tally.py", "--set", "session_durability=sync"}
+	h := old.serve(t, data, flags...)
+	for _, word := range []string{"tea", "cake"} {
+		for _, session := range []string{"closed", "ann", "bob"} {
+			old.must(t, data, "call", "write", "word="+session+word, "--session", session)
+		}
+	}
+	old.must(t, data, "sessions", "close", "closed")
+	h.end(syscall.SIGKILL)
+	store := os.DirFS(filepath.Join(old.dir, data, "memory"))
+	if format := string(readFile(t, store, "format")); format != "2\n" || !strings.Contains(string(readFile(t, store, "journal")), "bobcake") {
+		t.Fatalf("the release has format %q, or its journal lacks the last checkpoint", format)
+	}
+
+	h = today.serve(t, data, flags...)
+	for _, session := range []string{"ann", "bob"} {
+		want := "Tally(words=['" + session + "tea', '" + session + "cake']) lost: None"
+		if got := today.must(t, data, "call", "read", "--session", session); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	for session, want := range map[string]string{"ann": "3", "closed": "1"} {
+		if got := today.must(t, data, "call", "write", "word=milk", "--session", session); got != want {
+			t.Errorf("session %s has %s words, want %s", session, got, want)
+		}
+	}
+	h.stop(t)
 }
 
 // deployOpens lets a release deploy a folder, which is then removed, and answer a call with an id. The working
