@@ -44,6 +44,9 @@ type Config struct {
 	// StoreFull reports whether the node has no room for the checkpoints of sessions. It's then given sessions only
 	// if no other node takes them. StoreFull may be nil, and mustn't block.
 	StoreFull func() bool
+	// AwaitsVoters reports whether the node is new, and waits until the live voters can spare one. The leader then
+	// gives the vote of a node that is down to another at once. AwaitsVoters may be nil, and mustn't block.
+	AwaitsVoters func() bool
 	// OnLease is told of each change of the node's lease, in order. It mustn't block,
 	// nor call the node.
 	OnLease func(Lease)

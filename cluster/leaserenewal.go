@@ -89,6 +89,7 @@ func (m *membership) requestRenewal(ctx context.Context, incarnation uint64) (*s
 		Draining: m.draining.Load() || replicated.HasDrain(m.n.machine.Records(), m.n.ID()),
 		SlowDisk: m.n.disk.watchdog.unfit(), Length: durationpb.New(m.wantedLease()),
 		DiskWrite: durationpb.New(m.n.disk.watchdog.times.typical()), StoreFull: m.n.HasFullStore(m.n.ID()),
+		AwaitsVoters: m.n.cfg.AwaitsVoters != nil && m.n.cfg.AwaitsVoters(),
 	}
 	if after := m.n.cfg.RehomeAfter; after != 0 {
 		request.RehomeAfter = durationpb.New(after)

@@ -49,7 +49,13 @@ type fleetMachine struct {
 // newFleet starts a node for each letter of zones, which is its zone unless it's "-", and fills the sessions.
 func newFleet(t *testing.T, zones string, settings ...string) *fleet {
 	t.Helper()
-	f := &fleet{place: newPlace(t), t: t, counts: make([]int, program.Rounds(12))}
+	return newFleetOf(t, zones, program.Rounds(12), 4400000, settings...)
+}
+
+// newFleetOf is newFleet with so many sessions of size bytes.
+func newFleetOf(t *testing.T, zones string, sessions, size int, settings ...string) *fleet {
+	t.Helper()
+	f := &fleet{place: newPlace(t), t: t, counts: make([]int, sessions)}
 	secret := filepath.Join(f.dir, "secret")
 	f.check(os.WriteFile(secret, []byte(rand.Text()+rand.Text()), 0o600))
 	f.adapter = f.place.adapter(t, "ballast.py")
@@ -72,7 +78,7 @@ func newFleet(t *testing.T, zones string, settings ...string) *fleet {
 	filling.SetLimit(len(zones))
 	for i := range f.counts {
 		filling.Go(func() error {
-			_, _, err := f.callAnywhere(i, "fill", `{"size": 4400000}`)
+			_, _, err := f.callAnywhere(i, "fill", fmt.Sprintf(`{"size": %d}`, size))
 			return err
 		})
 	}
@@ -142,7 +148,7 @@ func (f *fleet) request(m *fleetMachine, method, path, body string, header http.
 	defer func() { _ = response.Body.Close() }()
 	answer, err := io.ReadAll(response.Body)
 	if response.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s on %s: %s", response.Status, m.name, answer)
+		err = fmt.Errorf("%s on %s: %s", response.Status, m.web, answer)
 	}
 	return strings.TrimSpace(string(answer)), err
 }

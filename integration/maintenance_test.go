@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -23,6 +25,35 @@ func TestMachinesThatAreReplacedByReadinessAloneLoseNoMemory(t *testing.T) {
 			began := time.Now()
 			f.await(m.name+" is ready", func() bool { return f.passes(m, "/readyz") })
 			t.Logf("%s has waited %.0f s for the repair", m.name, time.Since(began).Seconds())
+		}
+	})
+}
+
+// SNAKEPIT_TEST_ROUNDS is how often all three machines are replaced.
+func TestMachinesThatAreReplacedUnderNewNamesKeepTheMajority(t *testing.T) {
+	slow.Test(t)
+	f := newFleetOf(t, "---", 200, 1000)
+	f.machines = append(f.machines, &fleetMachine{web: program.FreeAddress(t)}) // The callers know four addresses, of which one is free.
+	f.underCalls(func() {
+		for i := range 3 * program.Rounds(1) {
+			old, other, next := f.machines[i%4], f.machines[(i+1)%4], f.machines[(i+3)%4]
+			next.name, next.address = fmt.Sprint("n", i+4), program.FreeAddress(t)
+			f.start(next, "join="+other.address)
+			f.await(next.name+" is ready", func() bool { return f.passes(next, "/readyz") })
+			voters, live := 0, 0
+			for _, n := range f.status(next).Nodes {
+				if n.Voter {
+					voters++
+				}
+				if n.Voter && n.Status == "up" && n.Name != old.name {
+					live++
+				}
+			}
+			if voters != 3 || live < 2 {
+				t.Errorf("%s is ready, and without %s, %d of %d voters are up", next.name, old.name, live, voters)
+				return
+			}
+			f.destroy([]syscall.Signal{syscall.SIGTERM, syscall.SIGKILL}[i%2], old)
 		}
 	})
 }

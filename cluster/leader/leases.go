@@ -16,23 +16,25 @@ import (
 // nodeLease is the lease of a node, as the leader that grants it sees it, and what the node
 // said with its last renewal.
 type nodeLease struct {
-	incarnation uint64
-	expires     time.Duration
-	revoked     bool // gets no more leases under this incarnation
-	released    bool // the node gave it back, since it ends in order
-	pools       map[string]uint32
-	applied     uint64
-	draining    bool
-	rehomeAfter time.Duration
-	renewed     bool // the node has renewed the lease in this term
-	slowDisk    bool
-	storeFull   bool
-	diskWrite   time.Duration // how long its writes typically take; zero: unknown
+	incarnation  uint64
+	expires      time.Duration
+	revoked      bool // gets no more leases under this incarnation
+	released     bool // the node gave it back, since it ends in order
+	pools        map[string]uint32
+	applied      uint64
+	draining     bool
+	rehomeAfter  time.Duration
+	renewed      bool // the node has renewed the lease in this term
+	slowDisk     bool
+	storeFull    bool
+	awaitsVoters bool
+	diskWrite    time.Duration // how long its writes typically take; zero: unknown
 
-	heard   time.Duration // when its last renewal was received
-	wanted  time.Duration // the length that it asked for then
-	granted time.Duration // the length that it got
-	limit   time.Duration // the longest length that it may get, which is never more than the registry has
+	firstHeard time.Duration // when its first renewal of this term was received
+	heard      time.Duration // when its last renewal was received
+	wanted     time.Duration // the length that it asked for then
+	granted    time.Duration // the length that it got
+	limit      time.Duration // the longest length that it may get, which is never more than the registry has
 }
 
 // renewedBy reports whether a node's present incarnation has renewed the lease in this term, and
@@ -66,6 +68,10 @@ func (l *Leader) Renew(ctx context.Context, r *snakepitv1.RenewRequest) (*snakep
 	w.slowDisk = r.GetSlowDisk()
 	w.diskWrite = r.GetDiskWrite().AsDuration()
 	w.storeFull = r.GetStoreFull()
+	w.awaitsVoters = r.GetAwaitsVoters()
+	if !w.renewed {
+		w.firstHeard = received
+	}
 	w.renewed = true
 	w.rehomeAfter = min(max(0, r.GetRehomeAfter().AsDuration()), fsm.MaxRehomeAfter)
 	w.pools = map[string]uint32{}

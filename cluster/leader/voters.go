@@ -19,7 +19,8 @@ type memberState struct {
 	voter    bool
 	leader   bool
 	ready    bool // alive, and has what the leader has
-	lost     bool // down for so long that another member may vote in its place
+	lost     bool // another member may vote in its place: it's down for long, or a new node waits for that
+	isSilent bool // it hasn't renewed its lease since the newest member has come, which may be its replacement
 	slow     bool // its disk is slow, so it shouldn't lead
 	zone     string
 	drained  bool // an operator is about to switch it off
@@ -44,16 +45,31 @@ func wantedVoters(members int) int {
 	return 5
 }
 
+// voterRange is how many members should vote. Only live members make the number grow beyond three, and
+// only members that leave make it shrink.
+func voterRange(seats []memberState) (least, most int) {
+	live := 0
+	for _, s := range seats {
+		if (s.ready || s.leader) && !s.stopping && !s.isSilent {
+			live++
+		}
+	}
+	most = wantedVoters(len(seats))
+	return max(wantedVoters(live), min(most, minReadyVoters)), most
+}
+
 // planVotes says what brings the cluster nearer to the right number of voters: changes to
 // be made in this order, the second only if the first succeeds. It never gives a vote to a
 // member that isn't ready, and never leaves two voters as they are.
 func planVotes(seats []memberState) []voteChange {
 	voters, spare := votersAndSpares(seats)
-	want := wantedVoters(len(seats))
+	least, most := voterRange(seats)
 	switch n := len(voters); {
-	case n > want, n == 2 && len(spare) == 0:
+	case n > most, n == 2 && len(spare) == 0:
 		return demotion(voters)
-	case n == want:
+	case n%2 == 0 && n > least && slices.ContainsFunc(voters, func(s memberState) bool { return s.lost }):
+		return demotion(voters)
+	case n%2 == 1 && n >= least:
 		return replacement(voters, spare)
 	case n%2 == 0 && len(spare) > 0:
 		return promotions(spare[:1])
@@ -90,6 +106,9 @@ func promotions(who []memberState) []voteChange {
 func demotion(voters []memberState) []voteChange {
 	var chosen string
 	for _, s := range voters {
+		if s.lost && !s.leader {
+			return []voteChange{{s.id, false}}
+		}
 		preferred := chosen == "" || !s.ready
 		if !s.leader && preferred {
 			chosen = s.id
@@ -141,6 +160,7 @@ func (l *Leader) memberStates() []memberState {
 	index := l.Machine.Index()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	newest, isAwaited := l.newcomers()
 	var all []memberState
 	for _, s := range l.Servers() {
 		row := l.Machine.Member(string(s.ID))
@@ -149,10 +169,12 @@ func (l *Leader) memberStates() []memberState {
 		// A new node renews its lease even if the leader can't dial it, as before its name resolves.
 		reached := s.Suffrage == raft.Voter || (w != nil && w.applied > 0)
 		leaseLongOver := w == nil || now-w.expires > replaceAfter
+		isDown := row != nil && row.Status == fsm.StatusDown
 		all = append(all, memberState{
 			id: string(s.ID), voter: s.Suffrage == raft.Voter, leader: string(s.ID) == l.ID,
 			ready:    alive && reached && w.applied+maxLag >= index,
-			lost:     !alive && now-l.began > replaceAfter && leaseLongOver,
+			lost:     (isDown && isAwaited) || (!alive && now-l.began > replaceAfter && leaseLongOver),
+			isSilent: w != nil && w.heard < newest,
 			slow:     w != nil && w.slowDisk,
 			stopping: w != nil && w.draining,
 			zone:     replicated.ZoneOf(l.Machine.Records(), string(s.ID)),
@@ -160,6 +182,15 @@ func (l *Leader) memberStates() []memberState {
 		})
 	}
 	return all
+}
+
+// newcomers says when the newest member's first renewal came, and whether a member waits for a spare voter. l.mu is held.
+func (l *Leader) newcomers() (newest time.Duration, awaitVoters bool) {
+	for _, w := range l.leases {
+		newest = max(newest, w.firstHeard)
+		awaitVoters = awaitVoters || (w.awaitsVoters && !w.revoked)
+	}
+	return newest, awaitVoters
 }
 
 // adjustVoters makes the changes of planVotes, unless the membership is being changed

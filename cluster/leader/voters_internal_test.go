@@ -64,8 +64,15 @@ func checkRest(t *testing.T, before []memberState, seats []memberState) {
 	t.Helper()
 	voters, spare := votersAndSpares(seats)
 	n := len(voters)
-	if n == 2 || n > wantedVoters(len(seats)) && n > 1 || n < wantedVoters(len(seats)) && (n%2 == 1 && len(spare) > 1 || n%2 == 0 && len(spare) > 0) {
+	live := len(slices.DeleteFunc(slices.Clone(seats), func(s memberState) bool { return !s.ready }))
+	if n == 2 || n > wantedVoters(len(seats)) && n > 1 || n < wantedVoters(live) || n%2 == 0 && len(spare) > 0 {
 		t.Fatalf("%+v: rests at %+v", before, seats)
+	}
+	if len(spare) > 0 && slices.ContainsFunc(voters, func(s memberState) bool { return s.lost }) {
+		t.Fatalf("%+v: a lost member keeps its vote in %+v", before, seats)
+	}
+	if had, _ := votersAndSpares(before); len(had) == 3 && n > 3 && live < 5 {
+		t.Fatalf("%+v: dead members make the voters grow to %+v", before, seats)
 	}
 }
 
@@ -80,6 +87,17 @@ func majority(seats []memberState) bool {
 		}
 	}
 	return alive > voters/2
+}
+
+func TestMemberThatIsBeingReplacedMakesTheVotersNoMore(t *testing.T) {
+	t.Parallel()
+	for name, old := range map[string]memberState{"down": {}, "stopping": {ready: true, stopping: true}, "just killed": {ready: true, isSilent: true}} {
+		old.id, old.voter = "c", true
+		seats := []memberState{{id: "a", voter: true, leader: true, ready: true}, {id: "b", voter: true, ready: true}, old, {id: "d", ready: true}, {id: "e", ready: true}}
+		if changes := planVotes(seats); len(changes) > 0 {
+			t.Errorf("with a voter that is %s: %+v", name, changes)
+		}
+	}
 }
 
 func TestRemovalNeverBreaksTheMajority(t *testing.T) {

@@ -43,7 +43,7 @@ func (h *Host) Health(ctx context.Context, part string) error {
 }
 
 // readiness is Health for /readyz. A load balancer must leave a drained node out, and an orchestrator must not take the
-// next node away before the copies of the last one are replaced.
+// next node away before the copies and the vote of the last one are replaced.
 func (h *Host) readiness(ctx context.Context, part string) error {
 	err := h.Health(ctx, part)
 	switch {
@@ -52,7 +52,10 @@ func (h *Host) readiness(ctx context.Context, part string) error {
 	case h.node.HasDrain():
 		return errdefs.New(errdefs.Draining, "this node is drained until `snakepit cluster drain --undo`")
 	}
-	return h.memory.store.CheckRepaired()
+	if err := h.memory.store.CheckRepaired(); err != nil {
+		return err
+	}
+	return h.node.CheckVoters(ctx)
 }
 
 func (h *Host) checkPools(ctx context.Context, pools []string) []error {

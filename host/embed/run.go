@@ -75,6 +75,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 		parts.Go(func() { h.node.Run(launching) })
 		parts.Go(func() { h.node.FollowDisk(engineCtx) })
 		parts.Go(func() { h.node.FollowDrain(engineCtx) })
+		parts.Go(func() { h.node.AwaitSpareVoter(engineCtx, h.complete) })
 	}
 	parts.Go(func() { h.runBucketBackups(engineCtx) })
 	if h.backups != nil {

@@ -1,5 +1,10 @@
 package replicated
 
+import "errors"
+
+// ErrNoSpareVoter says why a node that has just joined isn't ready yet.
+var ErrNoSpareVoter = errors.New("this node is new, and the live voters can't spare one yet")
+
 // These tables have a record for some nodes, under the node's id. An older program keeps and ignores them.
 const (
 	Zones  = "node_zones"  // the value is the node's knob zone

@@ -73,6 +73,7 @@ type Node struct {
 	linking  sync.WaitGroup
 	linkLost chan error // capacity 1: the error that ended the port
 
+	voterWait    voterWait
 	leaving      atomic.Bool            // the membership ends with the host
 	drainTrouble atomic.Pointer[string] // why the last attempt of a drain has left sessions here; nil: it hasn't
 	left         chan error             // capacity 1: the result of leaving the cluster

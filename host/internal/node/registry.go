@@ -47,7 +47,8 @@ func (n *Node) registryConfig() cluster.Config {
 		Gone:   func(p driver.Process) bool { return proc.Gone(proc.ID{PID: p.PID, Start: p.StartTime}) },
 		Timing: k.Timing, RehomeAfter: k.RehomeAfter, Pools: n.leaseFeed.room, OnLease: n.leaseFeed.onLease, OnOwner: n.leaseFeed.onOwner,
 		OnOverrides: n.cfg.OnOverrides, Clock: n.leaseFeed.clock, StoreFull: func() bool { return n.storeTrouble() != nil },
-		OnEvents: n.events.add, OnDisk: n.onDisk, StallAllowance: k.StallAllowance, RemoveAfter: k.RemoveAfter,
+		AwaitsVoters: n.voterWait.isLacking.Load,
+		OnEvents:     n.events.add, OnDisk: n.onDisk, StallAllowance: k.StallAllowance, RemoveAfter: k.RemoveAfter,
 	}
 	if !n.cfg.Named {
 		cfg.Node = n.link.Addr()

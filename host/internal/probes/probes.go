@@ -18,6 +18,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -134,6 +135,8 @@ func (s *Server) health(ctx context.Context, part string) error {
 		return nil
 	case errors.Is(err, checkpoint.ErrRepairing):
 		return checkpoint.ErrRepairing
+	case errors.Is(err, replicated.ErrNoSpareVoter):
+		return replicated.ErrNoSpareVoter
 	}
 	return &errdefs.Error{Reason: errdefs.ReasonOf(err)}
 }

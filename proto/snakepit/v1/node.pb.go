@@ -397,7 +397,9 @@ type RenewRequest struct {
 	// How long writes to its disk have typically taken lately; absent or 0: unknown.
 	DiskWrite *durationpb.Duration `protobuf:"bytes,102,opt,name=disk_write,json=diskWrite,proto3" json:"disk_write,omitempty"`
 	// It has no room for checkpoints, and is to get sessions only if no other node takes them.
-	StoreFull     bool `protobuf:"varint,110,opt,name=store_full,json=storeFull,proto3" json:"store_full,omitempty"`
+	StoreFull bool `protobuf:"varint,110,opt,name=store_full,json=storeFull,proto3" json:"store_full,omitempty"`
+	// It's new, and isn't ready until the live voters can spare one. The votes of nodes that are down then pass on at once.
+	AwaitsVoters  bool `protobuf:"varint,111,opt,name=awaits_voters,json=awaitsVoters,proto3" json:"awaits_voters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -512,6 +514,13 @@ func (x *RenewRequest) GetDiskWrite() *durationpb.Duration {
 func (x *RenewRequest) GetStoreFull() bool {
 	if x != nil {
 		return x.StoreFull
+	}
+	return false
+}
+
+func (x *RenewRequest) GetAwaitsVoters() bool {
+	if x != nil {
+		return x.AwaitsVoters
 	}
 	return false
 }
@@ -1173,7 +1182,7 @@ const file_snakepit_v1_node_proto_rawDesc = "" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\"2\n" +
 	"\bPoolRoom\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04room\x18\x02 \x01(\rR\x04room\"\xba\x03\n" +
+	"\x04room\x18\x02 \x01(\rR\x04room\"\xdf\x03\n" +
 	"\fRenewRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -1188,7 +1197,8 @@ const file_snakepit_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"disk_write\x18f \x01(\v2\x19.google.protobuf.DurationR\tdiskWrite\x12\x1d\n" +
 	"\n" +
-	"store_full\x18n \x01(\bR\tstoreFull\"\x93\x01\n" +
+	"store_full\x18n \x01(\bR\tstoreFull\x12#\n" +
+	"\rawaits_voters\x18o \x01(\bR\fawaitsVoters\"\x93\x01\n" +
 	"\rRenewResponse\x12\x14\n" +
 	"\x05alone\x18\x01 \x01(\bR\x05alone\x121\n" +
 	"\x06length\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06length\x12\x18\n" +

@@ -60,7 +60,7 @@ class PoolRoom(_message.Message):
     def __init__(self, name: _Optional[str] = ..., room: _Optional[int] = ...) -> None: ...
 
 class RenewRequest(_message.Message):
-    __slots__ = ("id", "incarnation", "nonce", "pools", "applied", "release", "draining", "rehome_after", "slow_disk", "length", "disk_write", "store_full")
+    __slots__ = ("id", "incarnation", "nonce", "pools", "applied", "release", "draining", "rehome_after", "slow_disk", "length", "disk_write", "store_full", "awaits_voters")
     ID_FIELD_NUMBER: _ClassVar[int]
     INCARNATION_FIELD_NUMBER: _ClassVar[int]
     NONCE_FIELD_NUMBER: _ClassVar[int]
@@ -73,6 +73,7 @@ class RenewRequest(_message.Message):
     LENGTH_FIELD_NUMBER: _ClassVar[int]
     DISK_WRITE_FIELD_NUMBER: _ClassVar[int]
     STORE_FULL_FIELD_NUMBER: _ClassVar[int]
+    AWAITS_VOTERS_FIELD_NUMBER: _ClassVar[int]
     id: str
     incarnation: int
     nonce: str
@@ -85,7 +86,8 @@ class RenewRequest(_message.Message):
     length: _duration_pb2.Duration
     disk_write: _duration_pb2.Duration
     store_full: bool
-    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., pools: _Optional[_Iterable[_Union[PoolRoom, _Mapping]]] = ..., applied: _Optional[int] = ..., release: bool = ..., draining: bool = ..., rehome_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., slow_disk: bool = ..., length: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., disk_write: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., store_full: bool = ...) -> None: ...
+    awaits_voters: bool
+    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., pools: _Optional[_Iterable[_Union[PoolRoom, _Mapping]]] = ..., applied: _Optional[int] = ..., release: bool = ..., draining: bool = ..., rehome_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., slow_disk: bool = ..., length: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., disk_write: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., store_full: bool = ..., awaits_voters: bool = ...) -> None: ...
 
 class RenewResponse(_message.Message):
     __slots__ = ("alone", "length", "applied", "full_stores")
