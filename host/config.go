@@ -50,6 +50,8 @@ type Config struct {
 	ResumeWait      time.Duration    // how long resumable calls wait for the next host; zero: calls end with their host
 	ResultTTL       time.Duration    // how long the result of a named call is kept; zero: 10 min
 	ResultMemory    int64            // bytes of such results; zero: 64 MiB
+	// MoveWithoutSave lets a move by hand go on without what a save hook gives, if that exceeds SaveTimeout or MaxSaved.
+	MoveWithoutSave bool
 	// OnCall is called at the end of each call, which waits for it; may be nil.
 	OnCall func(where errdefs.Where, took time.Duration, err error)
 	// OnFailure is called for each failed call, on the node that counts it. It mustn't block; it may be nil.

@@ -211,10 +211,36 @@ func TestMoveByHandIsRefusedIfALimitWouldDropWhatIsSaved(t *testing.T) {
 					_, err := via.MoveSession(n.Context(), noteds, n.room("n2"))
 					if errdefs.ReasonOf(err) != errdefs.Conflict || !strings.Contains(err.Error(), c.knob) {
 						n.Errorf("got %v", err)
+					} else if hint := errdefs.Of(err).Hint; !strings.Contains(hint, "move_without_save") {
+						n.Errorf("the hint is %q", hint)
 					}
 				}
 				n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
 				d.want(n, "n2")
+			})
+		})
+	}
+}
+
+func TestMoveWithoutSaveAcceptsTheLossOfWhatExceedsALimit(t *testing.T) {
+	for _, limited := range []string{"n1", "n2"} {
+		t.Run(limited, func(t *testing.T) {
+			d := newDiaries(2)
+			bubbleOfOwners(t, 2, func(id string, cfg *host.Config, l *hosttest.Launcher) {
+				d.hooked("save", "restore")(id, cfg, l)
+				cfg.MoveWithoutSave = true
+				if id == limited {
+					cfg.MaxSaved = 3
+				}
+			}, func(n *owners) {
+				n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+				if _, err := n.rigs["n1"].MoveSession(n.Context(), noteds, n.room("n2")); err != nil {
+					n.Fatal(err)
+				}
+				n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+				if got := len(n.rigs["n2"].sessionsOf()); got != 1 {
+					n.Errorf("n2 has %d sessions", got)
+				}
 			})
 		})
 	}

@@ -93,7 +93,7 @@ func New(cfg Config) (*Host, error) {
 		Node: cfg.Node, Log: h.log, Registry: cfg.Registry, RegistryCan: h.registryCan, Owners: owners, Peers: cfg.Peers, Catalog: h.catalog,
 		Reattacher: h.launcherCan.Reattacher, Adopt: cfg.Adopt, Retires: cfg.Retires, MaxSessions: cfg.MaxSessions, MaxSaved: cfg.MaxSaved,
 		SaveTimeout: cfg.SaveTimeout, CallTimeout: cfg.CallTimeout, ShutdownTimeout: cfg.ShutdownTimeout, ResumeWait: cfg.ResumeWait,
-		Offers: h.tools.Exposes, LacksMemory: cfg.LacksMemory,
+		Offers: h.tools.Exposes, LacksMemory: cfg.LacksMemory, IDsInMemory: cfg.IDsInMemory, MoveWithoutSave: cfg.MoveWithoutSave,
 	}, h.life)
 	h.callIDs = h.newCallIDs()
 	h.offerSessionTools()

@@ -19,7 +19,7 @@ const relocateWait = 2 * time.Second
 // take to end, and how long other calls may keep its worker busy.
 //
 // Errors: no_quorum; session_not_found; session_expired; conflict for a local session, and for one whose
-// save hook exceeds SaveTimeout or MaxSaved;
+// save hook exceeds SaveTimeout or MaxSaved, without MoveWithoutSave;
 // pool_not_found and session_quota when the other node can't take it; host_unreachable when
 // its owner or the other node isn't reached; unimplemented on a host without other nodes;
 // those of HandOverSession.

@@ -34,7 +34,7 @@ func (h *Host) Reconfigure(ctx context.Context, pools []pool.Config) ([]pool.Cha
 		if p == nil {
 			continue
 		}
-		c, err := p.Reconfigure(ctx, h.life.Stopped(), &pools[i])
+		c, err := h.reconfigurePool(ctx, p, &pools[i])
 		if err != nil {
 			return changes, err
 		}
@@ -44,6 +44,17 @@ func (h *Host) Reconfigure(ctx context.Context, pools []pool.Config) ([]pool.Cha
 	}
 	slices.SortFunc(changes, func(a, b pool.Change) int { return strings.Compare(a.Pool, b.Pool) })
 	return changes, nil
+}
+
+func (h *Host) reconfigurePool(ctx context.Context, p *pool.Pool, cfg *pool.Config) (pool.Change, error) {
+	replacement := h.sessions.Memory.BeginReplacement(p)
+	c, err := p.Reconfigure(ctx, h.life.Stopped(), cfg)
+	if c.Reload && c.Err == nil && err == nil {
+		replacement.IncludeOwnWorkers()
+		h.sessions.Memory.ForgetUnloadable(ctx, p.Name())
+	}
+	c.Warning = replacement.End()
+	return c, err
 }
 
 // beginReconfiguring checks pools, fills in their defaults, and waits until no other change is under way.

@@ -30,11 +30,32 @@ func (h *Host) Reload(ctx context.Context, pool string, opts ReloadOptions) erro
 	}
 	var first error
 	for _, p := range pools {
-		if err := p.Reload(ctx, h.life.Stopped(), opts.Progress); err != nil && first == nil {
+		if err := h.reloadPool(ctx, p, opts.Progress); err != nil && first == nil {
 			first = errdefs.Locate(err, errdefs.Where{Node: h.cfg.Node, Pool: p.Name()})
 		}
 	}
 	return first
+}
+
+// reloadPool reloads one pool. If sessions lose calls by that, its last step is told again, with the warning.
+func (h *Host) reloadPool(ctx context.Context, p *pool.Pool, tell func(pool.ReloadProgress)) error {
+	if tell == nil {
+		tell = func(pool.ReloadProgress) {}
+	}
+	last := pool.ReloadProgress{Pool: p.Name()}
+	replacement := h.sessions.Memory.BeginReplacement(p)
+	err := p.Reload(ctx, h.life.Stopped(), func(step pool.ReloadProgress) {
+		last = step
+		tell(step)
+	})
+	last.Worker, last.Warning = "", replacement.End()
+	if last.Warning != "" {
+		tell(last)
+	}
+	if err == nil {
+		h.sessions.Memory.ForgetUnloadable(ctx, p.Name())
+	}
+	return err
 }
 
 // poolsNamed returns one pool, or all pools for an empty name.

@@ -19,6 +19,12 @@ func (h *Host) CheckpointTrial(ctx context.Context, pool string) *sessions.Trial
 	return h.sessions.Memory.NewTrial(ctx, pool, h)
 }
 
+// CheckCheckpointRoom fails if sessions of a pool would lose calls with their workers, since no node has room for their
+// checkpoints. It's for the deploys of this module.
+func (h *Host) CheckCheckpointRoom(ctx context.Context, pool string) error {
+	return h.sessions.Memory.CheckRoom(ctx, pool)
+}
+
 // offerSessionTools adds the built-in tools by which workers reach the state and the memory of their sessions.
 func (h *Host) offerSessionTools() {
 	s := h.sessions

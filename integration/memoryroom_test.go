@@ -54,13 +54,9 @@ func TestSessionMovesOnlyToANodeWithRoomForItsMemory(t *testing.T) {
 	if err := move(small, 1); err != nil {
 		t.Fatal(err)
 	}
-	isFailing := func() bool {
-		return strings.Contains(p.must(t, "sessions", "--data-dir", filepath.Join(p.dir, "n3")), "checkpoints fail")
-	}
 	small.do("fill", map[string]any{"size": 4 << 20})
-	eventually(t, "another node shows no trouble", isFailing)
-	small.do("fill", map[string]any{"size": 1})
-	eventually(t, "the trouble stays", func() bool { return !isFailing() })
+	eventually(t, "a session that has outgrown its node stays", func() bool { return !small.isOn(nodes[1]) })
+	small.want(1)
 
 	nodes[0].stop(t, syscall.SIGTERM)
 	for _, id := range large {
@@ -123,9 +119,7 @@ func (p *place) outlastStore(t *testing.T, durability string) {
 	nodes := p.diaryCluster(t, "session_durability="+durability, "checkpoint_interval=1ms", "timing=wan")
 	full := nodes[2]
 	addUnstored := func(d diarist) {
-		if err := d.try("add", map[string]any{"entry": 2}); (err != nil) != (durability == "sync") {
-			t.Fatalf("a call without room: %v", err)
-		}
+		d.add(2)
 		p.awaitFullStores(t, 1)
 	}
 	openOnFull := func(id string) diarist {
@@ -142,7 +136,7 @@ func (p *place) outlastStore(t *testing.T, durability string) {
 	ann := openOnFull("ann")
 	mend := p.failWrites(t, "n3")
 	addUnstored(ann)
-	ann.moveTo(nodes[1])
+	eventually(t, "the session stays on a node without room", func() bool { return !ann.isOn(full) })
 	ann.want(1, 2)
 	for i := range 12 {
 		d := diaristOn(t, full, fmt.Sprint("new", i))
@@ -188,6 +182,9 @@ func TestSessionsOpenAndFailOverWhileNoNodeHasRoom(t *testing.T) {
 		diaristOn(t, node, node.ID).add(1)
 	}
 	p.awaitFullStores(t, 3)
+	eventually(t, "another node shows no trouble", func() bool {
+		return strings.Count(p.must(t, "sessions", "--data-dir", filepath.Join(p.dir, "n3")), "checkpoints fail") == len(nodes)
+	})
 	opened := 0
 	eventually(t, "no session opens where it arrives", func() bool {
 		opened++

@@ -55,6 +55,7 @@ type Settings struct {
 	RehomeAfter      time.Duration
 	SaveTimeout      time.Duration
 	MaxSaved         int64
+	MoveWithoutSave  bool
 
 	// Of the host: a cluster that forms by itself.
 	BootstrapExpect   int // zero: off

@@ -70,6 +70,11 @@ func clusterKnobs() []Knob {
 			slot: in(func(s *Settings) *int64 { return &s.MaxSaved }),
 		},
 		{
+			Name: "move_without_save", Kind: Bool, Default: "false", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "If on_session_save exceeds save_timeout or max_saved, `sessions move` and `cluster rebalance`, `drain` and `leave` move the session all the same, and on_session_restore gets saved=None. Otherwise they fail, and the session stays.",
+			slot: in(func(s *Settings) *bool { return &s.MoveWithoutSave }),
+		},
+		{
 			Name: "backup_dir", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "The folder, or `s3://BUCKET/PREFIX`, into which this host writes backups of its sessions on a schedule. This also works without a cluster. If it's empty, the host writes no backups. In a bucket, the nodes of a cluster take turns. In a folder, the files are named snakepit-NODE-TIME.backup, with the beginning of the node's id and the time in UTC.",
 			home: userfile.ExpandFolder, check: checkBackupDir, slot: in(func(s *Settings) *string { return &s.BackupDir }),

@@ -66,10 +66,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 		return nil, e
 	}
 	warnings = append(abandoned, next.deployWarnings()...)
-	for _, p := range next.pools {
-		if now, _ := d.h.applied.Load().pool(p.Name); reflect.DeepEqual(now.Command, p.Command) {
-			continue
-		}
+	for _, p := range d.changedPools(next) {
 		step("trying a worker of pool " + p.Name)
 		trial, lacksGPU, err := d.try(ctx, p)
 		if lacksGPU && err != nil && ctx.Err() == nil && !adaptercode.IsBroken(err) {
@@ -86,7 +83,30 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 		// The record keeps only the first warnings.
 		warnings = slices.Concat(trial.warnings(), warnings, d.sharedTools(next, p.Name, trial.tools), d.changedTools(r, p.Name, trial.tools))
 	}
-	return warnings, nil
+	return warnings, d.checkRoom(ctx, r, next)
+}
+
+// changedPools lists the pools that get other code.
+func (d *deployedPools) changedPools(next settings) []host.PoolConfig {
+	return slices.DeleteFunc(slices.Clone(next.pools), func(p host.PoolConfig) bool {
+		now, _ := d.h.applied.Load().pool(p.Name)
+		return reflect.DeepEqual(now.Command, p.Command)
+	})
+}
+
+// checkRoom refuses a release that protects sessions, if some would lose calls for want of room for their checkpoints.
+func (d *deployedPools) checkRoom(ctx context.Context, r deploy.Release, next settings) error {
+	if !r.ProtectsSessions {
+		return nil
+	}
+	for _, p := range d.changedPools(next) {
+		if err := d.h.engine.CheckCheckpointRoom(ctx, p.Name); err != nil {
+			e := errdefs.New(errdefs.DiskFull, "%s", err)
+			e.Hint = "make room on the disk or raise max_memory_store, close those sessions, or leave out --protect-sessions"
+			return e
+		}
+	}
+	return nil
 }
 
 // try runs the trial of a pool, without devices if the old workers have them all.
@@ -141,7 +161,7 @@ func (d *deployedPools) changedTools(r deploy.Release, pool string, tools []driv
 
 // Switch implements deploy.Pools. New pools come before the code that may call them. Without new pools,
 // old pools go after the code that has called them.
-func (d *deployedPools) Switch(ctx context.Context, r deploy.Release) error {
+func (d *deployedPools) Switch(ctx context.Context, r deploy.Release, warn func(string)) error {
 	h := d.h
 	release, err := h.lockConfig(ctx)
 	if err != nil {
@@ -149,10 +169,14 @@ func (d *deployedPools) Switch(ctx context.Context, r deploy.Release) error {
 	}
 	defer release()
 	next, err := h.loadRelease(ctx, r)
+	if err == nil {
+		err = d.checkRoom(ctx, r, next) // Other nodes' turns may have taken long.
+	}
 	if err != nil {
 		return err
 	}
-	steps := []func(context.Context, []host.PoolConfig) error{d.replaceWorkers, h.changePools}
+	replace := func(ctx context.Context, pools []host.PoolConfig) error { return d.replaceWorkers(ctx, pools, warn) }
+	steps := []func(context.Context, []host.PoolConfig) error{replace, h.changePools}
 	if len(missingFrom(h.poolNames(), namesOf(next.pools))) > 0 {
 		slices.Reverse(steps)
 	}
@@ -169,9 +193,10 @@ func (d *deployedPools) Switch(ctx context.Context, r deploy.Release) error {
 
 // replaceWorkers reconfigures the pools that the engine has. A pool whose reload ends early gets its
 // former command back, but keeps the workers that were replaced. The next call replaces those.
-func (d *deployedPools) replaceWorkers(ctx context.Context, pools []host.PoolConfig) error {
+func (d *deployedPools) replaceWorkers(ctx context.Context, pools []host.PoolConfig, warn func(string)) error {
 	changes, err := d.h.engine.Reconfigure(ctx, pools)
 	for _, c := range changes {
+		warn(c.Warning)
 		if c.Reload {
 			d.mixed[c.Pool] = c.Err != nil
 			err = cmp.Or(err, c.Err)
@@ -180,11 +205,12 @@ func (d *deployedPools) replaceWorkers(ctx context.Context, pools []host.PoolCon
 	if err != nil {
 		return err
 	}
+	opts := host.ReloadOptions{Progress: func(step host.ReloadProgress) { warn(step.Warning) }}
 	for _, p := range pools {
 		if !d.mixed[p.Name] {
 			continue
 		}
-		if err := d.h.engine.Reload(ctx, p.Name, host.ReloadOptions{}); err != nil {
+		if err := d.h.engine.Reload(ctx, p.Name, opts); err != nil {
 			return err
 		}
 	}

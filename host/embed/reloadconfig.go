@@ -60,6 +60,11 @@ func (h *Host) ReloadConfig(ctx context.Context) (config.Reload, error) {
 	if err != nil {
 		return config.Reload{}, err
 	}
+	for _, c := range done {
+		if c.Warning != "" {
+			out.Warnings = append(slices.Clip(out.Warnings), config.Warning{Key: "pool " + c.Pool, Text: c.Warning})
+		}
+	}
 	next.pools = h.reloadPools(ctx, next, &out)
 	out.Failures = append(out.Failures, h.applyReload(next, done)...)
 	h.logChanges(out.Changes)

@@ -12,7 +12,7 @@ import (
 
 // reloadPool replaces the workers of one pool. Shipped code is unpacked as it is now.
 func (h *Host) reloadPool(ctx context.Context, pool string, opts host.ReloadOptions) error {
-	var moved bool
+	var moved host.PoolChange
 	var err error
 	now := h.applied.Load()
 	running, _ := now.pool(pool)
@@ -26,28 +26,28 @@ func (h *Host) reloadPool(ctx context.Context, pool string, opts host.ReloadOpti
 		h.logger.Error("the pool keeps its code", "pool", pool, "error", err)
 		return err
 	}
-	if !moved {
+	if !moved.Reload {
 		return h.engine.Reload(ctx, pool, opts)
 	}
 	for _, p := range h.engine.Status().Pools {
 		if p.Name == pool && opts.Progress != nil {
-			opts.Progress(host.ReloadProgress{Pool: pool, Total: p.Ready, Replaced: p.Ready})
+			opts.Progress(host.ReloadProgress{Pool: pool, Total: p.Ready, Replaced: p.Ready, Warning: moved.Warning})
 		}
 	}
 	return nil
 }
 
-// moveToNewCopy replaces a pool's workers if its shipped code has changed, and reports whether it has.
-func (h *Host) moveToNewCopy(ctx context.Context, pool string) (bool, error) {
+// moveToNewCopy replaces a pool's workers if its shipped code has changed, and returns that change.
+func (h *Host) moveToNewCopy(ctx context.Context, pool string) (moved host.PoolChange, err error) {
 	release, err := h.lockConfig(ctx)
 	if err != nil {
-		return false, err
+		return moved, err
 	}
 	defer release()
 	was := h.applied.Load()
 	i := slices.Index(namesOf(was.pools), pool)
 	if _, isShipped := was.shippedCodeOf(h.cfg, pool); i < 0 || !isShipped {
-		return false, nil
+		return moved, nil
 	}
 	next := *was
 	next.pools, next.loaded = slices.Clone(was.pools), new(*was.loaded)
@@ -56,18 +56,21 @@ func (h *Host) moveToNewCopy(ctx context.Context, pool string) (bool, error) {
 	err = next.giveEnvironment(loading, h.cfg, i)
 	loaded()
 	if err != nil || reflect.DeepEqual(next.pools[i].Command, was.pools[i].Command) {
-		return false, err
+		return moved, err
 	}
 	h.logWarnings(next.loaded.Warnings)
 	next.loaded = was.loaded
 	done, err := h.engine.Reconfigure(ctx, next.pools)
 	if err != nil {
-		return false, err
+		return moved, err
 	}
 	if failures := h.applyReload(next, done); len(failures) > 0 {
-		return false, failures[0]
+		return moved, failures[0]
 	}
-	return slices.ContainsFunc(done, func(c host.PoolChange) bool { return c.Reload }), nil
+	if i := slices.IndexFunc(done, func(c host.PoolChange) bool { return c.Reload }); i >= 0 {
+		moved = done[i]
+	}
+	return moved, nil
 }
 
 // shippedCodeOf is shippedCode by a pool's name.

@@ -13,6 +13,7 @@ type Change struct {
 	Reload  bool     // the workers were replaced, since their command or settings changed
 	Refused []string // changes that need a restart of the host, in words
 	Err     error    // why not all workers could be replaced; the others serve on
+	Warning string   // names the sessions that lose calls with their workers; empty: none does
 }
 
 // Reconfigure gives the pool a new configuration, and replaces its workers if their

@@ -15,6 +15,8 @@ type ReloadProgress struct {
 	Total    int             // workers to replace
 	Replaced int             // how many of them have a replacement in service
 	Worker   driver.WorkerID // the latest that was replaced; empty: none yet
+	// Warning names the sessions that have lost calls with their workers. Only a further step after the last has one.
+	Warning string
 }
 
 // reload is a rolling reload that is under way. Only the reconciler touches it.

@@ -33,7 +33,7 @@ func (a *api) Reload(req *snakepitv1.ReloadRequest, stream grpc.ServerStreamingS
 }
 
 func reloadResponseOf(p host.ReloadProgress) *snakepitv1.ReloadResponse {
-	return &snakepitv1.ReloadResponse{Pool: p.Pool, Total: count(p.Total), Replaced: count(p.Replaced), Worker: string(p.Worker)}
+	return &snakepitv1.ReloadResponse{Pool: p.Pool, Total: count(p.Total), Replaced: count(p.Replaced), Worker: string(p.Worker), Warning: p.Warning}
 }
 
 // DrainWorker implements snakepitv1.HostServer.

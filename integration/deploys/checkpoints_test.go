@@ -87,6 +87,8 @@ func TestDeployNamesTheMissingClassAndTheHostCountsStrandedSessions(t *testing.T
 	n.want("status", "1 session has a checkpoint")
 
 	n.want("deploy --rollback --protect-sessions", "exit 0…!warning")
+	n.wantSoon("status", "exit 0…!can't be loaded")
+	n.wantUnloadable(0)
 	n.want("call add --session ann", "3 of Line")
 	n.want("sessions", "ann…!loaded…!lost")
 	n.want("status", "exit 0…!can't be loaded")
@@ -162,8 +164,8 @@ func TestClusterTriesCheckpointsAndTellsOfStrandedSessionsOnEachNode(t *testing.
 	}
 	n1.want("deploy --rollback --protect-sessions", "exit 0…!warning")
 	n1.want("cluster status -o json", "exit 0…!memory_stranded")
-	n1.want("call add --session ann", "2 of Line")
 	n2.wantSoon("cluster status -o json", "exit 0…!memory_unloadable")
+	n1.want("call add --session ann", "2 of Line")
 }
 
 func TestDamagedCheckpointIsCountedAndHoldsUpNoDeploy(t *testing.T) {
@@ -181,4 +183,6 @@ func TestDamagedCheckpointIsCountedAndHoldsUpNoDeploy(t *testing.T) {
 	n.want("deploy --protect-sessions "+s.shop("two", "Line", "# changed"), "exit 0…weren't tried")
 	n.want("call add --session ann", "!exit 0…can't be read")
 	n.wantUnloadable(1)
+	n.want("reload", "exit 0")
+	n.want("status", "1 session has a checkpoint that can't be loaded")
 }

@@ -113,7 +113,7 @@ func (h embedded) Workers(context.Context) ([]WorkerStatus, error) {
 // Reload implements Host.
 func (h embedded) Reload(ctx context.Context, pool string, step func(ReloadStep)) error {
 	return h.Host.Reload(ctx, pool, func(r host.ReloadProgress) {
-		step(ReloadStep{Pool: r.Pool, Total: r.Total, Replaced: r.Replaced, Worker: string(r.Worker)})
+		step(ReloadStep{Pool: r.Pool, Total: r.Total, Replaced: r.Replaced, Worker: string(r.Worker), Warning: r.Warning})
 	})
 }
 

@@ -14,6 +14,7 @@ type ReloadStep struct {
 	Total    int    `json:"total" doc:"workers to replace"`
 	Replaced int    `json:"replaced" doc:"workers replaced"`
 	Worker   string `json:"-"` // the worker that was replaced last; empty: none yet
+	Warning  string `json:"warning,omitempty" doc:"names the sessions that have lost calls with their workers"`
 }
 
 // ConfigReload is what came of a configuration that was read again.

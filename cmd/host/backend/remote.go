@@ -124,6 +124,6 @@ func (h remote) Sessions(ctx context.Context, pool string) ([]SessionStatus, err
 // Reload implements Host.
 func (h remote) Reload(ctx context.Context, pool string, step func(ReloadStep)) error {
 	return h.Client.Reload(ctx, pool, func(r *snakepitv1.ReloadResponse) {
-		step(ReloadStep{Pool: r.GetPool(), Total: int(r.GetTotal()), Replaced: int(r.GetReplaced()), Worker: r.GetWorker()})
+		step(ReloadStep{Pool: r.GetPool(), Total: int(r.GetTotal()), Replaced: int(r.GetReplaced()), Worker: r.GetWorker(), Warning: r.GetWarning()})
 	})
 }

@@ -36,7 +36,8 @@ nodes replace their workers in turn, and no call fails. If the version doesn't s
 the former version stays on all, and the exit code is 1. The rollout goes on after Ctrl-C.
 
 Before any node switches, the new code loads each pool's five newest checkpoints, and saves nothing.
-If it can't, a warning names the cause. With --protect-sessions the former version stays instead.
+If it can't, a warning names the cause. A warning also names the sessions that lose calls because no
+node has room for their checkpoints. With --protect-sessions the former version stays instead.
 
 The folder replaces the folder that was deployed before. A deployed pool wins over the pool of the
 same name in a node's configuration, also after a restart, until --remove.
@@ -65,7 +66,7 @@ admin's token.`,
 	})
 	cmd.Flags().BoolVar(&rollback, "rollback", false, "return to the version before, or to VERSION; cancel a deploy or removal under way")
 	cmd.Flags().BoolVar(&remove, "remove", false, "remove the named deployed pools, or all; each node's configuration counts again")
-	cmd.Flags().BoolVar(&d.protectSessions, "protect-sessions", false, "refuse code that can't load the newest checkpoints of sessions")
+	cmd.Flags().BoolVar(&d.protectSessions, "protect-sessions", false, "refuse if sessions would lose calls, or the code can't load their memory")
 	cmd.AddCommand(p.findsOnlyHost(p.deployHistoryCommand()))
 	return cmd
 }

@@ -20,7 +20,8 @@ at a time. Each new worker starts first, and then the old one finishes its calls
 call fails. The command returns when the last old worker is gone. If a new worker can't start, the
 command fails, and the remaining old workers keep serving. They do so after Ctrl-C too. Sessions
 continue on the new workers, with their state, their session.memory, and what the adapter's session
-hooks pass on. A pool of a pack gets the pack that is there now.
+hooks pass on. A warning names those that lose calls, since their checkpoints can't be stored. A pool
+of a pack gets the pack that is there now.
 
 With --config, the host reads its configuration file again and applies what has changed. SIGHUP does
 the same. Most knobs of pools apply at once. For a new adapter, interpreter, variables or limits,
@@ -62,6 +63,9 @@ func (p *program) reload(ctx context.Context, e backend.Host, pool string) error
 		pools[len(pools)-1] = s
 		if s.Worker != "" && !p.json() {
 			_, _ = fmt.Fprintf(p.stderr, "%s: %d of %d replaced\n", output.Cell(s.Pool), s.Replaced, s.Total)
+		}
+		if s.Warning != "" {
+			_, _ = fmt.Fprintf(p.stderr, "warning: %s\n", output.Cell(s.Warning))
 		}
 	})
 	if err != nil {

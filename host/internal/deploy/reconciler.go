@@ -23,8 +23,9 @@ type Pools interface {
 	// It calls step, in its own goroutine, before each part.
 	Prepare(ctx context.Context, r Release, step func(text string)) (warnings []string, err error)
 	// Switch lets the host run the release, and blocks until the old workers are gone. After an error
-	// the host may run a mixture, until a later Switch succeeds.
-	Switch(ctx context.Context, r Release) error
+	// the host may run a mixture, until a later Switch succeeds. It calls warn, in its own goroutine,
+	// with the names of the sessions that lose calls; an empty text says nothing.
+	Switch(ctx context.Context, r Release, warn func(text string)) error
 }
 
 // Config describes the node of a Reconciler.

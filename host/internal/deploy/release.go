@@ -22,7 +22,7 @@ type Release struct {
 	Pools  []string `json:"pools"`
 	Dir    string   `json:"-"` // the folder with the bundle's files; empty: the node can't run them
 
-	ProtectsSessions bool `json:"-"` // Pools.Prepare fails if the code can't load a checkpoint
+	ProtectsSessions bool `json:"-"` // Pools fails if the code can't load a checkpoint, or no node has room for one
 }
 
 // Has reports whether a pool is deployed.

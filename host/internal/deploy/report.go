@@ -59,6 +59,12 @@ func (r *Reconciler) reportAttempt(s bundle.Rollout, self *bundle.Node) {
 			v.Warnings = append(v.Warnings, text)
 		}
 	}
+	for _, text := range r.attempt.losses { // They take the place of other warnings.
+		text = names.Line(text, maxRemark)
+		if !slices.Contains(v.GetWarnings(), text) {
+			v.Warnings = slices.Insert(v.GetWarnings()[:min(len(v.GetWarnings()), maxWarnings-1)], 0, text)
+		}
+	}
 	if r.attempt.failure != "" {
 		s.Fail("on node " + self.GetName() + ": " + r.attempt.failure)
 	}

@@ -24,7 +24,8 @@ const (
 type attempt struct {
 	number   uint64
 	warnings []string
-	failure  string // empty: none
+	losses   []string // the warnings of its switch
+	failure  string   // empty: none
 }
 
 // retry says when a node tries again to reach the version that it should run.
@@ -123,6 +124,7 @@ func (r *Reconciler) reach(ctx context.Context, s bundle.Rollout, v *bundle.Vers
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	release, err := r.fetch(ctx, s, v)
+	release.ProtectsSessions = false // Only a rollout can be refused.
 	if err == nil {
 		err = run(ctx, release)
 	}
@@ -152,7 +154,7 @@ func (r *Reconciler) retryLater(number uint64, err error) {
 func (r *Reconciler) switchTo(ctx context.Context, release Release) error {
 	r.report(ctx, fmt.Sprintf("switching to version %d, and letting running calls end", release.Number))
 	r.mixed = true
-	if err := r.cfg.Pools.Switch(ctx, release); err != nil {
+	if err := r.cfg.Pools.Switch(ctx, release, r.noteLoss); err != nil {
 		return err
 	}
 	if err := r.cfg.Store.setRunning(release); err != nil {
@@ -166,6 +168,12 @@ func (r *Reconciler) switchTo(ctx context.Context, release Release) error {
 	}
 	r.cfg.Logger.Info("this node runs another deployed version", "version", release.Number, "bundle", release.Bundle, "pools", release.Pools)
 	return nil
+}
+
+func (r *Reconciler) noteLoss(text string) {
+	if text != "" && len(r.attempt.losses) < maxWarnings {
+		r.attempt.losses = append(r.attempt.losses, text)
+	}
 }
 
 // tidy removes old bundles. It also fetches the bundle that a rollback would need, which would

@@ -39,7 +39,7 @@ func (badFirstVersion) Prepare(context.Context, Release, func(string)) ([]string
 	return nil, nil
 }
 
-func (p badFirstVersion) Switch(ctx context.Context, r Release) error {
+func (p badFirstVersion) Switch(ctx context.Context, r Release, _ func(string)) error {
 	if r.Number == 1 && !r.IsWithheld() {
 		return p.build(ctx)
 	}
@@ -82,7 +82,7 @@ func TestHungCatchUpHoldsUpNoRollout(t *testing.T) {
 				}
 			})
 			if atStart {
-				check(t, r.Start(ctx, r.cfg.Pools.Switch))
+				check(t, r.Start(ctx, func(ctx context.Context, release Release) error { return r.cfg.Pools.Switch(ctx, release, nil) }))
 			}
 			r.Run(ctx)
 			if s := r.State(); s.GetCurrent() != 2 {

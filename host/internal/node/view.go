@@ -97,7 +97,7 @@ func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
 	}
 	if trouble := errdefs.Of(v.n.storeTrouble()); trouble != nil {
 		warn(replicated.ReportStoreFull, "it has no room for checkpoints: "+trouble.Message,
-			"new sessions go to nodes with room, and `snakepit sessions move` takes a session away; "+trouble.Hint)
+			"its sessions and their checkpoints go to nodes with room, if there are any; "+trouble.Hint)
 	}
 	if v.n.isBound.Load() {
 		for _, w := range v.n.cfg.Reports() {

@@ -41,7 +41,8 @@ func (f fate) of(r checkpoint.Record) checkpoint.Record {
 }
 
 // saveInTurn takes a checkpoint for a caller that has the session's turn alone. It passes the turn on as soon
-// as calls can't change the checkpoint any more.
+// as calls can't change the checkpoint any more. After a refusal it keeps the turn, so that the worker can send the
+// checkpoint to another node too.
 func (k *Keeper) saveInTurn(ctx context.Context, s *Entry, d *dict) error {
 	pass := sync.OnceFunc(s.PassUnused)
 	defer pass()
@@ -53,14 +54,17 @@ func (k *Keeper) saveInTurn(ctx context.Context, s *Entry, d *dict) error {
 	if d.isClean() {
 		return nil
 	}
+	if d.isRefused() && len(m.relayTargets(checkpoint.Row{})) > 0 {
+		return m.save(ctx, d, staysInWorker, nil)
+	}
 	return m.save(ctx, d, staysInWorker, pass)
 }
 
 // saveAtRest takes a checkpoint of a dict that no call uses until it returns.
 func (m *memory) saveAtRest(ctx context.Context, d *dict, f fate) error {
-	err := m.save(ctx, d, f, func() {})
+	err := m.save(ctx, d, f, nil)
 	for try := 1; try < maxTries && mayTryAgain(err); try++ {
-		err = m.save(ctx, d, f, func() {})
+		err = m.save(ctx, d, f, nil)
 	}
 	return err
 }
@@ -72,7 +76,7 @@ func mayTryAgain(err error) bool {
 	return r == errdefs.WorkerBusy || r == errdefs.Fenced
 }
 
-// save takes a checkpoint and records it. No call of the session runs until taken is called.
+// save takes a checkpoint and records it. No call of the session runs until taken is called; nil: until save returns.
 func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error {
 	ctx, cancel := context.WithTimeout(ctx, writeWait)
 	defer cancel()
@@ -87,8 +91,10 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	leftOut, err := m.receiveAndRecord(ctx, d, w, upload{has: has, fate: f, isSync: isSync, taken: taken})
 	if err != nil {
 		d.failCheckpoint(err)
-		m.reportFailure(ctx, d, err)
-		m.recordFailure(ctx, d, err)
+		if !d.mayRelay(err) {
+			m.reportFailure(ctx, d, err)
+			m.recordFailure(ctx, d, err)
+		}
 		return err
 	}
 	d.endCheckpoint(has, isSync, leftOut)
@@ -149,8 +155,8 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	}
 	origin := checkpoint.Origin{Session: m.id, Epoch: row.Epoch, Number: m.nextNumber(row)}
 	takenAt := time.Now()
-	stored, err := m.receive(ctx, d, w, checkpoint.Upload{
-		Origin: origin, Base: row.Manifest, Limit: d.settings().Limit, To: m.storesAt, Taken: u.taken, IsAwaited: u.isSync,
+	stored, storedAt, err := m.receiveAnywhere(ctx, d, w, row, checkpoint.Upload{
+		Origin: origin, Base: row.Manifest, Limit: d.settings().Limit, Taken: u.taken, IsAwaited: u.isSync,
 	})
 	if err != nil {
 		return nil, err
@@ -163,7 +169,7 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	}
 	next.Number, next.TakenAt = origin.Number, takenAt
 	if next.Manifest != row.Manifest {
-		next.Nodes, err = m.replicate(ctx, d, row, next)
+		next.Nodes, err = m.replicate(ctx, d, row, next, storedAt)
 		if err != nil {
 			return nil, err
 		}
@@ -190,7 +196,7 @@ func (m *memory) settledRow(ctx context.Context, d *dict) (checkpoint.Row, error
 	return m.row(d)
 }
 
-// receive has the worker send a checkpoint to the store. It has called u.Taken when it returns.
+// receive has the worker send a checkpoint to the store. It has called u.Taken, which may be nil, when it returns.
 func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkpoint.Upload) (checkpoint.Stored, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -200,7 +206,9 @@ func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkp
 	pass := u.Taken
 	u.Taken = sync.OnceFunc(func() {
 		tooSlow.Stop()
-		pass()
+		if pass != nil {
+			pass()
+		}
 	})
 	defer u.Taken()
 	u.Ask = func(ctx context.Context, t checkpoint.Ticket) error { return d.save(ctx, w, t) }
@@ -214,8 +222,8 @@ func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkp
 // replicate copies a new checkpoint to a second node. If that fails without Sync, a last checkpoint that two nodes
 // have is kept for a while, since the loss of this machine would otherwise take the whole memory. After that, or
 // when the dict may be dropped, a checkpoint on one node is better than none. The store makes the copy later.
-func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, next checkpoint.Record) ([]string, error) {
-	nodes, err := m.makeCopies(ctx, next.Manifest, row)
+func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, next checkpoint.Record, storedAt string) ([]string, error) {
+	nodes, err := m.makeCopies(ctx, next.Manifest, row, storedAt)
 	keepsLast := len(row.Nodes) > 1 && !next.Asleep && d.unsavedFor() < d.settings().Interval+secondCopyWait
 	if err != nil && (next.Sync || keepsLast) {
 		m.keeper.store.Discard(next.Manifest)
@@ -227,9 +235,10 @@ func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, nex
 	return nodes, nil
 }
 
-func (m *memory) makeCopies(ctx context.Context, manifest checkpoint.Hash, of checkpoint.Row) (nodes []string, err error) {
-	if m.storesAt != "" {
-		return m.keeper.store.ReplicateFrom(ctx, m.storesAt, manifest, of)
+// makeCopies copies a checkpoint from the node storedAt; empty: from this node.
+func (m *memory) makeCopies(ctx context.Context, manifest checkpoint.Hash, of checkpoint.Row, storedAt string) (nodes []string, err error) {
+	if storedAt != "" {
+		return m.keeper.store.ReplicateFrom(ctx, storedAt, manifest, of)
 	}
 	return m.keeper.store.Replicate(ctx, manifest, of)
 }

@@ -242,7 +242,7 @@ func (d *departure) refusal(cause error) error {
 	switch {
 	case d.reason.save == saveRequired:
 		return cause
-	case d.reason.save != saveWithinLimits, d.lifecycle.cfg.MaxSaved <= 0:
+	case d.reason.save != saveWithinLimits, d.lifecycle.cfg.MaxSaved <= 0, d.lifecycle.cfg.MoveWithoutSave:
 		return nil
 	case why == errdefs.Deadline:
 		knob = "save_timeout"
@@ -255,7 +255,7 @@ func (d *departure) refusal(cause error) error {
 	if why == errdefs.Deadline && !d.home.Pool().Alive(d.home) {
 		e = errdefs.Wrap(errdefs.Conflict, cause, "the session isn't moved, and has lost its worker, since its on_session_save exceeds %s and didn't stop", knob)
 	}
-	e.Hint = "raise " + knob + ", or close the session; a node that stops moves it without what the hook saves"
+	e.Hint = "raise " + knob + ", or close the session; a node that stops, or has the knob move_without_save, moves it without what the hook saves"
 	return e
 }
 

@@ -48,6 +48,8 @@ type dict struct {
 	isInherited  bool          // an earlier host may have run calls since the last checkpoint
 	promisesSync bool          // the record may say Sync
 	last         checkpointResult
+	storage      storage
+	search       roomSearch
 	isKeptAwake  bool // see keepAwake
 	leftOut      []checkpoint.LeftOut
 }
@@ -159,6 +161,12 @@ func (d *dict) unsaved() (p progress, isExact bool) {
 		calls: d.made.calls - d.saved.calls, changes: d.made.changes - d.saved.changes,
 		lastHooks: d.made.lastHooks - d.saved.lastHooks, missedHooks: d.made.missedHooks - d.saved.missedHooks, expectsHook: d.made.expectsHook,
 	}, !d.isInherited
+}
+
+// hasUnsavedCalls reports whether the last checkpoint lacks calls, or may lack those of an earlier host.
+func (d *dict) hasUnsavedCalls() bool {
+	p, isExact := d.unsaved()
+	return p.calls > 0 || (p.changes > 0 && !isExact)
 }
 
 func (d *dict) isClean() bool {

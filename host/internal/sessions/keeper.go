@@ -31,8 +31,9 @@ type Keeper struct {
 	doubts   sync.Map         // doubtKey to each *Doubt that isn't settled
 	count    counters
 
-	loadCrashes sync.Map // *Entry to *loadCrashes
-	asyncPools  sync.Map // the set of the pools that warnOfAsync has named
+	loadCrashes  sync.Map // *Entry to *loadCrashes
+	asyncPools   sync.Map // the set of the pools that warnOfAsync has named
+	replacements sync.Map // the set of each *Replacement that hasn't ended
 
 	isHurried atomic.Bool // the cluster's majority is ending, so each idle session goes to sleep at once
 

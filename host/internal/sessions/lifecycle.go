@@ -31,6 +31,8 @@ type Config struct {
 	Offers      func(hostTool string) bool // on this node
 	LacksMemory func() bool                // may be nil
 
+	IDsInMemory, MoveWithoutSave bool
+
 	MaxSessions, MaxSaved                                 int
 	SaveTimeout, CallTimeout, ShutdownTimeout, ResumeWait time.Duration
 }

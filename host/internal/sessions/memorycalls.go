@@ -153,7 +153,7 @@ func (k *Keeper) saveUntil(ctx context.Context, s *Entry, d *dict, made progress
 			return refuseLeftOut(d)
 		case err == nil:
 			return notStored(errdefs.New(errdefs.WorkerCrashed, "worker %s has ended", d.member.ID()))
-		case try == maxTries || !mayTryAgain(err):
+		case try == maxTries || (!mayTryAgain(err) && !d.mayRelay(err)):
 			return notStored(err)
 		}
 		turn.await = s.ReserveTurn()
@@ -163,7 +163,7 @@ func (k *Keeper) saveUntil(ctx context.Context, s *Entry, d *dict, made progress
 // saveOrPostpone is saveInTurn for the dict's job.
 func (k *Keeper) saveOrPostpone(ctx context.Context, s *Entry, d *dict) {
 	d.gap = gapSearch{}
-	if err := k.saveInTurn(ctx, s, d); err != nil && errdefs.ReasonOf(err) != errdefs.WorkerBusy {
+	if err := k.saveInTurn(ctx, s, d); err != nil && errdefs.ReasonOf(err) != errdefs.WorkerBusy && !d.mayRelay(err) {
 		d.postpone()
 	}
 }

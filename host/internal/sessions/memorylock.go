@@ -20,7 +20,7 @@ type memory struct {
 	// The lock guards these.
 	isRemoved bool
 	number    uint64 // the highest Record.Number that was tried
-	storesAt  string // the node whose store takes checkpoints in the place of this node's; empty: none
+	nextOwner string // the node to which the session is about to move; empty: none
 }
 
 func (k *Keeper) memoryOf(id driver.SessionID) *memory {

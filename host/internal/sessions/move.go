@@ -34,6 +34,7 @@ type move struct {
 	hasPlace  atomic.Bool
 	from      driver.Session // the record before the move
 	savedSent bool           // the other node has, or may have, the saved bytes
+	wouldLose bool           // the session stays for what its save hook gives
 }
 
 // Move hands one session over to another node, as host.Host.HandOverSession says.
@@ -188,6 +189,7 @@ func (m *move) prepare(ctx context.Context, s State) error {
 	if errdefs.ReasonOf(err) == errdefs.PayloadTooLarge {
 		m.savedSent = false
 		if refusal := d.refusal(err); refusal != nil {
+			m.wouldLose = true
 			return refusal
 		}
 		m.lifecycle.logStateLost(m.from.ID, s.Record.Home, err)
@@ -199,6 +201,7 @@ func (m *move) prepare(ctx context.Context, s State) error {
 // depart runs the move's departure, and fails if the session stays.
 func (m *move) depart(ctx context.Context, d *departure) error {
 	v, err := d.run(ctx)
+	m.wouldLose = v == refused
 	if v != noSlot {
 		return err
 	}

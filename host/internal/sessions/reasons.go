@@ -39,6 +39,10 @@ var (
 	ForNodeStop = Reason{turn: turnNext, wait: waitPatiently, save: saveMayFail}
 	// ForSpreading is the move of a sleeping session that a call is about to wake. It has no home, so no hook runs.
 	ForSpreading = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired}
+	// ForRoom is the move of a session whose checkpoint this node has no room for.
+	ForRoom = Reason{turn: turnNext, wait: waitBriefly, save: saveRequired, needsAllKeys: true}
+	// ForRoomAtEnd is that move from a worker that is about to end, with which the session would lose as much.
+	ForRoomAtEnd = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveMayFail}
 	// ForStop is the end of the host, or of the pool.
 	ForStop = Reason{turn: turnUnlessInCall, wait: waitAsACall, save: saveSkipped, homeEnds: true}
 )

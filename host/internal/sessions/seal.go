@@ -26,7 +26,7 @@ const (
 // seal records a checkpoint that has all of a session's memory, so that the session can leave this node. The
 // caller has the session's turn alone. If the session stays after all, its next call goes on with the dict.
 // saved is what the save hook has just given, for that checkpoint; nil: nothing. If this node's store refuses the
-// checkpoint, it goes straight to nextOwner, unless that is empty.
+// checkpoint, it goes straight to nextOwner; empty: to any node with room.
 func (k *Keeper) seal(ctx context.Context, s *Entry, saved []byte, nextOwner string) error {
 	d := k.dictOfEntry(s)
 	if d == nil {
@@ -40,12 +40,8 @@ func (k *Keeper) seal(ctx context.Context, s *Entry, saved []byte, nextOwner str
 	if saved != nil {
 		d.savedForMove = saved
 	}
-	err = m.seal(ctx, d, staysInWorker)
-	if nextOwner == "" || !mayBeOfStore(err) {
-		return err
-	}
-	m.storesAt = nextOwner
-	defer func() { m.storesAt = "" }()
+	m.nextOwner = nextOwner
+	defer func() { m.nextOwner = "" }()
 	return m.seal(ctx, d, staysInWorker)
 }
 
@@ -120,6 +116,7 @@ func (k *Keeper) sealAll(ctx context.Context, endsWorkers bool) {
 
 // Evacuate takes the sessions' memory out of a worker that gets no more calls, and is about to be stopped.
 func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
+	k.moveBeforeEnd(ctx, member)
 	if err := k.evacuate(ctx, func(d *dict) bool { return d.member == member }); err != nil {
 		k.log.Error("a worker is stopped without the last checkpoints of sessions", "worker", member.ID(), "error", err)
 	}
@@ -144,7 +141,13 @@ func (k *Keeper) evacuate(ctx context.Context, leaves func(*dict) bool) error {
 	for _, d := range here {
 		d.isEnding.Store(true)
 	}
-	return forEach(unsavedFirst(here), func(d *dict) error { return k.unloadAtRest(ctx, d) })
+	return forEach(unsavedFirst(here), func(d *dict) error {
+		err := k.unloadAtRest(ctx, d)
+		if err != nil && d.hasUnsavedCalls() && d.entry.Load().State().Open() {
+			k.noteUnsaved(d)
+		}
+		return err
+	})
 }
 
 // openDicts lists the dicts of the sessions that are open on this node.
@@ -156,7 +159,7 @@ func (k *Keeper) openDicts() []*dict {
 func unsavedFirst(dicts []*dict) []*dict {
 	var unsaved, others []*dict
 	for _, d := range dicts {
-		if p, isExact := d.unsaved(); p.calls > 0 || (p.changes > 0 && !isExact) {
+		if d.hasUnsavedCalls() {
 			unsaved = append(unsaved, d)
 		} else {
 			others = append(others, d)

@@ -46,7 +46,7 @@ func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolSe
 	if k.store == nil || k.records == nil {
 		return t
 	}
-	k.awaitRecentChanges(ctx, pool)
+	k.awaitRecentChanges(ctx, pool, trialCheckpoints)
 	rows := slices.DeleteFunc(k.records.Rows(), func(r checkpoint.Row) bool { return r.Pool != pool || r.Manifest.IsZero() })
 	slices.SortFunc(rows, func(a, b checkpoint.Row) int {
 		return cmp.Or(b.TakenAt.Compare(a.TakenAt), cmp.Compare(a.Session, b.Session))
@@ -58,19 +58,19 @@ func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolSe
 	return t
 }
 
-// awaitRecentChanges brings a few pending checkpoints forward. With async, the classes that the running version
+// awaitRecentChanges brings at most so many pending checkpoints forward. With async, the classes that the running version
 // has added may be in no checkpoint yet.
-func (k *Keeper) awaitRecentChanges(ctx context.Context, pool string) {
+func (k *Keeper) awaitRecentChanges(ctx context.Context, pool string, most int) {
 	ctx, cancel := context.WithTimeout(ctx, trialSaveWait)
 	defer cancel()
 	awaited := map[*dict]progress{}
 	for _, d := range k.dicts() {
-		if d.member.Pool().Name() == pool && !d.isClean() && len(awaited) < trialCheckpoints {
+		if d.member.Pool().Name() == pool && !d.isClean() && len(awaited) < most {
 			awaited[d] = d.makeDue()
 		}
 	}
 	for d, made := range awaited {
-		for !d.isSaved(made) {
+		for !d.isSaved(made) && d.lastStorage() != storedNowhere {
 			if !sleep.For(ctx, lookEvery) {
 				return
 			}

@@ -79,6 +79,8 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	switch {
 	case !isLost && isIdle && d.isDue(now, settings.Interval):
 		return k.saveIdle
+	case !isLost && k.shouldMoveForRoom(d, now):
+		return k.moveForRoom
 	case d.isPostponed(now):
 	case isLost:
 		return k.noteLoss

@@ -3650,7 +3650,9 @@ type ReloadResponse struct {
 	// How many of them have a replacement in service.
 	Replaced uint32 `protobuf:"varint,3,opt,name=replaced,proto3" json:"replaced,omitempty"`
 	// The worker that was replaced last; empty for none yet.
-	Worker        string `protobuf:"bytes,4,opt,name=worker,proto3" json:"worker,omitempty"`
+	Worker string `protobuf:"bytes,4,opt,name=worker,proto3" json:"worker,omitempty"`
+	// Names the sessions that have lost calls with their workers. Only a further message after the last step has it.
+	Warning       string `protobuf:"bytes,5,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3709,6 +3711,13 @@ func (x *ReloadResponse) GetReplaced() uint32 {
 func (x *ReloadResponse) GetWorker() string {
 	if x != nil {
 		return x.Worker
+	}
+	return ""
+}
+
+func (x *ReloadResponse) GetWarning() string {
+	if x != nil {
+		return x.Warning
 	}
 	return ""
 }
@@ -4771,12 +4780,13 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x0fUpgradeResponse\x12\x10\n" +
 	"\x03pid\x18\x01 \x01(\x05R\x03pid\"#\n" +
 	"\rReloadRequest\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\"n\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\"\x88\x01\n" +
 	"\x0eReloadResponse\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\rR\x05total\x12\x1a\n" +
 	"\breplaced\x18\x03 \x01(\rR\breplaced\x12\x16\n" +
-	"\x06worker\x18\x04 \x01(\tR\x06worker\",\n" +
+	"\x06worker\x18\x04 \x01(\tR\x06worker\x12\x18\n" +
+	"\awarning\x18\x05 \x01(\tR\awarning\",\n" +
 	"\x12DrainWorkerRequest\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\"\x15\n" +
 	"\x13DrainWorkerResponse\"+\n" +

@@ -102,8 +102,9 @@ class Adapter:
         a node.
 
         The knobs ``save_timeout`` (5 s) and ``max_saved`` (1 MiB) limit it. Beyond them, a move
-        that an operator has asked for fails, and a worker that must end passes None on. If the hook
-        raises, a move goes on with None, and a session that was to sleep stays awake.
+        that an operator has asked for fails unless the knob ``move_without_save`` is set, and a
+        worker that must end passes None on. If the hook raises, such a move goes on with None, and
+        a session that was to sleep stays awake.
         """
 
     def on_session_close(self, session: Session, moved: bool) -> Awaitable[None] | None:

@@ -637,16 +637,18 @@ class ReloadRequest(_message.Message):
     def __init__(self, pool: _Optional[str] = ...) -> None: ...
 
 class ReloadResponse(_message.Message):
-    __slots__ = ("pool", "total", "replaced", "worker")
+    __slots__ = ("pool", "total", "replaced", "worker", "warning")
     POOL_FIELD_NUMBER: _ClassVar[int]
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     REPLACED_FIELD_NUMBER: _ClassVar[int]
     WORKER_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
     pool: str
     total: int
     replaced: int
     worker: str
-    def __init__(self, pool: _Optional[str] = ..., total: _Optional[int] = ..., replaced: _Optional[int] = ..., worker: _Optional[str] = ...) -> None: ...
+    warning: str
+    def __init__(self, pool: _Optional[str] = ..., total: _Optional[int] = ..., replaced: _Optional[int] = ..., worker: _Optional[str] = ..., warning: _Optional[str] = ...) -> None: ...
 
 class DrainWorkerRequest(_message.Message):
     __slots__ = ("worker",)

@@ -1,0 +1,156 @@
+//go:build integration && linux
+
+package deploys_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
+)
+
+// hoarding adds to the shop what a move could lose: a key that can't be pickled, and a save beyond max_saved.
+const hoarding = `
+    @tool
+    def lock(self, ctx: Context) -> None:
+        import threading
+        ctx.session.memory.setdefault("box", []).append(threading.Lock())
+
+    def on_session_save(self, session):
+        return bytes(2 << 20) if session.id == "large" else b"saved"
+
+    def on_session_restore(self, session, saved):
+        pass
+`
+
+// failWrites lets a node's store refuse all writes, also those of root, until mend is called.
+func (n *node) failWrites() (mend func()) {
+	n.Helper()
+	temp := filepath.Join(n.dir, n.name, "memory", "tmp")
+	n.check(os.RemoveAll(temp))
+	n.check(os.WriteFile(temp, nil, 0o600))
+	return func() { n.check(os.Remove(temp)) }
+}
+
+// wantCarts adds an item to each session, which must then have so many.
+func (n *node) wantCarts(items int, sessions ...string) {
+	n.Helper()
+	for _, id := range sessions {
+		n.want("call add --session "+id, fmt.Sprintf("exit 0…%d of Line", items))
+	}
+}
+
+// awaitSaved waits until each of so many sessions has a checkpoint with all its calls.
+func (n *node) awaitSaved(sessions int) {
+	n.Helper()
+	n.eventually("all calls are saved", func() bool {
+		listed := n.output("sessions", "-o", "json")
+		return strings.Count(listed, "checkpoint_at") == sessions && !strings.Contains(listed, "checkpoints_fail")
+	})
+}
+
+func (n *node) owns(session string) bool {
+	n.Helper()
+	for line := range strings.Lines(n.output("sessions")) {
+		if strings.HasPrefix(line, session+" ") {
+			return strings.Contains(line, " "+n.name+" ")
+		}
+	}
+	return false
+}
+
+func TestSessionsLeaveANodeWithoutRoomUnlessTheyWouldLoseSomething(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSite(t)
+	nodes := s.threeNodes("--set=checkpoint_interval=1ms", "--set=timing=wan")
+	full := nodes[2]
+	full.want("deploy "+s.shop("one", "Line", hoarding), "exit 0")
+	all := []string{"plain", "locked", "large", "local"}
+	full.wantCarts(1, "plain", "locked", "large", "local --availability local")
+	full.want("call lock --session locked", "exit 0")
+	full.awaitSaved(len(all))
+	full.failWrites()
+	full.wantCarts(2, all...)
+	full.eventually("a session leaves", func() bool { return !full.owns("plain") })
+	full.eventually("a save is too large", func() bool {
+		log, err := os.ReadFile(filepath.Join(s.dir, full.name+".log"))
+		return err == nil && strings.Contains(string(log), "a session stays on this node")
+	})
+	for _, id := range all[1:] {
+		if !full.owns(id) {
+			t.Errorf("session %s has moved", id)
+		}
+	}
+	full.wantCarts(3, all...)
+	full.want("reload", "exit 0…!warning")
+	full.wantCarts(4, all...)
+	full.want("deploy --protect-sessions "+s.shop("two", "Line", hoarding+"# changed"), "exit 0…!warning")
+	full.wantCarts(5, all...)
+	if !full.owns("local") {
+		t.Error("a local session has moved")
+	}
+}
+
+func TestSessionLeavesANodeWithoutRoomOnlyWhenItsOwnWorkerEnds(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSite(t)
+	full := s.threeNodes("--set=checkpoint_interval=1ms", "--set=worker_per_session=true", "--set=timing=wan")[2]
+	full.want("deploy "+s.shop("one", "Line", ""), "exit 0")
+	full.wantCarts(1, "ann")
+	full.awaitSaved(1)
+	full.failWrites()
+	full.wantCarts(2, "ann")
+	full.wantCarts(3, "ann")
+	if !full.owns("ann") {
+		t.Error("the session has left its own worker")
+	}
+	full.want("deploy --protect-sessions "+s.shop("two", "Line", "# changed"), "exit 0…!warning")
+	full.eventually("the session leaves", func() bool { return !full.owns("ann") })
+	full.wantCarts(4, "ann")
+}
+
+func TestWithoutRoomAProtectedDeployIsRefusedAndOthersNameTheSessions(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, ownWorkers := range []bool{false, true} {
+		t.Run(fmt.Sprint("own workers: ", ownWorkers), func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t)
+			n := s.host("n1", "--set=await_deploy=true", "--set=checkpoint_interval=10m", fmt.Sprint("--set=worker_per_session=", ownWorkers))
+			n.want("deploy "+s.shop("one", "Line", ""), "exit 0")
+			n.wantCarts(1, "ann", "bob")
+			n.want("deploy --protect-sessions "+s.shop("two", "Line", "# two"), "exit 0…!warning")
+			n.wantCarts(2, "ann", "bob")
+			n.want("deploy --protect-sessions one", "exit 0…!warning")
+			n.wantCarts(3, "ann")
+			mend := n.failWrites()
+			n.want("deploy --protect-sessions two", `exit 1…no node has room…"ann"…!"bob"`)
+			n.wantCarts(4, "ann")
+			mend()
+			n.want("deploy --protect-sessions two", "exit 0…!warning")
+			n.wantCarts(5, "ann")
+			n.failWrites()
+			n.want("deploy one", `exit 0…warning…lose their last calls…"ann"…!"bob"`)
+		})
+	}
+}
+
+func TestReloadWithoutRoomNamesTheSessionsThatLoseCalls(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSite(t)
+	n := s.host("n1", "--set=await_deploy=true", "--set=checkpoint_interval=10m")
+	n.want("deploy "+s.shop("one", "Line", ""), "exit 0")
+	n.wantCarts(1, "ann", "bob")
+	n.want("reload -o json", "exit 0…!warning")
+	n.wantCarts(2, "ann")
+	n.failWrites()
+	n.want("reload", `exit 0…warning…lose their last calls…"ann"…!"bob"`)
+	n.wantCarts(2, "bob")
+	n.want("reload -o json", `exit 0…"warning"…bob`)
+}
