@@ -23,6 +23,9 @@ func TestMemoryKeepsItsPromisesUnderFaults(t *testing.T) {
 
 	s := tallySite(t)
 	t.Cleanup(func() { keepLogs(t, s) })
+	for _, n := range s.nodes {
+		n.mountStore()
+	}
 	s.start()
 	s.shareAuthority(s.nodes[0])
 	load := s.startTallies()

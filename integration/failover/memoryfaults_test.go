@@ -46,6 +46,10 @@ func memoryFaults() []memoryFault {
 		{"a kill during a collection", func(r round) { r.crashAt(unix.IN_DELETE, "manifests", "chunks") }},
 		{"a killed child that writes a checkpoint", round.killChild},
 		{"a killed worker whose child writes a checkpoint", round.killParent},
+		{"a full disk", round.fillDisk},
+		{"a reload beside a full disk", round.reloadBesideFullDisk},
+		{"a deploy beside a full disk", round.deployBesideFullDisk},
+		{"a deploy", round.deploy},
 	}
 }
 
@@ -85,9 +89,11 @@ func (r round) replaceMachine() {
 	lost, other := r.victim, r.other(r.victim)
 	r.lan.unplug(lost.name)
 	r.powerOff(lost)
+	system(r.t, "umount", "-l", lost.storeFolder())
 	if err := os.RemoveAll(lost.data); err != nil {
 		r.t.Fatal(err)
 	}
+	lost.mountStore()
 	r.load.awaitProgress()
 	r.insist(other, "cluster", "remove", lost.name)
 	r.lan.plugIn(lost.name)

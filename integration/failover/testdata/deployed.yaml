@@ -1,0 +1,11 @@
+sleep_after: 700ms
+checkpoint_interval: 500ms
+
+pools:
+  - name: sync
+    adapter: tally.py
+    pool_size: 1
+    session_durability: sync
+  - name: async
+    adapter: tally.py
+    pool_size: 2
