@@ -57,9 +57,12 @@ func TestOnlyTheMachinesProgramsReadAConfigurationOfOpenSSL(t *testing.T) {
 	p.write("late.py", `import os; os.environ.setdefault("OPENSSL_CONF", os.path.dirname(__file__) + "/broken.cnf")
 import _hashlib; print(_hashlib.openssl_sha256().name)`)
 	p.write("default.py", `import ctypes; find = ctypes.CDLL("libcrypto.so.3").CONF_get1_default_config_file
-find.restype = ctypes.c_char_p; print(find().decode())`)
+find.restype = ctypes.c_char_p; print("is", find().decode())`)
 	p.run(`snakepit pack app/tools.py --python "$PYTHON"`)
 	const call = `env -u OPENSSL_CONF snakepit call tools.pack shell `
+	if _, err := os.Stat(strings.TrimSpace(p.run(`echo "$PYTHON/conda-meta"`))); err == nil {
+		p.run(call+`script="python -S $PWD/default.py"`, "is /openssl.cnf")
+	}
 	p.run(call+`script='echo "${OPENSSL_CONF-unset}"'`, "unset\n")
 	p.run(call+`script='echo "${OPENSSL_CONF-unset}"' --set start=fork`, "unset\n")
 	p.run(call+`script='echo "is $OPENSSL_CONF"' --set env=OPENSSL_CONF=/dev/null`, "is /dev/null\n")
@@ -68,9 +71,6 @@ find.restype = ctypes.c_char_p; print(find().decode())`)
 		for start in python "python -I" "env -i $own" "$(readlink -f "$own")"; do $start "$PWD/late.py"; done
 		OPENSSL_CONF=broken.cnf python late.py 2>/dev/null || echo "the user's is read"`)
 	p.run(call+`script="sh $PWD/children.sh"`, strings.Repeat("sha256\n", 4)+"the user's is read\n")
-	if _, err := os.Stat(strings.TrimSpace(p.run(`echo "$PYTHON/conda-meta"`))); err == nil {
-		p.run(call+`script="python -S $PWD/default.py"`, "/proc/0/openssl.cnf")
-	}
 }
 
 func TestDeletedCopyIsPutBackForTheNextWorker(t *testing.T) {

@@ -22,9 +22,6 @@ var describeProgram string
 // library that many systems lack, and _dbm can bring Berkeley DB with its copyleft.
 var unneeded = regexp.MustCompile(`^(site-packages|test|ensurepip|config-3[^/]*|idlelib|tkinter|turtle\.py|turtledemo|lib-dynload/(_tkinter|readline|_crypt|_dbm|_test|_ctypes_test|_?xx(test|limited|subtype)).*)$`)
 
-// openSSLFolder matches the text that `openssl version -d` prints.
-var openSSLFolder = regexp.MustCompile(`OPENSSLDIR: "([^"\x00]+)"`)
-
 // interpreter is what describe.py prints. It says what the fields mean.
 type interpreter struct {
 	Version, ABI, Tag                string
@@ -71,32 +68,7 @@ func (d *draft) addPython(ctx context.Context) (err error) {
 	if err := d.checkMovable(); err != nil {
 		return err
 	}
-	if err := d.detachOpenSSL(); err != nil {
-		return err
-	}
 	return d.addData()
-}
-
-// detachOpenSSL takes the folder of OpenSSL's configuration out of the library, into which conda has written
-// it. A Python that is started with -S skips the host's startup module, and would read the file there.
-func (d *draft) detachOpenSSL() error {
-	const nowhere = "/proc/0" // nobody can make it
-	blank := func(library string) (string, error) {
-		found := openSSLFolder.FindStringSubmatch(library)
-		if found == nil || len(found[1]) < len(nowhere) {
-			return library, nil
-		}
-		padding := strings.Repeat("\x00", len(found[1])-len(nowhere))
-		return strings.ReplaceAll(library, found[1]+"\x00", nowhere+padding+"\x00"), nil
-	}
-	for _, name := range d.entries.Names() {
-		if len(d.python.Conda) > 0 && strings.HasPrefix(path.Base(name), "libcrypto.so") {
-			if _, err := d.rewrite(name, blank); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // checkMovable refuses a Python that needs more of its machine than the C library.
