@@ -30,6 +30,7 @@ func TestKnobOrAdapterChoosesTheEditionAndDoctorNamesTheGuesses(t *testing.T) {
 	p := newPlace(t)
 	p.write(t, "silent.py", spiedTool)
 	p.write(t, "stating.py", spiedTool+"snakepit.edition(2)\n")
+	p.write(t, "keyed.py", strings.Replace(spiedTool, "{args} ", "", 1)+"snakepit.edition(2)\n")
 	run := func(command string) outcome {
 		return p.run(t, append(strings.Fields(command), "--set", "python="+program.Python(t))...)
 	}
@@ -40,6 +41,8 @@ func TestKnobOrAdapterChoosesTheEditionAndDoctorNamesTheGuesses(t *testing.T) {
 		"call stating.py greet name=ann":                  second,
 		"call stating.py greet name=ann --set start=fork": second,
 		"call stating.py greet name=ann --set edition=1":  "the adapter states edition 2, but the knob edition is 1",
+		"call keyed.py greet name=ann":                    "write @tool(by_name=True)",
+		"doctor keyed.py":                                 "tool greet: its decorator spy.<locals>.wrapper reads kwargs",
 		"doctor silent.py":                                "tool greet: the code of its decorators decides",
 	} {
 		if o := run(command); !strings.Contains(o.stdout+o.stderr, want) {

@@ -238,7 +238,8 @@ type Description struct {
 	SandboxTargets map[string]string
 	// AwaitsOnOneSlot says that the worker has `async def` tools, and yet runs one call at a time.
 	AwaitsOnOneSlot bool
-	// EditionNotes says where a guess of the Python SDK's edition 1 decides an answer. It needs Spec.Examined.
+	// EditionNotes says where a guess of the Python SDK's edition 1 decides an answer, or where a
+	// decorator may miss an argument under edition 2. It needs Spec.Examined.
 	EditionNotes []string
 }
 

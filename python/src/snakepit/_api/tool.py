@@ -55,6 +55,7 @@ class Definition:
     cache: int = 0
     ttl: float = _MAX_TIMEOUT
     in_place: bool = False
+    by_name: bool | None = None
     origin: Any = field(default=None, compare=False, repr=False)
     """The function below all decorators."""
     is_described: bool = False
@@ -89,6 +90,7 @@ def tool(
     cache: int = 0,
     ttl: float | str | None = None,
     in_place: bool = False,
+    by_name: bool | None = None,
     title: str | None = None,
     read_only: bool = False,
     destructive: bool | None = None,
@@ -111,6 +113,7 @@ def tool(
     cache: int = 0,
     ttl: float | str | None = None,
     in_place: bool = False,
+    by_name: bool | None = None,
     title: str | None = None,
     read_only: bool = False,
     destructive: bool | None = None,
@@ -151,6 +154,9 @@ def tool(
         in_place: its arrays, Arrow tables and ``memoryview`` parameters aren't copied. They are
             read-only, and the tool must copy what it keeps beyond its call. It can't be combined
             with ``batch`` or ``cache``.
+        by_name: its decorators get every argument in ``kwargs``, with the defaults, as under
+            FastAPI. False passes the required ones in ``args``. With None, the decorators' code
+            decides by the rule in "Decorators and overrides".
         title: a name for people, which MCP clients and OpenAPI show.
         read_only: it changes nothing. HTTP callers may then use GET, and MCP clients may run it
             without asking their user.
@@ -174,6 +180,7 @@ def tool(
             cache=_count(definition, "cache", cache, 1_000_000),
             ttl=_MAX_TIMEOUT if ttl is None else _seconds(definition, "ttl", ttl),
             in_place=bool(in_place),
+            by_name=None if by_name is None else bool(by_name),
             origin=origin,
             annotations=_annotations(
                 definition,

@@ -263,7 +263,7 @@ def describe(
 
 def _edition_notes(toolbox: Toolbox) -> list[str]:
     if toolbox.edition != editions.FIRST:
-        return []
+        return [f"tool {t.name}: {t.warning}" for t in toolbox.tools.values() if t.warning]
     from snakepit._tools.inferred.notes import notes_on  # noqa: PLC0415  only for edition 1
 
     return [*editions.notes, *(note for tool in toolbox.tools.values() for note in notes_on(tool))]

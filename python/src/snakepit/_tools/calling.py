@@ -7,9 +7,10 @@ import inspect
 import itertools
 import logging
 from collections.abc import AsyncIterable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from snakepit._api import editions
+from snakepit._api.tool import DefinitionError
 from snakepit._tools.signature import LEFT_OUT
 
 if TYPE_CHECKING:
@@ -17,18 +18,78 @@ if TYPE_CHECKING:
 
     from snakepit._tools.shape import Shape
     from snakepit._tools.signature import Signature
+    from snakepit._tools.wrapperuse import Use
+
+# `snakepit doctor` looks for the first words.
+_ADVICE: Final = (
+    "write @tool(by_name=True) to pass every argument in kwargs, or by_name=False if the decorator "
+    "is right as it is"
+)
 
 _logger: Final = logging.getLogger("snakepit")
 
 
-def adapted(function: Callable[..., Any], shape: Shape, signature: Signature) -> Callable[..., Any]:
+class Passing(NamedTuple):
+    """How a tool's wrappers get its arguments."""
+
+    by_place: tuple[str, ...] = ()
+    has_defaults: bool = False
+    """They also get the default of each argument that the caller has left out."""
+    warning: str = ""
+    """Says which wrapper may miss an argument."""
+
+
+def passing_of(shape: Shape, signature: Signature, *, by_name: bool | None) -> Passing:
+    """Applies a tool's option by_name, or without it the rule of the tool's edition.
+
+    Raises:
+        DefinitionError: by_name is set, and an argument can only be passed by place.
+    """
+    if not shape.is_wrapped:
+        return Passing()
+    only_by_place = (*signature.positional, *shape.by_place)
+    if by_name and only_by_place:
+        msg = (
+            f"tool {signature.name!r}: by_name can't be kept, since the function or a decorator "
+            f"takes {only_by_place[0]!r} only by its place"
+        )
+        raise DefinitionError(msg)
+    if by_name:
+        return Passing(has_defaults=not shape.validates)  # validate_call would check a default
+    by_place = _by_place(shape, signature)
+    placed = (*signature.positional, *by_place)
+    if by_name is not None or editions.infers() or not placed or len(shape.chain) == 1:
+        return Passing(by_place)
+    from snakepit._tools.wrapperuse import uses_of  # noqa: PLC0415  few tools are decorated
+
+    uses = uses_of(shape.chain)
+    looks_up = any(_is_required(name, shape, signature) for use in uses for name in use.looks_up)
+    if looks_up and not only_by_place and not any(use.uses_args for use in uses):
+        return Passing(has_defaults=not any(use.may_fill for use in uses))
+    return Passing(by_place, warning=_warning(uses, placed))
+
+
+def _warning(uses: list[Use], placed: tuple[str, ...]) -> str:
+    for use in uses:
+        if missed := [name for name in placed if name in use.looks_up]:
+            act = f"looks for {missed[0]!r} in kwargs, and gets it in args"
+        elif use.reads_kwargs and not use.uses_args:
+            act = f"reads kwargs, and gets {', '.join(map(repr, placed))} in args"
+        else:
+            continue
+        return f"its decorator {use.name} {act}; {_ADVICE}"
+    return ""
+
+
+def adapted(
+    function: Callable[..., Any], shape: Shape, signature: Signature, by_place: tuple[str, ...]
+) -> Callable[..., Any]:
     """Gives what takes the arguments that a Signature has bound; mostly the function itself."""
     if not shape.is_wrapped:
         returns_chunks = signature.stream and not shape.yields
         return _streaming(function, signature, _report_whole) if returns_chunks else function
     # validate_call knows a parameter only by its alias.
     keys = {name: key for key, name in signature.renamed.items()} if shape.validates else {}
-    by_place = _by_place(shape, signature)
     if signature.leaves_out or by_place or keys:
         function = _rearranging(function, by_place, keys)
     return _streaming(function, signature, _refuse_whole) if signature.stream else function
@@ -36,15 +97,16 @@ def adapted(function: Callable[..., Any], shape: Shape, signature: Signature) ->
 
 def _required_places(shape: Shape, signature: Signature) -> tuple[str, ...]:
     """Gives the parameters that wrappers get by their place under edition 2."""
-    arguments = {signature.renamed.get(key, key): key for key in signature.checkers}
-
-    def is_required(name: str) -> bool:
-        if name in arguments:
-            return arguments[name] in signature.required
-        filled = shape.parameters.get(name)  # a Context, an Input or a resource
-        return filled is not None and filled.default is filled.empty
-
+    is_required = functools.partial(_is_required, shape=shape, signature=signature)
     return tuple(itertools.takewhile(is_required, shape.places))
+
+
+def _is_required(name: str, shape: Shape, signature: Signature) -> bool:
+    arguments = {signature.renamed.get(key, key): key for key in signature.checkers}
+    if name in arguments:
+        return arguments[name] in signature.required
+    filled = shape.parameters.get(name)  # a Context, an Input or a resource
+    return filled is not None and filled.default is filled.empty
 
 
 def _by_place(shape: Shape, signature: Signature) -> tuple[str, ...]:

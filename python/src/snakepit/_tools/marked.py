@@ -9,6 +9,13 @@ Other decorators may stand above or below ``@tool``, and a call runs all of them
 - A wrapper with ``*args, **kwargs`` gets required arguments by place, optional and keyword-only
   ones by name, and none that the caller left out, unless its default is a ``Field``. The schema
   still requires a parameter that has no default, even if a wrapper would fill it.
+- With ``@tool(by_name=True)`` it gets every argument by name, with the defaults, as under FastAPI.
+- A tool gets that by itself if a wrapper looks a required parameter up by its literal name, as in
+  ``kwargs.get("user")``, and every wrapper uses ``args`` only as ``*args`` to the wrapped function.
+  If one of them may fill an argument itself, as by ``kwargs.setdefault``, defaults stay left out.
+- If a wrapper reads ``kwargs`` in another way and never looks at ``args``, or looks up such a name
+  although a wrapper uses ``args``, the log has an error and ``snakepit doctor`` a warning. Both end
+  when the tool states ``by_name``. False keeps the required arguments in ``args``.
 - A wrapper that names its parameters gives the tool those. Below ``@tool`` it needs
   ``functools.wraps``.
 - If the function or a wrapper is ``async def``, all run on the event loop. So a wrapper can't call

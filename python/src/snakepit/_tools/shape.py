@@ -63,6 +63,8 @@ class Shape:
     """The function and its wrappers."""
     hints_of_bases: dict[str, Any] = field(default_factory=dict[str, Any])
     """Those of all overridden methods, since a subclass may take up a parameter again."""
+    chain: tuple[Any, ...] = ()
+    """The layers that a call's arguments pass, the outermost first."""
 
     def reshaped(self, hints: Mapping[str, Any], without: Container[str]) -> Shape:
         """Gives a shape with other hints and fewer parameters."""
@@ -126,6 +128,7 @@ class Shape:
             yields=self.yields or base.yields,
             is_wrapped=True,
             by_place=self.by_place if has_keywords else places,
+            chain=self.chain + base.chain if len(base.functions) > 1 else self.chain,
         )
 
 
@@ -177,6 +180,7 @@ def shape_of(
         places=walk.places,
         inferred=walk.inferred,
         functions=tuple(functions),
+        chain=tuple(chain),
     )
 
 

@@ -67,6 +67,8 @@ class Tool:
     """The parameters that have one value for all calls of a batch."""
     inferred: Wrappers | None = None
     """What edition 1 has read from the code of its wrappers."""
+    warning: str = ""
+    """Says which of its wrappers may miss an argument."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,7 +147,13 @@ def make_tool(
         s = known
     _warn_of_hints(s)
     _check_fit(d, s, options, in_session=any(p.scope == "session" for p in needs.values()))
-    function = calling.adapted(function, shape, s)
+    passing = calling.passing_of(shape, s, by_name=d.by_name)
+    if passing.warning:
+        _logger.error("tool %r: %s", d.name, passing.warning)  # the default log hides warnings
+    if passing.has_defaults and s.leaves_out:
+        shape = replace(shape, left_out=frozenset())
+        s = reading.signature_of(d.name, shape.reshaped(hints, needs))
+    function = calling.adapted(function, shape, s, passing.by_place)
     if needs:
         function = resources.inject(function, needs, is_async=s.is_async)
     if d.batch:
@@ -156,7 +164,7 @@ def make_tool(
     made = Tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
-    made = replace(made, inferred=shape.inferred)
+    made = replace(made, inferred=shape.inferred, warning=passing.warning)
     if d.batch:
         batchhints.warn(d, shape, hints)
         tuple_holds = batchhints.tuple_holds(batchhints.of_items(shape))
