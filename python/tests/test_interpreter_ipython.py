@@ -98,6 +98,12 @@ def test_outputs_beyond_the_limits_are_left_out_and_told(nb):
     assert (list(result.outputs[0]["bundle"]), result.truncated) == (["text/plain"], True)
 
 
+@pytest.mark.parametrize(("letter", "kept"), [("x", 23), ("語", 7)])
+def test_bound_of_all_outputs_counts_bytes(nb, letter, kept):
+    result = nb.run(f"for _ in range(23):\n    display(HTML({letter!r} * (1 << 20)))")
+    assert (len(result.outputs), result.truncated) == (kept, kept < 23)
+
+
 @pytest.mark.parametrize(
     ("code", "kind", "part"),
     [

@@ -31,7 +31,12 @@ class _Bundle:
     name: str
 
     def size(self) -> int:
-        return sum(len(kind) + len(text) for kind, text in self.output.bundle.items())
+        return sum(_bytes_of(kind) + _bytes_of(text) for kind, text in self.output.bundle.items())
+
+
+def _bytes_of(text: str) -> int:
+    """Measures a text in UTF-8, without a copy of a picture's base64."""
+    return len(text) if text.isascii() else len(text.encode())
 
 
 class Sequence:
@@ -40,7 +45,7 @@ class Sequence:
     def __init__(
         self, streams: tuple[Output, Output], room: int, on_clear: Callable[[], None]
     ) -> None:
-        """Takes how many characters all bundles may have."""
+        """Takes how many bytes all bundles may have."""
         self._on_clear = on_clear
         self.has_left_out = False
         self._read = dict.fromkeys(streams, 0)
