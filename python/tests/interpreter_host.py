@@ -32,7 +32,7 @@ class Notebook(Host):
         self.tools["snakepit.state.set"] = self.set_state
 
     def start(self, tool, /, fields=None, **arguments):
-        fields = {"session": "ann", "epoch": self.epoch} | (fields or {})
+        fields = {"session": self.session, "epoch": self.epoch} | (fields or {})
         return self.lane.open(tool, arguments, **fields)
 
     def call(self, tool, /, **arguments):

@@ -38,6 +38,8 @@ class Lineage:
     def __init__(self, kernels: Kernels) -> None:
         """Takes kernels of which the first one has started."""
         self.kernels = kernels
+        self.session = ""
+        """A digest of the session's id."""
         self.news = News()
         self.cells = 0
         """How many cells the variables have seen."""
@@ -181,7 +183,8 @@ class Lineage:
         cause = ""
         for attempt in range(_UNPACK_ATTEMPTS + 1):
             try:
-                with self.kernels.open(messages.Unpack(attempt == _UNPACK_ATTEMPTS)) as exchange:
+                request = messages.Unpack(attempt == _UNPACK_ATTEMPTS, self.session)
+                with self.kernels.open(request) as exchange:
                     return exchange.expect(messages.Unpacked, check, _LONG_PATIENCE)
             except KernelGoneError as e:
                 change = self.kernels.promote()
@@ -210,7 +213,7 @@ class Lineage:
         reader, writer = socket.socketpair()
         with reader:
             try:
-                save = messages.Save(News(), to_kernel=True)
+                save = messages.Save(News(), to_kernel=True, session=self.session)
                 with writer, self.kernels.open(save, writer.fileno()) as exchange:
                     exchange.expect(messages.Ready, _go_on, _LONG_PATIENCE)
             except (KernelGoneError, errors.Error):

@@ -187,6 +187,8 @@ class Save(_Message):
     """Another kernel reads the socket, not the store. Ready then means that all is pickled."""
     holds_calls: bool = False
     """A file has changed during the last checkpoint, so the calls wait for this one."""
+    session: str = ""
+    """A digest of the session's id. Cells of a copy mustn't learn the id itself."""
 
 
 class Read(_Message):
@@ -201,6 +203,8 @@ class Unpack(_Message):
 
     gives_up: bool
     """Earlier attempts have killed too many kernels: name all variables as not kept."""
+    session: str = ""
+    """As for Save. If the checkpoint has another, this session is a copy."""
 
 
 class Proceed(_Message):

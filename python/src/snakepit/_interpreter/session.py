@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import hashlib
 import logging
 import threading
 import time
@@ -123,6 +124,7 @@ class Session:
     ) -> None:
         """Goes on with a checkpoint's variables, or with none."""
         with self._turn(check):
+            self._lineage.session = hashlib.sha256(call.request.session.encode()).hexdigest()
             try:
                 self._load(store, check)
             except KernelGoneError as e:
@@ -152,7 +154,11 @@ class Session:
                 if self._lineage.is_lost:
                     self._give_up_stay()
                     raise errors.make("session_not_found", "the session's interpreter has died")
-                request = messages.Save(self._news_to_save(), holds_calls=self._holds_calls)
+                request = messages.Save(
+                    self._news_to_save(),
+                    holds_calls=self._holds_calls,
+                    session=self._lineage.session,
+                )
                 self._holds_calls = False
                 try:
                     exchange = stack.enter_context(self._kernels.open(request, store.fileno()))

@@ -170,7 +170,8 @@ class _Kernel:
                 self._arrival = checkpoints.read(request, fds[0], self._folder.path)
                 self._folder.changes()
                 self._standby.renew()  # it takes over if the unpickling kills this process
-            case messages.Unpack(gives_up):
+            case messages.Unpack(gives_up, session):
+                self._workspace.session = session
                 return self._unpack(gives_up=gives_up)
         return messages.Done()
 
@@ -197,6 +198,7 @@ class _Kernel:
             request.news.has_ended_background = True  # for the kernel that loads this checkpoint
         if self._workspace.has_tasks():
             request.news.add(messages.News(explanations=[_ENDED_TASKS]))
+        self._workspace.session = request.session
         self._workspace.note_settings()
         pid = processes.fork_group()
         if pid == 0:

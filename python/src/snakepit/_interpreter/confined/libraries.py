@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from snakepit._api import editions
-from snakepit._interpreter.confined import homes, moduleobjects, settings
+from snakepit._interpreter.confined import homes, moduleobjects, seeds, settings
 
 _VARIABLES: Final = {
     # Arrow's own allocator reserves 1 GiB of limit_memory, and takes huge pages for small tables.
@@ -54,6 +54,7 @@ def prepare_kernel() -> None:
     _move_cache_of_tex()
     if "numpy.random" in sys.modules:  # each kernel of a session would draw the same numbers
         sys.modules["numpy.random"].seed()
+    seeds.watch_all()
     try:
         os.close(os.open("/proc/self/maps", os.O_RDONLY))
     except OSError:  # Landlock shows only the supervisor's own folder
@@ -76,6 +77,7 @@ def _set_up(name: str) -> None:
         elif name == "altair" and not editions.infers():
             _add_vega_to_html(vars(module)["renderers"])
     settings.note_defaults(name)
+    seeds.watch(name)
 
 
 def _add_vega_to_html(renderers: Any) -> None:

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from typing_extensions import override
 
-from snakepit._interpreter.confined import caveats, extras, homes, reducers, settings
+from snakepit._interpreter.confined import caveats, extras, homes, reducers, seeds, settings
 from snakepit._interpreter.confined.blame import FATAL
 from snakepit._interpreter.confined.workspace import Surroundings  # noqa: TC001  for msgspec
 from snakepit._interpreter.messages import News
@@ -62,6 +62,9 @@ class _Header(msgspec.Struct):
     surroundings: Surroundings
     settings: list[tuple[str, str, bytes]] | None = None
     """Each has a key's two parts and a pickle. Earlier releases write none, and skip them."""
+    unseeded: list[str] = []
+    """The random generators that another session, which is a copy, seeds anew."""
+    session: str = ""
 
 
 @dataclass(slots=True)
@@ -100,7 +103,10 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
     if "duckdb" in workspace.imports:
         news.add(News(explanations=[caveats.DEFAULT_CONNECTION]))
     names = [cut(name, 256) for name in items]
-    packed.header = msgspec.msgpack.encode(_Header(news, names, workspace.surroundings(), pickled))
+    header = _Header(
+        news, names, workspace.surroundings(), pickled, workspace.unseeded, workspace.session
+    )
+    packed.header = msgspec.msgpack.encode(header)
     return packed
 
 
@@ -202,6 +208,7 @@ def unpack(
             in_order = {name: items[name] for name in header.names if name in items}
             workspace.namespace.update(in_order | items)
             _restore_settings(header, workspace, blame, before_imports=False)
+            seeds.forget(header.unseeded, renew=header.session != workspace.session)
     if gives_up or header.settings is None:
         header.news.add(News(explanations=[caveats.NO_SETTINGS]))
     loaded = {cut(name, 256) for name in items}

@@ -5,6 +5,11 @@ print options and ``seterr``; the options of pandas and scikit-learn; matplotlib
 named colours and inline formats; plotly's default template; IPython's ``ast_node_interactivity``;
 the filters of ``warnings``; and the changes to ``os.environ``. Whatever else a module holds is as
 a new import makes it.
+
+In a copy of the session, each of the three generators that nobody has seeded is seeded anew. Each
+seed or state that a cell or a library sets counts, but ``random.seed()`` and
+``numpy.random.seed()`` without a number undo that. For torch, ``initial_seed()`` must have changed
+in a cell. A copy that gets the id under which its checkpoint was written counts as that session.
 """
 
 from __future__ import annotations

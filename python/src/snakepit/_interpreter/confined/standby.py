@@ -21,6 +21,7 @@ from snakepit._interpreter.confined import (
     openfiles,
     processes,
     reserve,
+    seeds,
     supervisor,
     takeover,
 )
@@ -114,7 +115,7 @@ class Standby:
         unread = openfiles.unread()
         ours, theirs = socket.socketpair()
         with ours, theirs:
-            state = random.getstate()
+            state, unseeded = random.getstate(), seeds.unseeded()
             pid = processes.fork_group()
             if pid == 0:
                 ours.close()
@@ -124,6 +125,7 @@ class Standby:
                 )
                 self.takeover.notes += takeover.notes_on_pipes(unread)
                 random.setstate(state)  # Python seeds it anew in each fork
+                seeds.forget(unseeded)
                 return
             self._time_of_threads = background.time_of_other_threads()[1]
             needed = moment.has_python_threads or self.duck_threads.has_failed

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from snakepit import errors
-from snakepit._interpreter.confined import homes, paths, settings
+from snakepit._interpreter.confined import homes, paths, seeds, settings
 from snakepit._interpreter.confined.homes import Home
 from snakepit._interpreter.messages import MAX_LISTED
 from snakepit._interpreter.plain import cut
@@ -79,6 +79,10 @@ class Workspace:
         self.context = contextvars.copy_context()
         """The cells' context variables, in which decimal and numpy keep their settings."""
         self.settings: dict[settings.Key, Any] = {}
+        self.unseeded: list[str] = []
+        """The random generators among the settings that nobody has seeded."""
+        self.session = ""
+        """Stands for the session's id while a checkpoint is written or unpacked."""
         """As note_settings has found them."""
         self._loop: asyncio.AbstractEventLoop | None = None
         self._sources: dict[str, str] = {}
@@ -120,6 +124,7 @@ class Workspace:
     def note_settings(self) -> None:
         """Comes before the fork of a checkpoint's writer, in which Python seeds random anew."""
         self.settings = self.context.run(settings.changed)
+        self.unseeded = seeds.unseeded()
 
     def listing(self) -> list[Variable]:
         """Describes the variables, and runs none of the cells' code for that."""
