@@ -169,6 +169,7 @@ type Settings struct {
 	SandboxRead       []string
 	SandboxPreload    []string
 	SandboxNamespaces string
+	SandboxHostPaths  bool
 	SandboxCPUTime    time.Duration
 	SandboxFileSize   int64
 	SandboxFolderSize int64

@@ -30,6 +30,7 @@ func addSandbox(pc *host.PoolConfig, p config.Pool) error {
 		return err
 	}
 	code := confineCommand(&pc.Command)
+	isInterpreter := k.Adapter == "builtin:interpreter"
 	pc.Settings.Sandbox = sandbox.Policy{
 		Read: read, Code: code, Preload: k.SandboxPreload, Namespaces: k.SandboxNamespaces,
 		Memory: pc.Settings.Limits.Memory, Processes: pc.Settings.Limits.Processes, OpenFiles: pc.Settings.Limits.OpenFiles,
@@ -37,7 +38,8 @@ func addSandbox(pc *host.PoolConfig, p config.Pool) error {
 		FileSize:   unbounded(k.SandboxFileSize, config.Unlimited, 0),
 		FolderSize: unbounded(k.SandboxFolderSize, config.Unlimited, 0),
 		Output:     unbounded(k.SandboxOutput, config.Unlimited, 0),
-		Supervised: k.Adapter == "builtin:interpreter",
+		Supervised: isInterpreter,
+		HostPaths:  isInterpreter && k.SandboxHostPaths,
 	}.String()
 	return nil
 }
