@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -22,6 +23,22 @@ def spy(function):
 @snakepit.tool
 @spy
 def greet(name: str, lang: str = "en") -> str: ...
+`
+
+const forgetfulTool = `from pathlib import Path
+import snakepit
+
+snakepit.edition(2)
+words = Path("words").read_text().split() if Path("words").exists() else []
+
+@snakepit.tool
+def add(ctx: snakepit.Context, word: str) -> None:
+    words.append(word)
+    (ctx.session.folder / "words").write_text(" ".join(words))
+
+@snakepit.tool
+def show(ctx: snakepit.Context) -> str:
+    return (ctx.session.folder / "words").read_text()
 `
 
 func TestKnobOrAdapterChoosesTheEditionAndDoctorNamesTheGuesses(t *testing.T) {
@@ -51,5 +68,27 @@ func TestKnobOrAdapterChoosesTheEditionAndDoctorNamesTheGuesses(t *testing.T) {
 	}
 	if o := run("doctor stating.py"); strings.Contains(o.stdout, "edition") || !strings.Contains(o.stdout, "is imported") {
 		t.Errorf("under edition 2: %+v", o)
+	}
+}
+
+func TestFileThatTheImportHasLookedForIsNotReplacedUnread(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, start := range []string{"exec", "fork"} {
+		t.Run(start, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			p.write(t, "words.py", forgetfulTool)
+			data := "--data-dir=" + filepath.Join(p.dir, "data")
+			p.serve(t, filepath.Join(p.dir, "words.py"), data, "--set", "worker_per_session=true", "--set", "start="+start)
+			p.must(t, "call", data, "add", "word=first", "--session", "ann")
+			p.must(t, "sessions", "copy", data, "ann", "bob")
+			if o := p.run(t, "call", data, "add", "word=second", "--session", "bob"); !strings.Contains(o.stderr, "'words' unread") {
+				t.Errorf("the call that replaces the file: %+v", o)
+			}
+			if got := p.must(t, "call", data, "show", "--session", "bob"); strings.TrimSpace(got) != "first" {
+				t.Errorf("the file has %q", got)
+			}
+		})
 	}
 }

@@ -413,3 +413,61 @@ def test_adapter_that_states_its_edition_is_not_watched_in_its_setup(session):
 def test_edition_1_notes_the_files_that_setup_has_asked_for(session, name, notes):
     found = session.start(PROGRAMS[name][0], edition="").plain("snakepit._api.editions.notes")
     assert ["'log'" in note and "edition 2" in note for note in found] == [True] * notes
+
+
+IMPORT_LOADS = "TODO = Path('todo').read_text() if Path('todo').exists() else ''"
+KEPT = "__import__('subprocess').getoutput('cat todo')"  # the worker sees no read by a program
+
+
+def wake_with_todo(session, top=IMPORT_LOADS, setup="pass", **options):
+    session.start(top=top, **options).run("Path('todo').write_text('first')")
+    return session.wake(setup, top=top, **options)
+
+
+@pytest.mark.parametrize(
+    "top",
+    [
+        IMPORT_LOADS,
+        "try: open('todo')\nexcept OSError: snakepit.edition(2)",
+        "os.path.isfile(os.path.abspath('todo')) or Path('todo').write_text('[]')",
+        "@snakepit.preload\ndef todo() -> Path: return Path('todo').exists()",
+    ],
+)
+def test_file_that_the_import_has_looked_for_is_not_replaced_unread(session, top):
+    host = wake_with_todo(session, top, edition="" if "edition" in top else "2")
+    host.save()  # a checkpoint's read isn't the adapter's
+    host.plain("open('todo', 'a').write('+') and Path('new').write_text('')")
+    for code in [
+        "Path('todo').write_text('')",
+        "open(os.path.abspath('todo'), 'w+b')",
+        "os.open('todo', os.O_WRONLY)",
+        "os.replace('new', './todo')",
+        "os.truncate('todo', 0)",
+        "__import__('shutil').copy('new', 'todo')",
+    ]:
+        error = host.end(host.start("run", code=code)).error
+        assert "'todo'" in error.message, code
+        assert "setup" in error.hint
+    assert host.plain(KEPT) == "first+"
+    host.run("Path('todo').write_text(Path('todo').read_text() + 'second')")
+    assert host.plain(KEPT) == "first+second"
+
+
+@pytest.mark.parametrize(
+    ("top", "setup"),
+    [
+        (IMPORT_LOADS, "self.todo = Path('todo').read_text()"),
+        (IMPORT_LOADS, "Path('todo').write_text(Path('todo').read_text() + '!')"),
+        ("Path('other').exists(), Path('todo').resolve(), open('todo', 'a').close()", "pass"),
+        ("Path('todo').exists() or Path('todo').write_text('first')", "pass"),
+    ],
+)
+def test_file_that_the_adapter_knows_or_never_asked_for_can_be_replaced(session, top, setup):
+    host = wake_with_todo(session, top, setup)
+    host.run("Path('todo').write_text('second')")
+    assert host.plain(KEPT) == "second"
+
+
+def test_setup_may_still_write_over_a_file_that_the_import_has_looked_for(session):
+    host = wake_with_todo(session, setup="Path('todo').write_text('')")
+    assert host.plain(KEPT) == "first"

@@ -143,6 +143,13 @@ def import_ahead() -> None:
         import_module(name)
 
 
+def noting_lookups(folder: Path | None) -> contextlib.AbstractContextManager[None]:
+    """Notes the session's files that code asks for too early. A forkserver has no folder."""
+    from snakepit._sessions.lookups import Lookups  # noqa: PLC0415  other pools start without it
+
+    return Lookups().watch(folder)
+
+
 def raise_oom_score() -> None:
     """Makes the kernel kill this process and its children before any host when memory runs out."""
     score = Path("/proc/self/oom_score_adj")
@@ -228,9 +235,10 @@ class _Worker:
 
     @contextlib.contextmanager
     def _watching_reads(self, target: str, folder: Path | None) -> Iterator[None]:
-        """Watches unless another edition than 1 is known. An import may yet state one."""
+        """Watches for edition 1 too, unless another is known. An import may yet state one."""
         if folder is None or _known_edition() != editions.FIRST:
-            yield
+            with noting_lookups(folder) if folder else contextlib.nullcontext():
+                yield
             return
         from snakepit._tools.inferred.setupreads import SetupReads  # noqa: PLC0415  on demand
 
@@ -251,7 +259,8 @@ class _Worker:
         with threads.noting():
             deferred = self._deferred = _adapter.Deferred(collect, self._loop)
         if _adapter.has_setup(deferred.toolbox):
-            deferred.toolbox.resources.preload()
+            with noting_lookups(folder):
+                deferred.toolbox.resources.preload()
             self._late_setup = LateSetup(
                 folder,
                 deferred,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import sys
 import threading
 import time
 from dataclasses import dataclass
@@ -28,6 +29,7 @@ from snakepit._sessions.memory.reclaimer import Reclaimer
 from snakepit._sessions.memory.setupfiles import SetupFiles
 from snakepit._sessions.memory.stay import Stay
 from snakepit._sessions.memory.store import Connection
+from snakepit._sessions.memory.unreadfiles import UnreadFiles
 from snakepit._tools import hooks
 from snakepit._tools.toolbox import hook_tool
 
@@ -81,8 +83,9 @@ class _Turn:
 class _Rereader:
     """Reads one checkpoint several times. A ticket serves once."""
 
-    def __init__(self, call: Call, opened: _Opened) -> None:
+    def __init__(self, call: Call, opened: _Opened, on_files: Callable[[], None]) -> None:
         self._call, self._manifest = call, opened.manifest
+        self._on_files = on_files
         self._unread: _Opened | None = opened
 
     def read(self, restore: Restore) -> Image:
@@ -92,7 +95,9 @@ class _Rereader:
             raise errors.ConflictError("the session has got another checkpoint meanwhile")
         with Connection(self._call.check_running) as store:
             store.open(opened.socket or "", opened.ticket)
-            return store.read(own_folder(), restore)
+            image = store.read(own_folder(), restore)
+        self._on_files()
+        return image
 
 
 class Memories:
@@ -105,12 +110,13 @@ class Memories:
         adapter: object | None,
         loop: ToolLoop,
         *,
-        reads: Reads | None,
-        late: LateSetup | None,
+        reads: Reads | None = None,
+        late: LateSetup | None = None,
     ) -> None:
         """Takes the table that the fast path reads, and what on_memory_migrate needs.
 
         A worker whose session has a folder gives reads under edition 1, and late under edition 2.
+        A running worker of an earlier release, whose SDK was updated on disk, may give neither.
         """
         self.stays = stays
         self.load_tool = hook_tool(hooks.LOAD, self._run_load_hook, is_async=False)
@@ -123,7 +129,8 @@ class Memories:
         self._kept = kept
         self._loop = loop
         self._reclaimer = Reclaimer()
-        self._setup_files = SetupFiles(reads)
+        self._setup_files = SetupFiles(reads or _reads_of_earlier_release())
+        self._unread_files = UnreadFiles()
         self._late_setup = late
         self._lock = threading.Lock()  # for changes of stays
         self._turns: dict[str, _Turn] = {}
@@ -250,13 +257,7 @@ class Memories:
         if not opened.ticket:
             self._setup_files.forget()
             return Stay(opened.stay, loss=loss, folder=self.folder_of(call.request.session))
-        # A tool that asks for the memory runs on the adapter, which therefore can't be closed.
-        if self._late_setup is not None and call.tool is self.load_tool:
-            image = self._late_setup.read(call, _Rereader(call, opened).read)
-        else:
-            self._setup_files.note(own_folder())
-            image = self.read(opened.socket or "", opened.ticket, call.check_running)
-            self._setup_files.check()
+        image = self._restore(call, opened, opened.ticket)
         variables = contextvars.copy_context()
         variables.run(_loading.set, call.request.session)
         memory = variables.run(self._migration.unpickle, image, call)
@@ -267,6 +268,25 @@ class Memories:
         if self._has_restore_hook and image.saved and image.saved.session == call.request.session:
             stay.saved = image.saved
         return stay
+
+    def _restore(self, call: Call, opened: _Opened, ticket: bytes) -> Image:
+        unread = self._unread_files
+        unread.before_restore(own_folder() if self.edition > editions.FIRST else None)
+        # A tool that asks for the memory runs on the adapter, which therefore can't be closed.
+        if self._late_setup is not None and call.tool is self.load_tool:
+            image = self._late_setup.read(call, _Rereader(call, opened, unread.watch).read)
+        else:
+            self._setup_files.note(own_folder())
+            image = self.read(opened.socket or "", ticket, call.check_running)
+            self._setup_files.check()
+            unread.watch()
+        unread.protect()
+        return image
+
+
+def _reads_of_earlier_release() -> Reads | None:
+    """Only a worker of such a release has imported this module."""
+    return getattr(sys.modules.get("snakepit._sessions.setupreads"), "of_worker", None)
 
 
 def running_call() -> Call | None:

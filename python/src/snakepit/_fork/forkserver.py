@@ -147,8 +147,9 @@ def _find(target: str, arguments: dict[str, str]) -> object:
             _prepare_sandbox(sandbox)
         if _worker.own_sandbox() is not None:
             return _UNTRUSTED
-        found = _target.find(target)
-        _adapter.preload(found, arguments, _target.edition_of_worker(found))
+        with _noting_lookups(target):
+            found = _target.find(target)
+            _adapter.preload(found, arguments, _target.edition_of_worker(found))
         if target == _target.INTERPRETER:
             from snakepit._interpreter import launch  # noqa: PLC0415  other pools start without it
 
@@ -157,6 +158,13 @@ def _find(target: str, arguments: dict[str, str]) -> object:
     except BaseException as e:  # noqa: BLE001  an adapter may call sys.exit
         return _Failure(e)
     return found
+
+
+def _noting_lookups(target: str) -> AbstractContextManager[None]:
+    has_folders = os.environ.get("SNAKEPIT_WORKER_PER_SESSION") and target != _target.INTERPRETER
+    if has_folders and editions.of_pool() != editions.FIRST:
+        return _worker.noting_lookups(None)
+    return contextlib.nullcontext()
 
 
 def _prepare_sandbox(sandbox: Policy) -> None:
