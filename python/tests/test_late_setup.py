@@ -415,7 +415,7 @@ def test_edition_1_notes_the_files_that_setup_has_asked_for(session, name, notes
     assert ["'log'" in note and "edition 2" in note for note in found] == [True] * notes
 
 
-IMPORT_LOADS = "TODO = Path('todo').read_text() if Path('todo').exists() else ''"
+IMPORT_LOADS = "LOADED = Path('todo').read_text() if Path('todo').exists() else ''"
 KEPT = "__import__('subprocess').getoutput('cat todo')"  # the worker sees no read by a program
 
 
