@@ -18,7 +18,6 @@ def run(ctx: snakepit.Context, code: str):
 """
 LATE = [
     "snakepit._api.run",
-    "snakepit._telemetry.opentelemetry",
     "snakepit._tools.elixir.serving",
     "snakepit.mcp",
     "snakepit.subprocess",
