@@ -17,7 +17,7 @@ Other decorators may stand above or below ``@tool``, and a call runs all of them
   although a wrapper uses ``args``, the log has an error and ``snakepit doctor`` a warning. Both end
   when the tool states ``by_name``. False keeps the required arguments in ``args``.
 - A wrapper that names its parameters gives the tool those. Below ``@tool`` it needs
-  ``functools.wraps``.
+  ``functools.wraps``. Its own call decides how the wrappers below it get those arguments.
 - If the function or a wrapper is ``async def``, all run on the event loop. So a wrapper can't call
   ``asyncio.run``.
 
