@@ -1,4 +1,4 @@
-"""Uses the parts of the SDK that a worker imports at their first use. It runs with every release."""
+"""Uses what a worker imports at its first use. It runs with the SDK of every release."""
 
 import os
 
