@@ -39,7 +39,8 @@ func (h *Host) keepMemoryOfLostLog() {
 	}
 }
 
-// openMemory makes the store, and gives it to the engine. The store touches nothing before it's used.
+// openMemory makes the store, which touches nothing before it's used. It takes copies from now on: a new member may
+// need minutes to build its code, and the only other node may need it for each second copy.
 func (h *Host) openMemory() {
 	cfg := memorystore.Config{
 		Dir: h.dirs.Memory(), Prepare: h.dirs.PrepareMemory,
@@ -56,7 +57,6 @@ func (h *Host) openMemory() {
 	}
 	h.memory.store = memorystore.New(cfg)
 	h.memory.server.Bind(h.memory.store)
-	h.engine.UseMemoryStore(h.memory.store)
 	if h.node != nil {
 		h.node.UseMemoryStore(h.memory.store)
 	}

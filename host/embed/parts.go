@@ -45,6 +45,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 		return err
 	}
 	h.keepMemoryOfLostLog()
+	h.openMemory()
 	h.openTokens()
 	if err := h.openDeploys(ctx); err != nil {
 		return err
@@ -57,7 +58,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 	if h.inherited != nil {
 		h.engine.TakeDeparted(h.inherited.TakeSessions())
 	}
-	h.openMemory()
+	h.engine.UseMemoryStore(h.memory.store)
 	h.attachPort()
 	h.caller = h.newCaller()
 	if h.node != nil {

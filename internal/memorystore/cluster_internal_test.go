@@ -346,3 +346,17 @@ func TestNodeRefusesMalformedRequests(t *testing.T) {
 	_, err = new(Server).Check(t.Context(), &snakepitv1.MemoryCheckRequest{Manifest: stored.Manifest[:]})
 	wantReason(t, errdefs.FromStatus(err), errdefs.HostUnreachable, "still starting")
 }
+
+func TestSecondCopyWaitsForANodeThatIsStarting(t *testing.T) {
+	n, a, b, c := newNetwork(t)
+	c.leave()
+	b.setFault(func(context.Context) error {
+		if b.requests.Load() > 2 {
+			return nil
+		}
+		_, err := new(Server).bound()
+		return err
+	})
+	a.save("ann", dict("a"))
+	n.wantNodes("ann", "a", "b")
+}

@@ -152,6 +152,8 @@ type failure struct {
 // mayPass reports whether the node may give another answer later.
 func (f failure) mayPass() bool { return errdefs.ReasonOf(f.err) != errdefs.NotFound }
 
+func (f failure) isStarting() bool { return errdefs.Of(f.err).Message == errStarting.Error() }
+
 type failures []failure
 
 // String lists the nodes with their reasons.

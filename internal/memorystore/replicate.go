@@ -8,14 +8,20 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// pieceSize is how many bytes of a manifest go into one message.
-const pieceSize = 1 << 20
+const (
+	// pieceSize is how many bytes of a manifest go into one message.
+	pieceSize = 1 << 20
+	// startWait is how long a checkpoint waits for a member whose store isn't open yet, if no other node takes its copy.
+	startWait = 30 * time.Second
+)
 
 // Replicate implements [checkpoint.Store].
 func (s *Store) Replicate(ctx context.Context, manifest checkpoint.Hash, of checkpoint.Row) ([]string, error) {
@@ -39,10 +45,18 @@ func (s *Store) ReplicateFrom(ctx context.Context, node string, manifest checkpo
 	}
 	c.skipsBroken = true
 	err := c.complete(ctx)
+	for until := time.Now().Add(startWait); c.awaitsStart(err) && time.Now().Before(until) && sleep.For(ctx, watchEvery); {
+		err = c.complete(ctx)
+	}
 	if len(c.holders) >= checkpoint.MinCopies {
 		err = nil // The census shows the copies that are missing, and repair makes them.
 	}
 	return idsOf(c.holders), err
+}
+
+// awaitsStart reports whether the second copy has failed with err, and a node that is starting will soon take it.
+func (c *copies) awaitsStart(err error) bool {
+	return len(c.holders) < checkpoint.MinCopies && errors.Is(err, errStarting)
 }
 
 // targets lists the other nodes that should get a further copy of a row's checkpoint, best first. Among equal
@@ -108,6 +122,9 @@ func (s *Store) openSource(ctx context.Context, h hash, nodes []string) (source,
 func noCopy(failed failures) error {
 	e := errdefs.New(errdefs.HostUnreachable, "no other node takes a copy of the checkpoint: %s", cmp.Or(failed.String(), "none is known"))
 	e.Hint = "`snakepit cluster status` says which nodes don't answer, and what to do"
+	if slices.ContainsFunc(failed, failure.isStarting) {
+		e = e.Because(errStarting)
+	}
 	for _, f := range failed {
 		cause := errdefs.Of(f.err)
 		if cause.Reason == errdefs.DiskFull || cause.Reason == errdefs.VersionMismatch || cause.Reason == errdefs.NotFound {

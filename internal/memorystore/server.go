@@ -12,6 +12,9 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
+// errStarting has the text by which a node of any release says that its store isn't open yet.
+var errStarting = errors.New("the host is still starting")
+
 // Server answers other nodes. A node's port opens before its store exists, so the zero value refuses
 // all requests until Bind.
 type Server struct {
@@ -27,7 +30,7 @@ func (v *Server) bound() (*Store, error) {
 	if s := v.store.Load(); s != nil {
 		return s, nil
 	}
-	return nil, errdefs.New(errdefs.HostUnreachable, "the host is still starting")
+	return nil, errdefs.New(errdefs.HostUnreachable, "%v", errStarting)
 }
 
 // find returns the store, if it may have the file that a request names.
