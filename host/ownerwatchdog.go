@@ -28,6 +28,7 @@ type ownerWatchdog struct {
 	routes  *routes
 	session driver.SessionID
 	node    string
+	sentAt  time.Time
 	cancel  context.CancelCauseFunc
 	started atomic.Bool
 	over    atomic.Bool
@@ -40,7 +41,7 @@ func (r *routes) watchOwner(ctx context.Context, cancel context.CancelCauseFunc,
 	if id == "" || node == "" {
 		return nil
 	}
-	w := &ownerWatchdog{routes: r, session: id, node: node, cancel: cancel}
+	w := &ownerWatchdog{routes: r, session: id, node: node, sentAt: time.Now(), cancel: cancel}
 	w.timer = time.AfterFunc(time.Hour, func() { w.check(ctx) })
 	w.timer.Reset(ownerCheckInterval) // timer is set before check can run
 	return w
@@ -75,6 +76,7 @@ func (w *ownerWatchdog) isLost(ctx context.Context) bool {
 }
 
 // checkCut fails if the call was sent into a cut network. It doesn't wait for a probe, which would delay isLost.
+// Its error lacks the cause calls.ErrCutOff, so a call that may be sent again goes through a third node.
 func (w *ownerWatchdog) checkCut(ctx context.Context) error {
 	peers := w.routes.peersCan.Reacher
 	if peers == nil || w.started.Load() {
@@ -82,13 +84,13 @@ func (w *ownerWatchdog) checkCut(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupPauseFirst)
 	defer cancel()
-	err := peers.Reach(ctx, w.node)
+	err := peers.Reach(calls.AboutRequestSentAt(ctx, w.sentAt), w.node)
 	if !errors.Is(err, calls.ErrCutOff) {
 		return nil
 	}
 	e := *errdefs.Of(err)
 	e.MayHaveRun = true
-	return &e
+	return e.Because(nil)
 }
 
 // reaches reports whether another node answers, as far as the peers can tell.

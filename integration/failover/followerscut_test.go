@@ -12,7 +12,6 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // These programs call the session ann at the address in their first argument.
@@ -39,7 +38,7 @@ func (s *site) runIn(name string, argv ...string) string {
 	return string(out)
 }
 
-func TestFollowerThatIsCutFromTheOwnerSendsCallersToOtherNodes(t *testing.T) {
+func TestFollowerThatIsCutFromTheOwnerCallsThroughAThirdNode(t *testing.T) {
 	slow.System(t)
 	const web, keepalive = "127.0.0.1:9568", 12 * time.Second
 	s := newSite(t)
@@ -61,16 +60,15 @@ func TestFollowerThatIsCutFromTheOwnerSendsCallersToOtherNodes(t *testing.T) {
 
 	s.lan.cut(owner.name, entry.name)
 	s.eventually("the cut in the status", func() bool { return strings.Contains(leader.tool("cluster", "status"), entry.name+" can't reach") })
-	for range 2 {
-		got := post("refused")
-		if !strings.HasPrefix(got, "503 ") || !strings.Contains(got, "try another node") || strings.Contains(got, `"may_have_run":true`) {
-			t.Fatalf("got %s, want 503 for a call that hasn't run", got)
-		}
-		t.Log(got)
+	first := post("relayed")
+	again := post("relayed")
+	t.Log(first, again)
+	_, result, _ := strings.Cut(first, " s ")
+	if !strings.HasPrefix(first, "200 ") || !strings.Contains(result, owner.name) || !strings.HasSuffix(again, result) {
+		t.Fatalf("got %s and %s, want the same answer of %s twice", first, again, owner.name)
 	}
-	if _, err := entry.try("sessions", "close", "ann"); err == nil || !strings.Contains(err.Error(), "try another node") {
-		t.Errorf("the close gives %v, want the advice to try another node", err)
-	}
+	entry.tool("sessions", "copy", "ann", "twin")
+	entry.tool("sessions", "close", "twin")
 	for _, got := range []string{ // Both clients learn of the other nodes from entry.
 		s.runIn("client", binary, "call", "add", "n=3", "--session", "ann", "--host", entry.addr, "--set", "tls_dir="+tls),
 		s.runIn("client", python, "-c", pythonCaller, entry.addr, tls),
@@ -81,9 +79,7 @@ func TestFollowerThatIsCutFromTheOwnerSendsCallersToOtherNodes(t *testing.T) {
 	}
 
 	s.lan.mend(owner.name, entry.name)
-	s.eventually("an answer to the refused call", func() bool {
-		return strings.HasPrefix(post("refused"), "200 ")
-	})
+	s.eventually("the end of the cut", func() bool { return !strings.Contains(leader.tool("cluster", "status"), "can't reach") })
 
 	// The call is sent over a connection that was good a moment ago, and whose end TCP shows only much later.
 	c := s.clients()[slices.Index(s.nodes, entry)]
@@ -97,8 +93,8 @@ func TestFollowerThatIsCutFromTheOwnerSendsCallersToOtherNodes(t *testing.T) {
 	began := time.Now()
 	err := add()
 	t.Logf("after %s: %v", time.Since(began), err)
-	if errdefs.ReasonOf(err) != errdefs.HostUnreachable || time.Since(began) >= keepalive {
-		t.Error("want host_unreachable before the connection breaks")
+	if err != nil || time.Since(began) >= keepalive {
+		t.Error("want an answer before the connection breaks")
 	}
 	s.lan.mend(owner.name, entry.name)
 	s.end()

@@ -24,6 +24,19 @@ func Refused(err error) bool {
 // ErrCutOff is the cause of a host_unreachable for a node that is up, so that only another node can reach it.
 var ErrCutOff = errors.New("the network between two nodes is cut")
 
+type sentAtKey struct{}
+
+// AboutRequestSentAt makes ctx ask whether a node is reached on the way that a request has taken at that time.
+func AboutRequestSentAt(ctx context.Context, at time.Time) context.Context {
+	return context.WithValue(ctx, sentAtKey{}, at)
+}
+
+// WasSentBefore reports whether ctx asks about a request that was sent before t.
+func WasSentBefore(ctx context.Context, t time.Time) bool {
+	at, isSet := ctx.Value(sentAtKey{}).(time.Time)
+	return isSet && at.Before(t)
+}
+
 // OwnerChanged reports whether err says that the call's session has moved, or that its node is gone.
 func OwnerChanged(err error) bool {
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest say nothing about where to go

@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/host/internal/relay"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/calls"
@@ -24,12 +25,13 @@ const (
 	// cutAfter is for how long a node must renew its lease without answering this node. A node that has started
 	// or stalled is connected again in less time.
 	cutAfter = time.Second
-	// leaderWait bounds a question to the leader.
+	// leaderWait bounds a question to the leader, or to a node that may relay.
 	leaderWait = 500 * time.Millisecond
 )
 
 // cuts finds the nodes that this node can't reach although they keep renewing their leases. No failover will end
-// the wait for such a node, so calls don't wait for it. A node that is dead, stalls or restarts renews nothing.
+// the wait for such a node, so calls go through a third node, or fail at once. A node that is dead, stalls or restarts
+// renews nothing.
 type cuts struct {
 	view   rpc.ClusterView
 	timing string
@@ -37,19 +39,24 @@ type cuts struct {
 
 	suspects chan string // the ids of nodes that a call hasn't reached
 	watched  sync.Map    // the set of the ids for which watch runs
-	found    sync.Map    // the id of each node that is cut off, to its label
+	found    sync.Map    // the id of each node that is cut off, to its cut
+}
+
+// cut describes a node that is cut off.
+type cut struct {
+	label   string
+	foundAt time.Time
+	via     string // the id of a node that relays to it; empty: none does
 }
 
 func newCuts(view rpc.ClusterView, timing string, log hclog.Logger) *cuts {
 	return &cuts{view: view, timing: timing, log: log, suspects: make(chan string, fsm.MaxNodes)}
 }
 
-// dial is the view's Dial, but fails at once with calls.ErrCutOff for a node that is cut off.
+// dial is the view's Dial, unless the node is cut off.
 func (c *cuts) dial(ctx context.Context, id string) (grpc.ClientConnInterface, error) {
-	if label, isCut := c.found.Load(id); isCut {
-		e := errdefs.New(errdefs.HostUnreachable, "this node can't reach node %s, which is up", label)
-		e.Hint = "try another node; `snakepit cluster status` shows which nodes can't reach each other"
-		return nil, e.Because(calls.ErrCutOff)
+	if found, isCut := c.cutOf(id); isCut {
+		return c.dialAround(ctx, id, found)
 	}
 	conn, err := c.view.Dial(ctx, id)
 	if errdefs.ReasonOf(err) == errdefs.HostUnreachable {
@@ -59,6 +66,28 @@ func (c *cuts) dial(ctx context.Context, id string) (grpc.ClientConnInterface, e
 		}
 	}
 	return conn, err
+}
+
+func (c *cuts) cutOf(id string) (_ cut, isCut bool) {
+	value, _ := c.found.Load(id)
+	found, isCut := value.(cut)
+	return found, isCut
+}
+
+// dialAround fails with calls.ErrCutOff if no node relays, or if ctx asks about a request that was sent into the cut.
+func (c *cuts) dialAround(ctx context.Context, id string, found cut) (grpc.ClientConnInterface, error) {
+	if found.via != "" && !calls.WasSentBefore(ctx, found.foundAt) {
+		conn, err := c.view.Dial(ctx, found.via)
+		if err == nil {
+			return relay.Conn{Via: conn, Target: id}, nil
+		}
+		if ctx.Err() != nil {
+			return nil, err
+		}
+	}
+	e := errdefs.New(errdefs.HostUnreachable, "this node can't reach node %s, which is up", found.label)
+	e.Hint = "try another node; `snakepit cluster status` shows which nodes can't reach each other"
+	return nil, e.Because(calls.ErrCutOff)
 }
 
 // run watches each suspect, until ctx ends.
@@ -95,10 +124,46 @@ func (c *cuts) watch(ctx context.Context, id string) {
 		if renewedAfter := asked - *now.Renewed; renewedAfter < c.scaled(cutAfter) {
 			continue
 		}
-		if _, wasFound := c.found.Swap(id, now.Label()); !wasFound {
-			c.log.Warn("this node can't reach a node that is up, and sends the callers of its sessions to other nodes", "node", now.Label())
+		c.noteCut(ctx, id, now.Label())
+	}
+}
+
+// noteCut records that a node is cut off, and which node relays to it now.
+func (c *cuts) noteCut(ctx context.Context, id, label string) {
+	found, wasFound := c.cutOf(id)
+	found.label, found.via = label, c.findRelay(ctx, id, found.via)
+	if !wasFound {
+		found.foundAt = time.Now()
+		c.log.Warn("this node can't reach a node that is up; calls for it go through a third node if one can relay them, and else fail", "node", label)
+	}
+	c.found.Store(id, found)
+}
+
+// findRelay returns a node that relays to the node id; empty: none does. It asks the last relay first, and then the
+// leader, which has heard from both ends.
+func (c *cuts) findRelay(ctx context.Context, id, last string) string {
+	seen := c.view.View()
+	candidates := []string{last, seen.Leader}
+	for _, n := range seen.Nodes {
+		if n.Status == string(cluster.StatusUp) {
+			candidates = append(candidates, n.ID)
 		}
 	}
+	isRuledOut := map[string]bool{"": true, seen.Self: true, id: true}
+	for _, via := range candidates {
+		if !isRuledOut[via] && c.relays(ctx, via, id) {
+			return via
+		}
+		isRuledOut[via] = true
+	}
+	return ""
+}
+
+func (c *cuts) relays(ctx context.Context, via, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, c.scaled(leaderWait))
+	defer cancel()
+	conn, err := c.view.Dial(ctx, via)
+	return err == nil && relay.Conn{Via: conn, Target: id}.Probe(ctx) == nil
 }
 
 // askLeader returns a node as the leader sees it, and reports whether it serves and has renewed its lease lately.

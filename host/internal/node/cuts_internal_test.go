@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host/internal/relay"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -70,4 +72,58 @@ func TestOnlyANodeThatRenewsItsLeaseWithoutAnsweringIsCutOff(t *testing.T) {
 			}
 		})
 	}
+}
+
+// thirdNode is the view of a leader that is cut from the node "peer", and reaches the node "third".
+type thirdNode struct {
+	grpc.ClientConnInterface
+	grpc.ClientStream
+
+	relays *atomic.Bool
+}
+
+func (thirdNode) View() members.Cluster {
+	return members.Cluster{Self: "self", Leader: "self", Nodes: []members.Node{
+		{ID: "self", Status: "up"}, {ID: "peer", Status: "up", Renewed: new(time.Duration)}, {ID: "third", Status: "up"},
+	}}
+}
+
+func (v thirdNode) Dial(_ context.Context, id string) (grpc.ClientConnInterface, error) {
+	if id != "third" {
+		return nil, errdefs.New(errdefs.HostUnreachable, "no answer")
+	}
+	return v, nil
+}
+
+func (v thirdNode) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
+	if !v.relays.Load() {
+		return nil, errors.New("it's of an earlier release, or is cut off too")
+	}
+	return v, nil
+}
+
+func (thirdNode) SendMsg(any) error { return nil }
+func (thirdNode) RecvMsg(any) error { return nil }
+
+func TestNodeThatIsCutOffIsDialledThroughAThirdNodeWhileOneRelays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		view := thirdNode{relays: new(atomic.Bool)}
+		c := newCuts(view, cluster.TimingLAN, hclog.NewNullLogger())
+		var running sync.WaitGroup
+		t.Cleanup(running.Wait)
+		running.Go(func() { c.run(t.Context()) })
+		sentIntoCut := calls.AboutRequestSentAt(t.Context(), time.Now())
+		_, _ = c.dial(t.Context(), "peer")
+		for _, relays := range []bool{true, false, true} {
+			view.relays.Store(relays)
+			time.Sleep(2 * cutAfter)
+			conn, err := c.dial(calls.AboutRequestSentAt(t.Context(), time.Now()), "peer")
+			if _, isRelayed := conn.(relay.Conn); isRelayed != relays || errors.Is(err, calls.ErrCutOff) == relays {
+				t.Errorf("a third node relays: %t; got %T and %v", relays, conn, err)
+			}
+			if _, err := c.dial(sentIntoCut, "peer"); !errors.Is(err, calls.ErrCutOff) {
+				t.Errorf("a request that was sent into the cut gets %v", err)
+			}
+		}
+	})
 }

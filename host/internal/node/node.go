@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/formation"
+	"github.com/snakepit-go/snakepit/host/internal/relay"
 	"github.com/snakepit-go/snakepit/host/internal/takeover"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/rpc"
@@ -59,6 +60,7 @@ type Node struct {
 	enrolment    *link.Enrolment
 	certificates *certificateLock // held until Stop
 	peers        *rpc.PeerServer
+	relay        relay.Server
 	leaseFeed    *leaseFeed
 	events       *eventHistory
 	self         atomic.Pointer[cluster.Node] // nil until the registry is open; the port answers before that
@@ -90,6 +92,7 @@ func Listen(ctx context.Context, cfg Config) (*Node, error) {
 		events:    &eventHistory{log: log.Named("cluster"), emit: cfg.OnEvent},
 		linkLost:  make(chan error, 1), left: make(chan error, 1), diskChanged: make(chan struct{}, 1),
 	}
+	n.relay.Dial = n.dialDirectly
 	id, err := cluster.NodeID(cfg.Dir)
 	if err != nil {
 		return nil, err
@@ -126,6 +129,7 @@ func (n *Node) Stop() {
 	n.cancel()
 	n.linking.Wait()
 	n.peers.Wait()
+	n.relay.Wait()
 	n.certificates.release()
 }
 

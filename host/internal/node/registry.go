@@ -62,10 +62,19 @@ func (n *Node) registryConfig() cluster.Config {
 // registerPeerServices adds the services that other nodes call to the node's own.
 func (n *Node) registerPeerServices(r grpc.ServiceRegistrar) {
 	n.register(r)
+	n.relay.Register(r)
 	rpc.RegisterClusterView(r, view{n})
 	if n.cfg.Services != nil {
 		n.cfg.Services(r)
 	}
+}
+
+// dialDirectly never goes through a third node.
+func (n *Node) dialDirectly(ctx context.Context, id string) (grpc.ClientConnInterface, error) {
+	if self := n.self.Load(); self != nil {
+		return self.Dial(ctx, id)
+	}
+	return nil, errNotMember()
 }
 
 // idAt returns the id of the node at an address; empty: unknown.
