@@ -11,34 +11,20 @@ import (
 	"io"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/internal/backupfile"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const (
-	// backupMagic begins every backup.
-	backupMagic = "snakepit registry backup\n"
-	// backupFormat is the version of what follows backupMagic: a line of JSON, and the records of a
-	// snapshot.
-	backupFormat = 1
-	// formatWithMemory is backupFormat, followed by the archive of a checkpoint.Archiver.
-	formatWithMemory = 2
+	backupMagic      = backupfile.Magic
+	backupFormat     = backupfile.Format
+	formatWithMemory = backupfile.FormatWithMemory
 	// maxBackupHeader bounds the line of JSON, in bytes.
 	maxBackupHeader = 4096
 )
 
-// backupHeader is the line that says what a backup has.
-type backupHeader struct {
-	Format     int    `json:"format"`
-	Cluster    string `json:"cluster"`
-	Node       string `json:"node"`       // the node that wrote the backup
-	Generation uint64 `json:"generation"` // of epochs
-	Index      uint64 `json:"index"`      // of the last entry in the backup
-	Rules      uint32 `json:"rules"`      // the version of the rules that is needed to read the backup
-	Sessions   int    `json:"sessions"`
-	Size       int64  `json:"size"`   // of the records, in bytes
-	SHA256     string `json:"sha256"` // of the records
-}
+type backupHeader = backupfile.Header
 
 // Backup writes the registry as it is at one moment, with all that any node acknowledged before the
 // call: sessions with their state, and what else the nodes share. [Restore] reads it. Any node can

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -33,6 +34,10 @@ func (s *store) explain(ctx context.Context, action string, err error) error {
 		reason, hint := meaningOf(status)
 		e := errdefs.New(reason, "%s %s: the store answers %d %s", action, s.at, status, cmp.Or(codeOf(err), http.StatusText(status)))
 		e.Hint = hint
+		if codeOf(err) == "InvalidObjectState" {
+			e.Message, e.Hint = e.Message+", since it has archived the object", bucket.ArchivedHint
+			return e.Because(bucket.ErrArchived)
+		}
 		return e
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok {

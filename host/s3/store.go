@@ -123,7 +123,7 @@ func (s *store) List(ctx context.Context, folder string, use func(bucket.Object)
 			return err
 		}
 		for _, o := range page.Contents {
-			if err := use(bucket.Object{Key: strings.TrimPrefix(aws.ToString(o.Key), s.at.Prefix), Size: max(0, aws.ToInt64(o.Size))}); err != nil {
+			if err := use(s.objectOf(o)); err != nil {
 				return err
 			}
 		}
@@ -135,6 +135,14 @@ func (s *store) List(ctx context.Context, folder string, use func(bucket.Object)
 			return errdefs.New(errdefs.Protocol, "list %s: the store cuts the list short, and names no next page", s.at)
 		}
 		token = page.NextContinuationToken
+	}
+}
+
+// objectOf doesn't take GLACIER_IR for archived, since such an object can be read at once.
+func (s *store) objectOf(o types.Object) bucket.Object {
+	return bucket.Object{
+		Key: strings.TrimPrefix(aws.ToString(o.Key), s.at.Prefix), Size: max(0, aws.ToInt64(o.Size)),
+		IsArchived: o.StorageClass == types.ObjectStorageClassGlacier || o.StorageClass == types.ObjectStorageClassDeepArchive,
 	}
 }
 

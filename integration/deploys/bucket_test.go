@@ -271,3 +271,116 @@ func TestLateDeletionsOfAFormerLeaderHarmNoBackupInTheBucket(t *testing.T) {
 	n1.start()
 	n1.want("call digest --session ann", digest)
 }
+
+func TestLostSessionGetsOlderMemoryAndSetsNoOtherBack(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSite(t)
+	s.startS3()
+	h := s.memoryHost("--set=backup_keep=1")
+	h.fill("ann", "seed=1", "size=10")
+	h.fill("gone", "seed=1", "size=10")
+	older := h.fill("bob", "seed=2", "size=10")
+	h.want(backUp, "exit 0")
+	whole := s.backups()[0]
+	h.want("sessions close gone", "exit 0")
+	h.fill("bob", "seed=3")
+	h.stop()
+	for _, path := range s.dataChunks("h/memory/") {
+		s.check(os.Remove(path))
+	}
+	h.start()
+	var newest string
+	for seed := range 3 {
+		newest = h.fill("ann", fmt.Sprint("seed=", 4+seed), "size=10")
+		h.want(backUp, "exit 1…lacks the memory of 1 sessions…from an older backup")
+	}
+	wantRestored := func() {
+		h.want("call digest --session ann", newest)
+		h.want("call has_loss --session ann", "false")
+		h.want("call digest --session bob", older)
+		h.want("call has_loss --session bob", "true")
+		h.want("sessions", "!gone")
+	}
+	h.want("sessions restore "+bucketURL+" ann --replace", `exit 0…!session "bob",`)
+	h.want("sessions restore "+bucketURL+" --replace", `exit 0…session "bob", …`+whole+"…!is empty")
+	wantRestored()
+	h.loseDisk()
+	h.want(restore, `exit 0…sessions=2…session "bob", …`+whole+"…!is empty")
+	h.start()
+	wantRestored()
+}
+
+func TestRehearsalLeavesThePrefixToProduction(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSite(t)
+	s.startS3()
+	knobs := []string{"-c", s.memoryCode() + "/snakepit.yaml", "--set=backup_dir=" + bucketURL, "--set=backup_keep=1"}
+	h := s.host("h", knobs...)
+	h.fill("ann", "seed=1")
+	h.want(backUp, "exit 0")
+	before := s.glob(prefixDir + "*/*")
+
+	(&node{site: s, name: "rehearsal"}).want(restore, "exit 0…!rehearsal,")
+	rehearsal := s.host("rehearsal", knobs...)
+	rehearsal.fill("ann", "seed=2")
+	rehearsal.want(backUp, "exit 0")
+	for _, path := range before {
+		_, err := os.Stat(path)
+		s.check(err)
+	}
+	other := &node{site: s, name: "other"}
+	other.want(restore, "exit 0…if that was a rehearsal, --backup "+s.backups()[0])
+
+	digest := h.fill("ann", "seed=3")
+	h.want(backUp, "exit 0")
+	rehearsal.stop()
+	rehearsal.start()
+	rehearsal.want(backUp, "exit 1…wrong_cluster…keeps the prefix")
+	h.loseDisk()
+	h.want(restore, "exit 0…!rehearsal")
+	h.start()
+	h.want("call digest --session ann", digest)
+}
+
+func TestSyncCallsGetTheirCopiesWhileASecondNodeJoins(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSite(t)
+	first := s.member("n1", nil)
+	first.want("deploy "+s.memoryCode(), "exit 0")
+	first.fill("ann", "seed=1")
+	calling, stop := context.WithCancel(t.Context())
+	var callers sync.WaitGroup
+	defer callers.Wait()
+	defer stop()
+	for _, session := range []string{"ann", "bob"} {
+		callers.Go(func() {
+			for seed := 0; calling.Err() == nil; seed++ {
+				if out, err := first.command("call", "fill", "--session", session, fmt.Sprint("seed=", seed)).CombinedOutput(); err != nil {
+					t.Errorf("%v: %s", err, out)
+				}
+			}
+		})
+	}
+	s.member("n2", first)
+}
+
+func TestChunksThatTheStoreHasArchivedAreUploadedAgain(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSite(t)
+	store := s.startS3()
+	h := s.memoryHost()
+	digest := h.fill("ann", "seed=1")
+	h.want(backUp, "exit 0")
+	other := &node{site: s, name: "other"}
+	store.archive(s.backups()[0])
+	other.want(restore, "!exit 0…InvalidObjectState…lifecycle rule…!AWS_ACCESS_KEY_ID")
+	store.archive(filepath.Base(s.dataChunks(prefixDir)[0]))
+	other.want(restore, `exit 0…has archived…session "ann"…is empty: 1`)
+	h.want(backUp, "exit 0")
+	h.want("sessions restore "+bucketURL+" --replace", "exit 0…!archived…!is empty")
+	h.want("call digest --session ann", digest)
+}

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -94,6 +95,20 @@ func (v *s3Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (v *s3Server) inject(f fault) { v.fault.Store(&f) }
 
+// archive lists the objects whose key has name as GLACIER, and refuses to give them out.
+func (v *s3Server) archive(name string) {
+	listed := regexp.MustCompile(`(?s)(` + name + `[^<]*</Key>.*?)(<StorageClass>\w*</StorageClass>\s*)?</Contents>`)
+	v.inject(func(w http.ResponseWriter, r *http.Request) bool {
+		if !r.URL.Query().Has("list-type") {
+			return r.Method == http.MethodGet && strings.Contains(r.URL.Path, name) && refuse(w, 403, "InvalidObjectState")
+		}
+		page := httptest.NewRecorder()
+		v.real.ServeHTTP(page, r)
+		_, _ = w.Write(listed.ReplaceAll(page.Body.Bytes(), []byte("$1<StorageClass>GLACIER</StorageClass></Contents>")))
+		return true
+	})
+}
+
 // refuse answers with an error that quotes the key.
 func refuse(w http.ResponseWriter, status int, code string) bool {
 	w.WriteHeader(status)
@@ -128,6 +143,10 @@ def fill(ctx: Context, seed: int, size: int = 100_000, at: int = 0) -> str:
 @tool
 def digest(ctx: Context) -> str:
     return hashlib.sha256(ctx.session.memory.get("data", b"")).hexdigest()
+
+@tool
+def has_loss(ctx: Context) -> bool:
+    return ctx.session.take_loss() is not None
 `)
 	return "app"
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"sync"
 
@@ -32,6 +33,9 @@ type File struct {
 // fails, Read returns that error in place of the error of use.
 func (b *Backup) Read(ctx context.Context, progress func(done, total int64), use func(*File) error) error {
 	d := &download{Backup: b, progress: progress}
+	if b.isFilled() {
+		maps.Copy(b.index.Chunks, b.filling.sizes)
+	}
 	for _, size := range b.index.Chunks {
 		d.total += size
 	}
@@ -70,6 +74,11 @@ type download struct {
 	progress    func(done, total int64)
 }
 
+// silentDownload reads a part of the backup before a restore begins.
+func (b *Backup) silentDownload() *download {
+	return &download{Backup: b, progress: func(_, _ int64) {}}
+}
+
 // eachBundle passes over a damaged bundle of a backup that was chosen by its name.
 func (d *download) eachBundle(ctx context.Context, use func(hash string, archive io.Reader) error) error {
 	for hash, chunks := range d.index.Bundles {
@@ -84,16 +93,17 @@ func (d *download) eachBundle(ctx context.Context, use func(hash string, archive
 	return nil
 }
 
-func (d *download) writeFile(ctx context.Context, w io.Writer) error {
-	if err := d.writeStream(ctx, d.index.Registry, w); err != nil || !d.index.HasMemory {
+func (d *download) writeFile(ctx context.Context, w io.Writer) (err error) {
+	if d.isFilled() {
+		err = d.filling.write(w)
+	} else {
+		err = d.writeStream(ctx, d.index.Registry, w)
+	}
+	if err != nil || (!d.index.HasMemory && !d.isFilled()) {
 		return err
 	}
 	archive := memorystore.NewArchive(w)
-	var chunks []string
-	err := d.readStream(ctx, d.index.Checkpoints, func(r io.Reader) (err error) {
-		chunks, err = d.addCheckpoints(r, archive)
-		return err
-	})
+	chunks, err := d.addCheckpoints(ctx, archive)
 	if err != nil {
 		return err
 	}
@@ -112,16 +122,12 @@ func (d *download) writeFile(ctx context.Context, w io.Writer) error {
 	return archive.End()
 }
 
-// addCheckpoints returns each chunk of the checkpoints once.
-func (d *download) addCheckpoints(lines io.Reader, to memorystore.Archive) (chunks []string, err error) {
+// addCheckpoints leaves out the checkpoints of which the bucket lacks a chunk. It returns each chunk of the others once.
+func (d *download) addCheckpoints(ctx context.Context, to memorystore.Archive) (chunks []string, err error) {
 	isListed := map[string]bool{}
-	for decoder := json.NewDecoder(lines); ; {
-		var line checkpointLine
-		switch err := decoder.Decode(&line); {
-		case errors.Is(err, io.EOF):
-			return chunks, nil
-		case err != nil:
-			return nil, errdefs.Wrap(errdefs.InvalidArguments, err, "backup %s is damaged", d.Name)
+	add := func(line checkpointLine) error {
+		if !d.stored.hasAll(d.index, line.Chunks) {
+			return nil
 		}
 		c := checkpoint.Content{ID: parseHash(line.ID), Session: driver.SessionID(line.Session), Layout: line.Layout}
 		for _, hash := range line.Chunks {
@@ -131,10 +137,34 @@ func (d *download) addCheckpoints(lines io.Reader, to memorystore.Archive) (chun
 				chunks = append(chunks, hash)
 			}
 		}
-		if err := to.AddCheckpoint(c); err != nil {
+		return to.AddCheckpoint(c)
+	}
+	if err := d.eachCheckpoint(ctx, add); err != nil || !d.isFilled() {
+		return chunks, err
+	}
+	for _, line := range d.filling.checkpoints {
+		if err := add(line); err != nil {
 			return nil, err
 		}
 	}
+	return chunks, nil
+}
+
+func (d *download) eachCheckpoint(ctx context.Context, use func(checkpointLine) error) error {
+	return d.readStream(ctx, d.index.Checkpoints, func(lines io.Reader) error {
+		for decoder := json.NewDecoder(lines); ; {
+			var line checkpointLine
+			switch err := decoder.Decode(&line); {
+			case errors.Is(err, io.EOF):
+				return nil
+			case err != nil:
+				return errdefs.Wrap(errdefs.InvalidArguments, err, "backup %s is damaged", d.Name)
+			}
+			if err := use(line); err != nil {
+				return err
+			}
+		}
+	})
 }
 
 func parseHash(text string) (h checkpoint.Hash) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +19,10 @@ const (
 
 	indexFolder = "backups/"
 	chunkFolder = "chunks/"
+
+	timeLayout = "20060102T150405Z"
+	// lacksCode begins index.Lacks if the backup lacks the code in force.
+	lacksCode = "the deployed code"
 
 	maxChunk = 1 << 20
 	// maxObjects bounds a listing, and maxIndex the bytes of an index that names so many.
@@ -35,10 +40,13 @@ var (
 type index struct {
 	Format     int    `json:"format"`
 	Lineage    string `json:"lineage"` // the same for a cluster and for all that are restored from it
-	Cluster    string `json:"cluster"` // empty for a host that was never a node
+	Cluster    string `json:"cluster"` // empty for a host that was never a node, and in a provisional backup
 	Generation uint64 `json:"generation"`
 	Lacks      string `json:"lacks,omitempty"` // what the backup was to include and couldn't read
 	HasMemory  bool   `json:"has_memory"`
+
+	Interval    time.Duration `json:"interval,omitempty"`    // until the writer's next backup is expected; zero: its release doesn't say
+	Provisional *provisional  `json:"provisional,omitempty"` // nil: the prefix is the writer's
 
 	Registry    []string            `json:"registry"`    // the chunks of a backup file, up to its checkpoints
 	Checkpoints []string            `json:"checkpoints"` // the chunks of a text with a checkpointLine on each line
@@ -56,9 +64,24 @@ type checkpointLine struct {
 	Chunks  []string `json:"chunks"`
 }
 
-// newIndexKey sorts by age whatever the clocks say. The time is for people.
+// newIndexKey sorts by age whatever the clocks say.
 func newIndexKey(generation, number uint64) string {
-	return fmt.Sprintf("%s%08d-%010d-%s.json", indexFolder, generation, number, time.Now().UTC().Format("20060102T150405Z"))
+	return indexKeyAt(fmt.Sprintf("%08d-%010d", generation, number))
+}
+
+func indexKeyAt(position string) string {
+	return fmt.Sprintf("%s%s-%s.json", indexFolder, position, time.Now().UTC().Format(timeLayout))
+}
+
+// positionOf returns the part of an index's key that orders it: the name without the time.
+func positionOf(key string) string {
+	name := nameOf(key)
+	return name[:max(0, strings.LastIndex(name, "-"))]
+}
+
+func timeOf(key string) time.Time {
+	at, _ := time.Parse(timeLayout, strings.TrimPrefix(nameOf(key), positionOf(key)+"-")) // indexKey has checked the form
+	return at
 }
 
 func nameOf(key string) string {
@@ -116,18 +139,35 @@ func readIndex(ctx context.Context, s Store, o Object) (*index, error) {
 // inventory has the objects of each chunk.
 type inventory map[string][]Object
 
-func newInventory(chunks []Object) inventory {
-	v := inventory{}
-	for _, o := range chunks {
-		hash, _, _ := strings.Cut(strings.TrimPrefix(o.Key, chunkFolder), "-")
-		v[hash] = append(v[hash], o)
-	}
-	return v
+func (v inventory) add(o Object) { v[hashOf(o)] = append(v[hashOf(o)], o) }
+
+func hashOf(chunk Object) string {
+	hash, _, _ := strings.Cut(strings.TrimPrefix(chunk.Key, chunkFolder), "-")
+	return hash
 }
 
 func (v inventory) has(hash string, size int64) bool {
 	return slices.ContainsFunc(v[hash], func(o Object) bool { return o.Size == size })
 }
+
+// hasReadable is has for an object that isn't archived.
+func (v inventory) hasReadable(hash string, size int64) bool {
+	return slices.ContainsFunc(v[hash], func(o Object) bool { return o.Size == size && !o.IsArchived })
+}
+
+// hasAll reports whether v has these chunks of a backup.
+func (v inventory) hasAll(x *index, hashes []string) bool {
+	return !slices.ContainsFunc(hashes, func(hash string) bool { return !v.has(hash, x.Chunks[hash]) })
+}
+
+// lacksOnlyMemory reports whether a backup is whole, or lacks only checkpoints.
+func (v inventory) lacksOnlyMemory(x *index) bool {
+	parts := append(slices.Collect(maps.Values(x.Bundles)), x.Registry, x.Checkpoints)
+	return !LacksCode(x.Lacks) && v.hasAll(x, slices.Concat(parts...))
+}
+
+// LacksCode reports whether a Report.Lacks names the deployed code, so that a restore passes the backup over.
+func LacksCode(lacks string) bool { return strings.HasPrefix(lacks, lacksCode) }
 
 // flaw says why a backup isn't whole; empty: it's whole.
 func (v inventory) flaw(x *index) string {

@@ -11,22 +11,29 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
+var vault = files.BucketURL{Bucket: "vault"}
+
 // world is a store and a registry on a bubble's clock. The tests in integration/deploys have the real ones.
 type world struct {
 	replicated.RecordStore
 
-	objects sync.Map
+	objects  sync.Map
+	archived sync.Map // the keys of the archived objects, to whether they are frozen
 
 	mu      sync.Mutex
 	records map[string]replicated.Record
 	changed chan struct{}
 }
+
+// isFrozen says that nobody has brought an archived object back.
+const isFrozen = true
 
 func newWorld() *world {
 	return &world{records: map[string]replicated.Record{}, changed: make(chan struct{})}
@@ -63,25 +70,28 @@ type node struct {
 	*Writer
 
 	world      *world
-	content    string // of its registry
+	registry   *world // has the records of its cluster
+	content    string // of its registry, unless it has sessions
+	sessions   map[driver.SessionID]session
 	cluster    string
 	generation uint64
 	bundles    []string
 	code       string // the content of the bundle in force; empty: no node has it
 	onRequest  func()
+	onPut      func()
 	onRegistry func()
 }
 
 func (w *world) node(content string) *node {
-	n := &node{world: w, content: content, cluster: "first", onRequest: func() {}, onRegistry: func() {}}
+	n := &node{world: w, registry: w, content: content, cluster: "first", onRequest: func() {}, onPut: func() {}, onRegistry: func() {}}
 	n.Writer = NewWriter(Config{
 		Driver:   func(context.Context, files.BucketURL, Encryption) (Store, error) { return n, nil },
-		Registry: n, Source: n, Log: hclog.NewNullLogger(), Dir: files.BucketURL{Bucket: "vault"}, Interval: time.Hour, Keep: 1,
+		Registry: n, Source: n, Log: hclog.NewNullLogger(), Dir: vault, Interval: time.Hour, Keep: 1,
 	})
 	return n
 }
 
-func (n *node) Records() replicated.RecordStore { return n.world }
+func (n *node) Records() replicated.RecordStore { return n.registry }
 func (n *node) Identity() (string, uint64)      { return n.cluster, n.generation }
 func (n *node) Bundles() ([]string, string)     { return n.bundles, "in force" }
 func (n *node) Close()                          {}
@@ -98,19 +108,26 @@ func (n *node) Consistent(context.Context) error {
 	return nil
 }
 
-func (n *node) WriteRegistry(_ context.Context, w io.Writer, _ checkpoint.Sink) (checkpoint.BackupReport, error) {
+func (n *node) WriteRegistry(_ context.Context, w io.Writer, memory checkpoint.Sink) (checkpoint.BackupReport, error) {
+	if n.sessions != nil {
+		return n.writeSessions(w, memory)
+	}
 	_, err := io.WriteString(w, n.content)
 	return checkpoint.BackupReport{}, err
 }
 
 func (n *node) Put(_ context.Context, key string, data []byte) error {
 	n.onRequest()
+	n.onPut()
 	n.world.objects.Store(key, data)
 	return nil
 }
 
 func (n *node) Get(_ context.Context, o Object) ([]byte, error) {
 	n.onRequest()
+	if state, _ := n.world.archived.Load(o.Key); state == isFrozen {
+		return nil, ErrArchived
+	}
 	value, _ := n.world.objects.Load(o.Key)
 	if data, ok := value.([]byte); ok {
 		return data, nil
@@ -123,7 +140,8 @@ func (n *node) List(_ context.Context, folder string, use func(Object) error) (e
 	for key, value := range n.world.objects.Range {
 		name, _ := key.(string)
 		if data, _ := value.([]byte); strings.HasPrefix(name, folder) && err == nil {
-			err = use(Object{name, int64(len(data))})
+			_, isArchived := n.world.archived.Load(name)
+			err = use(Object{Key: name, Size: int64(len(data)), IsArchived: isArchived})
 		}
 	}
 	return err
@@ -137,7 +155,7 @@ func (n *node) Delete(_ context.Context, key string) error {
 
 func (n *node) backUp(t *testing.T, want errdefs.Reason) {
 	t.Helper()
-	if _, err := n.Write(t.Context(), n.cfg.Dir, false, &Progress{}); errdefs.ReasonOf(err) != want {
+	if _, err := n.Write(t.Context(), vault, false, &Progress{}); errdefs.ReasonOf(err) != want {
 		t.Errorf("the backup has ended with %v, want %q", err, want)
 	}
 }

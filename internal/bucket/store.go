@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"errors"
 
 	"github.com/snakepit-go/snakepit/internal/files"
 )
@@ -26,9 +27,16 @@ type Store interface {
 
 // Object is an entry of a listing.
 type Object struct {
-	Key  string
-	Size int64
+	Key        string
+	Size       int64
+	IsArchived bool // its storage class is one that must be brought back before a Get
 }
+
+// ErrArchived is the cause of the error of a Get for an object that the store has archived.
+var ErrArchived = errors.New("the object is archived")
+
+// ArchivedHint says what to do about ErrArchived.
+const ArchivedHint = "bring the archived objects back in the store, as `aws s3api restore-object` does, and let no lifecycle rule archive this prefix"
 
 // Encryption is what each Put asks of the store. The zero value asks for nothing.
 type Encryption struct {

@@ -28,9 +28,9 @@ type upload struct {
 	ctx      context.Context //nolint:containedctx // it's that of puts, and ends when a put fails
 	puts     *errgroup.Group
 	store    Store
-	stored   inventory
-	room     int    // for further objects
-	suffix   string // of the keys, so that no key is written again after it was garbage
+	stored   inventory // gets the uploaded chunks too
+	room     int       // for further objects
+	suffix   string    // of the keys, so that no key is written again after it was garbage
 	index    *index
 	progress *Progress
 
@@ -40,8 +40,8 @@ type upload struct {
 
 var _ checkpoint.Sink = (*upload)(nil)
 
-func newUpload(ctx context.Context, p *prefix, x *index, progress *Progress) *upload {
-	u := &upload{store: p.store, stored: p.stored, room: maxObjects - p.objects, suffix: rand.Text()[:10], index: x, progress: progress}
+func newUpload(ctx context.Context, p *prefix, progress *Progress) *upload {
+	u := &upload{store: p.store, stored: p.stored, room: maxObjects - p.objects, suffix: rand.Text()[:10], index: p.next.index, progress: progress}
 	u.puts, u.ctx = errgroup.WithContext(ctx)
 	u.puts.SetLimit(parallel)
 	u.checkpoints.upload = u
@@ -95,7 +95,7 @@ func (u *upload) addCode(from Source) (lacks []string, err error) {
 		archive, err := from.OpenBundle(u.ctx, hash)
 		if err != nil {
 			if hash == inForce {
-				lacks = append(lacks, fmt.Sprintf("the deployed code (%v)", err))
+				lacks = append(lacks, fmt.Sprintf("%s (%v)", lacksCode, err))
 			}
 			continue
 		}
@@ -121,7 +121,7 @@ func (u *upload) Expect(size int64) { u.progress.Total.Add(size) }
 // Has implements checkpoint.Sink.
 func (u *upload) Has(c checkpoint.Chunk) bool {
 	hash := c.Hash.String()
-	return u.index.Chunks[hash] == c.Size || u.stored.has(hash, c.Size)
+	return u.index.Chunks[hash] == c.Size || u.stored.hasReadable(hash, c.Size)
 }
 
 // AddChunk implements checkpoint.Sink.
@@ -152,10 +152,11 @@ func (u *upload) add(c checkpoint.Chunk, data []byte) error {
 			return errTooManyObjects()
 		}
 		u.room--
-		data := bytes.Clone(data)
+		o, data := Object{Key: chunkFolder + c.Hash.String() + "-" + u.suffix, Size: c.Size}, bytes.Clone(data)
+		u.stored.add(o)
 		u.puts.Go(func() error {
 			defer u.progress.Uploaded.Add(c.Size)
-			return u.store.Put(u.ctx, chunkFolder+c.Hash.String()+"-"+u.suffix, data)
+			return u.store.Put(u.ctx, o.Key, data)
 		})
 	}
 	u.index.Chunks[c.Hash.String()] = c.Size

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"sync/atomic"
@@ -79,31 +80,36 @@ func (w *Writer) write(ctx context.Context, l *lock, to files.BucketURL, withMem
 		return Report{}, err
 	}
 	defer store.Close()
-	key, x := newIndexKey(l.Generation, l.Number), w.newIndex(l, withMemory)
-	p, err := openPrefix(ctx, store, key, x)
-	if err != nil {
+	p := &prefix{store: store, at: to, next: entry{index: w.newIndex(l, withMemory)}}
+	if err := p.open(ctx, l, w.cfg.Interval); err != nil {
 		return Report{}, err
 	}
 	began := time.Now()
-	memory, err := newUpload(ctx, p, x, progress).run(w.cfg.Source)
+	memory, err := newUpload(ctx, p, progress).run(w.cfg.Source)
 	if err != nil {
 		return Report{}, err
 	}
-	expired, err := p.planPruning(ctx, x, w.cfg.Keep)
-	if err != nil {
-		return Report{}, err
-	}
-	size, err := p.commit(ctx, key, x)
+	expired, planErr := p.planPruning(ctx, w.cfg.Keep)
+	p.next.Interval = w.intervalAt(p) + time.Since(began)
+	size, err := p.commit(ctx, l)
 	if err != nil {
 		return Report{}, err
 	}
 	progress.Uploaded.Add(size)
-	r := Report{Name: nameOf(key), Began: began, Memory: memory, Lacks: x.Lacks}
+	r := Report{Name: nameOf(p.next.key), Began: began, Memory: memory, Lacks: p.next.Lacks}
 	w.cfg.Log.Info("a backup was written", "to", to.String(), "backup", r.Name, "uploaded", progress.Uploaded.Load())
-	if err := p.prune(ctx, l, expired, x.Garbage); err != nil {
+	if err := cmp.Or(planErr, p.prune(ctx, l, expired)); err != nil {
 		r.Unpruned = err.Error()
 	}
 	return r, nil
+}
+
+// intervalAt is the pause that the cluster makes between two backups to a prefix.
+func (w *Writer) intervalAt(p *prefix) time.Duration {
+	if p.at == w.cfg.Dir {
+		return w.cfg.Interval
+	}
+	return max(unscheduledInterval, longestGap(append([]Object{{Key: p.next.key}}, p.indexes...)))
 }
 
 func (w *Writer) newIndex(l *lock, withMemory bool) *index {

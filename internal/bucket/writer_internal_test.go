@@ -67,20 +67,6 @@ func TestNodesWriteOneBackupAnIntervalAndOneAtATime(t *testing.T) {
 	})
 }
 
-func TestPrefixPassesOnlyToARestoredCluster(t *testing.T) {
-	w := newWorld()
-	first, restored, twin, empty := w.node("first"), w.node(strings.Repeat("restored", maxChunk/3)), w.node("twin"), w.node("")
-	restored.cluster, restored.generation = "restored", 1
-	twin.cluster, twin.generation = "twin", 1
-	empty.cfg.Registry, empty.generation = newWorld().node(""), 2
-	first.backUp(t, "")
-	restored.backUp(t, "")
-	for _, n := range []*node{first, twin, empty} {
-		n.backUp(t, errdefs.WrongCluster)
-	}
-	w.wantRestored(t, restored.content)
-}
-
 func TestBackupWithoutTheCodeInForceIsNotWhole(t *testing.T) {
 	w := newWorld()
 	whole, partial := w.node("whole"), w.node("partial")

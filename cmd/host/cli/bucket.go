@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -41,7 +42,10 @@ func (p *program) backupToBucket(ctx context.Context, url string, withMemory boo
 		}
 		if r.GetLacks() != "" {
 			e := errdefs.New(errdefs.NotFound, "the backup is written, but lacks %s", r.GetLacks())
-			e.Hint = "a restore takes it only with --backup " + r.GetName() + "; back up again when the nodes or disks are back"
+			e.Hint = "a restore takes that memory from an older backup, if one has it; back up again when the nodes or disks are back"
+			if bucket.LacksCode(r.GetLacks()) {
+				e.Hint = "a restore takes it only with --backup " + r.GetName() + "; back up again when the nodes or disks are back"
+			}
 			return e
 		}
 		return (&backupRun{memory: r.GetMemory()}).reportLacking(p.stderr)
@@ -75,14 +79,15 @@ func showBytes(bar *output.ProgressBar) func(done, total int64) {
 }
 
 func addBackupFlag(cmd *cobra.Command, name *string) {
-	cmd.Flags().StringVar(name, "backup", "", "take the backup `NAME` from the bucket, even if it isn't whole")
+	cmd.Flags().StringVar(name, "backup", "", "take the backup `NAME` from the bucket, with only what it has")
 	complete(cmd, "backup", cobra.NoFileCompletions)
 }
 
-// readBackup passes use the backup in a file, or in a bucket. name is the flag --backup.
-func (p *program) readBackup(ctx context.Context, from, name string, use func(io.Reader) error) error {
+// readBackup passes use the backup in a file, or in a bucket. name is the flag --backup, and sessions are those to
+// restore; empty: all.
+func (p *program) readBackup(ctx context.Context, from, name string, sessions []string, use func(io.Reader) error) error {
 	if files.IsBucketURL(from) {
-		return p.readFromBucket(ctx, from, name, use)
+		return p.readFromBucket(ctx, from, name, sessions, use)
 	}
 	if name != "" {
 		return output.Usagef("--backup chooses among the backups in s3://BUCKET/PREFIX, but a file has only one")
@@ -95,7 +100,7 @@ func (p *program) readBackup(ctx context.Context, from, name string, use func(io
 	return use(file)
 }
 
-func (p *program) readFromBucket(ctx context.Context, url, name string, use func(io.Reader) error) error {
+func (p *program) readFromBucket(ctx context.Context, url, name string, sessions []string, use func(io.Reader) error) error {
 	from, err := files.ParseBucketURL(url)
 	if err != nil {
 		return output.AsUsage(err)
@@ -109,13 +114,7 @@ func (p *program) readFromBucket(ctx context.Context, url, name string, use func
 	if err != nil {
 		return err
 	}
-	for _, newer := range b.Skipped {
-		_, _ = fmt.Fprintf(p.stderr, "snakepit: passing over a newer backup, which --backup can name: %s\n", output.Clean(newer))
-	}
-	_, _ = fmt.Fprintf(p.stderr, "snakepit: reading the backup %s\n", b.Name)
-	if b.Flaw != "" {
-		_, _ = fmt.Fprintf(p.stderr, "snakepit: that backup %s\n", output.Clean(b.Flaw))
-	}
+	p.describeChoice(b, sessions)
 	bar := output.NewProgressBar(p.stderr)
 	err = b.Read(ctx, showBytes(bar), func(f *bucket.File) error { return use(f) })
 	bar.End()
@@ -123,4 +122,29 @@ func (p *program) readFromBucket(ctx context.Context, url, name string, use func
 		_, _ = fmt.Fprintf(p.stderr, "snakepit: the deployed code %.12s is damaged, and left out: deploy it again if you need it\n", output.Clean(hash))
 	}
 	return err
+}
+
+func (p *program) describeChoice(b *bucket.Backup, sessions []string) {
+	say := func(format string, args ...any) {
+		_, _ = fmt.Fprintf(p.stderr, "snakepit: %s\n", output.Clean(fmt.Sprintf(format, args...)))
+	}
+	for _, newer := range b.Skipped {
+		say("passing over a newer backup, which --backup can name: %s", newer)
+	}
+	say("reading the backup %s", b.Name)
+	if b.Flaw != "" {
+		say("that backup %s", b.Flaw)
+	}
+	if b.Predecessor != "" {
+		say("that backup is of a restored cluster; if that was a rehearsal, --backup %s takes the last backup before it", b.Predecessor)
+	}
+	for _, gap := range b.Gaps {
+		switch {
+		case len(sessions) > 0 && !slices.Contains(sessions, string(gap.Session)):
+		case gap.From == "":
+			say("no backup that can be read has the memory of session %q", gap.Session)
+		default:
+			say("for the memory of session %q, passing over the backups that lack it, and reading the backup %s", gap.Session, gap.From)
+		}
+	}
 }

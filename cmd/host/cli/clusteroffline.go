@@ -25,8 +25,9 @@ backup while the cluster keeps running, use snakepit sessions restore.
 Sessions get their ctx.session.memory back if the backup was made with --memory. Checkpoints that the
 directory already has are renamed too.
 
-From s3://BUCKET/PREFIX the command takes the newest whole backup, with its memory and its deployed
-code. It reaches the store by the AWS_ variables of its own environment.
+From s3://BUCKET/PREFIX the command takes the newest backup that has its deployed code. A session
+whose checkpoint that backup lacks gets its memory from the newest backup that has it, and the command
+names it. The command reaches the store by the AWS_ variables of its own environment.
 
 The backup has the cluster's access tokens. In an empty data directory, those that were revoked after
 the backup are valid again, so check snakepit token list.
@@ -51,7 +52,7 @@ func (p *program) clusterRestore(ctx context.Context, from, name string, past ui
 		return err
 	}
 	var r embed.RegistryReport
-	err = p.readBackup(ctx, from, name, func(backup io.Reader) (err error) {
+	err = p.readBackup(ctx, from, name, nil, func(backup io.Reader) (err error) {
 		r, err = p.offline.Restore(dir, backup, past)
 		return err
 	})

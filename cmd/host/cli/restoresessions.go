@@ -22,7 +22,8 @@ func (p *program) sessionsRestoreCommand() *cobra.Command {
 		Long: `Restore sessions with their state from a backup, into the running host or its cluster. If you name
 no session, all are restored. FILE may be "-" for stdin. The nodes and all other sessions stay as
 they are. If the backup is damaged, nothing changes. After any other error, you can repeat the
-command. From a bucket, the command reads the newest whole backup.
+command. From a bucket, the command reads the newest backup. A session whose checkpoint that backup
+lacks gets its memory from the newest backup that has it, and the command names it.
 
 Sessions get their ctx.session.memory back if the backup was made with --memory. Such a backup is
 code that workers run, so restore only a file that you trust.
@@ -35,7 +36,7 @@ that is running one of its calls at that moment is killed.`,
 		Args: cobra.MinimumNArgs(1),
 	}, func(ctx context.Context, args []string) error {
 		var counts *snakepitv1.ClusterRestoreResponse
-		err := p.readBackup(ctx, args[0], name, func(backup io.Reader) error {
+		err := p.readBackup(ctx, args[0], name, args[1:], func(backup io.Reader) error {
 			return withHostAs(ctx, p, "this host takes no sessions from a backup", func(ctx context.Context, h backend.SessionRestorer) (err error) {
 				counts, err = p.restoreSessions(ctx, h, backup, backend.RestoreOptions{Sessions: args[1:], Replace: replace})
 				return err
