@@ -58,7 +58,22 @@ func TestFollowerThatIsCutFromTheOwnerCallsThroughAThirdNode(t *testing.T) {
 	}
 	entry.tool("call", "add", "n=2", "--session", "ann")
 
+	// The call is sent over a connection that was good a moment ago, and whose end TCP shows only much later.
+	c := s.clients()[slices.Index(s.nodes, entry)]
+	add := func() error {
+		return c.Call(t.Context(), "add", map[string]int{"n": 5}, nil, snakepit.Session("ann"), snakepit.Idempotent())
+	}
+	if err := add(); err != nil {
+		t.Fatal(err)
+	}
 	s.lan.cut(owner.name, entry.name)
+	began := time.Now()
+	err := add()
+	t.Logf("after %s: %v", time.Since(began), err)
+	if err != nil || time.Since(began) >= keepalive {
+		t.Error("want an answer before the connection breaks")
+	}
+
 	s.eventually("the cut in the status", func() bool { return strings.Contains(leader.tool("cluster", "status"), entry.name+" can't reach") })
 	first := post("relayed")
 	again := post("relayed")
@@ -78,24 +93,6 @@ func TestFollowerThatIsCutFromTheOwnerCallsThroughAThirdNode(t *testing.T) {
 		}
 	}
 
-	s.lan.mend(owner.name, entry.name)
-	s.eventually("the end of the cut", func() bool { return !strings.Contains(leader.tool("cluster", "status"), "can't reach") })
-
-	// The call is sent over a connection that was good a moment ago, and whose end TCP shows only much later.
-	c := s.clients()[slices.Index(s.nodes, entry)]
-	add := func() error {
-		return c.Call(t.Context(), "add", map[string]int{"n": 5}, nil, snakepit.Session("ann"), snakepit.Idempotent())
-	}
-	if err := add(); err != nil {
-		t.Fatal(err)
-	}
-	s.lan.cut(owner.name, entry.name)
-	began := time.Now()
-	err := add()
-	t.Logf("after %s: %v", time.Since(began), err)
-	if err != nil || time.Since(began) >= keepalive {
-		t.Error("want an answer before the connection breaks")
-	}
 	s.lan.mend(owner.name, entry.name)
 	s.end()
 }
