@@ -351,13 +351,13 @@ func TestSyncCallsGetTheirCopiesWhileASecondNodeJoins(t *testing.T) {
 	first := s.member("n1", nil)
 	first.want("deploy "+s.memoryCode(), "exit 0")
 	first.fill("ann", "seed=1")
-	calling, stop := context.WithCancel(t.Context())
+	var hasJoined atomic.Bool
 	var callers sync.WaitGroup
 	defer callers.Wait()
-	defer stop()
+	defer hasJoined.Store(true)
 	for _, session := range []string{"ann", "bob"} {
 		callers.Go(func() {
-			for seed := 0; calling.Err() == nil; seed++ {
+			for seed := 0; !hasJoined.Load(); seed++ {
 				if out, err := first.command("call", "fill", "--session", session, fmt.Sprint("seed=", seed)).CombinedOutput(); err != nil {
 					t.Errorf("%v: %s", err, out)
 				}
