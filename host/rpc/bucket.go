@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/snakepit-go/snakepit/internal/bucket"
+	"github.com/snakepit-go/snakepit/internal/bucket/report"
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -18,7 +18,7 @@ const bucketProgressEvery = 250 * time.Millisecond
 
 // bucketBackup is a ClusterBackup that can write to a bucket.
 type bucketBackup interface {
-	BackupToBucket(ctx context.Context, to files.BucketURL, withMemory bool, p *bucket.Progress) (bucket.Report, error)
+	BackupToBucket(ctx context.Context, to files.BucketURL, withMemory bool, p *report.Progress) (report.Backup, error)
 }
 
 // BackupToBucket implements snakepitv1.ClusterServer. A client that doesn't read its progress holds up no backup.
@@ -36,7 +36,7 @@ func (m *clusterServer) BackupToBucket(
 	if err != nil {
 		return errdefs.New(errdefs.InvalidArguments, "%v", err)
 	}
-	var progress bucket.Progress
+	var progress report.Progress
 	var telling sync.WaitGroup
 	ctx, end := context.WithCancel(stream.Context())
 	telling.Go(func() {
@@ -56,6 +56,6 @@ func (m *clusterServer) BackupToBucket(
 	return stream.Send(last)
 }
 
-func bucketProgressToWire(p *bucket.Progress) *snakepitv1.ClusterBackupToBucketResponse {
+func bucketProgressToWire(p *report.Progress) *snakepitv1.ClusterBackupToBucketResponse {
 	return &snakepitv1.ClusterBackupToBucketResponse{Done: p.Done.Load(), Total: p.Total.Load(), Uploaded: p.Uploaded.Load()}
 }

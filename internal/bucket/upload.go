@@ -9,19 +9,11 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
-
-// Progress counts the bytes of a backup. Any goroutine may read it.
-type Progress struct {
-	Total    atomic.Int64 // grows while the backup finds its parts
-	Done     atomic.Int64 // the part of Total that is in the bucket, or on its way
-	Uploaded atomic.Int64
-}
 
 // upload writes the chunks of one backup that the bucket lacks, and names them in the index. It's for one goroutine.
 type upload struct {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/internal/bucket/report"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/files"
 )
@@ -51,14 +52,11 @@ type Writer struct {
 // NewWriter starts nothing.
 func NewWriter(cfg Config) *Writer { return &Writer{cfg: cfg, started: time.Now()} }
 
+// Progress counts the bytes of a backup.
+type Progress = report.Progress
+
 // Report describes a backup that was written.
-type Report struct {
-	Name     string
-	Began    time.Time // the backup has all that was acknowledged before
-	Memory   checkpoint.BackupReport
-	Lacks    string // empty: the backup is whole
-	Unpruned string // why old backups or chunks are left; empty: none are
-}
+type Report = report.Backup
 
 // Write waits until no other backup of the cluster is under way, writes a backup, and prunes the prefix.
 // withMemory includes the memory whatever Config.Memory says.
