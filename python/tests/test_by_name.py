@@ -49,27 +49,25 @@ def passing(caplog, *decorators, edition=2, **options):
 
 
 BODIES = {
-    "by name, defaults": [
+    "by name": [
         LOOKUP,
         f'if kwargs.get("project", None) == "payroll":\n raise PermissionError\n{FORWARD}',
-        f'other(kwargs["project"].lower(), kwargs["lang"])\n{FORWARD}',
+        f'other(kwargs["project"].lower(), kwargs.get("lang"))\n{FORWARD}',
         f'kwargs.get("project", other() if D else 1)\n{FORWARD}',
         'p = kwargs["project"]\nr = f(*args, **kwargs)\nreturn r',
         f'for _ in range(2):\n try:\n  {FORWARD}\n except OSError:\n  other(kwargs["project"])',
         f'with open("/dev/null"):\n  other(f"{{kwargs[\'project\']}}")\n  {FORWARD}',
         f'def check():\n return kwargs.get("project")\ncheck()\n{FORWARD}',
         'kwargs.get("project")\nreturn (lambda: f(*args, **kwargs))()',
-        f'[p for p in "ab" if p == kwargs["project"]]\nany(kwargs["n"] for _ in "a")\n{FORWARD}',
+        f'[p for p in "ab" if p == kwargs["project"]]\nany(kwargs.get("n") for _ in D)\n{FORWARD}',
         f"def own(*args, **kwargs):\n return args, kwargs\n{LOOKUP}",
         f'return f(*args, **kwargs) if kwargs["project"] else None\n{FORWARD}',
         "".join(f'other("{n}")\n' for n in range(300)) + LOOKUP,
-    ],
-    "by name": [
         f'assert "project" in kwargs\n{FORWARD}',
-        'p = kwargs.pop("project")\nreturn f(*args, project=p, **kwargs)',
+        f'kwargs.pop("lang", None), kwargs.pop("retries", 3)\n{LOOKUP}',
+        f'if "n" in kwargs:\n del kwargs["n"]\n{LOOKUP}',
         f'kwargs.setdefault("lang", "de")\n{LOOKUP}',
         f'kwargs["lang"] = "de"\n{LOOKUP}',
-        f"other(kwargs)\n{LOOKUP}",
         'kwargs["project"]\nreturn f(*args, lang="de" if D else other(1), **kwargs)',
         'kwargs["project"]\nreturn f(*args, **kwargs, lang="de")',
         'kwargs["project"]\nreturn f(*args, **{**D, **kwargs})',
@@ -97,6 +95,15 @@ BODIES = {
         "return f(*args, **{k: v for k, v in kwargs.items() if v})",
         f'kwargs.get("project") or args[0]\n{FORWARD}',
         f"other(*args)\n{LOOKUP}",
+        f"other(kwargs)\n{LOOKUP}",
+        f'kwargs.pop("project", 5)\n{FORWARD}',
+        f'if "project" in kwargs:\n del kwargs["project"]\n{FORWARD}',
+        f"kwargs.clear()\n{LOOKUP}",
+        f"[kwargs.pop(k) for k in list(kwargs) if k != 'n']\n{LOOKUP}",
+        f"kwargs = {{k: v for k, v in kwargs.items() if k == 'n'}}\n{LOOKUP}",
+        f'kwargs.get("project")\nkwargs = {{}}\n{FORWARD}',
+        'kwargs.get("project")\nreturn f(*args)',
+        'kwargs.get("project")\nreturn f(*args, **kwargs) if D else f(*args, **D)',
         f"(lambda: args)()\n{LOOKUP}",
         'kwargs.get("project")\nreturn f(*args[:1], **kwargs)',
         'kwargs.get("project")\nreturn f(*args, "de", **kwargs) if not kwargs else f(*args)',
@@ -136,13 +143,14 @@ ON_LOOP = "async def wrapper(*a, **kw)"
 @pytest.mark.parametrize(
     ("decorators", "want"),
     [
-        ([Checked], "by name, defaults"),
-        ([by_wrapt], "by name, defaults"),
-        ([decorator(FORWARD), decorator(LOOKUP), functools.cache], "by name, defaults"),
-        ([decorator(LOOKUP), decorator(f"other(kwargs)\n{FORWARD}")], "by name"),
+        ([Checked], "by name"),
+        ([by_wrapt], "by name"),
+        ([decorator(FORWARD), decorator(LOOKUP), functools.cache], "by name"),
+        ([decorator(LOOKUP), decorator(f"other(kwargs)\n{FORWARD}")], "by place, warned"),
+        ([decorator(LOOKUP), decorator("return f(*args)")], "by place, warned"),
         ([decorator(LOOKUP), decorator(f"args[0]\n{FORWARD}")], "by place, warned"),
         ([decorator(f"args[0]\n{FORWARD}"), Checked], "by place, warned"),
-        ([decorator('kw["project"]\nreturn f(*a, **kw)', ON_LOOP)], "by name, defaults"),
+        ([decorator('kw["project"]\nreturn f(*a, **kw)', ON_LOOP)], "by name"),
         (
             [
                 decorator('kw["project"]\nreturn await f(*a, **kw)', ON_LOOP),
@@ -172,6 +180,17 @@ def test_option_that_is_false_keeps_the_places_without_a_warning(caplog, body):
 def test_option_is_refused_where_an_argument_has_only_a_place(caplog):
     with pytest.raises(DefinitionError, match="'project' only by its place"):
         passing(caplog, decorator("return f(*args)", "def wrapper(*args)"), by_name=True)
+
+
+def test_rule_passes_no_default_that_the_caller_has_left_out():
+    @tool
+    @decorator('kwargs.get("project")\nreturn f(*args, **kwargs)[: kwargs.get("limit", 3)]')
+    @functools.cache
+    def read(project: str, limit: int = 0, tags: list[str] = []) -> str:  # noqa: ARG001, B006
+        return project
+
+    with Harness(read, edition=2) as tools:
+        assert tools.call("read", project="payroll") == "pay"
 
 
 CHECK = 'if kwargs.get("project") == "payroll":\n raise PermissionError("locked")\n'

@@ -64,8 +64,8 @@ def passing_of(shape: Shape, signature: Signature, *, by_name: bool | None) -> P
 
     uses = uses_of(shape.chain)
     looks_up = any(_is_required(name, shape, signature) for use in uses for name in use.looks_up)
-    if looks_up and not only_by_place and not any(use.uses_args for use in uses):
-        return Passing(has_defaults=not any(use.may_fill for use in uses))
+    if looks_up and not only_by_place and all(use.is_indifferent(placed) for use in uses):
+        return Passing()
     return Passing(by_place, warning=_warning(uses, placed))
 
 

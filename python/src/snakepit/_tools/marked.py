@@ -10,11 +10,12 @@ Other decorators may stand above or below ``@tool``, and a call runs all of them
   ones by name, and none that the caller left out, unless its default is a ``Field``. The schema
   still requires a parameter that has no default, even if a wrapper would fill it.
 - With ``@tool(by_name=True)`` it gets every argument by name, with the defaults, as under FastAPI.
-- A tool gets that by itself if a wrapper looks a required parameter up by its literal name, as in
-  ``kwargs.get("user")``, and every wrapper uses ``args`` only as ``*args`` to the wrapped function.
-  If one of them may fill an argument itself, as by ``kwargs.setdefault``, defaults stay left out.
+- Without the option, the arguments come by name, but without the defaults, if a wrapper looks a
+  required parameter up by its literal name, as in ``kwargs.get("user")``, and every wrapper passes
+  ``*args, **kwargs`` on to the wrapped function. Beyond that, a wrapper may only set keys of
+  ``kwargs``, look up literal names, and remove those that aren't required.
 - If a wrapper reads ``kwargs`` in another way and never looks at ``args``, or looks up such a name
-  although a wrapper uses ``args``, the log has an error and ``snakepit doctor`` a warning. Both end
+  although that rule doesn't hold, the log has an error and ``snakepit doctor`` a warning. Both end
   when the tool states ``by_name``. False keeps the required arguments in ``args``.
 - A wrapper that names its parameters gives the tool those. Below ``@tool`` it needs
   ``functools.wraps``. Its own call decides how the wrappers below it get those arguments.

@@ -28,7 +28,16 @@ _PASS_ALL_ON: Final = (
     type(functools.cache(len)),
 )
 _LOOKUPS: Final = ("get", "pop", "setdefault")
-_WITHOUT_RESULT: Final = ("POP_", "JUMP", "STORE_", "KW_NAMES", "NOP", "NOT_TAKEN", "EXTENDED_ARG")
+_WITHOUT_RESULT: Final = (
+    "POP_",
+    "JUMP",
+    "STORE_",
+    "DELETE_",
+    "KW_NAMES",
+    "NOP",
+    "NOT_TAKEN",
+    "EXTENDED_ARG",
+)
 _WITHOUT_SUCCESSOR: Final = ("JUMP_FORWARD", "JUMP_BACKWARD", "RETURN_V", "RAISE_", "RERAISE")
 _PARAMETERS_OF_WRAPT: Final = 4  # wrapped, instance, args and kwargs
 
@@ -42,9 +51,16 @@ class Use:
     """The literal names that it looks up in kwargs."""
     reads_kwargs: bool = False
     """It uses kwargs in another way than by a literal name."""
-    may_fill: bool = False
-    """It may supply an argument that the caller has left out."""
+    removes: set[str] = field(default_factory=set[str])
+    """The literal names that it takes out of kwargs."""
+    drops_kwargs: bool = False
+    """It binds kwargs anew, or passes args on without it."""
     uses_args: bool = False
+
+    def is_indifferent(self, names: Sequence[str]) -> bool:
+        """Tells whether it passes these arguments on, whether they come by place or by name."""
+        may_lose = self.reads_kwargs or self.drops_kwargs or not self.removes.isdisjoint(names)
+        return not may_lose and not self.uses_args
 
 
 def uses_of(chain: Sequence[Any]) -> list[Use]:
@@ -92,7 +108,6 @@ class _Merged:
     """On the stack: a new list that ends with args, or a new dict that has kwargs in it."""
 
     variable: _Name | None = None
-    has_others: bool = False
 
 
 _ARGS: Final = _Name("*")
@@ -129,7 +144,6 @@ class _Reader:
     def finish(self) -> Use:
         self._use.uses_args = self._unexplained[_ARGS] > 0
         self._use.reads_kwargs = self._unexplained[_KWARGS] > 0
-        self._use.may_fill |= self._use.reads_kwargs
         return self._use
 
     def _access(
@@ -142,7 +156,7 @@ class _Reader:
             is_shared = name in (*code.co_cellvars, *code.co_freevars)
             if action == "STORE":
                 self._pop(1)
-                self._use.may_fill |= variables.get(name) is _KWARGS
+                self._use.drops_kwargs |= variables.get(name) is _KWARGS
                 self._unexplained[_ARGS] += variables.get(name) is _ARGS
             elif is_shared and "DEREF" not in step.opname:
                 self._stack.append(None)  # the cell, for an inner function
@@ -165,7 +179,7 @@ class _Reader:
             self._stack += [_attribute(self._pop(1)[0], step.argval), None][: effect + 1]
         elif name in ("BUILD_LIST", "BUILD_MAP"):
             self._pop(1 - effect)
-            self._stack.append(_Merged(has_others=bool(step.arg)))
+            self._stack.append(_Merged())
         elif name in ("LIST_EXTEND", "DICT_MERGE", "DICT_UPDATE"):
             self._stack.append(_merge(*self._pop(2), in_order=name == "LIST_EXTEND"))
         elif name.startswith(_WITHOUT_RESULT):
@@ -187,33 +201,33 @@ class _Reader:
     def _note_store(self, opname: str, operands: list[object]) -> None:
         if opname == "STORE_SUBSCR" and operands[1] is _KWARGS:
             self._unexplained[_KWARGS] -= 1
-            self._use.may_fill = True
+        elif opname == "DELETE_SUBSCR" and operands[0] is _KWARGS and type(operands[1]) is str:
+            self._note_lookup(operands[1], removes=True)
 
     def _note_operation(self, step: dis.Instruction, operands: list[object]) -> None:
         match step.argrepr if step.opname == "BINARY_OP" else step.opname, operands:
             case "BINARY_SUBSCR" | "[]", [_Name("**", ()), str(key)]:
-                self._note_lookup(key, may_fill=False)
+                self._note_lookup(key)
             case "CONTAINS_OP", [str(key), _Name("**", ())]:
-                self._note_lookup(key, may_fill=True)
+                self._note_lookup(key)
             case "CALL", [_Name("**", (method,)), str(key), *_] if method in _LOOKUPS:
-                self._note_lookup(key, may_fill=method != "get")
+                self._note_lookup(key, removes=method == "pop")
             case "CALL_FUNCTION_EX", [_Name() as callee, *passed] if self._is_wrapped(callee):
                 self._note_passed(passed)
             case _:
                 pass
 
-    def _note_lookup(self, key: str, *, may_fill: bool) -> None:
+    def _note_lookup(self, key: str, *, removes: bool = False) -> None:
         self._unexplained[_KWARGS] -= 1
         self._use.looks_up.add(key)
-        self._use.may_fill |= may_fill
+        if removes:
+            self._use.removes.add(key)
 
     def _note_passed(self, passed: list[object]) -> None:
-        for value in passed:
-            variable = value.variable if isinstance(value, _Merged) else value
-            self._unexplained[_ARGS] -= variable is _ARGS
-            self._unexplained[_KWARGS] -= variable is _KWARGS
-            if isinstance(value, _Merged) and variable is _KWARGS:
-                self._use.may_fill |= value.has_others
+        variables = [value.variable if isinstance(value, _Merged) else value for value in passed]
+        self._unexplained[_ARGS] -= _ARGS in variables
+        self._unexplained[_KWARGS] -= _KWARGS in variables
+        self._use.drops_kwargs |= _ARGS in variables and _KWARGS not in variables
 
     def _is_wrapped(self, callee: _Name) -> bool:
         value = self._values.get(callee.variable)
@@ -234,10 +248,9 @@ def _attribute(owner: object, name: str) -> _Name | None:
 
 def _merge(into: object, added: object, *, in_order: bool) -> _Merged:
     """Adds to a new list or dict. What follows args in a list would change its place with it."""
-    before = into if isinstance(into, _Merged) else _Merged(has_others=True)
+    before = into if isinstance(into, _Merged) else _Merged()
     if isinstance(added, _Merged) and not in_order:  # as in **{**defaults, **kwargs}
-        has_others = before.has_others or added.has_others
-        return _Merged(before.variable or added.variable, has_others)
+        return _Merged(before.variable or added.variable)
     if added is (_ARGS if in_order else _KWARGS):
-        return _Merged(_ARGS if in_order else _KWARGS, before.has_others)
-    return _Merged(None if in_order else before.variable, has_others=True)
+        return _Merged(_ARGS if in_order else _KWARGS)
+    return _Merged(None if in_order else before.variable)
