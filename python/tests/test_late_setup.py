@@ -416,7 +416,14 @@ def test_edition_1_notes_the_files_that_setup_has_asked_for(session, name, notes
 
 
 IMPORT_LOADS = "LOADED = Path('todo').read_text() if Path('todo').exists() else ''"
-KEPT = "__import__('subprocess').getoutput('cat todo')"  # the worker sees no read by a program
+SHELL = "__import__('subprocess').getoutput"
+KEPT = f"{SHELL}('cat todo')"
+
+
+@pytest.fixture
+def access_times(tmp_path):
+    if os.statvfs(tmp_path).f_flag & getattr(os, "ST_NOATIME", -1):
+        pytest.skip("the file system records no reads")
 
 
 def wake_with_todo(session, top=IMPORT_LOADS, setup="pass", **options):
@@ -433,6 +440,7 @@ def wake_with_todo(session, top=IMPORT_LOADS, setup="pass", **options):
         "@snakepit.preload\ndef todo() -> Path: return Path('todo').exists()",
     ],
 )
+@pytest.mark.usefixtures("access_times")
 def test_file_that_the_import_has_looked_for_is_not_replaced_unread(session, top):
     host = wake_with_todo(session, top, edition="" if "edition" in top else "2")
     host.save()  # a checkpoint's read isn't the adapter's
@@ -457,6 +465,10 @@ def test_file_that_the_import_has_looked_for_is_not_replaced_unread(session, top
     ("top", "setup"),
     [
         (IMPORT_LOADS, "self.todo = Path('todo').read_text()"),
+        (IMPORT_LOADS, KEPT),
+        (IMPORT_LOADS, "Path('todo').write_text('')"),
+        (IMPORT_LOADS, "os.remove('todo')"),
+        (IMPORT_LOADS, f"{SHELL}('echo > todo')"),
         (IMPORT_LOADS, "Path('todo').write_text(Path('todo').read_text() + '!')"),
         ("Path('other').exists(), Path('todo').resolve(), open('todo', 'a').close()", "pass"),
         ("Path('todo').exists() or Path('todo').write_text('first')", "pass"),
@@ -471,3 +483,44 @@ def test_file_that_the_adapter_knows_or_never_asked_for_can_be_replaced(session,
 def test_setup_may_still_write_over_a_file_that_the_import_has_looked_for(session):
     host = wake_with_todo(session, setup="Path('todo').write_text('')")
     assert host.plain(KEPT) == "first"
+
+
+@pytest.mark.parametrize(
+    "read", [f"{SHELL}('cksum todo')", "sqlite3.connect('todo').execute('select * from t')"]
+)
+def test_read_by_c_code_or_a_child_counts(session, read):
+    top = "Path('todo').exists()"
+    session.start(top=top).run("bool(sqlite3.connect('todo').execute('create table t(x)'))")
+    host = session.wake(top=top)
+    host.save()
+    host.run(f"bool({read})")
+    host.save()
+    host.run("Path('todo').write_text('second')")
+    assert host.plain(KEPT) == "second"
+
+
+@pytest.mark.usefixtures("access_times")
+def test_putting_files_back_after_setup_neither_counts_as_a_read_nor_hides_one(session):
+    top = f"{IMPORT_LOADS}; Path('other').exists()"
+    session.start(top=top).run("[Path(name).write_text('1') for name in ('todo', 'other', 'x')]")
+    host = session.wake(f"{KEPT}; os.remove('x')", top=top)
+    host.run("Path('todo').write_text('')")
+    assert "'other'" in host.end(host.start("run", code="open('other', 'w')")).error.message
+
+
+@pytest.mark.parametrize(
+    "lack",
+    [
+        "os.pread = lambda fd, *a, pread=os.pread: b'?' if a == (1, 0) else pread(fd, *a)",
+        "import snakepit._sessions.memory.accesstimes as times; times.UNRECORDED = 0",
+    ],
+    ids=["no read is recorded", "the reads of the SDK are recorded"],
+)
+def test_replacing_is_only_logged_where_times_of_access_tell_nothing(session, lack):
+    logs = "import logging; logging.getLogger('snakepit').addFilter(EVENTS.append)"
+    host = wake_with_todo(session, f"{IMPORT_LOADS}\n{lack}\n{logs}")
+    host.save()
+    host.run("Path('todo').write_text('second') + Path('todo').write_text('third')")
+    assert host.plain(KEPT) == "third"
+    logged = host.plain("[e.levelname for e in EVENTS if 'todo' in e.getMessage()]")
+    assert logged == ["ERROR"]

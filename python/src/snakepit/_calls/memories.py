@@ -83,9 +83,9 @@ class _Turn:
 class _Rereader:
     """Reads one checkpoint several times. A ticket serves once."""
 
-    def __init__(self, call: Call, opened: _Opened, on_files: Callable[[], None]) -> None:
+    def __init__(self, call: Call, opened: _Opened, files: UnreadFiles) -> None:
         self._call, self._manifest = call, opened.manifest
-        self._on_files = on_files
+        self._files = files
         self._unread: _Opened | None = opened
 
     def read(self, restore: Restore) -> Image:
@@ -93,11 +93,9 @@ class _Rereader:
         self._unread = None
         if opened.manifest != self._manifest or not opened.ticket:
             raise errors.ConflictError("the session has got another checkpoint meanwhile")
-        with Connection(self._call.check_running) as store:
+        with self._files.arriving(), Connection(self._call.check_running) as store:
             store.open(opened.socket or "", opened.ticket)
-            image = store.read(own_folder(), restore)
-        self._on_files()
-        return image
+            return store.read(own_folder(), restore)
 
 
 class Memories:
@@ -274,12 +272,12 @@ class Memories:
         unread.before_restore(own_folder() if self.edition > editions.FIRST else None)
         # A tool that asks for the memory runs on the adapter, which therefore can't be closed.
         if self._late_setup is not None and call.tool is self.load_tool:
-            image = self._late_setup.read(call, _Rereader(call, opened, unread.watch).read)
+            image = self._late_setup.read(call, _Rereader(call, opened, unread).read)
         else:
             self._setup_files.note(own_folder())
-            image = self.read(opened.socket or "", ticket, call.check_running)
-            self._setup_files.check()
-            unread.watch()
+            with unread.arriving():
+                image = self.read(opened.socket or "", ticket, call.check_running)
+                self._setup_files.check()
         unread.protect()
         return image
 

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from snakepit import errors
+from snakepit._sessions.memory.accesstimes import open_unrecorded
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
 from snakepit._sessions.memory.mappings import mapped_inodes
 
@@ -65,7 +66,7 @@ class _Source:
         if self.copy is not None:
             return self.copy[offset : offset + size]
         try:
-            descriptor = os.open(self.path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+            descriptor = open_unrecorded(self.path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
         except FileNotFoundError:
             raise self._has_changed() from None
         try:
@@ -185,7 +186,7 @@ class Files:
             if stat.S_ISLNK(found.st_mode):
                 entry.target = self._target_of(path)
             elif stat.S_ISREG(found.st_mode):
-                os.close(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK))
+                os.close(open_unrecorded(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK))
                 entry.size = found.st_size
                 self._sources.append(_Source(path, found))
             elif not stat.S_ISDIR(found.st_mode):

@@ -19,6 +19,7 @@ from typing import Final, Protocol
 from snakepit import errors
 from snakepit._sessions import descriptors, journals
 from snakepit._sessions.memory import mappings
+from snakepit._sessions.memory.accesstimes import open_unrecorded
 
 _COUNTERS: Final = slice(24, 40)  # in SQLite's header
 _FLOCK: Final = struct.Struct("hhqqi4x")
@@ -238,7 +239,7 @@ def _is_noticed_by_sqlite(path: Path, before: dict[Path, _File]) -> bool:
 def _head(path: Path) -> bytes:
     with contextlib.suppress(OSError):
         if stat.S_ISREG(path.lstat().st_mode):
-            with path.open("rb") as file:
+            with os.fdopen(open_unrecorded(path), "rb") as file:
                 return file.read(_COUNTERS.stop)
     return b""
 
@@ -247,6 +248,6 @@ def _digest(path: Path) -> bytes | None:
     """Gives None for what is no readable file."""
     with contextlib.suppress(OSError):
         if stat.S_ISREG(path.lstat().st_mode):
-            with path.open("rb") as file:
+            with os.fdopen(open_unrecorded(path), "rb") as file:
                 return hashlib.file_digest(file, "sha256").digest()
     return None
