@@ -304,8 +304,10 @@ func (n *node) tool(args ...string) string {
 	return out
 }
 
-func (n *node) try(args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+func (n *node) try(args ...string) (string, error) { return n.tryFor(patience, args...) }
+
+func (n *node) tryFor(limit time.Duration, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	inner := n.site.lan.command(n.name, append([]string{cmp.Or(n.program, binary), "--data-dir", n.data}, args...)...)
 	cmd := exec.CommandContext(ctx, inner.Args[0], inner.Args[1:]...)

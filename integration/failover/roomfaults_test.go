@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -82,5 +83,13 @@ func (r round) deploy() {
 	if err := os.WriteFile(filepath.Join(folder, "version"), fmt.Append(nil, r.dice.Uint64()), 0o600); err != nil {
 		r.t.Fatal(err)
 	}
-	r.insist(r.victim, "deploy", folder, fmt.Sprint("--protect-sessions=", r.isLong))
+	r.eventually("a deploy", func() bool {
+		limit := time.Duration(1+len(r.nodes)) * patience // All nodes try the version, and then each switches in turn.
+		_, err := r.victim.tryFor(limit, "deploy", folder, fmt.Sprint("--protect-sessions=", r.isLong))
+		if err != nil {
+			r.t.Logf("a deploy on %s: %v", r.victim.name, err)
+			pause(r.t.Context(), time.Second)
+		}
+		return err == nil
+	})
 }
