@@ -46,7 +46,6 @@ func (h *Host) ChangePools(ctx context.Context, pools []pool.Config) error {
 		h.tools.NoteSameNames(p)
 		// An earlier pool of that name may have left sessions. If they can't be read, each is restored by its next call.
 		_ = h.sessions.OwnRecorded(ctx, p.Name())
-		h.sessions.Memory.ForgetUnloadable(ctx, p.Name())
 		h.log.Info("pool added", "pool", p.Name())
 	}
 	var stopping errgroup.Group

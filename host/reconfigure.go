@@ -51,7 +51,6 @@ func (h *Host) reconfigurePool(ctx context.Context, p *pool.Pool, cfg *pool.Conf
 	c, err := p.Reconfigure(ctx, h.life.Stopped(), cfg)
 	if c.Reload && c.Err == nil && err == nil {
 		replacement.IncludeOwnWorkers()
-		h.sessions.Memory.ForgetUnloadable(ctx, p.Name())
 	}
 	c.Warning = replacement.End()
 	return c, err

@@ -52,9 +52,6 @@ func (h *Host) reloadPool(ctx context.Context, p *pool.Pool, tell func(pool.Relo
 	if last.Warning != "" {
 		tell(last)
 	}
-	if err == nil {
-		h.sessions.Memory.ForgetUnloadable(ctx, p.Name())
-	}
 	return err
 }
 

@@ -3,7 +3,6 @@ package embed
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -68,7 +67,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 	warnings = append(abandoned, next.deployWarnings()...)
 	for _, p := range d.changedPools(next) {
 		step("trying a worker of pool " + p.Name)
-		trial, lacksGPU, err := d.try(ctx, p)
+		trial, lacksGPU, err := d.h.tryPool(ctx, p, d.h.engine.CheckpointTrial(ctx, p.Name))
 		if lacksGPU && err != nil && ctx.Err() == nil && !adaptercode.IsBroken(err) {
 			warnings = append(warnings, fmt.Sprintf("no GPU is free, and without one a worker of pool %s doesn't start, so no checkpoint is tried: %v", p.Name, err))
 			continue
@@ -107,19 +106,6 @@ func (d *deployedPools) checkRoom(ctx context.Context, r deploy.Release, next se
 		}
 	}
 	return nil
-}
-
-// try runs the trial of a pool, without devices if the old workers have them all.
-func (d *deployedPools) try(ctx context.Context, p host.PoolConfig) (t *poolTrial, lacksGPU bool, err error) {
-	spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
-	t = &poolTrial{launcher: d.h.launcher, spec: spec, checkpoints: d.h.engine.CheckpointTrial(ctx, p.Name)}
-	err = t.run(ctx)
-	_, lacksGPU = errors.AsType[adaptercode.ShortageError](err)
-	if lacksGPU {
-		t.spec, t.failures = adaptercode.WithoutDevices(spec), nil
-		err = t.run(ctx)
-	}
-	return t, lacksGPU, err
 }
 
 // sharedTools warns if a pool of the host's own configuration has one of a deployed pool's tools.
@@ -187,6 +173,7 @@ func (d *deployedPools) Switch(ctx context.Context, r deploy.Release, warn func(
 	}
 	h.logNewWarnings(h.applied.Load().loaded, next.loaded)
 	next.releaseCopies(h.applied.Swap(&next).pools)
+	h.noteNewWorkers()
 	h.telemetry.Emit(events.Event{Kind: events.ConfigReloaded, Detail: fmt.Sprintf("deployed version: %d", r.Number)})
 	return nil
 }

@@ -3,11 +3,13 @@ package embed
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
@@ -33,6 +35,19 @@ type loadFailure struct {
 	cause    string
 	sessions []driver.SessionID
 	isOfCode bool // false: the store couldn't give the checkpoints to any code
+}
+
+// tryPool runs the trial of a pool, without devices if the old workers have them all.
+func (h *Host) tryPool(ctx context.Context, p host.PoolConfig, checkpoints *sessions.Trial) (t *poolTrial, lacksGPU bool, err error) {
+	spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
+	t = &poolTrial{launcher: h.launcher, spec: spec, checkpoints: checkpoints}
+	err = t.run(ctx)
+	_, lacksGPU = errors.AsType[adaptercode.ShortageError](err)
+	if lacksGPU {
+		t.spec, t.failures = adaptercode.WithoutDevices(spec), nil
+		err = t.run(ctx)
+	}
+	return t, lacksGPU, err
 }
 
 // run fails if a worker doesn't start. It leaves no worker.

@@ -20,6 +20,7 @@ type hostMemory struct {
 	server memorystore.Server // answers other nodes
 	local  *checkpoint.Local  // the registry of a private host; nil: the host has a data directory
 
+	newWorkers    chan struct{} // capacity 1; see noteNewWorkers
 	stranded      atomic.Pointer[[]strandedSession]
 	backupWarning atomic.Pointer[string] // nil: the latest scheduled backup has all that it was to include
 }
@@ -55,7 +56,7 @@ func (h *Host) openMemory() {
 	if h.node != nil {
 		cfg.Cluster = h.node.MemoryCluster()
 	}
-	h.memory.store = memorystore.New(cfg)
+	h.memory.store, h.memory.newWorkers = memorystore.New(cfg), make(chan struct{}, 1)
 	h.memory.server.Bind(h.memory.store)
 	if h.node != nil {
 		h.node.UseMemoryStore(h.memory.store)

@@ -39,6 +39,9 @@ func (h *Host) reloadWorkers(ctx context.Context, pool string, opts host.ReloadO
 	for _, name := range pools {
 		err = cmp.Or(err, h.reloadPool(ctx, name, opts))
 	}
+	if err == nil {
+		h.noteNewWorkers()
+	}
 	h.reportOutdatedEnvironments(ctx, pool) // also after a failure, whose cause may be a missing package
 	return err
 }

@@ -134,6 +134,7 @@ func (h *Host) applyReload(next settings, done []host.PoolChange) []*errdefs.Err
 		h.launcher.LogLevelChanged()
 	}
 	h.applied.Store(&next)
+	h.noteNewWorkers()
 	return failures
 }
 

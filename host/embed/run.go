@@ -71,6 +71,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	parts.Go(func() { h.checkReadLinks(engineCtx) })
 	var deploying sync.WaitGroup
 	deploying.Go(func() { h.followDeploys(engineCtx) })
+	deploying.Go(func() { h.retryUnloadable(engineCtx) })
 	if h.node != nil {
 		parts.Go(func() { h.node.Run(launching) })
 		parts.Go(func() { h.node.FollowDisk(engineCtx) })

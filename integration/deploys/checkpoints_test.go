@@ -94,6 +94,31 @@ func TestDeployNamesTheMissingClassAndTheHostCountsStrandedSessions(t *testing.T
 	n.want("status", "exit 0…!can't be loaded")
 }
 
+func TestNewWorkersEndTheMarksOfOnlyTheCheckpointsThatLoad(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSite(t)
+	code := func(known ...string) {
+		s.shop("own", "Item", fmt.Sprintf(migration, fmt.Sprintf("assert session.id in %q.split()", strings.Join(known, " "))))
+	}
+	n := s.host("n1", "--adapter="+s.shop("own", "Line", "")+"/shop.py:Shop")
+	n.wantCarts(1, "ann", "bob", "cy")
+	code()
+	n.want("reload", "exit 0")
+	for _, id := range []string{"ann", "bob", "cy"} {
+		n.want("call add --session "+id, "exit 1")
+	}
+	n.wantUnloadable(3)
+	code("ann")
+	n.want("reload", "exit 0")
+	n.wantSoon("status", "2 sessions have a checkpoint that can't be loaded")
+	n.stop()
+	code("bob")
+	n.start()
+	n.wantSoon("status", "1 session has a checkpoint that can't be loaded")
+	n.want("call add --session bob", "2 of Item, migrated 2") // The two calls have migrated, and no trial counts.
+}
+
 func TestDeployThatRenamesAPoolTellsOfItsSessions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -183,6 +208,4 @@ func TestDamagedCheckpointIsCountedAndHoldsUpNoDeploy(t *testing.T) {
 	n.want("deploy --protect-sessions "+s.shop("two", "Line", "# changed"), "exit 0…weren't tried")
 	n.want("call add --session ann", "!exit 0…can't be read")
 	n.wantUnloadable(1)
-	n.want("reload", "exit 0")
-	n.want("status", "1 session has a checkpoint that can't be loaded")
 }

@@ -24,13 +24,14 @@ const (
 )
 
 // Trial has workers that belong to no pool load checkpoints, one at a time. It's the ToolServer of those
-// workers, and records nothing: a migration hook works on a copy of its session's state.
+// workers, and saves nothing: a migration hook works on a copy of its session's state.
 type Trial struct {
 	Sessions []driver.SessionID // those with the pool's newest checkpoints, on any node
 
-	keeper  *Keeper
-	others  driver.ToolServer // has the host tools that aren't about a session
-	loading atomic.Pointer[trialLoad]
+	endsMarks bool // see ChooseUnloadable
+	keeper    *Keeper
+	others    driver.ToolServer // has the host tools that aren't about a session
+	loading   atomic.Pointer[trialLoad]
 }
 
 // trialLoad is what the worker of a running load may read.
@@ -83,6 +84,9 @@ func (k *Keeper) awaitRecentChanges(ctx context.Context, pool string, most int) 
 func (t *Trial) Load(ctx context.Context, w driver.Worker, id driver.SessionID) (isOfCode bool, err error) {
 	l := &trialLoad{session: id}
 	err = t.load(ctx, w, l)
+	if err == nil && t.endsMarks {
+		t.keeper.noteLoadable(ctx, id)
+	}
 	if _, isOpen := t.keeper.records.Row(id); !isOpen || err == nil {
 		return false, nil
 	}

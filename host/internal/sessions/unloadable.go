@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -58,58 +59,38 @@ func (s MemoryStats) UnloadableWarning() (text, hint string) {
 	case s.Unloadable > 1:
 		text = fmt.Sprintf("%d sessions have a checkpoint that can't be loaded, as of their last calls", s.Unloadable)
 	}
-	return text, "see TROUBLE in `snakepit sessions`, and the cause in the host's log; a session counts until a call loads it, its pool is reloaded, or it's closed"
+	return text, "see TROUBLE in `snakepit sessions`, and the cause in the host's log; a session counts until a call or new code loads it, or it's closed"
 }
 
-// ForgetUnloadable ends the marks of a pool's sessions, since the pool has new code. A load that fails again marks
-// its session again. ForgetUnloadable doesn't block, and its work outlasts ctx.
-func (k *Keeper) ForgetUnloadable(ctx context.Context, pool string) {
-	if k.records == nil || k.store == nil {
-		return
-	}
-	marked := slices.DeleteFunc(k.records.Rows(), func(r checkpoint.Row) bool { return r.Pool != pool || !r.IsUnloadable() })
-	if len(marked) == 0 {
-		return
-	}
-	k.lifecycle.life.Background(func() {
-		ctx, cancel := k.lifecycle.life.UntilStopping(context.WithoutCancel(ctx))
-		defer cancel()
-		for _, row := range marked {
-			for k.unmark(ctx, row) != nil { // The node may lack a majority.
-				if !k.lifecycle.life.Sleep(ctx, unloadableWait) {
-					return
-				}
-			}
+// ChooseUnloadable gives the trial this node's sessions of a pool among the marked ones. The trial's worker must have the
+// code that is in force, since each load that succeeds then ends its session's mark.
+func (t *Trial) ChooseUnloadable(marked []checkpoint.Row, pool string) {
+	t.Sessions, t.endsMarks = nil, true
+	for _, row := range marked {
+		if row.Pool == pool && t.keeper.lifecycle.Find(row.Session) != nil {
+			t.Sessions = append(t.Sessions, row.Session)
 		}
-	})
+	}
 }
 
-// unmark ends the mark that a row has, unless the session has changed since, or no code can load its checkpoint.
-func (k *Keeper) unmark(ctx context.Context, marked checkpoint.Row) error {
-	s := k.lifecycle.Find(marked.Session)
-	if s == nil || !s.State().Open() {
-		return nil
+// noteLoadable undoes noteUnloadable.
+func (k *Keeper) noteLoadable(ctx context.Context, id driver.SessionID) {
+	s := k.lifecycle.Find(id)
+	if s == nil {
+		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, unloadableWait)
-	defer cancel()
-	m, err := k.lock(ctx, s.ID())
+	m, err := k.lock(ctx, id)
 	if err != nil {
-		return err
+		return
 	}
 	defer m.unlock()
 	row, err := m.rowFor(opening{entry: s})
-	if err != nil || !row.IsUnloadable() || row.Manifest != marked.Manifest || k.isNowhere(row) {
-		return nil
+	if err != nil || !row.IsUnloadable() {
+		return
 	}
 	next := row.Record
 	next.Worker = ""
-	return m.write(ctx, row, next)
-}
-
-// isNowhere reports whether the store has found a row's checkpoint damaged or missing on all nodes.
-func (k *Keeper) isNowhere(row checkpoint.Row) bool {
-	if row.Owner == "" {
-		return !k.store.Has(row.Manifest)
+	if err := m.write(ctx, row, next); err != nil {
+		k.log.Warn("a session counts as unloadable until its next call, although its checkpoint loads", "session", id, "error", err)
 	}
-	return slices.Contains(row.Nodes, checkpoint.NoNode)
 }
