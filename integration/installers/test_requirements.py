@@ -616,12 +616,23 @@ def sdk_of(machine, built):
 
 @pytest.mark.parametrize(
     ("pin", "version"),
-    [(">=0.1.0,<0.2.0", "0.1.0+1.1.0"), ("~=1.0.0", "1.0.0+1.1.0"), (">=1,<2", "1.1.0")],
+    [(">=0.1.0,<0.2.0", "0.1.0+1.1.0"), ("~=1.0.0", "1.0.0+1.1.0"), (">=1.1,<2", "1.1.0")],
 )
 def test_a_package_may_pin_the_sdk_of_an_earlier_release(either, pin, version):
     either.publish("shop", "1.0", f"snakepit_sdk[tls]{pin}")
     either.publish("cryptography", "1.0")
     assert sdk_of(either, either.ask(packages=["shop"])) == version
+
+
+@pytest.mark.parametrize(
+    ("pin", "wanted"),
+    [("~=1.0.0", "shop"), ("==1.0.0", "shop"), (">=1.1", "shop>=2"), ("<0.2", "shop>=2")],
+)
+def test_a_newer_sdk_holds_no_package_back(either, pin, wanted):
+    either.publish("shop", "1.0")
+    either.publish("shop", "2.0", f"snakepit-sdk{pin}")
+    either.write({"r.txt": f"{wanted}\n"})
+    assert own(either.ask(requirements="r.txt")) == ["shop==2.0"]
 
 
 def test_a_project_with_sources_may_pin_the_sdk_of_an_earlier_release(with_uv):

@@ -4,6 +4,7 @@ import re
 import shutil
 import sys
 from collections.abc import Callable
+from itertools import chain
 from pathlib import Path
 
 from . import programs
@@ -11,6 +12,9 @@ from .keep import named_in
 from .request import SDK, InstallError
 
 RELEASED = ("1.0.0", "0.1.0")  # the SDK's versions in the releases, the newest first
+# An installer takes an older version of a package rather than report a conflict with its pin of
+# the SDK. So this number decides what a build without a lock gets, and stays in later releases.
+OFFERED_FIRST = "1.0.0"
 VERSION = re.compile(r'(?m)^version = "(.+)"$')
 
 
@@ -19,34 +23,47 @@ class SdkWheel:
 
     def __init__(self, source: Path, scratch: Path) -> None:
         self.source, self.scratch = source, scratch
-        self.own = wheel_of(source)
-        self.path = self.own
+        self.built: dict[str | None, Path] = {}
+        self.path = self.in_version(OFFERED_FIRST)
 
     def fitting(self, install: Callable[[], None]) -> None:
         """Calls install, which reads path. After a conflict over the SDK it tries other versions.
 
-        A version such as 0.1.0+1.1.0 meets a pin of 0.1.0. If none fits, the first error counts.
+        A version such as 0.1.0+1.1.0 meets a pin of 0.1.0. If none fits, the error is the one
+        with the SDK's real version.
         """
         first = self.path
-        failure = conflict_in(install)
-        if failure is None:
-            return
-        for wheel in self.own, *map(self.in_version, RELEASED):
+        failures: dict[Path, InstallError] = {}
+        for wheel in chain([first], map(self.in_version, (None, *RELEASED))):
+            if wheel in failures:
+                continue
             self.path = wheel
-            if wheel != first and conflict_in(install) is None:
+            failure = conflict_in(install)
+            if failure is None:
                 return
+            failures[wheel] = failure
         self.path = first
-        raise failure
+        raise failures[self.in_version(None)]
 
-    def in_version(self, released: str) -> Path:
-        """Gives a wheel that installers take for the SDK of a release."""
+    def in_version(self, released: str | None) -> Path:
+        """Gives a wheel that installers take for the SDK of a release; for None the real one."""
+        if released not in self.built:
+            self.built[released] = self.build(released)
+        return self.built[released]
+
+    def build(self, released: str | None) -> Path:
+        """Builds a wheel for `in_version`."""
+        if released is None:
+            return wheel_of(self.source)
+        project = self.source / "pyproject.toml"
+        text = project.read_text("utf-8") if project.exists() else ""
+        own = VERSION.search(text)
+        if own is None or own[1] == released:
+            return self.in_version(None)
         copy = self.scratch / f"sdk-{released}"
-        if copy.exists():
-            return next(copy.glob("*.whl"))
         shutil.copytree(self.source, copy, ignore=shutil.ignore_patterns("*.whl"))
-        project = copy / "pyproject.toml"
-        text = VERSION.sub(rf'version = "{released}+\1"', project.read_text("utf-8"), count=1)
-        project.write_text(text, "utf-8")
+        text = text.replace(own[0], f'version = "{released}+{own[1]}"', 1)
+        (copy / project.name).write_text(text, "utf-8")
         return wheel_of(copy)
 
 
