@@ -4,7 +4,8 @@ These settings come back: the state of ``random``, ``numpy.random`` and torch's 
 print options and ``seterr``; the options of pandas and scikit-learn; matplotlib's ``rcParams``,
 named colours and inline formats; plotly's default template; IPython's ``ast_node_interactivity``;
 the filters of ``warnings``; and the changes to ``os.environ``. Whatever else a module holds is as
-a new import makes it.
+a new import makes it. The state of ``numpy.random`` comes back only with its default bit generator,
+MT19937. After ``set_bit_generator`` with another kind, the next cell's notes name the loss.
 
 In a copy of the session, each of the three generators that nobody has seeded is seeded anew. Each
 seed or state that a cell or a library sets counts, but ``random.seed()`` and
