@@ -137,6 +137,26 @@ def by_wrapt(wrapped, _instance, args, kwargs):
     return wrapped(*args, **kwargs)
 
 
+class ByWraptWithOptions:
+    @wrapt.decorator
+    def __call__(self, wrapped, _instance, args, kwargs):
+        kwargs.get("project")
+        return wrapped(*args, **kwargs)
+
+
+@wrapt.decorator
+class ByWraptClass:
+    def __call__(self, wrapped, _instance, args, kwargs):
+        kwargs.get("project")
+        return wrapped(*args, **kwargs)
+
+
+class Proxy(wrapt.ObjectProxy):
+    def __call__(self, *args, **kwargs):
+        kwargs.get("project")
+        return self.__wrapped__(*args, **kwargs)
+
+
 ON_LOOP = "async def wrapper(*a, **kw)"
 
 
@@ -145,6 +165,10 @@ ON_LOOP = "async def wrapper(*a, **kw)"
     [
         ([Checked], "by name"),
         ([by_wrapt], "by name"),
+        # These show the parameters of what they wrap, and so get the defaults in any case.
+        ([ByWraptWithOptions()], "by name, defaults"),
+        ([ByWraptClass()], "by name, defaults"),
+        ([Proxy], "by name, defaults"),
         ([decorator(FORWARD), decorator(LOOKUP), functools.cache], "by name"),
         ([decorator(LOOKUP), decorator(f"other(kwargs)\n{FORWARD}")], "by place, warned"),
         ([decorator(LOOKUP), decorator("return f(*args)")], "by place, warned"),

@@ -73,19 +73,29 @@ def uses_of(chain: Sequence[Any]) -> list[Use]:
 
 
 def _use_of(layer: Any, wrapped: Sequence[Any]) -> Use:
-    function = layers.own_function(layer)
+    of_wrapt = None if type(layer) is FunctionType else getattr(layer, "_self_wrapper", None)
+    function, owner = _function_of(layer if of_wrapt is None else of_wrapt)
     if type(function) is not FunctionType:  # native code may do anything with its arguments
         return Use(type(layer).__qualname__, uses_args=True)
     code = function.__code__
     names, args, kwargs = inspect.getargs(code)
     values = function.__globals__ | _closure_of(function)
-    if function is getattr(layer, "_self_wrapper", None) and len(names) >= _PARAMETERS_OF_WRAPT:
+    if owner is not None and names:
+        values[names.pop(0)] = owner
+    if of_wrapt is not None and len(names) >= _PARAMETERS_OF_WRAPT:
         values[names[0]], args, kwargs = wrapped[0], names[2], names[3]
-    elif function is not layer and names:
-        values[names[0]] = layer  # the self of __call__
     reader = _Reader(Use(code.co_qualname), values, wrapped)
     reader.read(code, {args or "": _ARGS, kwargs or "": _KWARGS})
     return reader.finish()
+
+
+def _function_of(wrapper: Any) -> tuple[object, object]:
+    """Gives what a call of wrapper runs, and its self or None. A proxy lies about its class."""
+    if type(wrapper) is FunctionType:
+        return wrapper, None
+    if type(wrapper) is MethodType:
+        return wrapper.__func__, wrapper.__self__
+    return inspect.getattr_static(type(wrapper), "__call__", None), wrapper
 
 
 def _closure_of(function: FunctionType) -> dict[str, Any]:
@@ -232,7 +242,9 @@ class _Reader:
     def _is_wrapped(self, callee: _Name) -> bool:
         value = self._values.get(callee.variable)
         for attribute in callee.attributes:
-            value = inspect.getattr_static(value, attribute, None)
+            # In a proxy, __wrapped__ is a descriptor. layers_of has read it in this way too.
+            read = getattr if attribute == "__wrapped__" else inspect.getattr_static
+            value = read(value, attribute, None)
         return any(value is layer for layer in self._wrapped)
 
 
