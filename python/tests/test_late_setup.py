@@ -2,6 +2,7 @@
 
 # ruff: noqa: S608  the statements are the tests' own
 
+import filecmp
 import itertools
 import os
 import tempfile
@@ -11,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from snakepit._sessions import lookups
 from test_memory_worker import Host
 from worker_host import WorkerProcess
 
@@ -478,6 +480,35 @@ def test_file_that_the_adapter_knows_or_never_asked_for_can_be_replaced(session,
     host = wake_with_todo(session, top, setup)
     host.run("Path('todo').write_text('second')")
     assert host.plain(KEPT) == "second"
+
+
+@pytest.mark.parametrize("away", ["os.remove('todo')", "os.rename('todo', 'todo.bak')"])
+def test_log_names_an_unread_file_that_is_removed_and_written_anew(session, away):
+    top = f"""
+        {IMPORT_LOADS}
+        import logging.handlers
+        logging.getLogger('snakepit').addHandler(LOG := logging.handlers.BufferingHandler(9))
+    """
+    logged = "[r.getMessage() for r in LOG.buffer if r.levelname == 'ERROR']"
+    host = wake_with_todo(session, top)
+    host.run(away)
+    assert host.plain(logged) == []
+    host.run("[Path('todo').write_text(text) for text in ('second', 'third')]")
+    assert ["'todo'" in text and "setup" in text for text in host.plain(logged)] == [True]
+
+
+def test_forkserver_notes_a_test_of_existence_but_no_template(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(lookups, "asked", set())
+    for name in ("made by an earlier import", "template"):
+        Path(name).touch()
+    with lookups.Lookups().watch(None):
+        Path("made by an earlier import").exists()
+        Path("template").read_text()
+        filecmp.cmp("template", "template")  # a library's look before its read
+        with suppress(OSError):
+            Path("missing").read_text()
+    assert lookups.asked == {Path("made by an earlier import"), Path("missing")}
 
 
 def test_setup_may_still_write_over_a_file_that_the_import_has_looked_for(session):

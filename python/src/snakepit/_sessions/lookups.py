@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
-from snakepit._sessions.ownmodules import own_modules
+from snakepit._sessions.ownmodules import is_own, own_modules
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -95,19 +95,28 @@ class Lookups:
             self._note_read(path)
 
     def _note_read(self, path: Any) -> None:
-        asked.update(self._names_of(path))
+        asked.update(self._names_of(path, if_missing=True))
 
     def _note_lookup(self, path: Any, *_more: Any, **options: Any) -> None:
-        names = [] if options.get("dir_fd") is not None else self._names_of(path)
-        if names and asking_frame() is not None:
-            asked.update(names)
+        names = [] if options.get("dir_fd") is not None else self._names_of(path, if_missing=False)
+        if not names or (asker := asking_frame()) is None:
+            return
+        module = str(asker.f_globals.get("__name__"))
+        is_library = not is_own(module, sys.modules.get(module))
+        asked.update(self._names_of(path, if_missing=is_library))
 
-    def _names_of(self, path: Any) -> list[Path]:
-        """A forkserver runs in another folder, so there a relative name that is missing counts."""
+    def _names_of(self, path: Any, *, if_missing: bool) -> list[Path]:
+        """A forkserver runs in another folder, so there a relative name counts.
+
+        With if_missing it doesn't if that folder has the file, which may be a template. The
+        adapter's own test of existence always counts: an earlier import may have made the file.
+        """
         if self._prefixes or self._watched_pid != os.getpid():
             return [found.relative_to(self._folder) for found in self._in_folder(path)]
         name = os.path.normpath(os.fsdecode(path))
-        return [Path(name)] if not name.startswith(("/", "../")) and is_missing(name) else []
+        if name.startswith(("/", "../")) or (if_missing and not is_missing(name)):
+            return []
+        return [Path(name)]
 
     def _in_folder(self, path: Any) -> list[Path]:
         """Gives the path, or nothing if it's elsewhere or this process isn't watched."""

@@ -108,14 +108,18 @@ class UnreadFiles:
             return
         flags = arguments[2] if event == "open" else os.O_TRUNC
         reads = flags & os.O_ACCMODE != os.O_WRONLY and not flags & os.O_TRUNC
+        replaces = self._is_protecting and not reads
+        replaces = replaces and bool(flags & os.O_TRUNC or not flags & (os.O_APPEND | os.O_EXCL))
         if file.is_used(path):
             self._unread.pop(path, None)
+            if replaces and _status(path) is None:  # it was removed or renamed, perhaps on purpose
+                self._object_to_replacing(path, is_sure=False)
         elif _is_asked_by_sdk():
             if reads and not flags & accesstimes.UNRECORDED:
                 file.shows_reads = False
         elif reads:
             self._unread.pop(path, None)
-        elif self._is_protecting and (flags & os.O_TRUNC or not flags & (os.O_APPEND | os.O_EXCL)):
+        elif replaces:
             self._object_to_replacing(path, is_sure=file.shows_reads)
 
     def _object_to_replacing(self, path: str, *, is_sure: bool) -> None:
