@@ -49,8 +49,8 @@ func (h *Host) Reconfigure(ctx context.Context, pools []pool.Config) ([]pool.Cha
 func (h *Host) reconfigurePool(ctx context.Context, p *pool.Pool, cfg *pool.Config) (pool.Change, error) {
 	replacement := h.sessions.Memory.BeginReplacement(p)
 	c, err := p.Reconfigure(ctx, h.life.Stopped(), cfg)
-	if c.Reload && c.Err == nil && err == nil {
-		replacement.IncludeOwnWorkers()
+	if len(c.Changed) > 0 && err == nil {
+		replacement.Include(ctx, p.Unseated(ctx, h.life.Stopped()))
 	}
 	c.Warning = replacement.End()
 	return c, err

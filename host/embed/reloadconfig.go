@@ -62,7 +62,7 @@ func (h *Host) ReloadConfig(ctx context.Context) (config.Reload, error) {
 	}
 	for _, c := range done {
 		if c.Warning != "" {
-			out.Warnings = append(slices.Clip(out.Warnings), config.Warning{Key: "pool " + c.Pool, Text: c.Warning})
+			out.Warnings = append(slices.Clip(out.Warnings), config.Warning{Origin: config.Origin{Kind: config.FromDefault}, Text: c.Warning})
 		}
 	}
 	next.pools = h.reloadPools(ctx, next, &out)

@@ -51,6 +51,23 @@ func (p *Pool) Reconfigure(ctx context.Context, stopped <-chan struct{}, cfg *Co
 	})
 }
 
+// Unseated lists the workers that have lost their seats, and haven't ended yet. Reconfigure leaves such workers
+// behind: those beyond a smaller size, and the outdated workers of single sessions. Unseated blocks until the
+// reconciler has acted on the last Reconfigure, and returns nil if ctx or the pool ends first.
+func (p *Pool) Unseated(ctx context.Context, stopped <-chan struct{}) (members []*Member) {
+	_ = p.do(ctx, stopped, func(context.Context, *reconciler) {}) // The reconciler makes a pass after each request.
+	_ = p.do(ctx, stopped, func(_ context.Context, rec *reconciler) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		seated := map[*Member]bool{}
+		for _, s := range slices.Concat(rec.seats, rec.adopted, rec.claimed) {
+			seated[s.member] = true
+		}
+		members = slices.DeleteFunc(slices.Clone(p.members), func(m *Member) bool { return seated[m] })
+	})
+	return members
+}
+
 // WithWorkersOf returns the configuration with the command and the settings of was. If those isolate workers
 // in another way, it also has the fields of was that belong to that way.
 func (p Config) WithWorkersOf(was Config) Config {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -153,4 +155,46 @@ func TestReloadWithoutRoomNamesTheSessionsThatLoseCalls(t *testing.T) {
 	n.want("reload", `exit 0…warning…lose their last calls…"ann"…!"bob"`)
 	n.wantCarts(2, "bob")
 	n.want("reload -o json", `exit 0…"warning"…bob`)
+}
+
+// These workers end after the command has returned, and no checkpoint of their sessions was refused before it.
+func TestNewConfigurationWithoutRoomNamesTheSessionsOfWorkersThatEndLater(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for name, c := range map[string]struct {
+		before, after string
+		losers        int
+	}{
+		"a smaller pool": {"pool_size: 2", "pool_size: 1", 1},
+		"own workers":    {"pool_size: 2, worker_per_session: true", "pool_size: 2, worker_per_session: true, env: {MODE: new}", 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t)
+			file := s.shop("one", "Line", "") + "/snakepit.yaml"
+			configure := func(knobs string) { s.write(file, "pools: {default: {adapter: 'shop.py:Shop', "+knobs+"}}\n") }
+			configure(c.before)
+			n := s.host("n1", file, "--set=checkpoint_interval=10m")
+			n.stop()
+			n.args = slices.DeleteFunc(n.args, func(arg string) bool { return arg == "--set=pool_size=1" }) // It overrides the file.
+			n.start()
+			n.eventually("two workers are ready", func() bool { return strings.Count(n.output("workers"), "ready") == 2 })
+			n.wantCarts(1, "ann", "bob")
+			n.failWrites()
+			configure(c.after)
+			said := n.run("reload", "--config")
+			n.has(said, "exit 0…warning: sessions of pool default lose their last calls")
+			losers := 0
+			for _, id := range []string{"ann", "bob"} {
+				if strings.Contains(said, strconv.Quote(id)) {
+					losers++
+				} else {
+					n.wantCarts(2, id)
+				}
+			}
+			if losers != c.losers {
+				t.Errorf("%d sessions are named, want %d: %s", losers, c.losers, said)
+			}
+		})
+	}
 }

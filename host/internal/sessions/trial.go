@@ -62,11 +62,18 @@ func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolSe
 // awaitRecentChanges brings at most so many pending checkpoints forward. With async, the classes that the running version
 // has added may be in no checkpoint yet.
 func (k *Keeper) awaitRecentChanges(ctx context.Context, pool string, most int) {
+	changed := slices.DeleteFunc(k.dicts(), func(d *dict) bool { return d.member.Pool().Name() != pool || d.isClean() })
+	awaitCheckpoints(ctx, changed[:min(len(changed), most)])
+}
+
+// awaitCheckpoints makes the pending checkpoints of dicts due. It blocks until each is stored or refused by all
+// nodes, for up to trialSaveWait.
+func awaitCheckpoints(ctx context.Context, dicts []*dict) {
 	ctx, cancel := context.WithTimeout(ctx, trialSaveWait)
 	defer cancel()
 	awaited := map[*dict]progress{}
-	for _, d := range k.dicts() {
-		if d.member.Pool().Name() == pool && !d.isClean() && len(awaited) < most {
+	for _, d := range dicts {
+		if !d.isClean() {
 			awaited[d] = d.makeDue()
 		}
 	}

@@ -44,7 +44,7 @@ func (k *Keeper) CheckRoom(ctx context.Context, pool string) error {
 // lacksRoom reports whether a dict has calls for whose checkpoint no node had room.
 func (d *dict) lacksRoom() bool { return d.lastStorage() == storedNowhere && d.hasUnsavedCalls() }
 
-// A Replacement observes what becomes of a pool's sessions while all its workers are replaced.
+// A Replacement observes what becomes of a pool's sessions while its workers are replaced, or some of them end.
 type Replacement struct {
 	keeper *Keeper
 	pool   *pool.Pool
@@ -76,10 +76,13 @@ func (r *Replacement) add(id driver.SessionID) {
 	r.lost = append(r.lost, id)
 }
 
-// IncludeOwnWorkers says that the sessions' own workers end too. The pool ends those after its reload has returned.
-func (r *Replacement) IncludeOwnWorkers() {
-	for _, d := range r.keeper.openDicts() {
-		if d.member.Pool() == r.pool && d.hasOwnWorker() && d.lacksRoom() {
+// Include covers workers that may end only after End. It takes their pending checkpoints, and notes the sessions for
+// which no node has room. It blocks for up to trialSaveWait.
+func (r *Replacement) Include(ctx context.Context, workers []*pool.Member) {
+	ending := slices.DeleteFunc(r.keeper.openDicts(), func(d *dict) bool { return !slices.Contains(workers, d.member) })
+	awaitCheckpoints(ctx, ending)
+	for _, d := range ending {
+		if d.lacksRoom() {
 			r.add(d.id)
 		}
 	}
