@@ -324,10 +324,11 @@ func (n *node) tryFor(limit time.Duration, args ...string) (string, error) {
 type clusterStatus struct {
 	Leader string `json:"leader"`
 	Nodes  []struct {
-		ID     string `json:"id"`
-		Name   string `json:"name"`
-		Status string `json:"status"`
-		Voter  bool   `json:"voter"`
+		ID          string `json:"id"`
+		Name        string `json:"name"`
+		Status      string `json:"status"`
+		Voter       bool   `json:"voter"`
+		Incarnation uint64 `json:"incarnation"`
 	} `json:"nodes"`
 }
 

@@ -4,6 +4,7 @@ package failover_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"time"
@@ -34,7 +35,8 @@ func (n *node) mountStore() {
 	}
 }
 
-// withFullDisk fills the victim's disk during event, wholly or nearly. No answered call may be lost by that.
+// withFullDisk fills the victim's disk during event, wholly or nearly. No answered call may be lost by that,
+// unless a busy machine has cost some node its lease meanwhile. The model then judges that failover.
 func (r round) withFullDisk(event func()) {
 	ballast, err := os.Create(filepath.Join(r.victim.storeFolder(), "ballast"))
 	if err != nil {
@@ -47,6 +49,7 @@ func (r round) withFullDisk(event func()) {
 	for _, i := range r.dice.Perm(len(r.load.sessions))[:4] {
 		_, _ = r.victim.try("sessions", "move", r.load.sessions[i].id, r.victim.name) // It may be there already.
 	}
+	starts := r.incarnations()
 	r.load.awaitProgress()
 	before := r.load.judge().missing
 	left := int64(r.dice.IntN(2)) * 30 << 20
@@ -57,9 +60,23 @@ func (r round) withFullDisk(event func()) {
 		r.t.Fatal(err)
 	}
 	_ = ballast.Close() // Nothing was written.
-	if lost := r.load.judge().missing - before; lost > 0 {
+	lost := r.load.judge().missing - before
+	switch {
+	case !maps.Equal(starts, r.incarnations()):
+		r.t.Logf("a node has lost its lease beside the full disk, and %d answered calls are lost", lost)
+	case lost > 0:
 		r.t.Fatalf("%d answered calls are lost, although two nodes have room", lost)
 	}
+}
+
+// incarnations waits until all nodes are up. A node's incarnation changes when it has been given up for dead.
+func (r round) incarnations() map[string]uint64 {
+	r.awaitVoters()
+	all := map[string]uint64{}
+	for _, n := range r.nodes[0].status().Nodes {
+		all[n.ID] = n.Incarnation
+	}
+	return all
 }
 
 func (r round) fillDisk() {
