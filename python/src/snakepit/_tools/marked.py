@@ -12,8 +12,8 @@ Other decorators may stand above or below ``@tool``, and a call runs all of them
 - With ``@tool(by_name=True)`` it gets every argument by name, with the defaults, as under FastAPI.
 - Without the option, the arguments come by name, but without the defaults, if a wrapper looks a
   required parameter up by its literal name, as in ``kwargs.get("user")``, and every wrapper passes
-  ``*args, **kwargs`` on to the wrapped function. Beyond that, a wrapper may only set keys of
-  ``kwargs``, look up literal names, and remove those that aren't required.
+  ``*args, **kwargs`` on to the wrapped function. None of them may use ``args`` in another way,
+  or drop a required name from ``kwargs``.
 - If a wrapper reads ``kwargs`` in another way and never looks at ``args``, or looks up such a name
   although that rule doesn't hold, the log has an error and ``snakepit doctor`` a warning. Both end
   when the tool states ``by_name``. False keeps the required arguments in ``args``.

@@ -28,6 +28,7 @@ _PASS_ALL_ON: Final = (
     type(functools.cache(len)),
 )
 _LOOKUPS: Final = ("get", "pop", "setdefault")
+_REMOVALS: Final = ("pop", "popitem", "clear")
 _WITHOUT_RESULT: Final = (
     "POP_",
     "JUMP",
@@ -52,14 +53,14 @@ class Use:
     reads_kwargs: bool = False
     """It uses kwargs in another way than by a literal name."""
     removes: set[str] = field(default_factory=set[str])
-    """The literal names that it takes out of kwargs."""
+    """The literal names that it takes out of kwargs if they are there."""
     drops_kwargs: bool = False
-    """It binds kwargs anew, or passes args on without it."""
+    """It binds kwargs anew, removes keys that aren't literal, or passes args on without it."""
     uses_args: bool = False
 
     def is_indifferent(self, names: Sequence[str]) -> bool:
         """Tells whether it passes these arguments on, whether they come by place or by name."""
-        may_lose = self.reads_kwargs or self.drops_kwargs or not self.removes.isdisjoint(names)
+        may_lose = self.drops_kwargs or not self.removes.isdisjoint(names)
         return not may_lose and not self.uses_args
 
 
@@ -213,6 +214,8 @@ class _Reader:
             self._unexplained[_KWARGS] -= 1
         elif opname == "DELETE_SUBSCR" and operands[0] is _KWARGS and type(operands[1]) is str:
             self._note_lookup(operands[1], removes=True)
+        elif opname == "DELETE_SUBSCR" and operands[0] is _KWARGS:
+            self._use.drops_kwargs = True
 
     def _note_operation(self, step: dis.Instruction, operands: list[object]) -> None:
         match step.argrepr if step.opname == "BINARY_OP" else step.opname, operands:
@@ -220,8 +223,10 @@ class _Reader:
                 self._note_lookup(key)
             case "CONTAINS_OP", [str(key), _Name("**", ())]:
                 self._note_lookup(key)
-            case "CALL", [_Name("**", (method,)), str(key), *_] if method in _LOOKUPS:
-                self._note_lookup(key, removes=method == "pop")
+            case "CALL", [_Name("**", (method,)), str(key), *default] if method in _LOOKUPS:
+                self._note_lookup(key, removes=method == "pop" and bool(default))
+            case "CALL", [_Name("**", (method,)), *_] if method in _REMOVALS:
+                self._use.drops_kwargs = True
             case "CALL_FUNCTION_EX", [_Name() as callee, *passed] if self._is_wrapped(callee):
                 self._note_passed(passed)
             case _:
