@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/pack"
 	"github.com/snakepit-go/snakepit/internal/sleep"
@@ -16,11 +17,20 @@ const mendEvery = 15 * time.Second
 
 // keepCopies puts back what a cleaner removes from the copies of shipped code, until ctx ends.
 func (h *Host) keepCopies(ctx context.Context) {
+	seen := map[string]uint64{} // by pool, the mends that its workers have seen
 	for sleep.For(ctx, mendEvery) {
 		for _, p := range h.applied.Load().pools {
-			if code := copyOf(p.Command); code != nil {
-				mendCopy(ctx, code, h.logger)
+			code := copyOf(p.Command)
+			if code == nil {
+				continue
 			}
+			mendCopy(ctx, code, h.logger)
+			mends := code.Mends()
+			if p.Settings.Sandbox != "" && mends > seen[p.Name] {
+				// A sandbox has only the folders that existed at its start. The engine logs a failure.
+				_ = h.engine.Reload(ctx, p.Name, host.ReloadOptions{})
+			}
+			seen[p.Name] = mends
 		}
 	}
 }

@@ -3,16 +3,19 @@
 package packs_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -103,6 +106,30 @@ func TestRunningWorkerGetsDeletedFilesBack(t *testing.T) {
 	files, _ := filepath.Glob(p.dir + "/cache/packs/*/app/tools.py")
 	p.check(os.Remove(files[0]))
 	p.run(`timeout 300 sh -c 'until [ -e "$0" ]; do sleep 0.2; done' ` + files[0])
+}
+
+func TestSandboxedWorkerIsReplacedAfterItsCopyWasPutBack(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p := newPlace(t)
+	h := p.start(embed.Config{Adapter: p.smallPack(probing), Workers: 1, Set: []string{"sandbox=true", "worker_per_session=false", "sandbox_read=" + program.Root(t)}})
+	files, _ := filepath.Glob(p.dir + "/cache/packs/*/app/tools.py")
+	read := "cat " + files[0]
+	seesCode := func() bool {
+		text, _ := snakepit.Call[string](t.Context(), h, "shell", map[string]any{"script": read})
+		return strings.Contains(text, "VERSION")
+	}
+	if !seesCode() {
+		t.Fatal("the worker doesn't see its code")
+	}
+	p.run("rm -r cache")
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	for !seesCode() {
+		if !sleep.For(ctx, 200*time.Millisecond) {
+			t.Fatal("the pool's worker never sees its code again")
+		}
+	}
 }
 
 func TestPackWarnsOfMistakesInTheAdaptersOwnFile(t *testing.T) {

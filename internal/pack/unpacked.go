@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // unpacked has an *Unpacked for the folder of each copy that this process has asked for.
@@ -18,6 +19,7 @@ type Unpacked struct {
 	cache    Cache
 	content  content
 	complete func(context.Context) error // adds the files that content lacks; nil: there are none
+	mends    atomic.Uint64
 }
 
 // remember lets Find find a copy. of.fill must work more than once.
@@ -49,9 +51,13 @@ func (u *Unpacked) Mend(ctx context.Context) (wasDamaged bool, err error) {
 		if err := u.cache.write(ctx, u.content, u.Dir); err != nil {
 			return true, err
 		}
+		u.mends.Add(1)
 	}
 	if u.complete == nil {
 		return wasDamaged, nil
 	}
 	return wasDamaged, u.complete(ctx)
 }
+
+// Mends counts how often Mend has put files back.
+func (u *Unpacked) Mends() uint64 { return u.mends.Load() }
