@@ -20,7 +20,7 @@ type memberState struct {
 	leader   bool
 	ready    bool // alive, and has what the leader has
 	lost     bool // another member may vote in its place: it's down for long, or a new node waits for that
-	isSilent bool // it hasn't renewed its lease since the newest member has come, which may be its replacement
+	isSilent bool // it hasn't renewed its lease since the latest first renewal of this term, which may be its replacement's
 	slow     bool // its disk is slow, so it shouldn't lead
 	zone     string
 	drained  bool // an operator is about to switch it off

@@ -134,7 +134,9 @@ func (h *Host) applyReload(next settings, done []host.PoolChange) []*errdefs.Err
 		h.launcher.LogLevelChanged()
 	}
 	h.applied.Store(&next)
-	h.noteNewWorkers()
+	if slices.ContainsFunc(done, func(c host.PoolChange) bool { return c.Reload }) {
+		h.noteNewWorkers()
+	}
 	return failures
 }
 

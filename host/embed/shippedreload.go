@@ -24,6 +24,9 @@ func (h *Host) reloadPool(ctx context.Context, pool string, opts host.ReloadOpti
 	}
 	if err != nil {
 		h.logger.Error("the pool keeps its code", "pool", pool, "error", err)
+		if moved.Warning != "" && opts.Progress != nil {
+			opts.Progress(host.ReloadProgress{Pool: pool, Warning: moved.Warning})
+		}
 		return err
 	}
 	if !moved.Reload {
@@ -64,11 +67,11 @@ func (h *Host) moveToNewCopy(ctx context.Context, pool string) (moved host.PoolC
 	if err != nil {
 		return moved, err
 	}
-	if failures := h.applyReload(next, done); len(failures) > 0 {
-		return moved, failures[0]
-	}
 	if i := slices.IndexFunc(done, func(c host.PoolChange) bool { return c.Reload }); i >= 0 {
 		moved = done[i]
+	}
+	if failures := h.applyReload(next, done); len(failures) > 0 {
+		return moved, failures[0]
 	}
 	return moved, nil
 }

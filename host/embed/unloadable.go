@@ -41,16 +41,16 @@ func (h *Host) retryUnloadable(ctx context.Context) {
 }
 
 func (h *Host) tryUnloadable(ctx context.Context) {
-	marked := slices.DeleteFunc(h.registry.Memories().Rows(), func(r checkpoint.Row) bool { return !r.IsUnloadable() })
+	marked := slices.DeleteFunc(h.registry.Memories().Rows(), func(r checkpoint.Row) bool {
+		isOwn := r.Owner == "" || r.Owner == h.registry.ID()
+		return !isOwn || !r.IsUnloadable()
+	})
 	for _, p := range h.applied.Load().pools {
 		if !slices.ContainsFunc(marked, func(r checkpoint.Row) bool { return r.Pool == p.Name }) {
 			continue
 		}
 		checkpoints := h.engine.CheckpointTrial(ctx, p.Name)
 		checkpoints.ChooseUnloadable(marked, p.Name)
-		if len(checkpoints.Sessions) == 0 {
-			continue
-		}
 		if _, _, err := h.tryPool(ctx, p, checkpoints); err != nil && ctx.Err() == nil {
 			h.logger.Warn("checkpoints that couldn't be loaded aren't tried again before their next calls", "pool", p.Name, "error", err)
 		}

@@ -91,7 +91,7 @@ func errNoBackup(name string, newest []string) error {
 		e.Hint = "nothing was changed: check the URL and AWS_ENDPOINT_URL"
 		return e
 	}
-	wanted := "whole backup"
+	wanted := "backup that has its registry and its deployed code"
 	if name != "" {
 		wanted = "backup " + name
 	}

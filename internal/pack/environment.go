@@ -33,14 +33,20 @@ func (c Cache) Unpack(ctx context.Context, f *File, python string) (dir string, 
 	}
 	// Another user's copy, which an earlier version has unpacked, runs without the startup module.
 	err = f.addStartup(ctx, dir)
+	if err == nil {
+		err = detachOpenSSL(ctx, dir)
+	}
 	f.hasStartup = err == nil
 	if err != nil {
 		c.sayf("warning: the host's PYTHONPATH can replace packages of %s, and its tools' programs get no configuration of OpenSSL: %v; "+
 			"run `snakepit setup` as the owner of that folder", f.name, err)
 	}
 	of.fill = f.extractAgain
-	c.remember(dir, of, func(ctx context.Context) error {
-		_ = f.addStartup(ctx, dir) // the start has warned of a copy that can't be written
+	c.remember(dir, of, func(ctx context.Context, wasDamaged bool) error {
+		// The start has warned of a copy that can't be written.
+		if f.addStartup(ctx, dir) == nil && wasDamaged {
+			_ = detachOpenSSL(ctx, dir)
+		}
 		return makeEnvironment(ctx, dir, link)
 	})
 	return dir, nil

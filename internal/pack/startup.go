@@ -38,7 +38,7 @@ func (m Manifest) addStartup(ctx context.Context, dir string) error {
 			}
 		}
 	}
-	return detachOpenSSL(ctx, dir)
+	return nil
 }
 
 // Variables returns what the workers get after [Cache.Unpack] has given the copy dir. env is the knob of that name.

@@ -18,12 +18,12 @@ type Unpacked struct {
 
 	cache    Cache
 	content  content
-	complete func(context.Context) error // adds the files that content lacks; nil: there are none
+	complete func(ctx context.Context, wasDamaged bool) error // adds the files that content lacks; nil: there are none
 	mends    atomic.Uint64
 }
 
 // remember lets Find find a copy. of.fill must work more than once.
-func (c Cache) remember(dir string, of content, complete func(context.Context) error) {
+func (c Cache) remember(dir string, of content, complete func(context.Context, bool) error) {
 	of.keepsChanged = true
 	c.Observe = func() func() { return func() {} } // The start that has observed is over.
 	unpacked.Store(dir, &Unpacked{Dir: dir, cache: c, content: of, complete: complete})
@@ -56,7 +56,7 @@ func (u *Unpacked) Mend(ctx context.Context) (wasDamaged bool, err error) {
 	if u.complete == nil {
 		return wasDamaged, nil
 	}
-	return wasDamaged, u.complete(ctx)
+	return wasDamaged, u.complete(ctx, wasDamaged)
 }
 
 // Mends counts how often Mend has put files back.

@@ -197,7 +197,8 @@ func (m *memory) settledRow(ctx context.Context, d *dict) (checkpoint.Row, error
 }
 
 // receive has the worker send a checkpoint to the store. It has called u.Taken, which may be nil, when it returns.
-func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkpoint.Upload) (checkpoint.Stored, error) {
+// isRefusal tells a store's refusal from a failure of the worker.
+func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkpoint.Upload) (_ checkpoint.Stored, isRefusal bool, _ error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	tooSlow := time.AfterFunc(takeWait, func() {
@@ -211,12 +212,16 @@ func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkp
 		}
 	})
 	defer u.Taken()
-	u.Ask = func(ctx context.Context, t checkpoint.Ticket) error { return d.save(ctx, w, t) }
+	var ofWorker error
+	u.Ask = func(ctx context.Context, t checkpoint.Ticket) error {
+		ofWorker = d.save(ctx, w, t)
+		return ofWorker
+	}
 	stored, err := m.keeper.store.Receive(ctx, u)
 	if cause := context.Cause(ctx); err != nil && errdefs.ReasonOf(cause) == errdefs.WorkerHung {
 		err = cause
 	}
-	return stored, err
+	return stored, mayBeOfStore(err) && err != ofWorker, err //nolint:errorlint // errors.Is would also match another error with that reason
 }
 
 // replicate copies a new checkpoint to a second node. If that fails without Sync, a last checkpoint that two nodes

@@ -41,11 +41,11 @@ func (d *dict) mayRelay(err error) bool { return mayBeOfStore(err) && d.lastStor
 // receiveAnywhere is receive into this node's store. If that refuses the checkpoint, the worker sends it again, to the
 // store of a node with room, which receiveAnywhere returns. That needs a dict at rest, which a nil u.Taken stands for.
 func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, row checkpoint.Row, u checkpoint.Upload) (checkpoint.Stored, string, error) {
-	stored, refusal := m.receive(ctx, d, w, u)
+	stored, isRefusal, refusal := m.receive(ctx, d, w, u)
 	if refusal == nil {
 		d.noteStorage(storedHere)
 	}
-	if !mayBeOfStore(refusal) {
+	if !isRefusal {
 		return stored, "", refusal
 	}
 	nodes := m.relayTargets(row)
@@ -54,7 +54,7 @@ func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, 
 		return stored, "", refusal
 	}
 	for _, u.To = range nodes {
-		stored, err := m.receive(ctx, d, w, u)
+		stored, isRefusal, err := m.receive(ctx, d, w, u)
 		if err == nil {
 			d.noteStorage(storedElsewhere)
 			return stored, u.To, nil
@@ -62,7 +62,7 @@ func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, 
 		if u.To == m.nextOwner { // The mover asks why that node can't have the session.
 			return stored, "", err
 		}
-		if !mayBeOfStore(err) && errdefs.ReasonOf(err) != errdefs.HostUnreachable {
+		if !isRefusal && errdefs.ReasonOf(err) != errdefs.HostUnreachable {
 			return stored, "", err
 		}
 	}

@@ -62,12 +62,12 @@ func (s MemoryStats) UnloadableWarning() (text, hint string) {
 	return text, "see TROUBLE in `snakepit sessions`, and the cause in the host's log; a session counts until a call or new code loads it, or it's closed"
 }
 
-// ChooseUnloadable gives the trial this node's sessions of a pool among the marked ones. The trial's worker must have the
+// ChooseUnloadable gives the trial a pool's sessions among this node's marked ones. The trial's worker must have the
 // code that is in force, since each load that succeeds then ends its session's mark.
 func (t *Trial) ChooseUnloadable(marked []checkpoint.Row, pool string) {
 	t.Sessions, t.endsMarks = nil, true
 	for _, row := range marked {
-		if row.Pool == pool && t.keeper.lifecycle.Find(row.Session) != nil {
+		if row.Pool == pool {
 			t.Sessions = append(t.Sessions, row.Session)
 		}
 	}

@@ -79,11 +79,11 @@ class Workspace:
         self.context = contextvars.copy_context()
         """The cells' context variables, in which decimal and numpy keep their settings."""
         self.settings: dict[settings.Key, Any] = {}
+        """As note_settings has found them."""
         self.unseeded: list[str] = []
         """The random generators among the settings that nobody has seeded."""
         self.session = ""
         """Stands for the session's id while a checkpoint is written or unpacked."""
-        """As note_settings has found them."""
         self._loop: asyncio.AbstractEventLoop | None = None
         self._sources: dict[str, str] = {}
         self._worker_main = sys.modules["__main__"]  # its functions are still running

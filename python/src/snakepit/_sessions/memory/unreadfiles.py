@@ -75,8 +75,7 @@ class UnreadFiles:
         paths = {p for p, file in known if not file.is_used(p, or_changed=self._has_files)}
         yield
         if not self._has_files:
-            now = {path: _digest(path) for path in self._before}
-            changed = (path for path, old in self._before.items() if now[path] not in (old, None))
+            changed = (path for path, old in self._before.items() if _differs(path, old))
             paths.update(map(os.path.realpath, changed))
         self._has_files = True
         self._watch(paths)
@@ -140,6 +139,11 @@ def _is_asked_by_sdk() -> bool:
     modules = (str(frame.f_globals.get("__name__")) for frame, _ in stack)
     asking = (name for name in modules if name not in (__name__, *lookups.PASSING_MODULES))
     return next(asking, "").startswith("snakepit.")
+
+
+def _differs(path: Path, old: bytes | None) -> bool:
+    """Tells whether a file is new or has other content. A new file, however large, isn't read."""
+    return path.is_file() if old is None else _digest(path) not in (old, None)
 
 
 def _digest(path: Path) -> bytes | None:
