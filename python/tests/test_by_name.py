@@ -101,6 +101,7 @@ BODIES = {
         f"for k in list(kwargs):\n del kwargs[k]\n{LOOKUP}",
         f'kwargs.pop("project", 5)\n{FORWARD}',
         f'if "project" in kwargs:\n del kwargs["project"]\n{FORWARD}',
+        f'if "project" in kwargs:\n kwargs.pop("project")\n{FORWARD}',
         f"kwargs.clear()\n{LOOKUP}",
         f"[kwargs.pop(k) for k in list(kwargs) if k != 'n']\n{LOOKUP}",
         f"kwargs = {{k: v for k, v in kwargs.items() if k == 'n'}}\n{LOOKUP}",

@@ -2,7 +2,6 @@
 
 # ruff: noqa: S608  the statements are the tests' own
 
-import filecmp
 import itertools
 import os
 import tempfile
@@ -497,18 +496,33 @@ def test_log_names_an_unread_file_that_is_removed_and_written_anew(session, away
     assert ["'todo'" in text and "setup" in text for text in host.plain(logged)] == [True]
 
 
-def test_forkserver_notes_a_test_of_existence_but_no_template(tmp_path, monkeypatch):
+def test_forkserver_doubts_only_the_names_that_its_own_folder_has(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(lookups, "asked", set())
-    for name in ("made by an earlier import", "template"):
+    monkeypatch.setattr(lookups, "maybe_templates", set())
+    for name in ("tested", "read"):
         Path(name).touch()
     with lookups.Lookups().watch(None):
-        Path("made by an earlier import").exists()
-        Path("template").read_text()
-        filecmp.cmp("template", "template")  # a library's look before its read
-        with suppress(OSError):
-            Path("missing").read_text()
-    assert lookups.asked == {Path("made by an earlier import"), Path("missing")}
+        Path("tested").exists()
+        Path("read").read_text()
+        if not Path("made").exists():
+            Path("made").write_text("[]")
+        Path("made").read_text()
+    assert lookups.asked == {Path("tested"), Path("read"), Path("made")}
+    assert lookups.maybe_templates == {Path("tested"), Path("read")}
+
+
+def test_log_names_a_replaced_file_that_may_be_a_template(session):
+    top = f"""
+        {IMPORT_LOADS}
+        import logging.handlers, snakepit._sessions.lookups
+        logging.getLogger('snakepit').addHandler(LOG := logging.handlers.BufferingHandler(9))
+        snakepit._sessions.lookups.maybe_templates.add(Path('todo'))
+    """
+    host = wake_with_todo(session, top)
+    host.run("Path('todo').write_text('second')")
+    assert host.plain(KEPT) == "second"
+    assert host.plain("['todo' in r.getMessage() for r in LOG.buffer]") == [True]
 
 
 def test_setup_may_still_write_over_a_file_that_the_import_has_looked_for(session):

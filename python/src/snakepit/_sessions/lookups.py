@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
-from snakepit._sessions.ownmodules import is_own, own_modules
+from snakepit._sessions.ownmodules import own_modules
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -41,6 +41,8 @@ _KEPT_OPENS: Final = {"bz2": "_builtin_open", "tarfile": "bltn_open", "tokenize"
 
 asked: Final[set[Path]] = set()
 """What this process or its forkserver has asked for, relative to the session's folder."""
+maybe_templates: Final[set[Path]] = set()
+"""Those that the forkserver's own folder had: the project's, or an earlier import's."""
 
 
 class Lookups:
@@ -94,29 +96,24 @@ class Lookups:
         if (reads or flags & os.O_EXCL) and options.get("dir_fd") is None:
             self._note_read(path)
 
-    def _note_read(self, path: Any) -> None:
-        asked.update(self._names_of(path, if_missing=True))
-
     def _note_lookup(self, path: Any, *_more: Any, **options: Any) -> None:
-        names = [] if options.get("dir_fd") is not None else self._names_of(path, if_missing=False)
-        if not names or (asker := asking_frame()) is None:
-            return
-        module = str(asker.f_globals.get("__name__"))
-        is_library = not is_own(module, sys.modules.get(module))
-        asked.update(self._names_of(path, if_missing=is_library))
+        if options.get("dir_fd") is None and self._names_of(path) and asking_frame() is not None:
+            self._note_read(path)
 
-    def _names_of(self, path: Any, *, if_missing: bool) -> list[Path]:
-        """A forkserver runs in another folder, so there a relative name counts.
+    def _note_read(self, path: Any) -> None:
+        for name in self._names_of(path):
+            if self._prefixes:
+                maybe_templates.discard(name)
+            elif name not in asked and not is_missing(name):
+                maybe_templates.add(name)
+            asked.add(name)
 
-        With if_missing it doesn't if that folder has the file, which may be a template. The
-        adapter's own test of existence always counts: an earlier import may have made the file.
-        """
+    def _names_of(self, path: Any) -> list[Path]:
+        """A forkserver runs in another folder, so there a relative name counts."""
         if self._prefixes or self._watched_pid != os.getpid():
             return [found.relative_to(self._folder) for found in self._in_folder(path)]
         name = os.path.normpath(os.fsdecode(path))
-        if name.startswith(("/", "../")) or (if_missing and not is_missing(name)):
-            return []
-        return [Path(name)]
+        return [] if name.startswith(("/", "../")) else [Path(name)]
 
     def _in_folder(self, path: Any) -> list[Path]:
         """Gives the path, or nothing if it's elsewhere or this process isn't watched."""

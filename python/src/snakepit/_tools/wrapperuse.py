@@ -224,7 +224,8 @@ class _Reader:
             case "CONTAINS_OP", [str(key), _Name("**", ())]:
                 self._note_lookup(key)
             case "CALL", [_Name("**", (method,)), str(key), *default] if method in _LOOKUPS:
-                self._note_lookup(key, removes=method == "pop" and bool(default))
+                allows_absence = bool(default) or key in self._use.looks_up
+                self._note_lookup(key, removes=method == "pop" and allows_absence)
             case "CALL", [_Name("**", (method,)), *_] if method in _REMOVALS:
                 self._use.drops_kwargs = True
             case "CALL_FUNCTION_EX", [_Name() as callee, *passed] if self._is_wrapped(callee):

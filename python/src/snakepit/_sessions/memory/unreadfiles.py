@@ -42,6 +42,8 @@ class _Restored:
     status: os.stat_result
     shows_reads: bool
     """A read that Python doesn't see changes its time of access, and nothing else has."""
+    may_be_template: bool
+    """The import may have meant another file of that name."""
 
     def is_used(self, path: str, *, or_changed: bool = False) -> bool:
         """Tells whether the file has been read or removed since."""
@@ -89,10 +91,12 @@ class UnreadFiles:
         if not paths or self._folder is None:
             return
         are_recorded = accesstimes.are_recorded(self._folder)
+        templates = {os.path.realpath(self._folder / name) for name in lookups.maybe_templates}
         for path in paths:
             if (status := _status(path)) is not None:
                 is_first_read_due = status.st_atime_ns <= status.st_ctime_ns
-                self._unread[path] = _Restored(status, are_recorded and is_first_read_due)
+                shows_reads = are_recorded and is_first_read_due
+                self._unread[path] = _Restored(status, shows_reads, path in templates)
         if not self._has_hook:  # it slows the process down, and stays for good
             self._has_hook = True
             sys.addaudithook(self._on_event)
@@ -119,7 +123,7 @@ class UnreadFiles:
         elif reads:
             self._unread.pop(path, None)
         elif replaces:
-            self._object_to_replacing(path, is_sure=file.shows_reads)
+            self._object_to_replacing(path, is_sure=file.shows_reads and not file.may_be_template)
 
     def _object_to_replacing(self, path: str, *, is_sure: bool) -> None:
         name = Path(path).name
