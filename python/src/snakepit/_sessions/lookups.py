@@ -98,9 +98,12 @@ class Lookups:
 
     def _note_lookup(self, path: Any, *_more: Any, **options: Any) -> None:
         if options.get("dir_fd") is None and self._names_of(path) and asking_frame() is not None:
-            self._note_read(path)
+            self._note_asked(path)
 
     def _note_read(self, path: Any) -> None:
+        self._note_asked(path)
+
+    def _note_asked(self, path: Any) -> None:
         for name in self._names_of(path):
             if self._prefixes:
                 maybe_templates.discard(name)
