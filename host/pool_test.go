@@ -196,6 +196,7 @@ func TestWorkerThatServedWellIsReplacedAtOnceHoweverManyDiedBefore(t *testing.T)
 		}
 		for range 3 {
 			r.must(host.Request{Tool: "echo"})
+			synctest.Wait() // A result may arrive before the pool has counted its call.
 			r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
 			if took := timed(func() { r.must(host.Request{Tool: "echo"}) }); took > 0 {
 				r.Errorf("replaced after %s, want at once", took)
