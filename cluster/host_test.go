@@ -21,34 +21,38 @@ type live struct {
 
 func startHost(t *testing.T, dir string) *live {
 	t.Helper()
-	n := open(t, dir)
+	return startHostOn(t, open(t, dir), 0)
+}
+
+func startHostOn(tb testing.TB, n *cluster.Node, maxSessions int) *live {
+	tb.Helper()
 	echo := hosttest.Tool{Tool: driver.Tool{Name: "echo"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) { return c.Payload, nil }}
 	h, err := host.New(host.Config{
-		Node: "n1", Registry: n, Launcher: &hosttest.Launcher{Tools: []hosttest.Tool{echo}},
+		Node: "n1", Registry: n, MaxSessions: maxSessions, Launcher: &hosttest.Launcher{Tools: []hosttest.Tool{echo}},
 		Pools: []host.PoolConfig{{Name: "ml", Command: driver.Command{Path: "fake"}, Size: 3}},
 	})
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
+	ctx, cancel := context.WithCancel(context.WithoutCancel(tb.Context()))
 	ended := make(chan error, 1)
 	go func() { ended <- h.Run(ctx) }()
 	return &live{Host: h, node: n, stop: func() {
 		cancel()
 		if err := <-ended; err != nil {
-			t.Errorf("Run: %v", err)
+			tb.Errorf("Run: %v", err)
 		}
 	}}
 }
 
-func (l *live) call(t *testing.T, req driver.Request) error {
-	t.Helper()
-	c, err := l.Open(t.Context(), req)
+func (l *live) call(tb testing.TB, req driver.Request) error {
+	tb.Helper()
+	c, err := l.Open(tb.Context(), req)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	_, err = c.Recv(t.Context())
+	_, err = c.Recv(tb.Context())
 	return err
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
+	"github.com/snakepit-go/snakepit/internal/overdue"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -155,6 +156,21 @@ func TestQuotaIsKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustOpen(t, n, "c")
+}
+
+func TestOverdueSessionsRaiseTheQuotaToTwiceItsSize(t *testing.T) {
+	t.Parallel()
+	n, err := cluster.Open(t.Context(), cluster.Config{Dir: t.TempDir(), MaxSessions: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	mustOpen(t, n, "a")
+	if _, err := n.OpenSession(overdue.With(t.Context(), 1), session("b")); err != nil {
+		t.Fatal(err)
+	}
+	_, err = n.OpenSession(overdue.With(t.Context(), 2), session("c"))
+	wantReason(t, err, errdefs.SessionQuota)
 }
 
 func TestClosedNodeRefusesEverything(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/overdue"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -36,11 +37,16 @@ func (n *Node) OpenSession(ctx context.Context, s driver.Session) (driver.Sessio
 		}
 		open = fsm.OpenSession
 	}
-	o, err := n.propose(ctx, open(s, owner, n.cfg.MaxSessions))
+	o, err := n.propose(ctx, open(s, owner, n.sessionLimit(ctx)))
 	if err != nil {
 		return driver.Session{}, err
 	}
 	return n.callerCopy(o.Session), nil
+}
+
+// sessionLimit is the limit for a command that opens a session. The expired sessions of this node don't count.
+func (n *Node) sessionLimit(ctx context.Context) int {
+	return min(overdue.Raise(ctx, n.cfg.MaxSessions), mostSessions)
 }
 
 // refuseExpired refuses an id whose session has expired, as the rules before version 4 do.

@@ -81,7 +81,7 @@ func (r memoryRegistry) CopySession(ctx context.Context, from driver.SessionID, 
 	if err := firstOf(driver.ValidateSessionID(from), driver.ValidateSessionID(to)); err != nil {
 		return driver.Session{}, err
 	}
-	o, err := r.propose(ctx, tables.OpenCopy(from, epoch, to, r.node.cfg.MaxSessions, time.Now()))
+	o, err := r.propose(ctx, tables.OpenCopy(from, epoch, to, r.node.sessionLimit(ctx), time.Now()))
 	if err != nil {
 		return driver.Session{}, err
 	}

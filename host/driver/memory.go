@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/snakepit-go/snakepit/internal/overdue"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -43,7 +44,7 @@ func NewMemoryRegistry(limit int) *MemoryRegistry {
 }
 
 // OpenSession implements [Registry].
-func (r *MemoryRegistry) OpenSession(_ context.Context, s Session) (Session, error) {
+func (r *MemoryRegistry) OpenSession(ctx context.Context, s Session) (Session, error) {
 	if err := ValidateSessionID(s.ID); err != nil {
 		return Session{}, err
 	}
@@ -58,7 +59,7 @@ func (r *MemoryRegistry) OpenSession(_ context.Context, s Session) (Session, err
 	if known, ok := r.sessions[s.ID]; ok {
 		return copied(known), nil
 	}
-	if len(r.sessions) >= r.max {
+	if len(r.sessions) >= overdue.Raise(ctx, r.max) {
 		return Session{}, SessionQuota(r.max)
 	}
 	r.expired.Remove(s.ID)

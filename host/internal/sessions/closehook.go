@@ -15,31 +15,33 @@ const (
 	maxCloseHooks = 32
 	// moveHookWait is the limit for close hooks that no call waits for.
 	moveHookWait = 30 * time.Second
-	// leaseRetry is the pause before a hook that couldn't start for want of a lease is tried again.
+	// expiredHookWait is how long the close hook of an expired session waits for a slot of a busy home.
+	expiredHookWait = 90 * time.Second
+	// leaseRetry is the pause before a hook that couldn't start for want of a lease or a slot is tried again.
 	leaseRetry = 250 * time.Millisecond
 )
 
 // notifyMoved is Engine.NotifyMoved. No call waits for the hook, so a busy home has moveHookWait.
 func (l *Lifecycle) notifyMoved(n *CloseNotice) {
-	l.notifyEnded(context.Background(), n, moveHookWait, func() {})
+	l.notifyEnded(n, func() { l.runCloseHook(context.Background(), n, moveHookWait) }, func() {})
 }
 
 // notifyClosed is Engine.NotifyClosed. The closer doesn't wait, but the next call under the session's id does, for
 // CloseHookWait at most. Otherwise the worker could get the new session's open hook first, and apply the close hook
 // to the new session.
 func (l *Lifecycle) notifyClosed(n *CloseNotice, rest func()) {
-	l.notifyEnded(context.Background(), n, CloseHookWait, rest)
+	l.notifyEnded(n, func() { l.runCloseHook(context.Background(), n, CloseHookWait) }, rest)
 }
 
 // notifyExpired is Engine.NotifyExpired. Mostly no call waits for the hook. A call that does wait ends ctx.
 func (l *Lifecycle) notifyExpired(ctx context.Context, n *CloseNotice, rest func()) {
-	l.notifyEnded(ctx, n, moveHookWait, rest)
+	l.notifyEnded(n, func() { l.runExpiredHook(ctx, n) }, rest)
 }
 
 // notifyEnded runs a close hook in the background, if it's due, and calls rest after it.
-func (l *Lifecycle) notifyEnded(ctx context.Context, n *CloseNotice, timeout time.Duration, rest func()) {
+func (l *Lifecycle) notifyEnded(n *CloseNotice, hook, rest func()) {
 	hasBegun := n.Due() && l.life.Background(func() {
-		l.runCloseHook(ctx, n, timeout)
+		hook()
 		rest()
 	})
 	if !hasBegun {
@@ -49,35 +51,52 @@ func (l *Lifecycle) notifyEnded(ctx context.Context, n *CloseNotice, timeout tim
 
 // runCloseHook runs a close hook, if the home has a free slot within timeout, and logs a failure.
 func (l *Lifecycle) runCloseHook(ctx context.Context, n *CloseNotice, timeout time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if err := l.tellHome(ctx, n); err != nil {
+	if _, err := l.tellHome(ctx, n, l.closeHooks, timeout); err != nil {
 		l.logNotTold(n.Session, n.Home, err)
 	}
 }
 
-func (l *Lifecycle) tellHome(ctx context.Context, n *CloseNotice) error {
+// runExpiredHook is runCloseHook that asks a busy home for a slot again, for expiredHookWait or until the host stops.
+func (l *Lifecycle) runExpiredHook(ctx context.Context, n *CloseNotice) {
+	for began := time.Now(); ; {
+		hasStarted, err := l.tellHome(ctx, n, l.expiryHooks, moveHookWait)
+		if err == nil {
+			return
+		}
+		reason := errdefs.ReasonOf(err)
+		isBusy := !hasStarted && (reason == errdefs.QueueTimeout || reason == errdefs.QueueFull || reason == errdefs.Deadline)
+		if !isBusy || time.Since(began) >= expiredHookWait || !l.isServing() || !l.life.Sleep(ctx, leaseRetry) {
+			l.logNotTold(n.Session, n.Home, err)
+			return
+		}
+	}
+}
+
+// tellHome runs a close hook in one of the places for such hooks. timeout bounds the wait and the hook together.
+func (l *Lifecycle) tellHome(ctx context.Context, n *CloseNotice, among places, timeout time.Duration) (hasStarted bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	hook, err := n.Hook()
 	if err != nil {
-		return err
+		return false, err
 	}
 	if held := n.TakeSlot(); held != nil {
-		return held.Run(ctx, hook)
+		return true, held.Run(ctx, hook)
 	}
 	select {
-	case l.closeHooks <- struct{}{}:
-		defer l.closeHooks.leave()
+	case among <- struct{}{}:
+		defer among.leave()
 	case <-ctx.Done():
-		return errdefs.Ended(ctx, "while the close hooks of other sessions ran")
+		return false, errdefs.Ended(ctx, "while the close hooks of other sessions ran")
 	case <-l.life.Stopping():
-		return nil
+		return false, nil
 	}
 	r := slotRequest{home: n.Home, session: n.Session, tool: hook.Name, admission: lifetime.WhileDraining, isLast: l.life.WasLeaving()}
 	for {
 		// A fenced that comes from the worker is final, because the session has a newer epoch.
 		hasStarted, err := l.tryCloseHook(ctx, r, hook)
 		if hasStarted || errdefs.ReasonOf(err) != errdefs.Fenced || !l.keepsWorkers() || !l.life.Sleep(ctx, leaseRetry) {
-			return err
+			return hasStarted, err
 		}
 	}
 }

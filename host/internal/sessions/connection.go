@@ -10,6 +10,9 @@ import (
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
+// renewEvery is how often the relays of connected clients are looked for.
+const renewEvery = time.Minute
+
 // connection is the MCP client on standard input that has used a session last. The host drops a client's relay when
 // the client's process ends in any way, and the session's time to live begins then.
 type connection struct {
@@ -38,7 +41,7 @@ func (s *Entry) noteClient(r *driver.Request, p *pool.Pool) {
 // renewConnected keeps the sessions of connected clients from expiring, until ctx ends.
 func (l *Lifecycle) renewConnected(ctx context.Context) {
 	isConnected := func(relay string) bool { return l.cfg.Offers(relay) || len(l.cfg.Catalog.Named(relay)) > 0 }
-	for sleep.For(ctx, sweepMost) {
+	for sleep.For(ctx, renewEvery) {
 		l.byID.Range(func(_, v any) bool {
 			s, _ := v.(*Entry)
 			s.renewIf(isConnected)

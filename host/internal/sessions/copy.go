@@ -49,7 +49,7 @@ func (t *Table) Copy(ctx context.Context, from, to driver.SessionID, write func(
 		return err
 	}
 	defer target.Pass()
-	record, err := write(ctx, source, to)
+	record, err := write(t.withOverdue(ctx), source, to)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,8 @@ type Entry struct {
 	resumed    int     // how many of those are calls of an earlier host
 	shared     bool    // the turn is shared: further calls of a concurrent session may have it too
 	expiry     *expiry // the attempt to end the session, which has expired; nil: there's none now
+	counted    countedAs
+	timer      *time.Timer // calls checkOverdue; nil: the session isn't recorded, or never expires
 	queue      fairqueue.Fifo[*turnWaiter]
 	record     driver.Session
 	home       *pool.Member  // nil: no worker of this host
@@ -129,6 +131,9 @@ func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left
 	old, p := s.home, s.pool
 	record = s.withMemoryAffinity(record)
 	s.record, s.home, s.next = record, home, nil
+	if s.timer == nil {
+		s.setTimer()
+	}
 	if left.Home != "" && home == nil && s.pending == nil {
 		settled = s.holdCalls()
 	}

@@ -7,14 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-)
-
-const (
-	sweepBatch = 256         // sessions that one sweep ends at most
-	sweepMost  = time.Minute // longest and shortest time between sweeps
-	sweepLeast = time.Second
 )
 
 // CloseHookWait is how long the next call under the id of a session that has ended waits for
@@ -45,12 +38,12 @@ func newExpiry() *expiry {
 func (s *Entry) beginExpiry(now time.Time, own func(driver.Session) error) (x *expiry, first bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	unused := s.phase == phaseOpen && s.holders == 0 && s.pending == nil
-	isDue := unused && s.record.TTL > 0 && now.Sub(s.client.lastHeard(s.lastUse)) > s.record.TTL && own(s.record) == nil
+	isDue := s.isIdleTooLong(now) && own(s.record) == nil
 	if s.expiry != nil || (!isDue && s.phase != phaseExpired) {
 		return s.expiry, false
 	}
 	s.expiry = newExpiry()
+	s.countAs(asOverdue)
 	s.expiry.wakes = s.needsLastWakeLocked()
 	if s.expiry.wakes {
 		s.holdTurn(exclusively)
@@ -165,55 +158,6 @@ func (x *expiry) awaitStep(ctx context.Context, done <-chan struct{}, tk *pool.T
 	case <-ctx.Done():
 		return errdefs.Ended(ctx, "while the expired session of its id was closed")
 	}
-}
-
-// Sweep ends unused sessions whose time to live has passed, until ctx ends. shortest is the
-// shortest time to live of any pool's sessions; zero: they never expire.
-func (t *Table) Sweep(ctx context.Context, shortest time.Duration) {
-	every := sweepMost
-	if shortest > 0 {
-		every = min(max(shortest/4, sweepLeast), sweepMost)
-	}
-	var sweeps sleeperSweeps
-	defer sweeps.all.Wait()
-	for sleep.For(ctx, every) {
-		now := time.Now()
-		t.saved.purge(now)
-		t.expirePoolless(ctx, now)
-		for p, sleepers := range t.sweepOnce(ctx, now) {
-			sweeps.begin(ctx, t, p, sleepers)
-		}
-	}
-}
-
-// sweepOnce ends at most sweepBatch sessions. It leaves out those that need a last wake, and returns them.
-func (t *Table) sweepOnce(ctx context.Context, now time.Time) map[*pool.Pool][]*Entry {
-	sleepers := map[*pool.Pool][]*Entry{}
-	left, failed := sweepBatch, 0
-	var last error
-	t.byID.Range(func(_, v any) bool {
-		s, _ := v.(*Entry)
-		if s.needsLastWake() {
-			if at := s.ExpiresAt(now); !at.IsZero() && now.After(at) {
-				sleepers[s.pool] = append(sleepers[s.pool], s)
-			}
-			return true
-		}
-		x := t.expire(ctx, s, now)
-		if x == nil {
-			return true
-		}
-		left--
-		if err := x.failure(); err != nil {
-			last = err
-			failed++
-		}
-		return left > 0 && ctx.Err() == nil
-	})
-	if failed > 0 && ctx.Err() == nil {
-		t.log.Warn("expired sessions couldn't be closed, which is tried again", "sessions", failed, "error", last)
-	}
-	return sleepers
 }
 
 // failure is why an attempt has failed; nil: it hasn't, or not yet.

@@ -141,34 +141,3 @@ func (s *Entry) markExpired() bool {
 	defer s.mu.Unlock()
 	return s.phase == phaseOpen && s.transition(eventExpired) && s.transition(eventCloseBegun)
 }
-
-// sleeperSweeps ends the expired sessions that need a last wake. Each pool has at most one such wake at a time,
-// since it takes room in a worker, and a pool that is busy holds up no other.
-type sleeperSweeps struct {
-	all     sync.WaitGroup
-	running sync.Map // the set of pools with a sweep
-}
-
-// begin sweeps some sessions of a pool in the background, unless that pool's last sweep goes on.
-func (w *sleeperSweeps) begin(ctx context.Context, t *Table, p *pool.Pool, sleepers []*Entry) {
-	if _, isRunning := w.running.LoadOrStore(p, struct{}{}); isRunning {
-		return
-	}
-	w.all.Go(func() {
-		defer w.running.Delete(p)
-		for _, s := range sleepers {
-			x := t.expire(ctx, s, time.Now())
-			if x == nil {
-				continue
-			}
-			select {
-			case <-x.answered:
-			case <-ctx.Done():
-				return
-			}
-			if x.failure() != nil { // The next sweep tries again.
-				return
-			}
-		}
-	})
-}

@@ -57,6 +57,7 @@ type Lifecycle struct {
 	calls Calls
 
 	closeHooks   places
+	expiryHooks  places // as closeHooks, so that a backlog of expired sessions holds up no other hook
 	stateReaders stateReaders
 	stateWrites  stateWrites
 	adoptions    adoptions
@@ -72,7 +73,7 @@ type Lifecycle struct {
 // NewLifecycle starts nothing. Its caller makes the pools and the calls, which need it, and then calls Connect.
 func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 	l := &Lifecycle{
-		cfg: cfg, life: life, closeHooks: make(places, maxCloseHooks),
+		cfg: cfg, life: life, closeHooks: make(places, maxCloseHooks), expiryHooks: make(places, maxCloseHooks),
 		adoptions: adoptions{by: map[driver.Owner]*adoption{}}, emptied: make(chan struct{}),
 	}
 	l.Table = newTable(Engine{
@@ -80,6 +81,7 @@ func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 		Kill: l.KillFor, NotifyMoved: l.notifyMoved, NotifyClosed: l.notifyClosed, NotifyExpired: l.notifyExpired,
 		Rejoin: l.rejoinInBackground, Restore: l.restoreForEnd, Background: life.Background,
 	}, cfg)
+	l.isServing = func() bool { return life.Phase() == lifetime.Serving }
 	l.Memory = newKeeper(l)
 	l.engine.Memory = l.Memory.adopt
 	l.shares = newShares(l.can.Memories, cfg.MaxSessions)
@@ -93,20 +95,10 @@ func (l *Lifecycle) Connect(pools *poolset.Set, calls Calls) { l.pools, l.calls 
 
 // Start expires sessions, takes their checkpoints, and restores those of TakeDeparted, until ctx ends. It doesn't block.
 func (l *Lifecycle) Start(ctx context.Context) {
-	l.life.Go(func() { l.Sweep(ctx, l.shortestTTL()) })
+	l.life.Go(func() { l.Sweep(ctx, 0) })
 	l.life.Go(func() { l.renewConnected(ctx) })
 	l.life.Go(func() { l.Memory.run(ctx) })
 	l.life.Go(func() { l.restoreDeparted(ctx) })
-}
-
-// shortestTTL is the shortest time to live of any pool's sessions; zero: they never expire.
-func (l *Lifecycle) shortestTTL() (shortest time.Duration) {
-	for _, p := range l.pools.Serving() {
-		if ttl := p.Config().SessionTTL; ttl > 0 && (shortest == 0 || ttl < shortest) {
-			shortest = ttl
-		}
-	}
-	return shortest
 }
 
 // KillFor ends a worker that runs calls which this node may not run any more. It doesn't block.

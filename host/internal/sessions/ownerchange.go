@@ -44,7 +44,7 @@ func (t *Table) Own(record driver.Session) {
 		t.notePoolless(record)
 		return
 	}
-	t.poolless.Delete(record.ID)
+	t.forgetPoolless(record.ID)
 	if t.owners.isNobody(record.Owner) {
 		return
 	}
@@ -77,7 +77,7 @@ func (t *Table) restore(record driver.Session, p *pool.Pool, home *pool.Member) 
 	if _, loaded := t.byID.LoadOrStore(s.id, s); loaded {
 		return
 	}
-	t.count.Add(1)
+	t.live.Add(1)
 	home, left := t.inherit(s, record, home)
 	settled := s.adopt(record, home, recordedEarlier, left)
 	t.rejoin(s, record, left, settled)

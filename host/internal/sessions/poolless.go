@@ -12,24 +12,37 @@ import (
 // notePoolless begins the time to live of a session whose pool this host lacks. Such a session has no
 // entry, since no call can use it.
 func (t *Table) notePoolless(record driver.Session) {
-	if record.TTL > 0 {
-		t.poolless.LoadOrStore(record.ID, time.Now().Add(record.TTL))
+	if _, isNoted := t.poolless.Load(record.ID); !isNoted && record.TTL > 0 {
+		t.expirePoollessAfter(record.ID, record.TTL)
 	}
 }
 
-// expirePoolless passes at most sweepBatch of those sessions to the sweep.
-func (t *Table) expirePoolless(ctx context.Context, now time.Time) {
-	left := sweepBatch
-	t.poolless.Range(func(k, v any) bool {
-		id, _ := k.(driver.SessionID)
-		if due, _ := v.(time.Time); now.After(due) {
-			left--
-			if t.addAsExpired(ctx, id) {
-				t.poolless.CompareAndDelete(k, v)
-			}
+func (t *Table) forgetPoolless(id driver.SessionID) {
+	v, _ := t.poolless.LoadAndDelete(id)
+	if timer, isNoted := v.(*time.Timer); isNoted {
+		timer.Stop()
+	}
+}
+
+// expirePoollessAfter passes such a session to the sweep after a time.
+func (t *Table) expirePoollessAfter(id driver.SessionID, wait time.Duration) {
+	if t.overdue.isOver.Load() {
+		return
+	}
+	stored := make(chan struct{})
+	defer close(stored)
+	timer := time.AfterFunc(wait, func() {
+		<-stored
+		t.poolless.Delete(id)
+		ctx, cancel := context.WithTimeout(context.Background(), recheckMost)
+		defer cancel()
+		if !t.addAsExpired(ctx, id) {
+			t.expirePoollessAfter(id, max(min(wait, recheckMost), recheckLeast))
 		}
-		return left > 0 && ctx.Err() == nil
 	})
+	if _, isNoted := t.poolless.LoadOrStore(id, timer); isNoted {
+		timer.Stop()
+	}
 }
 
 // addAsExpired gives a session that still lacks its pool an expired entry, so that calls under its id
@@ -49,7 +62,8 @@ func (t *Table) addAsExpired(ctx context.Context, id driver.SessionID) bool {
 	s.record = record
 	s.note(eventExpired)
 	if _, loaded := t.byID.LoadOrStore(id, s); !loaded {
-		t.count.Add(1)
+		t.live.Add(1)
+		s.checkOverdue()
 	}
 	return true
 }

@@ -36,10 +36,13 @@ type Table struct {
 	owners   *Owners // nil: there's only this node, which owns all sessions
 	resumed  ResumedCalls
 
-	byID  sync.Map // SessionID to *Entry
-	count atomic.Int64
+	isServing func() bool // false once the host stops
 
-	poolless sync.Map // SessionID to the time.Time at which it expires; see notePoolless
+	byID    sync.Map     // SessionID to *Entry
+	live    atomic.Int64 // the entries that aren't overdue
+	overdue overdueSessions
+
+	poolless sync.Map // SessionID to the *time.Timer of its expiry; see notePoolless
 	unseen   sync.Map // SessionID to the WorkerID of its first home; see noteUnseenOpen
 
 	keptBytes atomic.Int64 // size of what all entries keep for restore hooks
@@ -89,17 +92,18 @@ func newTable(e Engine, cfg Config) *Table {
 	t := &Table{
 		engine: e, registry: cfg.Registry, can: cfg.RegistryCan, owners: cfg.Owners, log: cfg.Log,
 		saved: newSavedStore(cfg.MaxSaved, cfg.MaxSessions), max: int64(cfg.MaxSessions),
+		isServing: func() bool { return true }, overdue: overdueSessions{arrived: make(chan struct{}, 1)},
 	}
 	t.lease.Store(newLeaseTerm())
 	t.LeaseEnded() // a node may begin without a lease
 	return t
 }
 
-// Len is the number of sessions in use.
-func (t *Table) Len() int { return int(t.count.Load()) }
+// Len is the number of sessions in use, with those that have expired and are being ended.
+func (t *Table) Len() int { return int(t.live.Load() + t.overdue.count.Load()) }
 
 // Room is the number of further sessions that the table takes.
-func (t *Table) Room() int64 { return max(t.max-t.count.Load(), 0) }
+func (t *Table) Room() int64 { return max(t.limit()-t.live.Load(), 0) }
 
 // PoolOf is the pool of a session that is open in this table, or nil.
 func (t *Table) PoolOf(id driver.SessionID) *pool.Pool {
@@ -165,13 +169,13 @@ func (t *Table) findOrAdd(id driver.SessionID, p *pool.Pool) (*Entry, error) {
 	if s := t.findIn(id, p); s != nil {
 		return s, nil
 	}
-	if t.count.Add(1) > t.max {
-		t.count.Add(-1)
+	if t.live.Add(1) > t.limit() {
+		t.live.Add(-1)
 		return nil, driver.SessionQuota(int(t.max))
 	}
 	v, loaded := t.byID.LoadOrStore(id, newEntry(t, id, p))
 	if loaded {
-		t.count.Add(-1)
+		t.live.Add(-1)
 	}
 	s, _ := v.(*Entry)
 	return s, nil
@@ -193,7 +197,7 @@ func (t *Table) findIn(id driver.SessionID, p *pool.Pool) *Entry {
 
 func (t *Table) remove(s *Entry) {
 	if t.byID.CompareAndDelete(s.id, s) {
-		t.count.Add(-1)
+		s.uncount()
 	}
 }
 

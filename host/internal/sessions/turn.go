@@ -221,7 +221,7 @@ func (s State) unsettled() bool {
 // open records a new session whose home is m. If another call or node has recorded it
 // before, that record counts.
 func (t *Turn) open(ctx context.Context, m *pool.Member) error {
-	record, err := t.table.registry.OpenSession(ctx, driver.Session{
+	record, err := t.table.registry.OpenSession(t.table.withOverdue(ctx), driver.Session{
 		ID: t.entry.id, Pool: m.Pool().Name(), Home: m.ID(), TTL: m.Pool().Config().SessionTTL, OpenedAt: time.Now(),
 		Affinity: t.affinity, Concurrent: t.req.Concurrent, Availability: t.req.Availability,
 	})

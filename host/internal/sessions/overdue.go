@@ -1,0 +1,164 @@
+package sessions
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/overdue"
+)
+
+// The shortest and the longest pause before a session that couldn't be ended is looked at again.
+const (
+	recheckLeast = time.Second
+	recheckMost  = time.Minute
+)
+
+// overdueSessions are the entries whose time to live has passed, and that haven't left the table yet. They don't
+// count against its limit. Each entry finds that out by a timer of its own, so nothing scans the table.
+type overdueSessions struct {
+	count   atomic.Int64
+	isOver  atomic.Bool   // Sweep has ended, so no timer is set any more
+	arrived chan struct{} // capacity 1: found has entries
+
+	mu    sync.Mutex // guards found; no call takes it
+	found []*Entry   // Sweep has yet to take them
+}
+
+func (o *overdueSessions) add(s *Entry) {
+	o.mu.Lock()
+	o.found = append(o.found, s)
+	o.mu.Unlock()
+	select {
+	case o.arrived <- struct{}{}:
+	default:
+	}
+}
+
+func (o *overdueSessions) take() []*Entry {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	found := o.found
+	o.found = nil
+	return found
+}
+
+// countedAs says which count of its table has an entry.
+type countedAs uint8
+
+const (
+	asLive countedAs = iota
+	asOverdue
+	asRemoved
+)
+
+// countAs moves the entry to another count. The session's mutex is held.
+func (s *Entry) countAs(next countedAs) {
+	if s.counted == next || s.counted == asRemoved {
+		return
+	}
+	s.table.addTo(next, 1)
+	s.table.addTo(s.counted, -1)
+	s.counted = next
+}
+
+func (t *Table) addTo(count countedAs, n int64) {
+	switch count {
+	case asLive:
+		t.live.Add(n)
+	case asOverdue:
+		t.overdue.count.Add(n)
+	case asRemoved:
+	}
+}
+
+// limit is how many live sessions the table takes. Overdue sessions count once they are more than max, which bounds
+// the table where hooks are slower than new sessions come.
+func (t *Table) limit() int64 { return t.max - max(t.overdue.count.Load()-t.max, 0) }
+
+// withOverdue returns the context for a write that opens a session in the registry.
+func (t *Table) withOverdue(ctx context.Context) context.Context {
+	return overdue.With(ctx, int(t.overdue.count.Load()))
+}
+
+// isIdleTooLong reports whether an open session has been unused for longer than its time to live. The session's mutex is held.
+func (s *Entry) isIdleTooLong(now time.Time) bool {
+	unused := s.phase == phaseOpen && s.holders == 0 && s.pending == nil
+	return unused && s.record.TTL > 0 && now.Sub(s.client.lastHeard(s.lastUse)) > s.record.TTL
+}
+
+// setTimer has checkOverdue called when the session expires, unless it's used before. A use leaves the timer as it is.
+// If that time has passed, the session is in use or couldn't be ended, and the pauses double. The session's mutex is held.
+func (s *Entry) setTimer() {
+	if s.record.TTL <= 0 || s.counted == asRemoved || s.table.overdue.isOver.Load() {
+		return
+	}
+	wait := time.Until(s.client.lastHeard(s.lastUse).Add(s.record.TTL).Add(time.Nanosecond))
+	if wait <= 0 {
+		wait = max(min(-wait, s.record.TTL, recheckMost), recheckLeast)
+	}
+	if s.timer == nil {
+		s.timer = time.AfterFunc(wait, s.checkOverdue)
+		return
+	}
+	s.timer.Reset(wait)
+}
+
+// checkOverdue passes the session to Sweep if it has expired, and otherwise sets its timer again.
+func (s *Entry) checkOverdue() {
+	s.mu.Lock()
+	isOverdue := s.recount()
+	if !isOverdue {
+		s.setTimer()
+	}
+	s.mu.Unlock()
+	if isOverdue {
+		s.table.overdue.add(s)
+	}
+}
+
+// checkLater takes back a session that Sweep hasn't ended.
+func (s *Entry) checkLater() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.recount()
+	s.setTimer()
+}
+
+// recount counts the session as live or overdue, and reports whether it's overdue. The session's mutex is held.
+func (s *Entry) recount() (isOverdue bool) {
+	if s.expiry != nil || s.phase == phaseExpired || s.isIdleTooLong(time.Now()) {
+		s.countAs(asOverdue)
+	} else {
+		s.countAs(asLive)
+	}
+	return s.counted == asOverdue
+}
+
+// uncount is called when the entry has left its table.
+func (s *Entry) uncount() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.countAs(asRemoved)
+	if s.timer != nil {
+		s.timer.Stop()
+	}
+}
+
+// stopTimers lets go of a table whose host has ended.
+func (t *Table) stopTimers() {
+	t.overdue.isOver.Store(true)
+	for _, v := range t.poolless.Range {
+		timer, _ := v.(*time.Timer)
+		timer.Stop()
+	}
+	for _, v := range t.byID.Range {
+		s, _ := v.(*Entry)
+		s.mu.Lock()
+		if s.timer != nil {
+			s.timer.Stop()
+		}
+		s.mu.Unlock()
+	}
+}

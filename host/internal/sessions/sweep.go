@@ -1,0 +1,144 @@
+package sessions
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/snakepit-go/snakepit/host/pool"
+)
+
+// maxPlainEnds is how many sessions that need no worker end at once. Their writes fill one entry of a Raft log.
+const maxPlainEnds = 256
+
+// Sweep ends unused sessions as soon as their time to live has passed, until ctx ends. Its second argument is ignored.
+func (t *Table) Sweep(ctx context.Context, _ time.Duration) {
+	w := &sweep{table: t, lines: map[bottleneck]*line{}, warning: rate.Sometimes{Interval: recheckMost}}
+	defer w.enders.Wait()
+	defer t.stopTimers()
+	purge := time.NewTicker(SavedKept)
+	defer purge.Stop()
+	for {
+		select {
+		case <-t.overdue.arrived:
+			for _, s := range t.overdue.take() {
+				w.add(ctx, s)
+			}
+		case now := <-purge.C:
+			t.saved.purge(now)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// sweep ends overdue sessions. They wait in one line for each bottleneck, so a busy worker or pool holds up no
+// other, and only a few hooks stand in a pool's queue however many sessions expire.
+type sweep struct {
+	table   *Table
+	enders  sync.WaitGroup
+	warning rate.Sometimes
+
+	mu    sync.Mutex // guards lines and their fields; no call takes it
+	lines map[bottleneck]*line
+}
+
+// bottleneck is what the end of a session waits for. The zero value is the registry.
+type bottleneck struct {
+	home  *pool.Member // runs the close hook
+	wakes *pool.Pool   // restores the session for that hook
+}
+
+type line struct {
+	waiting []*Entry
+	enders  int // the goroutines that work on it
+}
+
+func bottleneckOf(s *Entry) bottleneck {
+	if s.needsLastWake() {
+		return bottleneck{wakes: s.pool}
+	}
+	if n := s.closeNotice(hasEnded); n.Due() {
+		return bottleneck{home: n.Home}
+	}
+	return bottleneck{}
+}
+
+// width is how many sessions of a line end at once.
+func (b bottleneck) width() int {
+	switch {
+	case b.wakes != nil: // A large memory takes long to load, so half of the workers are left to calls.
+		return min(max(b.wakes.Config().Size/2, 1), maxCloseHooks)
+	case b.home != nil: // One session is taken out of the registry while the hook of another runs.
+		return min(2*max(b.home.Pool().Slots(b.home), 1), maxCloseHooks)
+	}
+	return maxPlainEnds
+}
+
+func (w *sweep) add(ctx context.Context, s *Entry) {
+	b := bottleneckOf(s)
+	width := b.width()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	l := w.lines[b]
+	if l == nil {
+		l = &line{}
+		w.lines[b] = l
+	}
+	l.waiting = append(l.waiting, s)
+	if l.enders < width {
+		l.enders++
+		w.enders.Go(func() { w.work(ctx, b) })
+	}
+}
+
+// work ends sessions until their line is empty. A stop waits for hooks, so none is begun once the host stops.
+func (w *sweep) work(ctx context.Context, b bottleneck) {
+	for s := w.next(b); s != nil; s = w.next(b) {
+		if ctx.Err() == nil && w.table.isServing() && !w.end(ctx, s) {
+			s.checkLater()
+		}
+	}
+}
+
+// next returns nil to an ender that is to end.
+func (w *sweep) next(b bottleneck) *Entry {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	l := w.lines[b]
+	if len(l.waiting) > 0 {
+		s := l.waiting[0]
+		l.waiting[0], l.waiting = nil, l.waiting[1:]
+		return s
+	}
+	l.enders--
+	if l.enders == 0 {
+		delete(w.lines, b)
+	}
+	return nil
+}
+
+// end blocks until the next session of the line may begin, and reports whether s has ended.
+func (w *sweep) end(ctx context.Context, s *Entry) bool {
+	x := w.table.expire(ctx, s, time.Now())
+	if x == nil {
+		return false
+	}
+	done := x.over
+	if x.wakes { // Its hook has a slot already.
+		done = x.answered
+	}
+	select {
+	case <-done:
+	case <-ctx.Done():
+		return false
+	}
+	if err := x.failure(); err != nil && ctx.Err() == nil {
+		w.warning.Do(func() {
+			w.table.log.Warn("expired sessions couldn't be closed, which is tried again", "sessions", w.table.overdue.count.Load(), "error", err)
+		})
+	}
+	return x.err == nil
+}
