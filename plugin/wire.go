@@ -42,6 +42,10 @@ func descriptionOf(r *snakepitv1.DescribeResponse) (driver.Description, error) {
 	for _, c := range capabilities[:min(len(capabilities), maxFields)] {
 		d.Capabilities = append(d.Capabilities, clean(c, maxWord))
 	}
+	batchTools := r.GetBatchTools()
+	for _, name := range batchTools[:min(len(batchTools), maxTools)] {
+		d.BatchTools = append(d.BatchTools, clean(name, maxWord))
+	}
 	notes := r.GetEditionNotes()
 	for _, note := range notes[:min(len(notes), maxTools)] {
 		d.EditionNotes = append(d.EditionNotes, clean(note, maxDescription))

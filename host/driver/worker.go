@@ -226,6 +226,8 @@ type Description struct {
 	StartedAt    time.Time // for display only
 	// BatchSlots is how many of Slots only let calls gather for a batch; less than Slots.
 	BatchSlots int
+	// BatchTools names the tools whose calls gather in those slots; empty: there is none, or the worker doesn't say.
+	BatchTools []string
 	// NotForked says why the worker was executed although its pool asks for forking, and what to do.
 	NotForked string
 	// OutdatedSDK says how the worker's results differ from what its pool's knobs ask for, and what to do; empty: they don't.

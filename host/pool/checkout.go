@@ -2,6 +2,7 @@ package pool
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -46,8 +47,9 @@ type waiter struct {
 
 	entry  fairqueue.Entry[*waiter]
 	since  time.Time               // when it began to wait; set if any worker will do
-	order  fairqueue.Link[*waiter] // in Pool.arrivals
+	order  fairqueue.Link[*waiter] // in Pool.arrivals, or in Pool.movable once it's parked
 	number uint64                  // counts from 1 in that order
+	parked fairqueue.Link[*waiter] // in Member.parked of the worker of given
 
 	shortWaitOver <-chan struct{}
 
@@ -75,6 +77,11 @@ func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, e
 		return g, err
 	}
 	g, err = p.await(ctx, w)
+	if errors.Is(err, driver.ErrRevoked) {
+		t.WasRevoked()
+		t.renew()
+		return p.Checkout(ctx, at, t)
+	}
 	if g == nil || !g.prefetched || !g.revocable || at.Home == nil || p.Alive(at.Home) {
 		return g, err
 	}
@@ -105,6 +112,10 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 			p.giveUp(w)
 			return nil, driver.NoLease()
 		case <-t.Expired():
+			if p.isParked(w) {
+				t.renew()
+				continue
+			}
 			if w.home == nil && t.renewForStart() {
 				continue
 			}
@@ -164,7 +175,8 @@ func (p *Pool) place(at Placement, t *Ticket) (*Grant, *waiter, error) {
 	}
 	if m := p.pick(at, t); m != nil {
 		t.drop()
-		return p.grant(m, t), nil, nil
+		g, w := p.grantOrPark(m, at, t)
+		return g, w, nil
 	}
 	if at.Strict == driver.AffinityStrictFailFast {
 		return nil, nil, workerBusy(at.Home.id)
@@ -180,6 +192,23 @@ func (p *Pool) place(at Placement, t *Ticket) (*Grant, *waiter, error) {
 		return p.place(at, t)
 	}
 	return nil, w, err
+}
+
+// grantOrPark grants m to a call that has just arrived. It returns a waiter instead if the call is parked.
+func (p *Pool) grantOrPark(m *Member, at Placement, t *Ticket) (*Grant, *waiter) {
+	g := p.grant(m, t)
+	if !p.mustPark(m, t) {
+		g.countSent()
+		return g, nil
+	}
+	w := p.newWaiter(t)
+	w.given, w.shortWaitOver = g, p.nextShortWaitEnd()
+	if at.Strict != "" {
+		w.home = at.Home
+		w.follows = at.Strict == driver.AffinityHome
+	}
+	p.park(w)
+	return nil, w
 }
 
 // refuse fails for a strict call whose worker is gone.
@@ -201,9 +230,12 @@ func (p *Pool) pick(at Placement, t *Ticket) *Member {
 		if at.Strict == "" && at.Home.isOccupied() && p.idle.Head != nil {
 			return p.idle.Head.Value // the home's free slots are only for batches
 		}
+		if at.Strict == "" && p.partly.Head != nil && p.mustPark(at.Home, t) {
+			return p.partly.Head.Value
+		}
 		return at.Home
 	}
-	if at.Next != nil && at.Next.state == WorkerReady && at.Next.available() && at.Next.takesStrangers() {
+	if at.Next != nil && at.Next.state == WorkerReady && at.Next.available() && !p.mustPark(at.Next, t) && at.Next.takesStrangers() {
 		return at.Next
 	}
 	if at.Strict == "" {
@@ -262,18 +294,24 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 	return w, nil
 }
 
-// abandon takes a waiter out of the queue and reports whether it was still there. If it
+// abandon takes a waiter out of the queue, or unparks it, and reports whether it was still there. If it
 // was answered in the same moment, the answer is returned.
 func (p *Pool) abandon(w *waiter) (left bool, g *Grant) {
+	var out replies
 	p.mu.Lock()
 	left = w.entry.Leave()
 	if left {
 		p.forgetWait(w)
 	}
+	if p.unpark(w) {
+		left = true
+		p.releaseLocked(w.given, &out)
+	}
 	if p.readPaths.version.Load() > 0 { // An old worker may have been kept for this call.
 		p.wakeReconciler()
 	}
 	p.mu.Unlock()
+	out.send()
 	if left {
 		return true, nil
 	}

@@ -37,6 +37,7 @@ type Grant struct {
 	// The pool's mutex guards these.
 	unresponsive bool // its call doesn't stop
 	stall        stall
+	countedIn    *int                   // Member.batched or Member.unbatched; nil: neither
 	place        fairqueue.Link[*Grant] // in Member.running or Member.prefetched
 	gotSlot      chan struct{}          // closed once a prefetched call has a slot; nil: nothing waits for that
 
@@ -123,11 +124,15 @@ func (p *Pool) release(g *Grant) {
 	}
 	var out replies
 	p.mu.Lock()
-	p.endGrant(g)
-	p.grantWaiting(g.member, &out)
-	g.member.checkDrained()
+	p.releaseLocked(g, &out)
 	p.mu.Unlock()
 	out.send()
+}
+
+func (p *Pool) releaseLocked(g *Grant, out *replies) {
+	p.endGrant(g)
+	p.grantWaiting(g.member, out)
+	g.member.checkDrained()
 }
 
 // endGrant takes a call off its worker. The first prefetched call gets the slot.
@@ -136,6 +141,7 @@ func (p *Pool) endGrant(g *Grant) {
 	m.leave(g)
 	p.unstall(g)
 	p.noteEnd(g)
+	g.countEnded()
 	if m.prefetched.Remove(&g.place) {
 		p.countHeld(g, -1)
 		return
@@ -161,17 +167,24 @@ func (p *Pool) grantWaiting(m *Member, out *replies) {
 	if !inService || m.ended() {
 		return
 	}
+	p.sendParked(m, out)
 	for w := p.nextWaiter(m); w != nil; w = p.nextWaiter(m) {
 		w.ticket.drop()
 		p.forgetWait(w)
-		out.add(w)
 		if m.exclusive && m.claim == nil {
 			w.err = p.refuseClaim(w.ticket)
 		}
 		if w.err != nil {
+			out.add(w)
 			continue
 		}
 		w.given = p.grant(m, w.ticket)
+		if p.mustPark(m, w.ticket) {
+			p.park(w)
+		} else {
+			w.given.countSent()
+			out.add(w)
+		}
 		if w.ticket.class == fairqueue.Nested && !m.available() {
 			break // a prefetched call might reach the worker before the nested call, and take its slot
 		}
@@ -199,7 +212,8 @@ func (p *Pool) nextWaiter(m *Member) *waiter {
 
 // freeWorker gives a worker with a free slot; nil: there is none. It prefers the worker
 // that was used last among the workers that run no call, so that the others stay idle, can be
-// stopped, and needn't be in the cache. Workers that already run calls take turns.
+// stopped, and needn't be in the cache. Workers that already run calls take turns, and a
+// slot that is only for batches comes last.
 //
 // spread says that the worker will be the home of the call's session. Then freeWorker takes the
 // worker that was used longest ago, so that homes spread over the workers.
@@ -211,6 +225,8 @@ func (p *Pool) freeWorker(spread bool) *Member {
 		return p.idle.Head.Value
 	case p.partly.Head != nil:
 		return p.partly.Head.Value
+	case p.occupied.Head != nil:
+		return p.occupied.Head.Value
 	}
 	return nil
 }
@@ -250,8 +266,10 @@ func (p *Pool) list(m *Member) {
 	case m.state != WorkerReady, m.frozen, !m.takesStrangers():
 	case m.busy == 0:
 		p.idle.PushFront(&m.free)
-	case m.busy < m.slots:
+	case m.hasFreeSlot():
 		p.partly.Push(&m.free)
+	case m.busy < m.slots:
+		p.occupied.Push(&m.free)
 	case !p.canPrefetch(m):
 	case p.full.Head != nil && m.busy < p.full.Head.Value.busy:
 		p.full.PushFront(&m.free)

@@ -53,8 +53,10 @@ func (g *Grant) MayOutliveHost() { g.outlives.Store(true) }
 func (g *Grant) OutlivesHost() bool { return g.outlives.Load() }
 
 // CanLeaveCalls reports whether every call on a worker can be left to the next host. A call that has
-// called a host tool can't be left, because it may be calling one again at that moment.
+// called a host tool can't be left, because it may be calling one again at that moment. Parked calls go to
+// their workers first, and can be left once they are there.
 func (p *Pool) CanLeaveCalls() bool {
+	p.flushAllParked()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, m := range p.serving {

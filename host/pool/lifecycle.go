@@ -34,6 +34,7 @@ func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	m.process = d.Process
 	m.slots = min(max(d.Slots, 1), maxSlots)
 	m.batchSlots = min(max(d.BatchSlots, 0), m.slots-1)
+	m.uses = toolUses(d)
 	m.hooks = driver.HooksOf(d.Capabilities)
 	m.pool.awaitsOnOneSlot.Store(d.AwaitsOnOneSlot)
 	m.syncPin()
@@ -271,6 +272,11 @@ func (p *Pool) withdrawLocked(m *Member, to WorkerState, still func() bool, out 
 	}
 	if to == WorkerDead {
 		delete(p.serving, m.id)
+	}
+	if to == WorkerDraining && m.unresponsive == 0 {
+		p.flushParked(m, out)
+	} else {
+		p.revokeParked(m, out)
 	}
 	if to != WorkerDraining || !m.servesPinned {
 		p.rejectPinned(m, out)

@@ -67,8 +67,13 @@ type Member struct {
 	isOld      bool                    // it's in service with an old sandbox
 	claim      *claim                  // nil: it isn't claimed
 	stuck      int                     // running calls that have calls of their own in pins
-	free       fairqueue.Link[*Member] // in Pool.idle, partly or full
+	free       fairqueue.Link[*Member] // in Pool.idle, partly, occupied or full
 	runs       stats.Runs
+
+	uses      map[string]*toolUse     // by tool; nil: it names no batch tool, and the next three are zero
+	batched   int                     // calls of batch tools
+	unbatched int                     // other calls in the worker that may be long
+	parked    fairqueue.Fifo[*waiter] // busy calls that are still in Checkout
 
 	id              driver.WorkerID
 	pool            *Pool
@@ -164,9 +169,6 @@ func (m *Member) available() bool {
 func (m *Member) isHandingOver() bool {
 	return m.state == WorkerDraining && m.handsOver
 }
-
-// isOccupied reports whether a further call could only gather for a batch, or wait.
-func (m *Member) isOccupied() bool { return m.busy >= m.slots-m.batchSlots }
 
 // enter counts a call that was granted a slot or a place behind.
 func (m *Member) enter() {

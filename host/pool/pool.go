@@ -57,6 +57,7 @@ type Pool struct {
 	serving       map[driver.WorkerID]*Member
 	idle          fairqueue.Fifo[*Member]  // workers that run no call, the latest used first
 	partly        fairqueue.Fifo[*Member]  // workers with a free slot beside running calls
+	occupied      fairqueue.Fifo[*Member]  // workers whose free slots may all be for batches
 	full          fairqueue.Fifo[*Member]  // workers that have room for prefetched calls alone
 	queue         fairqueue.Queue[*waiter] // calls that take any worker
 	waiting       int                      // calls with a ticket: in a queue, or waiting for their session's turn
@@ -73,6 +74,8 @@ type Pool struct {
 	usage         usage
 	auto          autoPrefetch
 	arrivals      fairqueue.Fifo[*waiter] // calls that wait for any worker, in order of arrival
+	movable       fairqueue.Fifo[*waiter] // parked calls that take any worker, the oldest first
+	everParked    uint64                  // counts the calls that were parked
 	shortWaitOver chan struct{}           // closed within shortWait of its making; nil: no call has waited yet
 }
 
@@ -168,6 +171,7 @@ func (p *Pool) CloseWith(refusal func() *errdefs.Error) {
 	changed := p.renewChanged()
 	p.mu.Unlock()
 	out.send()
+	p.flushAllParked()
 	close(changed)
 }
 

@@ -19,6 +19,7 @@ type Ticket struct {
 	flow     fairqueue.Flow // the calls that it shares its turn with
 	class    fairqueue.Class
 	call     string // the call's id
+	tool     string
 	caller   string
 	line     *Lineage
 	metadata *map[string]string // of a call in a trace; nil: it's in none
@@ -54,6 +55,7 @@ func NewTicket(p *Pool, id string, r driver.Request, line *Lineage) *Ticket {
 		flow:       fairqueue.FlowOf(r.Caller, string(r.Session)),
 		class:      fairqueue.ClassOf(int(r.Priority), line != nil),
 		call:       id,
+		tool:       r.Tool,
 		caller:     r.Caller,
 		line:       line,
 		isHook:     r.Tool == driver.HookRestore,
@@ -136,8 +138,11 @@ func (t *Ticket) Expired() <-chan time.Time {
 	return t.timer.C
 }
 
-// renew starts the time anew after it has run out.
-func (t *Ticket) renew() { t.timer.Reset(t.Timeout()) }
+// renew starts the time anew.
+func (t *Ticket) renew() {
+	t.Expired()
+	t.timer.Reset(t.Timeout())
+}
 
 // RenewForSandboxes is called when the time has run out, and reports whether the call may go on waiting. While the pool
 // starts workers in place of old sandboxes, or of a worker that has ended to free its GPUs, the time runs only from when

@@ -37,7 +37,7 @@ func (w *inMemory) Description() driver.Description {
 	d := w.process.Description
 	return driver.Description{
 		Adapter: d.GetAdapter(), Tools: toolsOf(d.GetTools()), SDK: d.GetSdkVersion(), Runtime: d.GetRuntime() + " " + d.GetRuntimeVersion(),
-		Slots: int(d.GetSlots()), BatchSlots: int(d.GetBatchSlots()),
+		Slots: int(d.GetSlots()), BatchSlots: int(d.GetBatchSlots()), BatchTools: d.GetBatchTools(),
 		Capabilities: d.GetCapabilities(), Process: driver.Process{PID: int(d.GetPid())},
 	}
 }

@@ -116,7 +116,10 @@ type DescribeResponse struct {
 	// The edition of the Python SDK's rules that its adapter follows; 0 if the SDK has no editions.
 	Edition uint32 `protobuf:"varint,19,opt,name=edition,proto3" json:"edition,omitempty"`
 	// A sentence for each answer that a guess of edition 1 decides, with what edition 2 would do.
-	EditionNotes  []string `protobuf:"bytes,20,rep,name=edition_notes,json=editionNotes,proto3" json:"edition_notes,omitempty"`
+	EditionNotes []string `protobuf:"bytes,20,rep,name=edition_notes,json=editionNotes,proto3" json:"edition_notes,omitempty"`
+	// The tools whose calls gather in batch_slots. The host keeps a call of another tool until a
+	// worker can run it. Without these names it sends every call at once.
+	BatchTools    []string `protobuf:"bytes,21,rep,name=batch_tools,json=batchTools,proto3" json:"batch_tools,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -259,6 +262,13 @@ func (x *DescribeResponse) GetEdition() uint32 {
 func (x *DescribeResponse) GetEditionNotes() []string {
 	if x != nil {
 		return x.EditionNotes
+	}
+	return nil
+}
+
+func (x *DescribeResponse) GetBatchTools() []string {
+	if x != nil {
+		return x.BatchTools
 	}
 	return nil
 }
@@ -1276,7 +1286,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"]\n" +
 	"\x0fDescribeRequest\x12%\n" +
 	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\x12#\n" +
-	"\redition_notes\x18\x02 \x01(\bR\feditionNotes\"\xaa\x05\n" +
+	"\redition_notes\x18\x02 \x01(\bR\feditionNotes\"\xcb\x05\n" +
 	"\x10DescribeResponse\x12\x18\n" +
 	"\aadapter\x18\x01 \x01(\tR\aadapter\x12'\n" +
 	"\x05tools\x18\x02 \x03(\v2\x11.snakepit.v1.ToolR\x05tools\x12\x1f\n" +
@@ -1296,7 +1306,9 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\fbuffer_scope\x18\x10 \x01(\tR\vbufferScope\x12Z\n" +
 	"\x0fsandbox_targets\x18\x11 \x03(\v21.snakepit.v1.DescribeResponse.SandboxTargetsEntryR\x0esandboxTargets\x12\x18\n" +
 	"\aedition\x18\x13 \x01(\rR\aedition\x12#\n" +
-	"\redition_notes\x18\x14 \x03(\tR\feditionNotes\x1aA\n" +
+	"\redition_notes\x18\x14 \x03(\tR\feditionNotes\x12\x1f\n" +
+	"\vbatch_tools\x18\x15 \x03(\tR\n" +
+	"batchTools\x1aA\n" +
 	"\x13SandboxTargetsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xac\x02\n" +

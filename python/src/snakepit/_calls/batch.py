@@ -11,7 +11,7 @@ tuple of columns: return ``list(zip(labels, scores))``. If the function raises, 
 A call that has wrong arguments or is cancelled leaves the batch alone, and the function is stopped
 when no call is left. With ``cache``, the function gets only the calls that weren't found. A batch
 can't receive chunks, and its ``Context`` has no session, metadata, deadline or host tools. A worker
-accepts twice ``batch`` calls at once, and the host counts these as slots for any of its tools.
+accepts twice ``batch`` calls at once for each of its slots, and its status counts them as slots.
 
 A batch tool with the hint ``Iterator[list[…]]`` streams. Each ``yield`` is one step, with an item
 for each call: a chunk, ``None`` for nothing, ``StopIteration()`` to end that stream, or another

@@ -250,6 +250,7 @@ def describe(
         runtime=sys.implementation.name,
         slots=toolbox.capacity,
         batch_slots=toolbox.capacity - toolbox.slots,
+        batch_tools=[t.name for t in toolbox.tools.values() if t.batch],
         capabilities=[*lanes, *toolbox.capabilities, *takenover.capabilities_of(toolbox)],
         buffer_scope=shared.scope(),
         sandbox_targets=readtargets.bound,

@@ -16,7 +16,7 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from snakepit.v1 import lane_pb2 as snakepit_dot_v1_dot_lane__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18snakepit/v1/worker.proto\x12\x0bsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"@\n\x0f\x44\x65scribeRequest\x12\x16\n\x0eresult_aliases\x18\x01 \x01(\x08\x12\x15\n\redition_notes\x18\x02 \x01(\x08\"\xdc\x03\n\x10\x44\x65scribeResponse\x12\x0f\n\x07\x61\x64\x61pter\x18\x01 \x01(\t\x12 \n\x05tools\x18\x02 \x03(\x0b\x32\x11.snakepit.v1.Tool\x12\x13\n\x0bsdk_version\x18\x03 \x01(\t\x12\x17\n\x0fruntime_version\x18\x04 \x01(\t\x12\x0f\n\x07runtime\x18\x05 \x01(\t\x12\r\n\x05slots\x18\x06 \x01(\r\x12\x14\n\x0c\x63\x61pabilities\x18\x07 \x03(\t\x12\x0b\n\x03pid\x18\x08 \x01(\x05\x12\x13\n\x0b\x62\x61tch_slots\x18\t \x01(\r\x12\x18\n\x10\x64\x65\x63lares_results\x18\n \x01(\x08\x12\x1b\n\x13knows_whole_results\x18\x12 \x01(\x08\x12\x17\n\x0fhas_async_tools\x18\x0f \x01(\x08\x12\x14\n\x0c\x62uffer_scope\x18\x10 \x01(\t\x12J\n\x0fsandbox_targets\x18\x11 \x03(\x0b\x32\x31.snakepit.v1.DescribeResponse.SandboxTargetsEntry\x12\x0f\n\x07\x65\x64ition\x18\x13 \x01(\r\x12\x15\n\redition_notes\x18\x14 \x03(\t\x1a\x35\n\x13SandboxTargetsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"\xc3\x01\n\x04Tool\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x13\n\x0b\x64\x65scription\x18\x02 \x01(\t\x12\x14\n\x0cinput_schema\x18\x03 \x01(\t\x12\x15\n\routput_schema\x18\x04 \x01(\t\x12\x0e\n\x06stream\x18\x05 \x01(\x08\x12\x14\n\x0cinput_stream\x18\x06 \x01(\t\x12\x12\n\nidempotent\x18\x07 \x01(\x08\x12\x0e\n\x06\x63\x61ncel\x18\x08 \x01(\t\x12\x12\n\ntimeout_us\x18\t \x01(\x04\x12\r\n\x05types\x18\n \x01(\t\"q\n\rAttachRequest\x12\x0c\n\x04host\x18\x01 \x01(\t\x12\x13\n\x0bincarnation\x18\x02 \x01(\x04\x12\x0e\n\x06worker\x18\x03 \x01(\t\x12-\n\x08settings\x18\x04 \x01(\x0b\x32\x1b.snakepit.v1.WorkerSettings\"\x90\x02\n\x0eWorkerSettings\x12\x16\n\x0estrict_results\x18\x01 \x01(\x08\x12\x13\n\x0bmax_payload\x18\x02 \x01(\x04\x12/\n\x0cstop_timeout\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x14\n\x0cresume_calls\x18\x04 \x01(\x08\x12-\n\nresult_ttl\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x16\n\x0eresult_aliases\x18\x06 \x01(\x08\x12\x15\n\rcheck_results\x18\x07 \x01(\x08\x12\x15\n\rtells_callers\x18\x08 \x01(\x08\x12\x15\n\rwhole_results\x18\t \x01(\x08\"p\n\x0e\x41ttachResponse\x12\x12\n\nlane_token\x18\x01 \x01(\x0c\x12\x14\n\x0clane_address\x18\x02 \x01(\t\x12$\n\x04kept\x18\x03 \x01(\x0b\x32\x16.snakepit.v1.KeptCalls\x12\x0e\n\x06stacks\x18\x04 \x01(\x08\"]\n\tKeptCalls\x12$\n\x05\x63\x61lls\x18\x01 \x03(\x0b\x32\x15.snakepit.v1.KeptCall\x12*\n\x07horizon\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"\xe0\x01\n\x08KeptCall\x12\n\n\x02id\x18\x01 \x01(\t\x12\x0c\n\x04tool\x18\x02 \x01(\t\x12\x0f\n\x07session\x18\x03 \x01(\t\x12\x0e\n\x06stream\x18\x04 \x01(\x08\x12\x1f\n\x04keep\x18\x05 \x01(\x0e\x32\x11.snakepit.v1.Keep\x12\x0f\n\x07running\x18\x06 \x01(\x08\x12\'\n\x04left\x18\x07 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x13\n\x0b\x66irst_chunk\x18\x08 \x01(\x04\x12\x0e\n\x06\x64igest\x18\t \x01(\x06\x12\x0b\n\x03run\x18\n \x01(\x06\x12\x0c\n\x04stay\x18\x0b \x01(\x06\"\xca\x01\n\x11WorkerCallRequest\x12\x0c\n\x04tool\x18\x01 \x01(\t\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x14\n\x0c\x63ontent_type\x18\x03 \x01(\t\x12\x0f\n\x07session\x18\x04 \x01(\t\x12>\n\x08metadata\x18\x05 \x03(\x0b\x32,.snakepit.v1.WorkerCallRequest.MetadataEntry\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"%\n\x12WorkerCallResponse\x12\x0f\n\x07payload\x18\x01 \x01(\x0c\"\xce\x01\n\x13WorkerStreamRequest\x12\x0c\n\x04tool\x18\x01 \x01(\t\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x14\n\x0c\x63ontent_type\x18\x03 \x01(\t\x12\x0f\n\x07session\x18\x04 \x01(\t\x12@\n\x08metadata\x18\x05 \x03(\x0b\x32..snakepit.v1.WorkerStreamRequest.MetadataEntry\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"\'\n\x14WorkerStreamResponse\x12\x0f\n\x07payload\x18\x01 \x01(\x0c\"1\n\x0bLaneRequest\x12\"\n\x06\x66rames\x18\x01 \x03(\x0b\x32\x12.snakepit.v1.Frame\"2\n\x0cLaneResponse\x12\"\n\x06\x66rames\x18\x01 \x03(\x0b\x32\x12.snakepit.v1.Frame\"\x0e\n\x0c\x44rainRequest\"\x0f\n\rDrainResponse2\xaf\x03\n\x06Worker\x12G\n\x08\x44\x65scribe\x12\x1c.snakepit.v1.DescribeRequest\x1a\x1d.snakepit.v1.DescribeResponse\x12\x41\n\x06\x41ttach\x12\x1a.snakepit.v1.AttachRequest\x1a\x1b.snakepit.v1.AttachResponse\x12G\n\x04\x43\x61ll\x12\x1e.snakepit.v1.WorkerCallRequest\x1a\x1f.snakepit.v1.WorkerCallResponse\x12O\n\x06Stream\x12 .snakepit.v1.WorkerStreamRequest\x1a!.snakepit.v1.WorkerStreamResponse0\x01\x12?\n\x04Lane\x12\x18.snakepit.v1.LaneRequest\x1a\x19.snakepit.v1.LaneResponse(\x01\x30\x01\x12>\n\x05\x44rain\x12\x19.snakepit.v1.DrainRequest\x1a\x1a.snakepit.v1.DrainResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18snakepit/v1/worker.proto\x12\x0bsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"@\n\x0f\x44\x65scribeRequest\x12\x16\n\x0eresult_aliases\x18\x01 \x01(\x08\x12\x15\n\redition_notes\x18\x02 \x01(\x08\"\xf1\x03\n\x10\x44\x65scribeResponse\x12\x0f\n\x07\x61\x64\x61pter\x18\x01 \x01(\t\x12 \n\x05tools\x18\x02 \x03(\x0b\x32\x11.snakepit.v1.Tool\x12\x13\n\x0bsdk_version\x18\x03 \x01(\t\x12\x17\n\x0fruntime_version\x18\x04 \x01(\t\x12\x0f\n\x07runtime\x18\x05 \x01(\t\x12\r\n\x05slots\x18\x06 \x01(\r\x12\x14\n\x0c\x63\x61pabilities\x18\x07 \x03(\t\x12\x0b\n\x03pid\x18\x08 \x01(\x05\x12\x13\n\x0b\x62\x61tch_slots\x18\t \x01(\r\x12\x18\n\x10\x64\x65\x63lares_results\x18\n \x01(\x08\x12\x1b\n\x13knows_whole_results\x18\x12 \x01(\x08\x12\x17\n\x0fhas_async_tools\x18\x0f \x01(\x08\x12\x14\n\x0c\x62uffer_scope\x18\x10 \x01(\t\x12J\n\x0fsandbox_targets\x18\x11 \x03(\x0b\x32\x31.snakepit.v1.DescribeResponse.SandboxTargetsEntry\x12\x0f\n\x07\x65\x64ition\x18\x13 \x01(\r\x12\x15\n\redition_notes\x18\x14 \x03(\t\x12\x13\n\x0b\x62\x61tch_tools\x18\x15 \x03(\t\x1a\x35\n\x13SandboxTargetsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"\xc3\x01\n\x04Tool\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x13\n\x0b\x64\x65scription\x18\x02 \x01(\t\x12\x14\n\x0cinput_schema\x18\x03 \x01(\t\x12\x15\n\routput_schema\x18\x04 \x01(\t\x12\x0e\n\x06stream\x18\x05 \x01(\x08\x12\x14\n\x0cinput_stream\x18\x06 \x01(\t\x12\x12\n\nidempotent\x18\x07 \x01(\x08\x12\x0e\n\x06\x63\x61ncel\x18\x08 \x01(\t\x12\x12\n\ntimeout_us\x18\t \x01(\x04\x12\r\n\x05types\x18\n \x01(\t\"q\n\rAttachRequest\x12\x0c\n\x04host\x18\x01 \x01(\t\x12\x13\n\x0bincarnation\x18\x02 \x01(\x04\x12\x0e\n\x06worker\x18\x03 \x01(\t\x12-\n\x08settings\x18\x04 \x01(\x0b\x32\x1b.snakepit.v1.WorkerSettings\"\x90\x02\n\x0eWorkerSettings\x12\x16\n\x0estrict_results\x18\x01 \x01(\x08\x12\x13\n\x0bmax_payload\x18\x02 \x01(\x04\x12/\n\x0cstop_timeout\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x14\n\x0cresume_calls\x18\x04 \x01(\x08\x12-\n\nresult_ttl\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x16\n\x0eresult_aliases\x18\x06 \x01(\x08\x12\x15\n\rcheck_results\x18\x07 \x01(\x08\x12\x15\n\rtells_callers\x18\x08 \x01(\x08\x12\x15\n\rwhole_results\x18\t \x01(\x08\"p\n\x0e\x41ttachResponse\x12\x12\n\nlane_token\x18\x01 \x01(\x0c\x12\x14\n\x0clane_address\x18\x02 \x01(\t\x12$\n\x04kept\x18\x03 \x01(\x0b\x32\x16.snakepit.v1.KeptCalls\x12\x0e\n\x06stacks\x18\x04 \x01(\x08\"]\n\tKeptCalls\x12$\n\x05\x63\x61lls\x18\x01 \x03(\x0b\x32\x15.snakepit.v1.KeptCall\x12*\n\x07horizon\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"\xe0\x01\n\x08KeptCall\x12\n\n\x02id\x18\x01 \x01(\t\x12\x0c\n\x04tool\x18\x02 \x01(\t\x12\x0f\n\x07session\x18\x03 \x01(\t\x12\x0e\n\x06stream\x18\x04 \x01(\x08\x12\x1f\n\x04keep\x18\x05 \x01(\x0e\x32\x11.snakepit.v1.Keep\x12\x0f\n\x07running\x18\x06 \x01(\x08\x12\'\n\x04left\x18\x07 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x13\n\x0b\x66irst_chunk\x18\x08 \x01(\x04\x12\x0e\n\x06\x64igest\x18\t \x01(\x06\x12\x0b\n\x03run\x18\n \x01(\x06\x12\x0c\n\x04stay\x18\x0b \x01(\x06\"\xca\x01\n\x11WorkerCallRequest\x12\x0c\n\x04tool\x18\x01 \x01(\t\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x14\n\x0c\x63ontent_type\x18\x03 \x01(\t\x12\x0f\n\x07session\x18\x04 \x01(\t\x12>\n\x08metadata\x18\x05 \x03(\x0b\x32,.snakepit.v1.WorkerCallRequest.MetadataEntry\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"%\n\x12WorkerCallResponse\x12\x0f\n\x07payload\x18\x01 \x01(\x0c\"\xce\x01\n\x13WorkerStreamRequest\x12\x0c\n\x04tool\x18\x01 \x01(\t\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x14\n\x0c\x63ontent_type\x18\x03 \x01(\t\x12\x0f\n\x07session\x18\x04 \x01(\t\x12@\n\x08metadata\x18\x05 \x03(\x0b\x32..snakepit.v1.WorkerStreamRequest.MetadataEntry\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"\'\n\x14WorkerStreamResponse\x12\x0f\n\x07payload\x18\x01 \x01(\x0c\"1\n\x0bLaneRequest\x12\"\n\x06\x66rames\x18\x01 \x03(\x0b\x32\x12.snakepit.v1.Frame\"2\n\x0cLaneResponse\x12\"\n\x06\x66rames\x18\x01 \x03(\x0b\x32\x12.snakepit.v1.Frame\"\x0e\n\x0c\x44rainRequest\"\x0f\n\rDrainResponse2\xaf\x03\n\x06Worker\x12G\n\x08\x44\x65scribe\x12\x1c.snakepit.v1.DescribeRequest\x1a\x1d.snakepit.v1.DescribeResponse\x12\x41\n\x06\x41ttach\x12\x1a.snakepit.v1.AttachRequest\x1a\x1b.snakepit.v1.AttachResponse\x12G\n\x04\x43\x61ll\x12\x1e.snakepit.v1.WorkerCallRequest\x1a\x1f.snakepit.v1.WorkerCallResponse\x12O\n\x06Stream\x12 .snakepit.v1.WorkerStreamRequest\x1a!.snakepit.v1.WorkerStreamResponse0\x01\x12?\n\x04Lane\x12\x18.snakepit.v1.LaneRequest\x1a\x19.snakepit.v1.LaneResponse(\x01\x30\x01\x12>\n\x05\x44rain\x12\x19.snakepit.v1.DrainRequest\x1a\x1a.snakepit.v1.DrainResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -33,41 +33,41 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_DESCRIBEREQUEST']._serialized_start=97
   _globals['_DESCRIBEREQUEST']._serialized_end=161
   _globals['_DESCRIBERESPONSE']._serialized_start=164
-  _globals['_DESCRIBERESPONSE']._serialized_end=640
-  _globals['_DESCRIBERESPONSE_SANDBOXTARGETSENTRY']._serialized_start=587
-  _globals['_DESCRIBERESPONSE_SANDBOXTARGETSENTRY']._serialized_end=640
-  _globals['_TOOL']._serialized_start=643
-  _globals['_TOOL']._serialized_end=838
-  _globals['_ATTACHREQUEST']._serialized_start=840
-  _globals['_ATTACHREQUEST']._serialized_end=953
-  _globals['_WORKERSETTINGS']._serialized_start=956
-  _globals['_WORKERSETTINGS']._serialized_end=1228
-  _globals['_ATTACHRESPONSE']._serialized_start=1230
-  _globals['_ATTACHRESPONSE']._serialized_end=1342
-  _globals['_KEPTCALLS']._serialized_start=1344
-  _globals['_KEPTCALLS']._serialized_end=1437
-  _globals['_KEPTCALL']._serialized_start=1440
-  _globals['_KEPTCALL']._serialized_end=1664
-  _globals['_WORKERCALLREQUEST']._serialized_start=1667
-  _globals['_WORKERCALLREQUEST']._serialized_end=1869
-  _globals['_WORKERCALLREQUEST_METADATAENTRY']._serialized_start=1822
-  _globals['_WORKERCALLREQUEST_METADATAENTRY']._serialized_end=1869
-  _globals['_WORKERCALLRESPONSE']._serialized_start=1871
-  _globals['_WORKERCALLRESPONSE']._serialized_end=1908
-  _globals['_WORKERSTREAMREQUEST']._serialized_start=1911
-  _globals['_WORKERSTREAMREQUEST']._serialized_end=2117
-  _globals['_WORKERSTREAMREQUEST_METADATAENTRY']._serialized_start=1822
-  _globals['_WORKERSTREAMREQUEST_METADATAENTRY']._serialized_end=1869
-  _globals['_WORKERSTREAMRESPONSE']._serialized_start=2119
-  _globals['_WORKERSTREAMRESPONSE']._serialized_end=2158
-  _globals['_LANEREQUEST']._serialized_start=2160
-  _globals['_LANEREQUEST']._serialized_end=2209
-  _globals['_LANERESPONSE']._serialized_start=2211
-  _globals['_LANERESPONSE']._serialized_end=2261
-  _globals['_DRAINREQUEST']._serialized_start=2263
-  _globals['_DRAINREQUEST']._serialized_end=2277
-  _globals['_DRAINRESPONSE']._serialized_start=2279
-  _globals['_DRAINRESPONSE']._serialized_end=2294
-  _globals['_WORKER']._serialized_start=2297
-  _globals['_WORKER']._serialized_end=2728
+  _globals['_DESCRIBERESPONSE']._serialized_end=661
+  _globals['_DESCRIBERESPONSE_SANDBOXTARGETSENTRY']._serialized_start=608
+  _globals['_DESCRIBERESPONSE_SANDBOXTARGETSENTRY']._serialized_end=661
+  _globals['_TOOL']._serialized_start=664
+  _globals['_TOOL']._serialized_end=859
+  _globals['_ATTACHREQUEST']._serialized_start=861
+  _globals['_ATTACHREQUEST']._serialized_end=974
+  _globals['_WORKERSETTINGS']._serialized_start=977
+  _globals['_WORKERSETTINGS']._serialized_end=1249
+  _globals['_ATTACHRESPONSE']._serialized_start=1251
+  _globals['_ATTACHRESPONSE']._serialized_end=1363
+  _globals['_KEPTCALLS']._serialized_start=1365
+  _globals['_KEPTCALLS']._serialized_end=1458
+  _globals['_KEPTCALL']._serialized_start=1461
+  _globals['_KEPTCALL']._serialized_end=1685
+  _globals['_WORKERCALLREQUEST']._serialized_start=1688
+  _globals['_WORKERCALLREQUEST']._serialized_end=1890
+  _globals['_WORKERCALLREQUEST_METADATAENTRY']._serialized_start=1843
+  _globals['_WORKERCALLREQUEST_METADATAENTRY']._serialized_end=1890
+  _globals['_WORKERCALLRESPONSE']._serialized_start=1892
+  _globals['_WORKERCALLRESPONSE']._serialized_end=1929
+  _globals['_WORKERSTREAMREQUEST']._serialized_start=1932
+  _globals['_WORKERSTREAMREQUEST']._serialized_end=2138
+  _globals['_WORKERSTREAMREQUEST_METADATAENTRY']._serialized_start=1843
+  _globals['_WORKERSTREAMREQUEST_METADATAENTRY']._serialized_end=1890
+  _globals['_WORKERSTREAMRESPONSE']._serialized_start=2140
+  _globals['_WORKERSTREAMRESPONSE']._serialized_end=2179
+  _globals['_LANEREQUEST']._serialized_start=2181
+  _globals['_LANEREQUEST']._serialized_end=2230
+  _globals['_LANERESPONSE']._serialized_start=2232
+  _globals['_LANERESPONSE']._serialized_end=2282
+  _globals['_DRAINREQUEST']._serialized_start=2284
+  _globals['_DRAINREQUEST']._serialized_end=2298
+  _globals['_DRAINRESPONSE']._serialized_start=2300
+  _globals['_DRAINRESPONSE']._serialized_end=2315
+  _globals['_WORKER']._serialized_start=2318
+  _globals['_WORKER']._serialized_end=2749
 # @@protoc_insertion_point(module_scope)

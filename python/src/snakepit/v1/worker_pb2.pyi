@@ -16,7 +16,7 @@ class DescribeRequest(_message.Message):
     def __init__(self, result_aliases: bool = ..., edition_notes: bool = ...) -> None: ...
 
 class DescribeResponse(_message.Message):
-    __slots__ = ("adapter", "tools", "sdk_version", "runtime_version", "runtime", "slots", "capabilities", "pid", "batch_slots", "declares_results", "knows_whole_results", "has_async_tools", "buffer_scope", "sandbox_targets", "edition", "edition_notes")
+    __slots__ = ("adapter", "tools", "sdk_version", "runtime_version", "runtime", "slots", "capabilities", "pid", "batch_slots", "declares_results", "knows_whole_results", "has_async_tools", "buffer_scope", "sandbox_targets", "edition", "edition_notes", "batch_tools")
     class SandboxTargetsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -40,6 +40,7 @@ class DescribeResponse(_message.Message):
     SANDBOX_TARGETS_FIELD_NUMBER: _ClassVar[int]
     EDITION_FIELD_NUMBER: _ClassVar[int]
     EDITION_NOTES_FIELD_NUMBER: _ClassVar[int]
+    BATCH_TOOLS_FIELD_NUMBER: _ClassVar[int]
     adapter: str
     tools: _containers.RepeatedCompositeFieldContainer[Tool]
     sdk_version: str
@@ -56,7 +57,8 @@ class DescribeResponse(_message.Message):
     sandbox_targets: _containers.ScalarMap[str, str]
     edition: int
     edition_notes: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: bool = ..., knows_whole_results: bool = ..., has_async_tools: bool = ..., buffer_scope: _Optional[str] = ..., sandbox_targets: _Optional[_Mapping[str, str]] = ..., edition: _Optional[int] = ..., edition_notes: _Optional[_Iterable[str]] = ...) -> None: ...
+    batch_tools: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: bool = ..., knows_whole_results: bool = ..., has_async_tools: bool = ..., buffer_scope: _Optional[str] = ..., sandbox_targets: _Optional[_Mapping[str, str]] = ..., edition: _Optional[int] = ..., edition_notes: _Optional[_Iterable[str]] = ..., batch_tools: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Tool(_message.Message):
     __slots__ = ("name", "description", "input_schema", "output_schema", "stream", "input_stream", "idempotent", "cancel", "timeout_us", "types")
