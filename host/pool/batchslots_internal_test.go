@@ -1,7 +1,6 @@
 package pool
 
 import (
-	"context"
 	"slices"
 	"strconv"
 	"testing"
@@ -52,20 +51,29 @@ func newBatchPool(size int, w batching) batchPool {
 type asked struct {
 	grant  *Grant
 	err    error
-	cancel context.CancelFunc
+	answer chan asked
+}
+
+// look takes in the answer if it has come.
+func (a *asked) look() *asked {
+	synctest.Wait()
+	select {
+	case *a = <-a.answer:
+	default:
+	}
+	return a
 }
 
 func (p batchPool) ask(t *testing.T, r driver.Request, at Placement) *asked {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	a := &asked{cancel: cancel}
+	answer := make(chan asked, 1)
 	go func() {
 		ticket := NewTicket(p.Pool, "c", r, nil)
 		defer ticket.Close()
-		a.grant, a.err = p.Checkout(ctx, at, ticket)
+		g, err := p.Checkout(t.Context(), at, ticket)
+		answer <- asked{grant: g, err: err}
 	}()
-	synctest.Wait()
-	return a
+	return (&asked{answer: answer}).look()
 }
 
 func (p batchPool) call(t *testing.T, tool string, home *Member) *asked {
@@ -79,7 +87,7 @@ func (p batchPool) call(t *testing.T, tool string, home *Member) *asked {
 // isOn fails the test unless the call has got m; nil: unless it waits.
 func (a *asked) isOn(t *testing.T, m *Member) *asked {
 	t.Helper()
-	synctest.Wait()
+	a.look()
 	if a.err != nil || (a.grant == nil) != (m == nil) || m != nil && a.grant.member != m {
 		t.Fatalf("the call has a grant: %t, and the error %v", a.grant != nil, a.err)
 	}
@@ -225,11 +233,11 @@ func TestParkedCallsLeaveAWorkerThatIsDeadOrStuck(t *testing.T) {
 				end(p, running.grant)
 				time.Sleep(p.Config().QueueTimeout - time.Second)
 				movable.isOn(t, nil)
-				if errdefs.ReasonOf(pinned.err) != errdefs.SessionWorkerUnavailable || m.busy != 1 {
+				if errdefs.ReasonOf(pinned.look().err) != errdefs.SessionWorkerUnavailable || m.busy != 1 {
 					t.Errorf("the session's call has %v, and the worker %d calls", pinned.err, m.busy)
 				}
 				time.Sleep(2 * time.Second)
-				if errdefs.ReasonOf(movable.err) != errdefs.NoWorkers {
+				if errdefs.ReasonOf(movable.look().err) != errdefs.NoWorkers {
 					t.Errorf("after its time in the queue the call has %v", movable.err)
 				}
 			})
