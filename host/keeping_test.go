@@ -27,6 +27,12 @@ type keeping struct {
 	endsWrite bool
 	// isPartial has each save say that the checkpoint lacks a variable.
 	isPartial bool
+	// hasNoHooks leaves the hooks out.
+	hasNoHooks bool
+	// hasBatchTool gives each worker the further slots of a batch tool.
+	hasBatchTool bool
+	// onMemory runs before each load and save of a memory, and its error is theirs. It may be nil.
+	onMemory func(tool string, w host.WorkerID) error
 
 	store checkpointStore
 
@@ -84,6 +90,9 @@ func (k *keeping) adapter(last *rig) func(*host.Config, *hosttest.Launcher) {
 			hosttest.Tool{Tool: host.Tool{Name: "say"}, Run: k.say},
 			hosttest.Tool{Tool: host.Tool{Name: "say_to_memory"}, Run: k.sayToMemory},
 			hosttest.Tool{Tool: host.Tool{Name: checkpoint.LoadTool}, Run: k.load})
+		if k.hasNoHooks {
+			return
+		}
 		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){}
 		for _, name := range []string{"open", "restore", "save", "close", "stop"} {
 			l.Hooks["session_"+name] = func(_ context.Context, c *hosttest.Call) ([]byte, error) { return k.hook(name, c) }
@@ -161,6 +170,11 @@ func (k *keeping) load(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 	if err := askHost(ctx, c, "open", has, &offered); err != nil {
 		return nil, err
 	}
+	if k.onMemory != nil && offered.Ticket != nil {
+		if err := k.onMemory(checkpoint.LoadTool, c.Worker.Spec.Worker); err != nil {
+			return nil, err
+		}
+	}
 	k.of(c, func(s *kept) {
 		if s.stay != offered.Stay {
 			s.memory = k.store.read(offered.Ticket)
@@ -192,6 +206,11 @@ func (k *keeping) serveMemory(w host.WorkerID, inv host.Invocation) (err error) 
 	var r memoryMessage
 	if err := msgpack.Unmarshal(inv.Payload, &r); err != nil {
 		return err
+	}
+	if k.onMemory != nil && inv.Tool == checkpoint.SaveTool {
+		if err := k.onMemory(inv.Tool, w); err != nil {
+			return err
+		}
 	}
 	k.change(w, r.Session, func(s *kept) {
 		switch tool := strings.TrimPrefix(inv.Tool, checkpoint.ToolPrefix); {
@@ -247,6 +266,9 @@ type keepingWorker struct {
 func (w keepingWorker) Description() host.Description {
 	d := w.Worker.Description()
 	d.Tools = slices.DeleteFunc(d.Tools, func(t host.Tool) bool { return t.Name == checkpoint.LoadTool })
+	if w.adapter.hasBatchTool {
+		d.Slots, d.BatchSlots, d.BatchTools = 4, 3, []string{"batch"}
+	}
 	return d
 }
 
@@ -280,7 +302,11 @@ func (a answered) Recv(context.Context) (host.Message, error) {
 func (answered) Cancel(error) {}
 
 // checkpointStore is a store that all nodes share.
-type checkpointStore struct{ byTicket sync.Map }
+type checkpointStore struct {
+	byTicket sync.Map
+	size     int64                // of each checkpoint, beyond its first byte
+	leftOut  []checkpoint.LeftOut // what each checkpoint lacks
+}
 
 func (s *checkpointStore) write(ticket []byte, m storedMemory) { s.byTicket.Store(string(ticket), m) }
 
@@ -292,7 +318,7 @@ func (s *checkpointStore) read(ticket []byte) storedMemory {
 
 func (s *checkpointStore) Receive(ctx context.Context, u checkpoint.Upload) (checkpoint.Stored, error) {
 	manifest := sha256.Sum256(fmt.Append(nil, u.Origin))
-	return checkpoint.Stored{Manifest: manifest, Size: 1}, u.Ask(ctx, checkpoint.Ticket{Secret: manifest[:]})
+	return checkpoint.Stored{Manifest: manifest, Size: 1 + s.size, LeftOut: s.leftOut}, u.Ask(ctx, checkpoint.Ticket{Secret: manifest[:]})
 }
 
 func (*checkpointStore) Offer(of checkpoint.Row) (checkpoint.Ticket, error) {

@@ -14,18 +14,22 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-// TestMemoryAgainstItsModel lets sessions talk through reloads, sleep, upgrades and crashes. Only a crash may
-// take anything from a session, and never from a sync memory, or from an async one that isn't told.
+// TestMemoryAgainstItsModel lets sessions talk through reloads, sleep, busy homes, upgrades and crashes. Only a
+// crash may take anything from a session, and never from a sync memory, or from an async one that isn't told.
 func TestMemoryAgainstItsModel(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		rapid.Check(struct{ *testing.T }{t}, func(rt *rapid.T) {
 			m := &memoryModel{rt: rt, registry: checkpoint.NewLocal(0), isSync: rapid.Bool().Draw(rt, "sync")}
+			m.adapter.hasNoHooks = rapid.Bool().Draw(rt, "no hooks")
+			m.adapter.hasBatchTool = m.adapter.hasNoHooks && rapid.Bool().Draw(rt, "batch tool")
+			m.moveAfter = rapid.SampledFrom([]time.Duration{0, soon}).Draw(rt, "move_after")
 			m.start(t)
 			defer func() { _ = m.stop() }()
 			rt.Repeat(map[string]func(*rapid.T){
 				"talk":    func(*rapid.T) { m.talk() },
 				"reload":  func(*rapid.T) { m.reloadWhileAllTalk() },
+				"occupy":  func(*rapid.T) { m.talkBesideLongCall() },
 				"upgrade": func(*rapid.T) { m.upgrade() },
 				"crash":   func(*rapid.T) { m.crash() },
 				"pause":   func(*rapid.T) { time.Sleep(time.Duration(rapid.IntRange(1, 12).Draw(rt, "seconds")) * time.Second) },
@@ -38,12 +42,13 @@ func TestMemoryAgainstItsModel(t *testing.T) {
 type memoryModel struct {
 	*rig
 
-	rt       *rapid.T
-	adapter  keeping
-	registry *checkpoint.Local
-	isSync   bool
-	version  int
-	sessions [4]modelledSession // the even ones use their memory
+	rt        *rapid.T
+	adapter   keeping
+	registry  *checkpoint.Local
+	isSync    bool
+	version   int
+	moveAfter time.Duration
+	sessions  [4]modelledSession // the even ones use their memory, and all do without hooks
 }
 
 type modelledSession struct {
@@ -58,7 +63,7 @@ func (m *memoryModel) start(t *testing.T) {
 		c.Registry = m.registry
 		pool := &c.Pools[0]
 		pool.Size, pool.Command.Adapter = 2, fmt.Sprint("version", m.version, ".py")
-		pool.Memory = checkpoint.Settings{Sync: m.isSync, SleepAfter: 8 * time.Second}
+		pool.Memory = checkpoint.Settings{Sync: m.isSync, SleepAfter: 8 * time.Second, MoveAfter: m.moveAfter}
 	})
 	m.ready()
 }
@@ -73,7 +78,7 @@ func (m *memoryModel) talk() {
 	all.Wait()
 	for i, err := range errs {
 		if err != nil {
-			m.rt.Fatalf("session %d: %v", i, err)
+			m.rt.Fatalf("session %d: %+v", i, err)
 		}
 	}
 }
@@ -81,7 +86,7 @@ func (m *memoryModel) talk() {
 func (m *memoryModel) say(i int) error {
 	s, tool := &m.sessions[i], "say"
 	s.carried += "."
-	if i%2 == 0 {
+	if i%2 == 0 || m.adapter.hasNoHooks {
 		s.memory, tool = s.memory+".", "say_to_memory"
 	}
 	h, err := m.tell(tool, host.SessionID(fmt.Sprint("s", i)), ".")
@@ -89,11 +94,28 @@ func (m *memoryModel) say(i int) error {
 	switch {
 	case err != nil:
 		return err
-	case h.Carried != s.carried && !s.mayHaveCrashed, h.Memory != s.memory && !mayLoseMemory, h.Loss != "" && !s.mayHaveCrashed:
+	case h.Carried != s.carried && !s.mayHaveCrashed && !m.adapter.hasNoHooks, h.Memory != s.memory && !mayLoseMemory, h.Loss != "" && !s.mayHaveCrashed:
 		return fmt.Errorf("heard %+v, want %+v", h, *s)
 	}
 	*s = modelledSession{carried: h.Carried, memory: h.Memory}
 	return nil
+}
+
+// talkBesideLongCall has all sessions talk while one worker is taken. That outlasts queue_timeout, unless hooks keep
+// the sessions at their homes. The workers may be replaced meanwhile.
+func (m *memoryModel) talkBesideLongCall() {
+	tool := "work"
+	if m.adapter.hasNoHooks {
+		tool = "busy"
+	}
+	long := m.rig.start(m.Context(), host.Request{Tool: tool})
+	if rapid.Bool().Draw(m.rt, "with a reload") {
+		m.reloadWhileAllTalk()
+	}
+	m.talk()
+	if err := <-long; err != nil {
+		m.rt.Fatal(err)
+	}
 }
 
 func (m *memoryModel) reloadWhileAllTalk() {

@@ -249,6 +249,7 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 // worker, because that was dead already, is offered to another one.
 func (c *Call) place(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (*attempt, error) {
 	defer turn.EndSearch()
+	follower := c.host.sessions.Follow(turn, t)
 	for {
 		if err := turn.BeginSearch(ctx, t); err != nil {
 			return nil, err
@@ -259,7 +260,10 @@ func (c *Call) place(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (
 				t.GoFirst()
 				continue
 			}
-			return nil, err
+			return nil, follower.ExplainStay(turn, err)
+		}
+		if !follower.MayRunIn(ctx, g) {
+			continue
 		}
 		a, err := c.offer(ctx, turn, g)
 		if err == nil || sessions.IsKeptByHook(turn) {

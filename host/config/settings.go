@@ -156,6 +156,7 @@ type Settings struct {
 	SessionDurability  string
 	CheckpointInterval time.Duration
 	SleepAfter         time.Duration
+	MoveAfter          time.Duration // zero: auto
 	MaxSessionMemory   int64
 
 	// Of a pool: a worker for each session, and what workers may call.

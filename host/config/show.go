@@ -48,6 +48,9 @@ func (k Knob) plain(v any) any {
 		if v == Forever {
 			return nil
 		}
+		if k.format(v) == "auto" {
+			return "auto"
+		}
 		return v.Seconds()
 	case int, int64, float64:
 		for _, w := range k.Words {

@@ -21,6 +21,11 @@ func memoryKnobs() []Knob {
 			slot: in(func(s *Settings) *time.Duration { return &s.SleepAfter }),
 		},
 		{
+			Name: "move_after", Kind: Duration, Default: "auto", Min: "1ms", Max: "24h", Words: append([]Word{{"auto", time.Duration(0)}}, forever()...), Scope: OfPool, Layer: layer, Effect: Live,
+			Text: "When a call of a session with a memory has waited this long for its busy home, the session moves to a free worker. With auto, it moves only when the call would otherwise fail with queue_timeout. For a service with many users, 20ms is a good value.",
+			slot: in(func(s *Settings) *time.Duration { return &s.MoveAfter }),
+		},
+		{
 			Name: "max_session_memory", Kind: Bytes, Default: "4GiB", Min: "1KiB", Max: "1TiB", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "The largest size of the checkpoint of one session's memory. A larger checkpoint is refused with payload_too_large, and the session keeps its last one.",
 			slot: in(func(s *Settings) *int64 { return &s.MaxSessionMemory }),

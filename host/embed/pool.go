@@ -42,7 +42,7 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 		Heartbeat: heartbeat(k),
 		Memory: checkpoint.Settings{
 			Sync: k.SessionDurability == "sync", Interval: k.CheckpointInterval,
-			SleepAfter: unbounded(k.SleepAfter, config.Forever, -1), Limit: k.MaxSessionMemory,
+			SleepAfter: unbounded(k.SleepAfter, config.Forever, -1), MoveAfter: unbounded(k.MoveAfter, config.Forever, -1), Limit: k.MaxSessionMemory,
 			KeepPartial: isInterpreter && p.Origin("sleep_after") == (config.Origin{}),
 		},
 		SessionWorkers: sessionWorkers(p), HostTools: hostTools(k),

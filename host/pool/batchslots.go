@@ -104,6 +104,9 @@ func (p *Pool) park(w *waiter) {
 	if w.home == nil {
 		p.movable.Push(&w.order)
 	}
+	if w.isMover {
+		p.movers.Push(&w.mover)
+	}
 }
 
 // unpark reports whether the waiter was parked.
@@ -113,6 +116,7 @@ func (p *Pool) unpark(w *waiter) bool {
 	}
 	w.parked.Leave()
 	p.movable.Remove(&w.order)
+	p.movers.Remove(&w.mover)
 	return true
 }
 
@@ -126,16 +130,21 @@ func (p *Pool) isParked(w *waiter) bool {
 func (p *Pool) sendParked(m *Member, out *replies) {
 	for w := p.nextParked(m); w != nil; w = p.nextParked(m) {
 		p.unpark(w)
-		out.add(w)
-		old := w.given
-		if old.member == m {
-			old.countSent()
-			continue
-		}
-		w.given = p.grant(m, w.ticket)
-		w.given.countSent()
-		p.releaseLocked(old, out)
+		p.regrant(w, m, out)
 	}
+}
+
+// regrant sends a waiter that was parked to m, which may be another worker than that of its grant.
+func (p *Pool) regrant(w *waiter, m *Member, out *replies) {
+	out.add(w)
+	old := w.given
+	if old.member == m {
+		old.countSent()
+		return
+	}
+	w.given = p.grant(m, w.ticket)
+	w.given.countSent()
+	p.releaseLocked(old, out)
 }
 
 // nextParked chooses between m's own parked calls and those of other workers; nil: m can run neither.

@@ -33,6 +33,8 @@ func (p *Pool) noteWait(w *waiter) error {
 
 // forgetWait undoes noteWait and noteArrival for a waiter that has left the queue.
 func (p *Pool) forgetWait(w *waiter) {
+	w.isQueued = false
+	p.movers.Remove(&w.mover)
 	p.arrivals.Remove(&w.order)
 	p.auto.countWaiter(w.ticket, -1)
 	if w.ticket.line != nil {

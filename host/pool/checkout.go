@@ -51,6 +51,11 @@ type waiter struct {
 	number uint64                  // counts from 1 in that order
 	parked fairqueue.Link[*waiter] // in Member.parked of the worker of given
 
+	isQueued  bool
+	isMover   bool                    // its session may move, so any free worker may take it
+	mover     fairqueue.Link[*waiter] // in Pool.movers, while a mover is queued or parked
+	timesFree uint64                  // Pool.timesFree when it began to wait
+
 	shortWaitOver <-chan struct{}
 
 	granted chan *Grant // gets the grant, or nil when err is set
@@ -98,8 +103,11 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 	if g, answered := p.waitShortly(ctx, w); answered {
 		return g, w.err
 	}
+	moveIsDue := w.startMoveTimer()
 	for {
 		select {
+		case <-moveIsDue:
+			p.considerMove(w)
 		case g := <-w.granted:
 			return g, w.err
 		case <-ctx.Done():
@@ -119,7 +127,7 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 			if w.home == nil && t.renewForStart() {
 				continue
 			}
-			if w.home != nil && t.renewForHome(w.home) {
+			if w.home != nil && (t.renewForHome(w.home) || p.renewForMove(w)) {
 				continue
 			}
 			if left, given := p.abandon(w); !left {
@@ -158,6 +166,7 @@ func (p *Pool) takeOrQueue(at Placement, t *Ticket) (*Grant, *waiter, error) {
 	if at.Strict == driver.AffinityHome && at.homeGone() {
 		at.Strict = ""
 	}
+	t.move.from = nil
 	t.revocable = t.mayRevoke && (t.session == "" || at.Settled && !at.homeGone())
 	return p.place(at, t)
 }
@@ -287,7 +296,8 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 		return nil, err
 	}
 	q.Push(&w.entry)
-	t.hasQueued = true
+	t.hasQueued, w.isQueued = true, true
+	p.noteFreeWorkers(w)
 	w.shortWaitOver = p.nextShortWaitEnd()
 	p.noteArrival(w)
 	p.auto.countWaiter(t, 1)

@@ -102,7 +102,7 @@ func (p *Pool) grant(m *Member, t *Ticket) *Grant {
 	g.place.Value = g
 	m.enter()
 	m.claimFor(t)
-	g.revocable = t.revocable && m.canRevoke()
+	g.revocable = t.revocable && t.move.from == nil && m.canRevoke()
 	if g.revocable {
 		m.revocable++
 	}
@@ -169,6 +169,10 @@ func (p *Pool) grantWaiting(m *Member, out *replies) {
 	}
 	p.sendParked(m, out)
 	for w := p.nextWaiter(m); w != nil; w = p.nextWaiter(m) {
+		if p.unpark(w) {
+			p.regrant(w, m, out)
+			continue
+		}
 		w.ticket.drop()
 		p.forgetWait(w)
 		if m.exclusive && m.claim == nil {
@@ -206,6 +210,9 @@ func (p *Pool) nextWaiter(m *Member) *waiter {
 	}
 	if m.pins.Preferred(&p.queue, p.ready) {
 		return m.pins.Pop()
+	}
+	if p.queue.Len() == 0 {
+		return p.nextMover(m)
 	}
 	return p.queue.Pop()
 }
@@ -265,8 +272,10 @@ func (p *Pool) list(m *Member) {
 	switch {
 	case m.state != WorkerReady, m.frozen, !m.takesStrangers():
 	case m.busy == 0:
+		p.timesFree++
 		p.idle.PushFront(&m.free)
 	case m.hasFreeSlot():
+		p.timesFree++
 		p.partly.Push(&m.free)
 	case m.busy < m.slots:
 		p.occupied.Push(&m.free)

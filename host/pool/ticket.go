@@ -43,6 +43,8 @@ type Ticket struct {
 	timer      *time.Timer
 	since      time.Time // when it began to wait without the timer; zero: it didn't
 
+	move move
+
 	mayRevoke bool // the call is placed again if a worker gives it back
 	revocable bool // autoPrefetch may give it to a busy worker
 	revoked   bool // such a worker has given it back

@@ -95,6 +95,11 @@ func sessionMemoryCounters() []Metric {
 			read: ofHost(func(s *Snapshot) uint64 { return s.Memory.Wakes }),
 		},
 		{
+			Name: "snakepit_memory_moves_total", Type: Counter, Unit: "{move}",
+			Help: "Sessions that have followed their call from a busy home to a free worker.",
+			read: ofHost(func(s *Snapshot) uint64 { return s.Memory.Moves }),
+		},
+		{
 			Name: "snakepit_memory_lost_calls_total", Type: Counter, Unit: "{call}",
 			Help: "Ended calls whose changes to a session's memory were lost with a worker.",
 			read: ofHost(func(s *Snapshot) uint64 { return s.Memory.LostCalls }),

@@ -49,8 +49,9 @@ func TestMemoryKeepsItsPromisesUnderFaults(t *testing.T) {
 	c := load.judge()
 	t.Logf("%d faults, %d answered calls, %d loads of a checkpoint, %d of them after sleep", count, c.answered, c.loads, c.wakes)
 	t.Logf("%d losses, %d of them exact, with %d answered calls in all", c.exact+c.inexact, c.exact, c.missing)
-	if count >= len(faults) && (c.wakes == 0 || c.exact+c.inexact == 0) {
-		t.Error("the run has had no sleep or no loss, so it shows too little")
+	t.Logf("%d moves from a busy home", load.moved.moves)
+	if count >= len(faults) && (c.wakes == 0 || c.exact+c.inexact == 0 || load.moved.moves == 0) {
+		t.Error("the run has had no sleep, no loss or no move, so it shows too little")
 	}
 	load.closeSessions()
 	s.end()

@@ -73,6 +73,7 @@ type tallies struct {
 	sessions []*tally
 	stop     func()
 	bookRead int // bytes
+	moved    moveCount
 }
 
 func (s *site) startTallies() *tallies {
@@ -97,6 +98,10 @@ func (s *site) startTallies() *tallies {
 	for i, one := range l.sessions {
 		one.history = tallyHistory{isSync: one.pool == "sync", answered: map[int]uint32{}, denied: map[int]error{}}
 		calling.Go(func() { l.keepCalling(ctx, one, i) })
+	}
+	for _, node := range l.clients {
+		calling.Go(func() { keepOccupying(ctx, node, "sync") })
+		calling.Go(func() { keepOccupying(ctx, node, "async") })
 	}
 	return l
 }
@@ -170,6 +175,7 @@ func (l *tallies) judge() (counts tallyCounts) {
 		histories[one.id] = &h
 	}
 	for _, r := range l.newRuns() {
+		l.moved.add(r)
 		histories[r.Session].runs = append(histories[r.Session].runs, r)
 	}
 	for _, one := range l.sessions {

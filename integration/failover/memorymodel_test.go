@@ -37,6 +37,7 @@ type tallyRun struct {
 	Loss     *tallyLoss `json:"loss"`
 	IsLoaded bool       `json:"is_loaded"`
 	PID      int        `json:"pid"`
+	Parent   int        `json:"parent"`
 }
 
 type tallyLoss struct {

@@ -19,7 +19,10 @@ type Settings struct {
 	Sync       bool          // a call is answered only when its checkpoint is stored
 	Interval   time.Duration // without Sync, how long a change waits for its checkpoint; zero: 5 s
 	SleepAfter time.Duration // how long an unused session stays in its worker; zero: 10 min; negative: for ever
-	Limit      int64         // bytes of one session's checkpoint; zero: 4 GiB
+	// MoveAfter is how long a call waits for a busy home before its session moves to a free worker; zero: until
+	// the call would fail; negative: for ever.
+	MoveAfter time.Duration
+	Limit     int64 // bytes of one session's checkpoint; zero: 4 GiB
 	// KeepPartial keeps a session whose checkpoint lacks a variable awake beyond SleepAfter, until memory or seats run short.
 	KeepPartial bool
 }

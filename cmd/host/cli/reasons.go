@@ -10,7 +10,7 @@ func reasonAdvice() map[errdefs.Reason]advice {
 	return map[errdefs.Reason]advice{
 		errdefs.QueueTimeout: {
 			"The call waited for a worker for longer than the knob `queue_timeout`.",
-			"Try later, or add workers. For `async def` tools, add slots.",
+			"Try later, or add workers. For `async def` tools, add slots. If the call has waited for its session's home, the hint says why the session stayed there.",
 		},
 		errdefs.QueueFull: {
 			"The queue already has as many calls as the knob `queue_size` allows. Or another limit on what runs or is kept at once is reached, and the message names it.",

@@ -25,6 +25,12 @@ func isCapable(m *pool.Member, capability string) bool {
 	return worker != nil && slices.Contains(worker.Description().Capabilities, capability)
 }
 
+// hasSessionHooks reports whether a worker's adapter has any hook of sessions. Session resources imply the close hook.
+func hasSessionHooks(m *pool.Member) bool {
+	worker := m.Worker()
+	return worker != nil && len(driver.HooksOf(worker.Description().Capabilities)) > 0
+}
+
 func tracksSessions(m *pool.Member) bool { return isCapable(m, capableTracking) }
 
 // takesPartInMoves reports whether a worker is in service, and its adapter has a hook for a session that changes its home.

@@ -23,6 +23,9 @@ type dict struct {
 	isPartial atomic.Bool // the worker has said that its last checkpoint lacks a variable
 	isEvicted atomic.Bool // evictLingering is putting it to sleep
 
+	isHandedOn     atomic.Bool // it's sealed for a move, and no call has used it since
+	failsElsewhere atomic.Bool // another worker couldn't load its checkpoint in such a move
+
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
 	parked   sync.Map                   // the *pool.Grant of the calls in awaitMove
 
@@ -308,10 +311,11 @@ func (d *dict) keepAwake() {
 func (d *dict) isLost() bool { return d.is(dictMissing) || workerHasEnded(d.member) }
 
 // hasHooks reports whether the adapter has hooks, which may change the dict outside of calls.
-func (d *dict) hasHooks() bool {
-	w := d.member.Worker()
-	return w != nil && len(driver.HooksOf(w.Description().Capabilities)) > 0
-}
+func (d *dict) hasHooks() bool { return hasSessionHooks(d.member) }
+
+// awaitsLoad reports whether the dict stays, unchanged, until another worker has loaded its checkpoint. If that load
+// fails, the session can go on with the dict.
+func (d *dict) awaitsLoad() bool { return d.isHandedOn.Load() && d.isClean() && !d.isLost() }
 
 // hasOwnWorker reports whether the worker is the session's alone. Its threads and child processes may then go on
 // to change the dict and the folder after a call has ended.

@@ -35,6 +35,8 @@ type Entry struct {
 	homeLock   chan struct{} // closed when the call that binds a new home, or runs the home's hook, is done; nil: there's no such call
 	search     chan struct{} // closed when the call that asks for the session's own worker is done; nil: there's no such call
 	lastUse    time.Time
+	isTied     bool      // the registry's record has another affinity than hint
+	calmAt     time.Time // when its moves away from busy homes are all forgotten
 	client     connection
 	lastEpoch  uint64       // Table.lastEpoch, when this host got the session
 	departedAt uint64       // the epoch of the record whose home an earlier host has left in order; zero: none
@@ -129,6 +131,7 @@ func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left
 		s.usesMemory.Store(true)
 	}
 	old, p := s.home, s.pool
+	s.isTied = record.Affinity.Rank() > driver.AffinityHint.Rank()
 	record = s.withMemoryAffinity(record)
 	s.record, s.home, s.next = record, home, nil
 	if s.timer == nil {

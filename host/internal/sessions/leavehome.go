@@ -33,13 +33,14 @@ func (s State) MayLeave() bool {
 // saved was dropped, because too much is kept of other sessions already.
 //
 // A session that was closed or disowned meanwhile, for which nobody needs the turn, has left
-// its home already. LeaveHome does nothing then.
+// its home already. LeaveHome does nothing then. Nor does it if the turn is shared, as ForBusyHome
+// allows, and a call runs.
 //
 // The registry isn't told. If the host ends before that call, except by an upgrade, the session has lost its home.
 func (s *Entry) LeaveHome(saved []byte) (n *CloseNotice, kept bool) {
 	s.mu.Lock()
 	old, record := s.home, s.record
-	if s.phase != phaseOpen || old == nil {
+	if s.phase != phaseOpen || old == nil || (s.shared && len(s.running) > 0) {
 		s.mu.Unlock()
 		return nil, true
 	}

@@ -39,6 +39,9 @@ func (k *Keeper) loadEnded(s *Entry, g *pool.Grant, err error) error {
 		return nil
 	}
 	hasDiedOfIt := errdefs.ReasonOf(err) == errdefs.WorkerCrashed && errdefs.MayHaveRun(err) && pool.IsDone(g.Worker().Done())
+	if hasDiedOfIt || isOfCheckpoint(err) {
+		k.noteFailedMove(s, g, err)
+	}
 	if !hasDiedOfIt {
 		if isOfCheckpoint(err) {
 			k.noteUnloadable(s, err)

@@ -9,7 +9,7 @@ import (
 
 // counters only grow, from the host's start.
 type counters struct {
-	checkpoints, failedCheckpoints, writtenBytes, wakes, lostCalls, uncountedLosses atomic.Uint64
+	checkpoints, failedCheckpoints, writtenBytes, wakes, movesFromBusyHomes, lostCalls, uncountedLosses atomic.Uint64
 }
 
 // MemoryStats are the figures of this node's sessions that use their memory.
@@ -24,6 +24,7 @@ type MemoryStats struct {
 	FailedCheckpoints uint64 // without those that are tried again at once, or whose worker is lost
 	WrittenBytes      uint64 // of new chunks
 	Wakes             uint64 // loads of a session's memory into a worker, apart from its first use
+	Moves             uint64 // of sessions from a busy home to a free worker
 	LostCalls         uint64
 	UncountedLosses   uint64 // wakes that may lack calls which no host has counted
 }
@@ -32,7 +33,8 @@ type MemoryStats struct {
 func (k *Keeper) Stats() MemoryStats {
 	s := MemoryStats{
 		Checkpoints: k.count.checkpoints.Load(), FailedCheckpoints: k.count.failedCheckpoints.Load(), WrittenBytes: k.count.writtenBytes.Load(),
-		Wakes: k.count.wakes.Load(), LostCalls: k.count.lostCalls.Load(), UncountedLosses: k.count.uncountedLosses.Load(),
+		Wakes: k.count.wakes.Load(), Moves: k.count.movesFromBusyHomes.Load(),
+		LostCalls: k.count.lostCalls.Load(), UncountedLosses: k.count.uncountedLosses.Load(),
 	}
 	if k.records == nil {
 		return s

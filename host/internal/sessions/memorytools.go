@@ -157,13 +157,18 @@ func (m *memory) rowFor(o opening) (checkpoint.Row, error) {
 	row.Epoch = at.Record.Epoch
 	if d := m.dict.Load(); d != nil && d.stay != row.Stay {
 		m.dict.Store(nil)
-		m.keeper.lifecycle.life.Go(func() { d.drop(m.keeper.life) })
+		m.dropLater(d)
 	}
 	m.inherit(o.entry, row)
 	if d := m.dict.Load(); d != nil {
 		d.entry.Store(o.entry)
 	}
 	return row, nil
+}
+
+// dropLater has a worker drop a dict that the record doesn't name any more. It doesn't block.
+func (m *memory) dropLater(d *dict) {
+	m.keeper.lifecycle.life.Go(func() { d.drop(m.keeper.life) })
 }
 
 func (m *memory) open(ctx context.Context, o opening) (opened, error) {
@@ -174,7 +179,7 @@ func (m *memory) open(ctx context.Context, o opening) (opened, error) {
 	if row.Exists() && row.Stay == o.Stay && row.Worker == o.grant.Member().ID() {
 		return opened{Stay: o.Stay, Manifest: basisOf(row)}, nil
 	}
-	if d := m.dict.Load(); d != nil {
+	if d := m.dict.Load(); d != nil && (!d.awaitsLoad() || d.member == o.grant.Member()) {
 		if err := m.takeFrom(ctx, d, o); err != nil {
 			return opened{}, err
 		}
@@ -235,15 +240,20 @@ func (m *memory) hold(ctx context.Context, o opening) error {
 		return m.unseal(ctx, d, row)
 	case isKept:
 		return m.unseal(ctx, d, row)
-	case d != nil || o.Stay == 0 || !bytes.Equal(o.Manifest, basisOf(row)):
+	case (d != nil && !d.awaitsLoad()) || o.Stay == 0 || !bytes.Equal(o.Manifest, basisOf(row)):
 		return errdefs.New(errdefs.Conflict, "another worker has loaded the session's memory meanwhile")
 	}
-	return m.wake(ctx, o, row)
+	err = m.wake(ctx, o, row)
+	if err == nil && d != nil {
+		m.dropLater(d)
+	}
+	return err
 }
 
 // unseal records that calls use a dict again.
 func (m *memory) unseal(ctx context.Context, d *dict, row checkpoint.Row) error {
 	d.savedForMove = nil
+	d.isHandedOn.Store(false)
 	if !d.is(dictSealed) {
 		return nil
 	}

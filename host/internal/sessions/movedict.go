@@ -97,11 +97,22 @@ func (k *Keeper) awaitMove(ctx context.Context, s *Entry, g *pool.Grant) error {
 	return nil
 }
 
+// noteFailedMove keeps a dict in its worker for good, since the worker of g couldn't load the checkpoint of its move.
+func (k *Keeper) noteFailedMove(s *Entry, g *pool.Grant, cause error) {
+	if d := k.dictOf(s.ID()); d != nil && d.member != g.Member() && d.awaitsLoad() && !d.failsElsewhere.Swap(true) {
+		k.log.Error("a session stays at its busy home, because its checkpoint can't be loaded", "session", s.ID(), "error", cause)
+	}
+}
+
 // stuckAt returns the worker that has a session's dict, if that dict can't go to the worker of g because its
-// checkpoint has failed. Otherwise it returns nil. The home of an adapter with hooks isn't changed for that.
+// checkpoint has failed, or couldn't be loaded there. Otherwise it returns nil.
+// The home of an adapter with hooks isn't changed for that.
 func (k *Keeper) stuckAt(s *Entry, g *pool.Grant) *pool.Member {
 	d := k.dictOf(s.ID())
-	if d == nil || d.member == g.Member() || d.hasHooks() || !g.Pool().Alive(d.member) || !d.isFailing() {
+	if d == nil || d.member == g.Member() || d.hasHooks() || !g.Pool().Alive(d.member) {
+		return nil
+	}
+	if !d.isFailing() && !d.failsElsewhere.Load() {
 		return nil
 	}
 	return d.member

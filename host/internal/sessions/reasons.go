@@ -31,6 +31,9 @@ var (
 	ForReplacement = Reason{turn: turnNext, wait: waitBriefly, save: saveMayFail, takesOff: true, homeEnds: true}
 	// ForSleep frees a worker of an unused session's memory.
 	ForSleep = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired, takesOff: true}
+	// ForBusyHome is the move of a session whose call has waited for its home while another worker is free. Its adapter
+	// has no hooks, so it needs no slot of that home.
+	ForBusyHome = Reason{turn: turnOfCall, wait: waitBriefly, save: saveRequired, takesOff: true, needsAllKeys: true}
 	// ForMoveByHand is an operator's move to another node, which can be called off.
 	ForMoveByHand = Reason{turn: turnNext, wait: waitPatiently, save: saveWithinLimits}
 	// ForDrain is a move by hand after which the status says that nothing was lost.
@@ -54,6 +57,7 @@ const (
 	turnNext         turnRule = iota // after the running calls, ahead of those that wait
 	turnUnlessInCall                 // after a checkpoint; a session that runs a call stays
 	turnIfIdle                       // at once, or the session stays
+	turnOfCall                       // it has the turn of the waiting call that it's for, which may be shared
 )
 
 // errTooBusy says that a turnRule leaves a session alone.

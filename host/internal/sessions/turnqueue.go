@@ -65,6 +65,9 @@ func (s *Entry) awaitTurn(ctx context.Context, t *pool.Ticket, w *turnWaiter) (e
 
 func (s *Entry) waitedTooLong(t *pool.Ticket) error {
 	e := errdefs.New(errdefs.QueueTimeout, "earlier calls of its session took longer than %s", t.Timeout())
+	if s.UsesMemory() && !s.Busy() && !t.Pool().Config().Settings.PerSession {
+		e.Hint = "an earlier call or a checkpoint of the session waits for a busy worker; " + busyHomeCure
+	}
 	if s.UsesMemory() && s.concurrent() {
 		e.Hint = "a checkpoint of the session's memory holds new calls back until the running ones have ended, with session_durability sync after each call; run long calls in another session"
 	}

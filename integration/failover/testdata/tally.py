@@ -2,6 +2,7 @@
 
 import json
 import os
+import time
 import zlib
 
 import numpy as np
@@ -48,11 +49,17 @@ def add(ctx: Context, n: int, size: int) -> int:
         "loss": loss and {"calls": loss.calls, "is_exact": loss.is_exact},
         "is_loaded": memory["mark"].is_loaded,
         "pid": os.getpid(),
+        "parent": os.getppid(),
         "epoch": ctx.fencing_token,
     }
     memory["mark"] = Mark()
     os.write(BOOK, json.dumps(line).encode() + b"\n")
     return checksum
+
+
+@tool
+def dawdle(seconds: float) -> None:
+    time.sleep(seconds)
 
 
 @tool

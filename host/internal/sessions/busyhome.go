@@ -1,0 +1,226 @@
+package sessions
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// moveSpeed is how many bytes of a memory are saved and loaded in a second. Many small objects are about that slow.
+	moveSpeed = 64 << 20
+	// calmAfter is how long it takes until one move of a session is forgotten.
+	calmAfter = 10 * time.Second
+	// maxRecentMoves is how many moves are remembered. Each makes the session wait four times as long for the next.
+	maxRecentMoves = 6
+)
+
+// Why a session stays at a busy home. Each text ends a sentence of a hint.
+const (
+	staysForHooks    = "its adapter has session hooks or session resources"
+	staysForAffinity = "its affinity asks for that"
+	staysForKnob     = "move_after is infinity"
+	staysForNode     = "it's a local session, whose calls must not need the registry"
+	staysForOwnCall  = "a call of its own runs there"
+	staysForKeys     = "its memory has a value that can't be pickled"
+	staysForSize     = "its memory is too large to move within queue_timeout"
+	staysForFailure  = "the checkpoints of its memory fail"
+	staysForLoad     = "another worker couldn't load its checkpoint"
+	staysForSilence  = "that worker hasn't given a checkpoint in time, as when a tool holds the interpreter's lock"
+	staysForBusyPool = "no other worker was free"
+)
+
+const busyHomeCure = "give the adapter more slots, or each session a worker of its own with worker_per_session"
+
+// A Follower moves a session to the free worker that its call was granted in place of a busy home. A nil Follower
+// is that of a call whose session has no memory: such a call takes another worker as its affinity says.
+type Follower struct {
+	lifecycle *Lifecycle
+	session   *Entry
+	ticket    *pool.Ticket
+
+	saved     chan struct{} // closed when the checkpoint that the call has begun is over; nil: it has begun none
+	hasFailed bool          // the call has tried a move in vain, and tries no other
+}
+
+// Follow lets the session of a turn follow its call, which waits with t.
+func (l *Lifecycle) Follow(turn *Turn, t *pool.Ticket) *Follower {
+	if !turn.Entry().UsesMemory() || t.Pool().Config().Settings.PerSession {
+		return nil
+	}
+	f := &Follower{lifecycle: l, session: turn.entry, ticket: t}
+	t.AllowMoving(f.rule)
+	return f
+}
+
+// rule is the call's pool.MoveRule.
+func (f *Follower) rule(home *pool.Member) (after, takes time.Duration, mayMove bool) {
+	if !f.session.State().IsAt(home) { // Another call of a concurrent session has moved it.
+		return 0, 0, true
+	}
+	takes = f.moveTakes()
+	patience := f.ticket.Pool().Config().Memory.MoveAfter << (2 * f.session.recentMoves(time.Now()))
+	return max(patience, takes), takes, f.whyStays(home) == ""
+}
+
+func (f *Follower) moveTakes() time.Duration {
+	return time.Duration(float64(f.lifecycle.Memory.SizeOf(f.session.id)) / moveSpeed * float64(time.Second))
+}
+
+// whyStays says why the session can't leave its home now. It's empty if the session can.
+func (f *Follower) whyStays(home *pool.Member) string {
+	l, s := f.lifecycle, f.session
+	d := l.Memory.dictOfEntry(s)
+	switch {
+	case hasSessionHooks(home):
+		return staysForHooks
+	case s.isTiedToHome() || f.ticket.Affinity().Rank() > driver.AffinityHint.Rank():
+		return staysForAffinity
+	case f.ticket.Pool().Config().Memory.MoveAfter < 0:
+		return staysForKnob
+	case s.State().Record.Local():
+		return staysForNode
+	case s.Busy() || l.resumed.Has(s.id):
+		return staysForOwnCall
+	case f.moveTakes() > f.ticket.Timeout():
+		return staysForSize
+	case f.saved != nil && !pool.IsDone(f.saved):
+		return staysForSilence
+	case d != nil && d.failsElsewhere.Load():
+		return staysForLoad
+	case d != nil && d.isClean() && len(d.keysLeftOut()) > 0:
+		return staysForKeys
+	case d != nil && d.isFailing(), f.hasFailed:
+		return staysForFailure
+	}
+	return ""
+}
+
+// MayRunIn reports whether the call goes on in the slot g, which Checkout has just granted. If that is a slot of
+// another worker than the call has waited for, the session departs ForBusyHome. After false g is released, and
+// the call checks out again.
+//
+// No slot is held while a checkpoint is taken, since the busy home may be slow to answer.
+func (f *Follower) MayRunIn(ctx context.Context, g *pool.Grant) bool {
+	if f == nil || f.ticket.MovesFrom() == nil {
+		return true
+	}
+	home, d := f.ticket.MovesFrom(), f.lifecycle.Memory.dictOfEntry(f.session)
+	switch {
+	case !f.session.State().IsAt(home), f.whyStays(home) != "":
+	case !home.Pool().Alive(home): // It drains, so the session gets its next home as with any later call.
+		return true
+	case d != nil && !d.isClean():
+		f.ticket.AwaitCheckpoint(ctx, g, f.beginCheckpoint(d))
+		return false
+	case f.depart(ctx, home, d):
+		return true
+	default:
+		f.hasFailed = true
+	}
+	f.ticket.WasRevoked()
+	g.Release()
+	return false
+}
+
+// beginCheckpoint seals a dict in the background, and returns a channel that is closed at the end. The checkpoint
+// outlasts the call, since a cancel would count as its failure.
+func (f *Follower) beginCheckpoint(d *dict) <-chan struct{} {
+	k, saved := f.lifecycle.Memory, make(chan struct{})
+	f.hasFailed = f.saved != nil // The call gives the dict one checkpoint, and one more if that was in vain.
+	f.saved = saved
+	seal := func() {
+		defer close(saved)
+		_ = k.sealForMove(k.life, d) // whyStays reads the outcome in the dict.
+	}
+	if !f.lifecycle.life.Background(seal) {
+		close(saved)
+	}
+	return saved
+}
+
+// depart takes the session off its home, and reports whether it has. d is its clean dict, or nil.
+func (f *Follower) depart(ctx context.Context, home *pool.Member, d *dict) bool {
+	l, s := f.lifecycle, f.session
+	if d != nil && l.Memory.sealForMove(ctx, d) != nil {
+		return false
+	}
+	leaving := departure{lifecycle: l, reason: ForBusyHome, session: s, home: home}
+	if v, _ := leaving.run(ctx); v != departed || s.State().IsAt(home) {
+		return false
+	}
+	s.noteMove(time.Now())
+	l.Memory.count.movesFromBusyHomes.Add(1)
+	return true
+}
+
+// sealForMove records a checkpoint that has all of a dict. The dict stays in its worker until another has loaded
+// that checkpoint. Calls that get a slot meanwhile wait for the session's lock.
+func (k *Keeper) sealForMove(ctx context.Context, d *dict) error {
+	wait, cancel := context.WithTimeout(ctx, d.member.Pool().Config().QueueTimeout)
+	defer cancel()
+	m, err := k.lockAfterInherited(wait, d)
+	if m == nil {
+		return err
+	}
+	defer m.unlock()
+	if len(d.closeToCalls()) > 0 {
+		return errInUse
+	}
+	if err := m.seal(ctx, d, staysInWorker); err != nil {
+		return err
+	}
+	if err := k.checkKeys(d.entry.Load()); err != nil {
+		return err
+	}
+	d.isHandedOn.Store(true)
+	return nil
+}
+
+// ExplainStay adds a hint to the queue_timeout of a call that has waited for its session's home.
+func (f *Follower) ExplainStay(turn *Turn, err error) error {
+	at := turn.Placement()
+	if errdefs.ReasonOf(err) != errdefs.QueueTimeout || at.Strict == "" || at.Home == nil || at.Home.Pool().Config().Settings.PerSession {
+		return err
+	}
+	why := staysForAffinity
+	if f != nil {
+		why = cmp.Or(f.whyStays(at.Home), staysForBusyPool)
+	} else if hasSessionHooks(at.Home) {
+		why = staysForHooks
+	}
+	e := *errdefs.Of(err)
+	e.Hint = strings.TrimPrefix(e.Hint+". "+stayHint(why), ". ")
+	return &e
+}
+
+func stayHint(why string) string {
+	return "the session stayed at its busy home, because " + why + "; " + busyHomeCure
+}
+
+// isTiedToHome reports whether the session was opened with another affinity than hint.
+func (s *Entry) isTiedToHome() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.isTied
+}
+
+// noteMove counts a move away from a busy home.
+func (s *Entry) noteMove(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	remembered := min(max(s.calmAt.Sub(now), 0), maxRecentMoves*calmAfter)
+	s.calmAt = now.Add(remembered + calmAfter)
+}
+
+// recentMoves counts such moves beyond one in each calmAfter.
+func (s *Entry) recentMoves(now time.Time) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return int(max(s.calmAt.Sub(now)-1, 0) / calmAfter)
+}

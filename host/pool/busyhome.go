@@ -1,0 +1,158 @@
+package pool
+
+import (
+	"context"
+	"time"
+)
+
+// lastChance is how long a call goes on waiting after QueueTimeout, at most, for a worker to which its session can move.
+const lastChance = time.Second
+
+// A MoveRule says whether a call that waits for home may take another worker, to which its session then moves.
+// The call waits for at least after, unless it would fail by that. takes is about how long the move takes.
+// The pool's mutex isn't held.
+type MoveRule func(home *Member) (after, takes time.Duration, mayMove bool)
+
+// move is what a ticket knows of the move of its call's session.
+type move struct {
+	rule   MoveRule    // nil: the call waits for its home alone
+	since  time.Time   // when the call began to wait for a home
+	timer  *time.Timer // delivers when the rule is to be asked; nil: the call has had none
+	isLast bool        // QueueTimeout has passed, and the call has its last chance
+	from   *Member     // the home of the call's latest checkout, if that has granted another worker
+}
+
+// AllowMoving lets Checkout grant a call with AffinityHome another worker than its busy home, if that worker has
+// no other call to run. MovesFrom tells the caller of that.
+func (t *Ticket) AllowMoving(rule MoveRule) { t.move.rule = rule }
+
+// MovesFrom is the home for which the call has waited, if its latest grant is of another worker. Otherwise it's nil.
+func (t *Ticket) MovesFrom() *Member { return t.move.from }
+
+// AwaitCheckpoint gives a grant back, and waits until done is closed, or until anything happens that ends the wait
+// of Checkout. The call's next Checkout has its old place in the queue, and fails for that cause.
+func (t *Ticket) AwaitCheckpoint(ctx context.Context, g *Grant, done <-chan struct{}) {
+	t.WasRevoked()
+	_ = t.Wait() // A revoked call is never refused.
+	g.Release()
+	select {
+	case <-done:
+	case <-ctx.Done():
+	case <-t.left:
+	case <-t.leaseOver:
+	case <-t.Expired():
+		t.timer.Reset(0)
+	}
+}
+
+// mayMove reports whether the waiter's session may be able to leave its home.
+func (w *waiter) mayMove() bool {
+	return w.follows && w.ticket.move.rule != nil && w.ticket.pool.Config().Memory.MoveAfter >= 0
+}
+
+// mayMoveEarly reports whether the session may do so before its call would fail.
+func (w *waiter) mayMoveEarly() bool {
+	return w.mayMove() && w.ticket.pool.Config().Memory.MoveAfter > 0
+}
+
+// startMoveTimer returns a channel that delivers when a call has waited for MoveAfter; nil: only QueueTimeout counts.
+func (w *waiter) startMoveTimer() <-chan time.Time {
+	m := &w.ticket.move
+	if !w.mayMove() || (!w.mayMoveEarly() && !m.isLast) {
+		return nil
+	}
+	if m.since.IsZero() {
+		m.since = time.Now()
+	}
+	left := w.ticket.pool.Config().Memory.MoveAfter - time.Since(m.since)
+	if m.isLast {
+		left = 0
+	}
+	if m.timer == nil {
+		m.timer = time.NewTimer(left)
+	} else {
+		m.timer.Reset(left)
+	}
+	return m.timer.C
+}
+
+// considerMove asks the rule of a call whose move timer has delivered.
+func (p *Pool) considerMove(w *waiter) {
+	m := &w.ticket.move
+	after, _, mayMove := m.rule(w.home)
+	left := after - time.Since(m.since)
+	switch {
+	case !mayMove:
+	case left > 0 && !m.isLast:
+		m.timer.Reset(left)
+	default:
+		p.offerToFreeWorkers(w)
+	}
+}
+
+// renewForMove gives a call whose time has run out its last chance, and reports whether it has. A call gets that only
+// if another worker was free during its wait, so the calls of an overloaded pool fail in time.
+func (p *Pool) renewForMove(w *waiter) bool {
+	t := w.ticket
+	if !w.mayMove() || t.move.isLast {
+		return false
+	}
+	p.mu.Lock()
+	wasFree := p.timesFree != w.timesFree
+	p.mu.Unlock()
+	if !wasFree {
+		return false
+	}
+	_, takes, mayMove := t.move.rule(w.home)
+	if !mayMove {
+		return false
+	}
+	t.move.isLast = true
+	t.timer.Reset(min(lastChance, t.Timeout()) + takes)
+	p.offerToFreeWorkers(w)
+	return true
+}
+
+// noteFreeWorkers begins the count by which renewForMove learns of free workers. The pool's mutex is held.
+func (p *Pool) noteFreeWorkers(w *waiter) {
+	w.timesFree = p.timesFree
+	if p.workerForMove() != nil {
+		p.timesFree++
+	}
+}
+
+// offerToFreeWorkers lets any worker without another call take a waiter, which keeps its place at its home too.
+func (p *Pool) offerToFreeWorkers(w *waiter) {
+	var out replies
+	p.mu.Lock()
+	isWaiting := w.isQueued || w.parked.Listed()
+	if isWaiting && !w.isMover && w.home.state != WorkerStarting && !w.home.frozen {
+		w.isMover, w.mover.Value = true, w
+		p.movers.Push(&w.mover)
+		if m := p.workerForMove(); m != nil {
+			p.grantWaiting(m, &out)
+		}
+	}
+	p.mu.Unlock()
+	out.send()
+}
+
+// workerForMove gives a worker that would begin a call at once; nil: there is none.
+func (p *Pool) workerForMove() *Member {
+	if m := p.freeWorker(true); m != nil && m.hasFreeSlot() {
+		return m
+	}
+	return nil
+}
+
+// nextMover takes the call that has waited longest for a move out of its home's queue, unless it's parked, for a worker
+// for which no call waits; nil: there is none, or m isn't free.
+func (p *Pool) nextMover(m *Member) *waiter {
+	if p.movers.Head == nil || !m.hasFreeSlot() {
+		return nil
+	}
+	w := p.movers.Pop().Value
+	w.entry.Leave()
+	w.ticket.move.from = w.home
+	return w
+}
