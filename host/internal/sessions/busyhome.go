@@ -3,7 +3,6 @@ package sessions
 import (
 	"cmp"
 	"context"
-	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -22,17 +21,18 @@ const (
 
 // Why a session stays at a busy home. Each text ends a sentence of a hint.
 const (
-	staysForHooks    = "its adapter has session hooks or session resources"
-	staysForAffinity = "its affinity asks for that"
-	staysForKnob     = "move_after is infinity"
-	staysForNode     = "it's a local session, whose calls must not need the registry"
-	staysForOwnCall  = "a call of its own runs there"
-	staysForKeys     = "its memory has a value that can't be pickled"
-	staysForSize     = "its memory is too large to move within queue_timeout"
-	staysForFailure  = "the checkpoints of its memory fail"
-	staysForLoad     = "another worker couldn't load its checkpoint"
-	staysForSilence  = "that worker hasn't given a checkpoint in time, as when a tool holds the interpreter's lock"
-	staysForBusyPool = "no other worker was free"
+	staysForHooks     = "its adapter has session hooks or session resources"
+	staysForAffinity  = "its affinity asks for that"
+	staysForKnob      = "move_after is infinity"
+	staysForNode      = "it's a local session, whose calls must not need the registry"
+	staysForOwnCall   = "a call of its own runs there"
+	staysForKeys      = "its memory has a value that can't be pickled"
+	staysForSize      = "its memory is too large to move within queue_timeout"
+	staysForFailure   = "the checkpoints of its memory fail"
+	staysAfterAttempt = "its move didn't succeed"
+	staysForLoad      = "another worker couldn't load its checkpoint"
+	staysForSilence   = "that worker hasn't given a checkpoint in time, as when a tool holds the interpreter's lock"
+	staysForBusyPool  = "no other worker was free"
 )
 
 const busyHomeCure = "give the adapter more slots, or each session a worker of its own with worker_per_session"
@@ -95,8 +95,10 @@ func (f *Follower) whyStays(home *pool.Member) string {
 		return staysForLoad
 	case d != nil && d.isClean() && len(d.keysLeftOut()) > 0:
 		return staysForKeys
-	case d != nil && d.isFailing(), f.hasFailed:
+	case d != nil && d.isFailing():
 		return staysForFailure
+	case f.hasFailed:
+		return staysAfterAttempt
 	}
 	return ""
 }
@@ -111,14 +113,15 @@ func (f *Follower) MayRunIn(ctx context.Context, g *pool.Grant) bool {
 		return true
 	}
 	home, d := f.ticket.MovesFrom(), f.lifecycle.Memory.dictOfEntry(f.session)
+	isUnsaved := d != nil && !d.isClean()
 	switch {
 	case !f.session.State().IsAt(home), f.whyStays(home) != "":
 	case !home.Pool().Alive(home): // It drains, so the session gets its next home as with any later call.
 		return true
-	case d != nil && !d.isClean():
+	case isUnsaved && f.saved == nil:
 		f.ticket.AwaitCheckpoint(ctx, g, f.beginCheckpoint(d))
 		return false
-	case f.depart(ctx, home, d):
+	case !isUnsaved && f.depart(ctx, home, d):
 		return true
 	default:
 		f.hasFailed = true
@@ -132,7 +135,6 @@ func (f *Follower) MayRunIn(ctx context.Context, g *pool.Grant) bool {
 // outlasts the call, since a cancel would count as its failure.
 func (f *Follower) beginCheckpoint(d *dict) <-chan struct{} {
 	k, saved := f.lifecycle.Memory, make(chan struct{})
-	f.hasFailed = f.saved != nil // The call gives the dict one checkpoint, and one more if that was in vain.
 	f.saved = saved
 	seal := func() {
 		defer close(saved)
@@ -195,12 +197,11 @@ func (f *Follower) ExplainStay(turn *Turn, err error) error {
 		why = staysForHooks
 	}
 	e := *errdefs.Of(err)
-	e.Hint = strings.TrimPrefix(e.Hint+". "+stayHint(why), ". ")
+	if e.Hint != "" {
+		e.Hint += "; "
+	}
+	e.Hint += "the session stayed at its busy home, because " + why + "; " + busyHomeCure
 	return &e
-}
-
-func stayHint(why string) string {
-	return "the session stayed at its busy home, because " + why + "; " + busyHomeCure
 }
 
 // isTiedToHome reports whether the session was opened with another affinity than hint.
