@@ -31,6 +31,9 @@ func (t *Table) collect(ctx context.Context, left leftCall) {
 	if err != nil && !keptresults.IsMissing(t.kept.Find(key)) {
 		return // two workers may have run an idempotent call, and a result counts before an error
 	}
+	if kept != nil && isCutShort(err) && !t.engine.Leaving() && t.Claims(ctx, driver.Request{Session: left.Session}) {
+		return // The id's claim makes the outcome unknown, and lets an idempotent call run again.
+	}
 	whole := left.Call
 	if kept != nil {
 		kept.Chunks = slices.Concat(t.inherit(&whole), kept.GetChunks())
@@ -109,6 +112,9 @@ func (t *Table) fetch(left leftCall, e *results.Entry) {
 	}
 	defer run.Cancel(context.Canceled)
 	result, err := t.record(ctx, e, begunRun{run}.Recv)
+	if left.Named && isCutShort(err) && !t.engine.Leaving() {
+		err = forRepeats(err)
+	}
 	e.End(t.unlessDoubted(ctx, left, result, err))
 }
 

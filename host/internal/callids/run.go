@@ -154,7 +154,7 @@ func (r *namedRun) end(result []byte, err error) {
 	switch {
 	case isRefusal(err) && !r.hasBegun:
 		r.free(err)
-	case calls.Interrupted(err) && r.table.engine.Leaving(): // the next host gets the end from the worker
+	case calls.Interrupted(err) && r.table.engine.Leaving() && !isCutShort(r.table.engine.Explain(err)): // the next host gets the end from the worker
 		r.passRunning()
 		r.remove()
 		r.entry.End(nil, err)
@@ -163,6 +163,11 @@ func (r *namedRun) end(result []byte, err error) {
 	default:
 		r.keep(result, err)
 	}
+}
+
+// isCutShort reports whether a host that stops has cancelled the call.
+func isCutShort(err error) bool {
+	return calls.Interrupted(err) && errdefs.ReasonOf(err) == errdefs.Draining
 }
 
 // isRefusal reports whether an error proves that the tool hasn't begun.
