@@ -345,11 +345,16 @@ func (a *attempt) startWatch() { a.call.host.life.Go(func() { a.watch(a.whole) }
 // worker.
 func (a *attempt) watch(ctx context.Context) {
 	defer a.release()
+	counts := &a.call.host.detaching
+	if a.grant != nil && !a.goesOnWithID() {
+		counts.others.Add(1)
+		defer counts.others.Add(-1)
+	}
 	cause := a.awaitEnd(ctx)
 	if cause == nil {
 		return
 	}
-	if a.outlasts && cause.Reason == errdefs.Draining && pool.IsDone(a.call.host.life.CallsLeft()) {
+	if a.staysOnOtherNode() && cause.Reason == errdefs.Draining && pool.IsDone(a.call.host.life.CallsLeft()) {
 		return // The run still ends with ctx.
 	}
 	a.cancel(cause)

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -50,7 +51,10 @@ type Host struct {
 
 	callIDs    *callids.Table
 	resumables callids.Resumables // the calls under way that can be left to the next host
-	carrier    *carry.Carrier     // nil: no upgrade hands an HTTP port on
+	leaving    sync.Once          // of closeForNextHost
+	detaching  detachCounts
+	takenOver  sync.Map       // the ids of an earlier host's calls, while they wait for host tools
+	carrier    *carry.Carrier // nil: no upgrade hands an HTTP port on
 }
 
 // New makes a host; nothing runs before [Host.Run]. It fails with invalid_config, and names
@@ -163,11 +167,16 @@ func (h *Host) shutDown(ctx context.Context, endPools func() error) error {
 	case <-ctx.Done():
 	case <-h.life.CallsLeft():
 	}
+	switch {
+	case pool.IsDone(h.life.CallsLeft()):
+	case h.life.IsDetaching():
+		h.detach(context.WithoutCancel(ctx))
+	default:
+		h.drain(ctx)
+	}
 	if pool.IsDone(h.life.CallsLeft()) {
 		defer h.life.Advance(lifetime.Stopping)
 		h.sessions.Evacuate(context.WithoutCancel(ctx), h.sessions.EndingWorkers())
-	} else {
-		h.drain(ctx)
 	}
 	return endPools()
 }
@@ -190,7 +199,8 @@ func (h *Host) startWorkers(running context.Context) {
 }
 
 // drain lets running calls finish for ShutdownTimeout or LeaveWait, and runs the stop hooks on
-// workers that end with the host. Then it cancels the calls and gives their tools CancelGrace.
+// workers that end with the host. Then it cancels the calls and gives their tools CancelGrace,
+// unless it leaves them to the next host.
 func (h *Host) drain(ctx context.Context) {
 	ctx = context.WithoutCancel(ctx)
 	h.life.Advance(lifetime.Draining)
@@ -199,7 +209,11 @@ func (h *Host) drain(ctx context.Context) {
 		timeout = h.cfg.LeaveWait
 	}
 	end := time.Now().Add(timeout)
-	if !h.sessions.AwaitCallsUnlessStuck(ctx, timeout) {
+	areOver := h.sessions.AwaitCallsUnlessStuck(ctx, timeout, h.whenCallsAreLeft()) //nolint:contextcheck // the save hooks have a time of their own
+	if !areOver && (pool.IsDone(h.life.CallsLeft()) || h.LeaveOverdueCalls()) { //nolint:contextcheck // the save hooks have a time of their own
+		return
+	}
+	if !areOver {
 		h.log.Warn("calls are cut short", "calls", h.life.Inside(), "after", timeout)
 	} else if h.life.IsLeaving() {
 		h.sessions.EmptyEndingWorkers(ctx)
@@ -208,17 +222,22 @@ func (h *Host) drain(ctx context.Context) {
 		h.sessions.EndResources(ctx, h.Workers(""), time.Until(end))
 	}
 	h.life.Advance(lifetime.Closed)
-	var grace time.Duration
-	for _, p := range h.pools.All() {
-		p.Close()
-		grace = max(grace, p.Config().CancelGrace)
-	}
+	grace := h.closePools()
 	h.life.Advance(lifetime.Stopping)
 	if h.life.IsLeaving() {
 		h.sessions.EmptyEndingWorkers(ctx)
 	}
 	h.life.AwaitEmptyFor(ctx, grace)
 	h.sessions.SealMemory(ctx)
+}
+
+// closePools refuses the calls that wait for workers, and returns the longest CancelGrace.
+func (h *Host) closePools() (grace time.Duration) {
+	for _, p := range h.pools.All() {
+		p.Close()
+		grace = max(grace, p.Config().CancelGrace)
+	}
+	return grace
 }
 
 // Leave tells Run not to stop the workers that can go on without the host.

@@ -2,12 +2,18 @@ package host
 
 import (
 	"context"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
+
+// offerPoll is the time between two looks for a host tool that a call waits for.
+const offerPoll = 10 * time.Millisecond
 
 // HostTool is a Go function that can be called by name.
 //
@@ -55,10 +61,14 @@ func (h *Host) Offer(tool HostTool) (remove func(), err error) {
 
 // ServeTool implements [ToolServer]. It runs an exposed host tool for a worker: on another
 // node when this one has no such tool. Calls that the tool makes with its context share its
-// deadline and may run while the host drains.
+// deadline and may run while the host drains. A call that was taken over from an earlier host waits for
+// a tool that isn't offered yet, until ResumeWait after the pools are ready.
 func (h *Host) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.Invocation) ([]byte, error) {
 	ctx, cancel := until(ctx, inv.Deadline)
 	defer cancel()
+	h.detaching.asked.Add(1)
+	defer h.detaching.answered.Add(1)
+	h.awaitOffer(ctx, inv)
 	result, err := h.traceTool(ctx, h.callerLineage(from, inv), inv)
 	if err != nil {
 		return nil, errdefs.Locate(err, errdefs.Where{
@@ -66,4 +76,34 @@ func (h *Host) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.I
 		})
 	}
 	return result, nil
+}
+
+// noteTakenOver lets calls of an earlier host wait for host tools. A program can offer these only once its pools are
+// ready, so ResumeWait counts from then.
+func (h *Host) noteTakenOver(ids ...string) {
+	for _, id := range ids {
+		h.takenOver.Store(id, nil)
+	}
+	h.life.Go(func() {
+		ctx, cancel := h.life.UntilStopping(context.Background())
+		defer cancel()
+		_ = h.Ready(ctx) // If a pool can't start, the time counts from its failure.
+		sleep.For(ctx, h.cfg.ResumeWait)
+		for _, id := range ids {
+			h.takenOver.Delete(id)
+		}
+	})
+}
+
+// awaitOffer blocks while no node offers the tool, and the call that asks for it may wait.
+func (h *Host) awaitOffer(ctx context.Context, inv driver.Invocation) {
+	if driver.IsReserved(inv.Tool) || toolhints.IsRelay(inv.Tool) { // No program offers these.
+		return
+	}
+	for {
+		_, mayWait := h.takenOver.Load(inv.ID)
+		if !mayWait || h.tools.Find(inv.Tool) != nil || len(h.catalog.Exposed(inv.Tool)) > 0 || !sleep.For(ctx, offerPoll) {
+			return
+		}
+	}
 }

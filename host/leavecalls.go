@@ -61,16 +61,35 @@ func (h *Host) LeaveCallsNow() {
 	h.closeForNextHost()
 }
 
+// LeaveOverdueCalls is LeaveCallsNow for a host that was told to Leave, has waited for its calls, and passes no jobs
+// on. It does nothing, and reports false, if no running call could go on under the next host.
+func (h *Host) LeaveOverdueCalls() bool {
+	goesOnBusy := func(p *pool.Pool) bool { return !h.life.IsOutdated(p.Name()) && p.Status().Busy > 0 }
+	if !h.life.IsLeaving() || pool.IsDone(h.life.CallsLeft()) || h.resumables.Count() == 0 || !slices.ContainsFunc(h.pools.All(), goesOnBusy) {
+		return false
+	}
+	h.log.Warn("the upgrade waits no longer: any call that can't go on under the next process is cut short", "upgrade_wait", h.cfg.LeaveWait)
+	h.sessions.EmptyEndingWorkers(context.Background())
+	h.closeForNextHost()
+	return true
+}
+
+// whenCallsAreLeft returns a LeaveCalls for a drain, which first lets short calls end. It leaves no call of a host
+// with an HTTP port: that port hasn't been handed on, so its callers couldn't ask the next host.
+func (h *Host) whenCallsAreLeft() func() bool {
+	began := time.Now()
+	return func() bool { return h.carrier == nil && time.Since(began) >= settledFor && h.LeaveCalls() }
+}
+
 func (h *Host) closeForNextHost() {
-	if pool.IsDone(h.life.CallsLeft()) {
-		return
-	}
-	h.resumables.Leave()
-	h.life.Advance(lifetime.Closed)
-	for _, p := range h.pools.All() {
-		p.LeaveCalls()
-	}
-	h.life.NoteCallsLeft()
+	h.leaving.Do(func() {
+		h.resumables.Leave()
+		h.life.Advance(lifetime.Closed)
+		for _, p := range h.pools.All() {
+			p.LeaveCalls()
+		}
+		h.life.NoteCallsLeft()
+	})
 }
 
 // keep says why a run outlives this host.

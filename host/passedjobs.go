@@ -23,9 +23,14 @@ func (h *Host) Succeed(passedJobs []byte) (start func(context.Context)) {
 		c := h.newDetached(d)
 		return c.opened(h.openRun(acceptedOpening(ctx), c))
 	})
+	var ids []string
+	for _, job := range passed.Jobs {
+		ids = append(ids, job.Request.CallID)
+	}
 	return func(ctx context.Context) {
 		if h.life.Enter(lifetime.WhileDraining) == nil {
 			defer h.life.Exit()
+			h.noteTakenOver(ids...) //nolint:contextcheck // the wait outlasts the queueing
 			queue(ctx)
 		}
 	}

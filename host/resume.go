@@ -15,6 +15,7 @@ func (h *Host) takeResumed(r callids.Resumed) (begin func(context.Context) (call
 	if err := h.life.Enter(lifetime.WhileDraining); err != nil {
 		return nil, err
 	}
+	h.noteTakenOver(r.Request.CallID)
 	c := h.newDetached(r.Detached)
 	c.target = target{pool: r.Grant.Pool(), tool: toolNamed(r.Grant.Worker(), c.req.Tool)}
 	a := &attempt{call: c, grant: r.Grant, atHome: true, resumable: c.enterResumable(), onRelease: r.Released, sparedUntil: r.SparedUntil}

@@ -16,6 +16,10 @@ const toolTimeoutMargin = 250 * time.Millisecond
 // awaitEnd waits until the run is done or must be cancelled. It returns the cause for
 // cancelling the run, or nil if the run is done.
 func (a *attempt) awaitEnd(ctx context.Context) *errdefs.Error {
+	if a.goesOnWithID() {
+		a.call.host.detaching.withID.Add(1)
+		defer a.call.host.detaching.withID.Add(-1)
+	}
 	if a.grant != nil && a.call.target.tool.Timeout > 0 {
 		return a.awaitTimeout(ctx, a.call.target.tool.Timeout)
 	}
@@ -57,7 +61,7 @@ func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdef
 			if a.turn.LostLease() && !a.grant.TakeBack() {
 				return driver.NoLease()
 			}
-		case <-a.call.host.life.Stopping():
+		case <-a.stopping():
 			return driver.Draining()
 		case <-a.callsCut():
 			if a.call.host.life.IsOutdated(a.grant.Pool().Name()) {

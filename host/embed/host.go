@@ -78,6 +78,9 @@ type Host struct {
 	starting  sync.Mutex                        // held while Upgrade waits for the new process
 	heirless  atomic.Bool                       // no process may take over any more
 
+	detaches      atomic.Bool           // Detach has begun the stop, and the workers can outlive the host
+	queueLeftJobs func(context.Context) // nil: the last host didn't detach
+
 	quit     chan struct{} // closed by the first Shutdown
 	quitOnce sync.Once
 	force    context.CancelFunc // kills the workers at once
@@ -286,7 +289,7 @@ func (h *Host) Shutdown(ctx context.Context) error {
 func (h *Host) beginShutdown() { h.quitOnce.Do(func() { close(h.quit) }) }
 
 // Close implements snakepit.Caller. It's Shutdown without the caller's deadline.
-// Later requests to the host fail with draining.
+// Later requests to the host fail with draining. [Host.Detach] ends the host without its workers.
 func (h *Host) Close() error { return h.Shutdown(context.Background()) }
 
 // refuseEnded returns an error if the host has ended. While it's still stopping, the

@@ -69,6 +69,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	parts.Go(func() { h.keepCopies(engineCtx) })
 	parts.Go(func() { h.followOverrides(engineCtx) })
 	parts.Go(func() { h.checkReadLinks(engineCtx) })
+	parts.Go(func() { h.runLeftJobs(engineCtx) })
 	var deploying sync.WaitGroup
 	deploying.Go(func() { h.followDeploys(engineCtx) })
 	deploying.Go(func() { h.retryUnloadable(engineCtx) })
@@ -91,7 +92,9 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	select {
 	case <-h.quit:
 		h.recordStopping()
-		if h.node != nil && h.Heir() == 0 {
+		if h.isDetaching() {
+			h.beginDetach(forced)
+		} else if h.node != nil && h.Heir() == 0 {
 			h.node.HandOverSessions(forced)
 		}
 	case <-forced.Done():
@@ -125,6 +128,8 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	deploying.Wait()
 	if h.handsOver() && h.dirs.Restorations() == 0 { // No successor finds a shim whose socket was removed.
 		err = errors.Join(err, h.launcher.Leave(max(h.set.host.OrphanGrace, successorGrace)))
+	} else if h.isDetaching() && forced.Err() == nil {
+		err = errors.Join(err, h.endDetach(forced))
 	}
 	endLaunching()
 	endHTTP()

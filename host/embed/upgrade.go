@@ -46,9 +46,7 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 		return 0, err
 	}
 	h.engine.FinishCallsOf(h.outdatedPools(next))
-	if err := h.announcePause(ctx); err != nil {
-		h.logger.Warn("other nodes may take this one's sessions over meanwhile", "error", err)
-	}
+	h.pauseNode(ctx, h.upgradeTime())
 	h.logger.Info("another process takes over", "pid", next.PID())
 	h.engine.Leave()
 	h.successor.Store(next)
@@ -159,15 +157,22 @@ func (h *Host) releaseSuccessor() error {
 	return h.successor.Load().Release(port, h.engine.Departed(), h.engine.KeptResults().Export)
 }
 
-// announcePause tells the other nodes that this node restarts, so that they leave its
-// sessions to the successor.
-func (h *Host) announcePause(ctx context.Context) error {
-	if h.node == nil {
-		return nil
-	}
+// upgradeTime is the time within which the successor has taken over.
+func (h *Host) upgradeTime() time.Duration {
 	wait := h.set.host.UpgradeWait
 	if h.http.handsOn { // An HTTP call that begins meanwhile gets upgrade_wait too.
 		wait *= 2
 	}
-	return h.node.Pause(ctx, wait+h.longestCancelGrace()+successorGrace)
+	return wait + h.longestCancelGrace() + successorGrace
+}
+
+// pauseNode tells the other nodes that this node restarts within a time, so that they leave its
+// sessions to its next start.
+func (h *Host) pauseNode(ctx context.Context, within time.Duration) {
+	if h.node == nil {
+		return
+	}
+	if err := h.node.Pause(ctx, within); err != nil {
+		h.logger.Warn("other nodes may take this one's sessions over meanwhile", "error", err)
+	}
 }

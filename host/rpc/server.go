@@ -214,13 +214,17 @@ func (a *api) stop(ctx context.Context, g *grpc.Server, listeners []*drainingLis
 		draining.Go(func() { l.drain(ctx) })
 	}
 	draining.Wait()
-	defer context.AfterFunc(ctx, g.Stop)()
+	disarm := context.AfterFunc(ctx, g.Stop)
+	defer disarm()
 	var polite sync.WaitGroup
 	polite.Go(g.GracefulStop)
 	if a.cfg.Settle != nil && a.cfg.Settle(context.WithoutCancel(ctx), a.mayLeave) {
 		defer time.AfterFunc(leaveWait, cancel).Stop()
 	} else {
 		polite.Go(func() { a.leaveCalls(cancel) }) //nolint:contextcheck // the save hooks have a time of their own
+		disarm()
+		a.awaitOrLeaveCalls(ctx)
+		defer context.AfterFunc(ctx, g.Stop)()
 	}
 	a.calls.wait(ctx)
 	close(a.ending)

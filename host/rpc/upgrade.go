@@ -12,7 +12,7 @@ import (
 func (a *api) Upgrade(ctx context.Context, _ *snakepitv1.UpgradeRequest) (*snakepitv1.UpgradeResponse, error) {
 	if a.cfg.Upgrade == nil {
 		e := errdefs.New(errdefs.InvalidArguments, "this host can't be upgraded in place: it's part of another program")
-		e.Hint = "restart that program on the same data directory within orphan_grace: its workers and sessions go on"
+		e.Hint = "let that program call Detach, and restart it on the same data directory within orphan_grace: its workers and sessions go on"
 		return nil, e
 	}
 	pid, err := a.cfg.Upgrade(ctx)
@@ -43,6 +43,18 @@ func (a *api) leaveCalls(stop func()) {
 			return
 		}
 	}
+}
+
+// awaitOrLeaveCalls waits for the requests until ctx ends. The end of their connections would cancel their calls then,
+// so in an upgrade the engine first leaves those calls to the next host.
+func (a *api) awaitOrLeaveCalls(ctx context.Context) {
+	a.calls.wait(ctx)
+	if a.calls.isZero() || !a.engine.LeaveOverdueCalls() { //nolint:contextcheck // the save hooks have a time of their own
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWait)
+	defer cancel()
+	a.calls.wait(ctx)
 }
 
 // mayLeave has the conditions of leaveCalls. Without calls, it waits for the other requests too.

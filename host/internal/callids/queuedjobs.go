@@ -60,7 +60,8 @@ func (t *Table) PassedJobs() Passed {
 // passOn ends an accepted job that a closing queue has refused, and reports whether err was such a refusal.
 func (r *namedRun) passOn(err error) bool {
 	passed := &r.table.passed
-	if !passed.wanted.Load() || errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err) {
+	isClosing := errdefs.ReasonOf(err) == errdefs.HostUnreachable || errdefs.ReasonOf(err) == errdefs.Draining
+	if !passed.wanted.Load() || !isClosing || errdefs.MayHaveRun(err) {
 		return false
 	}
 	r.remove()

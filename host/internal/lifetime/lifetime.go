@@ -46,6 +46,8 @@ type Lifetime struct {
 	upgrade   atomic.Pointer[upgrade] // nil: there was none
 	outdated  atomic.Pointer[[]string]
 	callsLeft chan struct{}
+	cut       chan struct{}
+	cutting   sync.Once
 
 	instance     string
 	lastCallID   atomic.Uint64
@@ -58,7 +60,7 @@ func New() *Lifetime {
 	_, _ = rand.Read(instance[:]) // never fails
 	return &Lifetime{
 		stopping: make(chan struct{}), stopped: make(chan struct{}), empty: make(chan struct{}, 1), callsLeft: make(chan struct{}),
-		instance: hex.EncodeToString(instance[:]),
+		cut: make(chan struct{}), instance: hex.EncodeToString(instance[:]),
 	}
 }
 
@@ -75,6 +77,7 @@ func (l *Lifetime) Advance(to Phase) {
 		case Serving, Draining, Closed:
 		case Stopping:
 			close(l.stopping)
+			l.CutCallsWithoutID()
 		case Stopped:
 			close(l.stopped)
 		}

@@ -9,12 +9,30 @@ import (
 type upgrade struct {
 	overdueAt   time.Time
 	isCalledOff bool
+	isDetach    bool
 }
 
 // Leave plans that the workers outlive the host. Running calls are overdue after wait.
 func (l *Lifetime) Leave(wait time.Duration) {
 	l.upgrade.Store(&upgrade{overdueAt: time.Now().Add(wait)})
 }
+
+// Detach is Leave for a host that has no successor yet.
+func (l *Lifetime) Detach(wait time.Duration) {
+	l.upgrade.Store(&upgrade{overdueAt: time.Now().Add(wait), isDetach: true})
+}
+
+// IsDetaching reports whether the plan is that of Detach.
+func (l *Lifetime) IsDetaching() bool {
+	u := l.upgrade.Load()
+	return u != nil && u.isDetach
+}
+
+// CutCallsWithoutID closes StoppingWithoutID.
+func (l *Lifetime) CutCallsWithoutID() { l.cutting.Do(func() { close(l.cut) }) }
+
+// StoppingWithoutID is Stopping for the calls that don't go on after a Detach, which closes it earlier.
+func (l *Lifetime) StoppingWithoutID() <-chan struct{} { return l.cut }
 
 // Stay calls Leave off.
 func (l *Lifetime) Stay() {

@@ -1,0 +1,85 @@
+package embed
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/files"
+)
+
+// jobsFile has the jobs that were queued at a Detach. It's in the run folder, so it lasts as long as the workers.
+const jobsFile = "jobs"
+
+// Detach ends the host without ending its workers, for a planned restart. The next [Start] on the same data
+// directory, in this process or another, takes them over. If none comes within orphan_grace, they are killed.
+//
+// A running call with a snakepit.CallID goes on in its worker. Its caller here gets host_unreachable, and
+// snakepit.Result gets its outcome from the next host. Other calls get shutdown_timeout, as at [Host.Close], and so
+// does a call with an id that waits for a worker, or runs on a worker that is being replaced. A host tool that is
+// running when the host ends fails, so Detach also waits for a pause in those, for as long and a second more.
+//
+// Each session that runs no call gets a checkpoint first, because the next start replaces the workers whose knobs,
+// environment or shipped code have changed. The calls on those workers end with outcome_unknown. Any other worker
+// keeps its code until [Host.Reload]. A node of a cluster keeps its sessions for orphan_grace, or five minutes at most.
+//
+// Detach blocks until the host has ended. Without a data directory, with an orphan_grace of zero, and on other
+// systems than Linux, it's Close. After the first of Detach, Close and Shutdown, the others only wait for the end.
+func (h *Host) Detach() error {
+	h.quitOnce.Do(func() {
+		canBeFound := h.dirs.Data() != "" && h.dirs.Restorations() == 0 // No host finds a shim whose socket was removed.
+		h.detaches.Store(canBeFound && h.set.host.OrphanGrace > 0 && runtime.GOOS == "linux" && !h.Left())
+		close(h.quit)
+	})
+	return h.Close()
+}
+
+// isDetaching reports whether the workers are left to a host that has yet to start.
+func (h *Host) isDetaching() bool { return h.detaches.Load() && h.Heir() == 0 }
+
+// beginDetach tells the engine and the other nodes that the host ends for a restart.
+func (h *Host) beginDetach(ctx context.Context) {
+	k := h.set.host
+	h.engine.Detach()
+	h.pauseNode(ctx, k.ShutdownTimeout+h.longestCancelGrace()+checkpoint.SealTime(k.ShutdownTimeout)+k.OrphanGrace)
+}
+
+// endDetach leaves the workers and the queued jobs to the next start. The engine has ended.
+func (h *Host) endDetach(ctx context.Context) error {
+	h.pauseNode(ctx, h.set.host.OrphanGrace)
+	err := files.Replace(h.jobsPath(), h.engine.PassedJobs(), files.Options{Sync: files.SyncNothing}) // A power cut ends the workers too.
+	return errors.Join(err, h.launcher.Leave(h.set.host.OrphanGrace))
+}
+
+func (h *Host) jobsPath() string { return filepath.Join(h.dirs.Run(), jobsFile) }
+
+// openLeftJobs gives the engine the jobs that the last host had at its Detach.
+func (h *Host) openLeftJobs() {
+	jobs, err := os.ReadFile(h.jobsPath())
+	if err == nil {
+		h.queueLeftJobs = h.engine.Succeed(jobs)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		h.logger.Warn("the jobs that waited under the last host are lost", "error", err)
+	}
+}
+
+// runLeftJobs queues those jobs. Their file goes first, so that no later host runs them again.
+func (h *Host) runLeftJobs(ctx context.Context) {
+	if h.queueLeftJobs == nil {
+		return
+	}
+	select {
+	case <-h.engine.Seated():
+	case <-ctx.Done():
+		return
+	}
+	if err := os.Remove(h.jobsPath()); err != nil {
+		h.logger.Warn("the file with the last host's jobs stays", "error", err)
+	}
+	h.queueLeftJobs(ctx)
+	h.queueLeftJobs = nil // It holds their arguments.
+}
