@@ -37,6 +37,7 @@ func main() {
 	flag.IntVar(&o.workers, "workers", 2, "how many workers answer at once")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // A second signal ends the program at once.
 	err := run(ctx, o)
 	stop()
 	if err != nil {
@@ -77,7 +78,7 @@ func serve(ctx context.Context, listener net.Listener, handler http.Handler) err
 		return err
 	case <-ctx.Done():
 	}
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Minute) // ReadTimeout and a call fit into that.
 	defer cancel()
 	if err := server.Shutdown(last); err != nil {
 		return err

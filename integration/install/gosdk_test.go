@@ -28,7 +28,8 @@ func TestGoPageWorksWithAClone(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := content(t, filepath.Join(program.Root(t), "docs", "go-sdk.md"))
-	page = strings.ReplaceAll(page, "localhost:8080", program.FreeAddress(t))
+	address := program.FreeAddress(t)
+	page = strings.ReplaceAll(page, "localhost:8080", address)
 	write(t, filepath.Join(u.dir, "tools.py"), program.Block(t, page, "python", "# tools.py"))
 	write(t, filepath.Join(u.dir, "main.go"), program.Block(t, page, "go", "package main"))
 
@@ -39,6 +40,11 @@ func TestGoPageWorksWithAClone(t *testing.T) {
 	`
 	if got := u.run(t, "bash", "-ec", shell+commands); got != want {
 		t.Errorf("the commands printed %q, want %q", got, want)
+	}
+
+	write(t, filepath.Join(u.dir, "upload.go"), uploadAtSignal)
+	if got := u.run(t, "bash", "-ec", shell+"go build\n./shop &\ncurl -sS --retry 6 --retry-connrefused "+address+"/upload 2> /dev/null\nwait"); got != "stored" {
+		t.Errorf("a request that was under way at SIGTERM got %q", got)
 	}
 
 	write(t, filepath.Join(u.dir, "main_test.go"), testOfFragments(page))
@@ -65,6 +71,24 @@ func testOfFragments(page string) string {
 	}
 	return fmt.Sprintf(fragmentsFile, &fragments, &tests)
 }
+
+// uploadAtSignal gives the page's service a request that outlasts the stop of an idle host.
+const uploadAtSignal = `package main
+
+import (
+	"net/http"
+	"syscall"
+	"time"
+)
+
+func init() {
+	http.HandleFunc("/upload", func(w http.ResponseWriter, _ *http.Request) {
+		syscall.Kill(syscall.Getpid(), syscall.SIGTERM)
+		time.Sleep(3 * time.Second)
+		w.Write([]byte("stored"))
+	})
+}
+`
 
 const fragmentsFile = `package main
 
