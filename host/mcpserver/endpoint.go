@@ -77,7 +77,7 @@ func (e *Endpoint) Run(ctx context.Context) {
 	e.start(ctx)
 	var expiring sync.WaitGroup
 	defer expiring.Wait()
-	expiring.Go(func() { every(ctx, func() { e.node.expireSessions(ctx) }) })
+	expiring.Go(func() { e.node.keepExpiring(ctx) })
 	every(ctx, func() {
 		for _, s := range e.serversInUse() {
 			s.offer(ctx)

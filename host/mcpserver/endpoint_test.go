@@ -103,6 +103,32 @@ func TestSessionThatItsClientEndsDuringAnExpiryIsClosedOnce(t *testing.T) {
 	})
 }
 
+func TestSlowClosesKeepNoExpiredSessionInTheTable(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
+		e := runEndpoint(t, &mcpserver.Endpoint{Config: mcpserver.Config{Host: slowCloser{h}}})
+		agent := caller("agent")
+		var clients []client
+		for range 3 {
+			transport := &mcp.StreamableClientTransport{Endpoint: endpointURL, HTTPClient: e.httpClient(agent), DisableStandaloneSSE: true}
+			clients = append(clients, connect(t, transport, withSessions))
+			clients[len(clients)-1].sessionOf(h, "echo")
+			pass(2 * time.Second)
+		}
+		pass(30 * time.Minute)
+		for i, c := range clients {
+			if status := e.post(agent, c.ID(), ping); status != http.StatusNotFound {
+				t.Errorf("session %d answers with %d", i, status)
+			}
+		}
+		pass(3 * time.Minute)
+		if got := h.closedSessions(); len(got) != len(clients) {
+			t.Errorf("the host has closed %q", got)
+		}
+	})
+}
+
 func TestCallsBeyondATokensLimitAreRefusedUntilOneEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -21,6 +23,7 @@ const (
 	maxSessions    = 1024  // of one owner
 	maxAllSessions = 16384 // of all owners, and also the number of ended sessions that are remembered
 	maxSessionID   = 96
+	maxExpiring    = 32 // at once
 )
 
 // sessionID is the id of an HTTP client's session. It has all that a node needs of the request initialize,
@@ -154,18 +157,50 @@ func (n *node) endSession(ctx context.Context, s *session) {
 	n.closeHostSessions(ctx, s)
 }
 
-// expireSessions ends the sessions whose tokens have ended, and those that no node has heard from.
-func (n *node) expireSessions(ctx context.Context) {
-	for _, s := range n.sessions.all() {
-		if ctx.Err() != nil {
-			return
-		}
-		s.forgetUnwatchedCancels()
-		if s.idle() >= sessionTimeout {
-			n.changeEverywhere(ctx, s, change{})
-		}
-		if s.idle() >= sessionTimeout || s.owner.Load().Valid() != nil {
-			n.endSession(ctx, s)
+// keepExpiring ends sessions until ctx ends. Their sessions of the host are closed apart from that, since a close
+// may wait for a worker. One that finds no room in that queue expires by itself.
+func (n *node) keepExpiring(ctx context.Context) {
+	ended := make(chan *session, maxAllSessions)
+	var expiring sync.WaitGroup
+	defer expiring.Wait()
+	expiring.Go(func() { every(ctx, func() { n.expireSessions(ctx, ended) }) })
+	for ctx.Err() == nil {
+		select {
+		case s := <-ended:
+			n.closeHostSessions(ctx, s)
+		case <-ctx.Done():
 		}
 	}
+}
+
+// expireSessions ends the sessions whose tokens have ended, and those that no node has heard from. Each takes
+// messages to the other nodes, so many end at once.
+func (n *node) expireSessions(ctx context.Context, ended chan<- *session) {
+	var enders errgroup.Group
+	enders.SetLimit(maxExpiring)
+	for _, s := range n.sessions.all() {
+		s.forgetUnwatchedCancels()
+		if ctx.Err() == nil && s.hasExpired() {
+			enders.Go(func() error { n.expire(ctx, s, ended); return nil })
+		}
+	}
+	_ = enders.Wait() // None fails.
+}
+
+func (n *node) expire(ctx context.Context, s *session, ended chan<- *session) {
+	if s.idle() >= sessionTimeout {
+		n.changeEverywhere(ctx, s, change{})
+	}
+	if !s.hasExpired() || !n.sessions.end(s) {
+		return
+	}
+	n.changeEverywhere(ctx, s, change{End: true})
+	select {
+	case ended <- s:
+	default:
+	}
+}
+
+func (s *session) hasExpired() bool {
+	return s.idle() >= sessionTimeout || s.owner.Load().Valid() != nil
 }

@@ -32,6 +32,7 @@ type ClaimWriterConfig struct {
 type ClaimWriter struct {
 	cfg      ClaimWriterConfig
 	requests chan *request
+	moreEnds chan struct{} // capacity 1: the last command was full of ends, so further ones may wait
 
 	mu         sync.Mutex // guards all below
 	ends       []*snakepitv1.EndClaim
@@ -54,7 +55,7 @@ type answer struct {
 
 // NewClaimWriter makes a writer. Requests wait until [ClaimWriter.Run] is called.
 func NewClaimWriter(cfg ClaimWriterConfig) *ClaimWriter {
-	return &ClaimWriter{cfg: cfg, requests: make(chan *request)}
+	return &ClaimWriter{cfg: cfg, requests: make(chan *request), moreEnds: make(chan struct{}, 1)}
 }
 
 // Self implements replicated.ClaimReader.
@@ -139,7 +140,17 @@ func (w *ClaimWriter) takeEnds() []*snakepitv1.EndClaim {
 }
 
 // Flush implements replicated.ClaimWriter.
-func (w *ClaimWriter) Flush(ctx context.Context) { w.ask(ctx, &request{}) }
+func (w *ClaimWriter) Flush(ctx context.Context) {
+	for hasMore := true; hasMore; {
+		hasMore = w.ask(ctx, &request{}).err == nil && w.waitingEnds() > 0
+	}
+}
+
+func (w *ClaimWriter) waitingEnds() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.ends)
+}
 
 // Run writes until ClaimWriterConfig.Ending is closed. The node has caught up before.
 func (w *ClaimWriter) Run() {
@@ -151,6 +162,8 @@ func (w *ClaimWriter) Run() {
 		select {
 		case first := <-w.requests:
 			w.write(w.gather(first), nil)
+		case <-w.moreEnds:
+			w.write(nil, nil)
 		case <-second.C:
 			w.write(nil, w.nextSecond(seen))
 			seen, _ = w.cfg.Table.Clock()
@@ -184,6 +197,11 @@ func (w *ClaimWriter) write(group []*request, advance *snakepitv1.AdvanceClaimCl
 	refused, err := w.propose(c)
 	if err != nil {
 		w.endLater(ends...)
+	} else if len(ends) == maxGroup {
+		select {
+		case w.moreEnds <- struct{}{}:
+		default:
+		}
 	}
 	for _, r := range group {
 		w.reply(r, answer{refused[r.claim.GetTicket()], err})

@@ -5,6 +5,7 @@ package keptresults
 
 import (
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,9 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
+
+// expiryBatch is how many results are removed under one hold of the mutex.
+const expiryBatch = 512
 
 // Result is the end of one call. Key and KeepMs are set only in a list.
 type Result = snakepitv1.KeptResult
@@ -149,16 +153,27 @@ func (s *Store) put(key replicated.ClaimKey, r row) {
 	b.keys = append(b.keys, key)
 }
 
+// expire removes the results of one second. Calls get the mutex between its batches.
 func (s *Store) expire(second time.Duration) {
 	s.mu.Lock()
+	keys := s.expiring[second].keys
+	delete(s.expiring, second)
+	s.mu.Unlock()
+	for batch := range slices.Chunk(keys, expiryBatch) {
+		s.removeExpired(batch, second)
+		runtime.Gosched() // A mutex that is taken again at once lets its waiters starve for a while.
+	}
+}
+
+func (s *Store) removeExpired(keys []replicated.ClaimKey, second time.Duration) {
+	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, key := range s.expiring[second].keys {
+	for _, key := range keys {
 		if r := s.rows[key]; r.expires <= second { // otherwise a later call has the id
 			s.release(r)
 			delete(s.rows, key)
 		}
 	}
-	delete(s.expiring, second)
 	s.trimDelivered()
 	if len(s.rows) == 0 {
 		s.rows = map[replicated.ClaimKey]row{} // a map never shrinks

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -129,4 +130,37 @@ func TestDeliveredResultsGiveWayOnlyToAJobAndNeverInVain(t *testing.T) {
 	if !addJob("job") || !s.Find(replicated.ClaimKeyOf("two")).GetDropped() || !has(s, "one") || !has(s, "six") || s.Room() != 0 {
 		t.Error("want the result that was delivered first to give way, and its id to stay")
 	}
+}
+
+func TestAllResultsOfOneSecondExpireTogether(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const room = 1 << 20
+		s := keptresults.New(room)
+		for i := range 5000 {
+			add(s, strconv.Itoa(i), time.Minute)
+		}
+		time.Sleep(time.Minute + time.Second)
+		synctest.Wait()
+		if s.Len() != 0 || s.Room() != room {
+			t.Errorf("%d results are left, and room for %d bytes", s.Len(), s.Room())
+		}
+	})
+}
+
+// BenchmarkExpiryOf100000 reports the longest wait for the store while that many results expire in one second.
+func BenchmarkExpiryOf100000(b *testing.B) {
+	var slowest time.Duration
+	for b.Loop() {
+		s := keptresults.New(1 << 30)
+		for i := range 100_000 {
+			add(s, strconv.Itoa(i), 0)
+		}
+		for left := 1; left > 0; time.Sleep(100 * time.Microsecond) {
+			began := time.Now()
+			left = s.Len()
+			slowest = max(slowest, time.Since(began))
+		}
+	}
+	b.ReportMetric(slowest.Seconds()*1000, "ms/slowest-call")
 }

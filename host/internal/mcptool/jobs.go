@@ -182,6 +182,9 @@ func (t *Jobs) Sweep(ttl time.Duration) {
 			t.remove(j)
 		}
 	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.endedTasks = slices.DeleteFunc(t.endedTasks, func(j *Job) bool { return t.byID[j.ID] != j })
 }
 
 // StopTasks ends the contexts of all tasks.

@@ -2,10 +2,12 @@ package mcptool_test
 
 import (
 	"context"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/snakepit-go/snakepit/host/internal/mcptool"
 )
@@ -35,6 +37,25 @@ func TestOnlyItsOwnerAnswersAJobAndAnUncollectedEndIsDropped(t *testing.T) {
 		if table.Count("ann") != 0 {
 			t.Error("the job still counts")
 		}
+	})
+}
+
+func TestExpiredTaskLeavesTheMemory(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var table mcptool.Jobs
+		j, err := table.Start(t.Context(), mcptool.JobSpec{ID: "task", Task: true}, func(context.Context, *mcptool.Job) *mcptool.End { return &mcptool.End{} })
+		if err != nil {
+			t.Fatal(err)
+		}
+		task := weak.Make(j)
+		time.Sleep(2 * time.Minute)
+		table.Sweep(time.Minute)
+		runtime.GC()
+		if task.Value() != nil {
+			t.Error("the table still holds it")
+		}
+		table.Close()
 	})
 }
 
