@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 )
@@ -100,4 +102,44 @@ func heapBytes() float64 {
 	runtime.GC()
 	runtime.ReadMemStats(&stats)
 	return float64(stats.HeapAlloc)
+}
+
+// BenchmarkExpiryOf100000 reports how long the removal of that many checkpoints takes, and the slowest checkpoint meanwhile.
+func BenchmarkExpiryOf100000(b *testing.B) {
+	for name, isFull := range map[string]bool{"with room": false, "full": true} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				r := newRig(b)
+				for i := range 100_000 {
+					id := driver.SessionID(fmt.Sprint(i))
+					r.save(id, dict(string(id)))
+					r.registry.close(b, id)
+				}
+				if isFull {
+					r.cfg.Limit = r.Usage().Bytes
+				}
+				r.saveDuringCollection(b)
+			}
+		})
+	}
+}
+
+func (r *rig) saveDuringCollection(b *testing.B) {
+	b.Helper()
+	var collector sync.WaitGroup
+	defer collector.Wait()
+	over, began := make(chan struct{}), time.Now()
+	collector.Go(func() {
+		defer close(over)
+		_ = r.collect(b.Context()) // The tests look at its errors.
+	})
+	var slowest time.Duration
+	for i := 0; !isClosed(over); i++ {
+		asked := time.Now()
+		r.save("ann", dict(fmt.Sprint("new", i)))
+		slowest = max(slowest, time.Since(asked))
+		time.Sleep(time.Millisecond)
+	}
+	b.ReportMetric(time.Since(began).Seconds(), "s/removal")
+	b.ReportMetric(slowest.Seconds()*1000, "ms/slowest-checkpoint")
 }

@@ -1,10 +1,12 @@
 package memorystore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -18,6 +20,8 @@ const (
 	collectEvery = 3 * time.Second
 	// consistentWait bounds a collection's wait for a majority.
 	consistentWait = 2 * time.Second
+	// roomPoll is how often a write that waits for a collection looks for room.
+	roomPoll = 20 * time.Millisecond
 	// lastCollectWait bounds the collection at the end of Run.
 	lastCollectWait = 250 * time.Millisecond
 )
@@ -32,7 +36,7 @@ func (s *Store) Discard(manifest checkpoint.Hash) {
 		s.log.Warn("a checkpoint that a session names isn't discarded", "session", origin.Session, "manifest", manifest)
 		return
 	}
-	if errors.Join(s.index.removeManifest(manifest), s.sweep(context.Background())) != nil {
+	if errors.Join(s.index.removeManifests(manifest), s.sweep(context.Background())) != nil {
 		s.noteChange() // the collector tries again, and reports the error
 	}
 }
@@ -114,15 +118,35 @@ func (s *Store) collect(ctx context.Context) error {
 	}
 	defer s.collecting.release()
 	var failure error
-	for h := range s.garbage(ctx) {
+	for batch := range slices.Chunk(slices.Collect(maps.Keys(s.garbage(ctx))), removalBatch) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err := s.index.removeManifest(h); err != nil {
-			failure = err
+		failure = cmp.Or(s.index.removeManifests(batch...), failure)
+		if failure == nil { // The room is free from now on, and not only at the end.
+			failure = s.sweep(ctx)
 		}
 	}
-	return errors.Join(failure, s.sweep(ctx))
+	return cmp.Or(s.sweep(ctx), failure)
+}
+
+// collectUntil collects until isDone, which it asks now and then, or until no garbage is left. So a write
+// that needs room doesn't wait for all of a long collection, its own or another's.
+func (s *Store) collectUntil(ctx context.Context, isDone func() bool) {
+	var collector sync.WaitGroup
+	defer collector.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	collector.Go(func() {
+		defer stop()
+		_ = s.collect(ctx) // The regular collection reports what can't be removed.
+	})
+	for {
+		hasEnded := !sleep.For(ctx, roomPoll)
+		if isDone() || hasEnded {
+			return
+		}
+	}
 }
 
 // garbage finds the manifests that no row names, or ever will. Without a majority it finds none.
@@ -158,11 +182,11 @@ func (s *Store) keepWritable(candidates map[hash]checkpoint.Origin) {
 
 // sweep removes the chunks that no manifest names. It returns the error of one that stays.
 func (s *Store) sweep(ctx context.Context) (failure error) {
-	for _, h := range s.index.unusedChunks() {
+	for batch := range slices.Chunk(s.index.unusedChunks(), removalBatch) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err := s.index.removeChunk(h); err != nil {
+		if err := s.index.removeChunks(batch...); err != nil {
 			failure = err
 		}
 	}

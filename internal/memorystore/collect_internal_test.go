@@ -232,3 +232,23 @@ func TestStoreHasExactlyWhatItsSessionsNeed(t *testing.T) {
 		}
 	}
 }
+
+func TestWriteToAFullStoreDoesNotWaitForTheEndOfACollection(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	old := r.save("old", dict("old"))
+	r.registry.close(t, "old")
+	r.cfg.Limit = r.Usage().Bytes
+	must(t, r.collecting.take(t.Context())) // This stands for a long collection, which has removed the first checkpoint.
+	defer r.collecting.release()
+	w := dict("new")
+	saved := make(chan error, 1)
+	go func() {
+		_, err := r.receive("new", w)
+		saved <- err
+	}()
+	await(func() bool { return len(r.uploads) > 0 })
+	must(t, r.index.removeManifests(old.Manifest))
+	must(t, r.sweep(t.Context()))
+	must(t, <-saved)
+}

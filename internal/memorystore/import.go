@@ -151,7 +151,7 @@ func (in *importing) discard(ctx context.Context) {
 	in.writer.abort()
 	in.release()
 	for _, h := range in.renamed {
-		_ = in.s.index.removeManifest(h)
+		_ = in.s.index.removeManifests(h)
 	}
 	_ = in.s.sweep(ctx)
 }

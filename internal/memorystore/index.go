@@ -15,7 +15,7 @@ const blockSize = 4096
 type index struct {
 	disk *disk
 
-	// removing is held while one file is removed, and shared while references are added. So a file that
+	// removing is held while a batch of files is removed, and shared while references are added. So a file that
 	// is found after a pin stays until the unpin.
 	removing sync.RWMutex
 

@@ -3,7 +3,12 @@ package memorystore
 import (
 	"maps"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 )
+
+// removalBatch is how many files are removed at once. A new checkpoint waits for one batch at most.
+const removalBatch = 16
 
 // surplusStage is how far the removal of a surplus copy has come. Each pin takes it back to inUse.
 type surplusStage uint8
@@ -42,27 +47,16 @@ func (x *index) isWithdrawn(h hash) bool {
 	return e != nil && e.surplus == withdrawn
 }
 
-// removeManifest removes a manifest's file, unless it's pinned. Its chunks are left to removeChunk.
-func (x *index) removeManifest(h hash) error { return x.removeManifestFrom(h, inUse) }
+// removeManifests removes the files of manifests, unless they are pinned. Their chunks are left to removeChunks.
+func (x *index) removeManifests(all ...hash) error { return x.removeManifestsFrom(inUse, all...) }
 
-// removeManifestFrom is removeManifest for a manifest that has reached a stage.
-func (x *index) removeManifestFrom(h hash, stage surplusStage) error {
-	x.removing.Lock()
-	defer x.removing.Unlock()
-	x.mu.Lock()
-	e := x.manifests[h]
-	isIdle := e != nil && e.pins == 0 && e.surplus >= stage
-	x.mu.Unlock()
-	if !isIdle {
-		return nil
+// removeManifestsFrom is removeManifests for manifests that have reached a stage.
+func (x *index) removeManifestsFrom(stage surplusStage, all ...hash) error {
+	isIdle := func(h hash) bool {
+		e := x.manifests[h]
+		return e != nil && e.pins == 0 && e.surplus >= stage
 	}
-	if err := x.disk.remove(manifestName(h)); err != nil {
-		return err
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.forget(h)
-	return nil
+	return x.removeFiles(all, isIdle, manifestName, x.forget)
 }
 
 // unusedChunks lists the chunks that no manifest names.
@@ -72,24 +66,39 @@ func (x *index) unusedChunks() []hash {
 	return slices.Collect(maps.Keys(x.unused))
 }
 
-// removeChunk removes a chunk's file, if the chunk is still unused.
-func (x *index) removeChunk(h hash) error {
+// removeChunks removes the files of chunks that are still unused.
+func (x *index) removeChunks(all ...hash) error {
+	isUnused := func(h hash) bool {
+		_, found := x.unused[h]
+		return found
+	}
+	return x.removeFiles(all, isUnused, chunkName, func(h hash) {
+		x.bytes -= int64(x.chunks[h].blocks) * blockSize
+		delete(x.chunks, h)
+		delete(x.damaged, h)
+		delete(x.unused, h)
+	})
+}
+
+// removeFiles removes at most removalBatch distinct files at once, so that their waits for the disk overlap. It returns the
+// error of one that stays. isDue and forget run under x.mu.
+func (x *index) removeFiles(all []hash, isDue func(hash) bool, nameOf func(hash) fileName, forget func(hash)) error {
 	x.removing.Lock()
 	defer x.removing.Unlock()
 	x.mu.Lock()
-	_, isUnused := x.unused[h]
+	due := slices.DeleteFunc(slices.Clone(all), func(h hash) bool { return !isDue(h) })
 	x.mu.Unlock()
-	if !isUnused {
-		return nil
+	var removers errgroup.Group
+	for _, h := range due {
+		removers.Go(func() error {
+			if err := x.disk.remove(nameOf(h)); err != nil {
+				return err
+			}
+			x.mu.Lock()
+			defer x.mu.Unlock()
+			forget(h)
+			return nil
+		})
 	}
-	if err := x.disk.remove(chunkName(h)); err != nil {
-		return err
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.bytes -= int64(x.chunks[h].blocks) * blockSize
-	delete(x.chunks, h)
-	delete(x.damaged, h)
-	delete(x.unused, h)
-	return nil
+	return removers.Wait()
 }

@@ -140,7 +140,7 @@ func (s *Store) pinStored(h hash) (*manifest, error) {
 // unpin ends a pin. If the manifest has never got a file, unpin removes the chunks that only it named.
 func (s *Store) unpin(h hash) {
 	for _, chunk := range s.index.unpin(h) {
-		if s.index.removeChunk(chunk) != nil {
+		if s.index.removeChunks(chunk) != nil {
 			s.noteChange() // the collector tries again, and reports the error
 		}
 	}

@@ -33,8 +33,11 @@ func (s *Store) reserve(ctx context.Context, m *manifest, toWrite func(*manifest
 	if err == nil {
 		return lacking, nil
 	}
-	_ = s.collect(ctx) // the regular collection reports what can't be removed
-	lacking, needed, err := s.tryAdmit(m, toWrite)
+	var needed int64
+	s.collectUntil(ctx, func() bool {
+		lacking, needed, err = s.tryAdmit(m, toWrite)
+		return err == nil
+	})
 	if err != nil {
 		s.noteRefusal(needed)
 	}

@@ -31,11 +31,17 @@ type socket struct {
 	listening chan struct{} // closed when listener is set
 
 	mu       sync.Mutex // held while the socket is bound or closed; guards all below
-	listener *sockets.Listener
+	listener net.Listener
 	isClosed bool
 }
 
-func newSocket(path string) *socket { return &socket{path: path, listening: make(chan struct{})} }
+func newSocket(path string, given net.Listener) *socket {
+	s := &socket{path: path, listening: make(chan struct{}), listener: given}
+	if given != nil {
+		close(s.listening)
+	}
+	return s
+}
 
 // listen binds the socket, unless that is bound and still has its file.
 func (s *socket) listen() error {
@@ -55,8 +61,11 @@ func (s *socket) listen() error {
 }
 
 func (s *socket) bind() error {
+	if own, isBound := s.listener.(*sockets.Listener); isBound {
+		return own.Restore()
+	}
 	if s.listener != nil {
-		return s.listener.Restore()
+		return nil
 	}
 	listener, err := bind(s.path)
 	if err != nil {

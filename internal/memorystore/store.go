@@ -2,6 +2,7 @@ package memorystore
 
 import (
 	"context"
+	"net"
 	"sync"
 	"sync/atomic"
 
@@ -13,11 +14,12 @@ import (
 
 // Config describes a store.
 type Config struct {
-	Dir      string // the store's folder, which is made at its first use; its parent exists
-	Socket   string // the path of the socket for workers, in a folder that only this user can open
-	Limit    int64  // bytes of all files; zero: only the disk limits them
-	Copies   int    // how many nodes should have each checkpoint; at least two are
-	NoSync   bool   // the checkpoints needn't outlast this process
+	Dir      string       // the store's folder, which is made at its first use; its parent exists
+	Socket   string       // the path of the socket for workers, in a folder that only this user can open
+	Listener net.Listener // takes the place of that socket, for tests on a fake clock; nil: none
+	Limit    int64        // bytes of all files; zero: only the disk limits them
+	Copies   int          // how many nodes should have each checkpoint; at least two are
+	NoSync   bool         // the checkpoints needn't outlast this process
 	Registry checkpoint.Registry
 	Prepare  func() error // makes the parent of Socket, and may make Dir; it runs before each use, on any goroutine; nil: none
 	Cluster  Cluster      // nil: the host has no other nodes
@@ -60,7 +62,7 @@ var _ checkpoint.Store = (*Store)(nil)
 // New makes a store. It changes no file. Workers are served only while [Store.Run] runs.
 func New(cfg Config) *Store {
 	s := &Store{
-		cfg: cfg, log: cfg.Logger, disk: newDisk(cfg.Dir, cfg.NoSync), socket: newSocket(cfg.Socket), tickets: newTickets(),
+		cfg: cfg, log: cfg.Logger, disk: newDisk(cfg.Dir, cfg.NoSync), socket: newSocket(cfg.Socket, cfg.Listener), tickets: newTickets(),
 		uploads: make(slots, maxTransfers), reads: make(slots, maxTransfers),
 		copiesIn: make(slots, maxTransfers), copiesOut: make(slots, maxTransfers),
 		helpers: make(slots, maxHelpers), largeBlocks: make(slots, maxLargeBlocks), pinStreams: make(slots, maxTransfers),

@@ -52,7 +52,7 @@ func (s *Store) removeCopy(ctx context.Context, g group, view clusterView) {
 	if !view.isEnough(others) {
 		return
 	}
-	if err := s.index.removeManifestFrom(g.manifest, withdrawn); err != nil {
+	if err := s.index.removeManifestsFrom(withdrawn, g.manifest); err != nil {
 		s.log.Warn("a surplus copy of a checkpoint can't be removed", "error", err)
 	}
 }
