@@ -97,14 +97,15 @@ func (h *Host) detach(ctx context.Context) {
 	h.closeForNextHost()
 }
 
-// cutCallsWithoutID empties the queues, cancels the running calls that can't go on, and gives their tools
-// CancelGrace. A tool that doesn't stop takes its worker with it, so the other sessions are saved first.
+// cutCallsWithoutID empties the queues, cancels the running calls that can't go on, and waits for their tools.
+// A tool that doesn't stop within CancelGrace takes its worker with it, so the other sessions are saved first. That
+// worker must not be left, because the next host would take the tool's slot for free.
 func (h *Host) cutCallsWithoutID(ctx context.Context) {
 	h.log.Warn("calls that can't go on under the next host are cut short", "after", h.cfg.ShutdownTimeout)
 	grace := h.closePools()
 	h.sessions.SealIdleMemory(ctx)
 	h.life.CutCallsWithoutID()
-	pollUntil(ctx, grace, func() bool { return h.detaching.others.Load() == 0 })
+	pollUntil(ctx, grace+pool.KillWait, func() bool { return h.detaching.others.Load() == 0 })
 }
 
 // pollUntil blocks until something holds, for at most the given time.

@@ -65,6 +65,10 @@ def pending(session: Session) -> Iterator[Pending]:
 @tool
 def buffer(item: str, items: Pending) -> None:
     items.append(item)
+
+@tool(batch=8)
+def uncalled(item: list[str]) -> list[str]:
+    return item
 `
 
 type workArgs struct {
