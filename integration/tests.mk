@@ -12,6 +12,9 @@ FAULTS ?= 1000
 SEED ?= 0
 # How many faults `make chaos-memory` brings about, from SEED.
 MEMORY_FAULTS ?= 300
+# How long `make soak` runs, and how many callers make quick calls in it.
+SOAK ?= 1h
+CALLERS ?= 16
 # The memory of all sessions in `make bench-bucket`.
 MIB ?= 2048
 # The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are durable, ids, packs, ray and models.
@@ -198,6 +201,11 @@ chaos-memory: need-go setup ## MEMORY_FAULTS faults from SEED on the memory of s
 	@mkdir -p out
 	SNAKEPIT_TEST_ROUNDS=$(MEMORY_FAULTS) SNAKEPIT_TEST_SEED=$(if $(filter 0,$(SEED)),$$((RANDOM + 1)),$(SEED)) \
 	  go test -v -count=1 -tags integration -timeout 0 -artifacts -outputdir $(abspath out) -run '^TestMemoryKeeps' ./integration/failover
+
+.PHONY: soak
+soak: export SNAKEPIT_TEST_PROGRAM := $(abspath bin/snakepit)
+soak: need-go build dev ## Three nodes under CALLERS callers for the time SOAK: no call is lost, and memory, descriptors and disk level off
+	SNAKEPIT_TEST_SOAK=$(SOAK) SNAKEPIT_TEST_CALLERS=$(CALLERS) go test -v -count=1 -tags integration -timeout 0 -run '^TestSoakLosesNoCall' ./integration
 
 .PHONY: bench-bucket
 bench-bucket: need-go dev $(BIN)/rclone ## Back up MIB of sessions to a bucket, delete all disks and restore; needs 4 times that on disk
