@@ -123,7 +123,7 @@ func (t *Table) closeAlone(ctx context.Context, s *Entry) error {
 		turn.Pass()
 		return err
 	}
-	t.engine.NotifyClosed(s.closeNotice(hasEnded), func() {
+	t.engine.NotifyClosed(s.closeNotice(), func() {
 		dropState()
 		s.end()
 		t.remove(s)

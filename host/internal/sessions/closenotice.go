@@ -54,12 +54,12 @@ func (n *CloseNotice) Hook() (Hook, error) {
 	return Hook{Name: driver.HookClose, Session: n.Session, Epoch: n.epoch, Local: n.local, Payload: payload}, err
 }
 
-// closeNotice returns the notice for the session's home, or nil when there's nothing to
+// closeNotice returns the notice of the session's end for its home, or nil when there's nothing to
 // tell because the session has no home here, or its home never ran the open or restore hook.
-func (s *Entry) closeNotice(moved bool) *CloseNotice {
+func (s *Entry) closeNotice() *CloseNotice {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.closeNoticeLocked(moved)
+	return s.closeNoticeLocked(hasEnded)
 }
 
 // closeNoticeLocked is closeNotice for a caller that holds the session's mutex.
@@ -78,7 +78,7 @@ func (s *Entry) closeNoticeLocked(moved bool) *CloseNotice {
 // keepState keeps the state of a session that is about to end for its close hook, until drop is
 // called.
 func (t *Table) keepState(ctx context.Context, s *Entry) (drop func()) {
-	n := s.closeNotice(hasEnded)
+	n := s.closeNotice()
 	if t.ended == nil || !n.Due() {
 		return func() {}
 	}

@@ -47,7 +47,7 @@ func (s *Entry) leave() {
 	}
 }
 
-// The values for the parameter moved of Disown and closeNotice.
+// The values for the parameter moved of Disown and closeNoticeLocked.
 const (
 	hasMoved = true
 	hasEnded = false

@@ -97,7 +97,7 @@ func (t *Table) endExpired(ctx context.Context, s *Entry, x *expiry) {
 		hook, giveUp := context.WithCancel(context.WithoutCancel(ctx))
 		x.giveUp = giveUp
 		close(x.answered)
-		t.engine.NotifyExpired(hook, s.closeNotice(hasEnded), func() {
+		t.engine.NotifyExpired(hook, s.closeNotice(), func() {
 			dropState()
 			s.end()
 			t.remove(s)

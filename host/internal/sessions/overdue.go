@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/overdue"
 )
 
@@ -18,29 +19,37 @@ const (
 // overdueSessions are the entries whose time to live has passed, and that haven't left the table yet. They don't
 // count against its limit. Each entry finds that out by a timer of its own, so nothing scans the table.
 type overdueSessions struct {
-	count   atomic.Int64
-	isOver  atomic.Bool   // Sweep has ended, so no timer is set any more
-	arrived chan struct{} // capacity 1: found has entries
-
-	mu    sync.Mutex // guards found; no call takes it
-	found []*Entry   // Sweep has yet to take them
+	count    atomic.Int64
+	isOver   atomic.Bool // Sweep has ended, so no timer is set any more
+	entries  *inbox[*Entry]
+	poolless *inbox[driver.SessionID] // have no entry yet
 }
 
-func (o *overdueSessions) add(s *Entry) {
-	o.mu.Lock()
-	o.found = append(o.found, s)
-	o.mu.Unlock()
+// inbox takes what timers have found to Sweep. It never blocks.
+type inbox[T any] struct {
+	arrived chan struct{} // capacity 1: take has something
+
+	mu    sync.Mutex // guards found; no call takes it
+	found []T
+}
+
+func newInbox[T any]() *inbox[T] { return &inbox[T]{arrived: make(chan struct{}, 1)} }
+
+func (in *inbox[T]) add(one T) {
+	in.mu.Lock()
+	in.found = append(in.found, one)
+	in.mu.Unlock()
 	select {
-	case o.arrived <- struct{}{}:
+	case in.arrived <- struct{}{}:
 	default:
 	}
 }
 
-func (o *overdueSessions) take() []*Entry {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	found := o.found
-	o.found = nil
+func (in *inbox[T]) take() []T {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	found := in.found
+	in.found = nil
 	return found
 }
 
@@ -114,7 +123,7 @@ func (s *Entry) checkOverdue() {
 	}
 	s.mu.Unlock()
 	if isOverdue {
-		s.table.overdue.add(s)
+		s.table.overdue.entries.add(s)
 	}
 }
 

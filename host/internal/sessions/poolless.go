@@ -2,6 +2,7 @@ package sessions
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -12,7 +13,7 @@ import (
 // notePoolless begins the time to live of a session whose pool this host lacks. Such a session has no
 // entry, since no call can use it.
 func (t *Table) notePoolless(record driver.Session) {
-	if _, isNoted := t.poolless.Load(record.ID); !isNoted && record.TTL > 0 {
+	if record.TTL > 0 {
 		t.expirePoollessAfter(record.ID, record.TTL)
 	}
 }
@@ -24,24 +25,21 @@ func (t *Table) forgetPoolless(id driver.SessionID) {
 	}
 }
 
-// expirePoollessAfter passes such a session to the sweep after a time.
+// expirePoollessAfter passes such a session to Sweep after a time.
 func (t *Table) expirePoollessAfter(id driver.SessionID, wait time.Duration) {
-	if t.overdue.isOver.Load() {
+	timer := time.AfterFunc(math.MaxInt64, func() { t.overdue.poolless.add(id) }) // It's stored before it may fire.
+	if _, isNoted := t.poolless.LoadOrStore(id, timer); isNoted || t.overdue.isOver.Load() {
+		timer.Stop()
 		return
 	}
-	stored := make(chan struct{})
-	defer close(stored)
-	timer := time.AfterFunc(wait, func() {
-		<-stored
-		t.poolless.Delete(id)
-		ctx, cancel := context.WithTimeout(context.Background(), recheckMost)
-		defer cancel()
-		if !t.addAsExpired(ctx, id) {
-			t.expirePoollessAfter(id, max(min(wait, recheckMost), recheckLeast))
-		}
-	})
-	if _, isNoted := t.poolless.LoadOrStore(id, timer); isNoted {
-		timer.Stop()
+	timer.Reset(wait)
+}
+
+// expirePoolless is Sweep's part of that.
+func (t *Table) expirePoolless(ctx context.Context, id driver.SessionID) {
+	const retryAfter = 10 * time.Second
+	if _, isNoted := t.poolless.LoadAndDelete(id); isNoted && !t.addAsExpired(ctx, id) {
+		t.expirePoollessAfter(id, retryAfter)
 	}
 }
 

@@ -22,9 +22,13 @@ func (t *Table) Sweep(ctx context.Context, _ time.Duration) {
 	defer purge.Stop()
 	for {
 		select {
-		case <-t.overdue.arrived:
-			for _, s := range t.overdue.take() {
+		case <-t.overdue.entries.arrived:
+			for _, s := range t.overdue.entries.take() {
 				w.add(ctx, s)
+			}
+		case <-t.overdue.poolless.arrived:
+			for _, id := range t.overdue.poolless.take() {
+				t.expirePoolless(ctx, id)
 			}
 		case now := <-purge.C:
 			t.saved.purge(now)
@@ -60,7 +64,7 @@ func bottleneckOf(s *Entry) bottleneck {
 	if s.needsLastWake() {
 		return bottleneck{wakes: s.pool}
 	}
-	if n := s.closeNotice(hasEnded); n.Due() {
+	if n := s.closeNotice(); n.Due() {
 		return bottleneck{home: n.Home}
 	}
 	return bottleneck{}

@@ -92,7 +92,7 @@ func newTable(e Engine, cfg Config) *Table {
 	t := &Table{
 		engine: e, registry: cfg.Registry, can: cfg.RegistryCan, owners: cfg.Owners, log: cfg.Log,
 		saved: newSavedStore(cfg.MaxSaved, cfg.MaxSessions), max: int64(cfg.MaxSessions),
-		isServing: func() bool { return true }, overdue: overdueSessions{arrived: make(chan struct{}, 1)},
+		isServing: func() bool { return true }, overdue: overdueSessions{entries: newInbox[*Entry](), poolless: newInbox[driver.SessionID]()},
 	}
 	t.lease.Store(newLeaseTerm())
 	t.LeaseEnded() // a node may begin without a lease
