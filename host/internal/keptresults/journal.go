@@ -30,6 +30,7 @@ type Journal struct {
 
 	mu     sync.Mutex // guards all below, and is held while the file is written
 	file   *os.File   // nil: the next result begins a file
+	wrote  time.Time  // when that file was written last
 	failed bool       // nothing is written until the next rotation
 }
 
@@ -94,7 +95,11 @@ func (j *Journal) Run(ctx context.Context) {
 func (j *Journal) closeFile(isLast bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	_ = j.file.Close() // it may be nil, and add has reported failed writes
+	if j.file != nil {
+		_ = j.file.Close() // add has reported failed writes
+		// removeExpired compares the file's time with this host's clock, and the file system may have another.
+		_ = os.Chtimes(j.file.Name(), time.Time{}, j.wrote)
+	}
 	j.file, j.failed = nil, isLast
 }
 
@@ -135,6 +140,7 @@ func (j *Journal) write(b []byte) (err error) {
 			return err
 		}
 	}
+	j.wrote = time.Now()
 	_, err = j.file.Write(b)
 	return err
 }
