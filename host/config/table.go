@@ -306,7 +306,7 @@ func sessionKnobs() []Knob {
 		},
 		{
 			Name: "max_sessions", Aliases: []Alias{{"session_max_sessions", Own}}, Kind: Int, Default: "10000", Min: "1", Max: "1000000", Words: []Word{{"unlimited", 1_000_000}, {"infinity", 1_000_000}}, Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How many sessions may be open. A call that would open another fails with session_quota.",
+			Text: "How many sessions may be open, not counting expired ones. A call that would open another fails with session_quota.",
 			slot: in(func(s *Settings) *int { return &s.MaxSessions }),
 		},
 	}
