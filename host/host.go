@@ -210,7 +210,7 @@ func (h *Host) drain(ctx context.Context) {
 	}
 	end := time.Now().Add(timeout)
 	areOver := h.sessions.AwaitCallsUnlessStuck(ctx, timeout, h.whenCallsAreLeft()) //nolint:contextcheck // the save hooks have a time of their own
-	if !areOver && (pool.IsDone(h.life.CallsLeft()) || h.LeaveOverdueCalls()) { //nolint:contextcheck // the save hooks have a time of their own
+	if !areOver && (pool.IsDone(h.life.CallsLeft()) || h.LeaveOverdueCalls()) {     //nolint:contextcheck // the save hooks have a time of their own
 		return
 	}
 	if !areOver {
