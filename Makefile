@@ -109,13 +109,13 @@ include packaging/dist.mk packaging/install.mk
 
 include integration/tests.mk
 
-# Unless PARTS names others, `make bench` measures calls. It measures more of them than the check does.
-BENCH_PARTS = $(if $(filter file,$(origin PARTS)),calls,$(PARTS))
+# Unless PARTS names others, `make bench` measures calls and the mixed load. It measures more calls than the check does.
+BENCH_PARTS = $(if $(filter file,$(origin PARTS)),calls mixed,$(PARTS))
 # The manual's tables of calls have Ray, so a run without it leaves them as they are.
 WRITTEN_PARTS = $(patsubst calls,$(if $(RAY),calls ray) $(if $(ETCD),durable),$(BENCH_PARTS))
 
 .PHONY: bench compare-calls
-bench: need-go ## Measure calls beside gRPC and others, and draw out/bench.png; RAY=1, ETCD=1 or other PARTS rewrite docs/performance.md
+bench: need-go ## Measure calls beside gRPC and others, draw out/bench.png, and write docs/performance.md; its calls need RAY=1 or ETCD=1; PARTS picks parts
 	@mkdir -p out
 	@$(in_turn) $(subst measure-calls,compare-calls,$(addprefix measure-,$(BENCH_PARTS))) | tee out/figures.txt | grep -v '^BenchmarkCalls[[:space:]]'
 	go run ./integration/internal/figures -write docs/performance.md $(WRITTEN_PARTS) <out/figures.txt

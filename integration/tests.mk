@@ -18,7 +18,7 @@ CALLERS ?= 16
 # The memory of all sessions in `make bench-bucket`.
 MIB ?= 2048
 # The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are durable, ids, packs, ray and models.
-PARTS ?= calls workers memory interpreter $(if $(filter 0,$(shell id -u)),failover)
+PARTS ?= calls mixed workers memory interpreter $(if $(filter 0,$(shell id -u)),failover)
 
 # By default each program with the race detector sleeps for a second at its end.
 TESTRUN = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun
@@ -221,9 +221,12 @@ bench-check: need-go ## Fail when a figure of the manual is beyond its limit; PA
 # measure BENCHMARKS,ROUNDS,FOLDER runs benchmarks of a folder of integration/.
 measure = go test -tags integration,models -timeout 60m -run '^$$' -bench '^Benchmark$(1)' -benchtime $(2)x ./integration/$(3)
 
-.PHONY: measure-calls measure-workers measure-memory measure-interpreter measure-failover measure-durable measure-ids measure-packs measure-ray measure-models
+.PHONY: measure-calls measure-mixed measure-workers measure-memory measure-interpreter measure-failover measure-durable measure-ids measure-packs measure-ray measure-models
 measure-calls: build $(BENCH_VENV)/.ready
 	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check
+
+measure-mixed: build dev
+	go run ./integration/bench --python $(VENV)/bin/python --mixed
 
 measure-workers: build dev
 	$(call measure,Workers,1,hostbench)

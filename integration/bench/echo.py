@@ -1,5 +1,6 @@
 """The adapter that the benchmark calls."""
 
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -64,3 +65,23 @@ def size(data: Any) -> int:
 def repeat(data: bytes, times: int) -> Iterator[bytes]:
     for _ in range(times):
         yield data
+
+
+@tool
+def sleep(ctx: Context, seconds: float) -> None:
+    time.sleep(seconds)
+    _count_in_memory(ctx)
+
+
+@tool
+def compute(ctx: Context, seconds: float) -> None:
+    """Goes by the clock, so that the workers are as busy on a slow machine as on a fast one."""
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        sum(range(1000))
+    _count_in_memory(ctx)
+
+
+def _count_in_memory(ctx: Context) -> None:
+    if ctx.session is not None:
+        ctx.session.memory["calls"] = ctx.session.memory.get("calls", 0) + 1

@@ -39,7 +39,7 @@ type options struct {
 	set                                 []string
 	rounds                              int
 	each                                time.Duration
-	check, metrics, ray                 bool
+	check, metrics, ray, mixed          bool
 }
 
 func main() {
@@ -60,6 +60,7 @@ func main() {
 	pflag.BoolVar(&o.check, "check", false, "measure only what has a limit, and print it as go test -bench does")
 	pflag.BoolVar(&o.metrics, "metrics", false, "print the figures as go test -bench does too")
 	pflag.BoolVar(&o.ray, "ray", false, "measure Ray too")
+	pflag.BoolVar(&o.mixed, "mixed", false, "measure only quick calls beside long ones, and print that as go test -bench does")
 	pflag.StringVar(&o.etcd, "etcd", "", "measure durable calls too, beside this `PROGRAM`")
 	pflag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -89,6 +90,9 @@ func run(ctx context.Context, o options) error {
 	// The SDK is installed in place, so only an import compiles it. pip has compiled its peers.
 	if err := os.Unsetenv("PYTHONDONTWRITEBYTECODE"); err != nil {
 		return err
+	}
+	if o.mixed {
+		return measureMixed(ctx, o)
 	}
 	r, err := newReport(o)
 	if err != nil {

@@ -50,7 +50,7 @@ func newReport(o options) (*report, error) {
 	r := &report{}
 	for _, w := range workloads() {
 		for _, s := range w.systems {
-			if o.selects(rowName{w.Name, s}, only) && (w.stage < durableStage || o.etcd != "") {
+			if o.selects(rowName{w.Name, s}, only) && o.runs(w.stage) {
 				r.Rows = append(r.Rows, &row{workload: w, System: s})
 			}
 		}
@@ -59,6 +59,14 @@ func newReport(o options) (*report, error) {
 		return nil, fmt.Errorf("no WORKLOAD/SYSTEM and no ratio/NAME matches %q", o.only)
 	}
 	return r, nil
+}
+
+// runs reports whether a stage may be measured. The comparison with the previous release must be asked for.
+func (o options) runs(s stage) bool {
+	if s == previousStage {
+		return strings.HasPrefix(o.only, "ratio/previous")
+	}
+	return s < durableStage || o.etcd != ""
 }
 
 // selects reports whether a row is measured: for itself, or as a side of a ratio.

@@ -108,8 +108,17 @@ func (s *systems) startTCPClient(ctx context.Context, w workload) (system, error
 	return callsOf(sp), err
 }
 
-// startCluster forms a cluster with join tokens, and calls it with a client of all nodes.
+// startCluster calls a new cluster with a client of all nodes.
 func (s *systems) startCluster(ctx context.Context, w workload) (system, error) {
+	hosts, err := s.formCluster(ctx, w)
+	if err != nil {
+		return nil, err
+	}
+	return s.callsOfCluster(ctx, hosts)
+}
+
+// formCluster forms a cluster with join tokens.
+func (s *systems) formCluster(ctx context.Context, w workload) ([]*servedHost, error) {
 	// The nodes are stopped together. One by one, they would hand their sessions to each other.
 	ctx, stop := context.WithCancel(ctx)
 	defer func() { s.closers = append(s.closers, func() error { stop(); return nil }) }()
@@ -129,23 +138,26 @@ func (s *systems) startCluster(ctx context.Context, w workload) (system, error) 
 		}
 		hosts = append(hosts, h)
 	}
-	if err := founder.awaitVoters(ctx); err != nil {
-		return nil, err
+	return hosts, founder.awaitVoters(ctx)
+}
+
+func addressesOf(hosts []*servedHost) (addresses []string) {
+	for _, h := range hosts {
+		addresses = append(addresses, h.Address)
 	}
-	return s.callsOfCluster(ctx, hosts)
+	return addresses
 }
 
 func (s *systems) callsOfCluster(ctx context.Context, hosts []*servedHost) (system, error) {
-	var addresses []string
 	var pids []int
 	for _, h := range hosts {
 		workers, err := h.workerPIDs(ctx)
 		if err != nil {
 			return nil, err
 		}
-		addresses, pids = append(addresses, h.Address), slices.Concat(pids, workers, []int{h.pid})
+		pids = slices.Concat(pids, workers, []int{h.pid})
 	}
-	sp, err := s.dial(ctx, addresses...)
+	sp, err := s.dial(ctx, addressesOf(hosts)...)
 	return withOwnCPU(callsOf(sp), pids), err
 }
 

@@ -27,6 +27,9 @@ func newSessionVisits(sp snakepit.Caller, w workload) *sessionVisits {
 	if w.counts {
 		prefix = "count-"
 	}
+	if w.remembers {
+		prefix = "memory-"
+	}
 	for i := range w.sessions {
 		v.ids = append(v.ids, fmt.Sprint(prefix, i))
 	}
@@ -63,6 +66,10 @@ func (v *sessionVisits) call(ctx context.Context, session int) (int, error) {
 	in := snakepit.Session(v.ids[session])
 	if v.w.durable != "" {
 		return callDurably(ctx, v.sp, v.w, in)
+	}
+	if v.w.remembers {
+		got, err := snakepit.Call[string](ctx, v.sp, "keep", arguments{v.w.newText()}, in)
+		return len(got), err
 	}
 	if !v.w.counts {
 		got, err := snakepit.Call[[]byte](ctx, v.sp, "echo", arguments{v.value}, in)

@@ -75,9 +75,13 @@ func (s *systems) start(ctx context.Context, name string, w workload) (system, e
 	case overHTTP:
 		return s.startHTTP(ctx, w)
 	case releaseEmbedded:
-		return s.startRelease(ctx, embedded)
+		return s.startRelease(ctx, early, embedded)
 	case releaseCluster:
-		return s.startRelease(ctx, cluster)
+		return s.startRelease(ctx, early, cluster)
+	case previousEmbedded:
+		return s.startRelease(ctx, previous, embedded)
+	case previousClient:
+		return s.startRelease(ctx, previous, client)
 	case framed:
 		return s.startFramed(ctx)
 	case grpcUnary, grpcOverTCP, grpcBidi:

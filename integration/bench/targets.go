@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // rowName names one workload on one system.
 type rowName struct{ workload, system string }
@@ -28,7 +31,7 @@ type target struct {
 }
 
 func targets() []target {
-	return append([]target{
+	return slices.Concat([]target{
 		{"small", latency, rowName{small, embedded}, rowName{small, grpcUnary}},
 		{"small-client", latency, rowName{small, client}, rowName{small, grpcUnary}},
 		{"small-framed", latency, rowName{small, embedded}, rowName{small, framed}},
@@ -54,7 +57,7 @@ func targets() []target {
 		{"scale-sessions", cpu, rowName{manySessions, embedded}, rowName{fewSessions, embedded}},
 		{"scale-sessions-client", cpu, rowName{manySessions, client}, rowName{fewSessions, client}},
 		{"cold", latency, rowName{cold, command}, rowName{cold, bareImport}},
-	}, durableTargets()...)
+	}, previousTargets(), durableTargets())
 }
 
 // String says what is compared, and names a shared workload or system once.

@@ -1,26 +1,30 @@
 package main
 
+import "slices"
+
 // The systems.
 const (
-	embedded        = "embedded"
-	unobserved      = "embedded, no telemetry"
-	inPlace         = "embedded, in place"
-	client          = "client"
-	tcpClient       = "client over TCP"
-	cluster         = "cluster"
-	overHTTP        = "HTTP"
-	releaseEmbedded = "e02d026 embedded"
-	releaseCluster  = "e02d026 cluster"
-	framed          = "framed socket"
-	grpcUnary       = "gRPC unary"
-	grpcOverTCP     = "gRPC unary over TCP"
-	grpcBidi        = "gRPC bidi"
-	fastAPI         = "FastAPI"
-	processPool     = "ProcessPoolExecutor"
-	ray             = "Ray"
-	etcd            = "etcd"
-	command         = "snakepit call"
-	bareImport      = "import of grpc and msgspec"
+	embedded         = "embedded"
+	unobserved       = "embedded, no telemetry"
+	inPlace          = "embedded, in place"
+	client           = "client"
+	tcpClient        = "client over TCP"
+	cluster          = "cluster"
+	overHTTP         = "HTTP"
+	releaseEmbedded  = "e02d026 embedded"
+	releaseCluster   = "e02d026 cluster"
+	previousEmbedded = "0c47ac9 embedded"
+	previousClient   = "0c47ac9 client"
+	framed           = "framed socket"
+	grpcUnary        = "gRPC unary"
+	grpcOverTCP      = "gRPC unary over TCP"
+	grpcBidi         = "gRPC bidi"
+	fastAPI          = "FastAPI"
+	processPool      = "ProcessPoolExecutor"
+	ray              = "Ray"
+	etcd             = "etcd"
+	command          = "snakepit call"
+	bareImport       = "import of grpc and msgspec"
 )
 
 // The workloads that have targets.
@@ -49,6 +53,7 @@ type stage int
 
 const (
 	callStage stage = iota
+	previousStage
 	stateStage
 	httpStage
 	scaleStage
@@ -72,21 +77,22 @@ func (s stage) stretch() int {
 
 // workload is what is sent, and sent back.
 type workload struct {
-	Name     string `json:"name"`
-	Size     int    `json:"size"` // in bytes
-	Callers  int    `json:"callers"`
-	Array    bool   `json:"array"` // of float64, instead of bytes
-	chunks   int    // it comes back so many times, as a stream
-	sessions int    // each caller has an equal share of them, and calls them in turn
-	async    bool   // the tool is an async def
-	counts   bool   // nothing is sent: the tool increments a counter in its session's state
-	durable  string // the tool, which gets a new text in each call; without sessions, each call has an id
-	put      bool   // it's placed once, and only its length comes back
-	inPlace  bool   // the tool reads its arguments in place, and the caller its result
-	slots    int    // of each worker; zero: the default
-	apart    bool   // it has hosts of its own, each in a process of its own, whose memory is measured
-	stage    stage
-	systems  []string
+	Name      string `json:"name"`
+	Size      int    `json:"size"` // in bytes
+	Callers   int    `json:"callers"`
+	Array     bool   `json:"array"` // of float64, instead of bytes
+	chunks    int    // it comes back so many times, as a stream
+	sessions  int    // each caller has an equal share of them, and calls them in turn
+	async     bool   // the tool is an async def
+	counts    bool   // nothing is sent: the tool increments a counter in its session's state
+	remembers bool   // the tool keeps a new text in its session's memory
+	durable   string // the tool, which gets a new text in each call; without sessions, each call has an id
+	put       bool   // it's placed once, and only its length comes back
+	inPlace   bool   // the tool reads its arguments in place, and the caller its result
+	slots     int    // of each worker; zero: the default
+	apart     bool   // it has hosts of its own, each in a process of its own, whose memory is measured
+	stage     stage
+	systems   []string
 }
 
 // workloads are in the order of their turns. The two sides of a ratio are close to each other.
@@ -94,7 +100,7 @@ func workloads() []workload {
 	all := []string{embedded, client, framed, grpcUnary, grpcBidi, processPool, ray}
 	large := []string{embedded, client, framed, grpcUnary, processPool, ray}
 	ours := []string{embedded, client}
-	return append([]workload{
+	return slices.Concat([]workload{
 		{Name: small, Size: 100, Callers: 1, systems: all},
 		{Name: "100 B, async", Size: 100, Callers: 1, async: true, systems: []string{embedded}},
 		{Name: "100 B, async, 8 slots, 64 callers", Size: 100, Callers: 64, async: true, slots: 8, systems: []string{embedded}},
@@ -116,5 +122,5 @@ func workloads() []workload {
 		{Name: fewSessions, Size: 100, Callers: 64, sessions: 1000, apart: true, stage: scaleStage, systems: ours},
 		{Name: manySessions, Size: 100, Callers: 64, sessions: 10000, apart: true, stage: scaleStage, systems: ours},
 		{Name: cold, Callers: 1, stage: coldStage, systems: []string{command, bareImport}},
-	}, durableWorkloads()...)
+	}, previousWorkloads(), durableWorkloads())
 }
