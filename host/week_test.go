@@ -1,0 +1,228 @@
+package host_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/memorystore"
+	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	day       = 24 * time.Hour
+	resultTTL = 10 * time.Minute // the default
+	// regulars are the users that call all week, so that no table is ever empty.
+	regulars = 4
+	// Of so many users, one has a memory, and one makes a call that fails.
+	oneIn = 20
+)
+
+// TestWeekOfAServiceRefusesNoCallAndLeavesNothingBehind fills half of the limits on sessions, ids and checkpoints, day
+// after day. SNAKEPIT_TEST_SESSIONS is max_sessions, and the load follows it. With 10000 that is the default knob.
+func TestWeekOfAServiceRefusesNoCallAndLeavesNothingBehind(t *testing.T) {
+	slow.LeanBuild(t)
+	maxSessions, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_SESSIONS"))
+	if err != nil {
+		maxSessions = 200
+	}
+	// One goroutine runs at a time anyway, and a small heap would be collected all the time.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(1000))
+	for _, ttl := range []time.Duration{time.Hour, time.Hour / 10} {
+		t.Run(fmt.Sprint("session_ttl ", ttl), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWeek(t, maxSessions, ttl)
+				defer w.end()
+				w.live(1)
+				second := w.live(2)
+				for number := 3; number <= 7 && !t.Failed(); number++ {
+					w.wantNoGrowth(second, w.live(number))
+				}
+			})
+		})
+	}
+}
+
+// week is a host with a real store of checkpoints and a real journal of results, and its users.
+type week struct {
+	*rig
+
+	workers     *storingLauncher
+	dir         string
+	maxSessions int
+	ttl, gap    time.Duration // gap is the time between two new users
+	calls       atomic.Int64
+	end         func()
+}
+
+func newWeek(t *testing.T, maxSessions int, ttl time.Duration) *week {
+	t.Helper()
+	w := &week{workers: newStoringLauncher(), dir: t.TempDir(), maxSessions: maxSessions, ttl: ttl, gap: 2 * ttl / time.Duration(maxSessions)}
+	registry, command := checkpoint.NewLocal(maxSessions), host.Command{Path: "fake", Adapter: "fake.py"}
+	h, err := host.New(host.Config{
+		Launcher: w.workers, Registry: registry, SessionTTL: ttl, MaxSessions: maxSessions,
+		MaxCallIDs: 2 * (int(resultTTL/w.gap) + regulars*int(resultTTL/time.Minute)),
+		Pools:      []host.PoolConfig{{Name: "async", Command: command}, {Name: "sync", Command: command, Memory: checkpoint.Settings{Sync: true}}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const checkpointSize = 2 * 4096
+	store := memorystore.New(memorystore.Config{
+		Dir: filepath.Join(w.dir, "memory"), Listener: w.workers.store, Registry: registry.Memories(),
+		Limit: int64(maxSessions/oneIn+2*regulars) * checkpointSize,
+	})
+	h.UseMemoryStore(store)
+	journal := h.KeptResults().OpenJournal(filepath.Join(w.dir, "results"), resultTTL, hclog.NewNullLogger())
+	w.rig = &rig{T: t, Host: h}
+
+	var engine, disks sync.WaitGroup
+	serving, stop := context.WithCancel(t.Context())
+	storing, stopDisks := context.WithCancel(t.Context())
+	disks.Go(func() { store.Run(storing) })
+	disks.Go(func() { journal.Run(storing) })
+	engine.Go(func() { w.check("Run", h.Run(serving), "") })
+	w.end = func() {
+		stop()
+		engine.Wait()
+		stopDisks()
+		disks.Wait()
+	}
+	w.ready()
+	return w
+}
+
+// live takes one day, and returns its census. That is taken at night, when only the regulars are left, since by day each
+// size depends on the moment.
+func (w *week) live(number int) census {
+	night, began := 2*w.ttl+2*resultTTL, time.Now()
+	var users sync.WaitGroup
+	for i := range regulars {
+		users.Go(func() { w.callAllDay(number, i) })
+	}
+	users.Go(w.reloadAndCrash)
+	for i := 0; time.Since(began) < day-night && !w.Failed(); i++ {
+		users.Go(func() { w.visit(fmt.Sprintf("user-%d-%d", number, i), i) })
+		time.Sleep(w.gap)
+	}
+	open := w.Status().Sessions
+	if share := 100 * (open - regulars) / w.maxSessions; share < 45 || share > 55 {
+		w.Errorf("day %d: %d of %d sessions are open in the evening", number, open, w.maxSessions)
+	}
+	users.Wait()
+
+	c := takeCensus(w.T, w.dir, w.Host)
+	w.workers.count(c)
+	var memory runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&memory)
+	c["KiB of heap"] = int(memory.HeapAlloc >> 10)
+	w.Logf("day %d: %d calls so far, %d sessions in the evening; at night %d goroutines, %d KiB of heap, and %d tables and folders",
+		number, w.calls.Load(), open, c["goroutines"], c["KiB of heap"], len(c))
+	return c
+}
+
+// visit is all that one user does. Some come back, when a memory has slept if the TTL allows that, and few close their session.
+func (w *week) visit(name string, i int) {
+	r := host.Request{Pool: []string{"async", "sync"}[i/oneIn%2], Tool: "echo", Session: host.SessionID(name), Payload: []byte(name)}
+	if i%oneIn == 0 {
+		r.Tool = "remember"
+	}
+	named := r
+	named.CallID, named.Named = name, true
+	w.call(named, name)
+	switch i % oneIn {
+	case 1:
+		w.failOnce(r, i/oneIn)
+	case 2:
+		w.call(named, name) // It's answered from the kept result.
+	case 3:
+		w.check(name, w.CloseSession(w.Context(), r.Session), "")
+	}
+	if i%7 == 0 && i%oneIn != 3 {
+		time.Sleep(w.ttl / 3)
+		r.MustExist = true
+		w.call(r, map[string]string{"echo": name, "remember": name + name}[r.Tool])
+	}
+}
+
+// failOnce makes a call that fails in the nth way.
+func (w *week) failOnce(r host.Request, n int) {
+	ctx, cancel := context.WithTimeout(w.Context(), 10*time.Millisecond)
+	defer cancel()
+	tools := []string{"fail", "short", "missing-" + string(r.Session)}
+	reasons := []errdefs.Reason{errdefs.PythonException, errdefs.Deadline, errdefs.ToolNotFound}
+	r.Tool = tools[n%len(tools)]
+	_, err := w.do(ctx, r)
+	w.check(r.Tool, err, reasons[n%len(tools)])
+}
+
+// callAllDay makes a call with an id each minute, in a session that lasts all week. Each hour its memory changes.
+func (w *week) callAllDay(number, regular int) {
+	r := host.Request{Pool: "async", Session: host.SessionID(fmt.Sprint("regular-", regular)), Named: true}
+	for minute := range int(day / time.Minute) {
+		r.Tool, r.Payload, r.CallID = "echo", nil, fmt.Sprintf("%s-%d-%d", r.Session, number, minute)
+		if minute%60 == 0 {
+			r.Tool, r.Payload = "note", fmt.Appendf(nil, "%s %d %04d", r.Session, number, minute)
+		}
+		w.call(r, string(r.Payload))
+		time.Sleep(time.Minute)
+	}
+}
+
+func (w *week) reloadAndCrash() {
+	time.Sleep(day/2 + 30*time.Second)
+	w.check("reload", w.Reload(w.Context(), "", host.ReloadOptions{}), "")
+	time.Sleep(day/4 + w.gap/2)
+	_, err := w.do(w.Context(), host.Request{Pool: "sync", Tool: "crash"})
+	w.check("crash", err, errdefs.WorkerCrashed)
+}
+
+func (w *week) call(r host.Request, want string) {
+	w.calls.Add(1)
+	got, err := w.do(w.Context(), r)
+	if err != nil || string(got) != want {
+		w.Errorf("%s: %s of %s has given %q, %v; want %q", time.Now().Format(time.DateTime), r.Tool, r.Session, got, err, want)
+	}
+}
+
+// check wants an error with a reason; empty: no error.
+func (w *week) check(what string, err error, want errdefs.Reason) {
+	if (err == nil) != (want == "") || err != nil && errdefs.ReasonOf(err) != want {
+		w.Errorf("%s: %s has ended with %v, want %q", time.Now().Format(time.DateTime), what, err, want)
+	}
+}
+
+func (w *week) wantNoGrowth(second, last census) {
+	// The heap stands for what no census finds, such as timers and closures. It also has the fake workers of all days,
+	// and the runtime's spare goroutines. A queue keeps a spare part for each flow of its busiest moment.
+	noise := census{"KiB of heap": 1024, "fairqueue.Queue.spare": 8}
+	keptLonger := census{"pool.events.kept": 2 * 64} // Each pool keeps its last events, whatever their age.
+	for _, name := range slices.Sorted(maps.Keys(last)) {
+		if last[name] > max(second[name]+noise[name], keptLonger[name]) {
+			w.Errorf("%s: %d on the second day, and now %d", name, second[name], last[name])
+		}
+	}
+	for _, name := range []string{"sessions.Table.byID", "keptresults.Store.rows", "memorystore.index.manifests", "files in /results", "files in /memory/manifests"} {
+		if last[name] == 0 {
+			w.Errorf("the census has missed %s: %v", name, last)
+		}
+	}
+}
