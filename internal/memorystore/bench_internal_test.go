@@ -134,11 +134,13 @@ func (r *rig) saveDuringCollection(b *testing.B) {
 		_ = r.collect(b.Context()) // The tests look at its errors.
 	})
 	var slowest time.Duration
+	pace := time.NewTicker(2 * time.Millisecond)
+	defer pace.Stop()
 	for i := 0; !isClosed(over); i++ {
 		asked := time.Now()
 		r.save("ann", dict(fmt.Sprint("new", i)))
 		slowest = max(slowest, time.Since(asked))
-		time.Sleep(time.Millisecond)
+		<-pace.C
 	}
 	b.ReportMetric(time.Since(began).Seconds(), "s/removal")
 	b.ReportMetric(slowest.Seconds()*1000, "ms/slowest-checkpoint")
