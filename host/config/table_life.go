@@ -165,7 +165,7 @@ func hostKnobs() []Knob {
 		},
 		{
 			Name: "orphan_grace", Kind: Duration, Default: "10s", Min: "0s", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How long workers keep their memory and wait for a new host after their host has crashed. After that they are killed. With 0, they end together with their host. This needs a data directory.",
+			Text: "How long workers keep their memory and wait for a new host after their host has crashed or detached. After that they are killed. With 0, they end together with their host. This needs a data directory.",
 			slot: in(func(s *Settings) *time.Duration { return &s.OrphanGrace }),
 		},
 		{
