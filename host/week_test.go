@@ -212,8 +212,9 @@ func (w *week) check(what string, err error, want errdefs.Reason) {
 
 func (w *week) wantNoGrowth(second, last census) {
 	// The heap stands for what no census finds, such as timers and closures. It also has the fake workers of all days,
-	// and the runtime's spare goroutines. A queue keeps a spare part for each flow of its busiest moment.
-	noise := census{"KiB of heap": 1024, "fairqueue.Queue.spare": 8}
+	// and a Go map of constant length doubles its room once, after days of inserts and deletes.
+	// A queue keeps a spare part for each flow of its busiest moment.
+	noise := census{"KiB of heap": 1024 + w.maxSessions/4, "fairqueue.Queue.spare": 8}
 	keptLonger := census{"pool.events.kept": 2 * 64} // Each pool keeps its last events, whatever their age.
 	for _, name := range slices.Sorted(maps.Keys(last)) {
 		if last[name] > max(second[name]+noise[name], keptLonger[name]) {
