@@ -209,11 +209,10 @@ func (h *Host) drain(ctx context.Context) {
 		timeout = h.cfg.LeaveWait
 	}
 	end := time.Now().Add(timeout)
-	areOver := h.sessions.AwaitCallsUnlessStuck(ctx, timeout, h.whenCallsAreLeft()) //nolint:contextcheck // the save hooks have a time of their own
-	if !areOver && (pool.IsDone(h.life.CallsLeft()) || h.LeaveOverdueCalls()) {     //nolint:contextcheck // the save hooks have a time of their own
-		return
-	}
-	if !areOver {
+	if !h.sessions.AwaitCallsUnlessStuck(ctx, timeout) {
+		if pool.IsDone(h.life.CallsLeft()) || h.LeaveOverdueCalls() { //nolint:contextcheck // the save hooks have a time of their own
+			return
+		}
 		h.log.Warn("calls are cut short", "calls", h.life.Inside(), "after", timeout)
 	} else if h.life.IsLeaving() {
 		h.sessions.EmptyEndingWorkers(ctx)

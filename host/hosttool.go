@@ -95,13 +95,16 @@ func (h *Host) noteTakenOver(ids ...string) {
 	})
 }
 
-// awaitOffer blocks while no node offers the tool, and the call that asks for it may wait.
+// awaitOffer blocks while no node offers the tool, and the call that asks for it may wait. It leaves the call half of
+// its time, since a tool may be able to go on without that host tool.
 func (h *Host) awaitOffer(ctx context.Context, inv driver.Invocation) {
 	if driver.IsReserved(inv.Tool) || toolhints.IsRelay(inv.Tool) { // No program offers these.
 		return
 	}
+	halfTime := time.Now().Add(time.Until(inv.Deadline) / 2)
 	for {
 		_, mayWait := h.takenOver.Load(inv.ID)
+		mayWait = mayWait && (inv.Deadline.IsZero() || time.Now().Before(halfTime))
 		if !mayWait || h.tools.Find(inv.Tool) != nil || len(h.catalog.Exposed(inv.Tool)) > 0 || !sleep.For(ctx, offerPoll) {
 			return
 		}

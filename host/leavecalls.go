@@ -74,13 +74,6 @@ func (h *Host) LeaveOverdueCalls() bool {
 	return true
 }
 
-// whenCallsAreLeft returns a LeaveCalls for a drain, which first lets short calls end. It leaves no call of a host
-// with an HTTP port: that port hasn't been handed on, so its callers couldn't ask the next host.
-func (h *Host) whenCallsAreLeft() func() bool {
-	began := time.Now()
-	return func() bool { return h.carrier == nil && time.Since(began) >= settledFor && h.LeaveCalls() }
-}
-
 func (h *Host) closeForNextHost() {
 	h.leaving.Do(func() {
 		h.resumables.Leave()

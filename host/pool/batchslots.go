@@ -45,8 +45,7 @@ func (m *Member) slotsLeft() int {
 // isBlocked reports whether a further call would wait in the worker. All batched calls may share one slot.
 func (m *Member) isBlocked() bool { return m.slotsLeft() <= min(m.batched, 1) }
 
-// mustPark reports whether a call that was just granted m has to stay in the pool. A job never does,
-// since only in a worker does it survive the host's death.
+// mustPark reports whether a call that was just granted m has to stay in the pool. A job or a hook never does.
 func (p *Pool) mustPark(m *Member, t *Ticket) bool {
 	if m.uses == nil || m.state != WorkerReady || m.exclusive || t.isReserved || t.isJob || p.isClosed() {
 		return false
@@ -61,6 +60,9 @@ func (g *Grant) countSent() {
 	m := g.member
 	if m.uses == nil {
 		return
+	}
+	if g.ticket.isJob || g.ticket.isReserved {
+		m.overtaken = m.pool.everParked
 	}
 	use := m.uses[g.ticket.tool]
 	switch {
@@ -98,7 +100,7 @@ func (u *toolUse) noteRun(took time.Duration) {
 // park keeps a waiter that has its grant in the pool.
 func (p *Pool) park(w *waiter) {
 	p.everParked++
-	w.number = p.everParked
+	w.number, w.wasParked = p.everParked, true
 	w.parked.Value, w.order.Value = w, w
 	w.given.member.parked.Push(&w.parked)
 	if w.home == nil {
@@ -148,10 +150,11 @@ func (p *Pool) regrant(w *waiter, m *Member, out *replies) {
 }
 
 // nextParked chooses between m's own parked calls and those of other workers; nil: m can run neither.
-// Its own calls needn't wait for the end of all batched calls, which may never come.
+// Its own calls needn't wait for the end of all batched calls, which may never come. Nor do they wait for
+// the end of all jobs and hooks, which are never parked: a call that one of those has overtaken follows it.
 func (p *Pool) nextParked(m *Member) *waiter {
 	var next *waiter
-	if own := m.parked.Head; own != nil && !m.frozen && m.slotsLeft() > 0 {
+	if own := m.parked.Head; own != nil && !m.frozen && (m.slotsLeft() > 0 || own.Value.number <= m.overtaken) {
 		next = own.Value
 	}
 	other := p.movable.Head

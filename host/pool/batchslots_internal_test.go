@@ -337,3 +337,34 @@ func (m *parkingModel) check(rt *rapid.T) {
 		}
 	}
 }
+
+func TestJobsThatKeepComingStarveNoParkedCall(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := newBatchPool(1, batching{slots: 1})
+		m, job := p.workers[0], driver.Request{Tool: "other", Job: driver.JobStart}
+		first := p.ask(t, job, Placement{}).isOn(t, m)
+		parked := p.call(t, "plain", nil).isOn(t, nil)
+		p.ask(t, job, Placement{}).isOn(t, m)
+		first.grant.Release()
+		parked.isOn(t, m)
+	})
+}
+
+func TestTimeThatACallWasParkedDoesNotCountForQueueTimeout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := newBatchPool(1, batching{slots: 1})
+		running := p.call(t, "plain", nil).isOn(t, p.workers[0])
+		time.AfterFunc(p.Config().QueueTimeout-time.Millisecond, running.grant.Release)
+		ticket := NewTicket(p.Pool, "c", driver.Request{Tool: "plain"}, nil)
+		defer ticket.Close()
+		if _, err := p.Checkout(t.Context(), Placement{}, ticket); err != nil {
+			t.Fatal(err)
+		}
+		granted := time.Now()
+		if left := (<-ticket.Expired()).Sub(granted); left != p.Config().QueueTimeout {
+			t.Errorf("a further checkout would have %s", left)
+		}
+	})
+}

@@ -51,6 +51,8 @@ type waiter struct {
 	number uint64                  // counts from 1 in that order
 	parked fairqueue.Link[*waiter] // in Member.parked of the worker of given
 
+	wasParked bool
+
 	isQueued  bool
 	isMover   bool                    // its session may move, so any free worker may take it
 	mover     fairqueue.Link[*waiter] // in Pool.movers, while a mover is queued or parked
@@ -84,7 +86,6 @@ func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, e
 	g, err = p.await(ctx, w)
 	if errors.Is(err, driver.ErrRevoked) {
 		t.WasRevoked()
-		t.renew()
 		return p.Checkout(ctx, at, t)
 	}
 	if g == nil || !g.prefetched || !g.revocable || at.Home == nil || p.Alive(at.Home) {
@@ -99,7 +100,7 @@ func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, e
 // await waits for the answer to a waiter.
 func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 	t := w.ticket
-	defer p.reuse(w)
+	defer p.endWait(w)
 	if g, answered := p.waitShortly(ctx, w); answered {
 		return g, w.err
 	}
@@ -136,6 +137,15 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 			return nil, p.queueTimeout(w.home)
 		}
 	}
+}
+
+// endWait is called when a waiter has its answer. QueueTimeout doesn't apply to a parked call, so the time begins anew
+// for one that must check out again.
+func (p *Pool) endWait(w *waiter) {
+	if w.wasParked {
+		w.ticket.renew()
+	}
+	p.reuse(w)
 }
 
 // newWaiter makes a waiter, or takes one that reuse has kept.

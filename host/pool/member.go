@@ -71,6 +71,7 @@ type Member struct {
 	runs       stats.Runs
 
 	uses      map[string]*toolUse     // by tool; nil: it names no batch tool, and the next three are zero
+	overtaken uint64                  // the parked calls up to this number have seen a job or a hook go to the worker before them
 	batched   int                     // calls of batch tools
 	unbatched int                     // other calls in the worker that may be long
 	parked    fairqueue.Fifo[*waiter] // busy calls that are still in Checkout

@@ -100,9 +100,8 @@ func (l *Lifecycle) AwaitLastSaves(c OverdueCall) {
 	}
 }
 
-// AwaitCallsUnlessStuck is Lifetime.AwaitEmptyFor, but doesn't wait for stuck calls alone. A host that leaves
-// its workers also stops waiting once isEnough holds.
-func (l *Lifecycle) AwaitCallsUnlessStuck(ctx context.Context, timeout time.Duration, isEnough func() bool) (areOver bool) {
+// AwaitCallsUnlessStuck is Lifetime.AwaitEmptyFor, but doesn't wait for stuck calls alone.
+func (l *Lifecycle) AwaitCallsUnlessStuck(ctx context.Context, timeout time.Duration) (areOver bool) {
 	if !l.life.IsLeaving() {
 		return l.life.AwaitEmptyFor(ctx, timeout)
 	}
@@ -111,9 +110,6 @@ func (l *Lifecycle) AwaitCallsUnlessStuck(ctx context.Context, timeout time.Dura
 	for !l.life.AwaitEmptyFor(ctx, stuckPoll) {
 		if ctx.Err() != nil || l.life.Inside() <= int64(len(l.stuck.list())) {
 			return l.life.Inside() == 0
-		}
-		if isEnough() {
-			return false
 		}
 	}
 	return true

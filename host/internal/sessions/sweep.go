@@ -76,9 +76,18 @@ func (b bottleneck) width() int {
 	case b.wakes != nil: // A large memory takes long to load, so half of the workers are left to calls.
 		return min(max(b.wakes.Config().Size/2, 1), maxCloseHooks)
 	case b.home != nil: // One session is taken out of the registry while the hook of another runs.
-		return min(2*max(b.home.Pool().Slots(b.home), 1), maxCloseHooks)
+		return min(2*slotsForHooks(b.home), maxCloseHooks)
 	}
 	return maxPlainEnds
+}
+
+// slotsForHooks leaves out the slots that only let calls gather for a batch.
+func slotsForHooks(m *pool.Member) int {
+	w := m.Worker()
+	if w == nil {
+		return 1
+	}
+	return max(m.Pool().Slots(m)-w.Description().BatchSlots, 1)
 }
 
 func (w *sweep) add(ctx context.Context, s *Entry) {
