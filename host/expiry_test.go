@@ -94,6 +94,32 @@ func TestSessionsOfARemovedPoolAllExpireInTime(t *testing.T) {
 	})
 }
 
+// lateCloses is a registry that refuses each close before a time.
+type lateCloses struct {
+	*host.MemoryRegistry
+
+	from time.Time
+}
+
+func (l lateCloses) CloseSession(ctx context.Context, id host.SessionID, expired bool) error {
+	if time.Now().Before(l.from) {
+		return errdefs.New(errdefs.NoQuorum, "no leader")
+	}
+	return l.MemoryRegistry.CloseSession(ctx, id, expired)
+}
+
+func TestFailedExpiryOfASessionWithoutAPoolIsTriedAgainSoon(t *testing.T) {
+	s := newSpy()
+	inBubble(t, withRegistry(s), func(r *rig) {
+		r.must(host.Request{Tool: "echo", Session: "s"})
+		next := r.restart(s, func(c *host.Config, _ *hosttest.Launcher) {
+			c.Pools[0].Name, c.Registry = "other", lateCloses{s.MemoryRegistry, time.Now().Add(time.Hour + 10*time.Second)}
+		})
+		time.Sleep(time.Hour + time.Minute)
+		next.wantOpen(0)
+	})
+}
+
 func TestBacklogOfCloseHooksLosesNoneAndHoldsUpNoCall(t *testing.T) {
 	const sessions, hookTakes = 500, time.Second
 	d := &diary{}

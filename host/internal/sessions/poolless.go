@@ -58,6 +58,7 @@ func (t *Table) addAsExpired(ctx context.Context, id driver.SessionID) bool {
 	}
 	s := newEntry(t, id, pool.New(pool.Config{Name: record.Pool}, pool.Env{Log: t.log})) // That pool never runs.
 	s.record = record
+	s.lastUse = time.Now().Add(-record.TTL) // Otherwise a failed end would be tried again only after a further time to live.
 	s.note(eventExpired)
 	if _, loaded := t.byID.LoadOrStore(id, s); !loaded {
 		t.live.Add(1)
