@@ -69,6 +69,7 @@ func (h *Host) openLeftJobs() {
 
 // runLeftJobs queues those jobs. Their file goes first, so that no later host runs them again.
 func (h *Host) runLeftJobs(ctx context.Context) {
+	defer close(h.leftJobsQueued)
 	if h.queueLeftJobs == nil {
 		return
 	}
@@ -82,4 +83,12 @@ func (h *Host) runLeftJobs(ctx context.Context) {
 	}
 	h.queueLeftJobs(ctx)
 	h.queueLeftJobs = nil // It holds their arguments.
+}
+
+// awaitLeftJobs keeps the program's first calls behind those jobs, and lets its next Detach find them in the queues.
+func (h *Host) awaitLeftJobs(ctx context.Context) {
+	select {
+	case <-h.leftJobsQueued:
+	case <-ctx.Done():
+	}
 }

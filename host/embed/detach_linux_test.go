@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -364,6 +365,38 @@ func TestQueuedJobsOutliveADetach(t *testing.T) {
 	}
 	for _, job := range []string{"first", "plain", "behind"} {
 		r.wantResult(sp, job)
+	}
+}
+
+func TestNewJobOfASessionOvertakesNoneThatOutlivedADetach(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	r := newRestartRig(t, restartAdapter, "slots=1", "shutdown_timeout=200ms")
+	sp := r.start()
+	add := func(id string, session driver.SessionID) {
+		args, _ := snakepit.EncodeArgs(map[string]string{"item": id})
+		call, err := sp.Invoke(t.Context(), host.Request{Tool: "add", Payload: args, CallID: id, Named: true, Job: driver.JobStart, Session: session})
+		if err == nil {
+			_, err = call.Recv(t.Context())
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	}
+	r.send(sp, workArgs{Job: "first"})
+	var others sync.WaitGroup
+	for i := range 300 { // The next host takes a millisecond to queue each job without a session.
+		others.Go(func() { add(strconv.Itoa(i), "") })
+	}
+	others.Wait()
+	add("a", "ann")
+	r.detach(sp)
+	sp = r.start()
+	add("b", "ann")
+	r.wantResult(sp, "first")
+	var got cart
+	if err := snakepit.Result(t.Context(), sp, "b", &got); err != nil || got.Items != "ab" {
+		t.Errorf("the session has %q after the new job; %v", got.Items, err)
 	}
 }
 

@@ -78,8 +78,9 @@ type Host struct {
 	starting  sync.Mutex                        // held while Upgrade waits for the new process
 	heirless  atomic.Bool                       // no process may take over any more
 
-	detaches      atomic.Bool           // Detach has begun the stop, and the workers can outlive the host
-	queueLeftJobs func(context.Context) // nil: the last host didn't detach
+	detaches       atomic.Bool           // Detach has begun the stop, and the workers can outlive the host
+	queueLeftJobs  func(context.Context) // nil: the last host didn't detach
+	leftJobsQueued chan struct{}         // closed when runLeftJobs has returned
 
 	quit     chan struct{} // closed by the first Shutdown
 	quitOnce sync.Once
@@ -138,6 +139,7 @@ func start(ctx context.Context, cfg Config, set settings, health *probes.Server)
 		return nil, errors.Join(err, h.Close()) // Shutdown(ctx) would kill the workers if ctx has ended the start.
 	}
 	close(h.complete)
+	h.awaitLeftJobs(ctx)
 	return h, nil
 }
 
@@ -223,7 +225,7 @@ func prepare(ctx context.Context, cfg Config, set settings) (*Host, error) {
 			PID: os.Getpid(), Node: set.host.Node, Socket: d.Socket(), StartedAt: time.Now(),
 			Version: cmp.Or(cfg.Version, version()), DataDir: d.Data(), OwnProcess: cfg.Successor != nil,
 		},
-		complete: make(chan struct{}), quit: make(chan struct{}), done: make(chan struct{}),
+		complete: make(chan struct{}), leftJobsQueued: make(chan struct{}), quit: make(chan struct{}), done: make(chan struct{}),
 		configLock: make(chan struct{}, 1), overridesChanged: make(chan struct{}, 1), addedWatchers: make(chan watched),
 	}
 	h.keepRecentLog()
