@@ -23,7 +23,7 @@ const (
 	maxSessions    = 1024  // of one owner
 	maxAllSessions = 16384 // of all owners, and also the number of ended sessions that are remembered
 	maxSessionID   = 96
-	maxExpiring    = 32 // at once
+	maxExpiring    = 32 // sessions that are ended at once
 )
 
 // sessionID is the id of an HTTP client's session. It has all that a node needs of the request initialize,
@@ -147,18 +147,25 @@ func sessionOwner(p *access.Principal) *access.Principal {
 	return access.NewPrincipal(access.Token{Name: p.Name, Role: access.Call})
 }
 
-// endSession ends a client's session on all nodes, and the host's sessions with it. Only the first call does
-// anything: a client whose stream ends with its token sends DELETE just as expireSessions finds the session.
+// endSession ends a client's session on all nodes, and the host's sessions with it.
 func (n *node) endSession(ctx context.Context, s *session) {
-	if !n.sessions.end(s) {
-		return
+	if n.endEverywhere(ctx, s) {
+		n.closeHostSessions(ctx, s)
 	}
-	n.changeEverywhere(ctx, s, change{End: true})
-	n.closeHostSessions(ctx, s)
 }
 
-// keepExpiring ends sessions until ctx ends. Their sessions of the host are closed apart from that, since a close
-// may wait for a worker. One that finds no room in that queue expires by itself.
+// endEverywhere reports false, and does nothing, if the session has ended before: a client whose stream ends with
+// its token sends DELETE just as expireSessions finds the session.
+func (n *node) endEverywhere(ctx context.Context, s *session) bool {
+	if !n.sessions.end(s) {
+		return false
+	}
+	n.changeEverywhere(ctx, s, change{End: true})
+	return true
+}
+
+// keepExpiring ends the sessions of clients until ctx ends. A close of the host's sessions may wait for a worker, so
+// these closes have a queue. If it's full, the host's sessions are left to their own time to live.
 func (n *node) keepExpiring(ctx context.Context) {
 	ended := make(chan *session, maxAllSessions)
 	var expiring sync.WaitGroup
@@ -191,10 +198,9 @@ func (n *node) expire(ctx context.Context, s *session, ended chan<- *session) {
 	if s.idle() >= sessionTimeout {
 		n.changeEverywhere(ctx, s, change{})
 	}
-	if !s.hasExpired() || !n.sessions.end(s) {
+	if !s.hasExpired() || !n.endEverywhere(ctx, s) {
 		return
 	}
-	n.changeEverywhere(ctx, s, change{End: true})
 	select {
 	case ended <- s:
 	default:

@@ -104,7 +104,7 @@ func (p *Pool) park(w *waiter) {
 	w.parked.Value, w.order.Value = w, w
 	w.given.member.parked.Push(&w.parked)
 	if w.home == nil {
-		p.movable.Push(&w.order)
+		p.parkedForAny.Push(&w.order)
 	}
 	if w.isMover {
 		p.movers.Push(&w.mover)
@@ -117,7 +117,7 @@ func (p *Pool) unpark(w *waiter) bool {
 		return false
 	}
 	w.parked.Leave()
-	p.movable.Remove(&w.order)
+	p.parkedForAny.Remove(&w.order)
 	p.movers.Remove(&w.mover)
 	return true
 }
@@ -157,7 +157,7 @@ func (p *Pool) nextParked(m *Member) *waiter {
 	if own := m.parked.Head; own != nil && !m.frozen && (m.slotsLeft() > 0 || own.Value.number <= m.overtaken) {
 		next = own.Value
 	}
-	other := p.movable.Head
+	other := p.parkedForAny.Head
 	if other == nil || next != nil && next.number <= other.Value.number {
 		return next
 	}

@@ -47,7 +47,7 @@ type waiter struct {
 
 	entry  fairqueue.Entry[*waiter]
 	since  time.Time               // when it began to wait; set if any worker will do
-	order  fairqueue.Link[*waiter] // in Pool.arrivals, or in Pool.movable once it's parked
+	order  fairqueue.Link[*waiter] // in Pool.arrivals, or in Pool.parkedForAny once it's parked
 	number uint64                  // counts from 1 in that order
 	parked fairqueue.Link[*waiter] // in Member.parked of the worker of given
 

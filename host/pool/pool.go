@@ -74,7 +74,7 @@ type Pool struct {
 	usage         usage
 	auto          autoPrefetch
 	arrivals      fairqueue.Fifo[*waiter] // calls that wait for any worker, in order of arrival
-	movable       fairqueue.Fifo[*waiter] // parked calls that take any worker, the oldest first
+	parkedForAny  fairqueue.Fifo[*waiter] // parked calls that take any worker, the oldest first
 	everParked    uint64                  // counts the calls that were parked
 	movers        fairqueue.Fifo[*waiter] // calls that wait for their home, and whose sessions may move to a free worker
 	timesFree     uint64                  // grows whenever a worker is found free

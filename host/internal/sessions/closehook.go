@@ -17,8 +17,8 @@ const (
 	moveHookWait = 30 * time.Second
 	// expiredHookWait is how long the close hook of an expired session waits for a slot of a busy home.
 	expiredHookWait = 90 * time.Second
-	// leaseRetry is the pause before a hook that couldn't start for want of a lease or a slot is tried again.
-	leaseRetry = 250 * time.Millisecond
+	// hookRetry is the pause before a hook that couldn't start for want of a lease or a slot is tried again.
+	hookRetry = 250 * time.Millisecond
 )
 
 // notifyMoved is Engine.NotifyMoved. No call waits for the hook, so a busy home has moveHookWait.
@@ -65,7 +65,7 @@ func (l *Lifecycle) runExpiredHook(ctx context.Context, n *CloseNotice) {
 		}
 		reason := errdefs.ReasonOf(err)
 		isBusy := !hasStarted && (reason == errdefs.QueueTimeout || reason == errdefs.QueueFull || reason == errdefs.Deadline)
-		if !isBusy || time.Since(began) >= expiredHookWait || !l.isServing() || !l.life.Sleep(ctx, leaseRetry) {
+		if !isBusy || time.Since(began) >= expiredHookWait || !l.isServing() || !l.life.Sleep(ctx, hookRetry) {
 			l.logNotTold(n.Session, n.Home, err)
 			return
 		}
@@ -95,7 +95,7 @@ func (l *Lifecycle) tellHome(ctx context.Context, n *CloseNotice, among places, 
 	for {
 		// A fenced that comes from the worker is final, because the session has a newer epoch.
 		hasStarted, err := l.tryCloseHook(ctx, r, hook)
-		if hasStarted || errdefs.ReasonOf(err) != errdefs.Fenced || !l.keepsWorkers() || !l.life.Sleep(ctx, leaseRetry) {
+		if hasStarted || errdefs.ReasonOf(err) != errdefs.Fenced || !l.keepsWorkers() || !l.life.Sleep(ctx, hookRetry) {
 			return hasStarted, err
 		}
 	}

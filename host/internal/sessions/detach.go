@@ -33,11 +33,10 @@ func (l *Lifecycle) SealIdleMemory(ctx context.Context) {
 // endResourcesOf ends a session's resources, which may write their last to its memory. It reports false if it
 // couldn't, as when the busy slots of the worker leave none for the hook.
 func (l *Lifecycle) endResourcesOf(ctx context.Context, d *dict, busy int) (haveEnded bool) {
-	w := d.member.Worker()
-	if w == nil || !isCapable(d.member, capableStop) {
+	if !isCapable(d.member, capableStop) {
 		return true
 	}
-	if busy >= max(d.member.Pool().Slots(d.member)-w.Description().BatchSlots, 1) || ctx.Err() != nil {
+	if busy >= slotsForHooks(d.member) || ctx.Err() != nil {
 		return false
 	}
 	haveEnded, _ = l.Depart(ctx, d.id, ForStop) // Its error says why the hook got no slot.

@@ -131,7 +131,7 @@ func (h *leavingHome) awaitSlot(ctx context.Context, r slotRequest) bool {
 			return ctx.Err() == nil
 		}
 	}
-	return sleep.For(ctx, leaseRetry)
+	return sleep.For(ctx, hookRetry)
 }
 
 // noteSkippedHooks gives a loss to the memories of the sessions that a worker still has after its hand-over.

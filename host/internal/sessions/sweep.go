@@ -13,7 +13,8 @@ import (
 // maxPlainEnds is how many sessions that need no worker end at once. Their writes fill one entry of a Raft log.
 const maxPlainEnds = 256
 
-// Sweep ends unused sessions as soon as their time to live has passed, until ctx ends. Its second argument is ignored.
+// Sweep ends unused sessions as soon as their time to live has passed, until ctx ends.
+// It ignores the duration, which stays because package host/session has released this signature.
 func (t *Table) Sweep(ctx context.Context, _ time.Duration) {
 	w := &sweep{table: t, lines: map[bottleneck]*line{}, warning: rate.Sometimes{Interval: recheckMost}}
 	defer w.enders.Wait()
