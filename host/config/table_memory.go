@@ -22,7 +22,7 @@ func memoryKnobs() []Knob {
 		},
 		{
 			Name: "move_after", Kind: Duration, Default: "auto", Min: "1ms", Max: "24h", Words: append([]Word{{"auto", time.Duration(0)}}, forever()...), Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "When a call of a session with a memory has waited this long for its busy home, the session moves to a free worker. With auto, it moves only when the call would otherwise fail with queue_timeout. For a service with many users, 20ms is a good value.",
+			Text: "When a call of a session with a memory has waited this long for its busy home, the session moves to a free worker. With auto, it moves only when the call would otherwise fail with queue_timeout, and with infinity it stays. For a service with many users, 20ms is a good value.",
 			slot: in(func(s *Settings) *time.Duration { return &s.MoveAfter }),
 		},
 		{
