@@ -243,6 +243,63 @@ func TestSessionMovesOnceAWorkerGetsFree(t *testing.T) {
 	})
 }
 
+func TestPoolGrowsForASessionAtABusyHome(t *testing.T) {
+	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+		twoHomes(&keeping{hasNoHooks: true}, soon)(c, l)
+		c.Pools[0].Size, c.Pools[0].Scale = 1, host.Scale{Min: 1, Max: 2}
+	}, func(r *rig) {
+		r.remembers("s", "a", "a", 0)
+		r.occupyHomeOf("s")
+		r.remembers("s", "b", "ab", soon+100*time.Millisecond)
+	})
+}
+
+func TestSessionThatIsDisplacedOftenMovesAtOnceWhileAWorkerIsFree(t *testing.T) {
+	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+		twoHomes(&keeping{hasNoHooks: true}, soon)(c, l)
+		c.Pools[0].Size = 6
+	}, func(r *rig) {
+		r.remembers("s", "a", "a", 0)
+		for range 5 {
+			r.occupyHomeOf("s")
+			r.remembers("s", "", "a", soon)
+		}
+	})
+}
+
+func TestSessionMovesAgainAfterItsNextHomeHasDiedInTheLoad(t *testing.T) {
+	k := &keeping{hasNoHooks: true}
+	inBubble(t, twoHomes(k, soon), func(r *rig) {
+		r.remembers("s", "a", "a", 0)
+		var hasDied atomic.Bool
+		k.onMemory = func(tool string, id host.WorkerID) error {
+			for _, w := range r.launcher.Live() {
+				if w.Spec.Worker == id && tool == checkpoint.LoadTool && !hasDied.Swap(true) {
+					w.Crash()
+					return errdefs.New(errdefs.WorkerCrashed, "killed")
+				}
+			}
+			return nil
+		}
+		r.staysHome("its move didn't succeed")
+		r.occupyHomeOf("s")
+		r.remembers("s", "c", "abc", soon)
+	})
+}
+
+func TestCallWhoseDeadlinePassesAtABusyHomeIsToldOfMoveAfter(t *testing.T) {
+	inBubble(t, twoHomes(&keeping{hasNoHooks: true}, 0), func(r *rig) {
+		r.remembers("s", "a", "a", 0)
+		r.occupyHomeOf("s")
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+		defer cancel()
+		_, err := r.do(ctx, host.Request{Tool: "say_to_memory", Session: "s"})
+		if hint := r.wantReason(err, errdefs.Deadline).Hint; !strings.Contains(hint, "move_after isn't set") {
+			r.Errorf("the hint is %q", hint)
+		}
+	})
+}
+
 func TestByDefaultAllSessionsOfABusyHomeMoveToOneFreeWorker(t *testing.T) {
 	inBubble(t, twoHomes(&keeping{hasNoHooks: true}, 0), func(r *rig) {
 		var sessions []host.SessionID

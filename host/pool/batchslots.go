@@ -55,7 +55,8 @@ func (p *Pool) mustPark(m *Member, t *Ticket) bool {
 }
 
 // countSent counts a call that goes to its worker. A tool whose runs have all been short for a while holds up
-// no call, so further calls may follow it into the worker, as with autoPrefetch.
+// no call, so further calls may follow it into the worker, as with autoPrefetch. They can't be taken back, so
+// that doesn't hold where sessions are to move after a short wait.
 func (g *Grant) countSent() {
 	m := g.member
 	if m.uses == nil {
@@ -70,7 +71,7 @@ func (g *Grant) countSent() {
 		g.countedIn = &m.unbatched
 	case use.isBatch:
 		g.countedIn = &m.batched
-	case use.streak >= callsPerPlace && m.pool.Config().AutoPrefetch:
+	case use.streak >= callsPerPlace && m.pool.Config().AutoPrefetch && m.pool.Config().Memory.MoveAfter <= 0:
 		return
 	default:
 		g.countedIn = &m.unbatched
@@ -101,6 +102,7 @@ func (u *toolUse) noteRun(took time.Duration) {
 func (p *Pool) park(w *waiter) {
 	p.everParked++
 	w.number, w.wasParked = p.everParked, true
+	w.sawFree = p.workerForMove() != nil
 	w.parked.Value, w.order.Value = w, w
 	w.given.member.parked.Push(&w.parked)
 	if w.home == nil {

@@ -10,8 +10,8 @@ const lastChance = time.Second
 
 // A MoveRule says whether a call that waits for home may take another worker, to which its session then moves.
 // The call waits for at least after, unless it would fail by that. takes is about how long the move takes.
-// The pool's mutex isn't held.
-type MoveRule func(home *Member) (after, takes time.Duration, mayMove bool)
+// isCrowded says that workers are seldom free. The pool's mutex isn't held.
+type MoveRule func(home *Member, isCrowded bool) (after, takes time.Duration, mayMove bool)
 
 // move is what a ticket knows of the move of its call's session.
 type move struct {
@@ -79,15 +79,26 @@ func (w *waiter) startMoveTimer() <-chan time.Time {
 // considerMove asks the rule of a call whose move timer has delivered.
 func (p *Pool) considerMove(w *waiter) {
 	m := &w.ticket.move
-	after, _, mayMove := m.rule(w.home)
-	left := after - time.Since(m.since)
+	after, _, mayMove := m.rule(w.home, p.isCrowdedFor(w))
+	waited := time.Since(m.since)
 	switch {
+	case !mayMove && m.isLast:
 	case !mayMove:
-	case left > 0 && !m.isLast:
-		m.timer.Reset(left)
+		m.timer.Reset(waited) // The cause may pass.
+	case waited < after && !m.isLast:
+		m.timer.Reset(min(after-waited, waited)) // The pool may be less crowded by then.
 	default:
 		p.offerToFreeWorkers(w)
 	}
+}
+
+// isCrowdedFor is false if a waiter finds a free worker twice in a row. Once may be the gap between two calls.
+func (p *Pool) isCrowdedFor(w *waiter) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before := w.sawFree
+	w.sawFree = p.workerForMove() != nil
+	return !before || !w.sawFree
 }
 
 // renewForMove gives a call whose time has run out its last chance, and reports whether it has. A call gets that only
@@ -103,7 +114,7 @@ func (p *Pool) renewForMove(w *waiter) bool {
 	if !wasFree {
 		return false
 	}
-	_, takes, mayMove := t.move.rule(w.home)
+	_, takes, mayMove := t.move.rule(w.home, p.isCrowdedFor(w))
 	if !mayMove {
 		return false
 	}
@@ -115,8 +126,8 @@ func (p *Pool) renewForMove(w *waiter) bool {
 
 // noteFreeWorkers begins the count by which renewForMove learns of free workers. The pool's mutex is held.
 func (p *Pool) noteFreeWorkers(w *waiter) {
-	w.timesFree = p.timesFree
-	if p.workerForMove() != nil {
+	w.timesFree, w.sawFree = p.timesFree, p.workerForMove() != nil
+	if w.sawFree {
 		p.timesFree++
 	}
 }
@@ -127,10 +138,13 @@ func (p *Pool) offerToFreeWorkers(w *waiter) {
 	p.mu.Lock()
 	isWaiting := w.isQueued || w.parked.Listed()
 	if isWaiting && !w.isMover && w.home.state != WorkerStarting && !w.home.frozen {
-		w.isMover, w.mover.Value = true, w
+		w.isMover, w.mover.Value, w.since = true, w, time.Now()
 		p.movers.Push(&w.mover)
 		if m := p.workerForMove(); m != nil {
 			p.grantWaiting(m, &out)
+		} else if p.notifyWaiting { // The pool may grow for it.
+			p.notifyWaiting = false
+			p.wakeReconciler()
 		}
 	}
 	p.mu.Unlock()

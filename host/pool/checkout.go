@@ -46,7 +46,7 @@ type waiter struct {
 	follows bool
 
 	entry  fairqueue.Entry[*waiter]
-	since  time.Time               // when it began to wait; set if any worker will do
+	since  time.Time               // when it began to wait; set once any worker will do
 	order  fairqueue.Link[*waiter] // in Pool.arrivals, or in Pool.parkedForAny once it's parked
 	number uint64                  // counts from 1 in that order
 	parked fairqueue.Link[*waiter] // in Member.parked of the worker of given
@@ -56,6 +56,7 @@ type waiter struct {
 	isQueued  bool
 	isMover   bool                    // its session may move, so any free worker may take it
 	mover     fairqueue.Link[*waiter] // in Pool.movers, while a mover is queued or parked
+	sawFree   bool                    // a worker was free at its last look
 	timesFree uint64                  // Pool.timesFree when it began to wait
 
 	shortWaitOver <-chan struct{}

@@ -97,18 +97,21 @@ func (rec *reconciler) growth(s Scale, now time.Time, next *alarm) int {
 	return min((waiting+perWorker-1)/perWorker, p.want, s.Max-p.want)
 }
 
-// longestWait gives how many calls wait for any worker, and since when the first one does;
-// the pool's mutex is held.
-func (p *Pool) longestWait() (int, time.Time) {
-	if p.arrivals.Head == nil {
-		return 0, time.Time{}
+// longestWait gives how many calls wait for any worker, also to move their sessions there, and since when the
+// first one does; the pool's mutex is held.
+func (p *Pool) longestWait() (waiting int, since time.Time) {
+	if first := p.arrivals.Head; first != nil {
+		since = first.Value.since
 	}
-	return p.arrivals.Len(), p.arrivals.Head.Value.since
+	if first := p.movers.Head; first != nil && (since.IsZero() || first.Value.since.Before(since)) {
+		since = first.Value.since
+	}
+	return p.arrivals.Len() + p.movers.Len(), since
 }
 
 // noteArrival lists a call that waits for any worker, and wakes the reconciler if it asked
 // for that; the pool's mutex is held. A call that waits for one worker isn't listed, because more
-// workers wouldn't help it.
+// workers help it only once its session may move.
 func (p *Pool) noteArrival(w *waiter) {
 	if w.home != nil {
 		return

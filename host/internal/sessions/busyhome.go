@@ -24,6 +24,7 @@ const (
 	staysForHooks     = "its adapter has session hooks or session resources"
 	staysForAffinity  = "its affinity asks for that"
 	staysForKnob      = "move_after is infinity"
+	staysByDefault    = "move_after isn't set"
 	staysForNode      = "it's a local session, whose calls must not need the registry"
 	staysForOwnCall   = "a call of its own runs there"
 	staysForKeys      = "its memory has a value that can't be pickled"
@@ -31,8 +32,8 @@ const (
 	staysForFailure   = "the checkpoints of its memory fail"
 	staysAfterAttempt = "its move didn't succeed"
 	staysForLoad      = "another worker couldn't load its checkpoint"
-	staysForSilence   = "that worker hasn't given a checkpoint in time, as when a tool holds the interpreter's lock"
-	staysForBusyPool  = "no other worker was free"
+	staysForSilence   = "that worker hasn't given a checkpoint in time, as when the memory is large or a tool holds the interpreter's lock"
+	staysForBusyPool  = "no other worker was free after move_after"
 )
 
 const busyHomeCure = "give the adapter more slots, or each session a worker of its own with worker_per_session"
@@ -44,8 +45,8 @@ type Follower struct {
 	session   *Entry
 	ticket    *pool.Ticket
 
-	saved     chan struct{} // closed when the checkpoint that the call has begun is over; nil: it has begun none
-	hasFailed bool          // the call has tried a move in vain, and tries no other
+	saved    chan struct{} // closed when the checkpoint that the call has begun is over; nil: it has begun none
+	hasTried bool          // the call has tried a move, and tries no other
 }
 
 // Follow lets the session of a turn follow its call, which waits with t.
@@ -58,14 +59,18 @@ func (l *Lifecycle) Follow(turn *Turn, t *pool.Ticket) *Follower {
 	return f
 }
 
-// rule is the call's pool.MoveRule.
-func (f *Follower) rule(home *pool.Member) (after, takes time.Duration, mayMove bool) {
+// rule is the call's pool.MoveRule. In a crowded pool, a worker that gets free is soon busy again. So there each
+// recent move makes a session wait longer for the next.
+func (f *Follower) rule(home *pool.Member, isCrowded bool) (after, takes time.Duration, mayMove bool) {
 	if !f.session.State().IsAt(home) { // Another call of a concurrent session has moved it.
 		return 0, 0, true
 	}
 	takes = f.moveTakes()
-	patience := f.ticket.Pool().Config().Memory.MoveAfter << (2 * f.session.recentMoves(time.Now()))
-	return max(patience, takes), takes, f.whyStays(home) == ""
+	after = f.ticket.Pool().Config().Memory.MoveAfter
+	if isCrowded {
+		after <<= 2 * f.session.recentMoves(time.Now())
+	}
+	return max(after, takes), takes, f.whyStays(home) == ""
 }
 
 func (f *Follower) moveTakes() time.Duration {
@@ -97,7 +102,7 @@ func (f *Follower) whyStays(home *pool.Member) string {
 		return staysForKeys
 	case d != nil && d.isFailing():
 		return staysForFailure
-	case f.hasFailed:
+	case f.hasTried:
 		return staysAfterAttempt
 	}
 	return ""
@@ -121,10 +126,11 @@ func (f *Follower) MayRunIn(ctx context.Context, g *pool.Grant) bool {
 	case isUnsaved && f.saved == nil:
 		f.ticket.AwaitCheckpoint(ctx, g, f.beginCheckpoint(d))
 		return false
-	case !isUnsaved && f.depart(ctx, home, d):
-		return true
 	default:
-		f.hasFailed = true
+		f.hasTried = true
+		if !isUnsaved && f.depart(ctx, home, d) {
+			return true
+		}
 	}
 	f.ticket.WasRevoked()
 	g.Release()
@@ -184,17 +190,23 @@ func (k *Keeper) sealForMove(ctx context.Context, d *dict) error {
 	return nil
 }
 
-// ExplainStay adds a hint to the queue_timeout of a call that has waited for its session's home.
+// ExplainStay adds a hint to the error of a call whose time has run out while it waited for its session's home.
 func (f *Follower) ExplainStay(turn *Turn, err error) error {
-	at := turn.Placement()
-	if errdefs.ReasonOf(err) != errdefs.QueueTimeout || at.Strict == "" || at.Home == nil || at.Home.Pool().Config().Settings.PerSession {
+	at, reason := turn.Placement(), errdefs.ReasonOf(err)
+	isLate := reason == errdefs.QueueTimeout || reason == errdefs.Deadline
+	if !isLate || at.Strict == "" || at.Home == nil || at.Home.Pool().Config().Settings.PerSession {
 		return err
 	}
-	why := staysForAffinity
-	if f != nil {
-		why = cmp.Or(f.whyStays(at.Home), staysForBusyPool)
-	} else if hasSessionHooks(at.Home) {
+	var why string
+	switch {
+	case f == nil && hasSessionHooks(at.Home):
 		why = staysForHooks
+	case f == nil:
+		why = staysForAffinity
+	case reason == errdefs.Deadline && at.Home.Pool().Config().Memory.MoveAfter == 0:
+		why = cmp.Or(f.whyStays(at.Home), staysByDefault)
+	default:
+		why = cmp.Or(f.whyStays(at.Home), staysForBusyPool)
 	}
 	e := *errdefs.Of(err)
 	if e.Hint != "" {

@@ -39,11 +39,9 @@ func (k *Keeper) loadEnded(s *Entry, g *pool.Grant, err error) error {
 		return nil
 	}
 	hasDiedOfIt := errdefs.ReasonOf(err) == errdefs.WorkerCrashed && errdefs.MayHaveRun(err) && pool.IsDone(g.Worker().Done())
-	if hasDiedOfIt || isOfCheckpoint(err) {
-		k.noteFailedMove(s, g, err)
-	}
 	if !hasDiedOfIt {
 		if isOfCheckpoint(err) {
+			k.noteFailedMove(s, g, err)
 			k.noteUnloadable(s, err)
 		}
 		return err
@@ -59,6 +57,7 @@ func (k *Keeper) loadEnded(s *Entry, g *pool.Grant, err error) error {
 		return err
 	}
 	k.log.Error("workers die while they load a session's memory", "session", s.ID(), "deaths", next.count, "error", err)
+	k.noteFailedMove(s, g, err)
 	k.noteUnloadable(s, err)
 	return next.err()
 }

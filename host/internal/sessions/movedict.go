@@ -112,7 +112,7 @@ func (k *Keeper) stuckAt(s *Entry, g *pool.Grant) *pool.Member {
 	if d == nil || d.member == g.Member() || d.hasHooks() || !g.Pool().Alive(d.member) {
 		return nil
 	}
-	if !d.isFailing() && !d.failsElsewhere.Load() {
+	if !d.isFailing() && !d.awaitsLoad() {
 		return nil
 	}
 	return d.member
