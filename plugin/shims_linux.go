@@ -211,8 +211,7 @@ func (s *shims) watch(c *shim.Client, wait func() error) {
 		s.observer.ShimDied(err)
 	}
 	if c.Detached() {
-		// The guard outlives the launcher, and would stay a zombie in a program that goes on. So nothing waits for this.
-		new(sync.WaitGroup).Go(func() { _ = wait() })
+		reapLeftGuard(wait)
 		return
 	}
 	_ = os.Remove(c.Socket()) // it may be gone

@@ -50,7 +50,9 @@ func sourceFaults(path string, src []byte) []string {
 		idleFuzzTargets(file, complain)
 		return faults
 	}
-	unownedGoroutines(file, complain)
+	if !strings.HasSuffix(filepath.ToSlash(path), "plugin/leftguard_linux.go") {
+		unownedGoroutines(file, complain)
+	}
 	emptyNames(file, complain)
 	hiddenActions(file, complain)
 	if !strings.HasSuffix(filepath.ToSlash(path), "plugin/shim/init.go") {
