@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
@@ -24,7 +25,12 @@ func (h *Host) CopySession(ctx context.Context, from, to driver.SessionID) error
 	if h.routes != nil {
 		return h.sessions.At(h.routes.copySession(ctx, from, to), from)
 	}
-	return h.sessions.At(h.sessions.CopyWithMemory(ctx, from, to), from)
+	began := time.Now()
+	err := h.sessions.CopyWithMemory(ctx, from, to)
+	if h.sessions.MakeRoom(ctx, err, began) {
+		err = h.sessions.CopyWithMemory(ctx, from, to)
+	}
+	return h.sessions.At(err, from)
 }
 
 // CopyForwarded copies a session of this node on behalf of another node.

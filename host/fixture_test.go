@@ -46,7 +46,7 @@ func inBubbleNow(t *testing.T, change func(*host.Config, *hosttest.Launcher), te
 	})
 }
 
-func newRig(t *testing.T, change func(*host.Config, *hosttest.Launcher)) *rig {
+func newRig(t *testing.T, change func(*host.Config, *hosttest.Launcher), beforeRun ...func(*host.Host)) *rig {
 	t.Helper()
 	l := &hosttest.Launcher{Tools: tools()}
 	cfg := host.Config{
@@ -63,6 +63,9 @@ func newRig(t *testing.T, change func(*host.Config, *hosttest.Launcher)) *rig {
 	}
 	if l, ok := cfg.Launcher.(keepingLauncher); ok {
 		l.beforeRun(h)
+	}
+	for _, prepare := range beforeRun {
+		prepare(h)
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	ended := make(chan error, 1)

@@ -61,6 +61,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 	h.engine.UseMemoryStore(h.memory.store)
 	h.attachPort()
 	h.openLeftJobs()
+	h.takeLastCalls(ctx)
 	h.caller = h.newCaller()
 	if h.node != nil {
 		if err := h.node.Bind(ctx, h.engine); err != nil {

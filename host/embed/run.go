@@ -134,6 +134,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	endLaunching()
 	endHTTP()
 	parts.Wait()
+	h.leaveLastCalls(forced)
 	if h.node != nil && h.http.port.HasLeft() {
 		h.node.KeepForwardedCalls()
 	}

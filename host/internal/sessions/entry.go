@@ -48,6 +48,7 @@ type Entry struct {
 	stop           chan struct{}   // closed when the session is ended with its calls
 	saved          []byte          // what the save hook gave at an earlier home, for the restore hook; nil: nothing
 	running        []*pool.Grant   // grants of the calls and hooks that are on a worker, or about to be
+	earlier        *earlierUse     // the last call under an earlier host; nil: it isn't known
 	endSlot        HeldSlot        // of the last wake, until the close hook takes it; nil: none
 	lateRecord     *driver.Session // a record for this node that arrived while phase was phaseNew; nil: none
 }

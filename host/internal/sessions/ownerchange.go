@@ -45,6 +45,7 @@ func (t *Table) Own(record driver.Session) {
 		return
 	}
 	t.forgetPoolless(record.ID)
+	defer t.lastCalls.unowned.Delete(record.ID)
 	if t.owners.isNobody(record.Owner) {
 		return
 	}
@@ -74,6 +75,7 @@ func (t *Table) replacesEntry(s *Entry, record driver.Session) bool {
 // restore adds an entry for a recorded session, unless there is one.
 func (t *Table) restore(record driver.Session, p *pool.Pool, home *pool.Member) {
 	s := newEntry(t, record.ID, p)
+	s.inheritUse(t.lastCalls.unownedOf(record))
 	if _, loaded := t.byID.LoadOrStore(s.id, s); loaded {
 		return
 	}

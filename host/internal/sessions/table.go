@@ -45,6 +45,8 @@ type Table struct {
 	poolless sync.Map // SessionID to the *time.Timer of its expiry; see notePoolless
 	unseen   sync.Map // SessionID to the WorkerID of its first home; see noteUnseenOpen
 
+	lastCalls lastCalls
+
 	keptBytes atomic.Int64 // size of what all entries keep for restore hooks
 
 	lastHomesForgotten atomic.Bool // set by ForgetLastHomes, never reset

@@ -1,0 +1,155 @@
+package sessions
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// lastCall is when a session was used last under an earlier host. It holds only for the record that it names.
+type lastCall struct {
+	ID       driver.SessionID `msgpack:"id"`
+	Epoch    uint64           `msgpack:"epoch"`
+	OpenedAt time.Time        `msgpack:"opened"`
+	At       time.Time        `msgpack:"at"`
+
+	due time.Time // when the time to live ends, counted from At
+}
+
+func (c *lastCall) isOf(r driver.Session) bool {
+	return c != nil && c.Epoch == r.Epoch && c.OpenedAt.Equal(r.OpenedAt)
+}
+
+// lastCalls are what the last host has left. A start gives each session a whole time to live, so they matter only
+// when there's no room for a new session.
+type lastCalls struct {
+	unowned sync.Map // SessionID to *lastCall, until Own finds the session's pool
+
+	mu        sync.Mutex  // guards all below; only refused calls take it, and wait there for the room that another makes
+	byDue     []*lastCall // those that MakeRoom hasn't looked at, the earliest first
+	expiredAt time.Time   // when MakeRoom last had something to do
+}
+
+func (l *lastCalls) unownedOf(r driver.Session) *lastCall {
+	v, _ := l.unowned.Load(r.ID)
+	if c, _ := v.(*lastCall); c.isOf(r) {
+		return c
+	}
+	return nil
+}
+
+// earlierUse is an entry's lastCall. It holds for as long as the entry's lastUse is ownedAt.
+type earlierUse struct{ at, ownedAt time.Time }
+
+// inheritUse is called before the entry is in the table. c may be nil.
+func (s *Entry) inheritUse(c *lastCall) {
+	if c != nil {
+		s.lastUse = s.lastUse.Add(-time.Nanosecond) // A call changes it then, even before the clock's next tick.
+		s.earlier = &earlierUse{at: c.At, ownedAt: s.lastUse}
+	}
+}
+
+// lastCallAt is when the session was used last, under this host or an earlier one.
+func (s *Entry) lastCallAt(now time.Time) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.holders > 0:
+		return now
+	case s.earlier != nil && s.earlier.ownedAt.Equal(s.lastUse):
+		return s.earlier.at
+	}
+	return s.client.lastHeard(s.lastUse)
+}
+
+// backdate lets the time to live run from the last call under an earlier host, unless there was a call since.
+func (s *Entry) backdate() {
+	s.mu.Lock()
+	isUnused := s.earlier != nil && s.earlier.ownedAt.Equal(s.lastUse)
+	if isUnused {
+		s.lastUse = s.earlier.at
+	}
+	isUnchecked := isUnused && s.timer != nil && s.timer.Stop() // Otherwise Sweep has the session already.
+	s.mu.Unlock()
+	if isUnchecked {
+		s.checkOverdue()
+	}
+}
+
+// ExportLastCalls encodes when each session was used last, once the calls have ended. It returns nil without sessions.
+func (l *Lifecycle) ExportLastCalls(ctx context.Context) ([]byte, error) {
+	records, err := l.registry.Sessions(ctx)
+	if err != nil || len(records) == 0 {
+		return nil, err
+	}
+	now := time.Now()
+	all := make([]lastCall, len(records))
+	for i, r := range records {
+		at := now
+		if s := l.Find(r.ID); s != nil && !l.resumed.Has(r.ID) {
+			at = s.lastCallAt(now)
+		} else if c := l.lastCalls.unownedOf(r); c != nil {
+			at = c.At
+		}
+		all[i] = lastCall{ID: r.ID, Epoch: r.Epoch, OpenedAt: r.OpenedAt, At: onClockOf(now, at)}
+	}
+	return msgpack.Marshal(all)
+}
+
+// ImportLastCalls takes the last host's ExportLastCalls, before any session is in the table.
+func (l *Lifecycle) ImportLastCalls(ctx context.Context, data []byte) error {
+	var all []lastCall
+	if err := msgpack.Unmarshal(data, &all); err != nil {
+		return fmt.Errorf("decode the last calls: %w", err)
+	}
+	now := time.Now()
+	for _, c := range all {
+		if r, err := l.registry.Session(ctx, c.ID); err == nil && c.isOf(r) && r.TTL > 0 {
+			c.At = onClockOf(now, c.At)
+			c.due = c.At.Add(r.TTL)
+			l.lastCalls.unowned.Store(c.ID, &c)
+			l.lastCalls.byDue = append(l.lastCalls.byDue, &c)
+		}
+	}
+	slices.SortFunc(l.lastCalls.byDue, func(a, b *lastCall) int { return a.due.Compare(b.due) })
+	return nil
+}
+
+// onClockOf returns a past time as now minus its age. So the wall clock measures only the time between two hosts,
+// and if it's set back meanwhile, a session seems less idle.
+func onClockOf(now, past time.Time) time.Time { return now.Add(-max(now.Sub(past), 0)) }
+
+// MakeRoom answers a refusal with session_quota: the sessions expire that have had no call for their time to live,
+// counted across restarts. It reports whether a request that began at the given time should try again.
+func (l *Lifecycle) MakeRoom(ctx context.Context, refusal error, began time.Time) bool {
+	if errdefs.ReasonOf(refusal) != errdefs.SessionQuota || errdefs.MayHaveRun(refusal) {
+		return false
+	}
+	calls := &l.lastCalls
+	calls.mu.Lock()
+	defer calls.mu.Unlock()
+	for now := time.Now(); len(calls.byDue) > 0 && now.After(calls.byDue[0].due); {
+		l.expireIfUnused(context.WithoutCancel(ctx), calls.byDue[0].ID)
+		calls.byDue, calls.expiredAt = calls.byDue[1:], time.Now()
+	}
+	return !calls.expiredAt.Before(began)
+}
+
+func (t *Table) expireIfUnused(ctx context.Context, id driver.SessionID) {
+	if s := t.Find(id); s != nil {
+		if !t.resumed.Has(id) {
+			s.backdate()
+		}
+		return
+	}
+	if r, err := t.registry.Session(ctx, id); err == nil && t.lastCalls.unownedOf(r) != nil {
+		t.addAsExpired(ctx, id) // If that fails, the session's own timer is left.
+	}
+}
