@@ -11,3 +11,13 @@ func (h *Host) LastCalls(ctx context.Context) ([]byte, error) { return h.session
 func (h *Host) TakeLastCalls(ctx context.Context, lastCalls []byte) error {
 	return h.sessions.ImportLastCalls(ctx, lastCalls)
 }
+
+// makeRoomForSession reports whether a call that was refused for max_sessions should try again. A pool with a worker
+// for each session has other quotas with the same reason, for which no session expires.
+func (c *Call) makeRoomForSession(ctx context.Context, refusal error) bool {
+	h, p := c.host, c.target.pool
+	if c.attempt.Load() != nil || (p != nil && p.Config().Settings.PerSession && h.sessions.Room() > 0) {
+		return false
+	}
+	return h.sessions.MakeRoom(ctx, refusal, h.epoch.Add(c.arrived))
+}

@@ -142,3 +142,37 @@ func TestClockThatIsSetBackExpiresNoSessionEarly(t *testing.T) {
 		r.wave("echo", "new", 1)
 	})
 }
+
+func TestRefusalForWorkersExpiresNoSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRestarts(t, 40, &diary{})
+		r.must(host.Request{Tool: "echo", Session: "old"})
+		plain := r.change
+		r.change = func(c *host.Config, l *hosttest.Launcher) {
+			plain(c, l)
+			own := host.PoolConfig{Name: "own", Command: c.Pools[0].Command}
+			own.Settings.PerSession, own.SessionWorkers.Max = true, 1
+			c.Pools = append(c.Pools, own)
+		}
+		r.twoRestartsIn(90 * time.Minute)
+		r.must(host.Request{Pool: "own", Tool: "echo", Session: "first"})
+		r.fails(host.Request{Pool: "own", Tool: "echo", Session: "second"}, errdefs.SessionQuota)
+		r.must(host.Request{Pool: "ml", Tool: "echo", Session: "old", MustExist: true})
+	})
+}
+
+func TestTimeInWhichACallMayHaveRunWithoutAHostIsNotIdle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRestarts(t, 1, &diary{})
+		r.must(host.Request{Tool: "echo", Session: "old"})
+		plain := r.change
+		r.change = func(c *host.Config, l *hosttest.Launcher) {
+			plain(c, l)
+			c.ResumeWait = 10 * time.Minute
+		}
+		r.twoRestartsIn(65 * time.Minute)
+		r.fails(host.Request{Tool: "echo", Session: "new"}, errdefs.SessionQuota)
+		time.Sleep(6 * time.Minute)
+		r.must(host.Request{Tool: "echo", Session: "new"})
+	})
+}

@@ -181,7 +181,7 @@ func (h *Host) begin(o opening, c *Call) error {
 	}
 	resumable := c.target.pool != nil && c.enterResumable()
 	a, err := h.try(o.wait, c)
-	if err != nil && c.attempt.Load() == nil && h.sessions.MakeRoom(o.wait, err, h.epoch.Add(c.arrived)) {
+	if err != nil && c.makeRoomForSession(o.wait, err) {
 		a, err = h.try(o.wait, c)
 	}
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 func TestOnlyTheVeryNextStartKnowsHowLongASessionWasIdle(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	const ttl = 5 * time.Second
+	const ttl, grace = 5 * time.Second, 2 * time.Second
 	for name, c := range map[string]struct {
 		between func(r *restartRig, content []byte) []byte
 		want    errdefs.Reason
@@ -28,12 +28,12 @@ func TestOnlyTheVeryNextStartKnowsHowLongASessionWasIdle(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := newRestartRig(t, restartAdapter, "max_sessions=1", "session_ttl="+ttl.String())
+			r := newRestartRig(t, restartAdapter, "max_sessions=1", "session_ttl="+ttl.String(), "orphan_grace="+grace.String())
 			path := filepath.Join(r.cfg.DataDir, "last-calls")
 			first := r.start()
 			r.add(first, "old", "a")
-			due := time.Now().Add(ttl)
 			r.detach(first)
+			due := time.Now().Add(ttl + grace)
 			content, err := os.ReadFile(path)
 			if err == nil {
 				err = os.WriteFile(path, c.between(r, content), 0o600)

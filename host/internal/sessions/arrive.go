@@ -98,7 +98,7 @@ func (s *slot) loadMemory(ctx context.Context) error {
 
 func (s *slot) beginLoad(ctx context.Context) (*load, error) {
 	memory, entry := s.lifecycle.Memory, s.turn.entry
-	if err := memory.checkLoad(entry); err != nil {
+	if err := memory.checkLoad(entry, s.grant.Member()); err != nil {
 		return nil, err
 	}
 	if err := memory.awaitMove(ctx, entry, s.grant); err != nil {

@@ -113,7 +113,7 @@ func (l *Lifecycle) ImportLastCalls(ctx context.Context, data []byte) error {
 	for _, c := range all {
 		if r, err := l.registry.Session(ctx, c.ID); err == nil && c.isOf(r) && r.TTL > 0 {
 			c.At = onClockOf(now, c.At)
-			c.due = c.At.Add(r.TTL)
+			c.due = c.At.Add(r.TTL + l.cfg.ResumeWait) // A call may have gone on without a host for so long.
 			l.lastCalls.unowned.Store(c.ID, &c)
 			l.lastCalls.byDue = append(l.lastCalls.byDue, &c)
 		}

@@ -24,8 +24,12 @@ type loadCrashes struct {
 	until       time.Time
 }
 
-// checkLoad fails for a session whose checkpoint has just killed workers, which other sessions share.
-func (k *Keeper) checkLoad(s *Entry) error {
+// checkLoad fails for a session whose checkpoint has just killed workers, which other sessions share. The worker
+// that has the session's dict reads no checkpoint.
+func (k *Keeper) checkLoad(s *Entry, at *pool.Member) error {
+	if d := k.dictOf(s.ID()); d != nil && d.member == at && !d.isLost() {
+		return nil
+	}
 	if c := k.loadCrashesOf(s); c != nil && time.Now().Before(c.until) {
 		return c.err()
 	}
