@@ -15,7 +15,7 @@ type MoveRule func(home *Member, isCrowded bool) (after, takes time.Duration, ma
 
 // move is what a ticket knows of the move of its call's session.
 type move struct {
-	rule   MoveRule    // nil: the call waits for its home alone
+	rule   *MoveRule   // nil: the call waits for its home alone; a pointer keeps tickets comparable
 	since  time.Time   // when the call began to wait for a home
 	timer  *time.Timer // delivers when the rule is to be asked; nil: the call has had none
 	isLast bool        // QueueTimeout has passed, and the call has its last chance
@@ -24,7 +24,7 @@ type move struct {
 
 // AllowMoving lets Checkout grant a call with AffinityHome another worker than its busy home, if that worker has
 // no other call to run. MovesFrom tells the caller of that.
-func (t *Ticket) AllowMoving(rule MoveRule) { t.move.rule = rule }
+func (t *Ticket) AllowMoving(rule MoveRule) { t.move.rule = &rule }
 
 // MovesFrom is the home for which the call has waited, if its latest grant is of another worker. Otherwise it's nil.
 func (t *Ticket) MovesFrom() *Member { return t.move.from }
@@ -79,7 +79,7 @@ func (w *waiter) startMoveTimer() <-chan time.Time {
 // considerMove asks the rule of a call whose move timer has delivered.
 func (p *Pool) considerMove(w *waiter) {
 	m := &w.ticket.move
-	after, _, mayMove := m.rule(w.home, p.isCrowdedFor(w))
+	after, _, mayMove := (*m.rule)(w.home, p.isCrowdedFor(w))
 	waited := time.Since(m.since)
 	switch {
 	case !mayMove && m.isLast:
@@ -114,7 +114,7 @@ func (p *Pool) renewForMove(w *waiter) bool {
 	if !wasFree {
 		return false
 	}
-	_, takes, mayMove := t.move.rule(w.home, p.isCrowdedFor(w))
+	_, takes, mayMove := (*t.move.rule)(w.home, p.isCrowdedFor(w))
 	if !mayMove {
 		return false
 	}
