@@ -23,9 +23,9 @@ func parts() []part {
 	return []part{
 		{"calls", "", callFigures()},
 		{"mixed", "", []figure{
-			{"mixed-sleep", "3.7", 5.1, "the quick calls' 95th percentile with memory, to that without sessions"},
-			{"mixed-compute", "4.0", 5.6, "the same with tools that compute"},
-			{"mixed-cluster", "6.4", 9, "the same on three nodes, with tools that sleep"},
+			{"mixed-sleep", "3.4", 4.7, "the quick calls' 95th percentile with memory, to that without sessions"},
+			{"mixed-compute", "8.8", 12, "the same with tools that compute"},
+			{"mixed-cluster", "3.9", 5.4, "the same on three nodes, with tools that sleep"},
 			{"mixed-failed", "0", 0, "calls that fail in these runs"},
 		}},
 		{"workers", "", workerFigures()},
