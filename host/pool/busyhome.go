@@ -15,19 +15,18 @@ type MoveRule func(home *Member, isCrowded bool) (after, takes time.Duration, ma
 
 // move is what a ticket knows of the move of its call's session.
 type move struct {
-	rule   *MoveRule   // nil: the call waits for its home alone; a pointer keeps tickets comparable
+	rule   MoveRule
 	since  time.Time   // when the call began to wait for a home
 	timer  *time.Timer // delivers when the rule is to be asked; nil: the call has had none
 	isLast bool        // QueueTimeout has passed, and the call has its last chance
-	from   *Member     // the home of the call's latest checkout, if that has granted another worker
 }
 
 // AllowMoving lets Checkout grant a call with AffinityHome another worker than its busy home, if that worker has
 // no other call to run. MovesFrom tells the caller of that.
-func (t *Ticket) AllowMoving(rule MoveRule) { t.move.rule = &rule }
+func (t *Ticket) AllowMoving(rule MoveRule) { t.move = &move{rule: rule} }
 
 // MovesFrom is the home for which the call has waited, if its latest grant is of another worker. Otherwise it's nil.
-func (t *Ticket) MovesFrom() *Member { return t.move.from }
+func (t *Ticket) MovesFrom() *Member { return t.movesFrom }
 
 // AwaitCheckpoint gives a grant back, and waits until done is closed, or until anything happens that ends the wait
 // of Checkout. The call's next Checkout has its old place in the queue, and fails for that cause.
@@ -47,7 +46,7 @@ func (t *Ticket) AwaitCheckpoint(ctx context.Context, g *Grant, done <-chan stru
 
 // mayMove reports whether the waiter's session may be able to leave its home.
 func (w *waiter) mayMove() bool {
-	return w.follows && w.ticket.move.rule != nil && w.ticket.pool.Config().Memory.MoveAfter >= 0
+	return w.follows && w.ticket.move != nil && w.ticket.pool.Config().Memory.MoveAfter >= 0
 }
 
 // mayMoveEarly reports whether the session may do so before its call would fail.
@@ -57,7 +56,7 @@ func (w *waiter) mayMoveEarly() bool {
 
 // startMoveTimer returns a channel that delivers when a call has waited for MoveAfter; nil: only QueueTimeout counts.
 func (w *waiter) startMoveTimer() <-chan time.Time {
-	m := &w.ticket.move
+	m := w.ticket.move
 	if !w.mayMove() || (!w.mayMoveEarly() && !m.isLast) {
 		return nil
 	}
@@ -78,8 +77,8 @@ func (w *waiter) startMoveTimer() <-chan time.Time {
 
 // considerMove asks the rule of a call whose move timer has delivered.
 func (p *Pool) considerMove(w *waiter) {
-	m := &w.ticket.move
-	after, _, mayMove := (*m.rule)(w.home, p.isCrowdedFor(w))
+	m := w.ticket.move
+	after, _, mayMove := m.rule(w.home, p.isCrowdedFor(w))
 	waited := time.Since(m.since)
 	switch {
 	case !mayMove && m.isLast:
@@ -114,7 +113,7 @@ func (p *Pool) renewForMove(w *waiter) bool {
 	if !wasFree {
 		return false
 	}
-	_, takes, mayMove := (*t.move.rule)(w.home, p.isCrowdedFor(w))
+	_, takes, mayMove := t.move.rule(w.home, p.isCrowdedFor(w))
 	if !mayMove {
 		return false
 	}
@@ -167,6 +166,6 @@ func (p *Pool) nextMover(m *Member) *waiter {
 	}
 	w := p.movers.Pop().Value
 	w.entry.Leave()
-	w.ticket.move.from = w.home
+	w.ticket.movesFrom = w.home
 	return w
 }

@@ -177,7 +177,7 @@ func (p *Pool) takeOrQueue(at Placement, t *Ticket) (*Grant, *waiter, error) {
 	if at.Strict == driver.AffinityHome && at.homeGone() {
 		at.Strict = ""
 	}
-	t.move.from = nil
+	t.movesFrom = nil
 	t.revocable = t.mayRevoke && (t.session == "" || at.Settled && !at.homeGone())
 	return p.place(at, t)
 }
@@ -308,7 +308,9 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 	}
 	q.Push(&w.entry)
 	t.hasQueued, w.isQueued = true, true
-	p.noteFreeWorkers(w)
+	if t.move != nil {
+		p.noteFreeWorkers(w)
+	}
 	w.shortWaitOver = p.nextShortWaitEnd()
 	p.noteArrival(w)
 	p.auto.countWaiter(t, 1)

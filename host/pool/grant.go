@@ -102,7 +102,7 @@ func (p *Pool) grant(m *Member, t *Ticket) *Grant {
 	g.place.Value = g
 	m.enter()
 	m.claimFor(t)
-	g.revocable = t.revocable && t.move.from == nil && m.canRevoke()
+	g.revocable = t.revocable && t.movesFrom == nil && m.canRevoke()
 	if g.revocable {
 		m.revocable++
 	}

@@ -43,7 +43,8 @@ type Ticket struct {
 	timer      *time.Timer
 	since      time.Time // when it began to wait without the timer; zero: it didn't
 
-	move move
+	move      *move   // nil: the call waits for its home alone
+	movesFrom *Member // the home of its latest checkout, if that has granted another worker
 
 	mayRevoke bool // the call is placed again if a worker gives it back
 	revocable bool // autoPrefetch may give it to a busy worker
