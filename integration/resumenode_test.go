@@ -78,6 +78,7 @@ func killNodeDuringCalls(t *testing.T, away func(*nodeLoss), set ...string) {
 		n.all = append(n.all, start(i, program.FreeAddress(t)))
 	}
 	defer n.logIfFailed(t)
+	p.awaitThreeVoters(t) // Until then the other two can't elect a leader.
 	var latest time.Duration
 	for round := 0; round < program.Rounds(2) && !t.Failed(); round++ {
 		n.Client, n.session = dialed(t, n.all[0].Address), fmt.Sprint("s", round)

@@ -45,7 +45,8 @@ func TestPackIsTheSameFromAnotherFolderAndCache(t *testing.T) {
 	p.run(`umask 077; mkdir "else where"; cp -r app/. "$(command -v snakepit)" "else where"; cd "else where"
 		GOMAXPROCS=1 SNAKEPIT_ENVIRONMENT_DIR="$OLDPWD/other cache" snakepit pack tools.py --python "$PYTHON"; cmp first.pack tools.pack`)
 	p.run("snakepit call app/first.pack beside --session s", "\n__pycache__ requirements-dev.txt tools.py tools.py.snakepit.lock\n")
-	p.run(`! grep -rlE "s3cret|$PWD" cache/packs --exclude pyvenv.cfg`)
+	// The two files are written where the pack runs, and aren't in it.
+	p.run(`! grep -rlE "s3cret|$PWD" cache/packs --exclude pyvenv.cfg --exclude '_snakepit_pack.*.pyc'`)
 	p.run("snakepit call app/first.pack data --set sandbox=true", "creme CEST 42")
 	p.run("snakepit call app/first.pack beside --session s --set sandbox=true --set sandbox_read=.", "requirements-dev.txt")
 }
