@@ -1,0 +1,200 @@
+package jobwire
+
+import (
+	"time"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Tool is the reserved tool that takes a [Request].
+const Tool = "snakepit.jobs"
+
+// MaxValue is the size of the largest arguments, and of the largest result, that a job can have.
+const MaxValue = 16 << 20
+
+// Op is what a [Request] does.
+type Op string
+
+// The operations. Those that name a job by ID fail with call_not_found.
+const (
+	// Submit stores Request.Job, and answers with a [Job] once that is on disk. Without an ID the host makes one.
+	Submit Op = "submit"
+	// Prepare checks Request.Job as Submit does, stores nothing, and answers with a [Prepared].
+	Prepare Op = "prepare"
+	// Get answers with a [Job].
+	Get Op = "get"
+	// Cancel ends a job, or asks its tool to stop, and answers with a [Job]. A job that has ended stays as it is.
+	Cancel Op = "cancel"
+	// CancelAll cancels the unfinished jobs of Request.Caller, and answers with a [Count]. It's for operators.
+	CancelAll Op = "cancel_all"
+	// Retry makes a failed or cancelled job due now, and answers with a [Job]. Any other job gives conflict.
+	Retry Op = "retry"
+	// List answers with a [Page]: running jobs, then queued ones by their due times, then ended ones, the latest first.
+	List Op = "list"
+	// Pause lets no further job start until Resume. Both are for operators, and answer with a [Summary].
+	Pause  Op = "pause"
+	Resume Op = "resume"
+	// Summarize answers with a [Summary]. It's for operators.
+	Summarize Op = "summary"
+)
+
+// Request is the arguments of [Tool].
+type Request struct {
+	Op  Op          `json:"op"`
+	ID  string      `json:"id,omitempty"`
+	Job *Submission `json:"job,omitempty"`
+
+	// These narrow a List. Only an operator sees the jobs of other callers.
+	State   State  `json:"state,omitempty"`
+	Session string `json:"session,omitempty"`
+	Caller  string `json:"caller,omitempty"`
+	After   string `json:"after,omitempty"` // the last page's Next
+	Limit   int    `json:"limit,omitempty"` // zero: 100; at most 1000
+
+	// Identity is sent only by a worker: the caller of the tool that asks, as the host has encoded it.
+	Identity string `json:"identity,omitempty"`
+}
+
+// Submission is a call and its plan. The call's fields mean what they do in driver.Request. The form of the result,
+// Tables and Declared, is that of the request which carries the submission.
+type Submission struct {
+	Tool       string            `json:"tool"`
+	Args       []byte            `json:"args"` // an encoded map
+	Pool       string            `json:"pool,omitempty"`
+	Session    string            `json:"session,omitempty"`
+	MustExist  bool              `json:"must_exist,omitempty"`
+	Idempotent bool              `json:"idempotent,omitempty"`
+	Metadata   map[string]string `json:"metadata,omitempty"`
+	Caller     string            `json:"caller,omitempty"`
+	Priority   int               `json:"priority,omitempty"`
+	Affinity   string            `json:"affinity,omitempty"`
+	Concurrent bool              `json:"concurrent,omitempty"`
+
+	At       int64  `json:"at_us,omitempty"`
+	After    int64  `json:"after_us,omitempty"`
+	Every    int64  `json:"every_us,omitempty"`
+	Cron     string `json:"cron,omitempty"`
+	Zone     string `json:"zone,omitempty"`
+	Attempts int    `json:"attempts,omitempty"`
+	Timeout  int64  `json:"timeout_us,omitempty"`
+	Replace  bool   `json:"replace,omitempty"`
+}
+
+// State says how far a job has come. The words are those of the jobs that Prefer: respond-async starts.
+type State string
+
+// The states. A job for later, and a repeating job between two runs, is queued.
+const (
+	Queued    State = "queued"
+	Running   State = "running"
+	Done      State = "done"
+	Failed    State = "failed"
+	Cancelled State = "cancelled"
+)
+
+// Job describes a stored job. ID and Session are as the asking caller names them.
+type Job struct {
+	ID       string `json:"id"`
+	State    State  `json:"state"`
+	Tool     string `json:"tool"`
+	Pool     string `json:"pool,omitempty"` // empty: it runs a host tool
+	Session  string `json:"session,omitempty"`
+	Caller   string `json:"caller,omitempty"` // the name of the token or JWT subject that has submitted it
+	Created  int64  `json:"created_us"`
+	Due      int64  `json:"due_us,omitempty"` // of its present or next run; zero once it has ended
+	Ended    int64  `json:"ended_us,omitempty"`
+	Attempt  int    `json:"attempt"`  // how many attempts have ended, of this repetition
+	Attempts int    `json:"attempts"` // how many it may have
+	Every    int64  `json:"every_us,omitempty"`
+	Cron     string `json:"cron,omitempty"`
+	Zone     string `json:"zone,omitempty"`
+
+	IsStopping bool      `json:"stopping,omitempty"` // it's cancelled, and its tool hasn't stopped yet
+	Progress   *Progress `json:"progress,omitempty"` // of a running job
+	Error      *Failure  `json:"error,omitempty"`    // of its latest attempt, or the refusal that it waits after
+}
+
+// Progress is the latest report of a running job.
+type Progress struct {
+	Done    float64 `json:"done"`
+	Total   float64 `json:"total,omitempty"`
+	Message string  `json:"message,omitempty"`
+}
+
+// Failure is the beginning of an error. Reading the job's result gives all of it.
+type Failure struct {
+	Reason  string `json:"reason"`
+	Message string `json:"message"`
+}
+
+// Page is a part of the list of jobs.
+type Page struct {
+	Jobs []Job  `json:"jobs"`
+	Next string `json:"next,omitempty"` // empty: this page is the last
+}
+
+// Count answers [CancelAll].
+type Count struct {
+	Jobs int64 `json:"jobs"`
+}
+
+// Summary describes the jobs of all callers.
+type Summary struct {
+	Queued    int64  `json:"queued"`
+	Running   int64  `json:"running"`
+	Bytes     int64  `json:"bytes"`                   // of all jobs, with those that have ended
+	OldestDue int64  `json:"oldest_due_us,omitempty"` // the due time of the queued job that has been due for longest
+	Paused    string `json:"paused,omitempty"`        // why no job starts, as a sentence; empty: jobs run
+}
+
+// Prepared is a checked job that a program stores in a transaction of its own.
+type Prepared struct {
+	Job    Job    `json:"job"`
+	Store  string `json:"store"`  // names the host or cluster, as its database does
+	Key    string `json:"key"`    // the job's id in the store
+	Record []byte `json:"record"` // only a host reads it
+}
+
+// ResultOfJob is the arguments of snakepit.result that leave named calls out. Without them, a named call with the id
+// goes before a job.
+type ResultOfJob struct {
+	Stored bool `json:"stored"`
+}
+
+// Time converts a time of these messages.
+func Time(us int64) time.Time {
+	if us == 0 {
+		return time.Time{}
+	}
+	return time.UnixMicro(us)
+}
+
+// Micros is the inverse of [Time]. It rounds up, so that no job starts early, and a time before 1970 stays a time.
+func Micros(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return max(t.Add(time.Microsecond-1).UnixMicro(), 1)
+}
+
+// ExplainOldHost turns a host's refusal of [Tool] itself into unimplemented. Other errors stay as they are.
+func ExplainOldHost(err error) error {
+	reason := errdefs.ReasonOf(err)
+	isUnknown := reason == errdefs.ToolNotFound || reason == errdefs.InvalidToolName
+	if !isUnknown || errdefs.Of(err).Where.Tool != Tool {
+		return err
+	}
+	e := errdefs.New(errdefs.Unimplemented, "the host is of a version that has no stored jobs")
+	e.Hint = "upgrade the host"
+	return e
+}
+
+// CheckArguments refuses encoded arguments that are too large to be stored.
+func CheckArguments(args []byte) error {
+	if len(args) <= MaxValue {
+		return nil
+	}
+	e := errdefs.New(errdefs.PayloadTooLarge, "the job's arguments have %d bytes; at most %d are stored", len(args), MaxValue)
+	e.Hint = "keep the data in a file or a bucket, and pass its name"
+	return e
+}
