@@ -6,9 +6,10 @@ import contextvars
 import functools
 import time
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, Unpack, cast
 
-from snakepit._api import mcpclient
+from snakepit import errors
+from snakepit._api import jobs, mcpclient
 from snakepit._api.caller import Caller, caller_of
 from snakepit._api.pickling import pickled_in
 from snakepit._sessions.session import Session
@@ -285,6 +286,83 @@ class Context:
             Error: what it failed with.
         """
         return await self._port.ask_async(tool, arguments)
+
+    def submit(
+        self,
+        tool: str,
+        arguments: Mapping[str, object] | None = None,
+        /,
+        **options: Unpack[jobs.JobOptions],
+    ) -> str:
+        """Stores a job for this call's caller, and returns when it's on the host's disk.
+
+        The job has this call's session and pool, unless the options name others. It stays if this
+        tool fails afterwards. An id counts within this call's session: callers know ``nudge`` of
+        the session ``ann`` as ``ann/nudge``, and that session's tools can use either form.
+
+        Args:
+            tool: the job's tool.
+            arguments: its arguments.
+            options: those of [JobOptions](#snakepitclientjoboptions).
+
+        Returns:
+            The job's id, as callers know it.
+
+        Raises:
+            Error: as for ``Client.submit``; DeniedError in a worker with a sandbox.
+            RuntimeError: it would block this thread's event loop; use ``await ctx.asubmit(…)``.
+        """
+        if self._port.in_loop():
+            raise RuntimeError("ctx.submit would block the event loop: use await ctx.asubmit(…)")
+        options.setdefault("session", self._session_id or None)
+        return self._ask_jobs(jobs.submit_request(tool, arguments, options))
+
+    async def asubmit(
+        self,
+        tool: str,
+        arguments: Mapping[str, object] | None = None,
+        /,
+        **options: Unpack[jobs.JobOptions],
+    ) -> str:
+        """Does what submit does, from an ``async def`` tool."""
+        options.setdefault("session", self._session_id or None)
+        return await self._ask_jobs_async(jobs.submit_request(tool, arguments, options))
+
+    def cancel_job(self, job_id: str) -> bool:
+        """Cancels a job that a tool of this session has submitted. An ended job stays as it is.
+
+        Returns:
+            False if no job has the id.
+
+        Raises:
+            RuntimeError: it would block this thread's event loop; use ``await ctx.acancel_job(…)``.
+        """
+        if self._port.in_loop():
+            text = "ctx.cancel_job would block the event loop: use await ctx.acancel_job(…)"
+            raise RuntimeError(text)
+        try:
+            self._ask_jobs({"op": "cancel", "id": jobs.checked_id(job_id)})
+        except errors.NotFoundError:
+            return False
+        return True
+
+    async def acancel_job(self, job_id: str) -> bool:
+        """Does what cancel_job does, from an ``async def`` tool."""
+        try:
+            await self._ask_jobs_async({"op": "cancel", "id": jobs.checked_id(job_id)})
+        except errors.NotFoundError:
+            return False
+        return True
+
+    def _ask_jobs(self, request: dict[str, Any]) -> str:
+        request = jobs.from_tool(request, self._session_id, self._identity)
+        with jobs.explaining_old_host():
+            return str(self._port.ask(jobs.TOOL, request)["id"])
+
+    async def _ask_jobs_async(self, request: dict[str, Any]) -> str:
+        request = jobs.from_tool(request, self._session_id, self._identity)
+        with jobs.explaining_old_host():
+            return str((await self._port.ask_async(jobs.TOOL, request))["id"])
 
     def run(self, *args: Any, **options: Any) -> subprocess.CompletedProcess[Any]:
         """Runs a program as ``subprocess.run`` does, and ends it with the call.

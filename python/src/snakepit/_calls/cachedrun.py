@@ -8,7 +8,8 @@ counts too. What the run has done decides where its result is used again:
 - It read keys of ``session.state``: while those keys are unchanged.
 - It read ``ctx.caller`` or ``ctx.metadata``: while that is the same, apart from the trace context.
 - It called a host tool, or forked: in that session, with the same metadata.
-- It wrote the state, used the memory, failed, or was asked to stop: never.
+- It wrote the state, used the memory, submitted or cancelled a job, failed, or was asked to stop:
+  never.
 
 One tool's cache holds at most 64 MiB of encoded results, and drops the least recently used. A tool
 that sends or receives chunks, or takes a session's resource, can't have a cache.
@@ -22,6 +23,7 @@ import os
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
+from snakepit._api import jobs
 from snakepit._api.watchedcontext import WATCHED
 from snakepit._sessions import memorytools, state
 from snakepit._tools.cache import Result
@@ -97,16 +99,16 @@ class CachedRun:
         return None
 
     def keep(self, parts: Parts, session: str, host_tools: set[str]) -> None:
-        """Keeps the run's result, unless the run has written the state or used the memory.
+        """Keeps the run's result, unless the run has written the state, or used memory or jobs.
 
-        A hit would skip the write, and couldn't tell whether the memory has changed.
+        A hit would skip the write or the job, and couldn't tell whether the memory has changed.
 
         Args:
             parts: the encoded result.
             session: the call's session.
             host_tools: the host tools that the run has called.
         """
-        if state.SET in host_tools or memorytools.OPEN in host_tools:
+        if host_tools & {state.SET, memorytools.OPEN, jobs.TOOL}:
             return
         reads, watched = self._context.watched_reads, self._context.watched_state
         if host_tools - {state.GET}:  # a host tool can see the call's session and metadata

@@ -4,19 +4,24 @@
 [the result of a cell](#the-result-of-a-cell).
 """
 
+from snakepit._api.jobs import JobOptions
 from snakepit.client._awaiting import AsyncClient, AsyncStream
 from snakepit.client._blocking import Client, Stream
 from snakepit.client._interpreter import AsyncInterpreter, CellResult, Interpreter
+from snakepit.client._jobs import AsyncJob, Job
 from snakepit.client._options import Options, Progress
 from snakepit.client._queries import OfferedTool
 
 __all__ = [
     "AsyncClient",
     "AsyncInterpreter",
+    "AsyncJob",
     "AsyncStream",
     "CellResult",
     "Client",
     "Interpreter",
+    "Job",
+    "JobOptions",
     "OfferedTool",
     "Options",
     "Progress",

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import contextlib
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Self, Unpack
 
+from snakepit.client import _jobs
 from snakepit.client._call import END, Call
 from snakepit.client._configured import Configured
+from snakepit.client._jobs import AsyncJob
 from snakepit.client._waiting import OnLoop
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Mapping
 
+    from snakepit._api.jobs import JobOptions, State
     from snakepit.client._queries import OfferedTool
 
 
@@ -46,12 +49,36 @@ class AsyncClient(Configured):
         return AsyncStream(Call(self._settings, tool, arguments, gather=False))
 
     async def result(self, call_id: str) -> Any:
-        """Waits for the call that was made with this id, and gives its result or its error."""
+        """Waits for the call or the job with this id, and gives its result or its error."""
         return await self._lookup(call_id, gather=True).next()
 
     def result_stream(self, call_id: str) -> AsyncStream:
         """Gives the chunks of the stream that was begun with this id."""
         return AsyncStream(self._lookup(call_id, gather=False))
+
+    async def submit(
+        self,
+        tool: str,
+        arguments: Mapping[str, object] | None = None,
+        /,
+        **options: Unpack[JobOptions],
+    ) -> AsyncJob:
+        """Does what Client.submit does."""
+        described = await _jobs.submit(self._settings, tool, arguments, options)
+        return AsyncJob(self._settings, described)
+
+    async def job(self, job_id: str) -> AsyncJob:
+        """Gives the stored job with this id, or raises NotFoundError."""
+        return AsyncJob(self._settings, await _jobs.find(self._settings, job_id))
+
+    async def jobs(
+        self, *, state: State | None = None, session: str | None = None, caller: str | None = None
+    ) -> AsyncIterator[AsyncJob]:
+        """Does what Client.jobs does, for ``async for``."""
+        pages = _jobs.Pages(self._settings, state, session, caller)
+        while pages.has_more:
+            for described in await pages.next():
+                yield AsyncJob(self._settings, described)
 
     async def tools(self) -> list[OfferedTool]:
         """Lists the tools that this client may call."""

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import contextlib
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Self, Unpack
 
+from snakepit.client import _jobs
 from snakepit.client._call import END, Call
 from snakepit.client._configured import Configured
+from snakepit.client._jobs import Job
 from snakepit.client._waiting import Blocking, finish
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
+    from snakepit._api.jobs import JobOptions, State
     from snakepit.client._queries import OfferedTool
 
 
@@ -60,12 +63,50 @@ class Client(Configured):
         return Stream(Call(self._settings, tool, arguments, gather=False))
 
     def result(self, call_id: str) -> Any:
-        """Waits for the call that was made with this id, and gives its result or its error."""
+        """Waits for the call or the job with this id, and gives its result or its error."""
         return finish(self._lookup(call_id, gather=True).next())
 
     def result_stream(self, call_id: str) -> Stream:
         """Gives the chunks of the stream that was begun with this id."""
         return Stream(self._lookup(call_id, gather=False))
+
+    def submit(
+        self,
+        tool: str,
+        arguments: Mapping[str, object] | None = None,
+        /,
+        **options: Unpack[JobOptions],
+    ) -> Job:
+        """Stores a job, and returns when it's on the host's disk.
+
+        The options of ``using`` are the job's defaults, with ``call_id`` as its id. The client's
+        ``timeout`` bounds only the submission. After an error with ``may_have_run`` the job may be
+        stored, so repeat its id.
+
+        Raises:
+            ConflictError: the id is that of a job with another call or repetition.
+            InvalidArgumentsError: the plan is wrong, or an argument is a stream.
+            PayloadTooLargeError: the arguments have more than 16 MiB.
+            UnimplementedError: the host is of a version without stored jobs.
+        """
+        return Job(self._settings, finish(_jobs.submit(self._settings, tool, arguments, options)))
+
+    def job(self, job_id: str) -> Job:
+        """Gives the stored job with this id, or raises NotFoundError."""
+        return Job(self._settings, finish(_jobs.find(self._settings, job_id)))
+
+    def jobs(
+        self, *, state: State | None = None, session: str | None = None, caller: str | None = None
+    ) -> Iterator[Job]:
+        """Lists stored jobs: running ones, queued ones by their due times, and then ended ones.
+
+        ``session`` defaults to the client's, and only an operator sees other callers' jobs. The
+        list is read page by page, so a job that changes meanwhile can be missed or come twice.
+        """
+        pages = _jobs.Pages(self._settings, state, session, caller)
+        while pages.has_more:
+            for described in finish(pages.next()):
+                yield Job(self._settings, described)
 
     def tools(self) -> list[OfferedTool]:
         """Lists the tools that this client may call."""

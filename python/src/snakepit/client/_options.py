@@ -7,13 +7,12 @@ import numbers
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal, TypedDict
 
+from snakepit._api.jobs import PRIORITIES
 from snakepit._values.annotations import read_annotations
 from snakepit.v1 import host_pb2
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
-
-_PRIORITIES: Final = {"low": -1, "normal": 0, "high": 1}
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +65,7 @@ def invocation_of(options: Options) -> host_pb2.Invocation:
     timeout = options.get("timeout")
     if timeout is not None and not (isinstance(timeout, numbers.Real) and math.isfinite(timeout)):
         raise ValueError("timeout is a number of seconds, or None for the host's default")
-    priority = _PRIORITIES.get(options.get("priority", "normal"))
+    priority = PRIORITIES.get(options.get("priority", "normal"))
     if priority is None:
         raise ValueError("priority is low, normal or high")
     made = host_pb2.Invocation(priority=priority, tables=True, named=bool(options.get("call_id")))

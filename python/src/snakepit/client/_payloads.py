@@ -8,21 +8,9 @@ from snakepit import _values, errors
 from snakepit._api.file import File
 from snakepit._tools import check
 from snakepit._tools.hints import HintError, Reader
-from snakepit._values.convert import simpler
-from snakepit._values.libraries import is_secret
+from snakepit._values.arguments import encode
 
-
-def encode(value: object) -> bytes:
-    """Encodes arguments or a chunk. A value without an encoding is an error, never a marker."""
-    try:
-        return _values.encode(value, strict=True, tables=True, dump_model=_dump, arguments=True)
-    except errors.InvalidResultError as e:
-        raise errors.InvalidArgumentsError(e.message, path=e.path) from None
-
-
-def _dump(value: Any) -> Any:
-    """Gives a secret's own value, since a caller passes it for the tool to use."""
-    return value.get_secret_value() if is_secret(value) else simpler(value)
+__all__ = ["Decoder", "encode"]
 
 
 class Decoder:

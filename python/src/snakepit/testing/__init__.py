@@ -40,6 +40,7 @@ import msgspec
 from typing_extensions import override
 
 from snakepit import _adapter, _target, _values, errors
+from snakepit._api import jobs
 from snakepit._api.adapter import Adapter
 from snakepit._api.caller import Caller
 from snakepit._api.tool import RESERVED
@@ -56,6 +57,7 @@ from snakepit._tools import hooks
 from snakepit._tools.results.result import knobs_of
 from snakepit._tools.toolloop import ToolLoop
 from snakepit.testing import _memoryhost
+from snakepit.testing._memoryjobs import JobStore, SubmittedJob
 from snakepit.testing._memorystate import SessionRecord
 
 if TYPE_CHECKING:
@@ -65,7 +67,7 @@ if TYPE_CHECKING:
 
     from snakepit._tools.toolbox import Toolbox
 
-__all__ = ["Harness", "Progress", "RunningCall"]
+__all__ = ["Harness", "Progress", "RunningCall", "SubmittedJob"]
 
 _MAX_PAYLOAD = 256 << 20
 
@@ -128,6 +130,7 @@ class Harness:
         self._knobs = knobs_of(aliases=result_aliases, check=check_results)
         self._workers = contextlib.ExitStack()  # closes them, the killed ones too
         self._host_tools: dict[str, Callable[..., object]] = {}
+        self._job_store = JobStore()
         self._calls = 0
         self._closed = False
         self._declared = declared
@@ -254,7 +257,7 @@ class Harness:
         return saved
 
     def close_session(self, session: str | None = None, *, moved: bool = False) -> None:
-        """Calls on_session_close, and drops the session with its state and memory.
+        """Calls on_session_close, and drops the session with its state, memory and jobs.
 
         A session that sleeps is restored for that hook first, as on a host.
 
@@ -275,6 +278,7 @@ class Harness:
         if not moved:
             self._last_epochs[name] = held.record.epoch
             self._sessions.pop(name, None)
+            self._job_store.end_session(name)
 
     def take_over(
         self, other: Harness, session: str | None = None, *, planned: bool = False
@@ -429,20 +433,50 @@ class Harness:
         """
         return self._begin(tool, arguments, stream=False)
 
+    # Stored jobs. None runs unless a test asks for it.
+
+    def jobs(self) -> list[SubmittedJob]:
+        """Gives the jobs that tools have submitted, oldest first, without the replaced ones.
+
+        The harness checks neither a job's tool nor its cron line.
+        """
+        with self._job_store.lock:
+            return [record.job for record in self._job_store.records.values()]
+
+    def run_job(self, job_id: str) -> Any:
+        """Runs a queued job now, once, in its session and as its caller, and gives its result.
+
+        A repeating job is queued again afterwards.
+
+        Raises:
+            ConflictError: the job isn't queued.
+            Error: as for call.
+        """
+        with self._job_store.running(job_id) as record:
+            job = record.submission
+            self._prepare_session(job.session)
+            request = self._request(job.tool, {}, job.session)
+            request.payload, request.metadata = job.args, job.metadata
+            request.identity = record.identity
+            return self._open(request, ()).result()
+
     def _begin(self, tool: str, arguments: dict[str, object], *, stream: bool) -> RunningCall:
         found = self._toolbox.tools.get(tool)
         name = found.signature.input if found is not None else ""
         chunks: Any = arguments.pop(name, ()) if name else ()
         session = self.session or ""
+        self._prepare_session(session)
+        request = self._request(tool, arguments, session)
+        request.stream, request.input = stream, bool(name)
+        return self._open(request, chunks)
+
+    def _prepare_session(self, session: str) -> None:
         if session and self.home and not self._held(session).begun:
             self.open_session(session)
         if session and self.home and self._held(session).has_lost_home:
             self.restore_session(self._held(session).saved, session)
         if session:
             self._wake(session)
-        request = self._request(tool, arguments, session)
-        request.stream, request.input = stream, bool(name)
-        return self._open(request, chunks)
 
     def _request(self, tool: str, arguments: dict[str, object], session: str) -> Request:
         self._calls += 1
@@ -467,6 +501,7 @@ class Harness:
             link.state = _session_tools(record, request.epoch)
             if not request.tool.startswith(RESERVED):
                 link.on_run = record.memory.count_call
+        link.state[jobs.TOOL] = functools.partial(self._job_store.serve, request.session)
         call = self._dispatcher.open(request, link)
         return RunningCall(link, call, self._dispatcher)
 
@@ -585,7 +620,7 @@ class _HarnessLink(Link):
         self.closed = False
         self.ended = False
         self.state: dict[str, Callable[..., object]] = {}
-        """The host's tools for the session's state and memory."""
+        """The host's tools for the session's state, memory and jobs."""
         self.on_run: Callable[[], None] = lambda: None
         """Called at the end of a call whose tool has begun."""
         self._tool = tool

@@ -1,0 +1,206 @@
+"""The requests for stored jobs, which tools and clients share. Go has them in internal/jobwire."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime as dt
+import numbers
+import os
+from collections.abc import AsyncIterable, Iterator, Mapping
+from typing import Any, Final, Literal, TypedDict
+
+import msgspec
+
+from snakepit import errors
+from snakepit._values import arguments as _arguments
+
+TOOL: Final = "snakepit.jobs"
+MAX_ARGUMENTS: Final = 16 << 20
+EPOCH: Final = dt.datetime(1970, 1, 1, tzinfo=dt.UTC)
+MICROSECOND: Final = dt.timedelta(microseconds=1)
+PRIORITIES: Final = {"low": -1, "normal": 0, "high": 1}
+
+_MAX_SECONDS: Final = 100 * 365 * 24 * 3600
+
+State = Literal["queued", "running", "done", "failed", "cancelled"]
+
+
+class JobOptions(TypedDict, total=False):
+    """The keywords of ``submit``. A duration is a number of seconds or a timedelta."""
+
+    id: str | None
+    """Names the job. A repeat finds it, and one with another call or repetition is a conflict."""
+    replace: bool
+    """The job takes the place of an earlier job with its id."""
+    at: dt.datetime | None
+    """The time of the first run, with a time zone."""
+    after: float | dt.timedelta | None
+    """The delay of the first run, in place of ``at``."""
+    every: float | dt.timedelta | None
+    """Repeats the job at an interval of at least a second."""
+    cron: str | None
+    """Repeats the job by a line such as ``0 3 * * *``, in place of ``every``."""
+    zone: str | None
+    """The time zone of ``cron``, such as ``Europe/Berlin``; the default is UTC."""
+    attempts: int | None
+    """How often an idempotent job is tried; the default is 5. Any other job has one attempt."""
+    timeout: float | dt.timedelta | None
+    """Bounds each attempt; the default is the knob ``stream_timeout``."""
+    session: str | None
+    """None for no session. This and the following options are those of ``Client.using``."""
+    pool: str
+    idempotent: bool
+    priority: Literal["low", "normal", "high"]
+    metadata: Mapping[str, str]
+    caller: str
+    must_exist: bool
+    affinity: Literal["hint", "strict_queue", "strict_fail_fast"]
+    concurrent: bool
+
+
+class Submission(msgspec.Struct, omit_defaults=True):
+    """A call and its plan, as the host takes them."""
+
+    tool: str
+    args: bytes
+    pool: str = ""
+    session: str = ""
+    must_exist: bool = False
+    idempotent: bool = False
+    metadata: dict[str, str] = {}
+    caller: str = ""
+    priority: int = 0
+    affinity: str = ""
+    concurrent: bool = False
+    at_us: int = 0
+    after_us: int = 0
+    every_us: int = 0
+    cron: str = ""
+    zone: str = ""
+    attempts: int = 0
+    timeout_us: int = 0
+    replace: bool = False
+
+
+def submit_request(
+    tool: str, arguments: Mapping[str, object] | None, options: JobOptions
+) -> dict[str, Any]:
+    """Checks a job, and gives the request that submits it.
+
+    The request always has an id, so that it can be sent again without making a second job.
+    """
+    for name in options.keys() - JobOptions.__optional_keys__:
+        msg = f"submit has no option {name!r}; pass the tool's arguments as one dict"
+        raise TypeError(msg)
+    given: dict[str, Any] = {name: value for name, value in options.items() if value is not None}
+    job_id = checked_id(given.pop("id", os.urandom(12).hex()))
+    _check_values(given)
+    _convert_values(given)
+    given.update(tool=tool, args=_encoded({} if arguments is None else arguments))
+    try:
+        job = msgspec.convert(given, Submission)
+    except msgspec.ValidationError as e:
+        msg = f"an option of the job has a wrong type: {e}"
+        raise TypeError(msg) from None
+    return {"op": "submit", "id": job_id, "job": msgspec.to_builtins(job, builtin_types=[bytes])}
+
+
+def checked_id(job_id: object) -> str:
+    if not isinstance(job_id, str):
+        msg = f"the id of a job is a string, not {type(job_id).__name__}"
+        raise TypeError(msg)
+    if not job_id:
+        raise ValueError("the id of a job can't be empty")
+    return job_id
+
+
+def from_tool(request: dict[str, Any], session: str, identity: str) -> dict[str, Any]:
+    """Completes a tool's request. The host puts the tool's session in front of the id.
+
+    An id that ``ctx.submit`` has returned begins with the session already, as its caller names it.
+    """
+    job_id: str = request["id"]
+    for name in (session, session.partition("/")[2]):  # with and without the token's prefix
+        if name and job_id.startswith(f"{name}/") and job_id != f"{name}/":
+            job_id = job_id.removeprefix(f"{name}/")
+            break
+    return request | {"id": job_id, "identity": identity}
+
+
+@contextlib.contextmanager
+def explaining_old_host() -> Iterator[None]:
+    """Turns a host's refusal of TOOL itself into UnimplementedError."""
+    try:
+        yield
+    except (errors.ToolNotFoundError, errors.InvalidToolNameError) as e:
+        if e.where.tool != TOOL:
+            raise
+        text = "the host is of a version that has no stored jobs"
+        raise errors.UnimplementedError(text, hint="upgrade the host") from None
+
+
+def time_of(microseconds: int) -> dt.datetime | None:
+    return EPOCH + microseconds * MICROSECOND if microseconds else None
+
+
+def duration_of(microseconds: int) -> dt.timedelta | None:
+    return microseconds * MICROSECOND if microseconds else None
+
+
+def microseconds_of(name: str, duration: object) -> int:
+    """Converts the duration that an option has."""
+    seconds = duration.total_seconds() if isinstance(duration, dt.timedelta) else duration
+    if isinstance(seconds, bool) or not isinstance(seconds, numbers.Real):
+        msg = f"{name} is a number of seconds or a timedelta, not {type(duration).__name__}"
+        raise TypeError(msg)
+    if not 0 <= float(seconds) <= _MAX_SECONDS:
+        msg = f"{name} can't be negative or more than 100 years, and is {duration!r}"
+        raise ValueError(msg)
+    return round(float(seconds) * 1e6)
+
+
+def _check_values(given: dict[str, Any]) -> None:
+    for one, other in (("at", "after"), ("every", "cron")):
+        if one in given and other in given:
+            msg = f"a job has either {one} or {other}, not both"
+            raise ValueError(msg)
+    for name in ("session", "cron", "every", "timeout", "attempts"):
+        if name in given and not given[name]:  # the host would take it for an absent option
+            msg = f"the option {name} can't be {given[name]!r}; pass None for a job without it"
+            raise ValueError(msg)
+    if given.get("priority", "normal") not in PRIORITIES:
+        raise ValueError("priority is low, normal or high")
+
+
+def _convert_values(given: dict[str, Any]) -> None:
+    given["priority"] = PRIORITIES[given.get("priority", "normal")]
+    for name in given.keys() & {"after", "every", "timeout"}:
+        given[f"{name}_us"] = microseconds_of(name, given.pop(name))
+    if "at" in given:
+        given["at_us"] = _since_epoch(given.pop("at"))
+
+
+def _since_epoch(at: object) -> int:
+    if not isinstance(at, dt.datetime):
+        msg = f"at is a datetime with a time zone, not {type(at).__name__}"
+        raise TypeError(msg)
+    if at.utcoffset() is None:
+        raise ValueError("at has no time zone: give it a tzinfo, or call its astimezone()")
+    return max((at - EPOCH) // MICROSECOND, 1)  # zero would be no time
+
+
+def _encoded(arguments: object) -> bytes:
+    if not isinstance(arguments, Mapping):
+        msg = f"the arguments of a job are a dict, not {type(arguments).__name__}"
+        raise TypeError(msg)
+    try:
+        encoded = _arguments.encode(dict(arguments))
+    except errors.InvalidArgumentsError as e:
+        if any(isinstance(value, Iterator | AsyncIterable) for value in arguments.values()):
+            e.hint = "a job can't have a stream as its input, since chunks aren't stored"
+        raise
+    if len(encoded) > MAX_ARGUMENTS:
+        text = f"the job's arguments have {len(encoded)} bytes; at most {MAX_ARGUMENTS} are stored"
+        hint = "keep the data in a file or a bucket, and pass its name"
+        raise errors.PayloadTooLargeError(text, hint=hint)
+    return encoded

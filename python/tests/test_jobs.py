@@ -1,0 +1,214 @@
+"""Jobs that tools submit, in the harness. integration/callers/test_jobs.py has the real host."""
+
+import asyncio
+import datetime as dt
+import io
+import itertools
+from types import MappingProxyType
+from typing import Any
+from zoneinfo import ZoneInfo
+
+import numpy as np
+import pytest
+
+from snakepit import Adapter, Caller, Context, errors, tool
+from snakepit._api import jobs
+from snakepit.testing import Harness
+
+
+class Reminders(Adapter):
+    @tool
+    def plan(self, ctx: Context, name: str, arguments: Any, options: dict[str, Any]) -> str:
+        return ctx.submit(name, arguments, **options)
+
+    @tool
+    def forget(self, ctx: Context, job: str) -> bool:
+        return ctx.cancel_job(job)
+
+    @tool
+    async def in_loop(self, ctx: Context) -> list[Any]:
+        for blocking in (ctx.submit, ctx.cancel_job):
+            with pytest.raises(RuntimeError, match=f"await ctx.a{blocking.__name__}"):
+                blocking("remind")
+        ids = await asyncio.gather(*(ctx.asubmit("remind", id=name) for name in "ab"))
+        return [ids, await ctx.acancel_job("a"), await ctx.acancel_job("c")]
+
+    @tool
+    def remind(self, ctx: Context, text: str) -> list[Any]:
+        return [text, ctx.session and ctx.session.id, ctx.caller.name, dict(ctx.metadata)]
+
+    @tool
+    def again(self, ctx: Context, n: int) -> int:
+        ctx.submit("again", {"n": n + 1}, id="loop", replace=True)
+        return n
+
+    @tool(cache=10)
+    def cached(self, ctx: Context) -> None:
+        ctx.submit("remind")
+
+
+@pytest.fixture
+def harness():
+    with Harness(Reminders, session="ann") as made:
+        yield made
+
+
+def plan(harness, name="remind", arguments=MappingProxyType({"text": "tea"}), **options):
+    return harness.call("plan", name=name, arguments=dict(arguments), options=options)
+
+
+def test_a_job_is_recorded_and_runs_in_its_session_as_its_caller(harness):
+    harness.caller = Caller("token", "shop")
+    assert plan(harness, after=600, id="nudge", metadata={"k": "v"}) == "ann/nudge"
+    [job] = harness.jobs()
+    assert (job.tool, job.arguments, job.session) == ("remind", {"text": "tea"}, "ann")
+    assert (job.after, job.state) == (dt.timedelta(minutes=10), "queued")
+    harness.session, harness.caller = "bob", None
+    assert harness.run_job(job.id) == ["tea", "ann", "shop", {"k": "v"}]
+    assert job.state == "done"
+    with pytest.raises(errors.ConflictError, match="is done"):
+        harness.run_job(job.id)
+    with pytest.raises(errors.NotFoundError, match="ann/nudge"):
+        harness.run_job("nudge")
+
+
+def test_a_job_can_have_another_session_or_none(harness):
+    assert harness.run_job(plan(harness, session=None))[1] is None
+    assert harness.run_job(plan(harness, session="bob"))[1] == "bob"
+    harness.session = None
+    assert plan(harness, id="plain") == "plain"
+    assert harness.run_job("plain")[1] is None
+
+
+def test_an_id_names_one_job(harness):
+    plan(harness, arguments={"a": 1, "b": np.ones(3)}, id="x", after=1)
+    plan(harness, arguments={"b": np.ones(3), "a": 1}, id="x", after=2)
+    assert [job.after.seconds for job in harness.jobs()] == [1]
+    plan(harness, id="x", replace=True)
+    for other in ({"name": "again"}, {"arguments": {}}, {"every": 5}, {"session": None}):
+        with pytest.raises(errors.ConflictError):
+            plan(harness, id="x", **other)
+    harness.session = "bob"
+    plan(harness, id="x", arguments={})
+    listed = [(job.id, job.arguments) for job in harness.jobs()]
+    assert listed == [("ann/x", {"text": "tea"}), ("bob/x", {})]
+
+
+def test_a_tool_cancels_by_either_form_of_the_id(harness):
+    plan(harness, id="nudge")
+    for job in ("nudge", plan(harness)):
+        assert harness.call("forget", job=job) is True
+    assert [job.state for job in harness.jobs()] == ["cancelled"] * 2
+    harness.session = "bob"
+    assert harness.call("forget", job="ann/nudge") is False
+
+
+def test_an_id_loses_the_session_as_a_token_names_it():
+    assert jobs.from_tool({"id": "ann/x"}, "shop/ann", "who") == {"id": "x", "identity": "who"}
+    assert jobs.from_tool({"id": "/x"}, "ann", "")["id"] == "/x"
+
+
+def test_async_tools_await(harness):
+    assert harness.call("in_loop") == [["ann/a", "ann/b"], True, False]
+    assert {job.id: job.state for job in harness.jobs()} == {
+        "ann/a": "cancelled",
+        "ann/b": "queued",
+    }
+
+
+def test_states_after_a_run(harness):
+    with pytest.raises(errors.InvalidArgumentsError):
+        harness.run_job(plan(harness, arguments={}))
+    harness.run_job(plan(harness, cron="0 3 * * *"))
+    harness.run_job(plan(harness, "forget", {"job": "own"}, id="own", every=1))
+    assert [job.state for job in harness.jobs()] == ["failed", "queued", "cancelled"]
+    harness.close_session()
+    assert [job.state for job in harness.jobs()] == ["failed", "cancelled", "cancelled"]
+
+
+def test_a_job_can_submit_itself_again(harness):
+    harness.call("again", n=0)
+    assert [harness.run_job("ann/loop") for _ in range(3)] == [1, 2, 3]
+    assert [job.state for job in harness.jobs()] == ["queued"]
+
+
+def test_a_cache_skips_no_submission(harness):
+    harness.call("cached")
+    harness.call("cached")
+    assert len(harness.jobs()) == 2
+
+
+def test_released_code_keeps_its_own_uses_of_the_new_names():
+    @tool
+    def own(ctx: Context) -> list[Any]:
+        ctx.submit = ctx.cancel_job = "mine"
+        return [ctx.submit, ctx.host.submit(), ctx.host.cancel_job()]
+
+    with Harness(own) as harness:
+        harness.jobs = harness.run_job = []
+        harness.host_tool("submit", lambda: 1)
+        harness.host_tool("cancel_job", lambda: 2)
+        assert harness.call("own") == ["mine", 1, 2]
+
+
+def test_only_a_refusal_of_the_reserved_tool_means_an_old_host(harness):
+    for name, raised in [(jobs.TOOL, errors.UnimplementedError), ("x", errors.ToolNotFoundError)]:
+
+        def refuse(name=name, **_):
+            raise errors.ToolNotFoundError(where=errors.Where(tool=name))
+
+        harness.host_tool(jobs.TOOL, refuse)
+        with pytest.raises(raised):
+            plan(harness)
+
+
+def test_a_request_is_spelled_as_the_host_reads_it():
+    at = dt.datetime(1970, 1, 1, 1, 0, 1, 2, ZoneInfo("Europe/Berlin"))
+    options = {"id": "a", "at": at, "every": dt.timedelta(minutes=1), "timeout": np.float32(0.5)}
+    options |= {"priority": "low", "metadata": MappingProxyType({"k": "v"}), "zone": None}
+    job = {"tool": "t", "args": b"\x80", "priority": -1, "metadata": {"k": "v"}}
+    job |= {"at_us": 1_000_002, "every_us": 60_000_000, "timeout_us": 500_000}
+    assert jobs.submit_request("t", None, options) == {"op": "submit", "id": "a", "job": job}
+    assert jobs.submit_request("t", {}, {"at": jobs.EPOCH})["job"]["at_us"] == 1
+
+
+@pytest.mark.parametrize(
+    ("options", "raised", "words"),
+    [
+        ({"month": 5}, TypeError, "as one dict"),
+        ({"at": dt.datetime(2030, 1, 1)}, ValueError, "no time zone"),
+        ({"at": dt.date(2030, 1, 1)}, TypeError, "datetime"),
+        ({"at": jobs.EPOCH, "after": 1}, ValueError, "not both"),
+        ({"every": 1, "cron": "* * * * *"}, ValueError, "not both"),
+        ({"after": "10m"}, TypeError, "seconds or a timedelta"),
+        ({"after": True}, TypeError, "seconds or a timedelta"),
+        ({"after": -1}, ValueError, "negative"),
+        ({"after": float("nan")}, ValueError, "nan"),
+        ({"after": dt.timedelta.max}, ValueError, "100 years"),
+        ({"every": 0}, ValueError, "pass None"),
+        ({"timeout": dt.timedelta()}, ValueError, "pass None"),
+        ({"session": ""}, ValueError, "pass None"),
+        ({"id": ""}, ValueError, "empty"),
+        ({"id": 7}, TypeError, "string"),
+        ({"attempts": "3"}, TypeError, "attempts"),
+        ({"priority": "urgent"}, ValueError, "low, normal or high"),
+    ],
+)
+def test_wrong_options_are_refused(options, raised, words):
+    with pytest.raises(raised, match=words):
+        jobs.submit_request("t", {}, options)
+
+
+def test_arguments_that_cannot_be_stored_are_refused():
+    async def chunks():
+        yield 1
+
+    numbers = itertools.count()
+    for stream in (numbers, iter([1]), (n for n in "a"), chunks(), io.BufferedReader(io.BytesIO())):
+        with pytest.raises(errors.InvalidArgumentsError, match="stream as its input"):
+            jobs.submit_request("t", {"rows": stream}, {})
+    assert next(numbers) == 0
+    with pytest.raises(errors.PayloadTooLargeError, match="pass its name"):
+        jobs.submit_request("t", {"data": bytes(jobs.MAX_ARGUMENTS)}, {})
+    with pytest.raises(TypeError, match="are a dict"):
+        jobs.submit_request("t", [1], {})
