@@ -83,7 +83,7 @@ func clientIsFresh(t *testing.T, sp snakepit.Caller) {
 	const path = "testdata/hints/hints.gen.go"
 	tools, err := sp.Tools(t.Context())
 	must(t, err)
-	code, err := gengo.Write(tools, gengo.Config{Package: "hints"})
+	code, err := gengo.Write(tools, gengo.Config{Package: "hints", Jobs: true})
 	must(t, err)
 	if *update {
 		must(t, os.WriteFile(path, code, 0o600))

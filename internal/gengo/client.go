@@ -19,6 +19,7 @@ const module = "github.com/snakepit-go/snakepit"
 type Config struct {
 	Package  string // a valid name of a package
 	NamePool bool   // every call names its tool's pool
+	Jobs     bool   // the client also submits jobs, and reads their results
 }
 
 // A file collects the declarations of a client.
@@ -46,6 +47,9 @@ func Write(tools []snakepit.Tool, cfg Config) ([]byte, error) {
 	for _, m := range methods {
 		code.WriteString(m.code())
 		table.WriteString(m.entry())
+	}
+	if cfg.Jobs {
+		code.WriteString(f.jobsCode(methods))
 	}
 	text := fmt.Sprintf(frame, Header, cfg.Package, f.importList(), &code, strings.Join(f.types, "\n"), &table)
 	return formatted(text)
@@ -80,8 +84,8 @@ func (f *file) declareTypes(methods []*method) {
 func (f *file) importList() string {
 	standard, ours := "", fmt.Sprintf("%q\n", module)
 	for _, name := range slices.Sorted(maps.Keys(f.imports)) {
-		if name == "values" {
-			ours += fmt.Sprintf("%q\n", module+"/proto/values")
+		if name == "values" || name == "errdefs" {
+			ours += fmt.Sprintf("%q\n", module+"/proto/"+name)
 		} else {
 			standard += fmt.Sprintf("%q\n", name)
 		}

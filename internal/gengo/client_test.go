@@ -1,6 +1,8 @@
 package gengo_test
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,4 +47,25 @@ func TestNoNamePassesToAnotherValueFieldOrTool(t *testing.T) {
 	schema := `{"type":"object","properties":{"_x":{},"x":{},"grade":{"type":"string","enum":["A+","A-","A","<=","<"]}}}`
 	tools := []snakepit.Tool{{Name: "pick", InputSchema: schema}, {Name: "a.b"}, {Name: "a_b"}}
 	hasCode(t, tools, `PickGradeA PickGrade = "A"`, `APlus PickGrade = "A+"`, `AMinus PickGrade = "A-"`, `Less PickGrade = "<"`, "XX1683 any", ") ABX")
+}
+
+func TestJobsAddOnlyMethodsThatNoToolCanName(t *testing.T) {
+	tools := []snakepit.Tool{{Name: "index"}, {Name: "index_submit"}, {Name: "Index_Result"}, {Name: "job_result", Stream: true}}
+	declarations := func(cfg gengo.Config) []string {
+		code, err := gengo.Write(tools, cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return regexp.MustCompile(`(?m)^(type |func (\(c \*Client\) )?)\w+`).FindAllString(string(code), -1)
+	}
+	without, added := declarations(gengo.Config{Package: "tools"}), ""
+	for _, d := range declarations(gengo.Config{Package: "tools", Jobs: true}) {
+		if !slices.Contains(without, d) {
+			added += strings.TrimPrefix(d, "func (c *Client)")
+		}
+	}
+	const want = " IndexResult_Submit IndexResult_Result Index_Submit Index_Result IndexSubmit_Submit IndexSubmit_Result JobResult_Submit JobResult_Result jobResult"
+	if added != want {
+		t.Errorf("added%s", added)
+	}
 }

@@ -16,6 +16,12 @@
 //
 // The knob result_aliases changes the keys of results, so generate from the configuration if it sets that knob.
 //
+// # Jobs
+//
+// With --jobs, the method Index gets two more. Index_Submit stores a job, and Index_Result reads that job's result by
+// its id. No tool's name gives an identifier with an underscore. The result of a tool that yields is a slice of its
+// chunks. A tool with an Input can't be a job.
+//
 // # Types
 //
 //   - int, float, str, bool and complex are int, float64, string, bool and complex128.

@@ -74,8 +74,9 @@ func (m *method) clashes(other *method) bool {
 	return m.tool.Name == other.tool.Name && (m.bare != other.bare || m.tool.Stream != other.tool.Stream)
 }
 
-func (m *method) code() string {
-	parameters, args, options := "ctx context.Context", "nil", "opts"
+// callParts gives the source of a method's parameters before the options, and of what it passes on.
+func (m *method) callParts() (parameters, args, options string) {
+	parameters, args, options = "ctx context.Context", "nil", "opts"
 	if m.args != "" {
 		parameters += ", args " + m.args
 		args = "args"
@@ -87,6 +88,11 @@ func (m *method) code() string {
 	if m.pool != "" {
 		options += fmt.Sprintf(", snakepit.Pool(%q)", m.pool)
 	}
+	return parameters, args, options
+}
+
+func (m *method) code() string {
+	parameters, args, options := m.callParts()
 	results := fmt.Sprintf("(%s, error)", m.result)
 	call := fmt.Sprintf("snakepit.Call[%s](ctx, c.caller, %q, %s", m.result, m.tool.Name, args)
 	if m.tool.Stream {
