@@ -27,6 +27,13 @@
 //
 // This package is for programs that use Snakepit.
 //
+// # Jobs
+//
+// snakepit.Submit keeps a job in memory, with a real host's rules for ids, Replace, attempts and the order in a
+// session. No clock starts it. It runs at [Host.RunJobs], or as soon as a caller waits for its result, whatever its
+// time. snakepit.Jobs and [Host.JobArgs] show what was submitted. Cron lines and quotas aren't checked, attempts
+// follow each other without a pause, and a job reports no progress.
+//
 // # Errors
 //
 // An *errdefs.Error that a tool returns arrives as it is, so a test can have any reason.

@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/inprocess"
+	"github.com/snakepit-go/snakepit/host/snakepittest/internal/fakejobs"
 	"github.com/snakepit-go/snakepit/plugin/worker"
 )
 
@@ -45,6 +46,7 @@ type Host struct {
 	inprocess.Caller
 
 	launcher *launcher
+	jobs     *fakejobs.Queue
 	stop     context.CancelFunc
 	running  sync.WaitGroup
 	err      error // how the engine ended; set when running is done
@@ -104,7 +106,7 @@ func open(log io.Writer, pools []Pool) (*Host, error) {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	h := &Host{Caller: inprocess.Caller{Engine: engine}, launcher: l, stop: stop}
+	h := &Host{Caller: inprocess.Caller{Engine: engine}, launcher: l, jobs: fakejobs.New(engine), stop: stop}
 	h.running.Go(func() { h.err = engine.Run(ctx) })
 	ready, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -125,6 +127,7 @@ func (h *Host) Close() error {
 func (h *Host) end() error {
 	h.stop()
 	h.running.Wait()
+	h.jobs.Close()
 	var waiting sync.WaitGroup
 	returned := make(chan struct{})
 	waiting.Go(func() {
