@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -571,6 +572,1297 @@ func (c *Client) Widths(ctx context.Context, input iter.Seq2[Box, error], opts .
 // Zeros calls the tool zeros.
 func (c *Client) Zeros(ctx context.Context, args ZerosArgs, opts ...snakepit.CallOption) ([]float32, error) {
 	return snakepit.Call[[]float32](ctx, c.caller, "zeros", args, c.options(opts)...)
+}
+
+// X3d_Submit stores a job that calls the tool 3d, as [snakepit.Submit] does.
+func (c *Client) X3d_Submit(ctx context.Context, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "3d", nil, plan, c.options(opts)...)
+}
+
+// X3d_Result waits for a job of [Client.X3d_Submit], as [snakepit.Job.Result] does.
+func (c *Client) X3d_Result(ctx context.Context, id string, opts ...snakepit.CallOption) error {
+	return c.jobResult(ctx, "3d", id, nil, opts)
+}
+
+// AsBox_Submit stores a job that calls the tool as_box, as [snakepit.Submit] does.
+func (c *Client) AsBox_Submit(ctx context.Context, args AsBoxArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "as_box", args, plan, c.options(opts)...)
+}
+
+// AsBox_Result waits for a job of [Client.AsBox_Submit], as [snakepit.Job.Result] does.
+func (c *Client) AsBox_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Box, error) {
+	var out Box
+	err := c.jobResult(ctx, "as_box", id, &out, opts)
+	return out, err
+}
+
+// AsBoxes_Submit stores a job that calls the tool as_boxes, as [snakepit.Submit] does.
+func (c *Client) AsBoxes_Submit(ctx context.Context, args AsBoxesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "as_boxes", args, plan, c.options(opts)...)
+}
+
+// AsBoxes_Result waits for a job of [Client.AsBoxes_Submit], as [snakepit.Job.Result] does.
+func (c *Client) AsBoxes_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]Box, error) {
+	var out []Box
+	err := c.jobResult(ctx, "as_boxes", id, &out, opts)
+	return out, err
+}
+
+// AsColours_Submit stores a job that calls the tool as_colours, as [snakepit.Submit] does.
+func (c *Client) AsColours_Submit(ctx context.Context, args AsColoursArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "as_colours", args, plan, c.options(opts)...)
+}
+
+// AsColours_Result waits for a job of [Client.AsColours_Submit], as [snakepit.Job.Result] does.
+func (c *Client) AsColours_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]map[string]Colour, error) {
+	var out []map[string]Colour
+	err := c.jobResult(ctx, "as_colours", id, &out, opts)
+	return out, err
+}
+
+// CheckToolsTool_Submit stores a job that calls the tool check_tools, as [snakepit.Submit] does.
+func (c *Client) CheckToolsTool_Submit(ctx context.Context, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "check_tools", nil, plan, c.options(opts)...)
+}
+
+// CheckToolsTool_Result waits for a job of [Client.CheckToolsTool_Submit], as [snakepit.Job.Result] does.
+func (c *Client) CheckToolsTool_Result(ctx context.Context, id string, opts ...snakepit.CallOption) error {
+	return c.jobResult(ctx, "check_tools", id, nil, opts)
+}
+
+// Defaults_Submit stores a job that calls the tool defaults, as [snakepit.Submit] does.
+func (c *Client) Defaults_Submit(ctx context.Context, args DefaultsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "defaults", args, plan, c.options(opts)...)
+}
+
+// Defaults_Result waits for a job of [Client.Defaults_Submit], as [snakepit.Job.Result] does.
+func (c *Client) Defaults_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "defaults", id, &out, opts)
+	return out, err
+}
+
+// EchoAddress_Submit stores a job that calls the tool echo.address, as [snakepit.Submit] does.
+func (c *Client) EchoAddress_Submit(ctx context.Context, args EchoAddressArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.address", args, plan, c.options(opts)...)
+}
+
+// EchoAddress_Result waits for a job of [Client.EchoAddress_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoAddress_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "echo.address", id, &out, opts)
+	return out, err
+}
+
+// EchoAlias_Submit stores a job that calls the tool echo.alias, as [snakepit.Submit] does.
+func (c *Client) EchoAlias_Submit(ctx context.Context, args EchoAliasArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.alias", args, plan, c.options(opts)...)
+}
+
+// EchoAlias_Result waits for a job of [Client.EchoAlias_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoAlias_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]any, error) {
+	var out []any
+	err := c.jobResult(ctx, "echo.alias", id, &out, opts)
+	return out, err
+}
+
+// EchoAliases_Submit stores a job that calls the tool echo.aliases, as [snakepit.Submit] does.
+func (c *Client) EchoAliases_Submit(ctx context.Context, args EchoAliasesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.aliases", args, plan, c.options(opts)...)
+}
+
+// EchoAliases_Result waits for a job of [Client.EchoAliases_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoAliases_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (User, error) {
+	var out User
+	err := c.jobResult(ctx, "echo.aliases", id, &out, opts)
+	return out, err
+}
+
+// EchoAny_Submit stores a job that calls the tool echo.any, as [snakepit.Submit] does.
+func (c *Client) EchoAny_Submit(ctx context.Context, args EchoAnyArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.any", args, plan, c.options(opts)...)
+}
+
+// EchoAny_Result waits for a job of [Client.EchoAny_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoAny_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (any, error) {
+	var out any
+	err := c.jobResult(ctx, "echo.any", id, &out, opts)
+	return out, err
+}
+
+// EchoArray_Submit stores a job that calls the tool echo.array, as [snakepit.Submit] does.
+func (c *Client) EchoArray_Submit(ctx context.Context, args EchoArrayArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.array", args, plan, c.options(opts)...)
+}
+
+// EchoArray_Result waits for a job of [Client.EchoArray_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoArray_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Array, error) {
+	var out values.Array
+	err := c.jobResult(ctx, "echo.array", id, &out, opts)
+	return out, err
+}
+
+// EchoArrayLike_Submit stores a job that calls the tool echo.array_like, as [snakepit.Submit] does.
+func (c *Client) EchoArrayLike_Submit(ctx context.Context, args EchoArrayLikeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.array_like", args, plan, c.options(opts)...)
+}
+
+// EchoArrayLike_Result waits for a job of [Client.EchoArrayLike_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoArrayLike_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (any, error) {
+	var out any
+	err := c.jobResult(ctx, "echo.array_like", id, &out, opts)
+	return out, err
+}
+
+// EchoAttrs_Submit stores a job that calls the tool echo.attrs, as [snakepit.Submit] does.
+func (c *Client) EchoAttrs_Submit(ctx context.Context, args EchoAttrsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.attrs", args, plan, c.options(opts)...)
+}
+
+// EchoAttrs_Result waits for a job of [Client.EchoAttrs_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoAttrs_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Part, error) {
+	var out Part
+	err := c.jobResult(ctx, "echo.attrs", id, &out, opts)
+	return out, err
+}
+
+// EchoBase_Submit stores a job that calls the tool echo.base, as [snakepit.Submit] does.
+func (c *Client) EchoBase_Submit(ctx context.Context, args EchoBaseArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.base", args, plan, c.options(opts)...)
+}
+
+// EchoBase_Result waits for a job of [Client.EchoBase_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoBase_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (any, error) {
+	var out any
+	err := c.jobResult(ctx, "echo.base", id, &out, opts)
+	return out, err
+}
+
+// EchoBool_Submit stores a job that calls the tool echo.bool, as [snakepit.Submit] does.
+func (c *Client) EchoBool_Submit(ctx context.Context, args EchoBoolArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.bool", args, plan, c.options(opts)...)
+}
+
+// EchoBool_Result waits for a job of [Client.EchoBool_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoBool_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (bool, error) {
+	var out bool
+	err := c.jobResult(ctx, "echo.bool", id, &out, opts)
+	return out, err
+}
+
+// EchoBools_Submit stores a job that calls the tool echo.bools, as [snakepit.Submit] does.
+func (c *Client) EchoBools_Submit(ctx context.Context, args EchoBoolsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.bools", args, plan, c.options(opts)...)
+}
+
+// EchoBools_Result waits for a job of [Client.EchoBools_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoBools_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]bool, error) {
+	var out []bool
+	err := c.jobResult(ctx, "echo.bools", id, &out, opts)
+	return out, err
+}
+
+// EchoBounded_Submit stores a job that calls the tool echo.bounded, as [snakepit.Submit] does.
+func (c *Client) EchoBounded_Submit(ctx context.Context, args EchoBoundedArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.bounded", args, plan, c.options(opts)...)
+}
+
+// EchoBounded_Result waits for a job of [Client.EchoBounded_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoBounded_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (int, error) {
+	var out int
+	err := c.jobResult(ctx, "echo.bounded", id, &out, opts)
+	return out, err
+}
+
+// EchoByteStrings_Submit stores a job that calls the tool echo.byte_strings, as [snakepit.Submit] does.
+func (c *Client) EchoByteStrings_Submit(ctx context.Context, args EchoByteStringsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.byte_strings", args, plan, c.options(opts)...)
+}
+
+// EchoByteStrings_Result waits for a job of [Client.EchoByteStrings_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoByteStrings_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([][]byte, error) {
+	var out [][]byte
+	err := c.jobResult(ctx, "echo.byte_strings", id, &out, opts)
+	return out, err
+}
+
+// EchoBytearray_Submit stores a job that calls the tool echo.bytearray, as [snakepit.Submit] does.
+func (c *Client) EchoBytearray_Submit(ctx context.Context, args EchoBytearrayArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.bytearray", args, plan, c.options(opts)...)
+}
+
+// EchoBytearray_Result waits for a job of [Client.EchoBytearray_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoBytearray_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]byte, error) {
+	var out []byte
+	err := c.jobResult(ctx, "echo.bytearray", id, &out, opts)
+	return out, err
+}
+
+// EchoBytes_Submit stores a job that calls the tool echo.bytes, as [snakepit.Submit] does.
+func (c *Client) EchoBytes_Submit(ctx context.Context, args EchoBytesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.bytes", args, plan, c.options(opts)...)
+}
+
+// EchoBytes_Result waits for a job of [Client.EchoBytes_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoBytes_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]byte, error) {
+	var out []byte
+	err := c.jobResult(ctx, "echo.bytes", id, &out, opts)
+	return out, err
+}
+
+// EchoBytesKeys_Submit stores a job that calls the tool echo.bytes_keys, as [snakepit.Submit] does.
+func (c *Client) EchoBytesKeys_Submit(ctx context.Context, args EchoBytesKeysArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.bytes_keys", args, plan, c.options(opts)...)
+}
+
+// EchoBytesKeys_Result waits for a job of [Client.EchoBytesKeys_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoBytesKeys_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Map, error) {
+	var out values.Map
+	err := c.jobResult(ctx, "echo.bytes_keys", id, &out, opts)
+	return out, err
+}
+
+// EchoChecked_Submit stores a job that calls the tool echo.checked, as [snakepit.Submit] does.
+func (c *Client) EchoChecked_Submit(ctx context.Context, args EchoCheckedArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.checked", args, plan, c.options(opts)...)
+}
+
+// EchoChecked_Result waits for a job of [Client.EchoChecked_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoChecked_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Checked, error) {
+	var out Checked
+	err := c.jobResult(ctx, "echo.checked", id, &out, opts)
+	return out, err
+}
+
+// EchoComplex_Submit stores a job that calls the tool echo.complex, as [snakepit.Submit] does.
+func (c *Client) EchoComplex_Submit(ctx context.Context, args EchoComplexArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.complex", args, plan, c.options(opts)...)
+}
+
+// EchoComplex_Result waits for a job of [Client.EchoComplex_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoComplex_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (complex128, error) {
+	var out complex128
+	err := c.jobResult(ctx, "echo.complex", id, &out, opts)
+	return out, err
+}
+
+// EchoConfigured_Submit stores a job that calls the tool echo.configured, as [snakepit.Submit] does.
+func (c *Client) EchoConfigured_Submit(ctx context.Context, args EchoConfiguredArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.configured", args, plan, c.options(opts)...)
+}
+
+// EchoConfigured_Result waits for a job of [Client.EchoConfigured_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoConfigured_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Stripped, error) {
+	var out Stripped
+	err := c.jobResult(ctx, "echo.configured", id, &out, opts)
+	return out, err
+}
+
+// EchoCounter_Submit stores a job that calls the tool echo.counter, as [snakepit.Submit] does.
+func (c *Client) EchoCounter_Submit(ctx context.Context, args EchoCounterArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.counter", args, plan, c.options(opts)...)
+}
+
+// EchoCounter_Result waits for a job of [Client.EchoCounter_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoCounter_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (map[string]int, error) {
+	var out map[string]int
+	err := c.jobResult(ctx, "echo.counter", id, &out, opts)
+	return out, err
+}
+
+// EchoDataclass_Submit stores a job that calls the tool echo.dataclass, as [snakepit.Submit] does.
+func (c *Client) EchoDataclass_Submit(ctx context.Context, args EchoDataclassArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.dataclass", args, plan, c.options(opts)...)
+}
+
+// EchoDataclass_Result waits for a job of [Client.EchoDataclass_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoDataclass_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Box, error) {
+	var out Box
+	err := c.jobResult(ctx, "echo.dataclass", id, &out, opts)
+	return out, err
+}
+
+// EchoDate_Submit stores a job that calls the tool echo.date, as [snakepit.Submit] does.
+func (c *Client) EchoDate_Submit(ctx context.Context, args EchoDateArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.date", args, plan, c.options(opts)...)
+}
+
+// EchoDate_Result waits for a job of [Client.EchoDate_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoDate_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Date, error) {
+	var out values.Date
+	err := c.jobResult(ctx, "echo.date", id, &out, opts)
+	return out, err
+}
+
+// EchoDatetime_Submit stores a job that calls the tool echo.datetime, as [snakepit.Submit] does.
+func (c *Client) EchoDatetime_Submit(ctx context.Context, args EchoDatetimeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.datetime", args, plan, c.options(opts)...)
+}
+
+// EchoDatetime_Result waits for a job of [Client.EchoDatetime_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoDatetime_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (time.Time, error) {
+	var out time.Time
+	err := c.jobResult(ctx, "echo.datetime", id, &out, opts)
+	return out, err
+}
+
+// EchoDecimal_Submit stores a job that calls the tool echo.decimal, as [snakepit.Submit] does.
+func (c *Client) EchoDecimal_Submit(ctx context.Context, args EchoDecimalArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.decimal", args, plan, c.options(opts)...)
+}
+
+// EchoDecimal_Result waits for a job of [Client.EchoDecimal_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoDecimal_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Decimal, error) {
+	var out values.Decimal
+	err := c.jobResult(ctx, "echo.decimal", id, &out, opts)
+	return out, err
+}
+
+// EchoDefaultdict_Submit stores a job that calls the tool echo.defaultdict, as [snakepit.Submit] does.
+func (c *Client) EchoDefaultdict_Submit(ctx context.Context, args EchoDefaultdictArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.defaultdict", args, plan, c.options(opts)...)
+}
+
+// EchoDefaultdict_Result waits for a job of [Client.EchoDefaultdict_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoDefaultdict_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (map[string]int, error) {
+	var out map[string]int
+	err := c.jobResult(ctx, "echo.defaultdict", id, &out, opts)
+	return out, err
+}
+
+// EchoDeque_Submit stores a job that calls the tool echo.deque, as [snakepit.Submit] does.
+func (c *Client) EchoDeque_Submit(ctx context.Context, args EchoDequeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.deque", args, plan, c.options(opts)...)
+}
+
+// EchoDeque_Result waits for a job of [Client.EchoDeque_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoDeque_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]int, error) {
+	var out []int
+	err := c.jobResult(ctx, "echo.deque", id, &out, opts)
+	return out, err
+}
+
+// EchoDict_Submit stores a job that calls the tool echo.dict, as [snakepit.Submit] does.
+func (c *Client) EchoDict_Submit(ctx context.Context, args EchoDictArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.dict", args, plan, c.options(opts)...)
+}
+
+// EchoDict_Result waits for a job of [Client.EchoDict_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoDict_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (map[string]any, error) {
+	var out map[string]any
+	err := c.jobResult(ctx, "echo.dict", id, &out, opts)
+	return out, err
+}
+
+// EchoEndless_Submit stores a job that calls the tool echo.endless, as [snakepit.Submit] does.
+func (c *Client) EchoEndless_Submit(ctx context.Context, args EchoEndlessArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.endless", args, plan, c.options(opts)...)
+}
+
+// EchoEndless_Result waits for a job of [Client.EchoEndless_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoEndless_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (*Endless, error) {
+	var out *Endless
+	err := c.jobResult(ctx, "echo.endless", id, &out, opts)
+	return out, err
+}
+
+// EchoEnum_Submit stores a job that calls the tool echo.enum, as [snakepit.Submit] does.
+func (c *Client) EchoEnum_Submit(ctx context.Context, args EchoEnumArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.enum", args, plan, c.options(opts)...)
+}
+
+// EchoEnum_Result waits for a job of [Client.EchoEnum_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoEnum_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Colour, error) {
+	var out Colour
+	err := c.jobResult(ctx, "echo.enum", id, &out, opts)
+	return out, err
+}
+
+// EchoEnumKeys_Submit stores a job that calls the tool echo.enum_keys, as [snakepit.Submit] does.
+func (c *Client) EchoEnumKeys_Submit(ctx context.Context, args EchoEnumKeysArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.enum_keys", args, plan, c.options(opts)...)
+}
+
+// EchoEnumKeys_Result waits for a job of [Client.EchoEnumKeys_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoEnumKeys_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (map[Colour]int, error) {
+	var out map[Colour]int
+	err := c.jobResult(ctx, "echo.enum_keys", id, &out, opts)
+	return out, err
+}
+
+// EchoFile_Submit stores a job that calls the tool echo.file, as [snakepit.Submit] does.
+func (c *Client) EchoFile_Submit(ctx context.Context, args EchoFileArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.file", args, plan, c.options(opts)...)
+}
+
+// EchoFile_Result waits for a job of [Client.EchoFile_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoFile_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.File, error) {
+	var out values.File
+	err := c.jobResult(ctx, "echo.file", id, &out, opts)
+	return out, err
+}
+
+// EchoFlag_Submit stores a job that calls the tool echo.flag, as [snakepit.Submit] does.
+func (c *Client) EchoFlag_Submit(ctx context.Context, args EchoFlagArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.flag", args, plan, c.options(opts)...)
+}
+
+// EchoFlag_Result waits for a job of [Client.EchoFlag_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoFlag_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Right, error) {
+	var out Right
+	err := c.jobResult(ctx, "echo.flag", id, &out, opts)
+	return out, err
+}
+
+// EchoFloat_Submit stores a job that calls the tool echo.float, as [snakepit.Submit] does.
+func (c *Client) EchoFloat_Submit(ctx context.Context, args EchoFloatArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.float", args, plan, c.options(opts)...)
+}
+
+// EchoFloat_Result waits for a job of [Client.EchoFloat_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoFloat_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (float64, error) {
+	var out float64
+	err := c.jobResult(ctx, "echo.float", id, &out, opts)
+	return out, err
+}
+
+// EchoForward_Submit stores a job that calls the tool echo.forward, as [snakepit.Submit] does.
+func (c *Client) EchoForward_Submit(ctx context.Context, args EchoForwardArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.forward", args, plan, c.options(opts)...)
+}
+
+// EchoForward_Result waits for a job of [Client.EchoForward_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoForward_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Owner, error) {
+	var out Owner
+	err := c.jobResult(ctx, "echo.forward", id, &out, opts)
+	return out, err
+}
+
+// EchoFraction_Submit stores a job that calls the tool echo.fraction, as [snakepit.Submit] does.
+func (c *Client) EchoFraction_Submit(ctx context.Context, args EchoFractionArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.fraction", args, plan, c.options(opts)...)
+}
+
+// EchoFraction_Result waits for a job of [Client.EchoFraction_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoFraction_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "echo.fraction", id, &out, opts)
+	return out, err
+}
+
+// EchoFrozenset_Submit stores a job that calls the tool echo.frozenset, as [snakepit.Submit] does.
+func (c *Client) EchoFrozenset_Submit(ctx context.Context, args EchoFrozensetArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.frozenset", args, plan, c.options(opts)...)
+}
+
+// EchoFrozenset_Result waits for a job of [Client.EchoFrozenset_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoFrozenset_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]string, error) {
+	var out []string
+	err := c.jobResult(ctx, "echo.frozenset", id, &out, opts)
+	return out, err
+}
+
+// EchoGeneric_Submit stores a job that calls the tool echo.generic, as [snakepit.Submit] does.
+func (c *Client) EchoGeneric_Submit(ctx context.Context, args EchoGenericArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.generic", args, plan, c.options(opts)...)
+}
+
+// EchoGeneric_Result waits for a job of [Client.EchoGeneric_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoGeneric_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (PagePart, error) {
+	var out PagePart
+	err := c.jobResult(ctx, "echo.generic", id, &out, opts)
+	return out, err
+}
+
+// EchoHalves_Submit stores a job that calls the tool echo.halves, as [snakepit.Submit] does.
+func (c *Client) EchoHalves_Submit(ctx context.Context, args EchoHalvesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.halves", args, plan, c.options(opts)...)
+}
+
+// EchoHalves_Result waits for a job of [Client.EchoHalves_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoHalves_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]float32, error) {
+	var out []float32
+	err := c.jobResult(ctx, "echo.halves", id, &out, opts)
+	return out, err
+}
+
+// EchoImage_Submit stores a job that calls the tool echo.image, as [snakepit.Submit] does.
+func (c *Client) EchoImage_Submit(ctx context.Context, args EchoImageArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.image", args, plan, c.options(opts)...)
+}
+
+// EchoImage_Result waits for a job of [Client.EchoImage_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoImage_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Array, error) {
+	var out values.Array
+	err := c.jobResult(ctx, "echo.image", id, &out, opts)
+	return out, err
+}
+
+// EchoInitVar_Submit stores a job that calls the tool echo.init_var, as [snakepit.Submit] does.
+func (c *Client) EchoInitVar_Submit(ctx context.Context, args EchoInitVarArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.init_var", args, plan, c.options(opts)...)
+}
+
+// EchoInitVar_Result waits for a job of [Client.EchoInitVar_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoInitVar_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Scaled, error) {
+	var out Scaled
+	err := c.jobResult(ctx, "echo.init_var", id, &out, opts)
+	return out, err
+}
+
+// EchoInt_Submit stores a job that calls the tool echo.int, as [snakepit.Submit] does.
+func (c *Client) EchoInt_Submit(ctx context.Context, args EchoIntArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.int", args, plan, c.options(opts)...)
+}
+
+// EchoInt_Result waits for a job of [Client.EchoInt_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoInt_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (int, error) {
+	var out int
+	err := c.jobResult(ctx, "echo.int", id, &out, opts)
+	return out, err
+}
+
+// EchoInt32_Submit stores a job that calls the tool echo.int32, as [snakepit.Submit] does.
+func (c *Client) EchoInt32_Submit(ctx context.Context, args EchoInt32Args, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.int32", args, plan, c.options(opts)...)
+}
+
+// EchoInt32_Result waits for a job of [Client.EchoInt32_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoInt32_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (int32, error) {
+	var out int32
+	err := c.jobResult(ctx, "echo.int32", id, &out, opts)
+	return out, err
+}
+
+// EchoIntKeys_Submit stores a job that calls the tool echo.int_keys, as [snakepit.Submit] does.
+func (c *Client) EchoIntKeys_Submit(ctx context.Context, args EchoIntKeysArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.int_keys", args, plan, c.options(opts)...)
+}
+
+// EchoIntKeys_Result waits for a job of [Client.EchoIntKeys_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoIntKeys_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (map[int]string, error) {
+	var out map[int]string
+	err := c.jobResult(ctx, "echo.int_keys", id, &out, opts)
+	return out, err
+}
+
+// EchoInts_Submit stores a job that calls the tool echo.ints, as [snakepit.Submit] does.
+func (c *Client) EchoInts_Submit(ctx context.Context, args EchoIntsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.ints", args, plan, c.options(opts)...)
+}
+
+// EchoInts_Result waits for a job of [Client.EchoInts_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoInts_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]int64, error) {
+	var out []int64
+	err := c.jobResult(ctx, "echo.ints", id, &out, opts)
+	return out, err
+}
+
+// EchoIterable_Submit stores a job that calls the tool echo.iterable, as [snakepit.Submit] does.
+func (c *Client) EchoIterable_Submit(ctx context.Context, args EchoIterableArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.iterable", args, plan, c.options(opts)...)
+}
+
+// EchoIterable_Result waits for a job of [Client.EchoIterable_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoIterable_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]int, error) {
+	var out []int
+	err := c.jobResult(ctx, "echo.iterable", id, &out, opts)
+	return out, err
+}
+
+// EchoList_Submit stores a job that calls the tool echo.list, as [snakepit.Submit] does.
+func (c *Client) EchoList_Submit(ctx context.Context, args EchoListArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.list", args, plan, c.options(opts)...)
+}
+
+// EchoList_Result waits for a job of [Client.EchoList_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoList_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]string, error) {
+	var out []string
+	err := c.jobResult(ctx, "echo.list", id, &out, opts)
+	return out, err
+}
+
+// EchoLiteral_Submit stores a job that calls the tool echo.literal, as [snakepit.Submit] does.
+func (c *Client) EchoLiteral_Submit(ctx context.Context, args EchoLiteralArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.literal", args, plan, c.options(opts)...)
+}
+
+// EchoLiteral_Result waits for a job of [Client.EchoLiteral_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoLiteral_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (*EchoLiteralResult, error) {
+	var out *EchoLiteralResult
+	err := c.jobResult(ctx, "echo.literal", id, &out, opts)
+	return out, err
+}
+
+// EchoMapping_Submit stores a job that calls the tool echo.mapping, as [snakepit.Submit] does.
+func (c *Client) EchoMapping_Submit(ctx context.Context, args EchoMappingArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.mapping", args, plan, c.options(opts)...)
+}
+
+// EchoMapping_Result waits for a job of [Client.EchoMapping_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoMapping_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (map[string]int, error) {
+	var out map[string]int
+	err := c.jobResult(ctx, "echo.mapping", id, &out, opts)
+	return out, err
+}
+
+// EchoMatrix_Submit stores a job that calls the tool echo.matrix, as [snakepit.Submit] does.
+func (c *Client) EchoMatrix_Submit(ctx context.Context, args EchoMatrixArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.matrix", args, plan, c.options(opts)...)
+}
+
+// EchoMatrix_Result waits for a job of [Client.EchoMatrix_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoMatrix_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([][]float32, error) {
+	var out [][]float32
+	err := c.jobResult(ctx, "echo.matrix", id, &out, opts)
+	return out, err
+}
+
+// EchoMemoryFile_Submit stores a job that calls the tool echo.memory_file, as [snakepit.Submit] does.
+func (c *Client) EchoMemoryFile_Submit(ctx context.Context, args EchoMemoryFileArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.memory_file", args, plan, c.options(opts)...)
+}
+
+// EchoMemoryFile_Result waits for a job of [Client.EchoMemoryFile_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoMemoryFile_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]byte, error) {
+	var out []byte
+	err := c.jobResult(ctx, "echo.memory_file", id, &out, opts)
+	return out, err
+}
+
+// EchoMemoryview_Submit stores a job that calls the tool echo.memoryview, as [snakepit.Submit] does.
+func (c *Client) EchoMemoryview_Submit(ctx context.Context, args EchoMemoryviewArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.memoryview", args, plan, c.options(opts)...)
+}
+
+// EchoMemoryview_Result waits for a job of [Client.EchoMemoryview_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoMemoryview_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Array, error) {
+	var out values.Array
+	err := c.jobResult(ctx, "echo.memoryview", id, &out, opts)
+	return out, err
+}
+
+// EchoModel_Submit stores a job that calls the tool echo.model, as [snakepit.Submit] does.
+func (c *Client) EchoModel_Submit(ctx context.Context, args EchoModelArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.model", args, plan, c.options(opts)...)
+}
+
+// EchoModel_Result waits for a job of [Client.EchoModel_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoModel_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Record, error) {
+	var out Record
+	err := c.jobResult(ctx, "echo.model", id, &out, opts)
+	return out, err
+}
+
+// EchoNamedTuple_Submit stores a job that calls the tool echo.named_tuple, as [snakepit.Submit] does.
+func (c *Client) EchoNamedTuple_Submit(ctx context.Context, args EchoNamedTupleArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.named_tuple", args, plan, c.options(opts)...)
+}
+
+// EchoNamedTuple_Result waits for a job of [Client.EchoNamedTuple_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoNamedTuple_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Point, error) {
+	var out Point
+	err := c.jobResult(ctx, "echo.named_tuple", id, &out, opts)
+	return out, err
+}
+
+// EchoNames_Submit stores a job that calls the tool echo.names, as [snakepit.Submit] does.
+func (c *Client) EchoNames_Submit(ctx context.Context, args EchoNamesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.names", args, plan, c.options(opts)...)
+}
+
+// EchoNames_Result waits for a job of [Client.EchoNames_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoNames_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Client2, error) {
+	var out Client2
+	err := c.jobResult(ctx, "echo.names", id, &out, opts)
+	return out, err
+}
+
+// EchoNdarray_Submit stores a job that calls the tool echo.ndarray, as [snakepit.Submit] does.
+func (c *Client) EchoNdarray_Submit(ctx context.Context, args EchoNdarrayArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.ndarray", args, plan, c.options(opts)...)
+}
+
+// EchoNdarray_Result waits for a job of [Client.EchoNdarray_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoNdarray_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Array, error) {
+	var out values.Array
+	err := c.jobResult(ctx, "echo.ndarray", id, &out, opts)
+	return out, err
+}
+
+// EchoNewType_Submit stores a job that calls the tool echo.new_type, as [snakepit.Submit] does.
+func (c *Client) EchoNewType_Submit(ctx context.Context, args EchoNewTypeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.new_type", args, plan, c.options(opts)...)
+}
+
+// EchoNewType_Result waits for a job of [Client.EchoNewType_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoNewType_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (int, error) {
+	var out int
+	err := c.jobResult(ctx, "echo.new_type", id, &out, opts)
+	return out, err
+}
+
+// EchoNone_Submit stores a job that calls the tool echo.none, as [snakepit.Submit] does.
+func (c *Client) EchoNone_Submit(ctx context.Context, args EchoNoneArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.none", args, plan, c.options(opts)...)
+}
+
+// EchoNone_Result waits for a job of [Client.EchoNone_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoNone_Result(ctx context.Context, id string, opts ...snakepit.CallOption) error {
+	return c.jobResult(ctx, "echo.none", id, nil, opts)
+}
+
+// EchoOptional_Submit stores a job that calls the tool echo.optional, as [snakepit.Submit] does.
+func (c *Client) EchoOptional_Submit(ctx context.Context, args EchoOptionalArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.optional", args, plan, c.options(opts)...)
+}
+
+// EchoOptional_Result waits for a job of [Client.EchoOptional_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoOptional_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (*[]int, error) {
+	var out *[]int
+	err := c.jobResult(ctx, "echo.optional", id, &out, opts)
+	return out, err
+}
+
+// EchoPair_Submit stores a job that calls the tool echo.pair, as [snakepit.Submit] does.
+func (c *Client) EchoPair_Submit(ctx context.Context, args EchoPairArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.pair", args, plan, c.options(opts)...)
+}
+
+// EchoPair_Result waits for a job of [Client.EchoPair_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoPair_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([2]int, error) {
+	var out [2]int
+	err := c.jobResult(ctx, "echo.pair", id, &out, opts)
+	return out, err
+}
+
+// EchoPandas_Submit stores a job that calls the tool echo.pandas, as [snakepit.Submit] does.
+func (c *Client) EchoPandas_Submit(ctx context.Context, args EchoPandasArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.pandas", args, plan, c.options(opts)...)
+}
+
+// EchoPandas_Result waits for a job of [Client.EchoPandas_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoPandas_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Table, error) {
+	var out values.Table
+	err := c.jobResult(ctx, "echo.pandas", id, &out, opts)
+	return out, err
+}
+
+// EchoPath_Submit stores a job that calls the tool echo.path, as [snakepit.Submit] does.
+func (c *Client) EchoPath_Submit(ctx context.Context, args EchoPathArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.path", args, plan, c.options(opts)...)
+}
+
+// EchoPath_Result waits for a job of [Client.EchoPath_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoPath_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "echo.path", id, &out, opts)
+	return out, err
+}
+
+// EchoPattern_Submit stores a job that calls the tool echo.pattern, as [snakepit.Submit] does.
+func (c *Client) EchoPattern_Submit(ctx context.Context, args EchoPatternArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.pattern", args, plan, c.options(opts)...)
+}
+
+// EchoPattern_Result waits for a job of [Client.EchoPattern_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoPattern_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "echo.pattern", id, &out, opts)
+	return out, err
+}
+
+// EchoPixels_Submit stores a job that calls the tool echo.pixels, as [snakepit.Submit] does.
+func (c *Client) EchoPixels_Submit(ctx context.Context, args EchoPixelsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.pixels", args, plan, c.options(opts)...)
+}
+
+// EchoPixels_Result waits for a job of [Client.EchoPixels_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoPixels_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([][][]uint8, error) {
+	var out [][][]uint8
+	err := c.jobResult(ctx, "echo.pixels", id, &out, opts)
+	return out, err
+}
+
+// EchoPolars_Submit stores a job that calls the tool echo.polars, as [snakepit.Submit] does.
+func (c *Client) EchoPolars_Submit(ctx context.Context, args EchoPolarsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.polars", args, plan, c.options(opts)...)
+}
+
+// EchoPolars_Result waits for a job of [Client.EchoPolars_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoPolars_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Table, error) {
+	var out values.Table
+	err := c.jobResult(ctx, "echo.polars", id, &out, opts)
+	return out, err
+}
+
+// EchoPolarsSeries_Submit stores a job that calls the tool echo.polars_series, as [snakepit.Submit] does.
+func (c *Client) EchoPolarsSeries_Submit(ctx context.Context, args EchoPolarsSeriesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.polars_series", args, plan, c.options(opts)...)
+}
+
+// EchoPolarsSeries_Result waits for a job of [Client.EchoPolarsSeries_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoPolarsSeries_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (any, error) {
+	var out any
+	err := c.jobResult(ctx, "echo.polars_series", id, &out, opts)
+	return out, err
+}
+
+// EchoProtocol_Submit stores a job that calls the tool echo.protocol, as [snakepit.Submit] does.
+func (c *Client) EchoProtocol_Submit(ctx context.Context, args EchoProtocolArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.protocol", args, plan, c.options(opts)...)
+}
+
+// EchoProtocol_Result waits for a job of [Client.EchoProtocol_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoProtocol_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (any, error) {
+	var out any
+	err := c.jobResult(ctx, "echo.protocol", id, &out, opts)
+	return out, err
+}
+
+// EchoRange_Submit stores a job that calls the tool echo.range, as [snakepit.Submit] does.
+func (c *Client) EchoRange_Submit(ctx context.Context, args EchoRangeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.range", args, plan, c.options(opts)...)
+}
+
+// EchoRange_Result waits for a job of [Client.EchoRange_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoRange_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]int, error) {
+	var out []int
+	err := c.jobResult(ctx, "echo.range", id, &out, opts)
+	return out, err
+}
+
+// EchoRoot_Submit stores a job that calls the tool echo.root, as [snakepit.Submit] does.
+func (c *Client) EchoRoot_Submit(ctx context.Context, args EchoRootArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.root", args, plan, c.options(opts)...)
+}
+
+// EchoRoot_Result waits for a job of [Client.EchoRoot_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoRoot_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]int, error) {
+	var out []int
+	err := c.jobResult(ctx, "echo.root", id, &out, opts)
+	return out, err
+}
+
+// EchoScores_Submit stores a job that calls the tool echo.scores, as [snakepit.Submit] does.
+func (c *Client) EchoScores_Submit(ctx context.Context, args EchoScoresArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.scores", args, plan, c.options(opts)...)
+}
+
+// EchoScores_Result waits for a job of [Client.EchoScores_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoScores_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]StrFloatTuple, error) {
+	var out []StrFloatTuple
+	err := c.jobResult(ctx, "echo.scores", id, &out, opts)
+	return out, err
+}
+
+// EchoSequence_Submit stores a job that calls the tool echo.sequence, as [snakepit.Submit] does.
+func (c *Client) EchoSequence_Submit(ctx context.Context, args EchoSequenceArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.sequence", args, plan, c.options(opts)...)
+}
+
+// EchoSequence_Result waits for a job of [Client.EchoSequence_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoSequence_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]int, error) {
+	var out []int
+	err := c.jobResult(ctx, "echo.sequence", id, &out, opts)
+	return out, err
+}
+
+// EchoSeries_Submit stores a job that calls the tool echo.series, as [snakepit.Submit] does.
+func (c *Client) EchoSeries_Submit(ctx context.Context, args EchoSeriesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.series", args, plan, c.options(opts)...)
+}
+
+// EchoSeries_Result waits for a job of [Client.EchoSeries_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoSeries_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Table, error) {
+	var out values.Table
+	err := c.jobResult(ctx, "echo.series", id, &out, opts)
+	return out, err
+}
+
+// EchoSet_Submit stores a job that calls the tool echo.set, as [snakepit.Submit] does.
+func (c *Client) EchoSet_Submit(ctx context.Context, args EchoSetArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.set", args, plan, c.options(opts)...)
+}
+
+// EchoSet_Result waits for a job of [Client.EchoSet_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoSet_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]int, error) {
+	var out []int
+	err := c.jobResult(ctx, "echo.set", id, &out, opts)
+	return out, err
+}
+
+// EchoSmall_Submit stores a job that calls the tool echo.small, as [snakepit.Submit] does.
+func (c *Client) EchoSmall_Submit(ctx context.Context, args EchoSmallArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.small", args, plan, c.options(opts)...)
+}
+
+// EchoSmall_Result waits for a job of [Client.EchoSmall_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoSmall_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]uint16, error) {
+	var out []uint16
+	err := c.jobResult(ctx, "echo.small", id, &out, opts)
+	return out, err
+}
+
+// EchoSparse_Submit stores a job that calls the tool echo.sparse, as [snakepit.Submit] does.
+func (c *Client) EchoSparse_Submit(ctx context.Context, args EchoSparseArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.sparse", args, plan, c.options(opts)...)
+}
+
+// EchoSparse_Result waits for a job of [Client.EchoSparse_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoSparse_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (SparseMatrix, error) {
+	var out SparseMatrix
+	err := c.jobResult(ctx, "echo.sparse", id, &out, opts)
+	return out, err
+}
+
+// EchoStr_Submit stores a job that calls the tool echo.str, as [snakepit.Submit] does.
+func (c *Client) EchoStr_Submit(ctx context.Context, args EchoStrArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.str", args, plan, c.options(opts)...)
+}
+
+// EchoStr_Result waits for a job of [Client.EchoStr_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoStr_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "echo.str", id, &out, opts)
+	return out, err
+}
+
+// EchoStrict_Submit stores a job that calls the tool echo.strict, as [snakepit.Submit] does.
+func (c *Client) EchoStrict_Submit(ctx context.Context, args EchoStrictArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.strict", args, plan, c.options(opts)...)
+}
+
+// EchoStrict_Result waits for a job of [Client.EchoStrict_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoStrict_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (int, error) {
+	var out int
+	err := c.jobResult(ctx, "echo.strict", id, &out, opts)
+	return out, err
+}
+
+// EchoStruct_Submit stores a job that calls the tool echo.struct, as [snakepit.Submit] does.
+func (c *Client) EchoStruct_Submit(ctx context.Context, args EchoStructArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.struct", args, plan, c.options(opts)...)
+}
+
+// EchoStruct_Result waits for a job of [Client.EchoStruct_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoStruct_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Event, error) {
+	var out Event
+	err := c.jobResult(ctx, "echo.struct", id, &out, opts)
+	return out, err
+}
+
+// EchoSubclass_Submit stores a job that calls the tool echo.subclass, as [snakepit.Submit] does.
+func (c *Client) EchoSubclass_Submit(ctx context.Context, args EchoSubclassArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.subclass", args, plan, c.options(opts)...)
+}
+
+// EchoSubclass_Result waits for a job of [Client.EchoSubclass_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoSubclass_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]string, error) {
+	var out []string
+	err := c.jobResult(ctx, "echo.subclass", id, &out, opts)
+	return out, err
+}
+
+// EchoTagged_Submit stores a job that calls the tool echo.tagged, as [snakepit.Submit] does.
+func (c *Client) EchoTagged_Submit(ctx context.Context, args EchoTaggedArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.tagged", args, plan, c.options(opts)...)
+}
+
+// EchoTagged_Result waits for a job of [Client.EchoTagged_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoTagged_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]CatOrDog, error) {
+	var out []CatOrDog
+	err := c.jobResult(ctx, "echo.tagged", id, &out, opts)
+	return out, err
+}
+
+// EchoTexts_Submit stores a job that calls the tool echo.texts, as [snakepit.Submit] does.
+func (c *Client) EchoTexts_Submit(ctx context.Context, args EchoTextsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.texts", args, plan, c.options(opts)...)
+}
+
+// EchoTexts_Result waits for a job of [Client.EchoTexts_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoTexts_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]string, error) {
+	var out []string
+	err := c.jobResult(ctx, "echo.texts", id, &out, opts)
+	return out, err
+}
+
+// EchoTime_Submit stores a job that calls the tool echo.time, as [snakepit.Submit] does.
+func (c *Client) EchoTime_Submit(ctx context.Context, args EchoTimeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.time", args, plan, c.options(opts)...)
+}
+
+// EchoTime_Result waits for a job of [Client.EchoTime_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoTime_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.Clock, error) {
+	var out values.Clock
+	err := c.jobResult(ctx, "echo.time", id, &out, opts)
+	return out, err
+}
+
+// EchoTimedelta_Submit stores a job that calls the tool echo.timedelta, as [snakepit.Submit] does.
+func (c *Client) EchoTimedelta_Submit(ctx context.Context, args EchoTimedeltaArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.timedelta", args, plan, c.options(opts)...)
+}
+
+// EchoTimedelta_Result waits for a job of [Client.EchoTimedelta_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoTimedelta_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (time.Duration, error) {
+	var out time.Duration
+	err := c.jobResult(ctx, "echo.timedelta", id, &out, opts)
+	return out, err
+}
+
+// EchoTimes_Submit stores a job that calls the tool echo.times, as [snakepit.Submit] does.
+func (c *Client) EchoTimes_Submit(ctx context.Context, args EchoTimesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.times", args, plan, c.options(opts)...)
+}
+
+// EchoTimes_Result waits for a job of [Client.EchoTimes_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoTimes_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]time.Time, error) {
+	var out []time.Time
+	err := c.jobResult(ctx, "echo.times", id, &out, opts)
+	return out, err
+}
+
+// EchoTree_Submit stores a job that calls the tool echo.tree, as [snakepit.Submit] does.
+func (c *Client) EchoTree_Submit(ctx context.Context, args EchoTreeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.tree", args, plan, c.options(opts)...)
+}
+
+// EchoTree_Result waits for a job of [Client.EchoTree_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoTree_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Tree, error) {
+	var out Tree
+	err := c.jobResult(ctx, "echo.tree", id, &out, opts)
+	return out, err
+}
+
+// EchoTuple_Submit stores a job that calls the tool echo.tuple, as [snakepit.Submit] does.
+func (c *Client) EchoTuple_Submit(ctx context.Context, args EchoTupleArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.tuple", args, plan, c.options(opts)...)
+}
+
+// EchoTuple_Result waits for a job of [Client.EchoTuple_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoTuple_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]int, error) {
+	var out []int
+	err := c.jobResult(ctx, "echo.tuple", id, &out, opts)
+	return out, err
+}
+
+// EchoTupleKeys_Submit stores a job that calls the tool echo.tuple_keys, as [snakepit.Submit] does.
+func (c *Client) EchoTupleKeys_Submit(ctx context.Context, args EchoTupleKeysArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.tuple_keys", args, plan, c.options(opts)...)
+}
+
+// EchoTupleKeys_Result waits for a job of [Client.EchoTupleKeys_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoTupleKeys_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (map[StrIntTuple]bool, error) {
+	var out map[StrIntTuple]bool
+	err := c.jobResult(ctx, "echo.tuple_keys", id, &out, opts)
+	return out, err
+}
+
+// EchoTypeVar_Submit stores a job that calls the tool echo.type_var, as [snakepit.Submit] does.
+func (c *Client) EchoTypeVar_Submit(ctx context.Context, args EchoTypeVarArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.type_var", args, plan, c.options(opts)...)
+}
+
+// EchoTypeVar_Result waits for a job of [Client.EchoTypeVar_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoTypeVar_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "echo.type_var", id, &out, opts)
+	return out, err
+}
+
+// EchoTypedDict_Submit stores a job that calls the tool echo.typed_dict, as [snakepit.Submit] does.
+func (c *Client) EchoTypedDict_Submit(ctx context.Context, args EchoTypedDictArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.typed_dict", args, plan, c.options(opts)...)
+}
+
+// EchoTypedDict_Result waits for a job of [Client.EchoTypedDict_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoTypedDict_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Options, error) {
+	var out Options
+	err := c.jobResult(ctx, "echo.typed_dict", id, &out, opts)
+	return out, err
+}
+
+// EchoUnion_Submit stores a job that calls the tool echo.union, as [snakepit.Submit] does.
+func (c *Client) EchoUnion_Submit(ctx context.Context, args EchoUnionArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.union", args, plan, c.options(opts)...)
+}
+
+// EchoUnion_Result waits for a job of [Client.EchoUnion_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoUnion_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (any, error) {
+	var out any
+	err := c.jobResult(ctx, "echo.union", id, &out, opts)
+	return out, err
+}
+
+// EchoUUID_Submit stores a job that calls the tool echo.uuid, as [snakepit.Submit] does.
+func (c *Client) EchoUUID_Submit(ctx context.Context, args EchoUUIDArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.uuid", args, plan, c.options(opts)...)
+}
+
+// EchoUUID_Result waits for a job of [Client.EchoUUID_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoUUID_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (values.UUID, error) {
+	var out values.UUID
+	err := c.jobResult(ctx, "echo.uuid", id, &out, opts)
+	return out, err
+}
+
+// EchoValidated_Submit stores a job that calls the tool echo.validated, as [snakepit.Submit] does.
+func (c *Client) EchoValidated_Submit(ctx context.Context, args EchoValidatedArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.validated", args, plan, c.options(opts)...)
+}
+
+// EchoValidated_Result waits for a job of [Client.EchoValidated_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoValidated_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "echo.validated", id, &out, opts)
+	return out, err
+}
+
+// EchoVector_Submit stores a job that calls the tool echo.vector, as [snakepit.Submit] does.
+func (c *Client) EchoVector_Submit(ctx context.Context, args EchoVectorArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.vector", args, plan, c.options(opts)...)
+}
+
+// EchoVector_Result waits for a job of [Client.EchoVector_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoVector_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]float32, error) {
+	var out []float32
+	err := c.jobResult(ctx, "echo.vector", id, &out, opts)
+	return out, err
+}
+
+// EchoZone_Submit stores a job that calls the tool echo.zone, as [snakepit.Submit] does.
+func (c *Client) EchoZone_Submit(ctx context.Context, args EchoZoneArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "echo.zone", args, plan, c.options(opts)...)
+}
+
+// EchoZone_Result waits for a job of [Client.EchoZone_Submit], as [snakepit.Job.Result] does.
+func (c *Client) EchoZone_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "echo.zone", id, &out, opts)
+	return out, err
+}
+
+// Embed_Submit stores a job that calls the tool embed, as [snakepit.Submit] does.
+func (c *Client) Embed_Submit(ctx context.Context, args EmbedArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "embed", args, plan, c.options(opts)...)
+}
+
+// Embed_Result waits for a job of [Client.Embed_Submit], as [snakepit.Job.Result] does.
+func (c *Client) Embed_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]float32, error) {
+	var out []float32
+	err := c.jobResult(ctx, "embed", id, &out, opts)
+	return out, err
+}
+
+// FirstPixels_Submit stores a job that calls the tool first_pixels, as [snakepit.Submit] does.
+func (c *Client) FirstPixels_Submit(ctx context.Context, args FirstPixelsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "first_pixels", args, plan, c.options(opts)...)
+}
+
+// FirstPixels_Result waits for a job of [Client.FirstPixels_Submit], as [snakepit.Job.Result] does.
+func (c *Client) FirstPixels_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]string, error) {
+	var out []string
+	err := c.jobResult(ctx, "first_pixels", id, &out, opts)
+	return out, err
+}
+
+// FromText_Submit stores a job that calls the tool from_text, as [snakepit.Submit] does.
+func (c *Client) FromText_Submit(ctx context.Context, args FromTextArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "from_text", args, plan, c.options(opts)...)
+}
+
+// FromText_Result waits for a job of [Client.FromText_Submit], as [snakepit.Job.Result] does.
+func (c *Client) FromText_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "from_text", id, &out, opts)
+	return out, err
+}
+
+// Grouped_Submit stores a job that calls the tool grouped, as [snakepit.Submit] does.
+func (c *Client) Grouped_Submit(ctx context.Context, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "grouped", nil, plan, c.options(opts)...)
+}
+
+// Grouped_Result waits for a job of [Client.Grouped_Submit], as [snakepit.Job.Result] does.
+func (c *Client) Grouped_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]Box, error) {
+	var out []Box
+	err := c.jobResult(ctx, "grouped", id, &out, opts)
+	return out, err
+}
+
+// NoRows_Submit stores a job that calls the tool no_rows, as [snakepit.Submit] does.
+func (c *Client) NoRows_Submit(ctx context.Context, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "no_rows", nil, plan, c.options(opts)...)
+}
+
+// NoRows_Result waits for a job of [Client.NoRows_Submit], as [snakepit.Job.Result] does.
+func (c *Client) NoRows_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([][]float32, error) {
+	var out [][]float32
+	err := c.jobResult(ctx, "no_rows", id, &out, opts)
+	return out, err
+}
+
+// ReadByteTool_Submit stores a job that calls the tool read_byte, as [snakepit.Submit] does.
+func (c *Client) ReadByteTool_Submit(ctx context.Context, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "read_byte", nil, plan, c.options(opts)...)
+}
+
+// ReadByteTool_Result waits for a job of [Client.ReadByteTool_Submit], as [snakepit.Job.Result] does.
+func (c *Client) ReadByteTool_Result(ctx context.Context, id string, opts ...snakepit.CallOption) error {
+	return c.jobResult(ctx, "read_byte", id, nil, opts)
+}
+
+// Score_Submit stores a job that calls the tool score, as [snakepit.Submit] does.
+func (c *Client) Score_Submit(ctx context.Context, args ScoreArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "score", args, plan, c.options(opts)...)
+}
+
+// Score_Result waits for a job of [Client.Score_Submit], as [snakepit.Job.Result] does.
+func (c *Client) Score_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (float32, error) {
+	var out float32
+	err := c.jobResult(ctx, "score", id, &out, opts)
+	return out, err
+}
+
+// Unpacked_Submit stores a job that calls the tool unpacked, as [snakepit.Submit] does.
+func (c *Client) Unpacked_Submit(ctx context.Context, args UnpackedArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "unpacked", args, plan, c.options(opts)...)
+}
+
+// Unpacked_Result waits for a job of [Client.Unpacked_Submit], as [snakepit.Job.Result] does.
+func (c *Client) Unpacked_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Options, error) {
+	var out Options
+	err := c.jobResult(ctx, "unpacked", id, &out, opts)
+	return out, err
+}
+
+// Zeros_Submit stores a job that calls the tool zeros, as [snakepit.Submit] does.
+func (c *Client) Zeros_Submit(ctx context.Context, args ZerosArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "zeros", args, plan, c.options(opts)...)
+}
+
+// Zeros_Result waits for a job of [Client.Zeros_Submit], as [snakepit.Job.Result] does.
+func (c *Client) Zeros_Result(ctx context.Context, id string, opts ...snakepit.CallOption) ([]float32, error) {
+	var out []float32
+	err := c.jobResult(ctx, "zeros", id, &out, opts)
+	return out, err
+}
+
+// jobResult refuses a job of another tool. Of the options it keeps those for waiting and decoding.
+func (c *Client) jobResult(ctx context.Context, tool, id string, out any, opts []snakepit.CallOption) error {
+	job, err := snakepit.FindJob(ctx, c.caller, id)
+	if err != nil {
+		return err
+	}
+	if job.Tool != tool {
+		return errdefs.New(errdefs.Conflict, "job %q calls the tool %s, not %s", id, job.Tool, tool)
+	}
+	all := snakepit.Apply(c.options(opts))
+	return job.Result(ctx, out, func(o *snakepit.CallOptions) {
+		o.Timeout, o.OnProgress, o.Loan, o.Rules = all.Timeout, all.OnProgress, all.Loan, all.Rules
+	})
 }
 
 // Box is the class Box.
