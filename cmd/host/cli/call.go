@@ -301,7 +301,7 @@ func (p *program) callOn(ctx context.Context, e backend.Host, f callFlags, name 
 		err = e.Close()
 		p.printed.End()
 	}
-	p.noteShadowed(hidden)
+	p.noteShadowed("call", hidden)
 	if printErr := out.Result(result); printErr != nil {
 		return printErr
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/host/events"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	packfile "github.com/snakepit-go/snakepit/internal/pack"
 	"github.com/snakepit-go/snakepit/internal/tokens"
 )
@@ -31,6 +32,13 @@ func jsonOutputs() map[string][]jsonOutput {
 			{when: "On stderr, after a SIGHUP", value: hangupReload{}},
 		},
 		"call":             {{when: "On stderr, for each call of a `--host-tool`", value: hostToolCall{}, lines: true}},
+		"submit":           one(jobwire.View{}),
+		"jobs":             one(jobList{}),
+		"jobs show":        one(jobwire.View{}),
+		"jobs cancel":      {{when: "With ids", value: []jobwire.View{}}, {when: "With --caller", value: cancelledJobs{}}},
+		"jobs retry":       one([]jobwire.View{}),
+		"jobs pause":       one(jobsSwitch{}),
+		"jobs resume":      one(jobsSwitch{}),
 		"bench":            one(benchReport{}),
 		"stop":             one(stopped{}),
 		"status":           one(backend.Status{}),

@@ -29,8 +29,9 @@ const (
 func (p *program) logsCommand() *cobra.Command {
 	l := &logReader{}
 	cmd := p.command(&cobra.Command{
-		Use:   "logs [WORKER] [-f] [-n N]",
-		Short: "Show what workers wrote to standard error",
+		Use:        "logs [WORKER] [-f] [-n N]",
+		Short:      "Show what workers wrote to standard error",
+		SuggestFor: []string{"lobs", "jogs"}, // These are as near to jobs.
 		Long: `Show what a worker wrote to its standard error. Without WORKER, show the lines of all workers, each
 with its worker's id in front. Name "shim" as the worker to see the log of the host's guard and
 shim.

@@ -154,10 +154,11 @@ failed, and 2 if the command line is wrong.`,
 	finds := p.findsOnlyHost
 	addGroup(root, "Start", p.installSDKCommand(), p.genCommand(), p.setupCommand(), p.packCommand(), p.devCommand(), p.serveCommand(), p.stopCommand())
 	addGroup(root, "Call",
-		finds(p.callCommand()), finds(p.resultCommand()), finds(p.toolsCommand()), finds(p.replCommand()), finds(p.mcpCommand()), finds(p.benchCommand()))
+		finds(p.callCommand()), finds(p.submitCommand()), finds(p.resultCommand()), finds(p.toolsCommand()), finds(p.replCommand()), finds(p.mcpCommand()),
+		finds(p.benchCommand()))
 	addGroup(root, "Watch",
 		finds(p.statusCommand()), finds(p.topCommand()), finds(p.poolsCommand()), finds(p.workersCommand()), finds(p.sessionsCommand()),
-		finds(p.eventsCommand()), p.logsCommand())
+		finds(p.jobsCommand()), finds(p.eventsCommand()), p.logsCommand())
 	addGroup(root, "Debug", p.doctorCommand(), finds(p.stackCommand()), finds(p.profileCommand()), p.crashesCommand(), p.hardwareCommand())
 	addGroup(root, "Change",
 		p.configCommand(), p.reloadCommand(), p.upgradeCommand(), p.drainCommand(), p.killCommand(), p.accessTokenCommand(), p.cleanupCommand())

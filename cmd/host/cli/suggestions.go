@@ -78,6 +78,11 @@ func unknownCommand(cmd *cobra.Command, word string) error {
 
 // nearestCommand is the subcommand that a misspelt word most likely means, as it's typed.
 func nearestCommand(cmd *cobra.Command, word string) string {
+	for _, sub := range cmd.Commands() {
+		if slices.Contains(sub.SuggestFor, strings.ToLower(word)) {
+			return sub.CommandPath()
+		}
+	}
 	near := nearest.Name(strings.ToLower(word), func(yield func(string) bool) {
 		for _, sub := range cmd.Commands() {
 			if !sub.Hidden && !yield(sub.Name()) {

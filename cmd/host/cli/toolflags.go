@@ -35,7 +35,9 @@ func markToolFlags(root *cobra.Command, line []string) []string {
 }
 
 // takesTool reports whether a tool and its arguments follow a command.
-func takesTool(cmd *cobra.Command) bool { return cmd.Name() == "call" || cmd.Name() == "bench" }
+func takesTool(cmd *cobra.Command) bool {
+	return slices.Contains([]string{"call", "submit", "bench"}, cmd.Name())
+}
 
 // ownFlags are all flags that a command itself takes.
 func ownFlags(cmd *cobra.Command) *pflag.FlagSet {
@@ -135,20 +137,20 @@ func explainShadowed(err error, names []string) error {
 		return err
 	}
 	e := *errdefs.Of(err)
-	e.Hint = shadowedHint(names[0])
+	e.Hint = shadowedHint("call", names[0])
 	return &e
 }
 
-func shadowedHint(name string) string {
-	return fmt.Sprintf("--%s is a flag of snakepit call; the tool's argument is written %s=VALUE", flagName(name), name)
+func shadowedHint(command, name string) string {
+	return fmt.Sprintf("--%s is a flag of snakepit %s; the tool's argument is written %s=VALUE", flagName(name), command, name)
 }
 
 // noteShadowed prints shadowedHint for people after a call that has succeeded, since the tool had a
 // default for the shadowed argument. Scripts that mean the command's flag get no new line.
-func (p *program) noteShadowed(names []string) {
+func (p *program) noteShadowed(command string, names []string) {
 	if output.IsTerminal(p.stderr) && !p.json() {
 		for _, name := range names {
-			_, _ = fmt.Fprintln(p.stderr, "note: "+shadowedHint(name)) // a failed write can't be reported
+			_, _ = fmt.Fprintln(p.stderr, "note: "+shadowedHint(command, name)) // a failed write can't be reported
 		}
 	}
 }

@@ -1,0 +1,94 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+)
+
+func printJobs(w io.Writer, jobs []jobwire.View, now time.Time) error {
+	rows := [][]string{{"ID", "STATE", "TOOL", "SESSION", "WHEN", "REPEATS", "ATTEMPTS", "NOTE"}}
+	for _, j := range jobs {
+		note := output.Clip(cmp.Or(progressText(j.Progress), failureText(j.Error)))
+		rows = append(rows, []string{j.ID, jobStateText(j), j.Tool, j.Session, whenText(j, now), repeatsText(j), attemptsText(j), note})
+	}
+	return output.Table(w, rows)
+}
+
+func printJob(w io.Writer, j jobwire.View, now time.Time) error {
+	exact := func(t time.Time) string {
+		if t.IsZero() {
+			return ""
+		}
+		return t.Format(time.RFC3339) + " (" + relativeText(t, now) + ")"
+	}
+	return output.Table(w, [][]string{
+		{"job", j.ID},
+		{"state", jobStateText(j)},
+		{"tool", j.Tool},
+		{"pool", j.Pool},
+		{"session", j.Session},
+		{"caller", j.Caller},
+		{"created", exact(j.Created)},
+		{"due", exact(j.Due)},
+		{"ended", exact(j.Ended)},
+		{"repeats", repeatsText(j)},
+		{"attempts", attemptsText(j)},
+		{"progress", progressText(j.Progress)},
+		{"error", failureText(j.Error)},
+	})
+}
+
+func jobStateText(j jobwire.View) string {
+	if j.IsStopping {
+		return "stopping"
+	}
+	return string(j.State)
+}
+
+// whenText says when a job is due, or has ended.
+func whenText(j jobwire.View, now time.Time) string {
+	if j.Due.IsZero() {
+		return "ended " + relativeText(j.Ended, now)
+	}
+	return "due " + relativeText(j.Due, now)
+}
+
+func relativeText(t, now time.Time) string {
+	if t.After(now) {
+		return "in " + output.Span(t.Sub(now).Seconds())
+	}
+	return output.Ago(t, now)
+}
+
+func repeatsText(j jobwire.View) string {
+	if j.Every > 0 {
+		return "every " + time.Duration(j.Every*float64(time.Second)).Round(time.Microsecond).String()
+	}
+	return strings.TrimSpace(j.Cron + " " + j.Zone)
+}
+
+func attemptsText(j jobwire.View) string { return fmt.Sprintf("%d/%d", j.Attempt, j.Attempts) }
+
+func progressText(p *jobwire.ProgressView) string {
+	if p == nil {
+		return ""
+	}
+	text := fmt.Sprintf("%.10g", p.Done)
+	if p.Total > 0 {
+		text += fmt.Sprintf("/%.10g", p.Total)
+	}
+	return strings.TrimSpace(text + " " + p.Message)
+}
+
+func failureText(f *jobwire.FailureView) string {
+	if f == nil {
+		return ""
+	}
+	return f.Reason + ": " + f.Message
+}
