@@ -21,6 +21,8 @@ type API struct {
 	RPC      *rpc.Server
 	Version  string
 	CrashDir string
+
+	onlyStored bool // a request for a job means no named call
 }
 
 // Routes lists the API's routes.
@@ -34,6 +36,9 @@ func (a API) Routes() []web.Route {
 		{Pattern: "/v1/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
 		{Pattern: "/v1/pools/{pool}/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
 		{Pattern: "GET /v1/results/{id}", Role: access.Call, Serve: a.fetchResult},
+		{Pattern: "POST /v1/jobs", Role: access.Call, Streams: true, Serve: a.submitJob},
+		{Pattern: "GET /v1/jobs", Role: access.Call, Serve: a.listJobs},
+		{Pattern: "POST /v1/jobs/{id}/retry", Role: access.Call, Serve: a.retryJob},
 		{Pattern: "GET /v1/jobs/{id}", Role: access.Call, Serve: a.getJob},
 		{Pattern: "DELETE /v1/jobs/{id}", Role: access.Call, Serve: a.cancelJob},
 		{Pattern: "GET /v1/tools", Role: access.Any, Serve: a.listTools},

@@ -89,7 +89,7 @@ func (c *toolCall) checkTool(tool *httptool.Tool) error {
 	isGet := c.r.Method != http.MethodPost
 	switch {
 	case !tool.IsOffered():
-		return errdefs.New(errdefs.ToolNotFound, "%s isn't a tool that HTTP offers; resources and prompts are at /mcp", tool.Name)
+		return errNotOffered(tool.Name)
 	case isGet && !tool.TakesGet():
 		return c.refuseMethod(tool.TakesGet())
 	case isGet && !c.body.IsEmpty():
@@ -100,6 +100,10 @@ func (c *toolCall) checkTool(tool *httptool.Tool) error {
 		return e
 	}
 	return nil
+}
+
+func errNotOffered(tool string) error {
+	return errdefs.New(errdefs.ToolNotFound, "%s isn't a tool that HTTP offers; resources and prompts are at /mcp", tool)
 }
 
 func (c *toolCall) refuseMethod(takesGet bool) error {
@@ -114,24 +118,34 @@ func (c *toolCall) refuseMethod(takesGet bool) error {
 }
 
 func (c *toolCall) readJSON() error {
+	text, err := c.readJSONText()
+	if err != nil {
+		return err
+	}
+	c.Payload, err = payloadOf(text)
+	return err
+}
+
+func (c *toolCall) readJSONText() ([]byte, error) {
 	if len(c.query) > 0 {
-		return web.Refusal(http.StatusBadRequest, "arguments belong in the JSON body: only a GET and an upload have them in the query")
+		return nil, web.Refusal(http.StatusBadRequest, "arguments belong in the JSON body: only a GET and an upload have them in the query")
 	}
 	body, err := c.body.ReadJSON()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	text, err := jsonText(c.r, body)
-	if err != nil {
-		return err
-	}
-	c.Payload, err = jsontool.Arguments(text)
+	return jsonText(c.r, body)
+}
+
+// payloadOf converts a tool's arguments from JSON.
+func payloadOf(text []byte) ([]byte, error) {
+	payload, err := jsontool.Arguments(text)
 	if err != nil {
 		e := web.Refusal(http.StatusBadRequest, "%s", errdefs.Of(err).Message)
 		e.Path = errdefs.Of(err).Path
-		return e
+		return nil, e
 	}
-	return nil
+	return payload, nil
 }
 
 // jsonText returns a request's body in UTF-8, also if a file was saved as UTF-16.

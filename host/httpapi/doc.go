@@ -36,6 +36,12 @@
 //   - While a job's node doesn't answer, a request for the job waits for orphan_grace and 5 s more. It then
 //     gets outcome_unknown without the header Snakepit-Job, since the job may still run.
 //
+// # Stored jobs
+//
+// Their routes call the tool of internal/jobwire as any other tool, so they go on through an upgrade as calls do.
+// POST /v1/jobs gives 202 also if its id finds a job that has ended; the state tells. The address of a repeating job
+// gives 202 until the job is cancelled.
+//
 // # Concurrency
 //
 // A request has one goroutine, and a stream a timer too.

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"math"
@@ -14,13 +15,33 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 // headerJob has a job's phase. It tells the error of a job from the error of a request for it.
 const headerJob = "Snakepit-Job"
 
-func (a API) jobs() jobs.Door { return a.Run }
+func (a API) jobs() jobs.Door {
+	if !a.onlyStored {
+		return a.Run
+	}
+	return func(ctx context.Context, r driver.Request, each func(driver.Message) error) error {
+		r.Payload, _ = values.Encode(jobwire.ResultOfJob{Stored: true}) // can't fail
+		return a.Run(ctx, r, each)
+	}
+}
+
+// forJobOf returns the API for a request to a job's address. Unless its query says stored=true, a call goes before
+// a stored job with the same id.
+func (a API) forJobOf(r *http.Request) (_ API, err error) {
+	a.onlyStored, err = strconv.ParseBool(cmp.Or(r.URL.Query().Get("stored"), "false"))
+	if err != nil {
+		return a, web.Refusal(http.StatusBadRequest, "stored in the query must be true or false")
+	}
+	return a, nil
+}
 
 // startJob answers a call with Prefer: respond-async.
 func (c *toolCall) startJob(ctx context.Context) error {
@@ -37,7 +58,7 @@ func (c *toolCall) startJob(ctx context.Context) error {
 	}
 	job = c.awaitJob(ctx, job, c.wait)
 	if c.wait > 0 && job.HasEnded() {
-		c.w.Header().Set("Content-Location", addressOf(c.r, job))
+		c.w.Header().Set("Content-Location", addressOf(c.r, job.ID))
 		return c.writeJob(c.w, c.r, c.request, job)
 	}
 	c.w.Header().Set("Preference-Applied", "respond-async")
@@ -48,6 +69,10 @@ func (c *toolCall) startJob(ctx context.Context) error {
 // getJob answers with a job's state while it runs, and then with what its call would have answered.
 func (a API) getJob(w http.ResponseWriter, r *http.Request) error {
 	req, err := requestOf(r)
+	if err != nil {
+		return err
+	}
+	a, err = a.forJobOf(r)
 	if err != nil {
 		return err
 	}
@@ -62,6 +87,10 @@ func (a API) getJob(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a API) cancelJob(w http.ResponseWriter, r *http.Request) error {
+	a, err := a.forJobOf(r)
+	if err != nil {
+		return err
+	}
 	job, err := a.jobs().Cancel(r.Context(), r.PathValue("id"))
 	if err != nil {
 		return explainMissing(err)
@@ -173,22 +202,26 @@ func (a API) writeChunks(ctx context.Context, w http.ResponseWriter, job jobs.St
 }
 
 func writeState(w http.ResponseWriter, r *http.Request, status int, job jobs.State) {
-	state := object{"id": job.ID, "state": job.Phase, "tool": job.Tool, "url": addressOf(r, job)}
+	state := object{"id": job.ID, "state": job.Phase, "tool": job.Tool, "url": addressOf(r, job.ID)}
 	if p := job.Progress; p != nil {
 		state["progress"] = progressOf(p)
 	}
+	w.Header().Set(headerJob, string(job.Phase))
+	sendState(w, status, addressOf(r, job.ID), state)
+}
+
+func sendState(w http.ResponseWriter, status int, address string, state any) {
 	if status == http.StatusAccepted {
-		w.Header().Set("Location", addressOf(r, job))
+		w.Header().Set("Location", address)
 		w.Header().Set("Retry-After", "1")
 	}
-	w.Header().Set(headerJob, string(job.Phase))
 	w.Header().Set("Content-Type", typeJSON)
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(state) // the client may have left
 }
 
-func addressOf(r *http.Request, job jobs.State) string {
-	return arrival.Base(r) + "/v1/jobs/" + url.PathEscape(job.ID)
+func addressOf(r *http.Request, id string) string {
+	return arrival.Base(r) + "/v1/jobs/" + url.PathEscape(id)
 }
 
 func explainMissing(err error) error {
@@ -196,6 +229,7 @@ func explainMissing(err error) error {
 		return err
 	}
 	e := *errdefs.Of(err)
-	e.Hint = "a job belongs to the caller that has started it, and is forgotten result_ttl after its end, or if its host dies before it begins"
+	e.Hint = "a job belongs to the caller that has started it, and is forgotten result_ttl after its end, or if its host dies before it begins; " +
+		"a stored job is forgotten job_ttl after its end"
 	return &e
 }

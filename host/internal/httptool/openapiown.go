@@ -39,17 +39,22 @@ func ownPaths() object {
 	id := object{"name": "id", "in": "path", "required": true, "schema": object{"type": "string", "minLength": 1}}
 	wait := header("Prefer", "With wait=N, the request waits up to N seconds for the job's end.", object{"type": "string"})
 	result := object{"description": "The job's result.", "content": object{typeJSON: object{"schema": object{}}, "*/*": object{"schema": binary()}}}
-	return object{"/v1/sessions/{session}/copy": object{"post": copySession()}, "/v1/jobs/{id}": object{
+	stored := inQuery("stored", "Only a stored job is meant, also if a call has the same id.", object{"type": "boolean"})
+	job := object{
 		"get": object{
 			"operationId": "snakepit.get_job", "tags": []string{"jobs"}, "summary": "Gives a job's state, and after its end its result or error.",
-			"parameters": []object{id, wait, acceptJSON()},
+			"parameters": []object{id, stored, wait, acceptJSON()},
 			"responses":  object{"200": result, "202": jobResponse("The job hasn't ended."), "default": problemResponse()},
 		},
 		"delete": object{
-			"operationId": "snakepit.cancel_job", "tags": []string{"jobs"}, "summary": "Cancels a job.", "parameters": []object{id},
+			"operationId": "snakepit.cancel_job", "tags": []string{"jobs"}, "summary": "Cancels a job.", "parameters": []object{id, stored},
 			"responses": object{"200": jobResponse("The job has ended."), "202": jobResponse("The job is being stopped."), "default": problemResponse()},
 		},
-	}}
+	}
+	return object{
+		"/v1/jobs": object{"post": submitJob(), "get": listJobs()}, "/v1/jobs/{id}": job, "/v1/jobs/{id}/retry": object{"post": retryJob(id)},
+		"/v1/sessions/{session}/copy": object{"post": copySession()},
+	}
 }
 
 func copySession() object {
@@ -67,14 +72,9 @@ func copySession() object {
 }
 
 func ownSchemas() object {
-	text, number := object{"type": "string"}, object{"type": "number"}
-	job := object{
-		"id": text, "tool": text, "url": text, "state": object{"type": "string", "enum": []string{"queued", "running", "done", "failed", "cancelled"}},
-		"progress": object{"type": "object", "properties": object{"done": number, "total": number, "message": text}},
-	}
 	return object{
 		"Problem":          problemSchema(),
-		"SnakepitJob":      object{"type": "object", "properties": job, "required": []string{"id", "tool", "url", "state"}},
+		"SnakepitJob":      jobSchema(),
 		"SnakepitPriority": object{"type": "string", "enum": []string{"low", "normal", "high", ""}}, // an empty header counts as none
 	}
 }

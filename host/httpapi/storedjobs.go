@@ -1,0 +1,139 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/httptool"
+	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+// storedJob is the state of a stored job in an answer.
+type storedJob struct {
+	jobwire.View
+
+	URL string `json:"url"`
+}
+
+func storedJobOf(r *http.Request, job jobwire.Job) storedJob {
+	return storedJob{View: job.View(), URL: addressOf(r, job.ID)}
+}
+
+// submitJob answers once the job is on disk. It reads the body itself, so that the token's whole limit holds.
+func (a API) submitJob(w http.ResponseWriter, r *http.Request) (err error) {
+	c := &toolCall{API: a, w: w, r: r, body: web.OpenBody(w, r, limitsOf(r.Context()).MaxBody)}
+	defer c.close()
+	c.request, err = requestOf(r)
+	if err != nil {
+		return err
+	}
+	text, err := c.readJSONText()
+	if err != nil {
+		return err
+	}
+	body, err := readSubmission(text)
+	if err != nil {
+		return err
+	}
+	request := jobwire.Request{Op: jobwire.Submit, ID: cmp.Or(body.ID, c.CallID)}
+	if request.ID == "." || request.ID == ".." {
+		return web.Refusal(http.StatusBadRequest, "the id %q can't be a part of a job's address", request.ID)
+	}
+	request.Job, err = body.jobOf(c.request)
+	if err != nil {
+		return err
+	}
+	if err := a.refuseUnoffered(r.Context(), request.Job); err != nil {
+		return err
+	}
+	return a.acceptJob(w, r, request)
+}
+
+// refuseUnoffered refuses MCP's resources and prompts, as a call does. The host judges every other tool.
+func (a API) refuseUnoffered(ctx context.Context, job *jobwire.Submission) error {
+	for _, t := range a.Engine.Tools(job.Pool) {
+		if t.Name == job.Tool && access.Of(ctx).Sees(t) && !httptool.ToolOf(t.Tool).IsOffered() {
+			return errNotOffered(t.Name)
+		}
+	}
+	return nil
+}
+
+func (a API) retryJob(w http.ResponseWriter, r *http.Request) error {
+	return a.acceptJob(w, r, jobwire.Request{Op: jobwire.Retry, ID: r.PathValue("id")})
+}
+
+// acceptJob answers a request that makes a job wait for its run.
+func (a API) acceptJob(w http.ResponseWriter, r *http.Request, request jobwire.Request) error {
+	var job jobwire.Job
+	if err := a.askJobs(r.Context(), request, &job); err != nil {
+		return err
+	}
+	w.Header().Set(headerJob, string(job.State))
+	sendState(w, http.StatusAccepted, addressOf(r, job.ID), storedJobOf(r, job))
+	return nil
+}
+
+// listJobs answers with a page of the caller's stored jobs. An operator also learns why no job starts.
+func (a API) listJobs(w http.ResponseWriter, r *http.Request) error {
+	request, err := listRequestOf(r.URL.Query())
+	if err != nil {
+		return err
+	}
+	var page jobwire.Page
+	if err := a.askJobs(r.Context(), request, &page); err != nil {
+		return err
+	}
+	var summary jobwire.Summary
+	if access.Of(r.Context()).Has(access.Operate) {
+		err = a.askJobs(r.Context(), jobwire.Request{Op: jobwire.Summarize}, &summary)
+	}
+	if err != nil && errdefs.ReasonOf(err) != errdefs.PermissionDenied { // as for an operator of some pools
+		return err
+	}
+	list := struct {
+		Jobs   []storedJob `json:"jobs"`
+		Next   string      `json:"next,omitempty"`
+		Paused string      `json:"paused,omitempty"`
+	}{Jobs: []storedJob{}, Next: page.Next, Paused: summary.Paused}
+	for _, job := range page.Jobs {
+		list.Jobs = append(list.Jobs, storedJobOf(r, job))
+	}
+	return web.WriteJSON(w, list)
+}
+
+func listRequestOf(query url.Values) (jobwire.Request, error) {
+	state := query.Get("state")
+	if state != "" && !slices.Contains(jobwire.StateNames(), state) {
+		return jobwire.Request{}, web.Refusal(http.StatusBadRequest, "state in the query must be one of %s", strings.Join(jobwire.StateNames(), ", "))
+	}
+	limit, err := numberIn(query, "limit")
+	text := func(name string) string { return strings.ToValidUTF8(query.Get(name), "?") }
+	return jobwire.Request{
+		Op: jobwire.List, State: jobwire.State(state), Session: text("session"), Caller: text("caller"), After: text("after"), Limit: int(limit),
+	}, err
+}
+
+// askJobs sends a request to the host's stored jobs, for the principal of ctx.
+func (a API) askJobs(ctx context.Context, request jobwire.Request, answer any) error {
+	payload, err := values.Encode(request)
+	if err != nil {
+		return web.Refusal(http.StatusBadRequest, "the request: %.200v", err)
+	}
+	err = a.Run(ctx, driver.Request{Tool: jobwire.Tool, Payload: payload, Declared: true}, func(m driver.Message) error {
+		if !m.Last {
+			return nil
+		}
+		return values.Decode(m.Payload, answer)
+	})
+	return jobwire.ExplainOldHost(err)
+}

@@ -1,0 +1,91 @@
+package httptool
+
+import "github.com/snakepit-go/snakepit/internal/jobwire"
+
+func described(kind, description string) object {
+	return object{"type": kind, "description": description}
+}
+
+func timeSchema(description string) object {
+	return object{"type": "string", "format": "date-time", "description": description}
+}
+
+func lengthSchema(description string) object {
+	options := []object{{"type": "number", "minimum": 0}, {"type": "string"}}
+	return object{"anyOf": options, "description": description + " Seconds, or a text such as 1h30m."}
+}
+
+func submitJob() object {
+	properties := object{
+		"tool":       object{"type": "string", "minLength": 1},
+		"arguments":  object{"type": "object", "title": "SnakepitArguments", "description": "As in the body of the tool's own call."},
+		"id":         described("string", "A submission that repeats it finds the first one's job. The default is the Idempotency-Key, or else a new id."),
+		"pool":       described("string", "The pool that runs the job."),
+		"session":    described("string", "The job's session, which is opened if needed."),
+		"idempotent": described("boolean", "The tool may run again after a failure."),
+		"at":         timeSchema("When the first run is due."),
+		"after":      lengthSchema("The delay of the first run."),
+		"every":      lengthSchema("The interval at which the job repeats."),
+		"cron":       described("string", "The line by which the job repeats, such as 0 3 * * *."),
+		"zone":       described("string", "The time zone of cron, such as Europe/Berlin. The default is UTC."),
+		"attempts":   object{"type": "integer", "minimum": 0, "description": "How often an idempotent job is tried."},
+		"timeout":    lengthSchema("How long each attempt may take."),
+		"replace":    described("boolean", "The job takes the place of an earlier job with its id."),
+	}
+	body := object{"type": "object", "title": "SnakepitSubmission", "properties": properties, "required": []string{"tool"}, "additionalProperties": false}
+	return object{
+		"operationId": "snakepit.submit_job", "tags": []string{"jobs"}, "summary": "Stores a job, which outlives a crash of the host.",
+		"parameters":  []object{header("Idempotency-Key", "The job's id, unless the body has one.", object{"type": "string"})},
+		"requestBody": object{"required": true, "content": object{typeJSON: object{"schema": body}}},
+		"responses":   object{"202": jobResponse("The job is on disk."), "default": problemResponse()},
+	}
+}
+
+func listJobs() object {
+	page := object{"type": "object", "title": "SnakepitJobs", "required": []string{"jobs"}, "properties": object{
+		"jobs":   object{"type": "array", "items": refTo("SnakepitJob")},
+		"next":   described("string", "The value of after for the next page. The last page has none."),
+		"paused": described("string", "Why no job starts; for operators."),
+	}}
+	return object{
+		"operationId": "snakepit.list_jobs", "tags": []string{"jobs"}, "summary": "Lists stored jobs: running, queued, and then ended ones.",
+		"parameters": []object{
+			inQuery("state", "Only jobs in this state.", object{"type": "string", "enum": jobwire.StateNames()}),
+			inQuery("session", "Only the jobs of this session.", object{"type": "string"}),
+			inQuery("caller", "Only the jobs of this token or JWT subject.", object{"type": "string"}),
+			inQuery("after", "The last page's next.", object{"type": "string"}),
+			inQuery("limit", "The size of a page.", object{"type": "integer", "minimum": 1, "maximum": 1000, "default": 100}),
+		},
+		"responses": object{"200": object{"description": "A page.", "content": object{typeJSON: object{"schema": page}}}, "default": problemResponse()},
+	}
+}
+
+func inQuery(name, description string, schema object) object {
+	return object{"name": name, "in": "query", "description": description, "schema": schema}
+}
+
+func retryJob(id object) object {
+	return object{
+		"operationId": "snakepit.retry_job", "tags": []string{"jobs"}, "summary": "Runs a stored job again that has failed or was cancelled.",
+		"parameters": []object{id}, "responses": object{"202": jobResponse("The job is due now."), "default": problemResponse()},
+	}
+}
+
+// jobSchema describes both kinds of job. Only a stored job has the properties from pool on.
+func jobSchema() object {
+	text, number := object{"type": "string"}, object{"type": "number"}
+	return object{"type": "object", "required": []string{"id", "tool", "url", "state"}, "properties": object{
+		"id": text, "tool": text, "url": text, "state": object{"type": "string", "enum": jobwire.StateNames()},
+		"progress": object{"type": "object", "properties": object{"done": number, "total": number, "message": text}},
+
+		"pool": text, "session": text, "caller": text, "cron": text, "zone": text,
+		"created_at": timeSchema("When the stored job was submitted."),
+		"due_at":     timeSchema("When its present or next run is due."),
+		"ended_at":   timeSchema("When it ended."),
+		"attempt":    described("integer", "How many attempts have ended, of this repetition."),
+		"attempts":   described("integer", "How many it may have."),
+		"every":      described("number", "The seconds after which it repeats."),
+		"stopping":   described("boolean", "It's cancelled, and its tool hasn't stopped yet."),
+		"error":      object{"type": "object", "properties": object{"reason": text, "message": text}, "description": "Of its latest attempt."},
+	}}
+}
