@@ -22,18 +22,21 @@ export function searchBox(what, value, onChange) {
   return Object.assign(h("input", { type: "search", placeholder: label, "aria-label": label, maxlength: 256, oninput }), { value });
 }
 
+/** A button of a pager. One that is really disabled would lose the focus.
+ * @param {string} label @param {string} sign @param {boolean} isPossible @param {() => void} turn */
+export function turnButton(label, sign, isPossible, turn) {
+  const onclick = () => {
+    if (!isPossible) return;
+    turn();
+    refresh();
+  };
+  return h("button", { "aria-label": label, "aria-disabled": !isPossible, onclick }, sign);
+}
+
 /** @param {string} what @param {{offset: number, total: number}} place @param {(pages: 1 | -1) => void} turn */
 export function pager(what, { offset, total }, turn) {
   const end = Math.min(offset + PAGE, total);
-  // A button that is really disabled would lose the focus.
-  const button = (name, sign, pages, isPossible) => {
-    const onclick = () => {
-      if (!isPossible) return;
-      turn(pages);
-      refresh();
-    };
-    return h("button", { "aria-label": `${name} ${what}`, "aria-disabled": !isPossible, onclick }, sign);
-  };
+  const button = (name, sign, pages, isPossible) => turnButton(`${name} ${what}`, sign, isPossible, () => turn(pages));
   return (offset > 0 || end < total) && h("div", { class: "row pager", "data-key": "pager" },
     button("Previous", "‹", -1, offset > 0), h("small", {}, `${count(offset + 1)}–${count(end)} of ${count(total)}`), button("Next", "›", 1, end < total));
 }

@@ -6,12 +6,13 @@
 import { calls, errors, logs } from "./activity.js";
 import { endLogin, get, hasSignedIn, LOST_LOGIN, signIn } from "./api.js";
 import { h, show } from "./dom.js";
+import { jobs } from "./jobs.js";
 import { ToolsView } from "./tools.js";
 import { crashes, nodes, overview, sessions } from "./views.js";
 
 const REFRESH_MS = 2000;
-const VIEWS = { call: ["tools"], read: ["overview", "tools", "calls", "sessions", "nodes"] };
-const DRAW = { overview, calls, sessions, nodes, errors, logs, crashes };
+const VIEWS = { call: ["tools", "jobs"], read: ["overview", "tools", "calls", "sessions", "nodes"] };
+const DRAW = { overview, calls, sessions, nodes, jobs, errors, logs, crashes };
 const SIGN_IN = "sign-in";
 
 const [nav, who, trouble, view] = ["header nav", "#who", "#trouble", "#view"].map((s) => document.querySelector(s));
@@ -73,7 +74,7 @@ async function follow(wanted, argument, left) {
   const me = await get("/v1/whoami");
   const members = me.role === "call" ? [] : (await get("/v1/nodes")).nodes;
   if (left.aborted) return;
-  allowed = VIEWS[me.role] ?? [...VIEWS.read, "errors", "logs", "crashes"];
+  allowed = VIEWS[me.role] ?? [...VIEWS.read, "jobs", "errors", "logs", "crashes"];
   const name = viewFor(wanted);
   enter(name);
   showHeader(me, members.find((node) => node.self)?.name);

@@ -18,7 +18,7 @@ const button = (verb, name, run) =>
 
 /** A button that asks first.
  * @param {string} verb @param {string} name @param {any} content @param {string} route with * for the name @param {(form: object) => object} bodyOf */
-function action(verb, name, content, route, bodyOf = (form) => form) {
+export function action(verb, name, content, route, bodyOf = (form) => form) {
   return button(verb, name, async () => {
     const form = await ask(`${verb} ${name}`, h("p", {}, content), verb);
     if (!form) return;
