@@ -42,6 +42,7 @@ func Catalogue() []Group {
 		{"Pools", "every host", poolMetrics()},
 		{"Host", "every host", hostMetrics()},
 		{"Session memory", "every host", sessionMemoryMetrics()},
+		{"Stored jobs", "a host that has a store of jobs, which the first job makes", jobMetrics()},
 		{"Disk", "a host with a data directory", diskMetrics()},
 		{"Cluster", "a node of a cluster", clusterMetrics()},
 	}

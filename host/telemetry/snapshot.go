@@ -6,6 +6,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
 )
 
@@ -25,6 +26,8 @@ type Snapshot struct {
 	Cluster      *members.Cluster // nil: the host is no node
 	Memory       sessions.MemoryStats
 	MemoryStore  memorystore.Usage
+	Jobs         *jobwire.Summary // nil: no store of jobs is open
+	EndedJobs    map[jobwire.State]uint64
 
 	hub *Hub
 }

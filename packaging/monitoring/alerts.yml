@@ -182,6 +182,16 @@ groups:
           description: >-
             `snakepit status` has the error. Check that backup_dir has room, and that the host's user may write there. If the backup lacks the memory of sessions, bring back their nodes or disks, or close those sessions.
 
+      - alert: SnakepitJobsOverdue
+        expr: snakepit_jobs_oldest_due_seconds > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A stored job has been due for over 15 minutes, and hasn't started.
+          description: >-
+            `snakepit jobs --state queued` shows it first, with the refusal that it waits after, and says if jobs are paused.
+            Then run `snakepit jobs resume`. For a backlog, add workers or raise job_share.
+
       - alert: SnakepitTelemetryDropped
         expr: rate(snakepit_telemetry_dropped_total{cause!="not_allowed"}[5m]) > 0
         for: 15m

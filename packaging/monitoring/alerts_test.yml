@@ -183,3 +183,12 @@ tests:
       - expr: count(ALERTS{alertname="SnakepitMemoryStoreNearLimit", alertstate="firing"})
         eval_time: 59m
         exp_samples: [{value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'snakepit_jobs_oldest_due_seconds', values: 0+60x60}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 15m, exp_samples: []}
+      - expr: count(ALERTS{alertname="SnakepitJobsOverdue", alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{value: 1}]
