@@ -94,10 +94,10 @@ func (h *Host) endSession(ctx context.Context, end ownerRequest) error {
 	ctx, cancel := h.sessions.WithCallTimeout(ctx)
 	defer cancel()
 	if h.routes == nil {
-		return h.sessions.At(end.here(ctx, id), id)
+		return h.endJobs(ctx, id, h.sessions.At(end.here(ctx, id), id))
 	}
 	try := func() (string, error) { return h.routes.tryAtOwner(ctx, end) }
-	return h.sessions.At(h.routes.search(ctx, id, new(tries), try, unlessOwnerChanged), id)
+	return h.endJobs(ctx, id, h.sessions.At(h.routes.search(ctx, id, new(tries), try, unlessOwnerChanged), id))
 }
 
 // terminate ends a session of another node with its calls.

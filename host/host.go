@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
@@ -54,6 +55,7 @@ type Host struct {
 	leaving    sync.Once          // of closeForNextHost
 	detaching  detachCounts
 	takenOver  sync.Map       // the ids of an earlier host's calls, while they wait for host tools
+	stored     jobs.Stored    // nil: the host has no layer of stored jobs
 	carrier    *carry.Carrier // nil: no upgrade hands an HTTP port on
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/calls"
@@ -77,9 +78,9 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 	return "", nil
 }
 
-// staysHere reports whether forwarding a named call would cost more than it gains.
+// staysHere reports whether forwarding a named call would cost more than it gains. A stored job has come to this node for its room.
 func (r *routes) staysHere(c *Call) bool {
-	return c.isClaimed && r.host.callIDs.IsQuickHere(c.req) && !r.lacksDisk()
+	return c.isClaimed && (jobs.IsRunID(c.id) || r.host.callIDs.IsQuickHere(c.req)) && !r.lacksDisk()
 }
 
 // others lists the other nodes that serve. A node that has just started has ids before it offers tools.

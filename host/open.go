@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/cells"
 	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -34,6 +35,9 @@ import (
 // be those of the other node, and no_quorum when the call's time is over before this node
 // has a lease again. A call that the other node never answered may have run.
 func (h *Host) Open(ctx context.Context, req driver.Request) (*Call, error) {
+	if req.Tool == jobwire.Tool && h.stored != nil {
+		return h.askStoredJobs(ctx, req)
+	}
 	if carrier := carry.Of(ctx); carrier != nil {
 		return h.standInFor(carrier.Open(ctx, carriedEngine{h}, req))
 	}
@@ -47,7 +51,7 @@ func (h *Host) start(ctx context.Context, c *Call) (*Call, error) {
 		c.id = h.life.NewCallID()
 	}
 	c.startSpan(ctx)
-	return c.opened(h.open(ctx, c))
+	return c.opened(h.openOrReadJob(ctx, c))
 }
 
 // newCall makes a call and the context that bounds it.

@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/abilities"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -70,6 +71,8 @@ func (t *poolTools) serve(ctx context.Context, conf *pool.Config, from driver.Wo
 		}
 	}
 	switch {
+	case inv.Tool == jobwire.Tool && t.host.stored != nil:
+		return t.serveJobs(ctx, conf.Settings.Sandbox != "", inv)
 	case conf.HostTools == nil:
 		return t.host.ServeTool(ctx, from, inv)
 	case inv.Tool == toolcatalog.ListTool:

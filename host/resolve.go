@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/nearest"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -50,24 +51,38 @@ func (h *Host) resolve(ctx context.Context, r driver.Request) (target, error) {
 // FindTool returns the tool that a request would run, here or on another node. It blocks while the pool
 // starts, until the deadline of ctx or for call_timeout, and fails as [Host.Open] does without the tool.
 func (h *Host) FindTool(ctx context.Context, r driver.Request) (driver.Tool, error) {
+	t, err := h.findTarget(ctx, r)
+	return t.Tool, err
+}
+
+func (h *Host) findTarget(ctx context.Context, r driver.Request) (jobs.Target, error) {
 	if err := r.Validate(); err != nil {
-		return driver.Tool{}, err
+		return jobs.Target{}, err
 	}
 	bounded := new(callContext)
 	bounded.bound(ctx, time.Now(), h.of(r.Stream))
 	defer bounded.end()
 	t, missing := h.resolve(bounded, r) //nolint:contextcheck // it's within ctx
 	if missing == nil {
-		return *t.tool, nil
+		return t.describe(), nil
 	}
 	if !calls.MayBeElsewhere(missing) {
-		return driver.Tool{}, missing
+		return jobs.Target{}, missing
 	}
 	offers, err := h.catalog.Offers(r)
 	if len(offers) == 0 {
-		return driver.Tool{}, cmp.Or(err, missing)
+		return jobs.Target{}, cmp.Or(err, missing)
 	}
-	return offers[0].Tool, nil
+	return jobs.Target{OfferedTool: offers[0].OfferedTool}, nil
+}
+
+func (t target) describe() jobs.Target {
+	described := jobs.Target{OfferedTool: driver.OfferedTool{Tool: *t.tool}}
+	if t.pool != nil {
+		conf := t.pool.Config()
+		described.Pool, described.SessionTTL, described.MaxPayload = conf.Name, conf.SessionTTL, conf.Settings.MaxPayload
+	}
+	return described
 }
 
 // recorded is the pool of a session that the registry has but this node's table doesn't;

@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/quota"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -218,7 +219,8 @@ func (p *Principal) admit(r *driver.Request, address string, tools func(pool str
 	if r.Pool == "" && len(p.Pools) > 0 {
 		r.Pool = p.poolOf(cmp.Or(r.ResumedTool, r.Tool), tools)
 	}
-	if calls.OpOf(r).MayRun() && (!p.HasPool(r.Pool) || !Matches(p.Tools, r.Tool)) {
+	mayRun := calls.OpOf(r).MayRun() && r.Tool != jobwire.Tool // A job's own tool is admitted when the job is submitted.
+	if mayRun && (!p.HasPool(r.Pool) || !Matches(p.Tools, r.Tool)) {
 		return errdefs.New(errdefs.PermissionDenied, "token %s is narrowed to other pools or tools", p.Name)
 	}
 	if toolhints.IsRelay(r.Tool) {

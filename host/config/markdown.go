@@ -108,7 +108,7 @@ func intro() string {
 		"\n" +
 		"A relative path in a file starts at that file's folder. In `adapter`, `python`, `data_dir` and `tls_dir`, a leading `~/` means your home folder.\n" +
 		"\n" +
-		"`snakepit config show` hides secrets behind `********`. It does so for `join_token`, for the credentials in the URLs of any knob, and for entries of `env` and\n" +
+		"`snakepit config show` hides secrets behind `********`. It does so for `join_token` and `job_database`, for the credentials in the URLs of any knob, and for entries of `env` and\n" +
 		"`adapter_args` whose names look like secrets. Credentials are a password, a query parameter with a name such as `token` or `signature`, and the user name of an\n" +
 		"HTTP URL if no password follows it or it has 16 characters or more. Errors and the changes that a reload lists hide them too.\n" +
 		"\n" +

@@ -48,7 +48,7 @@ func hideNamed(k Knob, named map[string]string) map[string]string {
 	return shown
 }
 
-// Secrets are the values that a log must not show: the join token, the credentials in packages, and the
+// Secrets are the values that a log must not show: the join token, the URL of the jobs' database, the credentials in packages, and the
 // variables and arguments of pools whose names suggest a secret. environ has further variables, as os.Environ.
 func (c *Config) Secrets(environ []string) []string {
 	inherited := map[string]string{}
@@ -56,7 +56,7 @@ func (c *Config) Secrets(environ []string) []string {
 		name, value, _ := strings.Cut(entry, "=")
 		inherited[name] = value
 	}
-	all := []string{c.JoinToken}
+	all := append([]string{c.JoinToken, c.JobDatabase}, safetext.CredentialsIn(c.JobDatabase)...)
 	sources := []map[string]string{inherited}
 	for _, p := range c.Pools {
 		sources = append(sources, p.Settings.Env, p.Settings.AdapterArgs)

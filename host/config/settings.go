@@ -29,6 +29,10 @@ type Settings struct {
 	OrphanGrace     time.Duration
 	ResumeCalls     bool
 	ResultTTL       time.Duration
+	JobDatabase     string
+	JobTTL          time.Duration
+	MaxJobs         int
+	MaxJobBytes     int64
 	ResultMemory    int64
 	ResultsOnDisk   bool
 	CallIDs         string
@@ -149,6 +153,7 @@ type Settings struct {
 	AutoPrefetch    bool
 	SpareWorkers    int
 	SessionTTL      time.Duration
+	JobShare        float64
 	ExpiredSessions string
 	Spill           int // zero: off
 

@@ -11,7 +11,7 @@ import (
 func Knobs() []Knob {
 	return slices.Concat(
 		workerKnobs(), sizeKnobs(), scheduleKnobs(), callKnobs(), sessionKnobs(), memoryKnobs(), sessionWorkerKnobs(), sandboxKnobs(),
-		startKnobs(), recycleKnobs(), retryKnobs(), barrierKnobs(), breakerKnobs(), heartbeatKnobs(), limitKnobs(), hostKnobs(), deployKnobs(), httpKnobs(), proxyKnobs(), jwtKnobs(), subjectKnobs(), telemetryKnobs(), clusterKnobs(), formationKnobs(),
+		startKnobs(), recycleKnobs(), retryKnobs(), barrierKnobs(), breakerKnobs(), heartbeatKnobs(), limitKnobs(), hostKnobs(), jobKnobs(), deployKnobs(), httpKnobs(), proxyKnobs(), jwtKnobs(), subjectKnobs(), telemetryKnobs(), clusterKnobs(), formationKnobs(),
 	)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/logging"
 	"github.com/snakepit-go/snakepit/internal/bucket"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -87,6 +88,9 @@ type Config struct {
 	// S3 lets the host write backups to s3://BUCKET/PREFIX. Set it to Driver() of the package host/s3.
 	// Nil: such a backup_dir is refused, and the program needs no library for S3.
 	S3 bucket.Driver
+	// Jobs lets the host store jobs. Set it to Driver() of the package host/sqlite, or with the knob job_database to
+	// that of host/postgres. Nil: jobs are refused, and the program needs no library for a database.
+	Jobs jobstore.Driver
 	// FS has the Python code that the program carries: packs, or adapters with their modules, data and
 	// locks. Modules, and the relative paths of the knobs adapter, requirements and project, are then looked
 	// for in FS and not on disk. A start copies them to the user's cache once. Write //go:embed all:FOLDER, since

@@ -22,6 +22,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/node"
 	"github.com/snakepit-go/snakepit/host/internal/probes"
 	"github.com/snakepit-go/snakepit/host/internal/socket"
+	"github.com/snakepit-go/snakepit/host/internal/storedjobs"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
 	"github.com/snakepit-go/snakepit/host/logging"
 	"github.com/snakepit-go/snakepit/host/telemetry"
@@ -57,6 +58,7 @@ type Host struct {
 	journal  *keptresults.Journal // nil: results stay in memory
 	backups  *backups.Schedule    // nil: none are written to a folder
 	memory   hostMemory
+	jobs     *storedjobs.Service
 
 	bucket atomic.Pointer[bucket.Writer] // nil: the host can write to no bucket, or is starting
 

@@ -54,6 +54,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 		return err
 	}
 	h.activity.Bind(h.engine)
+	h.jobs = h.newStoredJobs()
 	h.openResults()
 	if h.inherited != nil {
 		h.engine.TakeDeparted(h.inherited.TakeSessions())

@@ -30,7 +30,7 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 		Affinity: affinity(k), Weights: k.Weights, Prefetch: k.Prefetch, AutoPrefetch: k.AutoPrefetch, Spill: k.Spill,
 		StartBatch: unbounded(k.StartBatchSize, config.Unlimited, 0), StartDelay: k.StartBatchDelay, StartTimeout: k.StartTimeout,
 		CancelGrace: k.CancelGrace, NeighbourGrace: orNone(k.NeighbourGrace),
-		SessionTTL: unbounded(k.SessionTTL, config.Forever, -1), RefuseExpired: k.ExpiredSessions == "refuse",
+		SessionTTL: unbounded(k.SessionTTL, config.Forever, -1), RefuseExpired: k.ExpiredSessions == "refuse", JobShare: k.JobShare,
 		KeepConnected: p.Origin("session_ttl") == (config.Origin{}),
 		Recycle: host.Recycle{
 			MaxAge: unbounded(k.MaxAge, config.Forever, 0), Jitter: orNone(k.MaxAgeJitter), MaxCalls: unbounded(k.MaxCalls, config.Unlimited, 0),

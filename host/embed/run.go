@@ -70,6 +70,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	parts.Go(func() { h.followOverrides(engineCtx) })
 	parts.Go(func() { h.checkReadLinks(engineCtx) })
 	parts.Go(func() { h.runLeftJobs(engineCtx) })
+	h.jobs.Start()
 	var deploying sync.WaitGroup
 	deploying.Go(func() { h.followDeploys(engineCtx) })
 	deploying.Go(func() { h.retryUnloadable(engineCtx) })
@@ -121,6 +122,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	}
 	endAPI()
 	err = errors.Join(err, <-apiDone)
+	h.jobs.Close()
 	if h.stopping() {
 		h.awaitStartingSuccessor()
 	}

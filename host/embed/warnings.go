@@ -12,10 +12,10 @@ import (
 
 // Warnings lists what an operator should see to, one sentence each: a data disk that is full or
 // almost full, or refuses to write, tokens that may differ from the cluster's, checkpoints with too few copies,
-// backups that fail, pools that can't fork, have too old an SDK or refuse calls, nodes that can't run the deployed version, and the build of an
+// stored jobs that wait or are paused, backups that fail, pools that can't fork, have too old an SDK or refuse calls, nodes that can't run the deployed version, and the build of an
 // environment that a reload or an upgrade waits for. It reads no file.
 func (h *Host) Warnings() []string {
-	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.memoryWarnings())
+	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.memoryWarnings(), h.jobs.Warnings())
 	if err := h.backups.Err(); err != nil {
 		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
 	}

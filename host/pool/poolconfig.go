@@ -38,6 +38,7 @@ type Config struct {
 	SessionTTL     time.Duration // zero: SessionTTL of the host; negative: for ever
 	KeepConnected  bool          // SessionTTL doesn't run while a session's MCP client is connected on standard input
 	RefuseExpired  bool          // a call under an expired session's id fails with session_expired, and opens no new session
+	JobShare       float64       // the part of the slots that stored jobs may take; they get at least one
 	Recycle        Recycle
 	Retry          Retry
 	Barrier        Barrier

@@ -7,10 +7,11 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/edge"
+	"github.com/snakepit-go/snakepit/internal/identity"
 )
 
 // consoleName is the name of a browser that has signed in with a code.
-const consoleName = "(console)"
+const consoleName = identity.Console
 
 // caller is who has sent a request.
 type caller struct {

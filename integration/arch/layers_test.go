@@ -26,7 +26,10 @@ func layers() []layer {
 		{
 			// Processes, Raft and disks. The backends and the engine don't import each other.
 			name: "backends", uses: []string{"wire", "contracts"},
-			folders: []string{"adapters", "cluster", "plugin", "host/backups", "host/boltfile", "host/crashes", "host/s3", "internal/bucket", "internal/memorystore"},
+			folders: []string{
+				"adapters", "cluster", "plugin", "host/backups", "host/boltfile", "host/crashes", "host/s3", "internal/bucket", "internal/memorystore",
+				"host/postgres", "host/sqlite", "internal/riverstore",
+			},
 		},
 		{
 			// The ways into a host, with their clients and their configuration.
@@ -44,7 +47,7 @@ func layers() []layer {
 			name: "assembly", uses: []string{"wire", "contracts", "engine", "backends", "doors"},
 			folders: []string{
 				"host/embed", "host/snakepittest", "host/telemetry", "host/watch", "host/internal/datadir",
-				"host/internal/deploy", "host/internal/formation", "host/internal/node", "host/internal/takeover",
+				"host/internal/deploy", "host/internal/formation", "host/internal/node", "host/internal/storedjobs", "host/internal/takeover",
 				"internal/joining", "internal/otelenv", "internal/pack",
 			},
 		},

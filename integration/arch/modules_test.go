@@ -58,6 +58,22 @@ func TestOnlyAProgramThatAsksForS3GetsItsLibrary(t *testing.T) {
 	}
 }
 
+func TestOnlyAProgramThatAsksForStoredJobsGetsADatabase(t *testing.T) {
+	t.Parallel()
+	const river, sqlite, pgx = "github.com/riverqueue", "modernc.org", "github.com/jackc"
+	for name, want := range map[string][]string{
+		"host/embed": nil, "host/client": nil, "host/sqlite": {river, sqlite}, "host/postgres": {river, pgx}, "cmd/snakepit": {river, sqlite, pgx},
+	} {
+		modules := modulesOf(t, name, "")
+		has := slices.DeleteFunc([]string{river, sqlite, pgx}, func(root string) bool {
+			return !slices.ContainsFunc(modules, func(path string) bool { return within(path, root) })
+		})
+		if !slices.Equal(has, want) {
+			t.Errorf("%s has %v, want %v", name, has, want)
+		}
+	}
+}
+
 func TestEachBuildTagLeavesOutItsModulesAndNoOthers(t *testing.T) {
 	t.Parallel()
 	modulesByTag := map[string][]string{

@@ -49,3 +49,8 @@ func (op Op) GivesState() bool {
 
 // Owns reports whether the sender counts among the callers of the call. It ends when all of these have cancelled.
 func (op Op) Owns() bool { return op.MayRun() || op == Resume || op == JoinJob }
+
+// MayMeanStoredJob reports whether the operation concerns a stored job, if no call has its id.
+func (op Op) MayMeanStoredJob() bool {
+	return op == Fetch || op == Look || op == Cancel || op == MarkDelivered
+}

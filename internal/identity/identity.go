@@ -24,6 +24,9 @@ const (
 	Unknown = `{"kind":"unknown"}`
 )
 
+// Console is the name of a browser that has signed in by the address which the host has printed. No token has it.
+const Console = "(console)"
+
 // MaxSize bounds an encoded caller, so that it fits into a frame beside the largest payload.
 const MaxSize = 24 << 10
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 // Tool is the reserved tool that takes a [Request].
@@ -159,6 +160,12 @@ type Prepared struct {
 // goes before a job.
 type ResultOfJob struct {
 	Stored bool `json:"stored"`
+}
+
+// AsksOnlyForJob reports whether the arguments of snakepit.result are those of [ResultOfJob].
+func AsksOnlyForJob(args []byte) bool {
+	var r ResultOfJob
+	return values.Decode(args, &r) == nil && r.Stored
 }
 
 // Time converts a time of these messages.

@@ -8,8 +8,11 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/postgres"
 	"github.com/snakepit-go/snakepit/host/s3"
+	"github.com/snakepit-go/snakepit/host/sqlite"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
 )
 
 // embedded is a host that runs in this process.
@@ -31,8 +34,19 @@ func (l LaunchOptions) Config() embed.Config {
 		File: l.File, Environ: l.Environ, Adapter: l.Adapter, Workers: l.Workers, DataDir: l.DataDir, Set: set,
 		Logger: l.Logger, Output: l.Output, Version: l.Version, Serve: l.Serve, Successor: l.Successor, Inherit: l.Inherit, Watch: l.Watch,
 		BesideAdapter: l.BesideAdapter, OnHandOver: l.OnHandOver, OnTakeOver: l.OnTakeOver, Debugger: l.Debugger,
-		Progress: l.Progress, OnCall: l.OnCall, OnReload: l.OnReload, S3: s3.Driver(),
+		Progress: l.Progress, OnCall: l.OnCall, OnReload: l.OnReload, S3: s3.Driver(), Jobs: eitherDatabase{},
 	}
+}
+
+// eitherDatabase is the driver that the knob job_database asks for.
+type eitherDatabase struct{}
+
+// Open implements jobstore.Driver.
+func (eitherDatabase) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, error) {
+	if cfg.URL == "" {
+		return sqlite.Driver().Open(ctx, cfg)
+	}
+	return postgres.Driver().Open(ctx, cfg)
 }
 
 // Launch starts a host in this process.

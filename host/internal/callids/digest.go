@@ -35,6 +35,9 @@ func digest(r driver.Request) uint64 {
 	return max(sum.Sum64()&^onWorker, onWorker+1)
 }
 
+// Digest tells stored jobs apart as digest does calls.
+func Digest(r driver.Request) uint64 { return digest(r) }
+
 func sessionDigest(id driver.SessionID) uint64 { return xxhash.Sum64String(string(id)) }
 
 // valueHasher reads msgpack.

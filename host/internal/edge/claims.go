@@ -14,6 +14,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -61,6 +62,11 @@ func misfitAmong(payload []byte) string {
 		}
 	}
 	return ""
+}
+
+// OwnerOf returns the name of the principal that a JWT's caller has had.
+func OwnerOf(c identity.Caller) string {
+	return ownerOf(jwt.Claims{Subject: c.Name, Issuer: c.Issuer}, c.Claims)
 }
 
 // ownerOf returns the name that the host puts in front of a subject's sessions and ids. It has a colon,

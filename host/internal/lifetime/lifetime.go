@@ -36,6 +36,7 @@ const (
 type Lifetime struct {
 	phase     atomic.Int32
 	advancing sync.Mutex // held while the phase changes
+	draining  chan struct{}
 	stopping  chan struct{}
 	stopped   chan struct{}
 
@@ -60,7 +61,7 @@ func New() *Lifetime {
 	_, _ = rand.Read(instance[:]) // never fails
 	return &Lifetime{
 		stopping: make(chan struct{}), stopped: make(chan struct{}), empty: make(chan struct{}, 1), callsLeft: make(chan struct{}),
-		cut: make(chan struct{}), instance: hex.EncodeToString(instance[:]),
+		draining: make(chan struct{}), cut: make(chan struct{}), instance: hex.EncodeToString(instance[:]),
 	}
 }
 
@@ -74,7 +75,9 @@ func (l *Lifetime) Advance(to Phase) {
 	for next := l.Phase() + 1; next <= to; next++ {
 		l.phase.Store(int32(next))
 		switch next {
-		case Serving, Draining, Closed:
+		case Serving, Closed:
+		case Draining:
+			close(l.draining)
 		case Stopping:
 			close(l.stopping)
 			l.CutCallsWithoutID()
@@ -83,6 +86,9 @@ func (l *Lifetime) Advance(to Phase) {
 		}
 	}
 }
+
+// Draining is closed when the host no longer serves.
+func (l *Lifetime) Draining() <-chan struct{} { return l.draining }
 
 // Stopping is closed when running calls must end.
 func (l *Lifetime) Stopping() <-chan struct{} { return l.stopping }

@@ -1,0 +1,55 @@
+package embed
+
+import (
+	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/internal/storedjobs"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// diskReserve is the room that new jobs leave to the registry, and to the outcomes of stored jobs.
+const diskReserve = 32 << 20
+
+func (h *Host) newStoredJobs() *storedjobs.Service {
+	k := h.set.host
+	cfg := storedjobs.Config{
+		Engine: h.engine, Driver: h.cfg.Jobs, IsNode: h.node != nil, Timeout: k.StreamTimeout,
+		Store: jobstore.Config{
+			URL: k.JobDatabase, Path: h.dirs.InData(jobstore.File), TTL: k.JobTTL, MaxJobs: int64(k.MaxJobs), MaxBytes: k.MaxJobBytes,
+			Log: h.logger.Named("jobs"),
+		},
+		Owner:    func() string { return h.registry.Overview().Cluster },
+		MayStart: h.mayStartJobs, CheckToken: h.checkJobToken, CheckRoom: h.checkRoomForJob,
+	}
+	if k.CallIDs != "memory" {
+		cfg.IDsLast = k.ResultTTL
+	}
+	return storedjobs.New(cfg)
+}
+
+// mayStartJobs is false before the workers of the last host are in place, and once this host or node hands its work on.
+func (h *Host) mayStartJobs() bool {
+	if !pool.IsDone(h.engine.Seated()) || h.stopping() {
+		return false
+	}
+	return h.node == nil || (!h.node.HasDrain() && h.registry.LeaseLeft() > 0 && !h.registry.Behind())
+}
+
+func (h *Host) checkJobToken(name string) error {
+	if name == identity.Console {
+		return nil
+	}
+	return h.tokens.store.CheckName(name)
+}
+
+func (h *Host) checkRoomForJob(bytes int) error {
+	d := datadir.DiskOf(h.dirs.Data())
+	if d.Size == 0 || d.Free >= diskReserve+2*uint64(bytes) { //nolint:gosec // It's a length. The WAL has a second copy.
+		return nil
+	}
+	e := errdefs.New(errdefs.DiskFull, "the disk of the data directory has only %d MiB left; this job wasn't stored", d.Free>>20)
+	e.Hint = "make room there; the stored jobs go on"
+	return e
+}

@@ -1,0 +1,50 @@
+package jobs
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+// runPrefix begins the ids of the calls that stored jobs make.
+const runPrefix = "snakepit.job/"
+
+// Stored is the layer of stored jobs, as the engine calls it. Package storedjobs implements it.
+type Stored interface {
+	// Serve answers a call of jobwire.Tool, for the principal of ctx.
+	Serve(ctx context.Context, r driver.Request) ([]byte, error)
+	// ServeWorker answers a worker's call of that tool.
+	ServeWorker(ctx context.Context, pool string, inv driver.Invocation) ([]byte, error)
+	// Find begins an operation on a call's id for the stored job with that id. It fails with call_not_found.
+	Find(ctx context.Context, r driver.Request) (Reader, error)
+	// EndSession ends the jobs of a session that was closed.
+	EndSession(ctx context.Context, id driver.SessionID)
+}
+
+// Reader blocks until it has the answer to an operation.
+type Reader func(ctx context.Context, onProgress func(driver.Progress)) ([]byte, error)
+
+// Target is what a request would run.
+type Target struct {
+	driver.OfferedTool
+
+	// These are the pool's; zero: there is no limit, or only another node knows it.
+	SessionTTL time.Duration
+	MaxPayload int64
+}
+
+// Lookups are what stored jobs need of the engine beside its exported methods.
+type Lookups struct {
+	Target  func(ctx context.Context, r driver.Request) (Target, error)
+	Session func(ctx context.Context, id driver.SessionID) (driver.Session, error)
+	// Shares returns how many jobs may run at once, for each pool that has had a worker.
+	Shares func() map[string]int
+}
+
+// RunID returns the id of the call that makes an attempt of a stored job.
+func RunID(attempt string) string { return runPrefix + attempt }
+
+// IsRunID reports whether an id is one of [RunID].
+func IsRunID(id string) bool { return strings.HasPrefix(id, runPrefix) }

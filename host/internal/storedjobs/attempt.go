@@ -1,0 +1,199 @@
+package storedjobs
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// newTokenWait is how long another node's new token may take to be known here.
+	newTokenWait = 5 * time.Second
+	// joinMargin lets a call's own deadline pass before that of the node which joins it.
+	joinMargin  = time.Minute
+	cancelRetry = 200 * time.Millisecond
+)
+
+// attempt is jobstore.Config.Run.
+func (s *Service) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome {
+	call, err := decodeCall(run.Call)
+	if err != nil {
+		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
+	}
+	var o jobstore.Outcome
+	if run.Lost.IsZero() {
+		o = s.start(ctx, run, call)
+	} else {
+		o = s.join(ctx, run, call)
+	}
+	if o.Err != nil {
+		e := *errdefs.Of(o.Err)
+		e.Where.Tool, e.Where.Call = run.Job.Tool, run.Job.ID
+		o.Err = &e
+	}
+	return o
+}
+
+// start makes the attempt's call. Its id keeps it from running twice, if a node that was taken for lost makes it too.
+func (s *Service) start(ctx context.Context, run jobstore.Run, call storedCall) (o jobstore.Outcome) {
+	if !s.shares.take(ctx, run.Job.Pool, run.Stop) {
+		return jobstore.Outcome{Verdict: jobstore.NotBegun}
+	}
+	defer func() { s.shares.free(run.Job.Pool, o.Verdict != jobstore.NotBegun) }()
+	if isClosed(run.Stop) || !s.cfg.MayStart() {
+		return jobstore.Outcome{Verdict: jobstore.NotBegun}
+	}
+	if err := s.checkCaller(run.Job, call); err != nil {
+		return judgeCaller(run.Job, err)
+	}
+	r := call.request()
+	r.CallID, r.Named, r.Resumable = jobs.RunID(run.Attempt), true, true
+	if err := s.checkSession(ctx, &r, call); err != nil {
+		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
+	}
+	result, err := s.call(ctx, r, cmp.Or(run.Timeout, s.cfg.Timeout), run)
+	return judge(ctx, run.Job, result, err)
+}
+
+// join reads the call of a lost node, and never starts it. Without such a call the attempt hasn't begun, unless the engine
+// may have forgotten its id by now.
+func (s *Service) join(ctx context.Context, run jobstore.Run, call storedCall) jobstore.Outcome {
+	s.shares.occupy(run.Job.Pool)
+	defer s.shares.free(run.Job.Pool, false)
+	r := calls.Ask(calls.Fetch, jobs.RunID(run.Attempt))
+	r.Resumable = true
+	result, err := s.call(ctx, r, cmp.Or(run.Timeout, s.cfg.Timeout)+joinMargin, run)
+	switch e := errdefs.Of(err); {
+	case err == nil || e.Ran:
+	case e.Reason == errdefs.CallNotFound && s.wouldKnow(ctx, run, call):
+		return jobstore.Outcome{Verdict: jobstore.NotBegun}
+	case e.Reason == errdefs.CallNotFound || e.Reason == errdefs.OutcomeUnknown:
+		return jobstore.Outcome{Err: errUnknown()}
+	case e.Where.Tool == driver.Result && calls.Refused(err): // It says nothing of the call.
+		return jobstore.Outcome{Verdict: jobstore.Undecided}
+	}
+	return judge(ctx, run.Job, result, err)
+}
+
+// wouldKnow reports whether the engine would still have the id of a call that had begun when its node was lost.
+func (s *Service) wouldKnow(ctx context.Context, run jobstore.Run, call storedCall) bool {
+	if call.Call.Session != "" { // The ids of a local session are only in its node's memory.
+		if record, err := s.lookups.Session(ctx, driver.SessionID(call.Call.Session)); err == nil && record.Local() {
+			return false
+		}
+	}
+	return time.Since(run.Lost) < s.cfg.IDsLast/2
+}
+
+// call returns a call's end. A cancel of the job reaches the call on whichever node it runs.
+func (s *Service) call(ctx context.Context, r driver.Request, timeout time.Duration, run jobstore.Run) ([]byte, error) {
+	var cancelling sync.WaitGroup
+	defer cancelling.Wait()
+	ctx, end := context.WithTimeout(ctx, timeout)
+	defer end()
+	cancelling.Go(func() { s.cancelAtStop(ctx, r.CallID, run.Stop) })
+	c, err := s.cfg.Engine.Open(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	m, err := calls.ReadResult(ctx, c, func(p driver.Progress) { run.Report(jobwire.Progress(p)) })
+	return m.Payload, err
+}
+
+// cancelAtStop tries until the call has ended, because a cancel may come before the call has its id.
+func (s *Service) cancelAtStop(ctx context.Context, id string, stop <-chan struct{}) {
+	select {
+	case <-stop:
+	case <-ctx.Done():
+		return
+	}
+	for {
+		if c, err := s.cfg.Engine.Open(ctx, calls.Ask(calls.Cancel, id)); err == nil {
+			_, _ = calls.ReadResult(ctx, c, nil)
+			c.Close()
+		}
+		if !sleep.For(ctx, cancelRetry) {
+			return
+		}
+	}
+}
+
+// checkCaller fails if the job's token is gone. A JWT can't be checked again.
+func (s *Service) checkCaller(job jobwire.Job, call storedCall) error {
+	if job.Caller == "" || decodeIdentity(call.Identity).Kind == identity.JWT {
+		return nil
+	}
+	return s.cfg.CheckToken(job.Caller)
+}
+
+func judgeCaller(job jobwire.Job, err error) jobstore.Outcome {
+	if errdefs.ReasonOf(err) != errdefs.Unauthenticated || time.Since(jobwire.Time(job.Created)) < newTokenWait {
+		return jobstore.Outcome{Verdict: jobstore.NotBegun, Err: err}
+	}
+	e := errdefs.New(errdefs.Unauthenticated, "the job hasn't run: its token %s was revoked, or has expired", job.Caller)
+	e.Hint = "make a token with that name, and retry the job"
+	return jobstore.Outcome{Verdict: jobstore.Revoked, Err: e}
+}
+
+// checkSession keeps a job from opening its session anew, and from running in a later session with the same id.
+func (s *Service) checkSession(ctx context.Context, r *driver.Request, call storedCall) error {
+	if r.Session == "" || r.Pool == "" {
+		return nil
+	}
+	record, err := s.lookups.Session(ctx, r.Session)
+	r.MustExist = r.MustExist || call.Opened != 0 || err == nil
+	if err == nil && call.Opened != 0 && jobwire.Micros(record.OpenedAt) != call.Opened {
+		return errdefs.New(errdefs.SessionNotFound, "the job hasn't run: its session has ended, and a later one has that id")
+	}
+	return nil
+}
+
+// judge says what the end of a call means for its job.
+func judge(ctx context.Context, job jobwire.Job, result []byte, err error) jobstore.Outcome {
+	if err == nil {
+		return jobstore.Outcome{Result: result}
+	}
+	e := errdefs.Of(err)
+	o := jobstore.Outcome{Err: err}
+	lacksHostTool := e.Reason == errdefs.ToolNotFound && job.Pool == "" // Its program or client may offer it soon.
+	switch {
+	case e.Ran:
+	case !e.MayHaveRun && (calls.Refused(err) || lacksHostTool || e.Reason == errdefs.PoolNotFound):
+		o.Verdict = jobstore.NotBegun
+	case calls.Interrupted(err) || e.Reason == errdefs.NoQuorum || ctx.Err() != nil:
+		o.Verdict = jobstore.Undecided
+	case e.NotBegun && e.Reason == errdefs.Deadline:
+		o.Verdict = jobstore.NotBegun
+	case isGone(err):
+		o.Verdict = jobstore.Revoked
+	case e.Reason == errdefs.InvalidArguments || e.Reason == errdefs.Cancelled:
+		o.Verdict = jobstore.Rejected
+	}
+	return o
+}
+
+func errUnknown() error {
+	e := errdefs.New(errdefs.OutcomeUnknown, "the job may have run, and its outcome was lost with its host or its worker")
+	e.MayHaveRun, e.Hint = true, "retry it if it may run twice; an idempotent job is tried again by itself"
+	return e
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

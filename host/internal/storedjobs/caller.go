@@ -1,0 +1,87 @@
+package storedjobs
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/internal/edge"
+	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// caller is who asks about jobs.
+type caller struct {
+	identity string
+	owner    string // the name of its token or JWT subject; empty: it's a program or user of the host
+	prefix   string // is in front of the ids and sessions that it can name
+
+	principal *access.Principal // nil: it has come by a socket or the cluster's port, or it's a worker
+	worker    *worker           // nil: it's no worker
+}
+
+// worker is the tool that asks for its own caller.
+type worker struct{ pool, session string }
+
+// callerOf fails for a token's request without that token's rights, as from an earlier process that knows no jobs.
+func callerOf(ctx context.Context, encodedIdentity string) (caller, error) {
+	c := caller{identity: encodedIdentity, principal: access.Of(ctx)}
+	if p := c.principal; p != nil {
+		c.owner, c.prefix = p.Name, strings.TrimSuffix(p.Own("."), ".")
+	} else if ownerOf(encodedIdentity) != "" {
+		return c, errdefs.New(errdefs.Draining, "this connection is one of the host before its upgrade; connect again")
+	}
+	return c, nil
+}
+
+// callerOfWorker trusts what a worker says of its call, because a worker without a sandbox has the host's own rights.
+func callerOfWorker(w worker, encodedIdentity string) caller {
+	c := caller{identity: encodedIdentity, owner: ownerOf(encodedIdentity), worker: &w}
+	who := decodeIdentity(encodedIdentity)
+	isOperator := who.Kind != identity.JWT && (who.Role == string(access.Operate) || who.Role == string(access.Admin))
+	if c.owner != "" && (!isOperator || strings.HasPrefix(w.session, c.owner+"/")) {
+		c.prefix = c.owner + "/"
+	}
+	return c
+}
+
+func decodeIdentity(encoded string) (who identity.Caller) {
+	_ = json.Unmarshal([]byte(encoded), &who) // identity.Local is empty.
+	return who
+}
+
+func ownerOf(encodedIdentity string) string {
+	switch who := decodeIdentity(encodedIdentity); who.Kind {
+	case identity.Token, identity.Certificate:
+		return who.Name
+	case identity.JWT:
+		return edge.OwnerOf(who)
+	}
+	return ""
+}
+
+func (c caller) isOperator() bool { return c.worker == nil && c.prefix == "" }
+
+// id returns the host's name for a job's id. A tool's ids are those of its session.
+func (c caller) id(id string) string {
+	if c.worker != nil && c.worker.session != "" {
+		return c.worker.session + "/" + id
+	}
+	return c.prefix + id
+}
+
+// session returns the host's name for a session. A tool may name its own session as the host does.
+func (c caller) session(id string) string {
+	if id == "" || (c.worker != nil && id == c.worker.session) {
+		return id
+	}
+	return c.prefix + id
+}
+
+// view returns a job under the names that the caller has for it.
+func (c caller) view(j jobwire.Job) jobwire.Job {
+	j.ID, j.Session = strings.TrimPrefix(j.ID, c.prefix), strings.TrimPrefix(j.Session, c.prefix)
+	return j
+}

@@ -1,0 +1,42 @@
+package storedjobs
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+)
+
+// Find implements jobs.Stored. The request's id has its caller's prefix already.
+func (s *Service) Find(ctx context.Context, r driver.Request) (jobs.Reader, error) {
+	store, err := s.existing(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case store == nil:
+		return nil, errNoJobs()
+	}
+	op, action := calls.OpOf(&r), jobstore.Store.Get
+	if op == calls.Cancel {
+		action = jobstore.Store.Cancel
+	}
+	job, err := action(store, ctx, r.CallID)
+	if err != nil {
+		return nil, err
+	}
+	if op.GivesState() {
+		return func(context.Context, func(driver.Progress)) ([]byte, error) { return stateOf(job).Encode(), nil }, nil
+	}
+	return func(ctx context.Context, onProgress func(driver.Progress)) ([]byte, error) {
+		return store.Await(ctx, r.CallID, func(p jobwire.Progress) { onProgress(driver.Progress(p)) })
+	}, nil
+}
+
+func stateOf(j jobwire.Job) jobs.State {
+	return jobs.State{
+		Phase: jobs.Phase(j.State), Tool: j.Tool, Progress: (*driver.Progress)(j.Progress), Ended: jobwire.Time(j.Ended), IsStopping: j.IsStopping,
+	}
+}

@@ -1,0 +1,182 @@
+package storedjobs
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+const (
+	defaultPage = 100
+	maxPage     = 1000
+	// endSessionWait is how long the close of a session waits for its jobs to be ended. Those that remain end when they are due.
+	endSessionWait = 5 * time.Second
+)
+
+// request is a jobwire.Request, with the call that has carried it.
+type request struct {
+	jobwire.Request
+
+	caller
+	carrier driver.Request
+}
+
+// Serve implements jobs.Stored.
+func (s *Service) Serve(ctx context.Context, r driver.Request) ([]byte, error) {
+	req, err := decodeRequest(r.Payload)
+	if err != nil {
+		return nil, err
+	}
+	who, err := callerOf(ctx, r.Identity)
+	if err != nil {
+		return nil, err
+	}
+	return s.answer(ctx, request{Request: req, caller: who, carrier: r})
+}
+
+// ServeWorker implements jobs.Stored.
+func (s *Service) ServeWorker(ctx context.Context, pool string, inv driver.Invocation) ([]byte, error) {
+	req, err := decodeRequest(inv.Payload)
+	if err != nil {
+		return nil, err
+	}
+	if req.Op != jobwire.Submit && req.Op != jobwire.Get && req.Op != jobwire.Cancel {
+		return nil, errdefs.New(errdefs.PermissionDenied, "a tool may only submit, get and cancel jobs")
+	}
+	who := callerOfWorker(worker{pool: pool, session: string(inv.Session)}, req.Identity)
+	// The result may be read by HTTP, so a token's job gives only the fields that its tool declares.
+	carrier := driver.Request{Metadata: inv.Metadata, Tables: who.owner == "", Declared: who.owner != ""}
+	return s.answer(ctx, request{Request: req, caller: who, carrier: carrier})
+}
+
+// decodeRequest refuses a field of a later version, which may say that a job mustn't run yet.
+func decodeRequest(payload []byte) (req jobwire.Request, err error) {
+	if err := values.DecodeStrict(payload, &req); err != nil {
+		return req, errdefs.Wrap(errdefs.InvalidArguments, err, "this host doesn't understand the request for jobs")
+	}
+	return req, nil
+}
+
+func (s *Service) answer(ctx context.Context, r request) ([]byte, error) {
+	answer, err := s.act(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return values.Encode(answer)
+}
+
+func (s *Service) act(ctx context.Context, r request) (any, error) {
+	switch r.Op {
+	case jobwire.Submit, jobwire.Prepare:
+		return s.submit(ctx, r)
+	case jobwire.Get:
+		return s.onJob(ctx, r, jobstore.Store.Get)
+	case jobwire.Cancel:
+		return s.onJob(ctx, r, jobstore.Store.Cancel)
+	case jobwire.Retry:
+		return s.onJob(ctx, r, s.retryFor(r.caller))
+	case jobwire.List:
+		return s.list(ctx, r)
+	case jobwire.CancelAll, jobwire.Pause, jobwire.Resume, jobwire.Summarize:
+		return s.operate(ctx, r)
+	}
+	return nil, errdefs.New(errdefs.Unimplemented, "this host can't do %q with jobs", names.Cut(string(r.Op)))
+}
+
+type jobAction func(store jobstore.Store, ctx context.Context, id string) (jobwire.Job, error)
+
+func (s *Service) onJob(ctx context.Context, r request, action jobAction) (jobwire.Job, error) {
+	store, err := s.existing(ctx)
+	switch {
+	case err != nil:
+		return jobwire.Job{}, err
+	case store == nil:
+		return jobwire.Job{}, errNoJobs()
+	}
+	job, err := action(store, ctx, r.id(r.ID))
+	return r.view(job), err
+}
+
+// retryFor checks the caller's rights again, since a token with that name may be a narrower one by now.
+func (s *Service) retryFor(who caller) jobAction {
+	return func(store jobstore.Store, ctx context.Context, id string) (jobwire.Job, error) {
+		job, err := store.Get(ctx, id)
+		if err != nil {
+			return job, err
+		}
+		if err := who.principal.Admit(&driver.Request{Tool: job.Tool, Pool: job.Pool}, s.cfg.Engine.Tools); err != nil {
+			return jobwire.Job{}, err
+		}
+		return store.Retry(ctx, id)
+	}
+}
+
+func (s *Service) list(ctx context.Context, r request) (jobwire.Page, error) {
+	states := []jobwire.State{"", jobwire.Queued, jobwire.Running, jobwire.Done, jobwire.Failed, jobwire.Cancelled}
+	if !slices.Contains(states, r.State) {
+		return jobwire.Page{}, errdefs.New(errdefs.InvalidArguments, "a job is queued, running, done, failed or cancelled, not %q", names.Cut(string(r.State)))
+	}
+	filter := jobstore.Filter{State: r.State, Owner: r.Caller, Session: r.session(r.Session)}
+	if !r.isOperator() {
+		filter.Owner = r.owner
+	}
+	store, err := s.existing(ctx)
+	if store == nil || filter.Owner != cmp.Or(r.Caller, filter.Owner) {
+		return jobwire.Page{Jobs: []jobwire.Job{}}, err
+	}
+	page, err := store.List(ctx, filter, r.After, min(cmp.Or(max(r.Limit, 0), defaultPage), maxPage))
+	for i, job := range page.Jobs {
+		page.Jobs[i] = r.view(job)
+	}
+	return page, err
+}
+
+func (s *Service) operate(ctx context.Context, r request) (any, error) {
+	switch {
+	case !r.principal.Has(access.Operate) || !r.principal.HasPool(""):
+		return nil, errdefs.New(errdefs.PermissionDenied, "only an operator of all pools may do this with jobs")
+	case r.Op == jobwire.CancelAll && r.Caller == "":
+		return nil, errdefs.New(errdefs.InvalidArguments, "name the caller whose jobs are to be cancelled")
+	}
+	open := s.existing
+	if r.Op == jobwire.Pause {
+		open = s.open
+	}
+	store, err := open(ctx)
+	switch {
+	case store == nil && r.Op == jobwire.CancelAll:
+		return jobwire.Count{}, err
+	case store == nil:
+		return jobwire.Summary{}, err
+	case r.Op == jobwire.CancelAll:
+		n, err := store.CancelAll(ctx, jobstore.Filter{Owner: r.Caller}, errdefs.New(errdefs.Cancelled, "an operator has cancelled the caller's jobs"))
+		return jobwire.Count{Jobs: n}, err
+	case r.Op != jobwire.Summarize:
+		if err := store.SetPaused(ctx, r.Op == jobwire.Pause); err != nil {
+			return nil, err
+		}
+	}
+	return store.Summary(ctx)
+}
+
+// EndSession implements jobs.Stored.
+func (s *Service) EndSession(ctx context.Context, id driver.SessionID) {
+	store := s.store.Load()
+	if store == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endSessionWait)
+	defer cancel()
+	_, _ = (*store).CancelAll(ctx, jobstore.Filter{Session: string(id)}, errdefs.New(errdefs.Cancelled, "the job's session was closed"))
+}
+
+func errNoJobs() error { return errdefs.New(errdefs.CallNotFound, "this host has no stored jobs") }

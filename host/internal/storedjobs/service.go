@@ -1,0 +1,229 @@
+package storedjobs
+
+import (
+	"context"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	openTimeout = 20 * time.Second
+	openRetry   = time.Second
+)
+
+// Config describes the stored jobs of one host.
+type Config struct {
+	Engine *host.Host
+	Driver jobstore.Driver // nil: the program has none
+	// Store lacks Owner, Limits and Run. Its Path is empty for a host without a data directory.
+	Store  jobstore.Config
+	IsNode bool
+	// Owner returns the id of the host's registry; empty: it has none yet.
+	Owner func() string
+	// MayStart reports whether this node should start jobs now.
+	MayStart func() bool
+	// CheckToken fails with unauthenticated if no valid token has a name.
+	CheckToken func(name string) error
+	// CheckRoom fails with disk_full if the data directory should take no more bytes.
+	CheckRoom func(bytes int) error
+	// Timeout bounds an attempt whose plan has no timeout.
+	Timeout time.Duration
+	// IDsLast is for how long the engine knows that a call with an id has begun; zero: a crash makes it forget.
+	IDsLast time.Duration
+}
+
+// Service has the stored jobs of one host. It opens the store when that exists, or at the first submission.
+type Service struct {
+	cfg     Config
+	lookups jobs.Lookups
+	shares  shares
+	ctx     context.Context //nolint:containedctx // It ends the goroutine that a first submission starts.
+	end     context.CancelFunc
+
+	store   atomic.Pointer[jobstore.Store]
+	openErr atomic.Pointer[error] // of the latest try
+
+	mu      sync.Mutex    // guards tried, and the start of running
+	tried   chan struct{} // closed after the first try to open the store; nil: nothing has asked for that
+	running sync.WaitGroup
+}
+
+// New makes the service, and gives it to the engine.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg}
+	s.ctx, s.end = context.WithCancel(context.Background())
+	s.lookups = cfg.Engine.UseStoredJobs(s)
+	s.shares.read = s.lookups.Shares
+	return s
+}
+
+// Start opens a store that exists, in the background.
+func (s *Service) Start() {
+	if s.exists() && s.refuseWithoutStore() == nil {
+		s.begin()
+	}
+}
+
+// Close stores the last outcomes, and closes the store. The engine has ended.
+func (s *Service) Close() {
+	s.mu.Lock()
+	s.end()
+	s.mu.Unlock()
+	s.running.Wait()
+}
+
+// Census returns what the store knew a moment ago. It doesn't block.
+func (s *Service) Census() (summary jobwire.Summary, ended map[jobwire.State]uint64, isOpen bool) {
+	store := s.store.Load()
+	if store == nil {
+		return summary, nil, false
+	}
+	census := (*store).Census()
+	return census.Summary, census.Ended, true
+}
+
+// Warnings says why stored jobs don't run. It doesn't block.
+func (s *Service) Warnings() (all []string) {
+	var census jobstore.Census
+	if store := s.store.Load(); store != nil {
+		census = (*store).Census()
+	} else if err := s.openErr.Load(); err != nil {
+		census.Trouble = *err
+	}
+	if census.Trouble != nil {
+		all = append(all, "stored jobs wait, and none can be submitted: "+errdefs.Of(census.Trouble).Message)
+	}
+	if census.Paused != "" {
+		all = append(all, census.Paused+": `snakepit jobs` lists them, and `snakepit jobs resume` lets them run")
+	}
+	return all
+}
+
+// Snapshot copies the store to a new file, if it's one of this host's data directory.
+func (s *Service) Snapshot(ctx context.Context, path string) (written bool, err error) {
+	if s.cfg.Store.URL != "" || !s.exists() || s.refuseWithoutStore() != nil {
+		return false, nil
+	}
+	store, err := s.open(ctx)
+	if err != nil {
+		return false, err
+	}
+	return true, store.Snapshot(ctx, path)
+}
+
+// exists reports whether the host may have jobs.
+func (s *Service) exists() bool {
+	if s.cfg.Store.URL != "" || s.store.Load() != nil {
+		return true
+	}
+	_, err := os.Stat(s.cfg.Store.Path)
+	return err == nil
+}
+
+// refuseWithoutStore names what a host lacks for stored jobs.
+func (s *Service) refuseWithoutStore() error {
+	var e *errdefs.Error
+	switch {
+	case s.cfg.Store.Path == "":
+		e = errdefs.New(errdefs.InvalidConfig, "this host has no data directory, so it can't store a job")
+		e.Path, e.Hint = "data_dir", "set the knob data_dir"
+	case s.cfg.IsNode && s.cfg.Store.URL == "":
+		e = errdefs.New(errdefs.InvalidConfig, "a cluster keeps its jobs in PostgreSQL, and this node has no database")
+		e.Path, e.Hint = "job_database", "set the knob job_database on all nodes"
+	case s.cfg.Driver == nil:
+		e = errdefs.New(errdefs.InvalidConfig, "this program has no driver for stored jobs")
+		e.Hint = "set embed.Config.Jobs to sqlite.Driver() or postgres.Driver()"
+	default:
+		return nil
+	}
+	return e
+}
+
+// open returns the store, and makes it if needed.
+func (s *Service) open(ctx context.Context) (jobstore.Store, error) {
+	if store := s.store.Load(); store != nil {
+		return *store, nil
+	}
+	if err := s.refuseWithoutStore(); err != nil {
+		return nil, err
+	}
+	select {
+	case <-s.begin():
+	case <-s.ctx.Done():
+		return nil, errdefs.New(errdefs.Draining, "the host stops")
+	case <-ctx.Done():
+		return nil, errdefs.Ended(ctx, "while the store of jobs was opened")
+	}
+	if store := s.store.Load(); store != nil {
+		return *store, nil
+	}
+	return nil, *s.openErr.Load()
+}
+
+// existing is open for a caller that makes no job; nil: the host has no jobs.
+func (s *Service) existing(ctx context.Context) (jobstore.Store, error) {
+	if !s.exists() || s.refuseWithoutStore() != nil {
+		return nil, nil //nolint:nilnil // That's no failure.
+	}
+	return s.open(ctx)
+}
+
+// begin starts the goroutine of the store, once.
+func (s *Service) begin() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.tried == nil && s.ctx.Err() == nil {
+		tried := make(chan struct{})
+		s.tried = tried
+		s.running.Go(func() { s.run(s.ctx, sync.OnceFunc(func() { close(tried) })) })
+	}
+	return s.tried
+}
+
+func (s *Service) run(ctx context.Context, noteTry func()) {
+	for {
+		store, err := s.tryOpening(ctx)
+		if err == nil {
+			s.store.Store(&store)
+			noteTry()
+			store.Run(ctx)
+			return
+		}
+		if s.openErr.Swap(&err) == nil && ctx.Err() == nil {
+			s.cfg.Store.Log.Error("stored jobs wait, and none can be submitted", "error", err)
+		}
+		noteTry()
+		if !sleep.For(ctx, openRetry) {
+			return
+		}
+	}
+}
+
+func (s *Service) tryOpening(ctx context.Context) (jobstore.Store, error) {
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	cfg := s.cfg.Store
+	cfg.Limits, cfg.Run = s.limits, s.attempt
+	for cfg.Owner = s.cfg.Owner(); cfg.Owner == ""; cfg.Owner = s.cfg.Owner() {
+		if !sleep.For(ctx, 20*time.Millisecond) {
+			return nil, errdefs.New(errdefs.NoQuorum, "this node is in no cluster yet")
+		}
+	}
+	return s.cfg.Driver.Open(ctx, cfg)
+}
+
+func (s *Service) limits() map[string]int {
+	if !s.cfg.MayStart() {
+		return nil
+	}
+	return s.shares.limits()
+}

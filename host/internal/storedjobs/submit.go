@@ -1,0 +1,153 @@
+package storedjobs
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"maps"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+func (s *Service) submit(ctx context.Context, r request) (any, error) {
+	if err := s.refuseWithoutStore(); err != nil {
+		return nil, err
+	}
+	if r.Job == nil {
+		return nil, errdefs.New(errdefs.InvalidArguments, "the request has no job")
+	}
+	job, err := s.check(ctx, r)
+	if err != nil {
+		return nil, errdefs.Locate(err, errdefs.Where{Tool: names.Cut(r.Job.Tool)})
+	}
+	store, err := s.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if r.Op == jobwire.Prepare {
+		prepared, err := store.Prepare(ctx, job)
+		prepared.Job = r.view(prepared.Job)
+		return prepared, err
+	}
+	stored, err := store.Submit(ctx, job)
+	return r.view(stored), err
+}
+
+// check refuses what a call would be refused for at once, and what can't be stored.
+func (s *Service) check(ctx context.Context, r request) (n jobstore.New, err error) {
+	id := r.id(cmp.Or(r.ID, rand.Text()))
+	if err := checkID(r.ID, id); err != nil {
+		return n, err
+	}
+	call, err := s.admit(r)
+	if err != nil {
+		return n, err
+	}
+	target, err := s.findTarget(ctx, r, call.request())
+	if err != nil {
+		return n, err
+	}
+	call.Call.Pool, call.Call.Idempotent = target.Pool, call.Call.Idempotent || target.Idempotent
+	n = jobstore.New{
+		ID: id, Owner: r.owner, Party: cmp.Or(call.Call.Caller, call.Call.Session, r.carrier.Caller), Plan: call.Call,
+		Digest: callids.Digest(call.request()),
+	}
+	n.Plan.Args = nil
+	if call.Call.Session != "" && target.Pool != "" {
+		if err := s.bindSession(ctx, &n, &call, target.SessionTTL); err != nil {
+			return n, err
+		}
+	}
+	n.Call = call.encode()
+	if s.cfg.Store.URL == "" {
+		err = s.cfg.CheckRoom(len(n.Call))
+	}
+	return n, err
+}
+
+func checkID(given, whole string) error {
+	if given == "." || given == ".." {
+		return errdefs.New(errdefs.InvalidArguments, "%q can't be a job's id, since that is a part of its address", given)
+	}
+	if err := names.CheckID("job", whole); err != nil {
+		return err
+	}
+	return nil
+}
+
+// admit returns the call as its caller may make it.
+func (s *Service) admit(r request) (storedCall, error) {
+	call := storedCall{Call: *r.Job, Identity: r.identity, Tables: r.carrier.Tables, Declared: r.carrier.Declared}
+	if driver.IsReserved(call.Call.Tool) || toolhints.IsRelay(call.Call.Tool) {
+		return call, errdefs.New(errdefs.InvalidToolName, "%s is one of the host's own tools, and no job", names.Cut(call.Call.Tool))
+	}
+	admitted := call.request()
+	if err := r.principal.Admit(&admitted, s.cfg.Engine.Tools); err != nil {
+		return call, err
+	}
+	call.Call.Pool, call.Call.Session, call.Call.Caller = admitted.Pool, r.session(r.Job.Session), cmp.Or(r.owner, r.Job.Caller)
+	call.Call.Metadata = withTrace(r.Job.Metadata, r.carrier.Metadata)
+	if r.worker != nil { // With a pool's name, no host tool is found, so the knob host_tools holds.
+		call.Call.Pool = cmp.Or(call.Call.Pool, r.worker.pool)
+	}
+	return call, cmp.Or(jobwire.CheckArguments(call.Call.Args), checkValues(call.Call.Args))
+}
+
+// withTrace adds the metadata of the request that has carried a job, as far as the limit allows.
+func withTrace(own, carried map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, carried)
+	maps.Copy(all, own)
+	if names.CheckMetadata(all) != nil {
+		return own
+	}
+	return all
+}
+
+func (s *Service) findTarget(ctx context.Context, r request, call driver.Request) (jobs.Target, error) {
+	target, err := s.lookups.Target(ctx, call)
+	if err != nil {
+		return target, r.principal.Redact(err)
+	}
+	if size := int64(len(call.Payload)); target.MaxPayload > 0 && size > target.MaxPayload {
+		return target, errdefs.New(errdefs.PayloadTooLarge, "%d bytes; the pool takes at most %d", size, target.MaxPayload)
+	}
+	if target.InputStream != "" {
+		return target, errdefs.New(errdefs.InvalidArguments, "tool %s reads the stream %s, and a job can't have one: chunks aren't stored", call.Tool, target.InputStream)
+	}
+	return target, nil
+}
+
+// bindSession ties a job to its session as that is now, and notes how long the session lives.
+func (s *Service) bindSession(ctx context.Context, n *jobstore.New, call *storedCall, poolTTL time.Duration) error {
+	id := driver.SessionID(call.Call.Session)
+	record, err := s.lookups.Session(ctx, id)
+	switch {
+	case isGone(err) && !call.Call.MustExist:
+		n.SessionTTL, n.SessionLeft = poolTTL, poolTTL
+		return nil
+	case err != nil:
+		return err
+	}
+	call.Opened, n.SessionTTL, n.SessionLeft = jobwire.Micros(record.OpenedAt), record.TTL, record.TTL
+	if isForLater := n.Plan.At != 0 || n.Plan.After > 0 || n.Plan.Cron != ""; !isForLater || record.TTL == 0 {
+		return nil
+	}
+	if d, err := s.cfg.Engine.SessionDetails(ctx, id); err == nil && !d.ExpiresAt.IsZero() { // A session in a call has its whole TTL.
+		n.SessionLeft = max(time.Until(d.ExpiresAt), 0)
+	}
+	return nil
+}
+
+func isGone(err error) bool {
+	reason := errdefs.ReasonOf(err)
+	return reason == errdefs.SessionNotFound || reason == errdefs.SessionExpired
+}

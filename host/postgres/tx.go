@@ -1,0 +1,73 @@
+package postgres
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/riverstore"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+// SubmitTx is [snakepit.Submit] in a transaction of the program, so the job exists only if that commits. tx is a *sql.Tx or
+// a pgx.Tx in the database of the host's job_database. Its user needs SELECT on snakepit.store, and INSERT on snakepit.inbox.
+//
+// The host c checks the job now, and a delay counts from now. The returned job can be asked about after the commit. If
+// another job gets its id before that, this one fails with conflict under a longer id, which [snakepit.Jobs] lists.
+//
+// Errors: those of Submit; invalid_config if tx is in another database. After an error, roll tx back.
+func SubmitTx(ctx context.Context, tx any, c snakepit.Caller, tool string, in any, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, inTransaction{Caller: c, tx: tx}, tool, in, plan, opts...)
+}
+
+// inTransaction turns a submission into a check by the host and an insert. Any other call goes to the host as it is.
+type inTransaction struct {
+	snakepit.Caller
+
+	tx any
+}
+
+// Call implements snakepit.Caller.
+func (t inTransaction) Call(ctx context.Context, tool string, in, out any, opts ...snakepit.CallOption) error {
+	request, isForJobs := in.(jobwire.Request)
+	if !isForJobs || request.Op != jobwire.Submit {
+		return t.Caller.Call(ctx, tool, in, out, opts...)
+	}
+	request.Op = jobwire.Prepare
+	var prepared jobwire.Prepared
+	if err := t.Caller.Call(ctx, tool, request, &prepared, opts...); err != nil {
+		return err
+	}
+	inserted, err := t.insert(ctx, prepared.Key, prepared.Record, prepared.Store)
+	if err != nil {
+		return fmt.Errorf("store the job in the transaction, which must be in the database of job_database: %w", err)
+	}
+	if inserted == 0 {
+		return errdefs.New(errdefs.InvalidConfig, "the transaction is in the database of another cluster's jobs")
+	}
+	job, err := values.Encode(prepared.Job)
+	if err != nil {
+		return err
+	}
+	return values.Decode(job, out)
+}
+
+func (t inTransaction) insert(ctx context.Context, args ...any) (rows int64, err error) {
+	switch tx := t.tx.(type) {
+	case pgx.Tx:
+		tag, err := tx.Exec(ctx, riverstore.InsertPrepared, args...)
+		return tag.RowsAffected(), err
+	case *sql.Tx:
+		result, err := tx.ExecContext(ctx, riverstore.InsertPrepared, args...)
+		if err != nil {
+			return 0, err
+		}
+		return result.RowsAffected()
+	}
+	return 0, errdefs.New(errdefs.InvalidArguments, "a %T is neither a *sql.Tx nor a pgx.Tx", t.tx)
+}

@@ -1,0 +1,84 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/riverqueue/river/riverdriver/riversqlite"
+	"modernc.org/sqlite"
+	sqlite3 "modernc.org/sqlite/lib"
+
+	"github.com/snakepit-go/snakepit/internal/files"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/riverstore"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// With synchronous=NORMAL, a commit in the WAL isn't synced.
+	writerOptions = "_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)&_pragma=journal_size_limit(67108864)"
+	readerOptions = "mode=ro&_pragma=busy_timeout(10000)"
+	readers       = 4
+)
+
+// Driver returns the value for embed.Config.Jobs.
+func Driver() jobstore.Driver { return driver{} }
+
+type driver struct{}
+
+// Open implements jobstore.Driver.
+func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, error) {
+	if cfg.URL != "" {
+		e := errdefs.New(errdefs.InvalidConfig, "job_database is set, and this program has only the driver for SQLite")
+		e.Path, e.Hint = "job_database", "set Config.Jobs to postgres.Driver()"
+		return nil, e
+	}
+	// Closing any descriptor of a file drops a process's POSIX locks on it. It's too late if the program has used SQLite already.
+	_, _ = sqlite.OFDLocking(true)
+	if err := makeFile(cfg.Path); err != nil {
+		reason := errdefs.InvalidConfig
+		if isFull(err) {
+			reason = errdefs.DiskFull
+		}
+		return nil, errdefs.Wrap(reason, err, "make the store of jobs")
+	}
+	writer, reader := open(cfg.Path, writerOptions, 1), open(cfg.Path, readerOptions, readers)
+	return riverstore.Open(ctx, riverstore.Database{Writer: writer, Reader: reader, River: riversqlite.New(writer), IsFull: isFull}, cfg)
+}
+
+// makeFile gives the store its mode, which SQLite's other files inherit, and lets its folder outlast a power cut.
+func makeFile(path string) error {
+	if _, err := os.Stat(path); err == nil {
+		return nil
+	}
+	dir := filepath.Dir(path)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		return err
+	}
+	return errors.Join(files.SyncDirIfAble(dir), files.SyncDirIfAble(filepath.Dir(dir)))
+}
+
+func open(path, options string, connections int) *sql.DB {
+	name := url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(path), "/"), RawQuery: options}
+	db, _ := sql.Open("sqlite", name.String()) // It fails only for an unknown driver.
+	db.SetMaxOpenConns(connections)
+	db.SetMaxIdleConns(connections)
+	return db
+}
+
+func isFull(err error) bool {
+	var e *sqlite.Error
+	if errors.As(err, &e) {
+		return e.Code() == sqlite3.SQLITE_FULL || e.Code() == sqlite3.SQLITE_IOERR_SHMSIZE
+	}
+	return errors.Is(err, syscall.ENOSPC)
+}

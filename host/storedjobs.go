@@ -1,0 +1,158 @@
+package host
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// UseStoredJobs lets package embed answer for stored jobs. It's called before Run.
+func (h *Host) UseStoredJobs(stored jobs.Stored) jobs.Lookups {
+	h.stored = stored
+	return jobs.Lookups{Target: h.findTarget, Session: h.cfg.Registry.Session, Shares: h.jobShares}
+}
+
+func (h *Host) jobShares() map[string]int {
+	shares := map[string]int{}
+	for _, p := range h.pools.Serving() {
+		if p.EverReady() {
+			shares[p.Name()] = max(int(p.Config().JobShare*float64(p.Status().Slots)), 1)
+		}
+	}
+	return shares
+}
+
+// askStoredJobs answers a call of jobwire.Tool. That needs no worker, so it's also answered while the host drains. No upgrade
+// carries it to the next process, because only ctx has its caller's rights.
+func (h *Host) askStoredJobs(ctx context.Context, req driver.Request) (*Call, error) {
+	if req.Input {
+		return nil, errNoInput()
+	}
+	ctx, c := h.newCall(ctx, req)
+	defer c.cancel()
+	answer, err := h.stored.Serve(ctx, req.Joined())
+	if err != nil {
+		return nil, err
+	}
+	c.target.tool = &driver.Tool{Name: req.Tool}
+	c.ended.Store(true) // It counts as no call.
+	c.attempt.Store(&attempt{call: c, run: givenAnswer(answer), atHome: true})
+	return c, nil
+}
+
+// openOrReadJob is open. For an id that no call has, it reads the stored job with that id.
+func (h *Host) openOrReadJob(ctx context.Context, c *Call) error {
+	if c.req.Tool != driver.Result || h.stored == nil || !c.op.MayMeanStoredJob() {
+		return h.open(ctx, c)
+	}
+	var noCall error
+	if !jobwire.AsksOnlyForJob(c.req.Payload) {
+		noCall = h.open(ctx, c)
+		if errdefs.ReasonOf(noCall) != errdefs.CallNotFound {
+			return noCall
+		}
+	}
+	read, err := h.stored.Find(ctx, c.req)
+	switch {
+	case noCall != nil && errdefs.ReasonOf(err) == errdefs.CallNotFound:
+		return noCall
+	case err != nil:
+		return err
+	}
+	return h.readJob(ctx, c, read)
+}
+
+// readJob waits like any reader of an id, so an upgrade leaves the reader to the next host. A stop doesn't wait for it.
+func (h *Host) readJob(ctx context.Context, c *Call, read jobs.Reader) error {
+	if err := h.life.Enter(lifetime.WhileDraining); err != nil {
+		return err
+	}
+	reading, stop := context.WithCancelCause(ctx)
+	run := &jobReading{localRun: newLocalRun(stop), progress: make(chan driver.Progress, 1)}
+	a := &attempt{call: c, run: run, place: &driver.Place{}, atHome: true, resumable: c.enterResumable()}
+	c.target.tool, c.retryStart = &driver.Tool{Name: driver.Result}, nil
+	c.attempt.Store(a)
+	h.life.Go(func() {
+		defer a.release()
+		result, err := read(reading, run.report)
+		if cause := context.Cause(reading); err != nil && errdefs.ReasonOf(cause) == errdefs.Draining {
+			err = cause
+		}
+		run.finish(result, err)
+	})
+	h.life.Go(func() { h.endAtStop(reading, stop) })
+	return nil
+}
+
+func (h *Host) endAtStop(reading context.Context, stop context.CancelCauseFunc) {
+	select {
+	case <-reading.Done():
+	case <-h.life.Draining():
+		e := errdefs.New(errdefs.Draining, "the host stops, and the job stays stored")
+		e.Hint = "ask the next host for the job's result"
+		stop(e)
+	}
+}
+
+// jobReading is a localRun that also gives progress.
+type jobReading struct {
+	*localRun
+
+	progress chan driver.Progress
+}
+
+// report drops a report while the last one is unread.
+func (r *jobReading) report(p driver.Progress) {
+	select {
+	case r.progress <- p:
+	default:
+	}
+}
+
+// Recv implements [Running].
+func (r *jobReading) Recv(ctx context.Context) (driver.Message, error) {
+	select {
+	case p := <-r.progress:
+		return driver.Message{Progress: &p}, nil
+	case <-r.cancelled:
+	case <-r.done:
+	case <-ctx.Done():
+	}
+	return r.localRun.Recv(ctx)
+}
+
+// givenAnswer is a run whose result is there. It's never done, because its attempt holds nothing to release.
+type givenAnswer []byte
+
+func (a givenAnswer) Recv(context.Context) (driver.Message, error) {
+	return driver.Message{Payload: a, Last: true}, nil
+}
+
+func (givenAnswer) Send(context.Context, []byte) error { return errNoInput() }
+func (givenAnswer) CloseSend() error                   { return nil }
+func (givenAnswer) Cancel(error)                       {}
+func (givenAnswer) Done() <-chan struct{}              { return nil }
+
+// serveJobs answers a worker's call of jobwire.Tool.
+func (t *poolTools) serveJobs(ctx context.Context, isConfined bool, inv driver.Invocation) ([]byte, error) {
+	if isConfined {
+		return nil, errdefs.New(errdefs.PermissionDenied, "a worker with a sandbox may not submit jobs")
+	}
+	ctx, cancel := until(ctx, inv.Deadline)
+	defer cancel()
+	t.host.detaching.asked.Add(1)
+	defer t.host.detaching.answered.Add(1)
+	return t.host.stored.ServeWorker(ctx, t.pool.Name(), inv)
+}
+
+// endJobs ends the stored jobs of a session, unless closing that has failed with err.
+func (h *Host) endJobs(ctx context.Context, id driver.SessionID, err error) error {
+	if err == nil && h.stored != nil {
+		h.stored.EndSession(ctx, id)
+	}
+	return err
+}

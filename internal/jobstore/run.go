@@ -1,0 +1,46 @@
+package jobstore
+
+import (
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+)
+
+// Run is one attempt of a job, as a node holds it.
+type Run struct {
+	Job  jobwire.Job
+	Call []byte
+	// Attempt is unique, and changes only when an outcome is stored. So it can name the call.
+	Attempt string
+	Timeout time.Duration // zero: the plan has none
+	// Lost is when a node got this attempt and then was lost; zero: no node may have begun it.
+	Lost time.Time
+	// Stop is closed when the job is cancelled.
+	Stop <-chan struct{}
+	// Report notes the tool's progress. It doesn't block.
+	Report func(jobwire.Progress)
+}
+
+// Outcome is how a [Run] has ended.
+type Outcome struct {
+	Verdict Verdict
+	Result  []byte
+	Err     error
+}
+
+// Verdict says what follows a [Run].
+type Verdict uint8
+
+// The verdicts.
+const (
+	// Ended uses the attempt up. An idempotent job is tried again after an error, and a repeating job runs again.
+	Ended Verdict = iota
+	// Rejected is Ended with an error that another attempt would get too.
+	Rejected
+	// Revoked ends the job with all its repetitions.
+	Revoked
+	// NotBegun costs no attempt, and the job keeps its place. With an error it waits a moment.
+	NotBegun
+	// Undecided says that the call may go on without this node. The run comes again, with Lost set.
+	Undecided
+)

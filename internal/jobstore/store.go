@@ -1,0 +1,95 @@
+package jobstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+)
+
+// File is a single host's store, in its data directory.
+const File = "jobs/jobs.db"
+
+// Driver opens one kind of database.
+type Driver interface {
+	// Open makes the store if needed. It fails with invalid_config for another kind of database, and for a store that another
+	// cluster uses; with version_mismatch for a later format, which it leaves alone.
+	Open(ctx context.Context, cfg Config) (Store, error)
+}
+
+// Config describes a store.
+type Config struct {
+	URL  string // the knob job_database; empty: the store is the file at Path
+	Path string
+	// Owner is the id of the host's registry. A store that another owner has left is paused.
+	Owner string
+	// TTL is how long a job stays after its end.
+	TTL time.Duration
+	// MaxJobs bounds one caller's unfinished jobs, and MaxBytes the size of all its jobs.
+	MaxJobs, MaxBytes int64
+	// Limits returns how many runs of each pool this node may hold now. The empty name is that of host tools.
+	Limits func() map[string]int
+	// Run makes one attempt. ctx ends with Store.Run.
+	Run func(ctx context.Context, run Run) Outcome
+	Log hclog.Logger
+}
+
+// Store keeps jobs, and hands each to Config.Run in its turn. It's safe for concurrent use.
+type Store interface {
+	Jobs
+
+	// Run serves until ctx ends, stores the outcomes of the last runs, and closes the database. The other methods need it.
+	Run(ctx context.Context)
+	// SetPaused keeps further jobs from starting on all nodes, or lets them.
+	SetPaused(ctx context.Context, paused bool) error
+	Summary(ctx context.Context) (jobwire.Summary, error)
+	// Census doesn't block.
+	Census() Census
+	// Snapshot copies a store that is a file to a new file.
+	Snapshot(ctx context.Context, path string) error
+}
+
+// Jobs has what callers do with jobs. A method with an id fails with call_not_found.
+type Jobs interface {
+	// Submit returns when the job is on disk. Errors: invalid_arguments for its plan, conflict, rate_limited.
+	Submit(ctx context.Context, job New) (jobwire.Job, error)
+	// Prepare checks a job as Submit does, for a program's own transaction.
+	Prepare(ctx context.Context, job New) (jobwire.Prepared, error)
+	Get(ctx context.Context, id string) (jobwire.Job, error)
+	// Await blocks until a job has an outcome, and returns its result or its error.
+	Await(ctx context.Context, id string, onProgress func(jobwire.Progress)) ([]byte, error)
+	Cancel(ctx context.Context, id string) (jobwire.Job, error)
+	// CancelAll gives the unfinished jobs that fit a filter the error why, and counts them.
+	CancelAll(ctx context.Context, filter Filter, why error) (int64, error)
+	Retry(ctx context.Context, id string) (jobwire.Job, error)
+	List(ctx context.Context, filter Filter, after string, limit int) (jobwire.Page, error)
+}
+
+// New is a job that the host has checked, but for its plan.
+type New struct {
+	ID    string
+	Owner string // the token or JWT subject; empty: a program or user of the host
+	Party string // takes turns with other parties
+	// Plan has the tool, its pool, the session, whether the job is idempotent, and when it runs. It has no arguments.
+	Plan   jobwire.Submission
+	Digest uint64 // is equal for equal calls
+	Call   []byte // becomes Run.Call
+	// SessionLeft is how long the job's session lives without a call from now, and SessionTTL from a run; zero: for ever.
+	SessionLeft, SessionTTL time.Duration
+}
+
+// Filter selects jobs. An empty field lets every job through.
+type Filter struct {
+	State          jobwire.State
+	Owner, Session string
+}
+
+// Census is what the store knew a moment ago.
+type Census struct {
+	jobwire.Summary
+
+	Ended   map[jobwire.State]uint64 // by this process
+	Trouble error                    // why the database can't be used; nil: it can
+}

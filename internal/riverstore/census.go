@@ -1,0 +1,108 @@
+package riverstore
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"sync"
+
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// census is what the store knows without a read.
+type census struct {
+	mu       sync.Mutex // guards all below
+	summary  jobwire.Summary
+	ended    map[jobwire.State]uint64
+	readErr  error // of the latest summary or heartbeat
+	writeErr error // of the latest transaction
+}
+
+// Summary implements jobstore.Store.
+func (s *store) Summary(ctx context.Context) (summary jobwire.Summary, err error) {
+	err = s.read(ctx, func(ctx context.Context, _ statements) (err error) {
+		summary, err = s.readSummary(ctx)
+		return err
+	})
+	return summary, err
+}
+
+func (s *store) readSummary(ctx context.Context) (sum jobwire.Summary, err error) {
+	const query = `SELECT paused,
+		coalesce((SELECT jobs FROM snakepit.usage WHERE owner = '` + allOwners + `'), 0),
+		coalesce((SELECT bytes FROM snakepit.usage WHERE owner = '` + allOwners + `'), 0),
+		(SELECT count(*) FROM snakepit.job WHERE state = 'running'),
+		coalesce((SELECT at FROM snakepit.job WHERE state = 'queued' AND at <= ? ORDER BY at LIMIT 1), 0)
+		FROM snakepit.store`
+	var unfinished int64
+	if err := s.db.reads().one(ctx, []any{&sum.Paused, &unfinished, &sum.Bytes, &sum.Running, &sum.OldestDue}, query, nowMicros()); err != nil {
+		return sum, err
+	}
+	sum.Queued = unfinished - sum.Running
+	s.census.mu.Lock()
+	defer s.census.mu.Unlock()
+	s.census.summary = sum
+	return sum, nil
+}
+
+// Census implements jobstore.Store.
+func (s *store) Census() jobstore.Census {
+	s.census.mu.Lock()
+	defer s.census.mu.Unlock()
+	return jobstore.Census{Summary: s.census.summary, Ended: maps.Clone(s.census.ended), Trouble: cmp.Or(s.census.readErr, s.census.writeErr)}
+}
+
+// takeCensus also finds out whether the database is there.
+func (s *store) takeCensus(ctx context.Context) {
+	_, err := s.readSummary(ctx)
+	if err == nil && s.db.IsShared {
+		err = s.beat(ctx)
+	}
+	if ctx.Err() != context.Canceled { //nolint:errorlint // It's the context's own error.
+		s.noteTrouble(&s.census.readErr, s.db.explain(err))
+	}
+}
+
+func (s *store) noteWrite(err error) { s.noteTrouble(&s.census.writeErr, err) }
+
+// noteTrouble logs when the trouble begins and ends.
+func (s *store) noteTrouble(last *error, err error) {
+	s.census.mu.Lock()
+	hadTrouble := *last != nil
+	*last = err
+	if err == nil && hadTrouble { // A database that is back may get no write for long.
+		s.census.writeErr = nil
+	}
+	s.census.mu.Unlock()
+	switch {
+	case err != nil && !hadTrouble:
+		s.cfg.Log.Error("stored jobs wait, and none can be submitted", "error", err)
+	case err == nil && hadTrouble:
+		s.cfg.Log.Info("stored jobs go on")
+	}
+}
+
+// refuseAway spares callers the timeouts of a server that is known not to answer.
+func (s *store) refuseAway() error {
+	select {
+	case <-s.closed:
+		return errClosed()
+	default:
+	}
+	s.census.mu.Lock()
+	defer s.census.mu.Unlock()
+	if !s.db.IsShared || errdefs.ReasonOf(s.census.readErr) != errdefs.HostUnreachable {
+		return nil
+	}
+	return s.census.readErr
+}
+
+func (s *store) countEnded(states []jobwire.State) {
+	s.census.mu.Lock()
+	defer s.census.mu.Unlock()
+	for _, state := range states {
+		s.census.ended[state]++
+	}
+}

@@ -1,0 +1,140 @@
+package riverstore
+
+import (
+	"context"
+	"database/sql"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+)
+
+// turn is a party's place in a pool's queue. Its row has the time at which the party is next looked at: no later than its
+// first job is ready, and no earlier than it was last served. So parties take turns, however many jobs each has.
+type turn struct{ pool, party string }
+
+// wake has a party looked at when one of its jobs is ready. A job that has been due for long doesn't put its party first.
+func (c *change) wake(t turn, ready int64) {
+	ready = max(ready, c.now)
+	if former, isSet := c.unwritten.turns[t]; !isSet || ready < former {
+		c.unwritten.turns[t] = ready
+	}
+}
+
+func (c *change) writeTurns(ctx context.Context) error {
+	var rows [][]any
+	for t, ready := range c.unwritten.turns {
+		rows = append(rows, []any{t.pool, t.party, ready})
+	}
+	return c.execRows(ctx, "INSERT INTO snakepit.turn AS t VALUES %s ON CONFLICT (pool, party) DO UPDATE SET ready = excluded.ready WHERE excluded.ready < t.ready", rows)
+}
+
+// advanceLines makes one job of each changed line ready: the one that is due first, unless a job of the line runs.
+func (c *change) advanceLines(ctx context.Context) error {
+	const first = `(SELECT seq FROM snakepit.job WHERE line = ? AND line <> '' AND state = 'queued' ORDER BY at, seq LIMIT 1)`
+	const running = `(SELECT 1 FROM snakepit.job WHERE line = ? AND line <> '' AND state = 'running')`
+	wake := func(rows *sql.Rows) error {
+		var t turn
+		var ready int64
+		err := rows.Scan(&t.pool, &t.party, &ready)
+		c.wake(t, ready)
+		return err
+	}
+	for line := range c.unwritten.lines {
+		if err := c.exec(ctx, "UPDATE snakepit.job SET ready = 0 WHERE line = ? AND line <> '' AND ready > 0 AND (seq <> "+first+" OR EXISTS "+running+")", line, line, line); err != nil {
+			return err
+		}
+		err := c.each(ctx, wake, "UPDATE snakepit.job SET ready = CASE ready WHEN 0 THEN at ELSE ready END WHERE seq = "+first+
+			" AND NOT EXISTS "+running+" RETURNING pool, party, ready", line, line)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// release hands as many ready jobs to River as this node has room for.
+func (c *change) release(ctx context.Context, limits map[string]int) error {
+	if c.paused != "" || len(limits) == 0 {
+		return nil
+	}
+	unfetched, err := c.countUnfetched(ctx)
+	if err != nil {
+		return err
+	}
+	var released []job
+	for pool, limit := range limits {
+		room, queue := limit-c.store.held.count(pool), queueOf(pool)
+		if room > 0 && unfetched[queue] > 0 { // There was less room at the last fetch.
+			c.effects.queues = append(c.effects.queues, queue)
+		}
+		jobs, err := c.takeTurns(ctx, pool, room-unfetched[queue])
+		if err != nil {
+			return err
+		}
+		released = append(released, jobs...)
+	}
+	for _, j := range released {
+		c.remember(j)
+	}
+	if err := c.startRuns(ctx, released); err != nil {
+		return err
+	}
+	return c.flush(ctx)
+}
+
+// takeTurns shares a pool's room among the parties that have waited longest.
+func (c *change) takeTurns(ctx context.Context, pool string, room int) (taken []job, err error) {
+	if room <= 0 {
+		return nil, nil
+	}
+	var parties []string
+	scan := func(rows *sql.Rows) error {
+		parties = append(parties, "")
+		return rows.Scan(&parties[len(parties)-1])
+	}
+	if err := c.each(ctx, scan, "SELECT party FROM snakepit.turn WHERE pool = ? AND ready <= ? ORDER BY ready LIMIT ?", pool, c.now, room); err != nil {
+		return nil, err
+	}
+	for i, party := range parties {
+		jobs, err := c.takeTurn(ctx, turn{pool, party}, (room-len(taken))/(len(parties)-i))
+		if err != nil {
+			return nil, err
+		}
+		taken = append(taken, jobs...)
+	}
+	return taken, nil
+}
+
+// takeTurn returns at most n of a party's ready jobs, and puts the party behind the others.
+func (c *change) takeTurn(ctx context.Context, t turn, n int) ([]job, error) {
+	jobs, err := c.jobs(ctx, "pool = ? AND party = ? AND ready > 0 ORDER BY ready, seq LIMIT ?", t.pool, t.party, n+1)
+	if err != nil {
+		return nil, err
+	}
+	if later := slices.IndexFunc(jobs, func(j job) bool { return j.ready > c.now }); later >= 0 {
+		n = min(n, later)
+	}
+	if n >= len(jobs) {
+		return jobs, c.exec(ctx, "DELETE FROM snakepit.turn WHERE pool = ? AND party = ?", t.pool, t.party)
+	}
+	next := max(jobs[n].ready, c.now+1)
+	return jobs[:n], c.exec(ctx, "UPDATE snakepit.turn SET ready = ? WHERE pool = ? AND party = ?", next, t.pool, t.party)
+}
+
+// startRuns gives each job a new run in River.
+func (c *change) startRuns(ctx context.Context, jobs []job) error {
+	if len(jobs) == 0 {
+		return nil
+	}
+	runs, err := c.store.river.InsertManyTx(ctx, c.tx, runsOf(jobs))
+	if err != nil {
+		return err
+	}
+	for _, run := range runs {
+		j := c.known[argsOf(run.Job).Seq]
+		j.state, j.run = jobwire.Running, run.Job.ID
+		c.put(j)
+		c.effects.queues = append(c.effects.queues, run.Job.Queue)
+	}
+	return nil
+}

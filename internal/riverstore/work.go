@@ -1,0 +1,64 @@
+package riverstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+)
+
+// writeRetry is the pause while an outcome can't be stored.
+const writeRetry = 250 * time.Millisecond
+
+// work is River's worker. If it returns without a stored outcome, River ends the run, and the upkeep rescues the job.
+func (s *store) work(ctx context.Context, id, seq int64) {
+	defer s.held.remove(id)
+	j, call, err := s.readRun(ctx, id, seq)
+	if err != nil || !j.exists() {
+		return
+	}
+	if j.Stop != nil {
+		s.held.stop(id)
+	}
+	o := s.cfg.Run(ctx, jobstore.Run{
+		Job: j.describe(), Call: call, Attempt: j.attemptName(), Timeout: time.Duration(j.Plan.Timeout) * time.Microsecond, Lost: jobwire.Time(j.Lost),
+		Stop: s.held.stopped(id), Report: func(p jobwire.Progress) { s.held.report(id, p) },
+	})
+	s.held.end(id)
+	if o.Verdict != jobstore.Undecided {
+		s.storeOutcome(ctx, j, o)
+	}
+}
+
+// readRun returns a job that doesn't exist if the job has another run by now.
+func (s *store) readRun(ctx context.Context, id, seq int64) (j job, call []byte, err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), baseTimeout)
+	defer cancel()
+	jobs, err := s.db.reads().jobs(ctx, "seq = ? AND run = ?", seq, id)
+	if err != nil || len(jobs) == 0 {
+		return job{}, nil, err
+	}
+	const query = "SELECT bytes FROM snakepit.call c JOIN snakepit.job j ON j.seq = c.seq WHERE c.seq = ? AND j.run = ?"
+	if err := s.db.reads().one(ctx, []any{&call}, query, seq, id); err != nil || call == nil {
+		return job{}, nil, err
+	}
+	return jobs[0], call, nil
+}
+
+// storeOutcome tries for as long as the host runs, and once more at its stop.
+func (s *store) storeOutcome(ctx context.Context, j job, o jobstore.Outcome) {
+	finish := func(_ context.Context, c *change) error {
+		c.finish(j, o)
+		return nil
+	}
+	for {
+		isLastTry := ctx.Err() != nil
+		err := s.write(context.WithoutCancel(ctx), &step{seqs: []int64{j.seq}, size: min(len(o.Result), jobwire.MaxValue), apply: finish})
+		if err == nil || isLastTry {
+			return
+		}
+		sleep.For(ctx, writeRetry)
+	}
+}
