@@ -67,6 +67,13 @@ $(VENV)/.cluster: $(VENV)/.ready examples/cluster/requirements.txt
 	@.ci/step "installing pandas" .ci/python install $(VENV) -r examples/cluster/requirements.txt
 	@touch $@
 
+.PHONY: jobs
+jobs: STEPS := 4
+jobs: setup ## Index documents as stored jobs, kill their service halfway, and watch it finish
+	@echo "[4/4] running examples/jobs …"
+	@go build -o bin/jobs ./examples/jobs
+	@bin/jobs -python $(VENV)/bin/python
+
 .PHONY: search
 search: need-go ## Search sentences by meaning with a model from the hub, or from the folder MODEL
 	@.ci/step "building examples/search" go build -o bin/search ./examples/search
