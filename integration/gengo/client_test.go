@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/sqlite"
 	"github.com/snakepit-go/snakepit/integration/gengo/testdata/hints"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/gengo"
@@ -76,6 +77,33 @@ func TestClientSeesThatResultsHaveTheirAliases(t *testing.T) {
 	got, err := c.EchoChecked(t.Context(), hints.EchoCheckedArgs{V: hints.CheckedInput{TopK: 3}})
 	must(t, err)
 	equal(t, got.TopK, 3)
+}
+
+func TestGeneratedClientSubmitsJobsAndReadsTheirResults(t *testing.T) {
+	sp, err := embed.Start(t.Context(), embed.Config{
+		Adapter: "testdata/hints.py", Workers: 1, DataDir: t.TempDir(), Jobs: sqlite.Driver(), Set: []string{"python=" + program.Python(t)},
+	})
+	must(t, err)
+	t.Cleanup(func() { _ = sp.Close() })
+	ctx, c := t.Context(), hints.New(sp, snakepit.Session("ann"), snakepit.Pool("default"))
+	idOf := func(job *snakepit.Job, err error) string {
+		must(t, err)
+		equal(t, job.Session, "ann")
+		return job.ID
+	}
+	whole := map[string]any{"width": 3, "owner": nil}
+	id := idOf(c.AsBox_Submit(ctx, hints.AsBoxArgs{V: whole}, snakepit.Plan{}))
+	box, err := c.AsBox_Result(ctx, id)
+	must(t, err)
+	equal(t, box, hints.Box{Width: 3})
+	_, err = c.AsBoxes_Result(ctx, id)
+	fails(t, err, "calls the tool as_box, not as_boxes")
+	boxes, err := c.AsBoxes_Result(ctx, idOf(c.AsBoxes_Submit(ctx, hints.AsBoxesArgs{V: whole}, snakepit.Plan{})))
+	must(t, err)
+	equal(t, boxes, []hints.Box{{Width: 3}})
+	must(t, c.X3d_Result(ctx, idOf(c.X3d_Submit(ctx, snakepit.Plan{}))))
+	_, err = c.AsBox_Result(ctx, idOf(c.AsBox_Submit(ctx, hints.AsBoxArgs{V: map[string]any{"width": 1}}, snakepit.Plan{})))
+	fails(t, err, "$.owner: it's missing")
 }
 
 func clientIsFresh(t *testing.T, sp snakepit.Caller) {

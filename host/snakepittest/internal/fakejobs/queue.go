@@ -61,7 +61,8 @@ func (q *Queue) Answer(r jobwire.Request, isDeclared bool) (any, error) {
 	}
 	if r.Op == jobwire.Cancel {
 		j.cancel()
-	} else if r.Op == jobwire.Retry {
+	}
+	if r.Op == jobwire.Retry {
 		err = j.retry()
 	}
 	return j.Job, err
@@ -179,11 +180,13 @@ func (q *Queue) inState(state jobwire.State) []*job {
 }
 
 func (j *job) cancel() {
-	if j.State == jobwire.Running {
+	switch j.State {
+	case jobwire.Running:
 		j.IsStopping = true
 		j.latest.cancel()
-	} else if j.State == jobwire.Queued {
+	case jobwire.Queued:
 		j.end(jobwire.Cancelled)
+	case jobwire.Done, jobwire.Failed, jobwire.Cancelled:
 	}
 }
 

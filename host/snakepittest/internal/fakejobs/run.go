@@ -41,7 +41,7 @@ func (q *Queue) RunAll(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return errors.Join(append(failures, errdefs.Ended(ctx, "before all jobs had run"))...)
 		}
-		if _, err := q.startIfQueued(j).wait(ctx); err != nil {
+		if _, err := q.startIfQueued(j).wait(ctx); err != nil { //nolint:contextcheck // a run outlives its caller
 			failures = append(failures, fmt.Errorf("job %s: %w", j.ID, err))
 		}
 	}
@@ -50,7 +50,7 @@ func (q *Queue) RunAll(ctx context.Context) error {
 
 // Result returns the outcome of a job's latest run. A job that hasn't run starts now, after its session's earlier jobs.
 func (q *Queue) Result(ctx context.Context, id string) ([]byte, error) {
-	r, err := q.latestRun(id)
+	r, err := q.latestRun(id) //nolint:contextcheck // a run outlives its caller
 	if err != nil {
 		return nil, err
 	}
