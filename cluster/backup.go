@@ -91,6 +91,9 @@ type backup struct {
 // more than limit bytes.
 func readBackup(from io.Reader, limit int64) (*backup, error) {
 	r := bufio.NewReaderSize(from, 64<<10)
+	if err := skipJobs(r); err != nil {
+		return nil, err
+	}
 	header, err := readBackupHeader(r)
 	if err != nil {
 		return nil, err
@@ -122,6 +125,14 @@ func readBackup(from io.Reader, limit int64) (*backup, error) {
 	return &backup{header: header, snapshot: s}, nil
 }
 
+// skipJobs passes over a store of jobs, which is no part of a registry.
+func skipJobs(r *bufio.Reader) error {
+	if hasJobs, err := backupfile.HasJobs(r); err != nil || !hasJobs {
+		return err
+	}
+	return backupfile.ReadJobs(r, io.Discard)
+}
+
 func readBackupHeader(r *bufio.Reader) (header backupHeader, err error) {
 	magic := make([]byte, len(backupMagic))
 	if _, err := io.ReadFull(r, magic); err != nil || string(magic) != backupMagic {
@@ -135,7 +146,7 @@ func readBackupHeader(r *bufio.Reader) (header backupHeader, err error) {
 		return header, badBackup("its header says nothing of use")
 	}
 	if header.Format > formatWithMemory {
-		e := errdefs.New(errdefs.VersionMismatch, "the backup has format %d, and this program knows %d", header.Format, formatWithMemory)
+		e := errdefs.New(errdefs.VersionMismatch, "the backup has format %d, and this program knows %d", header.Format, backupfile.FormatWithJobs)
 		e.Hint = "restore it with the program that wrote it, or a newer one"
 		return header, e
 	}
@@ -145,11 +156,7 @@ func readBackupHeader(r *bufio.Reader) (header backupHeader, err error) {
 	return header, nil
 }
 
-func badBackup(format string, args ...any) error {
-	e := errdefs.New(errdefs.InvalidArguments, "the backup is damaged: "+format, args...)
-	e.Hint = "nothing was changed: take another copy of it"
-	return e
-}
+func badBackup(format string, args ...any) error { return backupfile.Damaged(format, args...) }
 
 // hashingStream measures and hashes what passes through it.
 type hashingStream struct {

@@ -39,7 +39,8 @@ type Restored struct {
 // or not at all. The cluster has a new id, so that no node of the old cluster takes it for
 // its own. It has no nodes, no processes, and no owners: the sessions are given to the
 // nodes that come, and begin with their state. A session's memory is empty, and its next
-// call is told. A backup that includes memory needs [RestoreWith].
+// call is told. A backup that includes memory needs [RestoreWith]. A backup's stored jobs are passed
+// over; Restore of host/embed puts them back.
 //
 // The new cluster's epochs are greater than any epoch in the backup, and than any epoch of the
 // generation past. If the cluster was restored or recovered since the backup, or its log was lost,

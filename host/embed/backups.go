@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/internal/backupfile"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/files"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -60,6 +61,10 @@ func (h *Host) hasBackupFailed() bool {
 }
 
 func (h *Host) writeBackup(ctx context.Context, w io.Writer, withMemory bool) (checkpoint.BackupReport, error) {
+	err := h.withJobStore(ctx, func(store io.Reader, size int64) error { return backupfile.WriteJobs(w, store, size) })
+	if err != nil {
+		return checkpoint.BackupReport{}, err
+	}
 	if !withMemory {
 		return h.registry.BackupWith(ctx, w, nil)
 	}
@@ -77,7 +82,9 @@ var _ rpc.ClusterRestore = registryBackups{}
 
 // Backup implements rpc.ClusterBackup.
 func (b registryBackups) Backup(ctx context.Context, w io.Writer) error {
-	return b.h.registry.Backup(ctx, w)
+	const withMemory = false
+	_, err := b.h.writeBackup(ctx, w, withMemory)
+	return err
 }
 
 // BackupWith is Backup for a request that may ask for the memory of sessions. Package rpc finds it.

@@ -42,7 +42,7 @@ func (h *Host) newBucketWriter() *bucket.Writer {
 		encryption = bucket.Encryption{Kind: knobs.BackupEncryption, KMSKey: knobs.BackupKMSKey}
 	}
 	return bucket.NewWriter(bucket.Config{
-		Driver: h.cfg.S3, Registry: h.registry, Source: bucketSource{h.deploys, h.registry, h.memory.store},
+		Driver: h.cfg.S3, Registry: h.registry, Source: bucketSource{h.deploys, h.registry, h.memory.store}, WithJobs: h.withJobStore,
 		Node: cmp.Or(knobs.Node, "local"), Log: h.logger.Named("backups"),
 		Dir: dir, Interval: knobs.BackupInterval, Keep: knobs.BackupKeep, Memory: knobs.BackupMemory || !isMemorySet, Encryption: encryption,
 	})

@@ -25,6 +25,9 @@ type RegistryReport struct {
 
 	MemorySetAside string `json:"memory_set_aside,omitempty"` // the new path of the checkpoints that were there
 	WithoutMemory  int    `json:"without_memory,omitempty"`   // sessions that had a checkpoint which the backup lacks
+
+	HasJobs      bool   `json:"has_jobs,omitempty"`       // the backup's stored jobs were restored
+	JobsSetAside string `json:"jobs_set_aside,omitempty"` // the new path of the store of jobs that was there
 }
 
 // Restore makes a data directory's registry from a backup, as a new cluster of one
@@ -35,16 +38,24 @@ type RegistryReport struct {
 // Sessions get their memory back if the backup includes it. Existing checkpoints are
 // renamed too, since the new registry's host would remove them.
 //
+// If the backup has stored jobs, an existing store is renamed; otherwise it stays. Either way the next host pauses
+// the jobs, since some may have run since the backup.
+//
 // Errors: exists when a host has the directory; those of cluster.Restore, and then
 // nothing has changed.
 func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, error) {
 	var made cluster.Restored
+	var hasJobs bool
 	aside, err := datadir.Replace(dataDir, func(old, next datadir.Folders) (err error) {
 		if f, ok := backup.(*bucket.File); ok {
 			past = max(past, f.Generation)
 			if err := f.EachBundle(deploy.NewStore(dataDir).AddFromBackup); err != nil {
 				return err
 			}
+		}
+		backup, hasJobs, err = restoreJobs(backup, next.Jobs)
+		if err != nil {
+			return err
 		}
 		store := memorystore.New(memorystore.Config{Dir: next.Memory, Registry: checkpoint.NewLocal(0).Memories()})
 		made, err = cluster.RestoreWith(old.Registry, next.Registry, backup, past, store)
@@ -53,6 +64,7 @@ func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, err
 	return RegistryReport{
 		DataDir: dataDir, Node: made.Node, Cluster: made.Cluster, From: made.From, Generation: made.Generation, Sessions: made.Sessions,
 		Gone: []string{}, SetAside: aside.Registry, MemorySetAside: aside.Memory, WithoutMemory: made.WithoutMemory,
+		HasJobs: hasJobs && err == nil, JobsSetAside: aside.Jobs,
 	}, err
 }
 

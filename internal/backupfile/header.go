@@ -1,5 +1,6 @@
 // Package backupfile defines how a backup file begins: Magic, a Header as a line of JSON, and the records of a
-// snapshot. Package cluster writes and restores such files.
+// snapshot. Package cluster writes and restores such files. A store of jobs may come before all that, as
+// [FormatWithJobs] says.
 package backupfile
 
 const (

@@ -27,7 +27,13 @@ type File struct {
 	Generation uint64
 	// EachBundle passes each deployed archive to use.
 	EachBundle func(use func(hash string, archive io.Reader) error) error
+	// WriteJobs downloads the store of jobs, which Reader lacks; nil: the backup has none.
+	WriteJobs func(to io.Writer) error
 }
+
+// ErrJobsLost is the error of File.WriteJobs for the damaged store of a backup that was chosen by its name. The rest
+// of that backup can be restored.
+var ErrJobsLost = errors.New("the backup's store of jobs is damaged")
 
 // Read downloads the backup while use reads it. progress gets bytes, from one goroutine at a time. If the download
 // fails, Read returns that error in place of the error of use.
@@ -39,8 +45,14 @@ func (b *Backup) Read(ctx context.Context, progress func(done, total int64), use
 	for _, size := range b.index.Chunks {
 		d.total += size
 	}
-	eachBundle := func(use func(string, io.Reader) error) error { return d.eachBundle(ctx, use) }
-	return pipe(ctx, d.writeFile, func(r io.Reader) error { return use(&File{r, b.Generation, eachBundle}) })
+	f := &File{Generation: b.Generation, EachBundle: func(use func(string, io.Reader) error) error { return d.eachBundle(ctx, use) }}
+	if len(b.index.Jobs) > 0 {
+		f.WriteJobs = func(to io.Writer) error { return d.writeJobs(ctx, to) }
+	}
+	return pipe(ctx, d.writeFile, func(r io.Reader) error {
+		f.Reader = r
+		return use(f)
+	})
 }
 
 // pipe lets read take what write gives. It returns the error of the side that has failed first.
@@ -91,6 +103,15 @@ func (d *download) eachBundle(ctx context.Context, use func(hash string, archive
 		}
 	}
 	return nil
+}
+
+func (d *download) writeJobs(ctx context.Context, to io.Writer) error {
+	err := d.writeStream(ctx, d.index.Jobs, to)
+	if d.isNamed && errors.Is(err, errNoChunk) {
+		d.HasLostJobs = true
+		return ErrJobsLost
+	}
+	return err
 }
 
 func (d *download) writeFile(ctx context.Context, w io.Writer) (err error) {

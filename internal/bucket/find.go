@@ -21,6 +21,7 @@ type Backup struct {
 	Gaps        []Gap    // by their sessions' ids; a backup that was chosen by its name lists none
 
 	LostBundles []string // the hashes of the deployed code that Read has found damaged, and left out
+	HasLostJobs bool     // Read has found the store of jobs damaged, and left it out
 
 	*chunks
 
@@ -30,7 +31,7 @@ type Backup struct {
 	unsearched error    // why an archived backup wasn't searched for memory
 }
 
-// Find chooses the newest backup that has its registry and its code, and finds older memory for the sessions
+// Find chooses the newest backup that has its registry, its code and its jobs, and finds older memory for the sessions
 // whose checkpoint it lacks. With a name it chooses that backup as it is.
 func Find(ctx context.Context, s Store, name string) (*Backup, error) {
 	indexes, err := listIndexes(ctx, s)

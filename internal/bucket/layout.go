@@ -52,6 +52,9 @@ type index struct {
 	Checkpoints []string            `json:"checkpoints"` // the chunks of a text with a checkpointLine on each line
 	Bundles     map[string][]string `json:"bundles"`     // the chunks of each deployed archive, by its hash
 
+	// Jobs has the chunks of the SQLite store of jobs. A release without jobs ignores it, and its pruning keeps all of Chunks.
+	Jobs []string `json:"jobs,omitempty"`
+
 	Chunks  map[string]int64 `json:"chunks"`  // all that the backup needs, with their sizes
 	Garbage []string         `json:"garbage"` // the keys that its writer may delete, and no later backup may use
 }
@@ -162,7 +165,7 @@ func (v inventory) hasAll(x *index, hashes []string) bool {
 
 // lacksOnlyMemory reports whether a backup is whole, or lacks only checkpoints.
 func (v inventory) lacksOnlyMemory(x *index) bool {
-	parts := append(slices.Collect(maps.Values(x.Bundles)), x.Registry, x.Checkpoints)
+	parts := append(slices.Collect(maps.Values(x.Bundles)), x.Registry, x.Checkpoints, x.Jobs)
 	return !LacksCode(x.Lacks) && v.hasAll(x, slices.Concat(parts...))
 }
 

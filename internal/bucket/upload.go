@@ -41,12 +41,22 @@ func newUpload(ctx context.Context, p *prefix, progress *Progress) *upload {
 }
 
 // run returns when no request is under way.
-func (u *upload) run(from Source) (checkpoint.BackupReport, error) {
-	memory, err := u.addAll(from)
+func (u *upload) run(cfg Config) (memory checkpoint.BackupReport, err error) {
+	if cfg.WithJobs != nil {
+		err = cfg.WithJobs(u.ctx, u.addJobs)
+	}
+	if err == nil {
+		memory, err = u.addAll(cfg.Source)
+	}
 	if putErr := u.puts.Wait(); putErr != nil {
 		return memory, putErr
 	}
 	return memory, err
+}
+
+func (u *upload) addJobs(store io.Reader, _ int64) (err error) {
+	u.index.Jobs, err = u.addFile(io.NopCloser(store))
+	return err
 }
 
 func (u *upload) addAll(from Source) (memory checkpoint.BackupReport, err error) {

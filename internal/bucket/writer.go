@@ -33,6 +33,8 @@ type Config struct {
 	Source   Source
 	Node     string // its name
 	Log      hclog.Logger
+	// WithJobs passes use a copy of the host's store of jobs, if it has one. Nil: it has none.
+	WithJobs func(ctx context.Context, use func(store io.Reader, size int64) error) error
 
 	// The knobs backup_*.
 	Dir        files.BucketURL // zero: there is no schedule
@@ -83,7 +85,7 @@ func (w *Writer) write(ctx context.Context, l *lock, to files.BucketURL, withMem
 		return Report{}, err
 	}
 	began := time.Now()
-	memory, err := newUpload(ctx, p, progress).run(w.cfg.Source)
+	memory, err := newUpload(ctx, p, progress).run(w.cfg)
 	if err != nil {
 		return Report{}, err
 	}

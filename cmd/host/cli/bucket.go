@@ -121,6 +121,9 @@ func (p *program) readFromBucket(ctx context.Context, url, name string, sessions
 	for _, hash := range b.LostBundles {
 		_, _ = fmt.Fprintf(p.stderr, "snakepit: the deployed code %.12s is damaged, and left out: deploy it again if you need it\n", output.Clean(hash))
 	}
+	if b.HasLostJobs {
+		_, _ = fmt.Fprintln(p.stderr, "snakepit: the backup's stored jobs are damaged, and left out")
+	}
 	return err
 }
 

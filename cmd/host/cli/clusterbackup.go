@@ -27,6 +27,7 @@ func (p *program) clusterBackupCommand() *cobra.Command {
 		Long: `Save the registry to a file or to stdout, while the host keeps running. The registry has the
 sessions with their state, the nodes and the records of processes. The backup includes every write
 that was acknowledged before it began. This also works for a host that isn't in a cluster.
+The backup also has the stored jobs, unless they are in PostgreSQL.
 
 With --memory, the backup also has the last checkpoint of each session's ctx.session.memory, from
 whichever node has it. If a checkpoint can't be read, the backup is written without it to

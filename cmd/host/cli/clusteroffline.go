@@ -23,7 +23,8 @@ If the directory already has a registry, that is renamed and not deleted. To tak
 backup while the cluster keeps running, use snakepit sessions restore.
 
 Sessions get their ctx.session.memory back if the backup was made with --memory. Checkpoints that the
-directory already has are renamed too.
+directory already has are renamed too. So is its store of jobs, if the backup has one. After a
+restore, stored jobs are paused until snakepit jobs resume.
 
 From s3://BUCKET/PREFIX the command takes the newest backup that has its deployed code. A session
 whose checkpoint that backup lacks gets its memory from the newest backup that has it, and the command
@@ -123,6 +124,12 @@ func (p *program) printOffline(done string, r embed.RegistryReport) error {
 	}
 	if r.MemorySetAside != "" {
 		_, _ = fmt.Fprintf(p.stderr, "snakepit: the checkpoints that were there are kept as %s\n", output.Clean(r.MemorySetAside))
+	}
+	if r.JobsSetAside != "" {
+		_, _ = fmt.Fprintf(p.stderr, "snakepit: the stored jobs that were there are kept as %s\n", output.Clean(r.JobsSetAside))
+	}
+	if r.HasJobs {
+		_, _ = fmt.Fprintln(p.stderr, "snakepit: the backup's stored jobs are restored and paused, since some may have run since; `snakepit jobs resume` starts them")
 	}
 	_, err := fmt.Fprintf(p.stdout, "%s data_dir=%s sessions=%d\n", done, output.Cell(r.DataDir), r.Sessions)
 	return err

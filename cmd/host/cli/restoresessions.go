@@ -20,10 +20,10 @@ func (p *program) sessionsRestoreCommand() *cobra.Command {
 		Use:   "restore FILE|s3://BUCKET/PREFIX [SESSION…] [--replace]",
 		Short: "Restore sessions from a backup into the running host",
 		Long: `Restore sessions with their state from a backup, into the running host or its cluster. If you name
-no session, all are restored. FILE may be "-" for stdin. The nodes and all other sessions stay as
-they are. If the backup is damaged, nothing changes. After any other error, you can repeat the
-command. From a bucket, the command reads the newest backup. A session whose checkpoint that backup
-lacks gets its memory from the newest backup that has it, and the command names it.
+no session, all are restored. FILE may be "-" for stdin. The nodes, the stored jobs and all other
+sessions stay as they are. If the backup is damaged, nothing changes. After any other error, you can
+repeat the command. From a bucket, the command reads the newest backup. A session whose checkpoint
+that backup lacks gets its memory from the newest backup that has it, and the command names it.
 
 Sessions get their ctx.session.memory back if the backup was made with --memory. Such a backup is
 code that workers run, so restore only a file that you trust.

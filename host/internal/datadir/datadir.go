@@ -66,6 +66,7 @@ func Open(data string) (*Dirs, error) {
 		if err := d.lockData(); err != nil {
 			return nil, err
 		}
+		d.removeUnfinished()
 		if err := d.nameInstance(); err != nil {
 			return nil, errors.Join(dirError(d.data, err), d.Close())
 		}
