@@ -235,3 +235,44 @@ def test_a_generated_async_adapter_has_slots_and_passes_its_tests(tmp_path):
     subprocess.run(
         [sys.executable, "-m", "pytest", f"--snakepit={PROGRAM}"], cwd=folder, check=True
     )
+
+
+@pytest.mark.parametrize("event", ["restart", "upgrade"])
+@pytest.mark.parametrize("door", ["socket", "url"])
+def test_the_wait_for_a_job_outlives_its_host(door, event, log):
+    with Host(orphan_grace="60s") as host, ThreadPoolExecutor() as pool:
+        where = {"data_dir": host.data_dir}
+        if door == "url":
+            where = {"address": f"http://{host.http}", "token": host.output("token", "create", "a")}
+        client = Client(**where, reconnect_wait=60)
+        running = client.submit("held", {"log": log}, session="s")
+        queued = client.submit("mark", {"log": log, "word": "next"}, session="s")
+        results = [pool.submit(job.result) for job in (running, queued)]
+        try:
+            log.wait("began")
+            getattr(host, event)()
+        finally:
+            log.open_gate()
+        assert [result.result(60) for result in results] == ["done", "next"]
+        assert log.words() == ["began", "next"]
+
+
+def test_jobs_by_the_port_of_a_cluster_without_a_database_name_the_knob():
+    address = free_address()
+    with Host("--cluster-listen", address), Client(address) as client:
+        with pytest.raises(errors.InvalidError, match="job_database"):
+            client.submit("add", {"a": 1, "b": 2})
+        with pytest.raises(errors.InvalidError, match="job_database"):
+            client.call("plan_in_loop", name="files")
+
+
+def test_a_released_host_has_no_jobs():
+    with Host(program=PROGRAMS["released"]) as host:
+        token = host.output("token", "create", "a")
+        for client in (Client(host.socket), Client(f"http://{host.http}", token=token)):
+            with pytest.raises(errors.UnimplementedError, match="no stored jobs"):
+                client.submit("add", {"a": 1, "b": 2})
+            with pytest.raises(errors.UnimplementedError, match="no stored jobs"):
+                next(client.jobs())
+            with pytest.raises(errors.UnimplementedError, match="no stored jobs"):
+                client.call("plan_in_loop", name="files")

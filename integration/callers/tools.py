@@ -109,3 +109,23 @@ def evaluate(code: str, log: str = "") -> Any:
     if isinstance(value, Exception):
         raise value
     return value
+
+
+@tool
+def plan(ctx: Context, name: str, arguments: dict[str, Any], options: dict[str, Any]) -> str:
+    return ctx.submit(name, arguments, **options)
+
+
+@tool
+async def plan_in_loop(ctx: Context, name: str) -> str:
+    return await ctx.asubmit(name)
+
+
+@tool
+def forget(ctx: Context, job: str) -> bool:
+    return ctx.cancel_job(job)
+
+
+@tool
+def whoami(ctx: Context) -> list[str]:
+    return [ctx.caller.id, ctx.session.id if ctx.session else ""]
