@@ -189,3 +189,6 @@ def test_only_the_jobs_own_deadline_ends_a_wait_without_a_timeout():
                 job.result()
             job.refresh()
             assert isinstance(job.error, errors.DeadlineError)
+        of_a_wait_in_the_tool = "DeadlineError(where=Where(tool='snakepit.result'))"
+        with pytest.raises(errors.DeadlineError):
+            client.submit("evaluate", {"code": of_a_wait_in_the_tool}).result()

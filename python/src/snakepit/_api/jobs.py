@@ -156,7 +156,7 @@ def microseconds_of(name: str, duration: object) -> int:
     if not 0 <= float(seconds) <= _MAX_SECONDS:
         msg = f"{name} can't be negative or more than 100 years, and is {duration!r}"
         raise ValueError(msg)
-    return round(float(seconds) * 1e6)
+    return max(round(float(seconds) * 1e6), 1) if seconds else 0  # zero would be no duration
 
 
 def _check_values(given: dict[str, Any]) -> None:

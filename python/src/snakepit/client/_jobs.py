@@ -126,7 +126,7 @@ class StoredJob:
             try:
                 return await Call(settings, RESULT_TOOL, {"stored": True}, gather=True).next()
             except errors.DeadlineError as e:
-                is_outcome = e.where.tool not in ("", RESULT_TOOL)
+                is_outcome = e.ran or e.where.tool not in ("", RESULT_TOOL)
                 if is_outcome or wait is not None:
                     raise
 
