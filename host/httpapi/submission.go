@@ -25,14 +25,14 @@ type submission struct {
 	Session    string          `json:"session"`
 	Idempotent bool            `json:"idempotent"`
 
-	At       string `json:"at"`
-	After    length `json:"after"`
-	Every    length `json:"every"`
-	Cron     string `json:"cron"`
-	Zone     string `json:"zone"`
-	Attempts uint16 `json:"attempts"`
-	Timeout  length `json:"timeout"`
-	Replace  bool   `json:"replace"`
+	At       *string `json:"at"`
+	After    length  `json:"after"`
+	Every    length  `json:"every"`
+	Cron     string  `json:"cron"`
+	Zone     string  `json:"zone"`
+	Attempts uint16  `json:"attempts"`
+	Timeout  length  `json:"timeout"`
+	Replace  bool    `json:"replace"`
 }
 
 // readSubmission refuses an unknown field, since a job with a misspelt delay would run at once.
@@ -69,8 +69,8 @@ func (s submission) jobOf(req *request) (_ *jobwire.Submission, err error) {
 		After: time.Duration(s.After).Microseconds(), Every: time.Duration(s.Every).Microseconds(), Cron: s.Cron, Zone: s.Zone,
 		Attempts: int(s.Attempts), Timeout: cmp.Or(time.Duration(s.Timeout), req.timeout).Microseconds(), Replace: s.Replace,
 	}
-	if s.At != "" {
-		at, err := time.Parse(time.RFC3339, s.At)
+	if s.At != nil {
+		at, err := time.Parse(time.RFC3339, *s.At)
 		if err != nil {
 			return nil, malformed("the body's at must be a time with its offset, like 2030-05-01T03:00:00Z")
 		}
@@ -91,8 +91,9 @@ func (l *length) UnmarshalJSON(text []byte) error {
 	if string(text) == "null" {
 		return nil
 	}
-	d, err := config.ParseDuration(strings.Trim(string(text), `"`))
-	if err != nil || d < 0 {
+	plain := strings.Trim(string(text), `" `)
+	d, err := config.ParseDuration(plain)
+	if err != nil || d < 0 || plain == "" {
 		return errors.New(`after, every and timeout take a number of seconds from 0 on, or a text like "1h30m"`)
 	}
 	*l = length(d)

@@ -20,6 +20,8 @@ func TestMalformedSubmissionIsRefusedWithItsFault(t *testing.T) {
 		`{"tool": "echo"} {}`:                "goes on",
 		`{"tool": "echo", "delay": 5}`:       `unknown field "delay"`,
 		`{"tool": "echo", "after": "soon"}`:  "number of seconds",
+		`{"tool": "echo", "after": ""}`:      "number of seconds",
+		`{"tool": "echo", "at": ""}`:         "with its offset",
 		`{"tool": "echo", "after": -1}`:      "number of seconds",
 		`{"tool": "echo", "every": 1e300}`:   "number of seconds",
 		`{"tool": "echo", "timeout": true}`:  "number of seconds",

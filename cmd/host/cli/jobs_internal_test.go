@@ -59,6 +59,7 @@ func TestWrongCommandLinesForJobsReachNoHost(t *testing.T) {
 		"submit tools.py add a=1":             "needs a running host",
 		"submit add --id=":                    "--id is empty",
 		"submit add --at 2030-05-01T03:00:00": "with its offset",
+		"submit add --cron=":                  "--cron is empty",
 		"submit add --after -1s":              "above 0",
 		"jobs --state faild":                  "did you mean failed?",
 		"jobs cancel":                         "either the ids",

@@ -42,8 +42,10 @@ snakepit call; the tool checks them when the job runs. snakepit result ID waits 
 		if err != nil || f.adapter != "" || f.config != "" {
 			return output.Usagef("a job needs a running host: start one with `snakepit serve %s`, and then run `snakepit submit TOOL`", output.Clip(args[0]))
 		}
-		if cmd.Flags().Changed("id") && f.id == "" {
-			return output.Usagef("--id is empty: leave it out, and the host makes an id")
+		for _, name := range []string{"id", "cron", "zone"} { // as from a variable that isn't set
+			if flag := cmd.Flag(name); flag.Changed && flag.Value.String() == "" {
+				return output.Usagef("--%s is empty: give it a value, or leave it out", name)
+			}
 		}
 		f.own, f.given = flagsOf(cmd), flagsGiven(cmd)
 		return p.call(ctx, f, tool, words, func(ctx context.Context, e backend.Host, f callFlags, tool string, words []string) error {
