@@ -137,6 +137,7 @@ var afterKnownLoad = map[string]string{
 	"memory_failed_checkpoints_total": `== 0`,
 	"memory_written_bytes_total":      `== 0`,
 	"memory_wakes_total":              `== 0`,
+	"memory_moves_total":              `== 0`,
 	"memory_lost_calls_total":         `== 0`,
 	"memory_uncounted_losses_total":   `== 0`,
 	"disk_free_bytes":                 `> 0 < snakepit_disk_size_bytes`,
@@ -176,6 +177,9 @@ func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
 	}
 	for _, g := range telemetry.Catalogue() {
 		for _, m := range g.Metrics {
+			if isOfJobs(m.Name) {
+				continue
+			}
 			condition := afterKnownLoad[strings.TrimPrefix(m.Name, "snakepit_")]
 			if prom.await(t, m.Name+condition); condition == "" {
 				t.Errorf("%s has no condition", m.Name)
@@ -194,7 +198,7 @@ func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
 	prom.wantAlert(t, "WorkersDying", func() { sp.signalWorkers(t, syscall.SIGKILL) })
 	prom.await(t, `snakepit_worker_replacements_total{cause="failure"} == 3`)
 	cancel()
-	prom.wantDashboard(t)
+	prom.wantDashboard(t, func(query string) bool { return !isOfJobs(query) })
 
 	others := []*member{p.member(t, "n2", first), p.member(t, "n3", first)}
 	p.awaitThreeVoters(t)
@@ -207,8 +211,29 @@ func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
 	})
 }
 
-// wantDashboard checks that each query of the dashboard has something to draw.
-func (p prometheus) wantDashboard(t *testing.T) {
+// isOfJobs reports whether a query needs a store of jobs, which a cluster without a database lacks.
+func isOfJobs(query string) bool { return strings.Contains(query, "snakepit_jobs") }
+
+func TestPrometheusSeesStoredJobs(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	d := choreDoors(t)
+	prom := scrape(t, d.observed)
+	d.must(t, "result", strings.TrimSpace(d.must(t, "submit", "user")))
+	d.must(t, "submit", "user", "--after", "1h")
+	for _, condition := range []string{`{state="queued"} == 1`, `_ended_total{state="done"} == 1`, `_bytes > 0`, `_paused == 0`, `_oldest_due_seconds == 0`} {
+		prom.await(t, "snakepit_jobs"+condition)
+	}
+	prom.wantDashboard(t, isOfJobs)
+	_, page := fetch(d.URL + "/metrics")
+	promtool(t, page, "check", "metrics")
+	d.must(t, "jobs", "pause")
+	d.must(t, "submit", "user")
+	prom.await(t, "snakepit_jobs_oldest_due_seconds > 0 and snakepit_jobs_paused == 1")
+}
+
+// wantDashboard checks that each chosen query of the dashboard has something to draw.
+func (p prometheus) wantDashboard(t *testing.T, isChosen func(query string) bool) {
 	t.Helper()
 	text, err := os.ReadFile(monitoring + "dashboard.json")
 	if err != nil {
@@ -217,7 +242,9 @@ func (p prometheus) wantDashboard(t *testing.T) {
 	type panel struct{ Targets []struct{ Expr string } }
 	for _, panel := range decode[struct{ Panels []panel }](t, string(text)).Panels {
 		for _, target := range panel.Targets {
-			p.await(t, strings.NewReplacer("$instance", ".*", "$pool", ".*", "$__rate_interval", "5m").Replace(target.Expr))
+			if isChosen(target.Expr) {
+				p.await(t, strings.NewReplacer("$instance", ".*", "$pool", ".*", "$__rate_interval", "5m").Replace(target.Expr))
+			}
 		}
 	}
 }

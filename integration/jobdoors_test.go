@@ -1,0 +1,174 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/slow"
+)
+
+// choreDoors is a host of chores.py with an HTTP listener.
+func choreDoors(t *testing.T) doors {
+	t.Helper()
+	p := newPlace(t)
+	return doors{p, observe(t, p.serve(t, p.adapter(t, "chores.py"), "--workers", "2", "--set", "http_listen=127.0.0.1:0", "-o", "json"))}
+}
+
+// wantOutput runs a command that must succeed, and looks for texts in its stdout and stderr.
+func (d doors) wantOutput(t *testing.T, line string, texts ...string) {
+	t.Helper()
+	o := d.run(t, strings.Fields(line)...)
+	if o.code != 0 || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(o.stdout+o.stderr, text) }) {
+		t.Errorf("%s: got %+v, want %q", line, o, texts)
+	}
+}
+
+func (d doors) wantNoStore(t *testing.T) {
+	t.Helper()
+	if _, err := os.Stat(filepath.Join(d.dataDir(), "jobs")); err == nil {
+		t.Error("a host without jobs has made a store")
+	}
+	if _, page := fetch(d.URL + "/metrics"); strings.Contains(page, "snakepit_jobs") {
+		t.Error("a host without jobs has their metrics")
+	}
+}
+
+func TestCommandLineSubmitsListsAndChangesJobs(t *testing.T) {
+	t.Parallel()
+	d := choreDoors(t)
+	d.wantOutput(t, "jobs -o json", `"jobs": []`)
+	d.wantFailure(t, "call_not_found", "jobs", "show", "a")
+	d.wantFailure(t, "did you mean describe?", "submit", "descibe")
+	d.wantFailure(t, "cron", "submit", "user", "--cron", "often")
+	d.wantNoStore(t)
+
+	id := strings.TrimSpace(d.must(t, "submit", "describe", "code=007", "--n", "5", "--session", "ann"))
+	d.wantOutput(t, "result "+id, "'007' 5 b'' ann")
+	d.wantOutput(t, "submit user --cron @daily --zone Asia/Tokyo --id nightly", "nightly\n")
+	d.wantFailure(t, "conflict", "submit", "count", "to=1", "--id", "nightly")
+	d.wantOutput(t, "submit count to=1 --after 2h --id nightly --replace -o json", `"tool": "count"`, `"due_at"`)
+	d.wantOutput(t, "submit wait --id w")
+	eventually(t, "the list has the progress", func() bool { return strings.Contains(d.must(t, "jobs", "--state", "running"), "3/10 <i>pages</i>") })
+	d.wantOutput(t, "jobs --limit 2", "nightly", "the first 2")
+	d.wantOutput(t, "jobs cancel w nightly", "job=w\ncancelled job=nightly")
+	d.wantFailure(t, "cancelled", "result", "w")
+
+	d.wantOutput(t, "submit need --id n path="+d.dir+"/there")
+	d.wantFailure(t, "missing", "result", "n")
+	d.wantOutput(t, "jobs show n", "failed", "1/1", "python_exception")
+	d.write(t, "there", "")
+	d.wantOutput(t, "jobs pause", "paused")
+	d.wantOutput(t, "jobs retry n", "queued job=n")
+	d.wantOutput(t, "jobs", "snakepit jobs resume")
+	d.wantOutput(t, "jobs resume", "resumed")
+	d.wantOutput(t, "result n", "found")
+	d.wantFailure(t, "conflict", "jobs", "retry", "n")
+
+	d.want(t, d.token(t, "shop"), `POST /v1/jobs {"tool": "user", "after": "1h"}`, "", "202")
+	d.wantOutput(t, "jobs --caller shop", "shop/")
+	d.wantOutput(t, "jobs cancel --caller shop", "jobs=1")
+}
+
+func TestHTTPStoresJobsForTheirCallers(t *testing.T) {
+	t.Parallel()
+	d := choreDoors(t)
+	shop, other, narrow := d.token(t, "shop"), d.token(t, "other"), d.token(t, "narrow", "--tool", "count")
+	operator := d.token(t, "ops", "--role", "operate")
+	d.want(t, operator, "GET /v1/jobs", "", `200 application/json {"jobs":[]}`)
+	d.want(t, shop, "GET /v1/jobs/a", "", "404")
+	d.wantNoStore(t)
+	const submit, wait, later = "POST /v1/jobs ", "Prefer: wait=50", `{"tool": "user", "id": "a/b", "at": "2100-01-01T01:00:00+01:00"}`
+	for _, c := range [][4]string{
+		{shop, submit + `{"tool": "describe", "arguments": {"code": "x", "data": "aGk="}}`, "Idempotency-Key: k|Snakepit-Session: s", `202…"id":"k"…"session":"s"`},
+		{shop, "GET /v1/jobs/k", wait, `200 application/json "'x' 0 b'hi' shop/s"`},
+		{shop, "GET /v1/results/k", "", `200 application/json "'x'`},
+		{shop, submit + `{"tool": "user", "id": "u"}`, "", "202"},
+		{shop, "GET /v1/jobs/u", wait, `200 application/json {"first":"Ann"}`},
+		{narrow, submit + `{"tool": "user"}`, "", "403"},
+		{narrow, submit + `{"tool": "count", "arguments": {"to": 2}, "id": "c"}`, "", "202"},
+		{narrow, "GET /v1/jobs/c", wait, "200 application/json [0,1]"},
+		{narrow, "GET /v1/jobs/c", "Accept: application/x-ndjson", `200…{"chunk":…{"done":{}}`},
+		{shop, submit + `{"tool": "absent"}`, "", "404…tool_not_found"},
+		{shop, submit + `{"tool": "user", "cron": "often"}`, "", "422"},
+
+		{shop, submit + later, "", `202…"state":"queued"…"url":"/v1/jobs/a%2Fb"`},
+		{shop, submit + later, "", "202"},
+		{shop, submit + `{"tool": "wait", "id": "a/b"}`, "", "409"},
+		{shop, "GET /v1/jobs/a%2Fb", "", `202…"id":"a/b"…"due_at":"2100-01-01T00:00:00Z"…"attempts":1`},
+		{shop, "POST /v1/jobs/a%2Fb/retry", "", "409"},
+		{other, "GET /v1/jobs", "", `200 application/json {"jobs":[]}`},
+		{other, "DELETE /v1/jobs/a%2Fb", "", "404"},
+		{other, "POST /v1/jobs/shop%2Fa%2Fb/retry", "", "404"},
+		{shop, "GET /v1/jobs?limit=1", "", `200…"id":"a/b"…"next"…!"id":"k"`},
+		{shop, "GET /v1/jobs?session=s&state=done", "", `200…"id":"k"…!"id":"u"`},
+		{operator, "GET /v1/jobs?caller=shop", "", `200…"url":"/v1/jobs/shop%2Fa%2Fb"…!narrow`},
+		{operator, "GET /v1/jobs/shop%2Fa%2Fb", "", `202…"id":"shop/a/b"`},
+
+		{shop, `POST /v1/tools/count {"to": 1}`, "Idempotency-Key: a/b", "200"},
+		{shop, "GET /v1/jobs/a%2Fb", "", "200 application/json [0]"},
+		{shop, "DELETE /v1/jobs/a%2Fb?stored=true", "", `200…"state":"cancelled"…"ended_at"`},
+		{shop, "GET /v1/jobs/a%2Fb?stored=true", "", "410"},
+		{shop, "POST /v1/jobs/a%2Fb/retry", "", "202"},
+		{shop, "GET /v1/jobs/a%2Fb?stored=true", wait, `200…Ann`},
+
+		{shop, submit + `{"tool": "need", "arguments": {"path": "/absent"}, "id": "n"}`, "", "202"},
+		{shop, "GET /v1/jobs/n", wait, "500…python_exception…!Traceback"},
+		{operator, "GET /v1/jobs/shop%2Fn", "", "500…Traceback"},
+		{shop, "GET /v1/jobs?state=failed", "", `200…"error":{"reason":"python_exception"…!Traceback`},
+	} {
+		d.want(t, c[0], c[1], c[2], c[3])
+	}
+	d.must(t, "jobs", "pause")
+	d.want(t, operator, "GET /v1/jobs", "", `200…"paused"`)
+	for _, line := range []string{"snakepit_jobs_paused 1", `snakepit_jobs_ended_total{state="failed"} 1`} {
+		d.awaitPage(t, "/metrics", http.StatusOK, line)
+	}
+}
+
+func TestSubmissionsByHTTPGoOnThroughUpgrades(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSteady(t)
+	sent := 0
+	submitting := s.repeat(func(int) {
+		sent++
+		s.expect("202", `POST /v1/jobs {"tool": "who", "after": "1h"}`)
+		s.expect("200", "GET /v1/jobs?limit=1")
+	})
+	for range 3 {
+		s.expect("202", `POST /v1/jobs {"tool": "who", "after": "1h", "id": "once"}`)
+		s.upgrade()
+	}
+	s.release(submitting)
+	if stored := decode[struct{ Jobs []jobwire.View }](t, s.must(t, "jobs", "--limit", "0", "-o", "json", s.dataDir)).Jobs; len(stored) != sent+1 {
+		t.Errorf("%d jobs were accepted, and %d are stored", sent+1, len(stored))
+	}
+}
+
+func TestPageShowsCancelsAndRetriesJobs(t *testing.T) {
+	slow.System(t)
+	chromium := chromiumPath(t)
+	d := choreDoors(t)
+	token := d.token(t, "shop")
+	d.want(t, token, fmt.Sprintf(`POST /v1/jobs {"tool": "need", "arguments": {"path": %q}, "id": "<b>é/1</b>"}`, d.dir+"/there"), "", "202")
+	d.wantFailure(t, "missing", "result", "shop/<b>é/1</b>")
+	d.write(t, "there", "")
+	d.want(t, token, `POST /v1/jobs {"tool": "wait", "id": "w"}`, "", "202")
+	for i := range 60 {
+		d.want(t, token, fmt.Sprintf(`POST /v1/jobs {"tool": "user", "after": "%dh", "every": "24h", "id": "later-%d"}`, i+2, i), "", "202")
+	}
+	eventually(t, "the job runs", func() bool { return strings.Contains(d.must(t, "jobs", "show", "shop/w"), "pages") })
+	d.must(t, "jobs", "pause")
+	environment := []string{"TOKEN=" + token, "READER=" + d.token(t, "reader", "--role", "read"), "SNAKEPIT_TEST_SCREENSHOTS=" + os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")}
+	d.foreign(t, environment...).exec(t, "node", "browser_jobs.mjs", chromium, decode[struct{ Page string }](t, d.ready).Page)
+	d.must(t, "jobs", "resume")
+	d.wantOutput(t, "result shop/<b>é/1</b>", "found")
+}

@@ -1,0 +1,49 @@
+"""Tools for stored jobs, as the doors show them."""
+
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from snakepit import Context, edition, tool
+
+edition(2)
+
+
+@dataclass
+class Name:
+    first: str
+
+
+@dataclass
+class Account(Name):
+    password: str
+
+
+@tool
+def describe(ctx: Context, code: str, n: int = 0, data: bytes = b"") -> str:
+    return f"{code!r} {n!r} {data!r} {ctx.session.id if ctx.session else None}"
+
+
+@tool
+def user() -> Name:
+    return Account("Ann", "secret")
+
+
+@tool
+def count(to: int) -> Iterator[int]:
+    yield from range(to)
+
+
+@tool
+def need(path: str) -> str:
+    """Fails until the file is there."""
+    if not Path(path).exists():
+        raise ValueError("<b>missing</b>")
+    return "found"
+
+
+@tool
+def wait(ctx: Context) -> None:
+    ctx.progress(3, 10, "<i>pages</i>")
+    time.sleep(600)
