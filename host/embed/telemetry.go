@@ -74,6 +74,9 @@ func (h *Host) snapshot(ctx context.Context) telemetry.Snapshot {
 		s.Disk, s.DiskFailing = datadir.DiskOf(h.dirs.Data()), h.registry.DiskTrouble() != nil
 		s.Disk.Write = max(o.DiskHangs, o.DiskWrite)
 	}
+	if summary, ended, isOpen := h.jobs.Census(); isOpen {
+		s.Jobs, s.EndedJobs = &summary, ended
+	}
 	if h.node != nil {
 		s.Cluster = new(h.node.ClusterView().View())
 	}
