@@ -4,6 +4,7 @@ package integration_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -47,8 +48,8 @@ func TestCommandLineSubmitsListsAndChangesJobs(t *testing.T) {
 	d.wantOutput(t, "jobs -o json", `"jobs": []`)
 	d.wantFailure(t, "call_not_found", "jobs", "show", "a")
 	d.wantFailure(t, "did you mean describe?", "submit", "descibe")
-	d.wantFailure(t, "cron", "submit", "user", "--cron", "often")
 	d.wantNoStore(t)
+	d.wantFailure(t, "cron", "submit", "user", "--cron", "often")
 
 	id := strings.TrimSpace(d.must(t, "submit", "describe", "code=007", "--n", "5", "--session", "ann"))
 	d.wantOutput(t, "result "+id, "'007' 5 b'' ann")
@@ -96,6 +97,7 @@ func TestHTTPStoresJobsForTheirCallers(t *testing.T) {
 		{narrow, submit + `{"tool": "count", "arguments": {"to": 2}, "id": "c"}`, "", "202"},
 		{narrow, "GET /v1/jobs/c", wait, "200 application/json [0,1]"},
 		{narrow, "GET /v1/jobs/c", "Accept: application/x-ndjson", `200…{"chunk":…{"done":{}}`},
+		{shop, submit + `{"tool": "user", "id": ".."}`, "", "422…address"},
 		{shop, submit + `{"tool": "absent"}`, "", "404…tool_not_found"},
 		{shop, submit + `{"tool": "user", "cron": "often"}`, "", "422"},
 
@@ -143,11 +145,21 @@ func TestSubmissionsByHTTPGoOnThroughUpgrades(t *testing.T) {
 		s.expect("202", `POST /v1/jobs {"tool": "who", "after": "1h"}`)
 		s.expect("200", "GET /v1/jobs?limit=1")
 	})
+	slowBody, sending := io.Pipe()
+	defer sending.Close()
+	var late string
+	uploading := s.meanwhile(func() { late = s.answerTo(http.MethodPost, "/v1/jobs", slowBody) })
+	_, _ = io.WriteString(sending, `{"tool": "who", `)
 	for range 3 {
 		s.expect("202", `POST /v1/jobs {"tool": "who", "after": "1h", "id": "once"}`)
 		s.upgrade()
 	}
-	s.release(submitting)
+	_, _ = io.WriteString(sending, `"after": "1h", "id": "once"}`)
+	_ = sending.Close()
+	s.release(submitting, uploading)
+	if !strings.HasPrefix(late, "202") {
+		t.Errorf("a submission whose body came after the upgrades: %s", late)
+	}
 	if stored := decode[struct{ Jobs []jobwire.View }](t, s.must(t, "jobs", "--limit", "0", "-o", "json", s.dataDir)).Jobs; len(stored) != sent+1 {
 		t.Errorf("%d jobs were accepted, and %d are stored", sent+1, len(stored))
 	}

@@ -36,7 +36,7 @@ func (a API) Routes() []web.Route {
 		{Pattern: "/v1/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
 		{Pattern: "/v1/pools/{pool}/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
 		{Pattern: "GET /v1/results/{id}", Role: access.Call, Serve: a.fetchResult},
-		{Pattern: "POST /v1/jobs", Role: access.Call, Streams: true, Serve: a.submitJob},
+		{Pattern: "POST /v1/jobs", Role: access.Call, Serve: a.submitJob},
 		{Pattern: "GET /v1/jobs", Role: access.Call, Serve: a.listJobs},
 		{Pattern: "POST /v1/jobs/{id}/retry", Role: access.Call, Serve: a.retryJob},
 		{Pattern: "GET /v1/jobs/{id}", Role: access.Call, Serve: a.getJob},

@@ -118,23 +118,19 @@ func (c *toolCall) refuseMethod(takesGet bool) error {
 }
 
 func (c *toolCall) readJSON() error {
-	text, err := c.readJSONText()
+	if len(c.query) > 0 {
+		return web.Refusal(http.StatusBadRequest, "arguments belong in the JSON body: only a GET and an upload have them in the query")
+	}
+	body, err := c.body.ReadJSON()
+	if err != nil {
+		return err
+	}
+	text, err := jsonText(c.r, body)
 	if err != nil {
 		return err
 	}
 	c.Payload, err = payloadOf(text)
 	return err
-}
-
-func (c *toolCall) readJSONText() ([]byte, error) {
-	if len(c.query) > 0 {
-		return nil, web.Refusal(http.StatusBadRequest, "arguments belong in the JSON body: only a GET and an upload have them in the query")
-	}
-	body, err := c.body.ReadJSON()
-	if err != nil {
-		return nil, err
-	}
-	return jsonText(c.r, body)
 }
 
 // payloadOf converts a tool's arguments from JSON.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
@@ -202,11 +203,15 @@ func (a API) writeChunks(ctx context.Context, w http.ResponseWriter, job jobs.St
 }
 
 func writeState(w http.ResponseWriter, r *http.Request, status int, job jobs.State) {
+	w.Header().Set(headerJob, string(job.Phase))
+	if job.Stored != nil {
+		sendState(w, status, addressOf(r, job.ID), storedJobOf(r, asNamedBy(access.Of(r.Context()), *job.Stored)))
+		return
+	}
 	state := object{"id": job.ID, "state": job.Phase, "tool": job.Tool, "url": addressOf(r, job.ID)}
 	if p := job.Progress; p != nil {
 		state["progress"] = progressOf(p)
 	}
-	w.Header().Set(headerJob, string(job.Phase))
 	sendState(w, status, addressOf(r, job.ID), state)
 }
 

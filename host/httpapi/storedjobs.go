@@ -28,15 +28,23 @@ func storedJobOf(r *http.Request, job jobwire.Job) storedJob {
 	return storedJob{View: job.View(), URL: addressOf(r, job.ID)}
 }
 
-// submitJob answers once the job is on disk. It reads the body itself, so that the token's whole limit holds.
-func (a API) submitJob(w http.ResponseWriter, r *http.Request) (err error) {
-	c := &toolCall{API: a, w: w, r: r, body: web.OpenBody(w, r, limitsOf(r.Context()).MaxBody)}
-	defer c.close()
-	c.request, err = requestOf(r)
+// asNamedBy takes a caller's prefix off a job's id and session.
+func asNamedBy(p *access.Principal, job jobwire.Job) jobwire.Job {
+	prefix := strings.TrimSuffix(p.Own("."), ".")
+	job.ID, job.Session = strings.TrimPrefix(job.ID, prefix), strings.TrimPrefix(job.Session, prefix)
+	return job
+}
+
+// submitJob answers once the job is on disk.
+func (a API) submitJob(w http.ResponseWriter, r *http.Request) error {
+	req, err := requestOf(r)
 	if err != nil {
 		return err
 	}
-	text, err := c.readJSONText()
+	if len(req.query) > 0 {
+		return malformed("a job's plan and arguments belong in the JSON body, not in the query")
+	}
+	text, err := jsonText(r, web.Body(r))
 	if err != nil {
 		return err
 	}
@@ -44,18 +52,14 @@ func (a API) submitJob(w http.ResponseWriter, r *http.Request) (err error) {
 	if err != nil {
 		return err
 	}
-	request := jobwire.Request{Op: jobwire.Submit, ID: cmp.Or(body.ID, c.CallID)}
-	if request.ID == "." || request.ID == ".." {
-		return web.Refusal(http.StatusBadRequest, "the id %q can't be a part of a job's address", request.ID)
-	}
-	request.Job, err = body.jobOf(c.request)
+	job, err := body.jobOf(req)
 	if err != nil {
 		return err
 	}
-	if err := a.refuseUnoffered(r.Context(), request.Job); err != nil {
+	if err := a.refuseUnoffered(r.Context(), job); err != nil {
 		return err
 	}
-	return a.acceptJob(w, r, request)
+	return a.acceptJob(w, r, jobwire.Request{Op: jobwire.Submit, ID: cmp.Or(body.ID, req.CallID), Job: job})
 }
 
 // refuseUnoffered refuses MCP's resources and prompts, as a call does. The host judges every other tool.

@@ -29,7 +29,6 @@ func TestMalformedSubmissionIsRefusedWithItsFault(t *testing.T) {
 		`{"tool": "echo", "at": 17}`:         "at can't be this JSON number",
 		`{"tool": "echo", "attempts": -1}`:   "attempts can't be",
 		`{"tool": "echo", "arguments": [1]}`: "one JSON object",
-		`{"tool": "echo", "id": ".."}`:       "job's address",
 	} {
 		if p := d.send("shop", "POST /v1/jobs", body).wantProblem(t, http.StatusBadRequest, errdefs.InvalidArguments); !strings.Contains(p.Detail, want) {
 			t.Errorf("%s: %s", body, p.Detail)

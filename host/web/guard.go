@@ -153,9 +153,10 @@ func (s *Server) isOpen(route Route, r *http.Request) bool {
 	return isLoopback(r.Host)
 }
 
-// bodyLimit is for the routes that get their body in memory. Of these, only MCP carries a tool's arguments.
+// bodyLimit is for the routes that get their body in memory. Of these, only MCP and a job's submission carry a tool's
+// arguments.
 func bodyLimit(route Route, p *access.Principal) int64 {
-	if route.Pattern == mcpPath {
+	if route.Pattern == mcpPath || route.Pattern == "POST "+jobsPath {
 		return p.MaxBody
 	}
 	return min(p.MaxBody, access.DefaultMaxBody)

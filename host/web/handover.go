@@ -15,6 +15,9 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
+// jobsPath is where stored jobs are submitted and listed.
+const jobsPath = "/v1/jobs"
+
 // memory is what a server passes to the next process, which may be of another version.
 type memory struct {
 	TicketKey string         `json:"ticket_key"`
@@ -117,5 +120,6 @@ func isSubscription(r *http.Request) bool {
 func isCall(route Route, r *http.Request) bool {
 	closes := r.Method == http.MethodDelete || r.URL.Path == snakepitv1.Host_CloseSession_FullMethodName
 	copies := route.Pattern == "POST /v1/sessions/{session}/copy" || r.URL.Path == snakepitv1.Host_CopySession_FullMethodName
-	return route.Role == access.Call && !closes && !copies
+	needsStore := r.URL.Path == jobsPath || route.Pattern == "POST /v1/jobs/{id}/retry"
+	return route.Role == access.Call && !closes && !copies && !needsStore
 }

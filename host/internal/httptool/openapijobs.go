@@ -54,7 +54,7 @@ func listJobs() object {
 			inQuery("session", "Only the jobs of this session.", object{"type": "string"}),
 			inQuery("caller", "Only the jobs of this token or JWT subject.", object{"type": "string"}),
 			inQuery("after", "The last page's next.", object{"type": "string"}),
-			inQuery("limit", "The size of a page.", object{"type": "integer", "minimum": 1, "maximum": 1000, "default": 100}),
+			inQuery("limit", "The size of a page, which has at most 1000 jobs. The default is 100.", object{"type": "integer", "minimum": 0}),
 		},
 		"responses": object{"200": object{"description": "A page.", "content": object{typeJSON: object{"schema": page}}}, "default": problemResponse()},
 	}

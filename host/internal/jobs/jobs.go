@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -48,6 +49,8 @@ type State struct {
 	Ended      time.Time // zero: not known
 	IsStopping bool      // it's cancelled, and its tool hasn't stopped yet
 	Digest     uint64    // tells the call from another one that gets its id later; zero: not known
+	// Stored describes a stored job, under the host's names for its id and session; nil: the job is a named call.
+	Stored *jobwire.Job `msgpack:",omitempty"`
 }
 
 // HasEnded reports whether the job's result or error can be read without waiting.

@@ -38,5 +38,6 @@ func (s *Service) Find(ctx context.Context, r driver.Request) (jobs.Reader, erro
 func stateOf(j jobwire.Job) jobs.State {
 	return jobs.State{
 		Phase: jobs.Phase(j.State), Tool: j.Tool, Progress: (*driver.Progress)(j.Progress), Ended: jobwire.Time(j.Ended), IsStopping: j.IsStopping,
+		Stored: &j,
 	}
 }

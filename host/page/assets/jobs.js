@@ -72,7 +72,7 @@ export async function jobs() {
   const some = (field) => list.jobs.some((job) => job[field]);
   return [
     h("h1", {}, "Jobs"),
-    h("div", { "data-key": "paused" }, list.paused && warning(`No job starts until snakepit jobs resume: ${list.paused}`)),
+    h("div", { "data-key": "paused" }, list.paused && warning(`No job starts until you run "snakepit jobs resume": ${list.paused}`)),
     card("Running, queued, and then ended", controls(list), table(list.jobs, {
       Job: (j) => j.id,
       State: (j) => badge(j.stopping ? "stopping" : j.state, !j.stopping && !["failed", "cancelled"].includes(j.state)),
