@@ -111,7 +111,7 @@ func TestIDNamesOneJob(t *testing.T) {
 	withJobHost(t, func(h *jobHost) {
 		id := snakepit.CallID("a")
 		h.submit("first", snakepit.Plan{}, id)
-		h.submit("first", snakepit.Plan{After: time.Hour}, id)
+		h.submit("first", snakepit.Plan{After: time.Hour}, id, snakepit.Pool("default"))
 		_, err := snakepit.Submit(h.t.Context(), h, "note", note{"second"}, snakepit.Plan{}, id)
 		h.want(err, errdefs.Conflict)
 		h.submit("second", snakepit.Plan{Replace: true}, id)
@@ -144,7 +144,7 @@ func TestResultRunsItsJobAfterTheSessionsEarlierOnes(t *testing.T) {
 
 func TestOnlyAnIdempotentJobIsTriedAgainUnasked(t *testing.T) {
 	withJobHost(t, func(h *jobHost) {
-		once := h.submit("fail", snakepit.Plan{Attempts: 2})
+		once := h.submit("fail", snakepit.Plan{})
 		h.submit("fail", snakepit.Plan{Attempts: 2}, snakepit.Idempotent())
 		h.want(once.Retry(h.t.Context()), errdefs.Conflict)
 		h.want(h.RunJobs(h.t.Context()), errdefs.PythonException)
@@ -175,8 +175,10 @@ func TestBadSubmissionIsRefused(t *testing.T) {
 	withJobHost(t, func(h *jobHost) {
 		_, err := snakepit.Submit(h.t.Context(), h, "nothing", nil, snakepit.Plan{})
 		h.want(err, errdefs.ToolNotFound)
-		_, err = snakepit.Submit(h.t.Context(), h, "note", nil, snakepit.Plan{Every: time.Millisecond})
-		h.want(err, errdefs.InvalidArguments)
+		for _, plan := range []snakepit.Plan{{Every: time.Millisecond}, {Attempts: 2}, {Zone: "UTC"}, {Timeout: -time.Second}, {At: time.Now(), After: time.Hour}} {
+			_, err = snakepit.Submit(h.t.Context(), h, "note", nil, plan)
+			h.want(err, errdefs.InvalidArguments)
+		}
 		_, err = snakepit.FindJob(h.t.Context(), h, "a")
 		h.want(err, errdefs.CallNotFound)
 	})

@@ -115,7 +115,7 @@ func (q *Queue) submit(id string, s jobwire.Submission, isDeclared bool) (jobwir
 	case s.Replace:
 		j.replaced = cmp.Or(earlier.latest, earlier.replaced)
 		q.jobs = slices.DeleteFunc(q.jobs, func(other *job) bool { return other == earlier })
-	case isSameCall(earlier.call, s):
+	case isSameCall(earlier.call, j.call):
 		return earlier.Job, nil
 	default:
 		e := errdefs.New(errdefs.Conflict, "job %q exists with another call or repetition", id)
@@ -134,20 +134,37 @@ func (q *Queue) newJob(id string, s jobwire.Submission) (*job, error) {
 		return nil, errdefs.New(errdefs.ToolNotFound, "no tool %q is served", s.Tool)
 	case tools[i].InputStream != "":
 		return nil, errdefs.New(errdefs.InvalidArguments, "tool %s takes a stream, so it can't be a job", s.Tool)
-	case s.At != 0 && s.After != 0, s.Every != 0 && s.Cron != "":
-		return nil, errdefs.New(errdefs.InvalidArguments, "a plan has at most one of At and After, and one of Every and Cron")
-	case s.Every != 0 && s.Every < time.Second.Microseconds():
-		return nil, errdefs.New(errdefs.InvalidArguments, "a job repeats at an interval of at least a second")
+	}
+	s.Pool, s.Idempotent = tools[i].Pool, s.Idempotent || tools[i].Idempotent
+	if fault := faultOfPlan(s); fault != "" {
+		return nil, errdefs.New(errdefs.InvalidArguments, "%s", fault)
 	}
 	now := time.Now().UnixMicro()
 	j := &job{call: s, isStream: tools[i].Stream, Job: jobwire.Job{
-		ID: id, State: jobwire.Queued, Tool: s.Tool, Pool: tools[i].Pool, Session: s.Session,
-		Created: now, Due: max(now+s.After, s.At), Attempts: 1, Every: s.Every, Cron: s.Cron, Zone: s.Zone,
+		ID: id, State: jobwire.Queued, Tool: s.Tool, Pool: s.Pool, Session: s.Session,
+		Created: now, Due: max(now, now+s.After, s.At), Attempts: 1, Every: s.Every, Cron: s.Cron, Zone: s.Zone,
 	}}
-	if s.Idempotent || tools[i].Idempotent {
+	if s.Idempotent {
 		j.Attempts = cmp.Or(s.Attempts, defaultAttempts)
 	}
 	return j, nil
+}
+
+// faultOfPlan says why a host refuses a plan; empty: it has no fault that shows without reading its cron line.
+func faultOfPlan(s jobwire.Submission) string {
+	switch {
+	case s.At != 0 && s.After != 0, s.Every != 0 && s.Cron != "":
+		return "a plan has at most one of At and After, and one of Every and Cron"
+	case s.Zone != "" && s.Cron == "":
+		return "a time zone is for a cron line, and this plan has none"
+	case s.Every != 0 && s.Every < time.Second.Microseconds():
+		return "the interval must be at least a second"
+	case s.Timeout < 0, s.Attempts < 0:
+		return "a plan's timeout and attempts can't be negative"
+	case s.Attempts > 1 && !s.Idempotent:
+		return "only an idempotent job has several attempts"
+	}
+	return ""
 }
 
 // isSameCall compares neither the times nor the order of a map's keys.
