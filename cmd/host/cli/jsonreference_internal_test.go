@@ -311,6 +311,8 @@ func foreignFields() map[reflect.Type]map[string]string {
 			"gone":       "ids of the nodes that can't come back",
 			"set_aside":  "new path of the registry that was there; empty: there was none",
 
+			"has_jobs":         "whether the stored jobs of the backup were restored; they are paused",
+			"jobs_set_aside":   "new path of the store of jobs that was there",
 			"memory_set_aside": "new path of the checkpoints that were there",
 			"without_memory":   "sessions that had a checkpoint, and begin with an empty memory",
 		},
