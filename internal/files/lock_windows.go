@@ -6,9 +6,10 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/windows"
-
-	"github.com/snakepit-go/snakepit/host/discover"
 )
+
+// folderLock is discover.LockFile. That package imports this one.
+const folderLock = "lock"
 
 // TryLock locks a file until it's closed. It fails at once if another process has the lock.
 func TryLock(f *os.File) error {
@@ -29,7 +30,7 @@ func IsLockHeld(err error) bool { return errors.Is(err, windows.ERROR_LOCK_VIOLA
 
 // OpenFolder opens the file whose lock stands for a folder.
 func OpenFolder(dir string) (*os.File, error) {
-	return os.OpenFile(filepath.Join(dir, discover.LockFile), os.O_CREATE|os.O_RDWR, 0o600)
+	return os.OpenFile(filepath.Join(dir, folderLock), os.O_CREATE|os.O_RDWR, 0o600)
 }
 
 // AwaitLock locks a file, and blocks while another process has the lock.
