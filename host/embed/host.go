@@ -58,7 +58,7 @@ type Host struct {
 	journal  *keptresults.Journal // nil: results stay in memory
 	backups  *backups.Schedule    // nil: none are written to a folder
 	memory   hostMemory
-	jobs     *storedjobs.Service
+	jobs     *storedjobs.Layer
 
 	bucket atomic.Pointer[bucket.Writer] // nil: the host can write to no bucket, or is starting
 

@@ -12,7 +12,7 @@ import (
 // diskReserve is the room that new jobs leave to the registry, and to the outcomes of stored jobs.
 const diskReserve = 32 << 20
 
-func (h *Host) newStoredJobs() *storedjobs.Service {
+func (h *Host) newStoredJobs() *storedjobs.Layer {
 	k := h.set.host
 	cfg := storedjobs.Config{
 		Engine: h.engine, Driver: h.cfg.Jobs, IsNode: h.node != nil, Timeout: k.StreamTimeout,

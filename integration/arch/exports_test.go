@@ -22,7 +22,7 @@ import (
 var (
 	forUsers = []string{
 		".", "host/embed", "host/client", "host/snakepittest", "host/events", "host/logging", "plugin/worker", "proto/errdefs", "proto/values", "cluster/link",
-		"adapters/interpreter", "host/s3",
+		"adapters/interpreter", "host/s3", "host/sqlite", "host/postgres",
 	}
 	forBackends = []string{"host", "host/driver", "host/hosttest", "plugin/lane/lanetest", "proto/snakepit/v1"}
 )

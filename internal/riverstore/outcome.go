@@ -93,14 +93,23 @@ func (c *change) end(j job, state jobwire.State, result []byte, err error) {
 
 // withOutcome stores an outcome for a job's readers. The job's next attempt is another call.
 func (c *change) withOutcome(j job, result []byte, err error) job {
-	encoded := append([]byte{resultMark}, result...)
-	if err != nil {
-		encoded, _ = proto.MarshalOptions{}.MarshalAppend([]byte{errorMark}, errdefs.ToProto(err)) // ToProto makes its texts valid.
-	}
+	encoded := encodeOutcome(result, err)
 	c.unwritten.outcomes[j.seq] = encoded
 	c.effects.decided = append(c.effects.decided, j.id)
 	j.Serial, j.Error, j.OutcomeSize = j.Serial+1, failureOf(err), int64(len(encoded))
 	return j
+}
+
+func encodeOutcome(result []byte, failure error) []byte {
+	if failure == nil {
+		return append([]byte{resultMark}, result...)
+	}
+	encoded, err := proto.Marshal(errdefs.ToProto(failure))
+	if err != nil { // One of its texts isn't UTF-8.
+		e := errdefs.Of(failure)
+		encoded, _ = proto.Marshal(errdefs.ToProto(&errdefs.Error{Reason: e.Reason, Message: shorten(e.Message), MayHaveRun: e.MayHaveRun, Ran: e.Ran}))
+	}
+	return append([]byte{errorMark}, encoded...)
 }
 
 func decodeOutcome(encoded []byte) ([]byte, error) {

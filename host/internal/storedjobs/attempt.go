@@ -25,57 +25,60 @@ const (
 )
 
 // attempt is jobstore.Config.Run.
-func (s *Service) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome {
+func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome {
 	call, err := decodeCall(run.Call)
 	if err != nil {
 		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
 	}
 	var o jobstore.Outcome
 	if run.Lost.IsZero() {
-		o = s.start(ctx, run, call)
+		o = l.start(ctx, run, call)
 	} else {
-		o = s.join(ctx, run, call)
+		o = l.join(ctx, run, call)
 	}
 	if o.Err != nil {
 		e := *errdefs.Of(o.Err)
 		e.Where.Tool, e.Where.Call = run.Job.Tool, run.Job.ID
+		if e.Reason == errdefs.Deadline {
+			e.Hint = "an attempt has the timeout of the job's plan, or else stream_timeout, unless its tool has a shorter one"
+		}
 		o.Err = &e
 	}
 	return o
 }
 
 // start makes the attempt's call. Its id keeps it from running twice, if a node that was taken for lost makes it too.
-func (s *Service) start(ctx context.Context, run jobstore.Run, call storedCall) (o jobstore.Outcome) {
-	if !s.shares.take(ctx, run.Job.Pool, run.Stop) {
+func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) (o jobstore.Outcome) {
+	if !l.shares.take(ctx, run.Job.Pool, run.Stop) {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun}
 	}
-	defer func() { s.shares.free(run.Job.Pool, o.Verdict != jobstore.NotBegun) }()
-	if isClosed(run.Stop) || !s.cfg.MayStart() {
+	defer func() { l.shares.free(run.Job.Pool, o.Verdict != jobstore.NotBegun) }()
+	if isClosed(run.Stop) || !l.cfg.MayStart() {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun}
 	}
-	if err := s.checkCaller(run.Job, call); err != nil {
+	if err := l.checkCaller(run.Job, call); err != nil {
 		return judgeCaller(run.Job, err)
 	}
 	r := call.request()
 	r.CallID, r.Named, r.Resumable = jobs.RunID(run.Attempt), true, true
-	if err := s.checkSession(ctx, &r, call); err != nil {
+	if err := l.checkSession(ctx, &r, call); err != nil {
 		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
 	}
-	result, err := s.call(ctx, r, cmp.Or(run.Timeout, s.cfg.Timeout), run)
+	result, err := l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout), run)
 	return judge(ctx, run.Job, result, err)
 }
 
 // join reads the call of a lost node, and never starts it. Without such a call the attempt hasn't begun, unless the engine
 // may have forgotten its id by now.
-func (s *Service) join(ctx context.Context, run jobstore.Run, call storedCall) jobstore.Outcome {
-	s.shares.occupy(run.Job.Pool)
-	defer s.shares.free(run.Job.Pool, false)
+func (l *Layer) join(ctx context.Context, run jobstore.Run, call storedCall) jobstore.Outcome {
+	l.shares.occupy(run.Job.Pool)
+	defer l.shares.free(run.Job.Pool, false)
 	r := calls.Ask(calls.Fetch, jobs.RunID(run.Attempt))
 	r.Resumable = true
-	result, err := s.call(ctx, r, cmp.Or(run.Timeout, s.cfg.Timeout)+joinMargin, run)
+	result, err := l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout)+joinMargin, run)
 	switch e := errdefs.Of(err); {
 	case err == nil || e.Ran:
-	case e.Reason == errdefs.CallNotFound && s.wouldKnow(ctx, run, call):
+	case e.Reason == errdefs.CallNotFound && l.wouldKnow(ctx, run, call):
 		return jobstore.Outcome{Verdict: jobstore.NotBegun}
 	case e.Reason == errdefs.CallNotFound || e.Reason == errdefs.OutcomeUnknown:
 		return jobstore.Outcome{Err: errUnknown()}
@@ -86,23 +89,23 @@ func (s *Service) join(ctx context.Context, run jobstore.Run, call storedCall) j
 }
 
 // wouldKnow reports whether the engine would still have the id of a call that had begun when its node was lost.
-func (s *Service) wouldKnow(ctx context.Context, run jobstore.Run, call storedCall) bool {
+func (l *Layer) wouldKnow(ctx context.Context, run jobstore.Run, call storedCall) bool {
 	if call.Call.Session != "" { // The ids of a local session are only in its node's memory.
-		if record, err := s.lookups.Session(ctx, driver.SessionID(call.Call.Session)); err == nil && record.Local() {
+		if record, err := l.lookups.Session(ctx, driver.SessionID(call.Call.Session)); err == nil && record.Local() {
 			return false
 		}
 	}
-	return time.Since(run.Lost) < s.cfg.IDsLast/2
+	return time.Since(run.Lost) < l.cfg.IDsLast/2
 }
 
 // call returns a call's end. A cancel of the job reaches the call on whichever node it runs.
-func (s *Service) call(ctx context.Context, r driver.Request, timeout time.Duration, run jobstore.Run) ([]byte, error) {
+func (l *Layer) call(ctx context.Context, r driver.Request, timeout time.Duration, run jobstore.Run) ([]byte, error) {
 	var cancelling sync.WaitGroup
 	defer cancelling.Wait()
 	ctx, end := context.WithTimeout(ctx, timeout)
 	defer end()
-	cancelling.Go(func() { s.cancelAtStop(ctx, r.CallID, run.Stop) })
-	c, err := s.cfg.Engine.Open(ctx, r)
+	cancelling.Go(func() { l.cancelAtStop(ctx, r.CallID, run.Stop) })
+	c, err := l.cfg.Engine.Open(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -112,14 +115,14 @@ func (s *Service) call(ctx context.Context, r driver.Request, timeout time.Durat
 }
 
 // cancelAtStop tries until the call has ended, because a cancel may come before the call has its id.
-func (s *Service) cancelAtStop(ctx context.Context, id string, stop <-chan struct{}) {
+func (l *Layer) cancelAtStop(ctx context.Context, id string, stop <-chan struct{}) {
 	select {
 	case <-stop:
 	case <-ctx.Done():
 		return
 	}
 	for {
-		if c, err := s.cfg.Engine.Open(ctx, calls.Ask(calls.Cancel, id)); err == nil {
+		if c, err := l.cfg.Engine.Open(ctx, calls.Ask(calls.Cancel, id)); err == nil {
 			_, _ = calls.ReadResult(ctx, c, nil)
 			c.Close()
 		}
@@ -130,11 +133,11 @@ func (s *Service) cancelAtStop(ctx context.Context, id string, stop <-chan struc
 }
 
 // checkCaller fails if the job's token is gone. A JWT can't be checked again.
-func (s *Service) checkCaller(job jobwire.Job, call storedCall) error {
+func (l *Layer) checkCaller(job jobwire.Job, call storedCall) error {
 	if job.Caller == "" || decodeIdentity(call.Identity).Kind == identity.JWT {
 		return nil
 	}
-	return s.cfg.CheckToken(job.Caller)
+	return l.cfg.CheckToken(job.Caller)
 }
 
 func judgeCaller(job jobwire.Job, err error) jobstore.Outcome {
@@ -147,11 +150,11 @@ func judgeCaller(job jobwire.Job, err error) jobstore.Outcome {
 }
 
 // checkSession keeps a job from opening its session anew, and from running in a later session with the same id.
-func (s *Service) checkSession(ctx context.Context, r *driver.Request, call storedCall) error {
+func (l *Layer) checkSession(ctx context.Context, r *driver.Request, call storedCall) error {
 	if r.Session == "" || r.Pool == "" {
 		return nil
 	}
-	record, err := s.lookups.Session(ctx, r.Session)
+	record, err := l.lookups.Session(ctx, r.Session)
 	r.MustExist = r.MustExist || call.Opened != 0 || err == nil
 	if err == nil && call.Opened != 0 && jobwire.Micros(record.OpenedAt) != call.Opened {
 		return errdefs.New(errdefs.SessionNotFound, "the job hasn't run: its session has ended, and a later one has that id")

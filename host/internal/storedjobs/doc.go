@@ -5,5 +5,5 @@
 //
 // # Concurrency
 //
-// A [Service] is safe for concurrent use. [Service.Run] owns the store's goroutines.
+// A [Layer] is safe for concurrent use. [Layer.Run] owns the store's goroutines.
 package storedjobs

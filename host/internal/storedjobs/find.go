@@ -11,8 +11,8 @@ import (
 )
 
 // Find implements jobs.Stored. The request's id has its caller's prefix already.
-func (s *Service) Find(ctx context.Context, r driver.Request) (jobs.Reader, error) {
-	store, err := s.existing(ctx)
+func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error) {
+	store, err := l.existing(ctx)
 	switch {
 	case err != nil:
 		return nil, err

@@ -31,7 +31,7 @@ type request struct {
 }
 
 // Serve implements jobs.Stored.
-func (s *Service) Serve(ctx context.Context, r driver.Request) ([]byte, error) {
+func (l *Layer) Serve(ctx context.Context, r driver.Request) ([]byte, error) {
 	req, err := decodeRequest(r.Payload)
 	if err != nil {
 		return nil, err
@@ -40,11 +40,11 @@ func (s *Service) Serve(ctx context.Context, r driver.Request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.answer(ctx, request{Request: req, caller: who, carrier: r})
+	return l.answer(ctx, request{Request: req, caller: who, carrier: r})
 }
 
 // ServeWorker implements jobs.Stored.
-func (s *Service) ServeWorker(ctx context.Context, pool string, inv driver.Invocation) ([]byte, error) {
+func (l *Layer) ServeWorker(ctx context.Context, pool string, inv driver.Invocation) ([]byte, error) {
 	req, err := decodeRequest(inv.Payload)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (s *Service) ServeWorker(ctx context.Context, pool string, inv driver.Invoc
 	who := callerOfWorker(worker{pool: pool, session: string(inv.Session)}, req.Identity)
 	// The result may be read by HTTP, so a token's job gives only the fields that its tool declares.
 	carrier := driver.Request{Metadata: inv.Metadata, Tables: who.owner == "", Declared: who.owner != ""}
-	return s.answer(ctx, request{Request: req, caller: who, carrier: carrier})
+	return l.answer(ctx, request{Request: req, caller: who, carrier: carrier})
 }
 
 // decodeRequest refuses a field of a later version, which may say that a job mustn't run yet.
@@ -66,36 +66,36 @@ func decodeRequest(payload []byte) (req jobwire.Request, err error) {
 	return req, nil
 }
 
-func (s *Service) answer(ctx context.Context, r request) ([]byte, error) {
-	answer, err := s.act(ctx, r)
+func (l *Layer) answer(ctx context.Context, r request) ([]byte, error) {
+	answer, err := l.act(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	return values.Encode(answer)
 }
 
-func (s *Service) act(ctx context.Context, r request) (any, error) {
+func (l *Layer) act(ctx context.Context, r request) (any, error) {
 	switch r.Op {
 	case jobwire.Submit, jobwire.Prepare:
-		return s.submit(ctx, r)
+		return l.submit(ctx, r)
 	case jobwire.Get:
-		return s.onJob(ctx, r, jobstore.Store.Get)
+		return l.onJob(ctx, r, jobstore.Store.Get)
 	case jobwire.Cancel:
-		return s.onJob(ctx, r, jobstore.Store.Cancel)
+		return l.onJob(ctx, r, jobstore.Store.Cancel)
 	case jobwire.Retry:
-		return s.onJob(ctx, r, s.retryFor(r.caller))
+		return l.onJob(ctx, r, l.retryFor(r.caller))
 	case jobwire.List:
-		return s.list(ctx, r)
+		return l.list(ctx, r)
 	case jobwire.CancelAll, jobwire.Pause, jobwire.Resume, jobwire.Summarize:
-		return s.operate(ctx, r)
+		return l.operate(ctx, r)
 	}
 	return nil, errdefs.New(errdefs.Unimplemented, "this host can't do %q with jobs", names.Cut(string(r.Op)))
 }
 
 type jobAction func(store jobstore.Store, ctx context.Context, id string) (jobwire.Job, error)
 
-func (s *Service) onJob(ctx context.Context, r request, action jobAction) (jobwire.Job, error) {
-	store, err := s.existing(ctx)
+func (l *Layer) onJob(ctx context.Context, r request, action jobAction) (jobwire.Job, error) {
+	store, err := l.existing(ctx)
 	switch {
 	case err != nil:
 		return jobwire.Job{}, err
@@ -107,20 +107,20 @@ func (s *Service) onJob(ctx context.Context, r request, action jobAction) (jobwi
 }
 
 // retryFor checks the caller's rights again, since a token with that name may be a narrower one by now.
-func (s *Service) retryFor(who caller) jobAction {
+func (l *Layer) retryFor(who caller) jobAction {
 	return func(store jobstore.Store, ctx context.Context, id string) (jobwire.Job, error) {
 		job, err := store.Get(ctx, id)
 		if err != nil {
 			return job, err
 		}
-		if err := who.principal.Admit(&driver.Request{Tool: job.Tool, Pool: job.Pool}, s.cfg.Engine.Tools); err != nil {
+		if err := who.principal.Admit(&driver.Request{Tool: job.Tool, Pool: job.Pool}, l.cfg.Engine.Tools); err != nil {
 			return jobwire.Job{}, err
 		}
 		return store.Retry(ctx, id)
 	}
 }
 
-func (s *Service) list(ctx context.Context, r request) (jobwire.Page, error) {
+func (l *Layer) list(ctx context.Context, r request) (jobwire.Page, error) {
 	states := []jobwire.State{"", jobwire.Queued, jobwire.Running, jobwire.Done, jobwire.Failed, jobwire.Cancelled}
 	if !slices.Contains(states, r.State) {
 		return jobwire.Page{}, errdefs.New(errdefs.InvalidArguments, "a job is queued, running, done, failed or cancelled, not %q", names.Cut(string(r.State)))
@@ -129,7 +129,7 @@ func (s *Service) list(ctx context.Context, r request) (jobwire.Page, error) {
 	if !r.isOperator() {
 		filter.Owner = r.owner
 	}
-	store, err := s.existing(ctx)
+	store, err := l.existing(ctx)
 	if store == nil || filter.Owner != cmp.Or(r.Caller, filter.Owner) {
 		return jobwire.Page{Jobs: []jobwire.Job{}}, err
 	}
@@ -140,16 +140,16 @@ func (s *Service) list(ctx context.Context, r request) (jobwire.Page, error) {
 	return page, err
 }
 
-func (s *Service) operate(ctx context.Context, r request) (any, error) {
+func (l *Layer) operate(ctx context.Context, r request) (any, error) {
 	switch {
 	case !r.principal.Has(access.Operate) || !r.principal.HasPool(""):
 		return nil, errdefs.New(errdefs.PermissionDenied, "only an operator of all pools may do this with jobs")
 	case r.Op == jobwire.CancelAll && r.Caller == "":
 		return nil, errdefs.New(errdefs.InvalidArguments, "name the caller whose jobs are to be cancelled")
 	}
-	open := s.existing
+	open := l.existing
 	if r.Op == jobwire.Pause {
-		open = s.open
+		open = l.open
 	}
 	store, err := open(ctx)
 	switch {
@@ -169,8 +169,8 @@ func (s *Service) operate(ctx context.Context, r request) (any, error) {
 }
 
 // EndSession implements jobs.Stored.
-func (s *Service) EndSession(ctx context.Context, id driver.SessionID) {
-	store := s.store.Load()
+func (l *Layer) EndSession(ctx context.Context, id driver.SessionID) {
+	store := l.store.Load()
 	if store == nil {
 		return
 	}

@@ -17,18 +17,18 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-func (s *Service) submit(ctx context.Context, r request) (any, error) {
-	if err := s.refuseWithoutStore(); err != nil {
+func (l *Layer) submit(ctx context.Context, r request) (any, error) {
+	if err := l.refuseWithoutStore(); err != nil {
 		return nil, err
 	}
 	if r.Job == nil {
 		return nil, errdefs.New(errdefs.InvalidArguments, "the request has no job")
 	}
-	job, err := s.check(ctx, r)
+	job, err := l.check(ctx, r)
 	if err != nil {
 		return nil, errdefs.Locate(err, errdefs.Where{Tool: names.Cut(r.Job.Tool)})
 	}
-	store, err := s.open(ctx)
+	store, err := l.open(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -42,16 +42,16 @@ func (s *Service) submit(ctx context.Context, r request) (any, error) {
 }
 
 // check refuses what a call would be refused for at once, and what can't be stored.
-func (s *Service) check(ctx context.Context, r request) (n jobstore.New, err error) {
+func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error) {
 	id := r.id(cmp.Or(r.ID, rand.Text()))
 	if err := checkID(r.ID, id); err != nil {
 		return n, err
 	}
-	call, err := s.admit(r)
+	call, err := l.admit(r)
 	if err != nil {
 		return n, err
 	}
-	target, err := s.findTarget(ctx, r, call.request())
+	target, err := l.findTarget(ctx, r, call.request())
 	if err != nil {
 		return n, err
 	}
@@ -62,13 +62,13 @@ func (s *Service) check(ctx context.Context, r request) (n jobstore.New, err err
 	}
 	n.Plan.Args = nil
 	if call.Call.Session != "" && target.Pool != "" {
-		if err := s.bindSession(ctx, &n, &call, target.SessionTTL); err != nil {
+		if err := l.bindSession(ctx, &n, &call, target.SessionTTL); err != nil {
 			return n, err
 		}
 	}
 	n.Call = call.encode()
-	if s.cfg.Store.URL == "" {
-		err = s.cfg.CheckRoom(len(n.Call))
+	if l.cfg.Store.URL == "" {
+		err = l.cfg.CheckRoom(len(n.Call))
 	}
 	return n, err
 }
@@ -84,13 +84,13 @@ func checkID(given, whole string) error {
 }
 
 // admit returns the call as its caller may make it.
-func (s *Service) admit(r request) (storedCall, error) {
+func (l *Layer) admit(r request) (storedCall, error) {
 	call := storedCall{Call: *r.Job, Identity: r.identity, Tables: r.carrier.Tables, Declared: r.carrier.Declared}
 	if driver.IsReserved(call.Call.Tool) || toolhints.IsRelay(call.Call.Tool) {
 		return call, errdefs.New(errdefs.InvalidToolName, "%s is one of the host's own tools, and no job", names.Cut(call.Call.Tool))
 	}
 	admitted := call.request()
-	if err := r.principal.Admit(&admitted, s.cfg.Engine.Tools); err != nil {
+	if err := r.principal.Admit(&admitted, l.cfg.Engine.Tools); err != nil {
 		return call, err
 	}
 	call.Call.Pool, call.Call.Session, call.Call.Caller = admitted.Pool, r.session(r.Job.Session), cmp.Or(r.owner, r.Job.Caller)
@@ -112,8 +112,8 @@ func withTrace(own, carried map[string]string) map[string]string {
 	return all
 }
 
-func (s *Service) findTarget(ctx context.Context, r request, call driver.Request) (jobs.Target, error) {
-	target, err := s.lookups.Target(ctx, call)
+func (l *Layer) findTarget(ctx context.Context, r request, call driver.Request) (jobs.Target, error) {
+	target, err := l.lookups.Target(ctx, call)
 	if err != nil {
 		return target, r.principal.Redact(err)
 	}
@@ -127,9 +127,9 @@ func (s *Service) findTarget(ctx context.Context, r request, call driver.Request
 }
 
 // bindSession ties a job to its session as that is now, and notes how long the session lives.
-func (s *Service) bindSession(ctx context.Context, n *jobstore.New, call *storedCall, poolTTL time.Duration) error {
+func (l *Layer) bindSession(ctx context.Context, n *jobstore.New, call *storedCall, poolTTL time.Duration) error {
 	id := driver.SessionID(call.Call.Session)
-	record, err := s.lookups.Session(ctx, id)
+	record, err := l.lookups.Session(ctx, id)
 	switch {
 	case isGone(err) && !call.Call.MustExist:
 		n.SessionTTL, n.SessionLeft = poolTTL, poolTTL
@@ -141,7 +141,7 @@ func (s *Service) bindSession(ctx context.Context, n *jobstore.New, call *stored
 	if isForLater := n.Plan.At != 0 || n.Plan.After > 0 || n.Plan.Cron != ""; !isForLater || record.TTL == 0 {
 		return nil
 	}
-	if d, err := s.cfg.Engine.SessionDetails(ctx, id); err == nil && !d.ExpiresAt.IsZero() { // A session in a call has its whole TTL.
+	if d, err := l.cfg.Engine.SessionDetails(ctx, id); err == nil && !d.ExpiresAt.IsZero() { // A session in a call has its whole TTL.
 		n.SessionLeft = max(time.Until(d.ExpiresAt), 0)
 	}
 	return nil

@@ -41,8 +41,8 @@ type Config struct {
 	IDsLast time.Duration
 }
 
-// Service has the stored jobs of one host. It opens the store when that exists, or at the first submission.
-type Service struct {
+// Layer has the stored jobs of one host. It opens the store when that exists, or at the first submission.
+type Layer struct {
 	cfg     Config
 	lookups jobs.Lookups
 	shares  shares
@@ -57,33 +57,33 @@ type Service struct {
 	running sync.WaitGroup
 }
 
-// New makes the service, and gives it to the engine.
-func New(cfg Config) *Service {
-	s := &Service{cfg: cfg}
-	s.ctx, s.end = context.WithCancel(context.Background())
-	s.lookups = cfg.Engine.UseStoredJobs(s)
-	s.shares.read = s.lookups.Shares
-	return s
+// New makes the layer, and gives it to the engine.
+func New(cfg Config) *Layer {
+	l := &Layer{cfg: cfg}
+	l.ctx, l.end = context.WithCancel(context.Background())
+	l.lookups = cfg.Engine.UseStoredJobs(l)
+	l.shares.read = l.lookups.Shares
+	return l
 }
 
 // Start opens a store that exists, in the background.
-func (s *Service) Start() {
-	if s.exists() && s.refuseWithoutStore() == nil {
-		s.begin()
+func (l *Layer) Start() {
+	if l.exists() && l.refuseWithoutStore() == nil {
+		l.begin()
 	}
 }
 
 // Close stores the last outcomes, and closes the store. The engine has ended.
-func (s *Service) Close() {
-	s.mu.Lock()
-	s.end()
-	s.mu.Unlock()
-	s.running.Wait()
+func (l *Layer) Close() {
+	l.mu.Lock()
+	l.end()
+	l.mu.Unlock()
+	l.running.Wait()
 }
 
 // Census returns what the store knew a moment ago. It doesn't block.
-func (s *Service) Census() (summary jobwire.Summary, ended map[jobwire.State]uint64, isOpen bool) {
-	store := s.store.Load()
+func (l *Layer) Census() (summary jobwire.Summary, ended map[jobwire.State]uint64, isOpen bool) {
+	store := l.store.Load()
 	if store == nil {
 		return summary, nil, false
 	}
@@ -92,11 +92,11 @@ func (s *Service) Census() (summary jobwire.Summary, ended map[jobwire.State]uin
 }
 
 // Warnings says why stored jobs don't run. It doesn't block.
-func (s *Service) Warnings() (all []string) {
+func (l *Layer) Warnings() (all []string) {
 	var census jobstore.Census
-	if store := s.store.Load(); store != nil {
+	if store := l.store.Load(); store != nil {
 		census = (*store).Census()
-	} else if err := s.openErr.Load(); err != nil {
+	} else if err := l.openErr.Load(); err != nil {
 		census.Trouble = *err
 	}
 	if census.Trouble != nil {
@@ -109,11 +109,11 @@ func (s *Service) Warnings() (all []string) {
 }
 
 // Snapshot copies the store to a new file, if it's one of this host's data directory.
-func (s *Service) Snapshot(ctx context.Context, path string) (written bool, err error) {
-	if s.cfg.Store.URL != "" || !s.exists() || s.refuseWithoutStore() != nil {
+func (l *Layer) Snapshot(ctx context.Context, path string) (written bool, err error) {
+	if l.cfg.Store.URL != "" || !l.exists() || l.refuseWithoutStore() != nil {
 		return false, nil
 	}
-	store, err := s.open(ctx)
+	store, err := l.open(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -121,25 +121,25 @@ func (s *Service) Snapshot(ctx context.Context, path string) (written bool, err 
 }
 
 // exists reports whether the host may have jobs.
-func (s *Service) exists() bool {
-	if s.cfg.Store.URL != "" || s.store.Load() != nil {
+func (l *Layer) exists() bool {
+	if l.cfg.Store.URL != "" || l.store.Load() != nil {
 		return true
 	}
-	_, err := os.Stat(s.cfg.Store.Path)
+	_, err := os.Stat(l.cfg.Store.Path)
 	return err == nil
 }
 
 // refuseWithoutStore names what a host lacks for stored jobs.
-func (s *Service) refuseWithoutStore() error {
+func (l *Layer) refuseWithoutStore() error {
 	var e *errdefs.Error
 	switch {
-	case s.cfg.Store.Path == "":
+	case l.cfg.Store.Path == "":
 		e = errdefs.New(errdefs.InvalidConfig, "this host has no data directory, so it can't store a job")
 		e.Path, e.Hint = "data_dir", "set the knob data_dir"
-	case s.cfg.IsNode && s.cfg.Store.URL == "":
+	case l.cfg.IsNode && l.cfg.Store.URL == "":
 		e = errdefs.New(errdefs.InvalidConfig, "a cluster keeps its jobs in PostgreSQL, and this node has no database")
 		e.Path, e.Hint = "job_database", "set the knob job_database on all nodes"
-	case s.cfg.Driver == nil:
+	case l.cfg.Driver == nil:
 		e = errdefs.New(errdefs.InvalidConfig, "this program has no driver for stored jobs")
 		e.Hint = "set embed.Config.Jobs to sqlite.Driver() or postgres.Driver()"
 	default:
@@ -149,57 +149,57 @@ func (s *Service) refuseWithoutStore() error {
 }
 
 // open returns the store, and makes it if needed.
-func (s *Service) open(ctx context.Context) (jobstore.Store, error) {
-	if store := s.store.Load(); store != nil {
+func (l *Layer) open(ctx context.Context) (jobstore.Store, error) {
+	if store := l.store.Load(); store != nil {
 		return *store, nil
 	}
-	if err := s.refuseWithoutStore(); err != nil {
+	if err := l.refuseWithoutStore(); err != nil {
 		return nil, err
 	}
 	select {
-	case <-s.begin():
-	case <-s.ctx.Done():
+	case <-l.begin():
+	case <-l.ctx.Done():
 		return nil, errdefs.New(errdefs.Draining, "the host stops")
 	case <-ctx.Done():
 		return nil, errdefs.Ended(ctx, "while the store of jobs was opened")
 	}
-	if store := s.store.Load(); store != nil {
+	if store := l.store.Load(); store != nil {
 		return *store, nil
 	}
-	return nil, *s.openErr.Load()
+	return nil, *l.openErr.Load()
 }
 
 // existing is open for a caller that makes no job; nil: the host has no jobs.
-func (s *Service) existing(ctx context.Context) (jobstore.Store, error) {
-	if !s.exists() || s.refuseWithoutStore() != nil {
+func (l *Layer) existing(ctx context.Context) (jobstore.Store, error) {
+	if !l.exists() || l.refuseWithoutStore() != nil {
 		return nil, nil //nolint:nilnil // That's no failure.
 	}
-	return s.open(ctx)
+	return l.open(ctx)
 }
 
 // begin starts the goroutine of the store, once.
-func (s *Service) begin() <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.tried == nil && s.ctx.Err() == nil {
+func (l *Layer) begin() <-chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.tried == nil && l.ctx.Err() == nil {
 		tried := make(chan struct{})
-		s.tried = tried
-		s.running.Go(func() { s.run(s.ctx, sync.OnceFunc(func() { close(tried) })) })
+		l.tried = tried
+		l.running.Go(func() { l.run(l.ctx, sync.OnceFunc(func() { close(tried) })) })
 	}
-	return s.tried
+	return l.tried
 }
 
-func (s *Service) run(ctx context.Context, noteTry func()) {
+func (l *Layer) run(ctx context.Context, noteTry func()) {
 	for {
-		store, err := s.tryOpening(ctx)
+		store, err := l.tryOpening(ctx)
 		if err == nil {
-			s.store.Store(&store)
+			l.store.Store(&store)
 			noteTry()
 			store.Run(ctx)
 			return
 		}
-		if s.openErr.Swap(&err) == nil && ctx.Err() == nil {
-			s.cfg.Store.Log.Error("stored jobs wait, and none can be submitted", "error", err)
+		if l.openErr.Swap(&err) == nil && ctx.Err() == nil {
+			l.cfg.Store.Log.Error("stored jobs wait, and none can be submitted", "error", err)
 		}
 		noteTry()
 		if !sleep.For(ctx, openRetry) {
@@ -208,22 +208,22 @@ func (s *Service) run(ctx context.Context, noteTry func()) {
 	}
 }
 
-func (s *Service) tryOpening(ctx context.Context) (jobstore.Store, error) {
+func (l *Layer) tryOpening(ctx context.Context) (jobstore.Store, error) {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
-	cfg := s.cfg.Store
-	cfg.Limits, cfg.Run = s.limits, s.attempt
-	for cfg.Owner = s.cfg.Owner(); cfg.Owner == ""; cfg.Owner = s.cfg.Owner() {
+	cfg := l.cfg.Store
+	cfg.Limits, cfg.Run = l.limits, l.attempt
+	for cfg.Owner = l.cfg.Owner(); cfg.Owner == ""; cfg.Owner = l.cfg.Owner() {
 		if !sleep.For(ctx, 20*time.Millisecond) {
 			return nil, errdefs.New(errdefs.NoQuorum, "this node is in no cluster yet")
 		}
 	}
-	return s.cfg.Driver.Open(ctx, cfg)
+	return l.cfg.Driver.Open(ctx, cfg)
 }
 
-func (s *Service) limits() map[string]int {
-	if !s.cfg.MayStart() {
+func (l *Layer) limits() map[string]int {
+	if !l.cfg.MayStart() {
 		return nil
 	}
-	return s.shares.limits()
+	return l.shares.limits()
 }

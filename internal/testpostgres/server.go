@@ -1,0 +1,121 @@
+//go:build unix
+
+// Package testpostgres runs a real PostgreSQL for our own tests and benchmarks.
+package testpostgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+)
+
+// nobody is the user of a server that root starts, since PostgreSQL refuses to run as root.
+const nobody = 65534
+
+// ErrNotInstalled says that neither the PATH nor Debian's folders have PostgreSQL's programs.
+var ErrNotInstalled = errors.New("PostgreSQL isn't installed")
+
+// Server is a PostgreSQL with a folder of its own. It trusts each client that reaches its address.
+type Server struct {
+	bin, dir, host, port string
+}
+
+// Start is Open on loopback for a test, which it skips if PostgreSQL isn't installed.
+func Start(tb testing.TB) *Server {
+	tb.Helper()
+	s, err := Open(tb.Context(), "127.0.0.1")
+	if errors.Is(err, ErrNotInstalled) {
+		tb.Skip(err)
+	}
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		if err := s.Close(context.WithoutCancel(tb.Context())); err != nil {
+			tb.Error(err)
+		}
+	})
+	return s
+}
+
+// Open makes a database, and starts its server on a free port of a local address.
+func Open(ctx context.Context, host string) (*Server, error) {
+	s := &Server{host: host}
+	if err := s.prepare(ctx); err != nil {
+		return nil, errors.Join(err, os.RemoveAll(s.dir))
+	}
+	if err := s.Up(ctx); err != nil {
+		return nil, errors.Join(err, os.RemoveAll(s.dir))
+	}
+	return s, nil
+}
+
+func (s *Server) prepare(ctx context.Context) (err error) {
+	debian, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // The pattern is right.
+	onPath, _ := exec.LookPath("initdb")
+	initdb, err := filepath.EvalSymlinks(cmp.Or(append([]string{onPath}, append(debian, "initdb")...)...))
+	if err != nil {
+		return ErrNotInstalled
+	}
+	s.bin = filepath.Dir(initdb)
+	free, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(s.host, "0"))
+	if err != nil {
+		return err
+	}
+	_, s.port, _ = net.SplitHostPort(free.Addr().String())
+	_ = free.Close()
+	s.dir, err = os.MkdirTemp("/tmp", "sp-postgres-") // Another user may have no way into the test's own folder.
+	if err == nil && os.Geteuid() == 0 {
+		err = os.Chown(s.dir, nobody, nobody)
+	}
+	if err != nil {
+		return err
+	}
+	if err := s.run(ctx, "initdb", "--no-sync", "--auth=trust", "--username=snakepit", "--encoding=UTF8", "--locale=C"); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(s.dir, "pg_hba.conf"), []byte("host all all all trust\n"), 0o600)
+}
+
+// URL is a value for the knob job_database.
+func (s *Server) URL() string {
+	return "postgres://snakepit@" + net.JoinHostPort(s.host, s.port) + "/postgres?sslmode=disable"
+}
+
+// Up starts the server, and blocks until it takes connections.
+func (s *Server) Up(ctx context.Context) error {
+	options := "-c unix_socket_directories= -c listen_addresses=" + s.host + " -c port=" + s.port
+	return s.run(ctx, "pg_ctl", "start", "--wait", "--log", filepath.Join(s.dir, "log"), "--options", options)
+}
+
+// Crash ends the server without a checkpoint, so that Up has to recover.
+func (s *Server) Crash(ctx context.Context) error {
+	return s.run(ctx, "pg_ctl", "stop", "--wait", "--mode", "immediate")
+}
+
+// Close ends the server if it runs, and removes its folder.
+func (s *Server) Close(ctx context.Context) (err error) {
+	if _, statErr := os.Stat(filepath.Join(s.dir, "postmaster.pid")); statErr == nil {
+		err = s.Crash(ctx)
+	}
+	return errors.Join(err, os.RemoveAll(s.dir))
+}
+
+func (s *Server) run(ctx context.Context, program string, args ...string) error {
+	cmd := exec.CommandContext(ctx, filepath.Join(s.bin, program), args...) //nolint:gosec // It's one of PostgreSQL's.
+	cmd.Dir, cmd.Env = s.dir, []string{"PGDATA=" + s.dir, "PGCTLTIMEOUT=120"}
+	if os.Geteuid() == 0 {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+	}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", program, err, out)
+	}
+	return nil
+}
