@@ -40,7 +40,7 @@
 //
 // Their routes call the tool of internal/jobwire. An upgrade waits for such a request, or relays it whole (host/web/handover.go).
 // POST /v1/jobs gives 202 also if its id finds a job that has ended; the state tells. The address of a repeating job
-// gives 202 until the job is cancelled.
+// gives 202 until the job is cancelled, and Prefer: wait waits only for its first run.
 //
 // # Concurrency
 //

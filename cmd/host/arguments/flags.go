@@ -108,7 +108,7 @@ func unknownFlag(word string, s Schema, own []string) error {
 	for _, name := range s.Properties() {
 		candidates = append(candidates, "--"+strings.ReplaceAll(name, "_", "-"))
 	}
-	text := fmt.Sprintf("%s is neither a flag of call nor an argument of the tool", output.Clip(word))
+	text := fmt.Sprintf("%s is neither a flag of the command nor an argument of the tool", output.Clip(word))
 	if near := nearest.Name("--"+strings.TrimLeft(word, "-"), slices.Values(candidates)); near != "" {
 		text += ": did you mean " + near + "?"
 	}

@@ -56,7 +56,7 @@ func TestWrongFlagsAreExplained(t *testing.T) {
 	for _, c := range []struct{ line, schema, want string }{
 		{"--timeot 5", flagSchema, "did you mean --timeout?"},
 		{"--topk 5", flagSchema, "did you mean --top-k?"},
-		{"--nosuch 5", flagSchema, "neither a flag of call nor an argument of the tool"},
+		{"--nosuch 5", flagSchema, "neither a flag of the command nor an argument of the tool"},
 		{"--timeot 5", open, "timeot=VALUE"},
 		{"--timeot 5", "", "did you mean --timeout?"},
 		{"-name 5", flagSchema, "did you mean --name?"},
