@@ -1,9 +1,12 @@
 package embed
 
 import (
+	"context"
+
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/internal/storedjobs"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -21,7 +24,7 @@ func (h *Host) newStoredJobs() *storedjobs.Layer {
 			Log: h.logger.Named("jobs"),
 		},
 		Owner:    func() string { return h.registry.Overview().Cluster },
-		MayStart: h.mayStartJobs, CheckToken: h.checkJobToken, CheckRoom: h.checkRoomForJob,
+		MayStart: h.mayStartJobs, CheckToken: h.checkJobToken, CheckRoom: h.checkRoomForJob, Audit: h.auditJobs,
 	}
 	if k.CallIDs != "memory" {
 		cfg.IDsLast = k.ResultTTL
@@ -35,6 +38,14 @@ func (h *Host) mayStartJobs() bool {
 		return false
 	}
 	return h.node == nil || (!h.node.HasDrain() && h.registry.LeaseLeft() > 0 && !h.registry.Behind())
+}
+
+func (h *Host) auditJobs(ctx context.Context, action, caller string, err error) {
+	var target rpc.Target
+	if caller != "" {
+		target.Tokens = []string{caller}
+	}
+	h.audit(ctx, action, target, err)
 }
 
 func (h *Host) checkJobToken(name string) error {

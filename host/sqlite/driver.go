@@ -32,6 +32,9 @@ func Driver() jobstore.Driver { return driver{} }
 
 type driver struct{}
 
+// Check implements jobstore.Driver.
+func (driver) Check(job jobstore.New) error { return riverstore.Check(job) }
+
 // Open implements jobstore.Driver.
 func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, error) {
 	if cfg.URL != "" {

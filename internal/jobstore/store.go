@@ -17,6 +17,8 @@ type Driver interface {
 	// Open makes the store if needed. It fails with invalid_config for another kind of database, and for a store that another
 	// cluster uses; with version_mismatch for a later format, which it leaves alone.
 	Open(ctx context.Context, cfg Config) (Store, error)
+	// Check fails as Submit does for a job's plan and names. It needs no store.
+	Check(job New) error
 }
 
 // Config describes a store.

@@ -120,5 +120,7 @@ func decodeOutcome(encoded []byte) ([]byte, error) {
 	if err := proto.Unmarshal(encoded[1:], &stored); err != nil {
 		return nil, errdefs.Wrap(errdefs.Internal, err, "read the job's error")
 	}
-	return nil, errdefs.FromProto(&stored)
+	e := errdefs.FromProto(&stored)
+	e.NotBegun = e.Reason == errdefs.Cancelled && !e.MayHaveRun && !e.Ran // ToProto has left it out.
+	return nil, e
 }

@@ -35,6 +35,12 @@ func recordOf(n jobstore.New) (record, error) {
 	return record{ID: n.ID, Owner: n.Owner, Pool: n.Plan.Pool, Party: n.Party, Detail: d, Replace: n.Plan.Replace, IsDueNow: p.First == now, Call: n.Call}, err
 }
 
+// Check is jobstore.Driver.Check.
+func Check(n jobstore.New) error {
+	_, err := recordOf(n)
+	return err
+}
+
 // Submit implements jobstore.Jobs.
 func (s *store) Submit(ctx context.Context, n jobstore.New) (jobwire.Job, error) {
 	r, err := recordOf(n)

@@ -41,6 +41,9 @@ func (l LaunchOptions) Config() embed.Config {
 // eitherDatabase is the driver that the knob job_database asks for.
 type eitherDatabase struct{}
 
+// Check implements jobstore.Driver.
+func (eitherDatabase) Check(job jobstore.New) error { return sqlite.Driver().Check(job) }
+
 // Open implements jobstore.Driver.
 func (eitherDatabase) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, error) {
 	if cfg.URL == "" {

@@ -86,8 +86,15 @@ func (l *Layer) act(ctx context.Context, r request) (any, error) {
 		return l.onJob(ctx, r, l.retryFor(r.caller))
 	case jobwire.List:
 		return l.list(ctx, r)
-	case jobwire.CancelAll, jobwire.Pause, jobwire.Resume, jobwire.Summarize:
+	case jobwire.Summarize:
 		return l.operate(ctx, r)
+	case jobwire.CancelAll, jobwire.Pause, jobwire.Resume:
+		answer, err := l.operate(ctx, r)
+		actions := map[jobwire.Op]string{jobwire.CancelAll: "CancelJobs", jobwire.Pause: "PauseJobs", jobwire.Resume: "ResumeJobs"}
+		if r.principal.Has(access.Operate) {
+			l.cfg.Audit(ctx, actions[r.Op], names.Cut(r.Caller), err)
+		}
+		return answer, err
 	}
 	return nil, errdefs.New(errdefs.Unimplemented, "this host can't do %q with jobs", names.Cut(string(r.Op)))
 }

@@ -25,6 +25,9 @@ func (l *Layer) submit(ctx context.Context, r request) (any, error) {
 		return nil, errdefs.New(errdefs.InvalidArguments, "the request has no job")
 	}
 	job, err := l.check(ctx, r)
+	if err == nil && l.store.Load() == nil { // A job that is refused makes no store.
+		err = l.cfg.Driver.Check(job)
+	}
 	if err != nil {
 		return nil, errdefs.Locate(err, errdefs.Where{Tool: names.Cut(r.Job.Tool)})
 	}

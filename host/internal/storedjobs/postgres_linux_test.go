@@ -1,0 +1,85 @@
+package storedjobs_test
+
+import (
+	"bytes"
+	"database/sql"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/postgres"
+	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/testpostgres"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func TestJobOfATransactionExistsOnlyIfThatCommits(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	server := testpostgres.Start(t)
+	r := newRig(t, "job_database="+server.URL())
+	r.cfg.Jobs = postgres.Driver()
+	c := r.start().dial(r.Socket())
+	submit := func(tx any, id, item string) *snakepit.Job {
+		job, err := postgres.SubmitTx(t.Context(), tx, c, "add", args{"item": item}, snakepit.Plan{}, snakepit.CallID(id), snakepit.Session("s"))
+		r.must(err)
+		return job
+	}
+	conn, err := pgx.Connect(t.Context(), server.URL())
+	r.must(err)
+	defer conn.Close(t.Context())
+	db, err := sql.Open("pgx", server.URL())
+	r.must(err)
+	defer db.Close()
+
+	rolledBack, err := conn.Begin(t.Context())
+	r.must(err)
+	never := submit(rolledBack, "never", "?")
+	committed, err := db.BeginTx(t.Context(), nil)
+	r.must(err)
+	submit(committed, "taken", "!")
+	submit(committed, "b", "b")
+	last := submit(committed, "c", "c")
+	r.wantText(r.submit(c, "add", args{"item": "a"}, snakepit.Plan{}, snakepit.CallID("taken"), snakepit.Session("s")), "a")
+	r.wantError(last.Refresh(t.Context()), errdefs.CallNotFound, "")
+	r.must(rolledBack.Rollback(t.Context()))
+	r.must(committed.Commit())
+
+	r.wantText(last, "abc")
+	r.wantError(never.Refresh(t.Context()), errdefs.CallNotFound, "")
+	if ids := r.ids(c); !strings.HasPrefix(ids, "c b taken~") {
+		t.Errorf("the jobs are %s", ids)
+	}
+}
+
+func TestCallsGoOnWhileTheDatabaseIsAwayAndItsURLStaysSecret(t *testing.T) {
+	slow.System(t)
+	server := testpostgres.Start(t)
+	url := strings.Replace(server.URL(), "@", ":hunter2hunter2@", 1)
+	t.Setenv("SNAKEPIT_JOB_DATABASE", url)
+	t.Setenv("DATABASE_URL", "postgres://the-tools-own")
+	var log bytes.Buffer
+	r := newRig(t)
+	r.cfg.Jobs, r.cfg.Environ, r.cfg.Logger = postgres.Driver(), os.Environ(), hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Trace})
+	r.must(server.Crash(t.Context()))
+	r.start()
+	_, refusal := snakepit.Submit(t.Context(), r, "who", nil, snakepit.Plan{})
+	r.wantError(refusal, errdefs.HostUnreachable, "database")
+	warnings := r.Warnings()
+	var environment map[string]string
+	r.must(r.Call(t.Context(), "environment", nil, &environment, snakepit.Session("s"), snakepit.CallID("named")))
+	r.must(r.CloseSession(t.Context(), "s"))
+
+	r.must(server.Up(t.Context()))
+	r.until("the warning is gone", func() bool { return len(r.Warnings()) == 0 })
+	r.wantText(r.submit(r, "who", nil, snakepit.Plan{}), "")
+	r.must(r.Close())
+	if told := fmt.Sprint(refusal, warnings, environment, &log); strings.Contains(told, "hunter2") || len(warnings) != 1 || environment["DATABASE_URL"] == "" {
+		t.Error(told)
+	}
+}
