@@ -43,6 +43,7 @@ func TestGuidesWorkAsWritten(t *testing.T) {
 		"docs/upgrading.md":       (*place).useOurEnvironment,
 		"docs/deployment.md":      (*place).useOurEnvironment,
 		"docs/performance.md":     (*place).useOurEnvironment,
+		"docs/jobs.md":            (*place).useOurEnvironment,
 		"docs/errors.md":          (*place).useOurEnvironment,
 		"docs/guarantees.md":      (*place).useOurEnvironment,
 	} {
