@@ -12,6 +12,8 @@ FAULTS ?= 1000
 SEED ?= 0
 # How many faults `make chaos-memory` brings about, from SEED.
 MEMORY_FAULTS ?= 300
+# How many faults each test of `make chaos-jobs` brings about, from SEED. Each fault has 20 jobs around it.
+JOB_FAULTS ?= 100
 # How long `make soak` runs, and how many callers make quick calls in it.
 SOAK ?= 1h
 CALLERS ?= 16
@@ -185,7 +187,7 @@ test-releases: need-go $(VENV)/.lint tools-proto python-clients $(BIN)/rclone mo
 ## Beyond both
 
 .PHONY: chaos
-chaos: need-go build dev chaos-memory ## With new seeds: chaos-memory, property tests, 1,000 clusters, 50 restarts in a row, 20 deploys, 1,000 faulty cells, 50 formations, all failovers, FAULTS faults from SEED
+chaos: need-go build dev chaos-memory chaos-jobs ## With new seeds: chaos-memory, chaos-jobs, property tests, 1,000 clusters, 50 restarts in a row, 20 deploys, 1,000 faulty cells, 50 formations, all failovers, FAULTS faults from SEED
 	packages=$$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u); \
 	go test -shuffle=on $$packages
 	SNAKEPIT_TEST_RESTARTS=50 go test -v -count=1 -tags integration -timeout 15m -run '^TestAHostKilledInARow' ./integration
@@ -193,7 +195,7 @@ chaos: need-go build dev chaos-memory ## With new seeds: chaos-memory, property 
 	SNAKEPIT_TEST_ROUNDS=20 go test -v -count=1 -tags integration -timeout 30m -run '^TestDeploysUnderLoad$$' ./integration/deploys
 	SNAKEPIT_TEST_ROUNDS=1000 go test -v -count=1 -tags integration -timeout 60m -run '^Test(FaultyCells|InterpretersLeaveNothing)' ./integration/interpreter
 	SNAKEPIT_TEST_ROUNDS=50 go test -v -count=1 -tags integration -timeout 60m ./integration/formation
-	SNAKEPIT_TEST_ROUNDS=27 SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m -skip '^TestMemoryKeeps' ./integration/failover
+	SNAKEPIT_TEST_ROUNDS=27 SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m -skip '^Test(MemoryKeeps|JobsOn)' ./integration/failover
 	go test -v -count=1 -tags integration -timeout 0 ./integration/chaos -seed $(SEED) -faults $(FAULTS) -for 0
 
 .PHONY: chaos-memory
@@ -201,6 +203,12 @@ chaos-memory: need-go setup ## MEMORY_FAULTS faults from SEED on the memory of s
 	@mkdir -p out
 	SNAKEPIT_TEST_ROUNDS=$(MEMORY_FAULTS) SNAKEPIT_TEST_SEED=$(if $(filter 0,$(SEED)),$$((RANDOM + 1)),$(SEED)) \
 	  go test -v -count=1 -tags integration -timeout 0 -artifacts -outputdir $(abspath out) -run '^TestMemoryKeeps' ./integration/failover
+
+.PHONY: chaos-jobs
+chaos-jobs: need-go setup ## JOB_FAULTS faults from SEED on stored jobs: on SQLite, and as root on PostgreSQL
+	@mkdir -p out
+	SNAKEPIT_TEST_ROUNDS=$(JOB_FAULTS) SNAKEPIT_TEST_SEED=$(if $(filter 0,$(SEED)),$$((RANDOM + 1)),$(SEED)) \
+	  go test -v -count=1 -tags integration -timeout 0 -artifacts -outputdir $(abspath out) -run '^TestJobsOn' ./integration/failover
 
 .PHONY: soak
 soak: export SNAKEPIT_TEST_PROGRAM := $(abspath bin/snakepit)

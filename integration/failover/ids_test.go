@@ -74,7 +74,7 @@ func (s *site) endBy(sig unix.Signal, nodes ...*node) {
 	for _, n := range nodes {
 		host := n.holdHost()
 		host.Signal(sig)
-		if host.Ended(patience) == nil {
+		if host.Ended(patience)[0].IsZero() {
 			s.t.Errorf("%s doesn't end", n.name)
 		}
 		host.Close()

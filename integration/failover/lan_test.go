@@ -7,10 +7,14 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 // lan is a router and what hangs on it: each host, and the client, has a namespace, a
@@ -128,6 +132,29 @@ func (l *lan) readdress(name string, network int) {
 // command runs a program in a namespace, and nothing else is changed for it.
 func (l *lan) command(name string, argv ...string) *exec.Cmd {
 	return exec.Command("nsenter", append([]string{"--net=/run/netns/" + l.namespace(name), "--"}, argv...)...)
+}
+
+// inside runs a function in a namespace. Its sockets and child processes stay there.
+func (l *lan) inside(name string, f func() error) error {
+	var err error
+	var running sync.WaitGroup
+	running.Go(func() {
+		runtime.LockOSThread() // Without an unlock, the thread ends with this goroutine.
+		if err = l.enter(name); err == nil {
+			err = f()
+		}
+	})
+	running.Wait()
+	return err
+}
+
+func (l *lan) enter(name string) error {
+	namespace, err := os.Open("/run/netns/" + l.namespace(name))
+	if err != nil {
+		return err
+	}
+	defer namespace.Close()
+	return unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET)
 }
 
 // unplug cuts a name's cable; plugIn mends it.

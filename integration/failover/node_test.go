@@ -31,11 +31,11 @@ const patience = time.Minute
 // site is a cluster of three, and its client.
 type site struct {
 	t       testing.TB
-	dir     string // all that it writes
-	book    string // the workers' own record
-	adapter string // FILE:CLASS
-	config  string // a file with pools, in the place of adapter; empty: none
-	lan     *lan
+	dir     string  // all that it writes
+	book    string  // the workers' own record
+	adapter string  // FILE:CLASS
+	config  string  // a file with pools, in the place of adapter; empty: none
+	lan     *lan    // nil: the site has one host, and no cluster
 	detour  *detour // nil: nodes reach each other directly
 	client  string  // the folder of the client's certificate; empty: it isn't made yet
 	nodes   []*node
@@ -69,6 +69,28 @@ const orphansEnd = 30 * time.Second
 // newSite makes three nodes; none runs yet.
 func newSite(tb testing.TB) *site {
 	tb.Helper()
+	s := emptySite(tb)
+	s.lan = newLAN(tb, "n1", "n2", "n3", "client")
+	for _, name := range []string{"n1", "n2", "n3"} {
+		n := &node{site: s, name: name, data: filepath.Join(s.dir, name), addr: s.lan.address(name) + ":" + port}
+		n.tls = filepath.Join(n.data, "tls")
+		s.nodes = append(s.nodes, n)
+	}
+	tb.Cleanup(s.wantNobodyLeft)
+	return s
+}
+
+// newLoneSite makes one host that is in no cluster and no namespace, so it needs no root. It doesn't run yet.
+func newLoneSite(tb testing.TB) *site {
+	tb.Helper()
+	s := emptySite(tb)
+	s.nodes = []*node{{site: s, name: "n1", data: filepath.Join(s.dir, "n1")}}
+	tb.Cleanup(s.wantNobodyLeft)
+	return s
+}
+
+func emptySite(tb testing.TB) *site {
+	tb.Helper()
 	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // tb.TempDir is too long for the sockets below it
 	if err != nil {
 		tb.Fatal(err)
@@ -81,15 +103,7 @@ func newSite(tb testing.TB) *site {
 	if err := os.WriteFile(filepath.Join(dir, "ledger.py"), source, 0o600); err != nil {
 		tb.Fatal(err)
 	}
-	s := &site{t: tb, dir: dir, book: filepath.Join(dir, "book"), adapter: filepath.Join(dir, "ledger.py") + ":Ledger", machine: func(name string) string { return "machine-" + name }}
-	s.lan = newLAN(tb, "n1", "n2", "n3", "client")
-	for _, name := range []string{"n1", "n2", "n3"} {
-		n := &node{site: s, name: name, data: filepath.Join(dir, name), addr: s.lan.address(name) + ":" + port}
-		n.tls = filepath.Join(n.data, "tls")
-		s.nodes = append(s.nodes, n)
-	}
-	tb.Cleanup(s.wantNobodyLeft)
-	return s
+	return &site{t: tb, dir: dir, book: filepath.Join(dir, "book"), adapter: filepath.Join(dir, "ledger.py") + ":Ledger", machine: func(name string) string { return "machine-" + name }}
 }
 
 // start brings up all three: the first makes the cluster, the others join it by a token each.
@@ -154,9 +168,10 @@ func (n *node) begin(flags ...string) {
 	if n.site.config != "" {
 		pools = []string{"--config", n.site.config}
 	}
-	args := slices.Concat([]string{
-		"serve", "--data-dir", n.data, "--cluster-listen", n.site.lan.address(n.name) + ":" + port, "--tls-dir", n.tls,
-	}, pools, flags)
+	args := slices.Concat([]string{"serve", "--data-dir", n.data}, pools, flags)
+	if n.site.lan != nil {
+		args = append(args, "--cluster-listen", n.site.lan.address(n.name)+":"+port, "--tls-dir", n.tls)
+	}
 	for _, knob := range append([]string{
 		"node=" + n.name, "python=" + program.Python(n.site.t), "machine_id=" + n.site.machine(n.name), "log_level=info",
 		"env=LEDGER_BOOK=" + n.site.book, // the same for all: else a worker couldn't be adopted
@@ -166,7 +181,7 @@ func (n *node) begin(flags ...string) {
 	if n.advertise != "" {
 		args = append(args, "--cluster-advertise", n.advertise)
 	}
-	cmd := n.site.lan.command(n.name, append([]string{cmp.Or(n.program, binary)}, args...)...)
+	cmd := n.command(args...)
 	// LEDGER_NODE isn't a knob's: a host that adopts another one's worker has a value of its own.
 	cmd.Env = append(os.Environ(), "HOME="+n.site.dir, "XDG_RUNTIME_DIR="+n.site.dir, "NO_COLOR=1", "LEDGER_NODE="+filepath.Base(n.data))
 	cmd.WaitDelay = time.Second
@@ -198,6 +213,15 @@ func (n *node) begin(flags ...string) {
 		}
 		_, _ = io.Copy(io.Discard, r) // nothing comes
 	}()
+}
+
+// command runs the node's program, in its namespace if it has one.
+func (n *node) command(args ...string) *exec.Cmd {
+	path := cmp.Or(n.program, binary)
+	if n.site.lan == nil {
+		return exec.Command(path, args...)
+	}
+	return n.site.lan.command(n.name, append([]string{path}, args...)...)
 }
 
 // tellLog shows what a node said when its test has failed.
@@ -309,7 +333,7 @@ func (n *node) try(args ...string) (string, error) { return n.tryFor(patience, a
 func (n *node) tryFor(limit time.Duration, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	inner := n.site.lan.command(n.name, append([]string{cmp.Or(n.program, binary), "--data-dir", n.data}, args...)...)
+	inner := n.command(append([]string{"--data-dir", n.data}, args...)...)
 	cmd := exec.CommandContext(ctx, inner.Args[0], inner.Args[1:]...)
 	cmd.Env = append(os.Environ(), "HOME="+n.site.dir, "XDG_RUNTIME_DIR="+n.site.dir, "NO_COLOR=1")
 	var stdout, stderr bytes.Buffer

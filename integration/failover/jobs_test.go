@@ -1,0 +1,153 @@
+//go:build integration && linux
+
+package failover_test
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/testpostgres"
+)
+
+// database is the name of PostgreSQL's namespace.
+const database = "db"
+
+func TestJobsOnSQLiteOutliveFaults(t *testing.T) {
+	slow.Test(t)
+	faults := faultsOfLoneHost()
+	startLoneHost(t).strikeJobs(t, faults, len(faults))
+}
+
+func TestJobsOnSQLiteAllSucceedWhenOnlyTheHostIsKilled(t *testing.T) {
+	slow.Test(t)
+	startLoneHost(t).strikeJobs(t, []jobFault{loneHostKill()}, 4)
+}
+
+func TestJobsOnPostgreSQLOutliveFaults(t *testing.T) {
+	slow.System(t)
+	faults := faultsOfCluster()
+	startClusterWithDatabase(t).strikeJobs(t, faults, len(faults))
+}
+
+// jobSite is a site that serves errands.py. Its hosts are called by their sockets, which no cut reaches.
+type jobSite struct {
+	*site
+
+	postgres *testpostgres.Server // nil: the jobs are in SQLite
+}
+
+func startLoneHost(t *testing.T) jobSite {
+	t.Helper()
+	s := jobSite{site: newLoneSite(t)}
+	s.configure(t)
+	s.nodes[0].begin()
+	s.nodes[0].await()
+	return s
+}
+
+func startClusterWithDatabase(t *testing.T) jobSite {
+	t.Helper()
+	s := jobSite{site: newSite(t)}
+	s.lan.plug(database)
+	s.postgres = s.startDatabase(t)
+	s.configure(t, "job_database="+s.postgres.URL())
+	s.start()
+	return s
+}
+
+func (s jobSite) startDatabase(t *testing.T) (server *testpostgres.Server) {
+	t.Helper()
+	err := s.lan.inside(database, func() (err error) {
+		server, err = testpostgres.Open(t.Context(), s.lan.address(database))
+		return err
+	})
+	if errors.Is(err, testpostgres.ErrNotInstalled) {
+		t.Skip(err)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := server.Close(context.WithoutCancel(t.Context())); err != nil {
+			t.Error(err)
+		}
+	})
+	return server
+}
+
+func (s jobSite) configure(t *testing.T, knobs ...string) {
+	t.Helper()
+	for _, name := range []string{"errands.py", "errands.yaml"} {
+		copyFile(t, filepath.Join("testdata", name), filepath.Join(s.dir, name))
+	}
+	s.config = filepath.Join(s.dir, "errands.yaml")
+	for _, n := range s.nodes {
+		n.set = append([]string{"socket=" + n.data + ".sock"}, knobs...)
+	}
+	t.Cleanup(func() { keepLogs(t, s.site) })
+	t.Cleanup(func() { // After an upgrade, a node's command is no longer its host.
+		if t.Failed() {
+			s.powerOff(s.nodes...)
+		}
+	})
+}
+
+// strikeJobs submits jobsPerFault jobs around each fault, waits for the end of all, and judges them.
+func (s jobSite) strikeJobs(t *testing.T, faults []jobFault, usualCount int) {
+	t.Helper()
+	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)
+	count := program.Rounds(usualCount)
+	t.Logf("SNAKEPIT_TEST_SEED=%d SNAKEPIT_TEST_ROUNDS=%d", seed, count)
+	load := &errands{site: s.site, clients: s.clients()}
+	order := rand.New(rand.NewPCG(seed, 0))
+	var blows []blow
+	for i := range count {
+		if i%len(faults) == 0 {
+			order.Shuffle(len(faults), func(a, b int) { faults[a], faults[b] = faults[b], faults[a] })
+		}
+		dice := rand.New(rand.NewPCG(seed, uint64(i)+1))
+		blows = append(blows, s.strikeOnce(faults[i%len(faults)], load, dice))
+	}
+	history := load.finish()
+	history.blows = blows
+	for _, err := range history.check() {
+		t.Error(err)
+	}
+	t.Log(history.report())
+	s.endBy(unix.SIGTERM, s.nodes...)
+}
+
+// strikeOnce returns when the fault's jobs are accepted, and the site is whole again.
+func (s jobSite) strikeOnce(fault jobFault, load *errands, dice *rand.Rand) blow {
+	awaitAccepted := load.submitSome(dice)
+	r := jobRound{jobSite: s, load: load, victim: s.nodes[dice.IntN(len(s.nodes))], dice: dice, blow: &blow{fault: fault}}
+	if dice.IntN(2) == 0 {
+		r.blow.outage = between(dice, 200*time.Millisecond, 5*time.Second)
+	}
+	pause(s.t.Context(), between(dice, 200*time.Millisecond, time.Second))
+	r.blow.began = time.Now()
+	s.t.Logf("%s: %s (victim %s, outage %s)", clock(r.blow.began), fault.name, r.victim.name, r.blow.outage)
+	fault.strike(r)
+	if s.lan != nil {
+		s.awaitVoters()
+	}
+	awaitAccepted()
+	r.blow.ended = time.Now()
+	return *r.blow
+}
+
+func between(dice *rand.Rand, least, most time.Duration) time.Duration {
+	return (least + time.Duration(dice.Int64N(int64(most-least)))).Round(time.Millisecond)
+}
+
+func clock(t time.Time) string { return t.Format("15:04:05.000") }

@@ -1,0 +1,5 @@
+pools:
+  - name: errands
+    adapter: errands.py
+    pool_size: 2
+    slots: 4
