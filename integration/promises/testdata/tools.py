@@ -55,6 +55,11 @@ def version() -> str:
 
 
 @tool
+def now() -> int:
+    return time.time_ns()
+
+
+@tool
 def size(data: bytes) -> int:
     return len(data)
 
