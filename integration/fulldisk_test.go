@@ -3,7 +3,7 @@
 package integration_test
 
 import (
-	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,9 +22,7 @@ func TestHostGoesOnWhileItsDataDiskIsFull(t *testing.T) {
 	data, filler := filepath.Join(disk, "data"), filepath.Join(disk, "filler")
 	s := p.serve(t, p.adapter(t, "node.py"), "--workers", "1", "--data-dir", data)
 	p.must(t, "call", "--data-dir", data, "note", "word=first", "--session", "kept")
-	if err := os.WriteFile(filler, bytes.Repeat([]byte{1}, 32<<20), 0o600); err == nil {
-		t.Fatal("the disk isn't full")
-	}
+	fill(t, filler)
 	least, _ := time.ParseDuration(os.Getenv("SNAKEPIT_TEST_DURATION"))
 	rounds, began := 0, time.Now()
 	for ; rounds < 10 || time.Since(began) < least; rounds++ {
@@ -41,6 +39,79 @@ func TestHostGoesOnWhileItsDataDiskIsFull(t *testing.T) {
 	p.must(t, "call", "--data-dir", data, "note", "word=second", "--session", "new")
 	if code := s.stop(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit %d\n%s", code, s.stderr)
+	}
+}
+
+func TestFullDiskRefusesNewJobsAndKeepsTheStoredOnes(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	disk := p.smallDisk(t, "disk", 128)
+	data, filler, gate := filepath.Join(disk, "data"), filepath.Join(disk, "filler"), filepath.Join(p.dir, "gate")
+	p.write(t, "gated.py", gatedTool)
+	submit := func(id string) []string {
+		return []string{"submit", "--data-dir", data, "run", "gate=" + gate, "job=" + id, "--id", id}
+	}
+	runs := func() string {
+		text, _ := os.ReadFile(gate + ".runs") // A missing file has no runs.
+		return string(text)
+	}
+	s := p.serve(t, filepath.Join(p.dir, "gated.py"), "--workers", "1", "--data-dir", data)
+	for _, id := range []string{"a", "b", "c"} {
+		p.must(t, submit(id)...)
+	}
+	eventually(t, "the first job runs", func() bool { return runs() == "a" })
+	fill(t, filler)
+
+	p.wantFailure(t, "disk_full", submit("refused")...)
+	p.wantFailure(t, "call_not_found", "jobs", "show", "--data-dir", data, "refused")
+	p.write(t, "gate", "")
+	eventually(t, "the status says that jobs wait", func() bool {
+		return strings.Contains(p.must(t, "status", "--data-dir", data), "stored jobs wait")
+	})
+
+	if err := os.Remove(filler); err != nil {
+		t.Fatal(err)
+	}
+	p.must(t, submit("d")...)
+	for _, id := range []string{"a", "b", "c", "d"} {
+		if result := p.must(t, "result", "--data-dir", data, id); !strings.Contains(result, "ran "+id) {
+			t.Errorf("the job %s gives %s", id, result)
+		}
+	}
+	if runs() != "abcd" {
+		t.Errorf("the runs were %q, want one of each accepted job", runs())
+	}
+	if code := s.stop(t, syscall.SIGTERM); code != 0 {
+		t.Errorf("exit %d\n%s", code, s.stderr)
+	}
+}
+
+const gatedTool = `
+import os, time
+from snakepit import tool
+
+@tool
+def run(gate: str, job: str) -> str:
+    with open(gate + ".runs", "a") as runs:
+        runs.write(job)
+    while not os.path.exists(gate):
+        time.sleep(0.005)
+    return "ran " + job
+`
+
+// fill writes a file until its disk is full.
+func fill(t *testing.T, path string) {
+	t.Helper()
+	file, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	for piece := make([]byte, 1<<20); err == nil; {
+		_, err = file.Write(piece)
+	}
+	if !errors.Is(err, syscall.ENOSPC) {
+		t.Fatal(err)
 	}
 }
 
