@@ -142,9 +142,7 @@ func (r jobRound) crashDatabase() {
 		r.t.Fatal(err)
 	}
 	r.stayAway()
-	if err := r.lan.inside(database, func() error { return r.postgres.Up(r.t.Context()) }); err != nil {
-		r.t.Fatal(err)
-	}
+	r.restartDatabase()
 }
 
 // drainNode switches the machine off as soon as the drain allows that.

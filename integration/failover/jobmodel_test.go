@@ -68,14 +68,14 @@ type jobHistory struct {
 // check returns each broken promise.
 func (h jobHistory) check() (broken []error) {
 	for _, e := range h.errands {
-		if err := errors.Join(e.checkStarts(), h.checkEnd(e), h.checkOrder(e)); err != nil {
+		if err := errors.Join(h.checkStarts(e), h.checkEnd(e), h.checkOrder(e)); err != nil {
 			broken = append(broken, fmt.Errorf("%s: %w", e, err))
 		}
 	}
 	return broken
 }
 
-func (e *errand) checkStarts() error {
+func (h jobHistory) checkStarts(e *errand) error {
 	switch {
 	case len(e.starts) == 0:
 		return nil
@@ -83,6 +83,8 @@ func (e *errand) checkStarts() error {
 		return errors.New("it has started early")
 	case len(e.starts) > 1 && !e.isIdempotent:
 		return errors.New("it has run twice")
+	case len(e.starts) > 1 && h.faultBetween(e.starts[0], e.starts[1]) == "":
+		return errors.New("it has run again, and has met no fault that may fail a job")
 	}
 	return nil
 }
@@ -103,7 +105,7 @@ func (h jobHistory) checkEnd(e *errand) error {
 }
 
 func (h jobHistory) checkFailure(e *errand) error {
-	mayHaveRun := errdefs.MayHaveRun(e.err)
+	mayHaveRun := e.err != nil && (errdefs.MayHaveRun(e.err) || errdefs.Of(e.err).Ran)
 	switch {
 	case e.err == nil || e.stored.State != snakepit.JobFailed:
 		return fmt.Errorf("it's neither done nor failed: %w", e.err)
@@ -127,8 +129,12 @@ func (h jobHistory) causeOf(e *errand) string {
 	if len(e.starts) > 0 {
 		from = e.starts[len(e.starts)-1]
 	}
+	return h.faultBetween(from, e.stored.Ended)
+}
+
+func (h jobHistory) faultBetween(from, to time.Time) string {
 	for _, b := range slices.Backward(h.blows) {
-		if b.fault.mayFailJobs && b.began.Before(e.stored.Ended) && b.ended.After(from) {
+		if b.fault.mayFailJobs && b.began.Before(to) && b.ended.After(from) {
 			return b.fault.name
 		}
 	}

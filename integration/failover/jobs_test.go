@@ -85,6 +85,13 @@ func (s jobSite) startDatabase(t *testing.T) (server *testpostgres.Server) {
 	return server
 }
 
+func (s jobSite) restartDatabase() {
+	s.t.Helper()
+	if err := s.lan.inside(database, func() error { return s.postgres.Up(s.t.Context()) }); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
 func (s jobSite) configure(t *testing.T, knobs ...string) {
 	t.Helper()
 	for _, name := range []string{"errands.py", "errands.yaml"} {

@@ -4,8 +4,7 @@ import json
 import os
 import time
 
-import snakepit
-from snakepit import Context, tool
+from snakepit import Context, errors, tool
 
 BOOK = os.open(os.environ["LEDGER_BOOK"], os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
 
@@ -22,10 +21,9 @@ def _submit(ctx: Context, job: str, after: float) -> None:
     while True:
         try:
             ctx.submit("errand", {"job": job}, id=job, after=after)
-        except snakepit.Error as error:
+        except errors.UnavailableError:
             if ctx.cancelled:
                 raise
-            print(f"submit {job}: {error!r}", flush=True)
             time.sleep(0.1)
         else:
             _note("accepted", job)
