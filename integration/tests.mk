@@ -19,7 +19,7 @@ SOAK ?= 1h
 CALLERS ?= 16
 # The memory of all sessions in `make bench-bucket`.
 MIB ?= 2048
-# The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are durable, ids, packs, ray and models.
+# The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are backlog, durable, ids, jobs, packs, ray and models.
 PARTS ?= calls mixed workers memory interpreter $(if $(filter 0,$(shell id -u)),failover)
 
 # By default each program with the race detector sleeps for a second at its end.
@@ -260,6 +260,21 @@ measure-ids: dev
 	$(call measure,WriteOfState,500,failover)
 	$(call measure,CallsWithIDs,8,failover)
 	$(call measure,MillionIDs,1,failover)
+
+$(BIN)/redis/bin/redis-server:
+	@.ci/step "installing Redis" $(CONDA_CREATE) $(BIN)/redis redis-server=8
+
+$(BIN)/celery/.ready: integration/jobbench/testdata/requirements.txt
+	@.ci/step "making the environment for Celery" .ci/python venv $(@D)
+	@.ci/step "installing Celery" .ci/python install $(@D) -r $<
+	@touch $@
+
+.PHONY: measure-jobs measure-backlog
+measure-jobs: dev $(BIN)/redis/bin/redis-server $(BIN)/celery/.ready
+	$(call measure,Jobs,1,jobbench)
+
+measure-backlog: dev
+	$(call measure,Backlog,1,jobbench)
 
 measure-packs: movable-python
 	$(call measure,Pack,1,packs)

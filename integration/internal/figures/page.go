@@ -50,11 +50,7 @@ func (p part) rewrite(page string, measured measurements, machine string) (strin
 	if !found {
 		return "", fmt.Errorf("the page has no place for the part %s", p.name)
 	}
-	tables := ""
-	if p.name == "calls" {
-		tables = callTables(measured)
-	}
-	tables += header("figure", "value")
+	tables := valueTables(p.name, measured) + header("figure", "value")
 	for _, f := range p.figures {
 		value, isMeasured := measured[f.name]
 		switch {
@@ -74,6 +70,19 @@ func (p part) rewrite(page string, measured measurements, machine string) (strin
 
 func (f figure) unit() string {
 	return strings.TrimLeft(f.usual[strings.LastIndex(f.usual, " ")+1:], "0123456789.,")
+}
+
+// valueTables has the values behind a part's ratios.
+func valueTables(part string, measured measurements) string {
+	switch part {
+	case "calls":
+		return callTables(measured)
+	case "jobs":
+		return jobTables(measured)
+	case "backlog":
+		return backlogTable(measured)
+	}
+	return ""
 }
 
 // callTables has the times and rates behind the ratios. The names are those of integration/bench/workloads.go.

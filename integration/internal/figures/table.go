@@ -39,6 +39,8 @@ func parts() []part {
 			{"ids-memory-MiB", "49 to 62 MiB", 68, "a node's memory during a million ids with `result_ttl: 10s`"},
 			{"ids-disk-MiB", "40 MiB", 48, "its registry on disk meanwhile"},
 		}},
+		{"jobs", "Celery and Redis", jobFigures()},
+		{"backlog", "", backlogFigures()},
 		{"packs", "a Python that can be moved", []figure{
 			{"pack-MiB", "54 MiB", 60, "the pack's size"},
 			{"unpack/tar", "1.13", 1.5, "what a first start adds to a start without a pack, to `tar --zstd -x`"},
