@@ -51,7 +51,14 @@ func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, er
 		}
 		return nil, errdefs.Wrap(reason, err, "make the store of jobs")
 	}
-	writer, reader := open(cfg.Path, writerOptions, 1), open(cfg.Path, readerOptions, readers)
+	writer, err := open(cfg.Path, writerOptions, 1)
+	if err != nil {
+		return nil, err
+	}
+	reader, err := open(cfg.Path, readerOptions, readers)
+	if err != nil {
+		return nil, errors.Join(err, writer.Close())
+	}
 	return riverstore.Open(ctx, riverstore.Database{Writer: writer, Reader: reader, River: riversqlite.New(writer), IsFull: isFull}, cfg)
 }
 
@@ -70,12 +77,16 @@ func makeFile(path string) error {
 	return errors.Join(files.SyncDirIfAble(dir), files.SyncDirIfAble(filepath.Dir(dir)))
 }
 
-func open(path, options string, connections int) *sql.DB {
+func open(path, options string, connections int) (*sql.DB, error) {
 	name := url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(path), "/"), RawQuery: options}
-	db, _ := sql.Open("sqlite", name.String()) // It fails only for an unknown driver.
+	connector, err := sqlite.NewConnector(name.String())
+	if err != nil {
+		return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "open the store of jobs")
+	}
+	db := sql.OpenDB(keepingConnector{connector})
 	db.SetMaxOpenConns(connections)
 	db.SetMaxIdleConns(connections)
-	return db
+	return db, nil
 }
 
 func isFull(err error) bool {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/riverqueue/river/riverdriver"
 
@@ -57,6 +58,7 @@ func (d Database) explain(err error) error {
 	}
 	e := errdefs.New(errdefs.HostUnreachable, "the jobs' database can't be used: %s", err.Error())
 	e.Hint = "try again; calls go on meanwhile, and the stored jobs are kept"
+	e.RetryAfter = time.Second // It also tells clients that the host itself has answered.
 	return e
 }
 
@@ -87,7 +89,10 @@ func (s statements) one(ctx context.Context, targets []any, query string, args .
 
 // execRows runs a statement with a list of rows in place of its %s. It does nothing without rows.
 func (s statements) execRows(ctx context.Context, query string, rows [][]any) error {
-	const rowsAtOnce = 64 // PostgreSQL keeps a prepared statement for each number of rows.
+	rowsAtOnce := 8 // A connection keeps a prepared statement for each number of rows.
+	if s.isShared { // Each statement takes a round trip.
+		rowsAtOnce = 64
+	}
 	for some := range slices.Chunk(rows, rowsAtOnce) {
 		list := strings.Repeat(","+placeholders(len(some[0])), len(some))[1:]
 		if err := s.exec(ctx, strings.Replace(query, "%s", list, 1), slices.Concat(some...)...); err != nil {
