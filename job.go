@@ -1,7 +1,9 @@
 package snakepit
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"iter"
 	"slices"
 	"time"
@@ -88,8 +90,13 @@ func Submit(ctx context.Context, c Caller, tool string, in any, plan Plan, opts 
 		return nil, err
 	}
 	carrying := func(own *CallOptions) { own.Timeout, own.Declared = o.Timeout, o.Declared }
-	job := &Job{caller: c}
-	if err := job.ask(ctx, jobwire.Request{Op: jobwire.Submit, ID: o.CallID, Job: s}, carrying); err != nil {
+	job, request := &Job{caller: c}, jobwire.Request{Op: jobwire.Submit, ID: cmp.Or(o.CallID, rand.Text()), Job: s}
+	err = job.ask(ctx, request, carrying)
+	isLost := errdefs.ReasonOf(err) == errdefs.HostUnreachable && errdefs.MayHaveRun(err)
+	if isLost && job.ask(ctx, request, carrying) == nil { // A client has waited for the next host.
+		err = nil
+	}
+	if err != nil {
 		return nil, err
 	}
 	return job, nil
@@ -176,7 +183,7 @@ func submissionOf(tool string, in any, plan Plan, o CallOptions) (*jobwire.Submi
 		Tool: tool, Args: args, Pool: o.Pool, Session: o.Session, MustExist: o.MustExist, Idempotent: o.Idempotent, Metadata: o.Metadata,
 		Caller: o.Caller, Priority: o.Priority, Affinity: o.Affinity, Concurrent: o.Concurrent,
 		At: jobwire.Micros(plan.At), After: plan.After.Microseconds(), Every: plan.Every.Microseconds(), Cron: plan.Cron, Zone: plan.Zone,
-		Attempts: plan.Attempts, Timeout: plan.Timeout.Microseconds(), Replace: plan.Replace,
+		Attempts: plan.Attempts, Timeout: plan.Timeout.Microseconds(), Replace: plan.Replace, Nonce: rand.Text(),
 	}, nil
 }
 

@@ -79,6 +79,8 @@ type Submission struct {
 	Attempts int    `json:"attempts,omitempty"`
 	Timeout  int64  `json:"timeout_us,omitempty"`
 	Replace  bool   `json:"replace,omitempty"`
+	// Nonce is random, and stays when the submission is sent again. A job isn't replaced by the submission that has made it.
+	Nonce string `json:"nonce,omitempty"`
 }
 
 // State says how far a job has come. The words are those of the jobs that Prefer: respond-async starts.

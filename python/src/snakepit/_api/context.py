@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import contextvars
 import functools
 import time
@@ -12,6 +13,7 @@ from snakepit import errors
 from snakepit._api import jobs, mcpclient
 from snakepit._api.caller import Caller, caller_of
 from snakepit._api.pickling import pickled_in
+from snakepit._lane.hostlost import HostLostError
 from snakepit._sessions.session import Session
 from snakepit._sessions.state import HostTools
 from snakepit._telemetry import log, tracing
@@ -357,11 +359,15 @@ class Context:
     def _ask_jobs(self, request: dict[str, Any]) -> str:
         request = jobs.from_tool(request, self._session_id, self._identity)
         with jobs.explaining_old_host():
+            with contextlib.suppress(HostLostError):  # the next host can be asked again
+                return str(self._port.ask(jobs.TOOL, request)["id"])
             return str(self._port.ask(jobs.TOOL, request)["id"])
 
     async def _ask_jobs_async(self, request: dict[str, Any]) -> str:
         request = jobs.from_tool(request, self._session_id, self._identity)
         with jobs.explaining_old_host():
+            with contextlib.suppress(HostLostError):
+                return str((await self._port.ask_async(jobs.TOOL, request))["id"])
             return str((await self._port.ask_async(jobs.TOOL, request))["id"])
 
     def run(self, *args: Any, **options: Any) -> subprocess.CompletedProcess[Any]:

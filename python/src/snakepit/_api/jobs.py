@@ -80,6 +80,7 @@ class Submission(msgspec.Struct, omit_defaults=True):
     attempts: int = 0
     timeout_us: int = 0
     replace: bool = False
+    nonce: str = ""
 
 
 def submit_request(
@@ -87,7 +88,7 @@ def submit_request(
 ) -> dict[str, Any]:
     """Checks a job, and gives the request that submits it.
 
-    The request always has an id, so that it can be sent again without making a second job.
+    The request has an id and a nonce, so that it can be sent again without making a second job.
     """
     for name in options.keys() - JobOptions.__optional_keys__:
         msg = f"submit has no option {name!r}; pass the tool's arguments as one dict"
@@ -97,6 +98,7 @@ def submit_request(
     _check_values(given)
     _convert_values(given)
     given.update(tool=tool, args=_encoded({} if arguments is None else arguments))
+    given["nonce"] = os.urandom(12).hex()
     try:
         job = msgspec.convert(given, Submission)
     except msgspec.ValidationError as e:

@@ -32,8 +32,7 @@ async def submit(
     merged = {name: value for name, value in settings.options.items() if name in _INHERITED}
     merged |= {"id": settings.options.get("call_id"), **options}
     request = jobs.submit_request(tool, arguments, cast("jobs.JobOptions", merged))
-    # A repeat finds the job, but with replace it would run a job again that has just run.
-    return await _ask(settings, request, may_repeat=not options.get("replace"))
+    return await _ask(settings, request)
 
 
 async def find(settings: Settings, job_id: str) -> dict[str, Any]:
