@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
@@ -237,6 +238,14 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 		turn.Pass()
 		return nil, err
 	}
+	if h.stored != nil && jobs.IsRunID(c.id) {
+		return c.placeJob(ctx, turn, t)
+	}
+	return c.placeInTurn(ctx, turn, t)
+}
+
+// placeInTurn is place on a worker whose sandbox isn't outdated. It passes the turn on after an error.
+func (c *Call) placeInTurn(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (_ *attempt, err error) {
 	for sandboxes := 1; ; sandboxes++ {
 		if turn, err = sessions.LeaveOldHome(ctx, turn, t); err != nil {
 			return nil, err

@@ -6,6 +6,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -26,6 +28,23 @@ func (h *Host) jobShares() map[string]int {
 	return shares
 }
 
+// placeJob is placeInTurn within the jobs' share. A job gets here with its id claimed, and with its session's turn, so neither
+// wait takes a slot.
+func (c *Call) placeJob(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (*attempt, error) {
+	free, err := c.host.stored.TakeSlot(ctx, c.target.pool.Name(), c.id, c.req.Session != "")
+	if err != nil {
+		turn.Pass()
+		return nil, err
+	}
+	a, err := c.placeInTurn(ctx, turn, t)
+	if err != nil {
+		free()
+		return nil, err
+	}
+	a.onRelease = free
+	return a, nil
+}
+
 // askStoredJobs answers a call of jobwire.Tool. That needs no worker, so it's also answered while the host drains. No upgrade
 // carries it to the next process, because only ctx has its caller's rights.
 func (h *Host) askStoredJobs(ctx context.Context, req driver.Request) (*Call, error) {
@@ -36,7 +55,7 @@ func (h *Host) askStoredJobs(ctx context.Context, req driver.Request) (*Call, er
 	defer c.cancel()
 	answer, err := h.stored.Serve(ctx, req.Joined())
 	if err != nil {
-		return nil, err
+		return nil, errdefs.Locate(err, errdefs.Where{Node: h.cfg.Node})
 	}
 	c.target.tool = &driver.Tool{Name: req.Tool}
 	c.ended.Store(true) // It counts as no call.

@@ -11,12 +11,13 @@ import (
 )
 
 // beginShared takes the writers' lock, and gives the server's time, by which all nodes order their jobs. A node that is cut
-// off loses the lock after 5 s. The tables change their sizes faster than the planner learns of it.
-const beginShared = `SELECT pg_advisory_xact_lock(` + writerLock + `)::text,
+// off loses the lock after 5 s. The tables change their sizes faster than the planner learns of it, and the cost that it
+// gives to a scan then would have each statement compiled.
+const beginShared = `SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint FROM (SELECT
 	set_config('idle_in_transaction_session_timeout', '5s', true), set_config('statement_timeout', '60s', true),
-	set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
+	set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('jit', 'off', true),
 	CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END,
-	(extract(epoch FROM clock_timestamp()) * 1000000)::bigint`
+	pg_advisory_xact_lock(` + writerLock + `) OFFSET 0) locked`
 
 // change is one transaction. Its steps change jobs in memory, and flush writes each kind of row in one statement.
 type change struct {
@@ -69,8 +70,7 @@ func (s *store) newChange(ctx context.Context, tx *sql.Tx) (*change, error) {
 		known: map[int64]job{}, seqOf: map[string]int64{}, usage: map[string]usage{}, unwritten: newUnwritten(),
 	}
 	if c.isShared {
-		var ignored any
-		if err := c.one(ctx, []any{&ignored, &ignored, &ignored, &ignored, &ignored, &ignored, &c.now}, beginShared); err != nil {
+		if err := c.one(ctx, []any{&c.now}, beginShared); err != nil {
 			return nil, err
 		}
 	}
@@ -134,6 +134,9 @@ func (c *change) put(j job) {
 	}
 	c.remember(j)
 	c.count(j.owner, j.usage().minus(former.usage()))
+	if !j.isUnfinished() {
+		c.leaveQueue(former)
+	}
 	switch {
 	case j.line != "" && j.state != former.state && j.state != jobwire.Running:
 		c.unwritten.lines[j.line] = true
@@ -145,6 +148,7 @@ func (c *change) put(j job) {
 func (c *change) remove(j job) {
 	c.forget(j.seq)
 	c.count(j.owner, usage{}.minus(j.usage()))
+	c.leaveQueue(j)
 	delete(c.unwritten.calls, j.seq)
 	delete(c.unwritten.outcomes, j.seq)
 	if j.run != 0 {

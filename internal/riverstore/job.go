@@ -41,6 +41,7 @@ type detail struct {
 	Session  string `json:"session,omitempty"`
 	Digest   uint64 `json:"digest"`
 	Created  int64  `json:"created"`
+	Sender   string `json:"sender,omitempty"` // is jobwire.Submission.Nonce
 	Nonce    string `json:"nonce"`
 	Serial   int64  `json:"serial,omitempty"`    // how many outcomes it has had
 	FormerID string `json:"former_id,omitempty"` // of a job that was replaced while it ran
@@ -61,19 +62,23 @@ const jobColumns = "seq, id, owner, pool, party, line, state, at, ready, run, de
 // jobs returns the rows that a condition selects.
 func (s statements) jobs(ctx context.Context, condition string, args ...any) (all []job, err error) {
 	scan := func(rows *sql.Rows) error {
-		var j job
-		var id sql.NullString
-		var encoded []byte
-		if err := rows.Scan(&j.seq, &id, &j.owner, &j.pool, &j.party, &j.line, &j.state, &j.at, &j.ready, &j.run, &encoded); err != nil {
-			return err
-		}
-		j.id = id.String
-		err := json.Unmarshal(encoded, &j.detail)
-		all = append(all, j)
-		return err
+		all = append(all, job{})
+		return all[len(all)-1].scan(rows)
 	}
 	err = s.each(ctx, scan, "SELECT "+jobColumns+" FROM snakepit.job WHERE "+condition, args...)
 	return all, err
+}
+
+// scan reads jobColumns, and then further columns.
+func (j *job) scan(rows *sql.Rows, further ...any) error {
+	var id sql.NullString
+	var encoded []byte
+	targets := []any{&j.seq, &id, &j.owner, &j.pool, &j.party, &j.line, &j.state, &j.at, &j.ready, &j.run, &encoded}
+	if err := rows.Scan(append(targets, further...)...); err != nil {
+		return err
+	}
+	j.id = id.String
+	return json.Unmarshal(encoded, &j.detail)
 }
 
 // jobsBy returns the rows that have one of some values in a column.

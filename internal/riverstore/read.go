@@ -2,6 +2,7 @@ package riverstore
 
 import (
 	"context"
+	"database/sql"
 	"sync"
 	"time"
 
@@ -90,16 +91,20 @@ func (s *store) Await(ctx context.Context, id string, onProgress func(jobwire.Pr
 	}
 }
 
-// readOutcome returns no outcome for a job that has none, or that has changed between the two reads.
+// readOutcome returns no outcome for a job that has none.
 func (s *store) readOutcome(ctx context.Context, id string) (j job, outcome []byte, err error) {
 	j, err = s.find(ctx, id)
 	if err != nil || j.OutcomeSize == 0 {
 		return j, nil, err
 	}
 	err = s.read(ctx, func(ctx context.Context, db statements) error {
-		const query = "SELECT bytes FROM snakepit.outcome o JOIN snakepit.job j ON j.seq = o.seq WHERE id = ? AND state = ? AND at = ?"
-		return db.one(ctx, []any{&outcome}, query, id, string(j.state), j.at)
+		scan := func(rows *sql.Rows) error { return j.scan(rows, &outcome) }
+		j = job{}
+		return db.each(ctx, scan, "SELECT "+jobColumns+", bytes FROM snakepit.job JOIN snakepit.outcome USING (seq) WHERE id = ?", id)
 	})
+	if j.OutcomeSize == 0 { // It was retried or replaced meanwhile.
+		outcome = nil
+	}
 	return j, outcome, err
 }
 

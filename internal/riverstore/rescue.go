@@ -16,8 +16,10 @@ import (
 const (
 	// liveNodes selects the nodes whose heartbeats are recent. Taking a live node for lost is harmless: both read one call.
 	liveNodes = "FROM snakepit.node WHERE seen > clock_timestamp() - interval '3 seconds'"
-	// strandedAfter is how long a run may be neither held nor fetched: its fetch has timed out, or its pool is gone.
+	// strandedAfter is how long a run waits for a fetch. Its node or its pool may be gone.
 	strandedAfter = 5 * time.Second
+	// fetchTakes is how long this node may take to hold a run that it has fetched.
+	fetchTakes = time.Second
 	// longAgo is job.Lost when nobody knows the time.
 	longAgo = 1
 )
@@ -72,9 +74,9 @@ func (s *store) lostAt(run *rivertype.JobRow, live map[string]bool) int64 {
 	holder := run.AttemptedBy[len(run.AttemptedBy)-1]
 	isHeld := live[holder]
 	if holder == s.node {
-		isHeld = s.held.has(run.ID) || time.Since(*run.AttemptedAt) < strandedAfter
+		isHeld = s.held.has(run.ID) || time.Since(*run.AttemptedAt) < fetchTakes
 	}
-	if run.State == rivertype.JobStateRunning && isHeld {
+	if isHeld {
 		return 0
 	}
 	return run.AttemptedAt.UnixMicro()

@@ -88,8 +88,9 @@ func (c *change) countUnfetched(ctx context.Context) (map[string]int, error) {
 	return counts, c.each(ctx, scan, "SELECT queue, count(*) FROM snakepit.river_job WHERE state = 'available' GROUP BY queue")
 }
 
-// steeredDriver changes two things in River's driver. A fetch takes only what the node has room for, which River would have
-// fixed at the start. And the node that releases a run wakes its own fetch, which River on SQLite would poll for.
+// steeredDriver changes three things in River's driver. A fetch takes only what the node has room for, which River would have
+// fixed at the start. The node that releases a run wakes its own fetch, which River on SQLite would poll for. And River doesn't
+// complete a run, since the transaction with the run's outcome has deleted it.
 type steeredDriver struct {
 	riverdriver.Driver[*sql.Tx]
 
@@ -132,6 +133,10 @@ func (e steeredExecutor) JobGetAvailable(ctx context.Context, params *riverdrive
 		held.add(run.ID, argsOf(run).Pool)
 	}
 	return fetched, nil
+}
+
+func (steeredExecutor) JobSetStateIfRunningMany(context.Context, *riverdriver.JobSetStateIfRunningManyParams) ([]*rivertype.JobRow, error) {
+	return nil, nil
 }
 
 // poolOf returns a name that no pool has, if the queue is of none of these pools.

@@ -79,11 +79,13 @@ func idNamesOneJob(r *rig) {
 	r.wantReason(err, errdefs.InvalidArguments)
 	r.wantError("a\x00\xff", errdefs.CallNotFound)
 
-	r.submit("a", plan{Replace: true})
+	r.submit("a", plan{Replace: true, Nonce: "n"})
 	r.next("a").succeed("new")
 	r.wantResult("a", "new")
-	if again := r.submit("a", plan{}); again.State != jobwire.Done {
-		r.t.Errorf("a repeat of the ended job is %s", again.State)
+	for _, repeat := range []plan{{}, {Replace: true, Nonce: "n"}} {
+		if again := r.submit("a", repeat); again.State != jobwire.Done {
+			r.t.Errorf("a repeat of the ended job is %s", again.State)
+		}
 	}
 }
 

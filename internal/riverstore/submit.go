@@ -32,6 +32,7 @@ func recordOf(n jobstore.New) (record, error) {
 	now := nowMicros()
 	p, err := planOf(n, now)
 	d := detail{Plan: p, Tool: n.Plan.Tool, Session: n.Plan.Session, Digest: n.Digest, Created: now, Nonce: rand.Text(), CallSize: int64(len(n.Call))}
+	d.Sender = shorten(n.Plan.Nonce)
 	return record{ID: n.ID, Owner: n.Owner, Pool: n.Plan.Pool, Party: n.Party, Detail: d, Replace: n.Plan.Replace, IsDueNow: p.First == now, Call: n.Call}, err
 }
 
@@ -69,7 +70,8 @@ func (c *change) check(r record) (repeated job, err error) {
 
 func (c *change) repeatedBy(r record) (job, error) {
 	found := c.withID(r.ID)
-	if !found.exists() || r.Replace {
+	isSentAgain := found.Sender != "" && found.Sender == r.Detail.Sender
+	if !found.exists() || (r.Replace && !isSentAgain) {
 		return job{}, nil
 	}
 	has, wants := found.Plan, r.Detail.Plan

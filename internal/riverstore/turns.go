@@ -20,6 +20,13 @@ func (c *change) wake(t turn, ready int64) {
 	}
 }
 
+// leaveQueue has the party of a job for later looked at now, so that a party without jobs leaves no row.
+func (c *change) leaveQueue(j job) {
+	if j.state == jobwire.Queued && j.at > c.now {
+		c.wake(turn{j.pool, j.party}, c.now)
+	}
+}
+
 func (c *change) writeTurns(ctx context.Context) error {
 	var rows [][]any
 	for t, ready := range c.unwritten.turns {

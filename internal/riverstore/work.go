@@ -2,6 +2,7 @@ package riverstore
 
 import (
 	"context"
+	"database/sql"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
@@ -12,7 +13,7 @@ import (
 // writeRetry is the pause while an outcome can't be stored.
 const writeRetry = 250 * time.Millisecond
 
-// work is River's worker. If it returns without a stored outcome, River ends the run, and the upkeep rescues the job.
+// work is River's worker. If it returns without a stored outcome, the upkeep rescues the job.
 func (s *store) work(ctx context.Context, id, seq int64) {
 	defer s.held.remove(id)
 	j, call, err := s.readRun(ctx, id, seq)
@@ -36,15 +37,10 @@ func (s *store) work(ctx context.Context, id, seq int64) {
 func (s *store) readRun(ctx context.Context, id, seq int64) (j job, call []byte, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), baseTimeout)
 	defer cancel()
-	jobs, err := s.db.reads().jobs(ctx, "seq = ? AND run = ?", seq, id)
-	if err != nil || len(jobs) == 0 {
-		return job{}, nil, err
-	}
-	const query = "SELECT bytes FROM snakepit.call c JOIN snakepit.job j ON j.seq = c.seq WHERE c.seq = ? AND j.run = ?"
-	if err := s.db.reads().one(ctx, []any{&call}, query, seq, id); err != nil || call == nil {
-		return job{}, nil, err
-	}
-	return jobs[0], call, nil
+	scan := func(rows *sql.Rows) error { return j.scan(rows, &call) }
+	const query = "SELECT " + jobColumns + ", bytes FROM snakepit.job JOIN snakepit.call USING (seq) WHERE seq = ? AND run = ?"
+	err = s.db.reads().each(ctx, scan, query, seq, id)
+	return j, call, err
 }
 
 // storeOutcome tries for as long as the host runs, and once more at its stop.

@@ -8,8 +8,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// runPrefix begins the ids of the calls that stored jobs make.
-const runPrefix = "snakepit.job/"
+// runPrefix begins the ids of the calls that stored jobs make. No token's name has a parenthesis.
+const runPrefix = "(job)/"
 
 // Stored is the layer of stored jobs, as the engine calls it. Package storedjobs implements it.
 type Stored interface {
@@ -19,6 +19,9 @@ type Stored interface {
 	ServeWorker(ctx context.Context, pool string, inv driver.Invocation) ([]byte, error)
 	// Find begins an operation on a call's id for the stored job with that id. It fails with call_not_found.
 	Find(ctx context.Context, r driver.Request) (Reader, error)
+	// TakeSlot blocks briefly until the call with a [RunID] is within the jobs' share of a pool, or fails with worker_busy.
+	// hasTurn says that the call has its session's turn.
+	TakeSlot(ctx context.Context, pool, id string, hasTurn bool) (free func(), err error)
 	// EndSession ends the jobs of a session that was closed.
 	EndSession(ctx context.Context, id driver.SessionID)
 }

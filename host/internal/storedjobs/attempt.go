@@ -22,6 +22,8 @@ const (
 	// joinMargin lets a call's own deadline pass before that of the node which joins it.
 	joinMargin  = time.Minute
 	cancelRetry = 200 * time.Millisecond
+	// refusalPause keeps a pool that refuses all calls from passing a whole backlog through the store, again and again.
+	refusalPause = 100 * time.Millisecond
 )
 
 // attempt is jobstore.Config.Run.
@@ -30,11 +32,16 @@ func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome 
 	if err != nil {
 		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
 	}
+	end := l.shares.hold(run.Job.Pool, jobs.RunID(run.Attempt), run.Job.Session != "")
 	var o jobstore.Outcome
 	if run.Lost.IsZero() {
 		o = l.start(ctx, run, call)
 	} else {
 		o = l.join(ctx, run, call)
+	}
+	end(o.Verdict != jobstore.NotBegun)
+	if o.Verdict == jobstore.NotBegun && o.Err != nil {
+		sleep.For(ctx, refusalPause)
 	}
 	if o.Err != nil {
 		e := *errdefs.Of(o.Err)
@@ -48,11 +55,7 @@ func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome 
 }
 
 // start makes the attempt's call. Its id keeps it from running twice, if a node that was taken for lost makes it too.
-func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) (o jobstore.Outcome) {
-	if !l.shares.take(ctx, run.Job.Pool, run.Stop) {
-		return jobstore.Outcome{Verdict: jobstore.NotBegun}
-	}
-	defer func() { l.shares.free(run.Job.Pool, o.Verdict != jobstore.NotBegun) }()
+func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jobstore.Outcome {
 	if isClosed(run.Stop) || !l.cfg.MayStart() {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun}
 	}
@@ -71,10 +74,9 @@ func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) (o
 // join reads the call of a lost node, and never starts it. Without such a call the attempt hasn't begun, unless the engine
 // may have forgotten its id by now.
 func (l *Layer) join(ctx context.Context, run jobstore.Run, call storedCall) jobstore.Outcome {
-	l.shares.occupy(run.Job.Pool)
-	defer l.shares.free(run.Job.Pool, false)
 	r := calls.Ask(calls.Fetch, jobs.RunID(run.Attempt))
 	r.Resumable = true
+	defer l.shares.occupy(run.Job.Pool, r.CallID)()
 	result, err := l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout)+joinMargin, run)
 	switch e := errdefs.Of(err); {
 	case err == nil || e.Ran:

@@ -21,7 +21,7 @@ type storedCall struct {
 
 func (c storedCall) encode() []byte {
 	args := c.Call.Args
-	c.Call.Args = nil
+	c.Call.Args, c.Call.Nonce = nil, ""
 	line, _ := json.Marshal(c) // Each field has an encoding.
 	return append(append(line, '\n'), args...)
 }

@@ -87,6 +87,48 @@ func TestJobsLeaveHalfOfTheSlotsToCallers(t *testing.T) {
 	r.wantError(late.Result(t.Context(), nil), errdefs.Deadline, "plan")
 }
 
+func TestJobThatWaitsForItsSessionKeepsNoOtherJobWaiting(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "queue_timeout=1h").start()
+	called := make(chan error)
+	go func() { called <- r.Call(t.Context(), "work", args{"name": "call"}, nil, snakepit.Session("s")) }()
+	r.awaitRun("call")
+	blocked := r.submit(r, "add", args{"item": "a"}, snakepit.Plan{}, snakepit.Session("s"))
+	r.wantText(r.submit(r, "who", nil, snakepit.Plan{}), "")
+	r.finish("call")
+	r.must(<-called)
+	r.wantText(blocked, "a")
+}
+
+func TestLongJobsBehindQuickOnesStayWithinTheShare(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).start()
+	due, ids := snakepit.Plan{At: time.Now().Add(2 * time.Second)}, strings.Split("abcdefgh", "")
+	for range 200 {
+		r.submit(r, "who", nil, due)
+	}
+	for _, id := range ids {
+		r.submit(r, "work", args{"name": id}, due, snakepit.CallID(id))
+	}
+	r.until("the jobs that were taken ahead are back", func() bool {
+		runs, running := 0, 0
+		for _, id := range ids {
+			runs += r.runsOf(id)
+		}
+		for range snakepit.Jobs(t.Context(), r, snakepit.JobFilter{State: snakepit.JobRunning}) {
+			running++
+		}
+		if runs > 1 {
+			t.Fatalf("%d jobs run on two slots", runs)
+		}
+		return runs == 1 && running == 1
+	})
+	r.finish(ids...)
+	for _, id := range ids {
+		r.must(snakepit.Result(t.Context(), r, id, nil))
+	}
+}
+
 func TestJobAndCallWithOneIDKeepTheirOwnResults(t *testing.T) {
 	t.Parallel()
 	r := newRig(t).start()
@@ -142,7 +184,9 @@ func TestLostJobDoesNotRunAgainAfterItsIDIsForgotten(t *testing.T) {
 	r.awaitRun("a")
 	r.must(r.Close())
 	r.cfg.Jobs = nil // As after a roll-back, a host runs that doesn't know the store.
-	r.start()
+	if warnings := r.start().Warnings(); len(warnings) != 1 || !strings.Contains(warnings[0], jobstore.File) {
+		t.Errorf("the warnings are %q", warnings)
+	}
 	<-time.After(3 * time.Second)
 	r.must(r.Close())
 	r.cfg.Jobs = newRig(t).cfg.Jobs
@@ -188,7 +232,9 @@ func TestJobWaitsForItsHostTool(t *testing.T) {
 	r.wantError(r.Call(t.Context(), "nudge", args{"name": "mail"}, nil), errdefs.ToolNotFound, "mail")
 	job := r.submit(r, "mail", nil, snakepit.Plan{After: time.Second})
 	r.must(r.Withdraw(t.Context(), "mail"))
-	r.until("the job was refused", func() bool { return job.Refresh(t.Context()) == nil && (job.Err != nil || job.State == snakepit.JobDone) })
+	r.until("the job was refused", func() bool {
+		return job.Refresh(t.Context()) == nil && (job.Err != nil || job.State == snakepit.JobDone)
+	})
 	offer()
 	r.wantText(job, "sent")
 }

@@ -51,6 +51,9 @@ type Layer struct {
 	ctx     context.Context //nolint:containedctx // It ends the goroutine that a first submission starts.
 	end     context.CancelFunc
 
+	hasUnusedFile bool // the data directory has a store that this host doesn't run
+
+	isUsed  atomic.Bool // the store is open, or is being opened
 	store   atomic.Pointer[jobstore.Store]
 	openErr atomic.Pointer[error] // of the latest try
 
@@ -65,6 +68,7 @@ func New(cfg Config) *Layer {
 	l.ctx, l.end = context.WithCancel(context.Background())
 	l.lookups = cfg.Engine.UseStoredJobs(l)
 	l.shares.read = l.lookups.Shares
+	l.hasUnusedFile = l.hasFile() && (cfg.Store.URL != "" || l.refuseWithoutStore() != nil)
 	return l
 }
 
@@ -104,6 +108,10 @@ func (l *Layer) Warnings() (all []string) {
 	if census.Trouble != nil {
 		all = append(all, "stored jobs wait, and none can be submitted: "+errdefs.Of(census.Trouble).Message)
 	}
+	if l.hasUnusedFile {
+		all = append(all, "the jobs in "+jobstore.File+" don't run, since only a single host with the driver for SQLite and without job_database runs them: "+
+			"let such a host finish them, or stop this host and remove their folder")
+	}
 	if census.Paused != "" {
 		all = append(all, census.Paused+": `snakepit jobs` lists them, and `snakepit jobs resume` lets them run")
 	}
@@ -124,9 +132,10 @@ func (l *Layer) Snapshot(ctx context.Context, path string) (written bool, err er
 
 // exists reports whether the host may have jobs.
 func (l *Layer) exists() bool {
-	if l.cfg.Store.URL != "" || l.store.Load() != nil {
-		return true
-	}
+	return l.cfg.Store.URL != "" || l.isUsed.Load() || l.hasFile()
+}
+
+func (l *Layer) hasFile() bool {
 	_, err := os.Stat(l.cfg.Store.Path)
 	return err == nil
 }
@@ -186,6 +195,7 @@ func (l *Layer) begin() <-chan struct{} {
 	if l.tried == nil && l.ctx.Err() == nil {
 		tried := make(chan struct{})
 		l.tried = tried
+		l.isUsed.Store(true)
 		l.running.Go(func() { l.run(l.ctx, sync.OnceFunc(func() { close(tried) })) })
 	}
 	return l.tried

@@ -177,13 +177,14 @@ func (l *Layer) operate(ctx context.Context, r request) (any, error) {
 
 // EndSession implements jobs.Stored.
 func (l *Layer) EndSession(ctx context.Context, id driver.SessionID) {
-	store := l.store.Load()
-	if store == nil {
+	if !l.isUsed.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endSessionWait)
 	defer cancel()
-	_, _ = (*store).CancelAll(ctx, jobstore.Filter{Session: string(id)}, errdefs.New(errdefs.Cancelled, "the job's session was closed"))
+	if store, err := l.open(ctx); err == nil {
+		_, _ = store.CancelAll(ctx, jobstore.Filter{Session: string(id)}, errdefs.New(errdefs.Cancelled, "the job's session was closed"))
+	}
 }
 
 func errNoJobs() error { return errdefs.New(errdefs.CallNotFound, "this host has no stored jobs") }

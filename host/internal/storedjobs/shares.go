@@ -5,20 +5,24 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const (
 	// hostToolShare is how many jobs run host tools at once.
 	hostToolShare = 16
-	// window is for how long a node takes jobs ahead: as many as it has ended in the last window. Quick jobs then share the
-	// syncs of the store, and a long job waits where any node can take it.
+	// A node takes as many jobs ahead as it has ended in half of the last window, up to maxAhead. Quick jobs then share the
+	// syncs of the store and of their ids, and a long job waits where any node can take it.
 	window   = 100 * time.Millisecond
-	maxAhead = 256
-	// slotWait is how long a job that was taken ahead waits, before it's given back.
-	slotWait = time.Second
+	maxAhead = 128
+	// maxAway bounds the jobs of a pool that a node holds without room, because they wait for their sessions or run on their nodes.
+	maxAway = 64
+	// slotWait is how long a job waits for its share. One with its session's turn keeps that session's callers waiting.
+	slotWait, slotWaitInTurn = time.Second, 100 * time.Millisecond
 )
 
-// shares keeps the jobs of each pool within their share of its slots.
+// shares keeps the jobs on this node within their share of each pool's slots.
 type shares struct {
 	read func() map[string]int
 
@@ -28,9 +32,16 @@ type shares struct {
 }
 
 type share struct {
-	size, running    int
-	ended, lastEnded int             // in this window, and in the one before
-	waiting          []chan struct{} // closed when the waiter has a slot
+	size             int
+	held             map[string]time.Time // by call id: the runs that this node holds; for a session's, since when
+	slots            map[string]int       // by call id: the calls with a slot, whichever node holds their runs
+	waiting          []*waiter
+	ended, lastEnded int // in this window, and in the one before
+}
+
+type waiter struct {
+	id      string
+	granted chan struct{}
 }
 
 // limits is jobstore.Config.Limits.
@@ -38,13 +49,25 @@ func (s *shares) limits() map[string]int {
 	s.refresh()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	limits := map[string]int{}
+	limits := map[string]int{"": hostToolShare}
 	for pool, p := range s.byPool {
 		if p.size > 0 {
-			limits[pool] = p.size + min(max(p.ended, p.lastEnded), maxAhead)
+			limits[pool] = p.limit()
 		}
 	}
 	return limits
+}
+
+func (p *share) limit() int {
+	away, ofOthers := 0, len(p.slots)
+	for id, since := range p.held {
+		if p.slots[id] > 0 {
+			ofOthers--
+		} else if !since.IsZero() && time.Since(since) > window {
+			away++
+		}
+	}
+	return max(p.size-ofOthers, 0) + min(max(p.ended, p.lastEnded)/2, maxAhead) + min(away, maxAway)
 }
 
 // refresh begins the next window when it's time, with the pools' present sizes.
@@ -56,7 +79,6 @@ func (s *shares) refresh() {
 		return
 	}
 	sizes := s.read()
-	sizes[""] = hostToolShare
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.since = time.Now()
@@ -74,57 +96,84 @@ func (s *shares) of(pool string) *share {
 		s.byPool = map[string]*share{}
 	}
 	if s.byPool[pool] == nil {
-		s.byPool[pool] = &share{}
+		s.byPool[pool] = &share{held: map[string]time.Time{}, slots: map[string]int{}}
 	}
 	return s.byPool[pool]
 }
 
-// take waits for a slot, and reports false after slotWait, or when stop is closed.
-func (s *shares) take(ctx context.Context, pool string, stop <-chan struct{}) bool {
-	granted := make(chan struct{})
+func (s *shares) change(pool string, f func(*share)) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	p := s.of(pool)
-	p.waiting = append(p.waiting, granted)
+	f(p)
 	p.grant()
-	s.mu.Unlock()
+}
+
+// hold notes a run of this node until end. hasRun counts it for the jobs that are taken ahead.
+func (s *shares) hold(pool, id string, hasSession bool) (end func(hasRun bool)) {
+	var since time.Time
+	if hasSession {
+		since = time.Now()
+	}
+	s.change(pool, func(p *share) { p.held[id] = since })
+	return func(hasRun bool) {
+		s.change(pool, func(p *share) {
+			delete(p.held, id)
+			if hasRun {
+				p.ended++
+			}
+		})
+	}
+}
+
+// occupy gives a slot to a call that may be running already, also beyond the share.
+func (s *shares) occupy(pool, id string) (free func()) {
+	s.change(pool, func(p *share) { p.slots[id]++ })
+	return func() { s.free(pool, id) }
+}
+
+// TakeSlot implements jobs.Stored.
+func (l *Layer) TakeSlot(ctx context.Context, pool, id string, hasTurn bool) (free func(), err error) {
+	s, w := &l.shares, &waiter{id: id, granted: make(chan struct{})}
+	s.refresh()
+	wait := slotWait
+	s.change(pool, func(p *share) {
+		place := len(p.waiting)
+		if hasTurn {
+			place, wait = 0, slotWaitInTurn
+		}
+		p.waiting = slices.Insert(p.waiting, place, w)
+	})
 	select {
-	case <-granted:
-		return true
-	case <-time.After(slotWait):
-	case <-stop:
+	case <-w.granted:
+	case <-time.After(wait):
 	case <-ctx.Done():
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	i := slices.Index(p.waiting, granted)
-	if i >= 0 {
-		p.waiting = slices.Delete(p.waiting, i, i+1)
+	s.change(pool, func(p *share) {
+		if i := slices.Index(p.waiting, w); i >= 0 {
+			p.waiting = slices.Delete(p.waiting, i, i+1)
+			err = errdefs.New(errdefs.WorkerBusy, "other jobs have their share of the pool's slots")
+		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	return i < 0
+	return func() { s.free(pool, id) }, nil
 }
 
-// occupy counts a job that may be running already, also beyond the share.
-func (s *shares) occupy(pool string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.of(pool).running++
-}
-
-// free follows take and occupy.
-func (s *shares) free(pool string, hasRun bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	p := s.of(pool)
-	p.running--
-	if hasRun {
-		p.ended++
-	}
-	p.grant()
+func (s *shares) free(pool, id string) {
+	s.change(pool, func(p *share) {
+		p.slots[id]--
+		if p.slots[id] == 0 {
+			delete(p.slots, id)
+		}
+	})
 }
 
 func (p *share) grant() {
-	for p.running < p.size && len(p.waiting) > 0 {
-		close(p.waiting[0])
-		p.running, p.waiting = p.running+1, p.waiting[1:]
+	for len(p.waiting) > 0 && (len(p.slots) < p.size || p.slots[p.waiting[0].id] > 0) {
+		p.slots[p.waiting[0].id]++
+		close(p.waiting[0].granted)
+		p.waiting = p.waiting[1:]
 	}
 }
