@@ -136,9 +136,11 @@ func Jobs(ctx context.Context, c Caller, filter JobFilter) iter.Seq2[*Job, error
 }
 
 // Result waits for the job's end, and decodes its result into out. Of a repeating job it gives the latest run's. The job goes
-// on when ctx ends, and without a deadline the host's call_timeout bounds the wait. Errors: call_not_found, and the job's own.
+// on when ctx ends, and only ctx and [Timeout] bound the wait. Errors: call_not_found, draining at the host's stop, and the job's own.
 func (j *Job) Result(ctx context.Context, out any, opts ...CallOption) error {
-	return j.caller.Call(ctx, ResultTool, jobwire.ResultOfJob{Stored: true}, out, append(slices.Clip(opts), CallID(j.ID))...)
+	const noBound = 10 * 365 * 24 * time.Hour // in place of the host's call_timeout
+	opts = slices.Concat([]CallOption{Timeout(noBound)}, opts, []CallOption{CallID(j.ID)})
+	return j.caller.Call(ctx, ResultTool, jobwire.ResultOfJob{Stored: true}, out, opts...)
 }
 
 // Refresh asks the host for the job's state. Errors: call_not_found.

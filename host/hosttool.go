@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
@@ -12,8 +13,12 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// offerPoll is the time between two looks for a host tool that a call waits for.
-const offerPoll = 10 * time.Millisecond
+const (
+	// offerPoll is the time between two looks for a host tool that a call waits for.
+	offerPoll = 10 * time.Millisecond
+	// jobOfferWait is how long a stored job waits for a host tool. It may begin before its program has offered that.
+	jobOfferWait = 10 * time.Second
+)
 
 // HostTool is a Go function that can be called by name.
 //
@@ -101,9 +106,10 @@ func (h *Host) awaitOffer(ctx context.Context, inv driver.Invocation) {
 	if driver.IsReserved(inv.Tool) || toolhints.IsRelay(inv.Tool) { // No program offers these.
 		return
 	}
-	halfTime := time.Now().Add(time.Until(inv.Deadline) / 2)
+	halfTime, jobsEnd := time.Now().Add(time.Until(inv.Deadline)/2), time.Now().Add(jobOfferWait)
 	for {
 		_, mayWait := h.takenOver.Load(inv.ID)
+		mayWait = mayWait || (jobs.IsRunID(inv.ID) && time.Now().Before(jobsEnd))
 		mayWait = mayWait && (inv.Deadline.IsZero() || time.Now().Before(halfTime))
 		if !mayWait || h.tools.Find(inv.Tool) != nil || len(h.catalog.Exposed(inv.Tool)) > 0 || !sleep.For(ctx, offerPoll) {
 			return

@@ -41,7 +41,7 @@ type Status struct {
 func (h *Host) Status() Status {
 	s := Status{
 		Node: h.cfg.Node, State: h.state(), StartedAt: h.started,
-		Sessions: h.sessions.Len(), Jobs: h.callIDs.Jobs(), Refused: h.refused.ByReason(), Forwarded: h.routes.forwarded(),
+		Sessions: h.sessions.Len(), Jobs: h.countJobs(), Refused: h.refused.ByReason(), Forwarded: h.routes.forwarded(),
 	}
 	for _, p := range h.pools.Serving() {
 		s.Pools = append(s.Pools, p.Status())

@@ -22,7 +22,7 @@ func (h *Host) jobShares() map[string]int {
 	shares := map[string]int{}
 	for _, p := range h.pools.Serving() {
 		if p.EverReady() {
-			shares[p.Name()] = max(int(p.Config().JobShare*float64(p.Status().Slots)), 1)
+			shares[p.Name()] = p.JobSlots()
 		}
 	}
 	return shares
@@ -166,6 +166,19 @@ func (t *poolTools) serveJobs(ctx context.Context, isConfined bool, inv driver.I
 	t.host.detaching.asked.Add(1)
 	defer t.host.detaching.answered.Add(1)
 	return t.host.stored.ServeWorker(ctx, t.pool.Name(), inv)
+}
+
+// hasDueJob is sessions.Config.HasDueJob.
+func (h *Host) hasDueJob(ctx context.Context, id driver.SessionID) bool {
+	return h.stored != nil && h.stored.HasDueJob(ctx, id)
+}
+
+// countJobs counts the jobs of both kinds that need this node.
+func (h *Host) countJobs() int {
+	if h.stored == nil {
+		return h.callIDs.Jobs()
+	}
+	return h.callIDs.Jobs() + h.stored.Running()
 }
 
 // endJobs ends the stored jobs of a session, unless closing that has failed with err.

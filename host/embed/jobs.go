@@ -18,7 +18,7 @@ const diskReserve = 32 << 20
 func (h *Host) newStoredJobs() *storedjobs.Layer {
 	k := h.set.host
 	cfg := storedjobs.Config{
-		Engine: h.engine, Driver: h.cfg.Jobs, IsNode: h.node != nil, Timeout: k.StreamTimeout,
+		Engine: h.engine, Driver: h.cfg.Jobs, IsNode: h.node != nil, Issuer: k.JWTIssuer, Timeout: k.StreamTimeout,
 		Store: jobstore.Config{
 			URL: k.JobDatabase, Path: h.dirs.InData(jobstore.File), TTL: k.JobTTL, MaxJobs: int64(k.MaxJobs), MaxBytes: k.MaxJobBytes,
 			Log: h.logger.Named("jobs"),
@@ -26,15 +26,18 @@ func (h *Host) newStoredJobs() *storedjobs.Layer {
 		Owner:    func() string { return h.registry.Overview().Cluster },
 		MayStart: h.mayStartJobs, CheckToken: h.checkJobToken, CheckRoom: h.checkRoomForJob, Audit: h.auditJobs,
 	}
+	if h.registry != nil {
+		cfg.Store.Node = h.registry.ID()
+	}
 	if k.CallIDs != "memory" {
 		cfg.IDsLast = k.ResultTTL
 	}
 	return storedjobs.New(cfg)
 }
 
-// mayStartJobs is false before the workers of the last host are in place, and once this host or node hands its work on.
+// mayStartJobs is false until Start returns, and once this host or node hands its work on.
 func (h *Host) mayStartJobs() bool {
-	if !pool.IsDone(h.engine.Seated()) || h.stopping() {
+	if !pool.IsDone(h.complete) || h.stopping() {
 		return false
 	}
 	return h.node == nil || (!h.node.HasDrain() && h.registry.LeaseLeft() > 0 && !h.registry.Behind())

@@ -204,3 +204,21 @@ func (p *Pool) revokeParked(m *Member, out *replies) {
 		out.add(w)
 	}
 }
+
+// JobSlots is how many stored jobs may run at once. Only slots that run any tool count, since a job that waits in its worker
+// would be lost with it. A pool that is all for jobs takes one more while it can grow, so that it does.
+func (p *Pool) JobSlots() int {
+	conf := p.Config()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	slots := 0
+	for _, m := range p.serving {
+		if m.state == WorkerReady && !m.retiring {
+			slots += m.slots - m.batchSlots
+		}
+	}
+	if conf.JobShare >= 1 && p.want < conf.Scale.Max {
+		return slots + 1
+	}
+	return max(int(conf.JobShare*float64(slots)), 1)
+}

@@ -27,6 +27,8 @@ type Config struct {
 	Path string
 	// Owner is the id of the host's registry. A store that another owner has left is paused.
 	Owner string
+	// Node is the id of this node, which stays through its restarts.
+	Node string
 	// TTL is how long a job stays after its end.
 	TTL time.Duration
 	// MaxJobs bounds one caller's unfinished jobs, and MaxBytes the size of all its jobs.

@@ -3,6 +3,7 @@ package riverstore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"sync"
 
@@ -60,7 +61,7 @@ func (s *store) takeCensus(ctx context.Context) {
 	if err == nil && s.db.IsShared {
 		err = s.beat(ctx)
 	}
-	if ctx.Err() != context.Canceled { //nolint:errorlint // It's the context's own error.
+	if !errors.Is(ctx.Err(), context.Canceled) {
 		s.noteTrouble(&s.census.readErr, s.db.explain(err))
 	}
 }

@@ -73,7 +73,7 @@ func (s statements) each(ctx context.Context, scan func(*sql.Rows) error, query 
 	if err != nil {
 		return err
 	}
-	defer rows.Close()
+	defer rows.Close() //nolint:errcheck // Err has its error.
 	for rows.Next() {
 		if err := scan(rows); err != nil {
 			return err

@@ -24,11 +24,12 @@ const (
 	longAgo = 1
 )
 
-// beat tells the other nodes that this node still holds its runs.
+// beat tells the other nodes that this node still holds its runs, and that its last start is over.
 func (s *store) beat(ctx context.Context) error {
 	const query = `WITH old AS (DELETE FROM snakepit.node WHERE seen < clock_timestamp() - interval '1 minute' AND id <> ?)
-		INSERT INTO snakepit.node VALUES (?, ?, clock_timestamp()) ON CONFLICT (id) DO UPDATE SET seen = excluded.seen`
-	return s.db.in(s.db.Writer).exec(ctx, query, s.node, s.node, s.cfg.Owner)
+		INSERT INTO snakepit.node VALUES (?, ?, ?, clock_timestamp())
+		ON CONFLICT (id) DO UPDATE SET start = excluded.start, owner = excluded.owner, seen = excluded.seen`
+	return s.db.in(s.db.Writer).exec(ctx, query, s.cfg.Node, s.cfg.Node, s.node, s.cfg.Owner)
 }
 
 // rescue gives a new run to each running job that no live node holds.
@@ -122,7 +123,7 @@ func (s *store) readLiveNodes(ctx context.Context) (map[string]bool, error) {
 		live[id] = true
 		return err
 	}
-	return live, s.db.reads().each(ctx, scan, "SELECT id "+liveNodes)
+	return live, s.db.reads().each(ctx, scan, "SELECT start "+liveNodes)
 }
 
 // adopt takes over the store of another registry, as after a restore. That registry knew which calls had begun, and the

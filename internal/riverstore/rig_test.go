@@ -4,6 +4,7 @@ package riverstore_test
 
 import (
 	"context"
+	"crypto/rand"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -53,7 +54,7 @@ func newRig(t *testing.T, server *testpostgres.Server) *rig {
 	r := &rig{t: t, driver: sqlite.Driver(), server: server, runs: make(chan heldRun, 1000)}
 	r.room.Store(1)
 	r.cfg = jobstore.Config{
-		Path: filepath.Join(t.TempDir(), "a b?", jobstore.File), Owner: "first", TTL: time.Hour, MaxJobs: 1000, MaxBytes: 1 << 30,
+		Path: filepath.Join(t.TempDir(), "a b?", jobstore.File), Owner: "first", Node: rand.Text(), TTL: time.Hour, MaxJobs: 1000, MaxBytes: 1 << 30,
 		Log: hclog.NewNullLogger(), Run: r.hold, Limits: func() map[string]int { return map[string]int{"p": int(r.room.Load())} },
 	}
 	if server != nil {

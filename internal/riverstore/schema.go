@@ -38,7 +38,7 @@ CREATE INDEX turn_by_time ON snakepit.turn (pool, ready);
 CREATE TABLE snakepit.usage (owner TEXT PRIMARY KEY, jobs BIGINT NOT NULL, bytes BIGINT NOT NULL)`
 
 const sharedTables = `
-CREATE TABLE snakepit.node (id TEXT PRIMARY KEY, owner TEXT NOT NULL, seen TIMESTAMPTZ NOT NULL);
+CREATE TABLE snakepit.node (id TEXT PRIMARY KEY, start TEXT NOT NULL, owner TEXT NOT NULL, seen TIMESTAMPTZ NOT NULL);
 CREATE TABLE snakepit.inbox (seq BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, id TEXT NOT NULL, record BYTEA NOT NULL);
 CREATE INDEX inbox_by_id ON snakepit.inbox (id)`
 

@@ -140,12 +140,13 @@ func refusalCostsNothing(r *rig) {
 		r.t.Errorf("after %+v comes %+v", first.Run, again.Run)
 	}
 	again.succeed("")
-	r.next("b").succeed("")
+	r.next("b").succeed("after a")
+	r.wantResult("b", "after a")
 }
 
 func callersTakeTurns(r *rig) {
 	r.room.Store(0)
-	for _, id := range strings.Fields("a1 a2 a3 a4 a5 b1 b2 c1") {
+	for id := range strings.FieldsSeq("a1 a2 a3 a4 a5 b1 b2 c1") {
 		r.submit(id, plan{Caller: id[:1], Session: "session of " + id})
 	}
 	r.room.Store(1)

@@ -168,7 +168,9 @@ def test_a_request_is_spelled_as_the_host_reads_it():
     options |= {"priority": "low", "metadata": MappingProxyType({"k": "v"}), "zone": None}
     job = {"tool": "t", "args": b"\x80", "priority": -1, "metadata": {"k": "v"}}
     job |= {"at_us": 1_000_002, "every_us": 60_000_000, "timeout_us": 500_000}
-    assert jobs.submit_request("t", None, options) == {"op": "submit", "id": "a", "job": job}
+    request = jobs.submit_request("t", None, options)
+    assert request["job"].pop("nonce")
+    assert request == {"op": "submit", "id": "a", "job": job}
     assert jobs.submit_request("t", {}, {"at": jobs.EPOCH})["job"]["at_us"] == 1
     assert jobs.submit_request("t", {}, {"every": 1e-9})["job"]["every_us"] == 1
 

@@ -22,6 +22,10 @@ type Stored interface {
 	// TakeSlot blocks briefly until the call with a [RunID] is within the jobs' share of a pool, or fails with worker_busy.
 	// hasTurn says that the call has its session's turn.
 	TakeSlot(ctx context.Context, pool, id string, hasTurn bool) (free func(), err error)
+	// Running counts the runs that this node holds, and those of other nodes that run here. It doesn't block.
+	Running() int
+	// HasDueJob reports whether a session has a queued job that is due. It's false if the store can't tell.
+	HasDueJob(ctx context.Context, id driver.SessionID) bool
 	// EndSession ends the jobs of a session that was closed.
 	EndSession(ctx context.Context, id driver.SessionID)
 }

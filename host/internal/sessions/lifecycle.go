@@ -30,6 +30,8 @@ type Config struct {
 	Retires     func(driver.WorkerID) bool
 	Offers      func(hostTool string) bool // on this node
 	LacksMemory func() bool                // may be nil
+	// HasDueJob reports whether a stored job waits to run in a session, which then doesn't expire. It may be nil.
+	HasDueJob func(ctx context.Context, id driver.SessionID) bool
 
 	IDsInMemory, MoveWithoutSave bool
 

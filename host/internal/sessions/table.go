@@ -36,7 +36,8 @@ type Table struct {
 	owners   *Owners // nil: there's only this node, which owns all sessions
 	resumed  ResumedCalls
 
-	isServing func() bool // false once the host stops
+	isServing func() bool                                  // false once the host stops
+	hasDueJob func(context.Context, driver.SessionID) bool // may be nil
 
 	byID    sync.Map     // SessionID to *Entry
 	live    atomic.Int64 // the entries that aren't overdue
@@ -93,7 +94,7 @@ func New(e Engine, r driver.Registry, o *Owners, limit, saved int, log hclog.Log
 func newTable(e Engine, cfg Config) *Table {
 	t := &Table{
 		engine: e, registry: cfg.Registry, can: cfg.RegistryCan, owners: cfg.Owners, log: cfg.Log,
-		saved: newSavedStore(cfg.MaxSaved, cfg.MaxSessions), max: int64(cfg.MaxSessions),
+		saved: newSavedStore(cfg.MaxSaved, cfg.MaxSessions), max: int64(cfg.MaxSessions), hasDueJob: cfg.HasDueJob,
 		isServing: func() bool { return true }, overdue: overdueSessions{entries: newInbox[*Entry](), poolless: newInbox[driver.SessionID]()},
 	}
 	t.lease.Store(newLeaseTerm())

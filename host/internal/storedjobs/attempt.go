@@ -151,19 +151,6 @@ func judgeCaller(job jobwire.Job, err error) jobstore.Outcome {
 	return jobstore.Outcome{Verdict: jobstore.Revoked, Err: e}
 }
 
-// checkSession keeps a job from opening its session anew, and from running in a later session with the same id.
-func (l *Layer) checkSession(ctx context.Context, r *driver.Request, call storedCall) error {
-	if r.Session == "" || r.Pool == "" {
-		return nil
-	}
-	record, err := l.lookups.Session(ctx, r.Session)
-	r.MustExist = r.MustExist || call.Opened != 0 || err == nil
-	if err == nil && call.Opened != 0 && jobwire.Micros(record.OpenedAt) != call.Opened {
-		return errdefs.New(errdefs.SessionNotFound, "the job hasn't run: its session has ended, and a later one has that id")
-	}
-	return nil
-}
-
 // judge says what the end of a call means for its job.
 func judge(ctx context.Context, job jobwire.Job, result []byte, err error) jobstore.Outcome {
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/edge"
 	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -60,6 +61,17 @@ func ownerOf(encodedIdentity string) string {
 		return edge.OwnerOf(who)
 	}
 	return ""
+}
+
+// ownerNamed takes a name that no job has as its owner for a JWT's subject, unless a token has that name.
+func (l *Layer) ownerNamed(ctx context.Context, store jobstore.Store, name string) string {
+	if name == "" || l.cfg.Issuer == "" || l.cfg.CheckToken(name) == nil {
+		return name
+	}
+	if page, err := store.List(ctx, jobstore.Filter{Owner: name}, "", 1); err != nil || len(page.Jobs) > 0 {
+		return name
+	}
+	return edge.OwnerOf(identity.Caller{Name: name, Issuer: l.cfg.Issuer})
 }
 
 func (c caller) isOperator() bool { return c.worker == nil && c.prefix == "" }

@@ -11,8 +11,11 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/testissuer"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -29,7 +32,7 @@ func TestBadInputIsRefusedAndMakesNoStore(t *testing.T) {
 		reason errdefs.Reason
 		text   string
 	}{
-		{"wrok", nil, snakepit.Pool(""), errdefs.ToolNotFound, "work"},
+		{"worky", nil, snakepit.Pool(""), errdefs.ToolNotFound, "work"},
 		{snakepit.ResultTool, nil, snakepit.Pool(""), errdefs.InvalidToolName, "no job"},
 		{"total", nil, snakepit.Pool(""), errdefs.InvalidArguments, "chunks aren't stored"},
 		{"total", nil, snakepit.InputOf(1), errdefs.InvalidArguments, "chunks aren't stored"},
@@ -102,7 +105,7 @@ func TestJobThatWaitsForItsSessionKeepsNoOtherJobWaiting(t *testing.T) {
 
 func TestLongJobsBehindQuickOnesStayWithinTheShare(t *testing.T) {
 	t.Parallel()
-	r := newRig(t).start()
+	r := newRig(t, "env.WITH_BATCH=1").start() // Its slots don't count.
 	due, ids := snakepit.Plan{At: time.Now().Add(2 * time.Second)}, strings.Split("abcdefgh", "")
 	for range 200 {
 		r.submit(r, "who", nil, due)
@@ -235,8 +238,56 @@ func TestJobWaitsForItsHostTool(t *testing.T) {
 	r.until("the job was refused", func() bool {
 		return job.Refresh(t.Context()) == nil && (job.Err != nil || job.State == snakepit.JobDone)
 	})
+	asking := r.submit(r, "notify", nil, snakepit.Plan{})
+	r.awaitRun("notify")
 	offer()
 	r.wantText(job, "sent")
+	r.wantText(asking, "sent")
+}
+
+func TestSessionOutlivesItsTTLWhileItsJobIsDue(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	r := newRig(t, "session_ttl=2s").start()
+	r.work("backlog")
+	r.awaitRun("backlog")
+	r.must(r.Call(t.Context(), "add", args{"item": "a"}, nil, snakepit.Session("s")))
+	job := r.submit(r, "add", args{"item": "b"}, snakepit.Plan{}, snakepit.Session("s"))
+	r.must(r.Call(t.Context(), "add", args{"item": "a"}, nil, snakepit.Session("without a job")))
+	r.until("the other session has expired", func() bool {
+		_, err := r.SessionDetails(t.Context(), "without a job")
+		return err != nil
+	})
+	r.finish("backlog")
+	r.wantText(job, "ab")
+}
+
+func TestPoolThatIsAllForJobsGrowsWithThem(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	r := newRig(t, "pool_size=1", "max_size=3", "job_share=1").start()
+	for _, id := range []string{"a", "b", "c"} {
+		r.work(id)
+		r.awaitRun(id)
+	}
+	if jobs := r.Status().Jobs; jobs != 3 {
+		t.Errorf("%d jobs need the host", jobs)
+	}
+}
+
+func TestOperatorCancelsTheJobsOfAJWTsSubject(t *testing.T) {
+	t.Parallel()
+	issuer := testissuer.Start(t)
+	r := newRig(t, append(issuer.Knobs(), "http_listen=0")...).start()
+	ann := r.dial(strings.TrimPrefix(r.URL(), "http://"), client.WithToken(issuer.JWT("auth0|ann", nil)))
+	job := r.submit(ann, "who", nil, snakepit.Plan{After: time.Hour})
+	var id string
+	r.must(ann.Call(t.Context(), "nudge", nil, &id))
+	r.must(snakepit.Result(t.Context(), ann, id, nil))
+	cancelAll := jobwire.Request{Op: jobwire.CancelAll, Caller: "auth0|ann"}
+	r.wantError(ann.Call(t.Context(), jobwire.Tool, cancelAll, nil), errdefs.PermissionDenied, "operator")
+	r.must(r.Call(t.Context(), jobwire.Tool, cancelAll, nil))
+	r.wantError(job.Result(t.Context(), nil), errdefs.Cancelled, "operator")
 }
 
 func TestJobRunsAsItsCallerWhoAloneSeesIt(t *testing.T) {

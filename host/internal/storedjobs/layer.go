@@ -33,6 +33,7 @@ type Config struct {
 	MayStart func() bool
 	// CheckToken fails with unauthenticated if no valid token has a name.
 	CheckToken func(name string) error
+	Issuer     string // of the JWTs that the host accepts; empty: none
 	// CheckRoom fails with disk_full if the data directory should take no more bytes.
 	CheckRoom func(bytes int) error
 	// Audit records what an operator has asked for. caller is the caller whose jobs it concerns; empty: all.
@@ -74,7 +75,7 @@ func New(cfg Config) *Layer {
 
 // Start opens a store that exists, in the background.
 func (l *Layer) Start() {
-	if l.exists() && l.refuseWithoutStore() == nil {
+	if l.hasStore() {
 		l.begin()
 	}
 }
@@ -120,7 +121,7 @@ func (l *Layer) Warnings() (all []string) {
 
 // Snapshot copies the store to a new file, if it's one of this host's data directory.
 func (l *Layer) Snapshot(ctx context.Context, path string) (written bool, err error) {
-	if l.cfg.Store.URL != "" || !l.exists() || l.refuseWithoutStore() != nil {
+	if l.cfg.Store.URL != "" || !l.hasStore() {
 		return false, nil
 	}
 	store, err := l.open(ctx)
@@ -130,9 +131,9 @@ func (l *Layer) Snapshot(ctx context.Context, path string) (written bool, err er
 	return true, store.Snapshot(ctx, path)
 }
 
-// exists reports whether the host may have jobs.
-func (l *Layer) exists() bool {
-	return l.cfg.Store.URL != "" || l.isUsed.Load() || l.hasFile()
+// hasStore reports whether a store exists that this host can use.
+func (l *Layer) hasStore() bool {
+	return l.isUsed.Load() || (l.refuseWithoutStore() == nil && (l.cfg.Store.URL != "" || l.hasFile()))
 }
 
 func (l *Layer) hasFile() bool {
@@ -182,7 +183,7 @@ func (l *Layer) open(ctx context.Context) (jobstore.Store, error) {
 
 // existing is open for a caller that makes no job; nil: the host has no jobs.
 func (l *Layer) existing(ctx context.Context) (jobstore.Store, error) {
-	if !l.exists() || l.refuseWithoutStore() != nil {
+	if !l.hasStore() {
 		return nil, nil //nolint:nilnil // That's no failure.
 	}
 	return l.open(ctx)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -18,8 +17,6 @@ import (
 const (
 	defaultPage = 100
 	maxPage     = 1000
-	// endSessionWait is how long the close of a session waits for its jobs to be ended. Those that remain end when they are due.
-	endSessionWait = 5 * time.Second
 )
 
 // request is a jobwire.Request, with the call that has carried it.
@@ -132,13 +129,13 @@ func (l *Layer) list(ctx context.Context, r request) (jobwire.Page, error) {
 	if !slices.Contains(states, r.State) {
 		return jobwire.Page{}, errdefs.New(errdefs.InvalidArguments, "a job is queued, running, done, failed or cancelled, not %q", names.Cut(string(r.State)))
 	}
-	filter := jobstore.Filter{State: r.State, Owner: r.Caller, Session: r.session(r.Session)}
-	if !r.isOperator() {
-		filter.Owner = r.owner
-	}
 	store, err := l.existing(ctx)
-	if store == nil || filter.Owner != cmp.Or(r.Caller, filter.Owner) {
+	if asksForOthers := r.Caller != "" && r.Caller != r.owner; store == nil || (asksForOthers && !r.isOperator()) {
 		return jobwire.Page{Jobs: []jobwire.Job{}}, err
+	}
+	filter := jobstore.Filter{State: r.State, Owner: r.owner, Session: r.session(r.Session)}
+	if r.isOperator() {
+		filter.Owner = l.ownerNamed(ctx, store, r.Caller)
 	}
 	page, err := store.List(ctx, filter, r.After, min(cmp.Or(max(r.Limit, 0), defaultPage), maxPage))
 	for i, job := range page.Jobs {
@@ -165,7 +162,7 @@ func (l *Layer) operate(ctx context.Context, r request) (any, error) {
 	case store == nil:
 		return jobwire.Summary{}, err
 	case r.Op == jobwire.CancelAll:
-		n, err := store.CancelAll(ctx, jobstore.Filter{Owner: r.Caller}, errdefs.New(errdefs.Cancelled, "an operator has cancelled the caller's jobs"))
+		n, err := store.CancelAll(ctx, jobstore.Filter{Owner: l.ownerNamed(ctx, store, r.Caller)}, errdefs.New(errdefs.Cancelled, "an operator has cancelled the job"))
 		return jobwire.Count{Jobs: n}, err
 	case r.Op != jobwire.Summarize:
 		if err := store.SetPaused(ctx, r.Op == jobwire.Pause); err != nil {
@@ -173,18 +170,6 @@ func (l *Layer) operate(ctx context.Context, r request) (any, error) {
 		}
 	}
 	return store.Summary(ctx)
-}
-
-// EndSession implements jobs.Stored.
-func (l *Layer) EndSession(ctx context.Context, id driver.SessionID) {
-	if !l.isUsed.Load() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endSessionWait)
-	defer cancel()
-	if store, err := l.open(ctx); err == nil {
-		_, _ = store.CancelAll(ctx, jobstore.Filter{Session: string(id)}, errdefs.New(errdefs.Cancelled, "the job's session was closed"))
-	}
 }
 
 func errNoJobs() error { return errdefs.New(errdefs.CallNotFound, "this host has no stored jobs") }

@@ -132,6 +132,22 @@ func (s *shares) occupy(pool, id string) (free func()) {
 	return func() { s.free(pool, id) }
 }
 
+// Running implements jobs.Stored.
+func (l *Layer) Running() int {
+	l.shares.mu.Lock()
+	defer l.shares.mu.Unlock()
+	ids := map[string]bool{}
+	for _, p := range l.shares.byPool {
+		for id := range p.held {
+			ids[id] = true
+		}
+		for id := range p.slots {
+			ids[id] = true
+		}
+	}
+	return len(ids)
+}
+
 // TakeSlot implements jobs.Stored.
 func (l *Layer) TakeSlot(ctx context.Context, pool, id string, hasTurn bool) (free func(), err error) {
 	s, w := &l.shares, &waiter{id: id, granted: make(chan struct{})}

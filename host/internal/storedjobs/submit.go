@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"maps"
-	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
@@ -127,30 +126,4 @@ func (l *Layer) findTarget(ctx context.Context, r request, call driver.Request) 
 		return target, errdefs.New(errdefs.InvalidArguments, "tool %s reads the stream %s, and a job can't have one: chunks aren't stored", call.Tool, target.InputStream)
 	}
 	return target, nil
-}
-
-// bindSession ties a job to its session as that is now, and notes how long the session lives.
-func (l *Layer) bindSession(ctx context.Context, n *jobstore.New, call *storedCall, poolTTL time.Duration) error {
-	id := driver.SessionID(call.Call.Session)
-	record, err := l.lookups.Session(ctx, id)
-	switch {
-	case isGone(err) && !call.Call.MustExist:
-		n.SessionTTL, n.SessionLeft = poolTTL, poolTTL
-		return nil
-	case err != nil:
-		return err
-	}
-	call.Opened, n.SessionTTL, n.SessionLeft = jobwire.Micros(record.OpenedAt), record.TTL, record.TTL
-	if isForLater := n.Plan.At != 0 || n.Plan.After > 0 || n.Plan.Cron != ""; !isForLater || record.TTL == 0 {
-		return nil
-	}
-	if d, err := l.cfg.Engine.SessionDetails(ctx, id); err == nil && !d.ExpiresAt.IsZero() { // A session in a call has its whole TTL.
-		n.SessionLeft = max(time.Until(d.ExpiresAt), 0)
-	}
-	return nil
-}
-
-func isGone(err error) bool {
-	reason := errdefs.ReasonOf(err)
-	return reason == errdefs.SessionNotFound || reason == errdefs.SessionExpired
 }
