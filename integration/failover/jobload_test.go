@@ -200,7 +200,7 @@ func (l *errands) list() (all map[string]*snakepit.Job, unfinished []*snakepit.J
 
 // errandLine is a line of the book.
 type errandLine struct {
-	Kind string `json:"kind"` // start, or accepted for a job that a tool has submitted
+	Kind string `json:"kind"` // start; or repeated and accepted, for a job that a tool has submitted
 	Job  string `json:"job"`
 	Time int64  `json:"time"` // ns since 1970
 	PID  int    `json:"pid"`
@@ -230,9 +230,12 @@ func (e *errand) note(line errandLine) {
 	if e.parent != nil && len(e.parent.starts) > 0 {
 		e.dueFrom = e.parent.starts[0].Add(e.parent.lasts + childDelay)
 	}
-	if line.Kind == "start" {
+	switch {
+	case line.Kind == "start":
 		e.starts = append(e.starts, at)
-	} else if e.dueBy.IsZero() {
+	case line.Kind == "repeated":
+		e.repeatsByTool++
+	case e.dueBy.IsZero():
 		e.dueBy = at.Add(childDelay)
 	}
 }

@@ -32,6 +32,7 @@ type errand struct {
 
 	dueFrom, dueBy time.Time // it became due between these; dueBy is zero unless it was accepted
 	refusals       []error   // of its submissions
+	repeatsByTool  int       // of its submission
 	starts         []time.Time
 
 	stored *snakepit.Job // nil: the store lacks it
@@ -167,6 +168,9 @@ func (h jobHistory) report() string {
 		outcomes[h.outcomeOf(e)]++
 		for _, err := range e.refusals {
 			refusals[fmt.Sprintf("%s, may be stored: %t", errdefs.ReasonOf(err), errdefs.MayHaveRun(err))]++
+		}
+		if e.repeatsByTool > 0 {
+			refusals["in a tool"] += e.repeatsByTool
 		}
 		if len(e.starts) > 1 {
 			repeated++

@@ -24,6 +24,7 @@ def _submit(ctx: Context, job: str, after: float) -> None:
         except errors.UnavailableError:
             if ctx.cancelled:
                 raise
+            _note("repeated", job)
             time.sleep(0.1)
         else:
             _note("accepted", job)

@@ -1,0 +1,63 @@
+//go:build integration && linux
+
+package failover_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func TestDrainedNodeMayBeSwitchedOffUnderRunningJobs(t *testing.T) {
+	slow.System(t)
+	s := startClusterWithDatabase(t)
+	load := &errands{site: s.site, clients: s.clients()}
+	for i := range 24 { // That's two rounds for the cluster's share of slots.
+		e := &errand{name: fmt.Sprint("job-", i), node: i, lasts: 4 * time.Second}
+		load.all = append(load.all, e)
+		load.submit(e)
+	}
+	s.eventually("running jobs", func() bool { return len(load.readBook()) >= 6 })
+	victim := s.nodes[2]
+	victim.tool("cluster", "drain", victim.name)
+	s.powerOff(victim)
+	for _, err := range load.finish().check() {
+		t.Error(err)
+	}
+	s.endBy(unix.SIGTERM, s.nodes[:2]...)
+}
+
+func TestSubmissionIsRefusedClearlyWhileTheDatabaseIsAway(t *testing.T) {
+	slow.System(t)
+	s := startClusterWithDatabase(t)
+	first, sp := s.nodes[0], s.clients()[0]
+	first.tool("submit", "errand", "job=before")
+	if err := s.postgres.Crash(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.eventually("a warning", func() bool { return strings.Contains(first.tool("status"), "stored jobs wait") })
+
+	_, err := snakepit.Submit(t.Context(), sp, "errand", map[string]any{"job": "refused"}, snakepit.Plan{}, snakepit.CallID("refused"))
+	if errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err) {
+		t.Errorf("got %v, want a refusal that has stored nothing", err)
+	}
+	if _, err := first.try("submit", "errand", "job=refused"); err == nil || !strings.Contains(err.Error(), "database") {
+		t.Errorf("the command gives %v, want an error that names the database", err)
+	}
+	first.tool("call", "errand", "job=call")
+
+	s.restartDatabase()
+	s.insist(first, "submit", "errand", "job=after", "--id", "after")
+	first.tool("result", "after")
+	if _, err := snakepit.FindJob(t.Context(), sp, "refused"); errdefs.ReasonOf(err) != errdefs.CallNotFound {
+		t.Errorf("the refused job gives %v, want call_not_found", err)
+	}
+	s.endBy(unix.SIGTERM, s.nodes...)
+}
