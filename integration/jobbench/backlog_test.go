@@ -19,7 +19,6 @@ import (
 
 const (
 	fillers  = 512
-	requests = 31 // of each kind in a round
 	pageSize = 100
 	jobsRun  = 400 // in a round; the small backlog has 750 due jobs
 )
@@ -96,19 +95,19 @@ func (l *backlog) measure(figures series) {
 		l.start()
 		must(l.b, l.find(l.b.Context()))
 	}))
-	timeRequests := func(quantity string, request func(context.Context) error) {
-		r := repeat(l.b, 1, requests, func(ctx context.Context, _ int) error { return request(ctx) })
+	timeRequests := func(quantity string, n int, request func(context.Context) error) {
+		r := repeat(l.b, 1, n, func(ctx context.Context, _ int) error { return request(ctx) })
 		figures.add(quantity, l.name, milliseconds(r.Quantile(0.5)))
 	}
-	timeRequests("find-ms", l.find)
-	timeRequests("page-ms", l.readPage)
+	timeRequests("find-ms", 1000, l.find)
+	timeRequests("page-ms", 100, l.readPage)
 	before := l.unfinished()
 	l.operate(jobwire.Resume)
 	figures.add("rate", l.name, jobsRun/timeOf(func() {
 		await(l.b, "the jobs' end", func() bool { return l.unfinished() <= before-jobsRun })
 	}))
 	l.pause()
-	timeRequests("submit-ms", l.submitDue)
+	timeRequests("submit-ms", 100, l.submitDue)
 	repeat(l.b, submitters, l.size-l.unfinished(), func(ctx context.Context, _ int) error { return l.submitDue(ctx) })
 	figures.add("memory-MiB", l.name, l.memory())
 }
