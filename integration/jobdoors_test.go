@@ -34,7 +34,7 @@ func (d doors) wantOutput(t *testing.T, line string, texts ...string) {
 
 func (d doors) wantNoStore(t *testing.T) {
 	t.Helper()
-	if _, err := os.Stat(filepath.Join(d.dataDir(), "jobs")); err == nil {
+	if _, err := os.Stat(filepath.Join(d.dataDir(), "stored-jobs")); err == nil {
 		t.Error("a host without jobs has made a store")
 	}
 	if _, page := fetch(d.URL + "/metrics"); strings.Contains(page, "snakepit_jobs") {

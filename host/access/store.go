@@ -166,15 +166,15 @@ func (s *Store) ByCertificate(ctx context.Context, name string) (*Principal, err
 	return s.find(ctx, keyOf(Token{Name: name, Certificate: true}), "no token with --certificate has the certificate's common name")
 }
 
-// CheckName fails as [Store.BySecret] does, unless a valid token has a name. It doesn't block.
-func (s *Store) CheckName(name string) error {
-	err := Unauthenticated("this host doesn't know the token")
+// ByName finds the token with a name, and fails as [Store.BySecret] does. It doesn't block.
+func (s *Store) ByName(name string) (found *Principal, err error) {
+	err = Unauthenticated("this host doesn't know the token")
 	for _, p := range *s.known.Load() {
 		if p.Name == name && err != nil {
-			err = cmp.Or(p.Valid(), p.refuseSuspended())
+			found, err = p, cmp.Or(p.Valid(), p.refuseSuspended())
 		}
 	}
-	return err
+	return found, err
 }
 
 // find waits for the next reading before it refuses, if the folder has changed. So a token works as

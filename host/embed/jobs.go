@@ -3,6 +3,7 @@ package embed
 import (
 	"context"
 
+	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/internal/storedjobs"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -24,7 +25,7 @@ func (h *Host) newStoredJobs() *storedjobs.Layer {
 			Log: h.logger.Named("jobs"),
 		},
 		Owner:    func() string { return h.registry.Overview().Cluster },
-		MayStart: h.mayStartJobs, CheckToken: h.checkJobToken, CheckRoom: h.checkRoomForJob, Audit: h.auditJobs,
+		MayStart: h.mayStartJobs, Token: h.tokenNamed, CheckRoom: h.checkRoomForJob, Audit: h.auditJobs,
 	}
 	if h.registry != nil {
 		cfg.Store.Node = h.registry.ID()
@@ -51,11 +52,14 @@ func (h *Host) auditJobs(ctx context.Context, action, caller string, err error) 
 	h.audit(ctx, action, target, err)
 }
 
-func (h *Host) checkJobToken(name string) error {
+func (h *Host) tokenNamed(name string) (*access.Principal, error) {
 	if name == identity.Console {
-		return nil
+		return access.NewPrincipal(access.Token{Name: name, Role: access.Operate}), nil
 	}
-	return h.tokens.store.CheckName(name)
+	if h.tokens.store == nil {
+		return nil, access.Unauthenticated("this host has no tokens")
+	}
+	return h.tokens.store.ByName(name)
 }
 
 func (h *Host) checkRoomForJob(bytes int) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -39,7 +40,7 @@ func (c *toolCall) readArguments(ctx context.Context) (err error) {
 		return c.refuseMethod(err == nil && tool.TakesGet())
 	}
 	// Without its tool, a plain call still goes to the engine, which may have the result for its key.
-	if err != nil && (!c.isJSON() || c.async || errdefs.ReasonOf(err) == errdefs.PoolStarting) {
+	if err != nil && (!c.isJSON() || c.async || c.Tool == jobwire.Tool || errdefs.ReasonOf(err) == errdefs.PoolStarting) {
 		return err
 	}
 	if err != nil {

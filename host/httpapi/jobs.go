@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"math"
@@ -36,12 +35,9 @@ func (a API) jobs() jobs.Door {
 
 // forJobOf returns the API for a request to a job's address. Unless its query says stored=true, a call goes before
 // a stored job with the same id.
-func (a API) forJobOf(r *http.Request) (_ API, err error) {
-	a.onlyStored, err = strconv.ParseBool(cmp.Or(r.URL.Query().Get("stored"), "false"))
-	if err != nil {
-		return a, web.Refusal(http.StatusBadRequest, "stored in the query must be true or false")
-	}
-	return a, nil
+func (a API) forJobOf(r *http.Request) API {
+	a.onlyStored, _ = strconv.ParseBool(r.URL.Query().Get("stored")) // Releases ignore the query, so no value is refused.
+	return a
 }
 
 // startJob answers a call with Prefer: respond-async.
@@ -73,10 +69,7 @@ func (a API) getJob(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	a, err = a.forJobOf(r)
-	if err != nil {
-		return err
-	}
+	a = a.forJobOf(r)
 	job, err := a.jobs().Look(r.Context(), req.CallID)
 	if err != nil {
 		return explainMissing(err)
@@ -88,10 +81,7 @@ func (a API) getJob(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a API) cancelJob(w http.ResponseWriter, r *http.Request) error {
-	a, err := a.forJobOf(r)
-	if err != nil {
-		return err
-	}
+	a = a.forJobOf(r)
 	job, err := a.jobs().Cancel(r.Context(), r.PathValue("id"))
 	if err != nil {
 		return explainMissing(err)

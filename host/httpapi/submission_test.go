@@ -34,7 +34,7 @@ func TestMalformedSubmissionIsRefusedWithItsFault(t *testing.T) {
 			t.Errorf("%s: %s", body, p.Detail)
 		}
 	}
-	for _, route := range []string{"POST /v1/jobs?after=1h", "GET /v1/jobs?state=late", "GET /v1/jobs?limit=-1", "DELETE /v1/jobs/a?stored=perhaps"} {
+	for _, route := range []string{"POST /v1/jobs?after=1h", "GET /v1/jobs?state=late", "GET /v1/jobs?limit=-1"} {
 		d.send("shop", route, `{"tool": "echo"}`).wantProblem(t, http.StatusBadRequest, errdefs.InvalidArguments)
 	}
 }

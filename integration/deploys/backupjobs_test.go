@@ -70,7 +70,7 @@ func TestRestoredJobsArePausedUntilTheyAreResumed(t *testing.T) {
 			h.want("status", "exit 0…!paused")
 			h.stop()
 
-			h.want("cluster restore "+backup, "exit 0…jobs.old-1…restored and paused")
+			h.want("cluster restore "+backup, "exit 0…stored-jobs.old-1…restored and paused")
 			h.start()
 			h.want("status", "paused")
 			h.want("jobs show later", "exit 1")

@@ -10,7 +10,7 @@ import (
 )
 
 // File is a single host's store, in its data directory.
-const File = "jobs/jobs.db"
+const File = "stored-jobs/jobs.db"
 
 // Driver opens one kind of database.
 type Driver interface {

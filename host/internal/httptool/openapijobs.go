@@ -1,6 +1,10 @@
 package httptool
 
-import "github.com/snakepit-go/snakepit/internal/jobwire"
+import (
+	"strings"
+
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+)
 
 func described(kind, description string) object {
 	return object{"type": kind, "description": description}
@@ -50,7 +54,8 @@ func listJobs() object {
 	return object{
 		"operationId": "snakepit.list_jobs", "tags": []string{"jobs"}, "summary": "Lists stored jobs: running, queued, and then ended ones.",
 		"parameters": []object{
-			inQuery("state", "Only jobs in this state.", object{"type": "string", "enum": jobwire.StateNames()}),
+			// With a second enum of the states, generators would rename the constants of the first.
+			inQuery("state", "Only jobs in this state.", object{"type": "string", "pattern": "^(" + strings.Join(jobwire.StateNames(), "|") + ")$"}),
 			inQuery("session", "Only the jobs of this session.", object{"type": "string"}),
 			inQuery("caller", "Only the jobs of this token or JWT subject.", object{"type": "string"}),
 			inQuery("after", "The last page's next.", object{"type": "string"}),

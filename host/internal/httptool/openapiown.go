@@ -39,6 +39,7 @@ func ownPaths() object {
 	id := object{"name": "id", "in": "path", "required": true, "schema": object{"type": "string", "minLength": 1}}
 	wait := header("Prefer", "With wait=N, the request waits up to N seconds for the job's end.", object{"type": "string"})
 	result := object{"description": "The job's result.", "content": object{typeJSON: object{"schema": object{}}, "*/*": object{"schema": binary()}}}
+	// A generated client would have to pass the first parameter in a query, so the cancel doesn't list this one.
 	stored := inQuery("stored", "Only a stored job is meant, also if a call has the same id.", object{"type": "boolean"})
 	job := object{
 		"get": object{
@@ -47,7 +48,7 @@ func ownPaths() object {
 			"responses":  object{"200": result, "202": jobResponse("The job hasn't ended."), "default": problemResponse()},
 		},
 		"delete": object{
-			"operationId": "snakepit.cancel_job", "tags": []string{"jobs"}, "summary": "Cancels a job.", "parameters": []object{id, stored},
+			"operationId": "snakepit.cancel_job", "tags": []string{"jobs"}, "summary": "Cancels a job.", "parameters": []object{id},
 			"responses": object{"200": jobResponse("The job has ended."), "202": jobResponse("The job is being stopped."), "default": problemResponse()},
 		},
 	}

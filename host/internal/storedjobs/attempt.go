@@ -139,7 +139,8 @@ func (l *Layer) checkCaller(job jobwire.Job, call storedCall) error {
 	if job.Caller == "" || decodeIdentity(call.Identity).Kind == identity.JWT {
 		return nil
 	}
-	return l.cfg.CheckToken(job.Caller)
+	_, err := l.cfg.Token(job.Caller)
+	return err
 }
 
 func judgeCaller(job jobwire.Job, err error) jobstore.Outcome {

@@ -30,7 +30,7 @@ type worker struct{ pool, session string }
 func callerOf(ctx context.Context, encodedIdentity string) (caller, error) {
 	c := caller{identity: encodedIdentity, principal: access.Of(ctx)}
 	if p := c.principal; p != nil {
-		c.owner, c.prefix = p.Name, strings.TrimSuffix(p.Own("."), ".")
+		c.owner, c.prefix = p.Name, prefixOf(p)
 	} else if ownerOf(encodedIdentity) != "" {
 		return c, errdefs.New(errdefs.Draining, "this connection is one of the host before its upgrade; connect again")
 	}
@@ -38,15 +38,20 @@ func callerOf(ctx context.Context, encodedIdentity string) (caller, error) {
 }
 
 // callerOfWorker trusts what a worker says of its call, because a worker without a sandbox has the host's own rights.
-func callerOfWorker(w worker, encodedIdentity string) caller {
+// Its ids have the prefix that its caller's own have.
+func (l *Layer) callerOfWorker(w worker, encodedIdentity string) caller {
 	c := caller{identity: encodedIdentity, owner: ownerOf(encodedIdentity), worker: &w}
-	who := decodeIdentity(encodedIdentity)
-	isOperator := who.Kind != identity.JWT && (who.Role == string(access.Operate) || who.Role == string(access.Admin))
-	if c.owner != "" && (!isOperator || strings.HasPrefix(w.session, c.owner+"/")) {
-		c.prefix = c.owner + "/"
+	if c.owner == "" {
+		return c
+	}
+	c.prefix = c.owner + "/"
+	if token, err := l.cfg.Token(c.owner); err == nil {
+		c.prefix = prefixOf(token)
 	}
 	return c
 }
+
+func prefixOf(p *access.Principal) string { return strings.TrimSuffix(p.Own("."), ".") }
 
 func decodeIdentity(encoded string) (who identity.Caller) {
 	_ = json.Unmarshal([]byte(encoded), &who) // identity.Local is empty.
@@ -65,7 +70,7 @@ func ownerOf(encodedIdentity string) string {
 
 // ownerNamed takes a name that no job has as its owner for a JWT's subject, unless a token has that name.
 func (l *Layer) ownerNamed(ctx context.Context, store jobstore.Store, name string) string {
-	if name == "" || l.cfg.Issuer == "" || l.cfg.CheckToken(name) == nil {
+	if _, err := l.cfg.Token(name); err == nil || name == "" || l.cfg.Issuer == "" {
 		return name
 	}
 	if page, err := store.List(ctx, jobstore.Filter{Owner: name}, "", 1); err != nil || len(page.Jobs) > 0 {

@@ -314,6 +314,17 @@ func TestJobRunsAsItsCallerWhoAloneSeesIt(t *testing.T) {
 	}
 }
 
+func TestToolOfANarrowedOperatorNamesOnlyItsOwnJobs(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "http_listen=0").start()
+	narrowed := r.dialAs(access.Token{Name: "some", Role: access.Operate, Pools: []string{"default"}})
+	r.must(narrowed.Call(t.Context(), "nudge", nil, nil))
+	r.must(snakepit.Result(t.Context(), narrowed, "nudge", nil))
+	if ids := r.ids(r); ids != "some/nudge" {
+		t.Errorf("the jobs are %s", ids)
+	}
+}
+
 func TestJobOfARevokedTokenFailsWhenItIsDue(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -31,9 +32,9 @@ type Config struct {
 	Owner func() string
 	// MayStart reports whether this node should start jobs now.
 	MayStart func() bool
-	// CheckToken fails with unauthenticated if no valid token has a name.
-	CheckToken func(name string) error
-	Issuer     string // of the JWTs that the host accepts; empty: none
+	// Token fails with unauthenticated if no valid token has a name.
+	Token  func(name string) (*access.Principal, error)
+	Issuer string // of the JWTs that the host accepts; empty: none
 	// CheckRoom fails with disk_full if the data directory should take no more bytes.
 	CheckRoom func(bytes int) error
 	// Audit records what an operator has asked for. caller is the caller whose jobs it concerns; empty: all.

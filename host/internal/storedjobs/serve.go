@@ -49,7 +49,7 @@ func (l *Layer) ServeWorker(ctx context.Context, pool string, inv driver.Invocat
 	if req.Op != jobwire.Submit && req.Op != jobwire.Get && req.Op != jobwire.Cancel {
 		return nil, errdefs.New(errdefs.PermissionDenied, "a tool may only submit, get and cancel jobs")
 	}
-	who := callerOfWorker(worker{pool: pool, session: string(inv.Session)}, req.Identity)
+	who := l.callerOfWorker(worker{pool: pool, session: string(inv.Session)}, req.Identity)
 	// The result may be read by HTTP, so a token's job gives only the fields that its tool declares.
 	carrier := driver.Request{Metadata: inv.Metadata, Tables: who.owner == "", Declared: who.owner != ""}
 	return l.answer(ctx, request{Request: req, caller: who, carrier: carrier})
