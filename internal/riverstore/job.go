@@ -62,23 +62,25 @@ const jobColumns = "seq, id, owner, pool, party, line, state, at, ready, run, de
 // jobs returns the rows that a condition selects.
 func (s statements) jobs(ctx context.Context, condition string, args ...any) (all []job, err error) {
 	scan := func(rows *sql.Rows) error {
-		all = append(all, job{})
-		return all[len(all)-1].scan(rows)
+		j, err := scanJob(rows)
+		all = append(all, j)
+		return err
 	}
 	err = s.each(ctx, scan, "SELECT "+jobColumns+" FROM snakepit.job WHERE "+condition, args...)
 	return all, err
 }
 
-// scan reads jobColumns, and then further columns.
-func (j *job) scan(rows *sql.Rows, further ...any) error {
+// scanJob reads jobColumns, and then further columns.
+func scanJob(rows *sql.Rows, further ...any) (j job, err error) {
 	var id sql.NullString
 	var encoded []byte
 	targets := []any{&j.seq, &id, &j.owner, &j.pool, &j.party, &j.line, &j.state, &j.at, &j.ready, &j.run, &encoded}
 	if err := rows.Scan(append(targets, further...)...); err != nil {
-		return err
+		return j, err
 	}
 	j.id = id.String
-	return json.Unmarshal(encoded, &j.detail)
+	err = json.Unmarshal(encoded, &j.detail)
+	return j, err
 }
 
 // jobsBy returns the rows that have one of some values in a column.

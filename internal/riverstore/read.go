@@ -98,7 +98,10 @@ func (s *store) readOutcome(ctx context.Context, id string) (j job, outcome []by
 		return j, nil, err
 	}
 	err = s.read(ctx, func(ctx context.Context, db statements) error {
-		scan := func(rows *sql.Rows) error { return j.scan(rows, &outcome) }
+		scan := func(rows *sql.Rows) (err error) {
+			j, err = scanJob(rows, &outcome)
+			return err
+		}
 		j = job{}
 		return db.each(ctx, scan, "SELECT "+jobColumns+", bytes FROM snakepit.job JOIN snakepit.outcome USING (seq) WHERE id = ?", id)
 	})

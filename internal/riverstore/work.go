@@ -37,7 +37,10 @@ func (s *store) work(ctx context.Context, id, seq int64) {
 func (s *store) readRun(ctx context.Context, id, seq int64) (j job, call []byte, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), baseTimeout)
 	defer cancel()
-	scan := func(rows *sql.Rows) error { return j.scan(rows, &call) }
+	scan := func(rows *sql.Rows) (err error) {
+		j, err = scanJob(rows, &call)
+		return err
+	}
 	const query = "SELECT " + jobColumns + ", bytes FROM snakepit.job JOIN snakepit.call USING (seq) WHERE seq = ? AND run = ?"
 	err = s.db.reads().each(ctx, scan, query, seq, id)
 	return j, call, err
