@@ -27,7 +27,8 @@ type Plan struct {
 	Attempts int
 	// Timeout bounds each attempt; zero: the host's stream_timeout does.
 	Timeout time.Duration
-	// Replace gives this job the id of an earlier job. That job doesn't start again, and a run of it ends first.
+	// Replace gives this job the id of an earlier job. That job doesn't start again. A run of it ends first, unless
+	// the two have different sessions.
 	Replace bool
 }
 

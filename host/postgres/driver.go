@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// connections is the size of each of a node's two pools. Readers can't keep a write or a heartbeat waiting.
+	// connections is the size of each of a node's two pools. Readers can't keep a write waiting.
 	connections    = 4
 	connectTimeout = 5 * time.Second
 	codeDiskFull   = "53100"

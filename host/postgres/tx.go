@@ -17,7 +17,7 @@ import (
 // SubmitTx is [snakepit.Submit] in a transaction of the program, so the job exists only if that commits. tx is a *sql.Tx or
 // a pgx.Tx in the database of the host's job_database. Its user needs SELECT on snakepit.store, and INSERT on snakepit.inbox.
 //
-// The host c checks the job now, and a delay counts from now. The returned job can be asked about after the commit. If
+// The host c checks the job now, and a delay counts from the commit. The returned job can be asked about after the commit. If
 // another job gets its id before that, this one fails with conflict under a longer id, which [snakepit.Jobs] lists.
 //
 // Errors: those of Submit; invalid_config if tx is in another database. After an error, roll tx back.

@@ -49,6 +49,8 @@ type Store interface {
 	// SetPaused keeps further jobs from starting on all nodes, or lets them.
 	SetPaused(ctx context.Context, paused bool) error
 	Summary(ctx context.Context) (jobwire.Summary, error)
+	// IsWithdrawn reports whether the job of a Run.Attempt was replaced, cancelled or paused since. It's false if the store can't tell.
+	IsWithdrawn(ctx context.Context, attempt string) bool
 	// Census doesn't block.
 	Census() Census
 	// Snapshot copies a store that is a file to a new file.

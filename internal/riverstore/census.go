@@ -31,21 +31,22 @@ func (s *store) Summary(ctx context.Context) (summary jobwire.Summary, err error
 }
 
 func (s *store) readSummary(ctx context.Context) (sum jobwire.Summary, err error) {
-	const query = `SELECT paused,
+	const query = `SELECT owner, paused,
 		coalesce((SELECT jobs FROM snakepit.usage WHERE owner = '` + allOwners + `'), 0),
 		coalesce((SELECT bytes FROM snakepit.usage WHERE owner = '` + allOwners + `'), 0),
 		(SELECT count(*) FROM snakepit.job WHERE state = 'running'),
 		coalesce((SELECT at FROM snakepit.job WHERE state = 'queued' AND at <= ? ORDER BY at LIMIT 1), 0)
 		FROM snakepit.store`
+	var owner string
 	var unfinished int64
-	if err := s.db.reads().one(ctx, []any{&sum.Paused, &unfinished, &sum.Bytes, &sum.Running, &sum.OldestDue}, query, nowMicros()); err != nil {
+	if err := s.db.reads().one(ctx, []any{&owner, &sum.Paused, &unfinished, &sum.Bytes, &sum.Running, &sum.OldestDue}, query, nowMicros()); err != nil {
 		return sum, err
 	}
 	sum.Queued = unfinished - sum.Running
 	s.census.mu.Lock()
 	defer s.census.mu.Unlock()
 	s.census.summary = sum
-	return sum, nil
+	return sum, s.checkOwner(owner)
 }
 
 // Census implements jobstore.Store.
@@ -57,9 +58,12 @@ func (s *store) Census() jobstore.Census {
 
 // takeCensus also finds out whether the database is there.
 func (s *store) takeCensus(ctx context.Context) {
-	_, err := s.readSummary(ctx)
-	if err == nil && s.db.IsShared {
+	var err error
+	if s.db.IsShared {
 		err = s.beat(ctx)
+	}
+	if err == nil {
+		_, err = s.readSummary(ctx)
 	}
 	if !errors.Is(ctx.Err(), context.Canceled) {
 		s.noteTrouble(&s.census.readErr, s.db.explain(err))
@@ -85,7 +89,8 @@ func (s *store) noteTrouble(last *error, err error) {
 	}
 }
 
-// refuseAway spares callers the timeouts of a server that is known not to answer.
+// refuseAway spares callers the timeouts of a server that is known not to answer, and keeps a node off a store that
+// another cluster has taken.
 func (s *store) refuseAway() error {
 	select {
 	case <-s.closed:
@@ -94,7 +99,7 @@ func (s *store) refuseAway() error {
 	}
 	s.census.mu.Lock()
 	defer s.census.mu.Unlock()
-	if !s.db.IsShared || errdefs.ReasonOf(s.census.readErr) != errdefs.HostUnreachable {
+	if !s.db.IsShared || errdefs.ReasonOf(s.census.readErr) == errdefs.DiskFull {
 		return nil
 	}
 	return s.census.readErr

@@ -23,12 +23,13 @@ const beginShared = `SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::b
 type change struct {
 	statements
 
-	store   *store
-	tx      *sql.Tx
-	now     int64
-	owner   string
-	paused  string
-	lastSeq int64
+	store    *store
+	tx       *sql.Tx
+	now      int64
+	owner    string
+	paused   string
+	lastSeq  int64
+	hasInbox bool // programs have committed jobs that aren't in the table job yet
 
 	known map[int64]job // the jobs that were read or changed; one that doesn't exist is deleted
 	seqOf map[string]int64
@@ -69,21 +70,26 @@ func (s *store) newChange(ctx context.Context, tx *sql.Tx) (*change, error) {
 		statements: s.db.in(tx), store: s, tx: tx, now: nowMicros(),
 		known: map[int64]job{}, seqOf: map[string]int64{}, usage: map[string]usage{}, unwritten: newUnwritten(),
 	}
+	hasInbox := "false"
 	if c.isShared {
+		hasInbox = "EXISTS (SELECT FROM snakepit.inbox)"
 		if err := c.one(ctx, []any{&c.now}, beginShared); err != nil {
 			return nil, err
 		}
 	}
-	err := c.one(ctx, []any{&c.owner, &c.paused, &c.lastSeq}, "SELECT owner, paused, (SELECT coalesce(max(seq), 0) FROM snakepit.job) FROM snakepit.store")
+	query := "SELECT owner, paused, (SELECT coalesce(max(seq), 0) FROM snakepit.job), " + hasInbox + " FROM snakepit.store"
+	err := c.one(ctx, []any{&c.owner, &c.paused, &c.lastSeq, &c.hasInbox}, query)
 	return c, err
 }
 
-func (c *change) checkOwner() error {
-	if c.owner == c.store.cfg.Owner {
+func (c *change) checkOwner() error { return c.store.checkOwner(c.owner) }
+
+func (s *store) checkOwner(owner string) error {
+	if owner == s.cfg.Owner {
 		return nil
 	}
-	e := errdefs.New(errdefs.InvalidConfig, "the jobs in this database belong to another host or cluster, %s", c.owner)
-	e.Path, e.Hint = "job_database", "give each cluster a database of its own in the knob job_database"
+	e := errdefs.New(errdefs.InvalidConfig, "the jobs in this database belong to another host or cluster, %s", owner)
+	e.Path, e.Hint = "job_database", "give each cluster a database of its own in the knob job_database, and restart this host"
 	return e
 }
 
@@ -138,7 +144,7 @@ func (c *change) put(j job) {
 		c.leaveQueue(former)
 	}
 	switch {
-	case j.line != "" && j.state != former.state && j.state != jobwire.Running:
+	case j.line != "" && j.state != jobwire.Running:
 		c.unwritten.lines[j.line] = true
 	case j.line == "" && j.ready > 0:
 		c.wake(turn{j.pool, j.party}, j.ready)

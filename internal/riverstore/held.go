@@ -1,10 +1,10 @@
 package riverstore
 
 import (
-	"math"
 	"sync"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
 )
 
 // heldRuns has the runs that this node has fetched, until their outcomes are stored.
@@ -99,7 +99,7 @@ func (h *heldRuns) stopped(id int64) (stop <-chan struct{}) {
 }
 
 func (h *heldRuns) report(id int64, p jobwire.Progress) {
-	p = jobwire.Progress{Done: finite(p.Done), Total: finite(p.Total), Message: shorten(p.Message)}
+	p = jobwire.Progress{Done: tooltypes.Finite(p.Done), Total: tooltypes.Finite(p.Total), Message: shorten(p.Message)}
 	h.with(id, func(run *heldRun) { run.progress = &p })
 }
 
@@ -107,11 +107,4 @@ func (h *heldRuns) report(id int64, p jobwire.Progress) {
 func (h *heldRuns) takeProgress(id int64) (p *jobwire.Progress) {
 	h.with(id, func(run *heldRun) { p, run.progress = run.progress, nil })
 	return p
-}
-
-func finite(x float64) float64 {
-	if math.IsNaN(x) || math.IsInf(x, 0) {
-		return 0
-	}
-	return x
 }

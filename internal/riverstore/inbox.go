@@ -35,10 +35,14 @@ func (s *store) Prepare(ctx context.Context, n jobstore.New) (jobwire.Prepared, 
 	return jobwire.Prepared{Job: described, Store: s.cfg.Owner, Key: r.ID, Record: encoded}, err
 }
 
-// emptyInbox moves the jobs that programs have committed to the table job.
+// emptyInbox moves the jobs that programs have committed so far to the table job.
 func (s *store) emptyInbox(ctx context.Context) error {
+	var last int64
+	if err := s.db.reads().one(ctx, []any{&last}, "SELECT coalesce(max(seq), 0) FROM snakepit.inbox"); err != nil || last == 0 {
+		return err
+	}
 	for {
-		st, err := s.readInbox(ctx)
+		st, err := s.readInbox(ctx, last)
 		if err != nil || st == nil {
 			return err
 		}
@@ -48,8 +52,8 @@ func (s *store) emptyInbox(ctx context.Context) error {
 	}
 }
 
-// readInbox returns a step for the oldest rows of the inbox; nil: it's empty.
-func (s *store) readInbox(ctx context.Context) (*step, error) {
+// readInbox returns a step for the oldest rows up to the last; nil: there are none.
+func (s *store) readInbox(ctx context.Context, last int64) (*step, error) {
 	st := &step{}
 	var seqs []any
 	records := map[int64]record{}
@@ -68,8 +72,8 @@ func (s *store) readInbox(ctx context.Context) (*step, error) {
 		return nil
 	}
 	const query = `SELECT seq, record FROM (SELECT seq, record, sum(length(record)) OVER (ORDER BY seq) - length(record) AS before
-		FROM snakepit.inbox ORDER BY seq LIMIT 64) oldest WHERE before < ? ORDER BY seq`
-	if err := s.db.reads().each(ctx, scan, query, maxStepBytes); err != nil || len(seqs) == 0 {
+		FROM snakepit.inbox WHERE seq <= ? ORDER BY seq LIMIT 64) oldest WHERE before < ? ORDER BY seq`
+	if err := s.db.reads().each(ctx, scan, query, last, maxStepBytes); err != nil || len(seqs) == 0 {
 		return nil, err
 	}
 	st.apply = func(ctx context.Context, c *change) error {

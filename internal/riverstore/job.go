@@ -5,8 +5,8 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -107,7 +107,7 @@ func (j job) exists() bool { return j.seq != 0 }
 func (j job) isUnfinished() bool { return j.state == jobwire.Queued || j.state == jobwire.Running }
 
 // attemptName is jobstore.Run.Attempt.
-func (j job) attemptName() string { return j.Nonce + "-" + strconv.FormatInt(j.Serial, 10) }
+func (j job) attemptName() string { return fmt.Sprintf("%d-%s-%d", j.seq, j.Nonce, j.Serial) }
 
 func (j job) usage() (u usage) {
 	if j.isUnfinished() {

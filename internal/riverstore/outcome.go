@@ -19,7 +19,7 @@ const (
 // same call. That the tool hasn't begun counts only from the present run.
 func (c *change) finish(ran job, o jobstore.Outcome) {
 	j := c.known[ran.seq]
-	isCurrent := j.state == jobwire.Running && j.attemptName() == ran.attemptName()
+	isCurrent := j.isUnfinished() && j.attemptName() == ran.attemptName()
 	switch {
 	case !isCurrent || (o.Verdict == jobstore.NotBegun && j.run != ran.run):
 	case j.id == "":

@@ -17,9 +17,6 @@ import (
 
 const (
 	defaultAttempts = 5
-	maxAttempts     = 1000
-	// horizon bounds each time and duration of a plan.
-	horizon = 100 * 365 * 24 * time.Hour
 	// cronSyntax is that of crontab(5): five fields, of which the two for days are alternatives.
 	cronSyntax = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.DowOrDom | cron.StepWildcard
 	everyHour  = 1<<24 - 1
@@ -38,7 +35,7 @@ type plan struct {
 // planOf checks the plan of a job that is submitted now.
 func planOf(n jobstore.New, now int64) (plan, error) {
 	s := n.Plan
-	if err := checkNumbers(s, now); err != nil {
+	if err := s.CheckPlan(now); err != nil {
 		return plan{}, err
 	}
 	p := plan{First: max(s.At, now+s.After, now), Every: s.Every, Cron: strings.Join(strings.Fields(s.Cron), " "), Zone: s.Zone, Attempts: 1, Timeout: s.Timeout}
@@ -55,33 +52,6 @@ func planOf(n jobstore.New, now int64) (plan, error) {
 		return plan{}, refusePlan("the cron line %q names no day that comes", names.Cut(p.Cron))
 	}
 	return p, p.checkSession(n, now)
-}
-
-func checkNumbers(s jobwire.Submission, now int64) error {
-	most := horizon.Microseconds()
-	switch {
-	case s.At != 0 && s.After != 0:
-		return refusePlan("a plan has a time or a delay, and this one has both")
-	case s.Every != 0 && s.Cron != "":
-		return refusePlan("a plan has an interval or a cron line, and this one has both")
-	case s.Zone != "" && strings.TrimSpace(s.Cron) == "":
-		return refusePlan("a time zone is for a cron line, and this plan has none")
-	case s.Cron != "" && strings.TrimSpace(s.Cron) == "":
-		return refusePlan("the cron line is blank")
-	case s.Every != 0 && s.Every < time.Second.Microseconds():
-		return refusePlan("the interval must be at least a second")
-	case s.Timeout < 0:
-		return refusePlan("the timeout is negative")
-	case s.At > now+most || max(s.After, s.Every, s.Timeout) > most:
-		return refusePlan("a plan reaches 100 years ahead at most; check the unit of its times")
-	case s.Attempts < 0 || s.Attempts > maxAttempts:
-		return refusePlan("a job has 1 to %d attempts, not %d", maxAttempts, s.Attempts)
-	case s.Attempts > 1 && !s.Idempotent:
-		e := refusePlan("only an idempotent job has several attempts")
-		e.Hint = "mark the tool or the job as idempotent, if it may run twice"
-		return e
-	}
-	return nil
 }
 
 // checkSession refuses a plan that leaves its session unused for longer than that lives.

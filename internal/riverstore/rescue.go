@@ -10,6 +10,7 @@ import (
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/rivertype"
 
+	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 )
 
@@ -48,8 +49,17 @@ func (s *store) rescue(ctx context.Context, running []job) error {
 			return err
 		}
 		lostAt := map[int64]int64{}
+		var unfetched []job
 		for _, j := range some {
-			lostAt[j.run] = s.lostAt(runs[j.run], live)
+			run := runs[j.run]
+			if run == nil || run.AttemptedAt != nil {
+				lostAt[j.run] = s.lostAt(run, live)
+			} else if j.Lost == 0 && time.Since(run.CreatedAt) > strandedAfter {
+				unfetched = append(unfetched, j)
+			}
+		}
+		if err := s.changeEach(ctx, unfetched, func(c *change, current []job) error { return c.takeBack(ctx, current) }); err != nil {
+			return err
 		}
 		lost := slices.DeleteFunc(some, func(j job) bool { return lostAt[j.run] == 0 })
 		err = s.changeEach(ctx, lost, func(c *change, current []job) error {
@@ -64,13 +74,8 @@ func (s *store) rescue(ctx context.Context, running []job) error {
 
 // lostAt returns the earliest time at which a lost run's call may have begun; zero: the run isn't lost.
 func (s *store) lostAt(run *rivertype.JobRow, live map[string]bool) int64 {
-	switch {
-	case run == nil:
+	if run == nil {
 		return longAgo
-	case run.AttemptedAt == nil && time.Since(run.CreatedAt) < strandedAfter:
-		return 0
-	case run.AttemptedAt == nil:
-		return nowMicros()
 	}
 	holder := run.AttemptedBy[len(run.AttemptedBy)-1]
 	isHeld := live[holder]
@@ -81,6 +86,20 @@ func (s *store) lostAt(run *rivertype.JobRow, live map[string]bool) int64 {
 		return 0
 	}
 	return run.AttemptedAt.UnixMicro()
+}
+
+// takeBack queues those jobs again whose runs no node has fetched.
+func (c *change) takeBack(ctx context.Context, jobs []job) error {
+	for _, j := range slices.DeleteFunc(jobs, func(j job) bool { return j.Lost != 0 }) {
+		var deleted int64
+		if err := c.one(ctx, []any{&deleted}, "DELETE FROM snakepit.river_job WHERE id = ? AND state = 'available' RETURNING id", j.run); err != nil {
+			return err
+		}
+		if deleted != 0 {
+			c.finish(j, jobstore.Outcome{Verdict: jobstore.NotBegun})
+		}
+	}
+	return nil
 }
 
 // rescue replaces the runs of those jobs that have a time of loss. A job keeps the time of its first loss.
@@ -123,7 +142,7 @@ func (s *store) readLiveNodes(ctx context.Context) (map[string]bool, error) {
 		live[id] = true
 		return err
 	}
-	return live, s.db.reads().each(ctx, scan, "SELECT start "+liveNodes)
+	return live, s.db.reads().each(ctx, scan, "SELECT start "+liveNodes+" AND owner = ?", s.cfg.Owner)
 }
 
 // adopt takes over the store of another registry, as after a restore. That registry knew which calls had begun, and the

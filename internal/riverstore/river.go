@@ -122,7 +122,7 @@ func (e steeredExecutor) JobGetAvailable(ctx context.Context, params *riverdrive
 		own.MaxToLock = held.reserve(pool, limits[pool])
 		defer held.unreserve(pool, own.MaxToLock)
 	}
-	if own.MaxToLock == 0 {
+	if own.MaxToLock == 0 || e.store.refuseAway() != nil {
 		return &riverdriver.JobGetAvailableResult{}, nil
 	}
 	fetched, err := e.Executor.JobGetAvailable(ctx, &own)

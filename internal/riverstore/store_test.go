@@ -412,3 +412,29 @@ func TestNodesShareTheJobsAndTheirCancels(t *testing.T) {
 	rescued.end <- jobstore.Outcome{Verdict: jobstore.NotBegun}
 	one.wantError("a", errdefs.Cancelled)
 }
+
+func TestOutcomeOfANodeThatWasTakenForLostCounts(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	server := testpostgres.Start(t)
+	first, second := newRig(t, server), newRig(t, server)
+	second.room.Store(0)
+	first.submit("a", plan{})
+	run := first.next("a")
+	db, _ := first.database()
+	if err := first.SetPaused(t.Context(), true); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := db.ExecContext(t.Context(), "DELETE FROM snakepit.river_job"); err != nil { // Now only the first node holds the run.
+		t.Fatal(err)
+	}
+	var rescued heldRun
+	select {
+	case rescued = <-first.runs:
+	case rescued = <-second.runs:
+	}
+	rescued.end <- jobstore.Outcome{Verdict: jobstore.NotBegun}
+	second.await("a", jobwire.Queued)
+	run.succeed("late")
+	second.wantResult("a", "late")
+}

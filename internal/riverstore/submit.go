@@ -3,6 +3,7 @@ package riverstore
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -18,9 +19,9 @@ type record struct {
 	Party   string `json:"party"`
 	Detail  detail `json:"detail"`
 	Replace bool   `json:"replace"`
-	// IsDueNow leaves the due time to the transaction, so that the order of acceptance is the order of the jobs.
-	IsDueNow bool   `json:"due_now"`
-	Call     []byte `json:"call"`
+	// Delay counts from the transaction, by the clock that releases the job; nil: the plan has a time.
+	Delay *int64 `json:"delay"`
+	Call  []byte `json:"call"`
 }
 
 func recordOf(n jobstore.New) (record, error) {
@@ -33,7 +34,11 @@ func recordOf(n jobstore.New) (record, error) {
 	p, err := planOf(n, now)
 	d := detail{Plan: p, Tool: n.Plan.Tool, Session: n.Plan.Session, Digest: n.Digest, Created: now, Nonce: rand.Text(), CallSize: int64(len(n.Call))}
 	d.Sender = shorten(n.Plan.Nonce)
-	return record{ID: n.ID, Owner: n.Owner, Pool: n.Plan.Pool, Party: n.Party, Detail: d, Replace: n.Plan.Replace, IsDueNow: p.First == now, Call: n.Call}, err
+	r := record{ID: n.ID, Owner: n.Owner, Pool: n.Plan.Pool, Party: n.Party, Detail: d, Replace: n.Plan.Replace, Call: n.Call}
+	if n.Plan.At == 0 && p.Cron == "" {
+		r.Delay = new(max(n.Plan.After, 0))
+	}
+	return r, err
 }
 
 // Check is jobstore.Driver.Check.
@@ -42,18 +47,32 @@ func Check(n jobstore.New) error {
 	return err
 }
 
-// Submit implements jobstore.Jobs.
+// Submit implements jobstore.Jobs. The job comes after those that programs have committed before.
 func (s *store) Submit(ctx context.Context, n jobstore.New) (jobwire.Job, error) {
 	r, err := recordOf(n)
 	if err != nil {
 		return jobwire.Job{}, err
 	}
-	return s.changeJob(ctx, r.step(), func(c *change) (job, error) {
+	store := func(c *change) (job, error) {
 		if found, err := c.check(r); found.exists() || err != nil {
 			return found, err
 		}
 		return c.add(r), nil
+	}
+	inboxFirst := errdefs.New(errdefs.Internal, "the inbox has earlier jobs")
+	stored, err := s.changeJob(ctx, r.step(), func(c *change) (job, error) {
+		if c.hasInbox {
+			return job{}, inboxFirst
+		}
+		return store(c)
 	})
+	if !errors.Is(err, inboxFirst) {
+		return stored, err
+	}
+	if err := s.read(ctx, func(ctx context.Context, _ statements) error { return s.emptyInbox(ctx) }); err != nil {
+		return jobwire.Job{}, err
+	}
+	return s.changeJob(ctx, r.step(), store)
 }
 
 // check returns the job that a record repeats, or refuses the record.
@@ -108,8 +127,8 @@ func (c *change) add(r record) job {
 
 func (r record) job(seq, now int64) job {
 	j := job{detail: r.Detail, seq: seq, id: r.ID, owner: r.Owner, pool: r.Pool, party: r.Party, state: jobwire.Queued}
-	if r.IsDueNow {
-		j.Plan.First = now
+	if r.Delay != nil {
+		j.Plan.First = now + *r.Delay
 	}
 	j.at = max(j.Plan.First, now)
 	j.ready = j.at

@@ -91,6 +91,7 @@ func (c *change) release(ctx context.Context, limits map[string]int) error {
 
 // takeTurns shares a pool's room among the parties that have waited longest.
 func (c *change) takeTurns(ctx context.Context, pool string, room int) (taken []job, err error) {
+	const spareParties = 64 // A party's jobs may have been cancelled.
 	if room <= 0 {
 		return nil, nil
 	}
@@ -99,11 +100,15 @@ func (c *change) takeTurns(ctx context.Context, pool string, room int) (taken []
 		parties = append(parties, "")
 		return rows.Scan(&parties[len(parties)-1])
 	}
-	if err := c.each(ctx, scan, "SELECT party FROM snakepit.turn WHERE pool = ? AND ready <= ? ORDER BY ready LIMIT ?", pool, c.now, room); err != nil {
+	if err := c.each(ctx, scan, "SELECT party FROM snakepit.turn WHERE pool = ? AND ready <= ? ORDER BY ready LIMIT ?", pool, c.now, room+spareParties); err != nil {
 		return nil, err
 	}
 	for i, party := range parties {
-		jobs, err := c.takeTurn(ctx, turn{pool, party}, (room-len(taken))/(len(parties)-i))
+		left := room - len(taken)
+		if left == 0 {
+			break
+		}
+		jobs, err := c.takeTurn(ctx, turn{pool, party}, max(left/(len(parties)-i), 1))
 		if err != nil {
 			return nil, err
 		}

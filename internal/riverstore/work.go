@@ -3,6 +3,7 @@ package riverstore
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
@@ -44,6 +45,22 @@ func (s *store) readRun(ctx context.Context, id, seq int64) (j job, call []byte,
 	const query = "SELECT " + jobColumns + ", bytes FROM snakepit.job JOIN snakepit.call USING (seq) WHERE seq = ? AND run = ?"
 	err = s.db.reads().each(ctx, scan, query, seq, id)
 	return j, call, err
+}
+
+// IsWithdrawn implements jobstore.Store.
+func (s *store) IsWithdrawn(ctx context.Context, attempt string) (isWithdrawn bool) {
+	var seq int64
+	_, _ = fmt.Sscanf(attempt, "%d-", &seq) // No job has the seq zero.
+	scan := func(rows *sql.Rows) error {
+		var paused string
+		j, err := scanJob(rows, &paused)
+		isWithdrawn = err == nil && (j.id == "" || j.Stop != nil || paused != "")
+		return err
+	}
+	_ = s.read(ctx, func(ctx context.Context, db statements) error {
+		return db.each(ctx, scan, "SELECT "+jobColumns+", (SELECT paused FROM snakepit.store) FROM snakepit.job WHERE seq = ?", seq)
+	})
+	return isWithdrawn
 }
 
 // storeOutcome tries for as long as the host runs, and once more at its stop.

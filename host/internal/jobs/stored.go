@@ -24,7 +24,7 @@ type Stored interface {
 	TakeSlot(ctx context.Context, pool, id string, hasTurn bool) (free func(), err error)
 	// Running counts the runs that this node holds, and those of other nodes that run here. It doesn't block.
 	Running() int
-	// HasDueJob reports whether a session has a queued job that is due. It's false if the store can't tell.
+	// HasDueJob reports whether a session has a queued or running job that is due. It's false if the store can't tell.
 	HasDueJob(ctx context.Context, id driver.SessionID) bool
 	// EndSession ends the jobs of a session that was closed.
 	EndSession(ctx context.Context, id driver.SessionID)
@@ -52,6 +52,9 @@ type Lookups struct {
 
 // RunID returns the id of the call that makes an attempt of a stored job.
 func RunID(attempt string) string { return runPrefix + attempt }
+
+// AttemptOf is the inverse of [RunID].
+func AttemptOf(id string) string { return strings.TrimPrefix(id, runPrefix) }
 
 // IsRunID reports whether an id is one of [RunID].
 func IsRunID(id string) bool { return strings.HasPrefix(id, runPrefix) }

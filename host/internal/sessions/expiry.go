@@ -78,6 +78,7 @@ func (s *Entry) endExpiry(x *expiry, err error) {
 // It returns the attempt, the caller's or another's, and nil for a session that goes on. It
 // doesn't wait for the session's home, which is told in the background.
 func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
+	t.renewForJob(ctx, s, now)
 	x, first := s.beginExpiry(now, t.mayExpire)
 	switch {
 	case first && x.wakes:
@@ -86,6 +87,18 @@ func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
 		t.endExpired(ctx, s, x)
 	}
 	return x
+}
+
+// renewForJob gives a session that would expire a new time to live, if a stored job waits to run in it.
+func (t *Table) renewForJob(ctx context.Context, s *Entry, now time.Time) {
+	s.mu.Lock()
+	wouldExpire := s.expiry == nil && s.isIdleTooLong(now)
+	s.mu.Unlock()
+	if wouldExpire && t.hasDueJob != nil && t.hasDueJob(ctx, s.id) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.lastUse = time.Now()
+	}
 }
 
 // endExpired makes the attempt x for a session that is marked as expired.

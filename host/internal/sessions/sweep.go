@@ -136,11 +136,6 @@ func (w *sweep) next(b bottleneck) *Entry {
 
 // end blocks until the next session of the line may begin, and reports whether s has ended.
 func (w *sweep) end(ctx context.Context, s *Entry) bool {
-	if w.table.hasDueJob != nil && w.table.hasDueJob(ctx, s.id) {
-		s.mu.Lock()
-		s.lastUse = time.Now()
-		s.mu.Unlock()
-	}
 	x := w.table.expire(ctx, s, time.Now())
 	if x == nil {
 		return false

@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
@@ -56,7 +57,7 @@ func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome 
 
 // start makes the attempt's call. Its id keeps it from running twice, if a node that was taken for lost makes it too.
 func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jobstore.Outcome {
-	if isClosed(run.Stop) || !l.cfg.MayStart() {
+	if pool.IsDone(run.Stop) || !l.cfg.MayStart() {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun}
 	}
 	if err := l.checkCaller(run.Job, call); err != nil {
@@ -180,13 +181,4 @@ func errUnknown() error {
 	e := errdefs.New(errdefs.OutcomeUnknown, "the job may have run, and its outcome was lost with its host or its worker")
 	e.MayHaveRun, e.Hint = true, "retry it if it may run twice; an idempotent job is tried again by itself"
 	return e
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }

@@ -20,10 +20,13 @@ type storedCall struct {
 }
 
 func (c storedCall) encode() []byte {
-	args := c.Call.Args
-	c.Call.Args, c.Call.Nonce = nil, ""
+	s := c.Call
+	c.Call = jobwire.Submission{ // The store has the plan.
+		Tool: s.Tool, Pool: s.Pool, Session: s.Session, MustExist: s.MustExist, Metadata: s.Metadata,
+		Caller: s.Caller, Priority: s.Priority, Affinity: s.Affinity, Concurrent: s.Concurrent,
+	}
 	line, _ := json.Marshal(c) // Each field has an encoding.
-	return append(append(line, '\n'), args...)
+	return append(append(line, '\n'), s.Args...)
 }
 
 func decodeCall(encoded []byte) (c storedCall, err error) {

@@ -216,7 +216,8 @@ func (l *Layer) run(ctx context.Context, noteTry func()) {
 			l.cfg.Store.Log.Error("stored jobs wait, and none can be submitted", "error", err)
 		}
 		noteTry()
-		if !sleep.For(ctx, openRetry) {
+		// After an outage of the database, another cluster's store would look abandoned.
+		if errdefs.ReasonOf(err) == errdefs.InvalidConfig || !sleep.For(ctx, openRetry) {
 			return
 		}
 	}

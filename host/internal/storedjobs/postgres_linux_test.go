@@ -50,9 +50,10 @@ func TestJobOfATransactionExistsOnlyIfThatCommits(t *testing.T) {
 	r.must(rolledBack.Rollback(t.Context()))
 	r.must(committed.Commit())
 
+	r.wantText(r.submit(c, "add", args{"item": "d"}, snakepit.Plan{}, snakepit.CallID("d"), snakepit.Session("s")), "abcd")
 	r.wantText(last, "abc")
 	r.wantError(never.Refresh(t.Context()), errdefs.CallNotFound, "")
-	if ids := r.ids(c); !strings.HasPrefix(ids, "c b taken~") {
+	if ids := r.ids(c); !strings.HasPrefix(ids, "d c b taken~") {
 		t.Errorf("the jobs are %s", ids)
 	}
 }

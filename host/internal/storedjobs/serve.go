@@ -125,8 +125,7 @@ func (l *Layer) retryFor(who caller) jobAction {
 }
 
 func (l *Layer) list(ctx context.Context, r request) (jobwire.Page, error) {
-	states := []jobwire.State{"", jobwire.Queued, jobwire.Running, jobwire.Done, jobwire.Failed, jobwire.Cancelled}
-	if !slices.Contains(states, r.State) {
+	if r.State != "" && !slices.Contains(jobwire.StateNames(), string(r.State)) {
 		return jobwire.Page{}, errdefs.New(errdefs.InvalidArguments, "a job is queued, running, done, failed or cancelled, not %q", names.Cut(string(r.State)))
 	}
 	store, err := l.existing(ctx)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -40,6 +41,17 @@ func (l *Layer) HasDueJob(ctx context.Context, id driver.SessionID) bool {
 		}
 	}
 	return false
+}
+
+// isWithdrawn looks at a job again that has its session's turn. The call before it may have replaced it.
+func (l *Layer) isWithdrawn(ctx context.Context, id string) bool {
+	store := l.store.Load()
+	if store == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return (*store).IsWithdrawn(ctx, jobs.AttemptOf(id))
 }
 
 // checkSession keeps a job from opening its session anew, and from running in a later session with the same id.

@@ -16,7 +16,7 @@ const (
 	// syncs of the store and of their ids, and a long job waits where any node can take it.
 	window   = 100 * time.Millisecond
 	maxAhead = 128
-	// maxAway bounds the jobs of a pool that a node holds without room, because they wait for their sessions or run on their nodes.
+	// maxAway bounds the further jobs that a node takes while some of its jobs wait for their sessions, or run on other nodes.
 	maxAway = 64
 	// slotWait is how long a job waits for its share. One with its session's turn keeps that session's callers waiting.
 	slotWait, slotWaitInTurn = time.Second, 100 * time.Millisecond
@@ -150,6 +150,9 @@ func (l *Layer) Running() int {
 
 // TakeSlot implements jobs.Stored.
 func (l *Layer) TakeSlot(ctx context.Context, pool, id string, hasTurn bool) (free func(), err error) {
+	if hasTurn && l.isWithdrawn(ctx, id) {
+		return nil, errdefs.New(errdefs.WorkerBusy, "the job was paused or withdrawn while it waited for its session")
+	}
 	s, w := &l.shares, &waiter{id: id, granted: make(chan struct{})}
 	s.refresh()
 	wait := slotWait

@@ -136,8 +136,8 @@ func (q *Queue) newJob(id string, s jobwire.Submission) (*job, error) {
 		return nil, errdefs.New(errdefs.InvalidArguments, "tool %s takes a stream, so it can't be a job", s.Tool)
 	}
 	s.Pool, s.Idempotent = tools[i].Pool, s.Idempotent || tools[i].Idempotent
-	if fault := faultOfPlan(s); fault != "" {
-		return nil, errdefs.New(errdefs.InvalidArguments, "%s", fault)
+	if err := s.CheckPlan(time.Now().UnixMicro()); err != nil {
+		return nil, err
 	}
 	now := time.Now().UnixMicro()
 	j := &job{call: s, isStream: tools[i].Stream, Job: jobwire.Job{
@@ -148,23 +148,6 @@ func (q *Queue) newJob(id string, s jobwire.Submission) (*job, error) {
 		j.Attempts = cmp.Or(s.Attempts, defaultAttempts)
 	}
 	return j, nil
-}
-
-// faultOfPlan says why a host refuses a plan; empty: it has no fault that shows without reading its cron line.
-func faultOfPlan(s jobwire.Submission) string {
-	switch {
-	case s.At != 0 && s.After != 0, s.Every != 0 && s.Cron != "":
-		return "a plan has at most one of At and After, and one of Every and Cron"
-	case s.Zone != "" && s.Cron == "":
-		return "a time zone is for a cron line, and this plan has none"
-	case s.Every != 0 && s.Every < time.Second.Microseconds():
-		return "the interval must be at least a second"
-	case s.Timeout < 0, s.Attempts < 0:
-		return "a plan's timeout and attempts can't be negative"
-	case s.Attempts > 1 && !s.Idempotent:
-		return "only an idempotent job has several attempts"
-	}
-	return ""
 }
 
 // isSameCall compares neither the times nor the order of a map's keys.
