@@ -18,11 +18,11 @@ func (h *Host) UseStoredJobs(stored jobs.Stored) jobs.Lookups {
 	return jobs.Lookups{Target: h.findTarget, Session: h.cfg.Registry.Session, Shares: h.jobShares}
 }
 
-func (h *Host) jobShares() map[string]int {
-	shares := map[string]int{}
+func (h *Host) jobShares() map[string]jobs.Share {
+	shares := map[string]jobs.Share{}
 	for _, p := range h.pools.Serving() {
 		if p.EverReady() {
-			shares[p.Name()] = p.JobSlots()
+			shares[p.Name()] = jobs.Share{Slots: p.JobSlots(), Calls: p.Calls().Totals().Received}
 		}
 	}
 	return shares

@@ -18,6 +18,8 @@ type heldRuns struct {
 
 type heldRun struct {
 	pool      string
+	job       job    // as readAhead has found it
+	call      []byte // nil: the run reads both itself
 	hasEnded  bool
 	stop      chan struct{}
 	isStopped bool

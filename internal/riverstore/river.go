@@ -132,6 +132,7 @@ func (e steeredExecutor) JobGetAvailable(ctx context.Context, params *riverdrive
 	for _, run := range fetched.Jobs {
 		held.add(run.ID, argsOf(run).Pool)
 	}
+	e.store.readAhead(ctx, fetched.Jobs)
 	return fetched, nil
 }
 

@@ -4,15 +4,21 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/riverqueue/river/rivertype"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
-// writeRetry is the pause while an outcome can't be stored.
-const writeRetry = 250 * time.Millisecond
+const (
+	// writeRetry is the pause while an outcome can't be stored.
+	writeRetry = 250 * time.Millisecond
+	selectRuns = "SELECT " + jobColumns + ", bytes FROM snakepit.job JOIN snakepit.call USING (seq) WHERE "
+)
 
 // work is River's worker. If it returns without a stored outcome, the upkeep rescues the job.
 func (s *store) work(ctx context.Context, id, seq int64) {
@@ -34,16 +40,38 @@ func (s *store) work(ctx context.Context, id, seq int64) {
 	}
 }
 
+// readAhead reads the jobs of some fetched runs together, if their calls are small.
+func (s *store) readAhead(ctx context.Context, runs []*rivertype.JobRow) {
+	keep := func(rows *sql.Rows) error {
+		var call []byte
+		j, err := scanJob(rows, &call)
+		if err == nil {
+			s.held.with(j.run, func(run *heldRun) { run.job, run.call = j, call })
+		}
+		return err
+	}
+	for some := range slices.Chunk(runs, 64) {
+		var seqs []any
+		for _, run := range some {
+			seqs = append(seqs, argsOf(run).Seq)
+		}
+		_ = s.db.reads().each(ctx, keep, selectRuns+"length(bytes) < 65536 AND seq IN "+placeholders(len(seqs)), seqs...) // readRun tries again.
+	}
+}
+
 // readRun returns a job that doesn't exist if the job has another run by now.
 func (s *store) readRun(ctx context.Context, id, seq int64) (j job, call []byte, err error) {
+	s.held.with(id, func(run *heldRun) { j, call = run.job, run.call })
+	if call != nil {
+		return j, call, nil
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), baseTimeout)
 	defer cancel()
 	scan := func(rows *sql.Rows) (err error) {
 		j, err = scanJob(rows, &call)
 		return err
 	}
-	const query = "SELECT " + jobColumns + ", bytes FROM snakepit.job JOIN snakepit.call USING (seq) WHERE seq = ? AND run = ?"
-	err = s.db.reads().each(ctx, scan, query, seq, id)
+	err = s.db.reads().each(ctx, scan, selectRuns+"seq = ? AND run = ?", seq, id)
 	return j, call, err
 }
 

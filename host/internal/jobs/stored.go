@@ -46,8 +46,14 @@ type Target struct {
 type Lookups struct {
 	Target  func(ctx context.Context, r driver.Request) (Target, error)
 	Session func(ctx context.Context, id driver.SessionID) (driver.Session, error)
-	// Shares returns how many jobs may run at once, for each pool that has had a worker.
-	Shares func() map[string]int
+	// Shares describes each pool that has had a worker.
+	Shares func() map[string]Share
+}
+
+// Share is the room for stored jobs in one pool.
+type Share struct {
+	Slots int
+	Calls uint64 // how many the pool has received, with those of jobs
 }
 
 // RunID returns the id of the call that makes an attempt of a stored job.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -16,6 +17,8 @@ const (
 	// syncs of the store and of their ids, and a long job waits where any node can take it.
 	window   = 100 * time.Millisecond
 	maxAhead = 128
+	// maxAheadBesideCallers holds while others call the pool. Large batches take the cores for milliseconds at a time.
+	maxAheadBesideCallers = 16
 	// maxAway bounds the further jobs that a node takes while some of its jobs wait for their sessions, or run on other nodes.
 	maxAway = 64
 	// slotWait is how long a job waits for its share. One with its session's turn keeps that session's callers waiting.
@@ -24,7 +27,7 @@ const (
 
 // shares keeps the jobs on this node within their share of each pool's slots.
 type shares struct {
-	read func() map[string]int
+	read func() map[string]jobs.Share
 
 	mu     sync.Mutex // guards all below
 	byPool map[string]*share
@@ -37,6 +40,9 @@ type share struct {
 	slots            map[string]int       // by call id: the calls with a slot, whichever node holds their runs
 	waiting          []*waiter
 	ended, lastEnded int // in this window, and in the one before
+
+	ownCalls, otherCalls int64 // that the pool has received of jobs, and of others
+	hasCallers           bool  // otherCalls has grown in the last window
 }
 
 type waiter struct {
@@ -67,7 +73,11 @@ func (p *share) limit() int {
 			away++
 		}
 	}
-	return max(p.size-ofOthers, 0) + min(max(p.ended, p.lastEnded)/2, maxAhead) + min(away, maxAway)
+	ahead := min(max(p.ended, p.lastEnded)/2, maxAhead)
+	if p.hasCallers {
+		ahead = min(ahead, maxAheadBesideCallers)
+	}
+	return max(p.size-ofOthers, 0) + ahead + min(away, maxAway)
 }
 
 // refresh begins the next window when it's time, with the pools' present sizes.
@@ -86,7 +96,9 @@ func (s *shares) refresh() {
 		s.of(pool)
 	}
 	for pool, p := range s.byPool {
-		p.size, p.lastEnded, p.ended = sizes[pool], int(time.Duration(p.ended)*window/age), 0
+		p.size, p.lastEnded, p.ended = sizes[pool].Slots, int(time.Duration(p.ended)*window/age), 0
+		otherCalls := int64(sizes[pool].Calls) - p.ownCalls //nolint:gosec // It's a count.
+		p.hasCallers, p.otherCalls = otherCalls > p.otherCalls, max(otherCalls, p.otherCalls)
 		p.grant()
 	}
 }
@@ -157,6 +169,7 @@ func (l *Layer) TakeSlot(ctx context.Context, pool, id string, hasTurn bool) (fr
 	s.refresh()
 	wait := slotWait
 	s.change(pool, func(p *share) {
+		p.ownCalls++
 		place := len(p.waiting)
 		if hasTurn {
 			place, wait = 0, slotWaitInTurn
