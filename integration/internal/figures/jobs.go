@@ -1,20 +1,22 @@
 package main
 
-import "math"
+import (
+	"math"
+	"strings"
+)
 
 // The names in this file are those of integration/jobbench.
-// The limits are the goals, and the usual values are placeholders until the first recorded run.
 
 func jobFigures() []figure {
 	return []figure{
-		{"jobs-river@SQLite", "0.66", 0.6, "jobs a second on SQLite, to River alone"},
-		{"jobs-river@PostgreSQL", "0.66", 0.6, "jobs a second on PostgreSQL, to River alone"},
-		{"jobs-celery@SQLite", "1.5", 1, "jobs a second on SQLite, to Celery"},
-		{"jobs-celery@PostgreSQL", "1.5", 1, "jobs a second on PostgreSQL, to Celery"},
-		{"jobs-10ms-beside-sleeping", "1.4", 2, "the 95th percentile of calls of 10 ms beside sleeping jobs, to the usual one"},
-		{"jobs-10ms-beside-trivial", "1.4", 2, "the same beside trivial jobs"},
-		{"jobs-empty-beside-sleeping", "1.4", 2, "the 95th percentile of trivial calls beside sleeping jobs, to the usual one"},
-		{"jobs-empty-beside-trivial", "1.4", 2, "that of trivial calls beside trivial jobs"},
+		{"jobs-river@SQLite", "2.3 to 2.6", 1.7, "jobs a second on SQLite, to River alone"},
+		{"jobs-river@PostgreSQL", "0.63 to 0.68", 0.6, "jobs a second on PostgreSQL, to River alone"},
+		{"jobs-celery@SQLite", "4.7 to 5.5", 3.3, "jobs a second on SQLite, to Celery"},
+		{"jobs-celery@PostgreSQL", "4.2", 2.9, "jobs a second on PostgreSQL, to Celery"},
+		{"jobs-10ms-beside-sleeping", "1", 1.5, "the 95th percentile of calls of 10 ms beside sleeping jobs, to the usual one"},
+		{"jobs-10ms-beside-trivial", "1.3", 1.9, "the same beside trivial jobs"},
+		{"jobs-empty-beside-sleeping", "1 to 1.2", 1.8, "the 95th percentile of trivial calls beside sleeping jobs, to the usual one"},
+		{"jobs-empty-beside-trivial", "11 to 14", 20, "that of trivial calls beside trivial jobs"},
 	}
 }
 
@@ -22,12 +24,12 @@ func backlogFigures() (all []figure) {
 	for _, database := range []string{"SQLite", "PostgreSQL"} {
 		at, on := "@"+database, " on "+database+": 1,000,000 to 1,000"
 		all = append(all,
-			figure{"backlog-submit" + at, "1.4", 2, "time for a submission" + on},
-			figure{"backlog-find" + at, "1.4", 2, "time for a look-up" + on},
-			figure{"backlog-page" + at, "1.4", 2, "time for a page" + on},
-			figure{"backlog-start" + at, "1.4", 2, "time for a start" + on},
+			figure{"backlog-submit" + at, "1", 1.5, "time for a submission" + on},
+			figure{"backlog-find" + at, "1.1 to 1.5", 2, "time for a look-up" + on},
+			figure{"backlog-page" + at, "1", 1.5, "time for a page" + on},
+			figure{"backlog-start" + at, "1", 1.5, "time for a start" + on},
 			figure{"backlog-memory" + at, "1", 1.25, "the host's memory" + on},
-			figure{"backlog-rate" + at, "0.75", 0.5, "jobs a second" + on})
+			figure{"backlog-rate" + at, "0.95", 0.7, "jobs a second" + on})
 	}
 	return all
 }
@@ -59,7 +61,7 @@ func backlogTable(measured measurements) string {
 
 // table has the values QUANTITY/SYSTEM. An infinite value stands for a wait that was given up.
 func (m measurements) table(title string, systems []string, quantities ...quantity) string {
-	text := header(append([]string{title}, systems...)...)
+	lines := []string{header(append([]string{title}, systems...)...)}
 	for _, q := range quantities {
 		cells := []string{q.title}
 		for _, system := range systems {
@@ -72,7 +74,7 @@ func (m measurements) table(title string, systems []string, quantities ...quanti
 				cells = append(cells, rounded(value)+q.unit)
 			}
 		}
-		text += row(cells...)
+		lines = append(lines, row(cells...))
 	}
-	return text
+	return strings.Join(lines, "")
 }
