@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/input"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -22,6 +23,8 @@ type Caller struct {
 	// Log gets the errors of host tools that callers don't get to read; nil: the engine's
 	// log does.
 	Log func(message string, fields ...any)
+	// Jobs takes the calls that may concern stored jobs, for an engine without them; nil: the engine does.
+	Jobs func(ctx context.Context, tool string, in, out any, opts ...snakepit.CallOption) error
 
 	offers offers
 }
@@ -43,6 +46,9 @@ func (h *Caller) CopySession(ctx context.Context, from, to string) error {
 
 // Call implements the method of snakepit.Caller.
 func (h *Caller) Call(ctx context.Context, tool string, in, out any, opts ...snakepit.CallOption) error {
+	if h.Jobs != nil && (tool == jobwire.Tool || tool == snakepit.ResultTool) {
+		return h.Jobs(ctx, tool, in, out, opts...)
+	}
 	o := snakepit.Apply(opts)
 	o.Input = input.Within(ctx, o.Input)
 	ctx, cancel := bound(ctx, o)

@@ -107,6 +107,7 @@ func open(log io.Writer, pools []Pool) (*Host, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	h := &Host{Caller: inprocess.Caller{Engine: engine}, launcher: l, jobs: fakejobs.New(engine), stop: stop}
+	h.Jobs = h.serveJobs
 	h.running.Go(func() { h.err = engine.Run(ctx) })
 	ready, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

@@ -4,21 +4,11 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/inprocess"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
-
-// Call implements snakepit.Caller.
-func (h *Host) Call(ctx context.Context, tool string, in, out any, opts ...snakepit.CallOption) error {
-	switch tool {
-	case jobwire.Tool:
-		return h.askJobs(ctx, in, out, snakepit.Apply(opts))
-	case snakepit.ResultTool:
-		return h.result(ctx, in, out, opts)
-	}
-	return h.Caller.Call(ctx, tool, in, out, opts...)
-}
 
 // RunJobs runs each queued job once, whatever its time, and blocks until all have ended. They run one after the other, in
 // the order of their due times. A repeating job is queued again, and a job that is submitted meanwhile waits for the next
@@ -32,6 +22,14 @@ func (h *Host) JobArgs(id string, out any) error {
 		return err
 	}
 	return values.Decode(args, out)
+}
+
+// serveJobs is inprocess.Caller.Jobs.
+func (h *Host) serveJobs(ctx context.Context, tool string, in, out any, opts ...snakepit.CallOption) error {
+	if tool == snakepit.ResultTool {
+		return h.result(ctx, in, out, opts)
+	}
+	return h.askJobs(ctx, in, out, snakepit.Apply(opts))
 }
 
 func (h *Host) askJobs(ctx context.Context, in, out any, o snakepit.CallOptions) error {
@@ -53,7 +51,8 @@ func (h *Host) askJobs(ctx context.Context, in, out any, o snakepit.CallOptions)
 func (h *Host) result(ctx context.Context, in, out any, opts []snakepit.CallOption) error {
 	o := snakepit.Apply(opts)
 	if wanted, _ := in.(jobwire.ResultOfJob); !wanted.Stored {
-		err := h.Caller.Call(ctx, snakepit.ResultTool, in, out, opts...)
+		onlyCalls := inprocess.Caller{Engine: h.Engine}
+		err := onlyCalls.Call(ctx, snakepit.ResultTool, in, out, opts...)
 		if errdefs.ReasonOf(err) != errdefs.CallNotFound || !h.jobs.Has(o.CallID) {
 			return err
 		}

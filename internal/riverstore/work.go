@@ -82,7 +82,7 @@ func (s *store) IsWithdrawn(ctx context.Context, attempt string) (isWithdrawn bo
 	scan := func(rows *sql.Rows) error {
 		var paused string
 		j, err := scanJob(rows, &paused)
-		isWithdrawn = err == nil && (j.id == "" || j.Stop != nil || paused != "")
+		isWithdrawn = err == nil && j.attemptName() == attempt && (j.id == "" || j.Stop != nil || paused != "")
 		return err
 	}
 	_ = s.read(ctx, func(ctx context.Context, db statements) error {

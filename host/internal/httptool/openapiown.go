@@ -44,7 +44,7 @@ func ownPaths() object {
 	job := object{
 		"get": object{
 			"operationId": "snakepit.get_job", "tags": []string{"jobs"}, "summary": "Gives a job's state, and after its end its result or error.",
-			"parameters": []object{id, stored, wait, acceptJSON()},
+			"parameters": []object{id, wait, acceptJSON(), stored},
 			"responses":  object{"200": result, "202": jobResponse("The job hasn't ended."), "default": problemResponse()},
 		},
 		"delete": object{

@@ -19,6 +19,9 @@ import (
 const (
 	openTimeout = 20 * time.Second
 	openRetry   = time.Second
+	// otherClusterWait is how long a host waits for another cluster to leave its database, as after a restore. It doesn't try
+	// for longer, because after an outage of the database that cluster's store would look abandoned.
+	otherClusterWait = 10 * time.Second
 )
 
 // Config describes the stored jobs of one host.
@@ -126,10 +129,15 @@ func (l *Layer) Snapshot(ctx context.Context, path string) (written bool, err er
 		return false, nil
 	}
 	store, err := l.open(ctx)
-	if err != nil {
-		return false, err
+	if err == nil {
+		err = store.Snapshot(ctx, path)
 	}
-	return true, store.Snapshot(ctx, path)
+	if errdefs.ReasonOf(err) != errdefs.HostUnreachable {
+		return err == nil, err
+	}
+	e := errdefs.New(errdefs.Internal, "no backup is written, because %s can't be copied: %s", jobstore.File, errdefs.Of(err).Message)
+	e.Hint = "if the file is damaged, stop the host and move its folder away, or restore a backup"
+	return false, e
 }
 
 // hasStore reports whether a store exists that this host can use.
@@ -204,6 +212,7 @@ func (l *Layer) begin() <-chan struct{} {
 }
 
 func (l *Layer) run(ctx context.Context, noteTry func()) {
+	var refusedSince time.Time
 	for {
 		store, err := l.tryOpening(ctx)
 		if err == nil {
@@ -216,8 +225,11 @@ func (l *Layer) run(ctx context.Context, noteTry func()) {
 			l.cfg.Store.Log.Error("stored jobs wait, and none can be submitted", "error", err)
 		}
 		noteTry()
-		// After an outage of the database, another cluster's store would look abandoned.
-		if errdefs.ReasonOf(err) == errdefs.InvalidConfig || !sleep.For(ctx, openRetry) {
+		isRefused := l.cfg.Store.URL != "" && errdefs.ReasonOf(err) == errdefs.InvalidConfig
+		if isRefused && refusedSince.IsZero() {
+			refusedSince = time.Now()
+		}
+		if (isRefused && time.Since(refusedSince) > otherClusterWait) || !sleep.For(ctx, openRetry) {
 			return
 		}
 	}

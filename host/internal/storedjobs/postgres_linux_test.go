@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/jackc/pgx/v5"
@@ -82,5 +83,20 @@ func TestCallsGoOnWhileTheDatabaseIsAwayAndItsURLStaysSecret(t *testing.T) {
 	r.must(r.Close())
 	if told := fmt.Sprint(refusal, warnings, environment, &log); strings.Contains(told, "hunter2") || len(warnings) != 1 || environment["DATABASE_URL"] == "" {
 		t.Error(told)
+	}
+}
+
+func TestAnotherRegistryTakesTheDatabaseOverAndPausesIt(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	r := newRig(t, "job_database="+testpostgres.Start(t).URL())
+	r.cfg.Jobs = postgres.Driver()
+	r.submit(r.start(), "who", nil, snakepit.Plan{After: time.Hour}, snakepit.CallID("a"))
+	r.must(r.Close())
+	r.cfg.DataDir = t.TempDir()
+	r.start()
+	r.until("the jobs are paused", func() bool { return strings.Contains(fmt.Sprint(r.Warnings()), "paused since the restore") })
+	if ids := r.ids(r); ids != "a" {
+		t.Errorf("the jobs are %q", ids)
 	}
 }
