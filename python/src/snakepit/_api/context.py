@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import contextvars
 import functools
 import time
@@ -13,7 +12,6 @@ from snakepit import errors
 from snakepit._api import jobs, mcpclient
 from snakepit._api.caller import Caller, caller_of
 from snakepit._api.pickling import pickled_in
-from snakepit._lane.hostlost import HostLostError
 from snakepit._sessions.session import Session
 from snakepit._sessions.state import HostTools
 from snakepit._telemetry import log, tracing
@@ -359,14 +357,14 @@ class Context:
     def _ask_jobs(self, request: dict[str, Any]) -> str:
         request = jobs.from_tool(request, self._session_id, self._identity)
         with jobs.explaining_old_host():
-            with contextlib.suppress(HostLostError):  # the next host can be asked again
+            with jobs.unless_host_lost():
                 return str(self._port.ask(jobs.TOOL, request)["id"])
             return str(self._port.ask(jobs.TOOL, request)["id"])
 
     async def _ask_jobs_async(self, request: dict[str, Any]) -> str:
         request = jobs.from_tool(request, self._session_id, self._identity)
         with jobs.explaining_old_host():
-            with contextlib.suppress(HostLostError):
+            with jobs.unless_host_lost():
                 return str((await self._port.ask_async(jobs.TOOL, request))["id"])
             return str((await self._port.ask_async(jobs.TOOL, request))["id"])
 

@@ -141,6 +141,16 @@ def explaining_old_host() -> Iterator[None]:
         raise errors.UnimplementedError(text, hint="upgrade the host") from None
 
 
+@contextlib.contextmanager
+def unless_host_lost() -> Iterator[None]:
+    """Suppresses the loss of a tool's host, after which the next host can be asked again."""
+    try:
+        yield
+    except errors.UnavailableError as e:
+        if not isinstance(e, errors.CallCancelledError):  # only that loss is of both classes
+            raise
+
+
 def time_of(microseconds: int) -> dt.datetime | None:
     return EPOCH + microseconds * MICROSECOND if microseconds else None
 
