@@ -75,7 +75,7 @@ func (h *Host) snapshot(ctx context.Context) telemetry.Snapshot {
 		s.Disk.Write = max(o.DiskHangs, o.DiskWrite)
 	}
 	if summary, ended, isOpen := h.jobs.Census(); isOpen {
-		s.Jobs, s.EndedJobs = &summary, ended
+		s.StoredJobs, s.EndedJobs = &summary, ended
 	}
 	if h.node != nil {
 		s.Cluster = new(h.node.ClusterView().View())

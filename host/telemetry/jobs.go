@@ -38,16 +38,16 @@ func jobMetrics() []Metric {
 
 func ofJobs[N number](value func(*jobwire.Summary) N) reader {
 	return func(s *Snapshot, out samples) {
-		if s.Jobs != nil {
-			out.value(float64(value(s.Jobs)))
+		if s.StoredJobs != nil {
+			out.value(float64(value(s.StoredJobs)))
 		}
 	}
 }
 
 func readJobs(s *Snapshot, out samples) {
-	if s.Jobs != nil {
-		out.value(float64(s.Jobs.Queued), string(jobwire.Queued))
-		out.value(float64(s.Jobs.Running), string(jobwire.Running))
+	if s.StoredJobs != nil {
+		out.value(float64(s.StoredJobs.Queued), string(jobwire.Queued))
+		out.value(float64(s.StoredJobs.Running), string(jobwire.Running))
 	}
 }
 
@@ -59,7 +59,7 @@ func oldestDue(j *jobwire.Summary) float64 {
 }
 
 func readEndedJobs(s *Snapshot, out samples) {
-	if s.Jobs == nil {
+	if s.StoredJobs == nil {
 		return
 	}
 	for _, state := range []jobwire.State{jobwire.Done, jobwire.Failed, jobwire.Cancelled} {

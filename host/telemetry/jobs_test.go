@@ -17,9 +17,9 @@ func TestJobsHaveMetricsOnlyWhileTheirStoreIsOpen(t *testing.T) {
 		if page := wantLines(t, h); strings.Contains(page, "snakepit_jobs") {
 			t.Errorf("without a store: %s", page)
 		}
-		s.Jobs = &jobwire.Summary{}
+		s.StoredJobs = &jobwire.Summary{}
 		wantLines(t, h, "jobs_oldest_due_seconds 0", "jobs_paused 0", `jobs_ended_total{state="cancelled"} 0`)
-		s.Jobs = &jobwire.Summary{Queued: 3, Running: 2, Bytes: 70, OldestDue: jobwire.Micros(time.Now().Add(-time.Minute)), Paused: "restored"}
+		s.StoredJobs = &jobwire.Summary{Queued: 3, Running: 2, Bytes: 70, OldestDue: jobwire.Micros(time.Now().Add(-time.Minute)), Paused: "restored"}
 		s.EndedJobs = map[jobwire.State]uint64{jobwire.Failed: 4}
 		wantLines(t, h, `jobs{state="queued"} 3`, `jobs{state="running"} 2`, "jobs_bytes 70", "jobs_oldest_due_seconds 60", "jobs_paused 1", `jobs_ended_total{state="failed"} 4`)
 	})

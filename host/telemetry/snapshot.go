@@ -26,7 +26,7 @@ type Snapshot struct {
 	Cluster      *members.Cluster // nil: the host is no node
 	Memory       sessions.MemoryStats
 	MemoryStore  memorystore.Usage
-	Jobs         *jobwire.Summary // nil: no store of jobs is open
+	StoredJobs   *jobwire.Summary // nil: no store of jobs is open
 	EndedJobs    map[jobwire.State]uint64
 
 	hub *Hub
