@@ -33,6 +33,7 @@ func (h *Host) jobShares() map[string]jobs.Share {
 func (c *Call) placeJob(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (*attempt, error) {
 	free, err := c.host.stored.TakeSlot(ctx, c.target.pool.Name(), c.id, c.req.Session != "")
 	if err != nil {
+		c.count(errdefs.New(errdefs.Cancelled, "the job goes back to its queue")) // No caller has seen a failure.
 		turn.Pass()
 		return nil, err
 	}
@@ -140,6 +141,7 @@ func (r *jobReading) Recv(ctx context.Context) (driver.Message, error) {
 	case <-r.cancelled:
 	case <-r.done:
 	case <-ctx.Done():
+		return driver.Message{}, errdefs.Ended(ctx, "while the job was waited for; it goes on")
 	}
 	return r.localRun.Recv(ctx)
 }

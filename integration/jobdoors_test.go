@@ -184,3 +184,16 @@ func TestPageShowsCancelsAndRetriesJobs(t *testing.T) {
 	d.must(t, "jobs", "resume")
 	d.wantOutput(t, "result shop/<b>é/1</b>", "found")
 }
+
+func TestUpgradeWithoutAPortDoesNotWaitForARunningJob(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	data := "--data-dir=" + filepath.Join(p.dir, "data")
+	p.serve(t, p.adapter(t, "chores.py"), "--workers", "2", "--set", "upgrade_wait=10m", "--set", "shutdown_timeout=100ms", data)
+	p.must(t, "submit", "wait", "--id", "w", data)
+	eventually(t, "the job runs", func() bool { return strings.Contains(p.must(t, "jobs", "show", "w", data), "pages") })
+	p.must(t, "upgrade", data)
+	defer p.must(t, "stop", data)
+	p.must(t, "jobs", "cancel", "w", data)
+	p.wantFailure(t, "the job was cancelled", "result", "w", data)
+}

@@ -2,6 +2,8 @@ package embed
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
@@ -42,6 +44,20 @@ func (h *Host) mayStartJobs() bool {
 		return false
 	}
 	return h.node == nil || (!h.node.HasDrain() && h.registry.LeaseLeft() > 0 && !h.registry.Behind())
+}
+
+// leaveRunningJobs does for stored jobs in an upgrade what the API does for its clients' calls. Otherwise the engine would wait
+// for the jobs, and all new calls with it. The jobs of an outdated pool can't go on, so they are waited for.
+func (h *Host) leaveRunningJobs(ctx context.Context, overdue time.Time) {
+	if h.jobs.Running() == 0 || len(h.outdatedPools(h.successor.Load())) > 0 {
+		return
+	}
+	ctx, cancel := context.WithDeadline(ctx, overdue)
+	defer cancel()
+	awaitFact(ctx, func() bool { return h.jobs.Running() == 0 || h.Heir() == 0 || h.engine.LeaveCalls() }) //nolint:contextcheck // The save hooks have a time of their own.
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		h.engine.LeaveOverdueCalls() //nolint:contextcheck // as above
+	}
 }
 
 func (h *Host) auditJobs(ctx context.Context, action, caller string, err error) {

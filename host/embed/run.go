@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 )
 
 // launchParts starts the goroutine that owns all others. It lives until Shutdown; the
@@ -107,9 +108,11 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	case <-h.registryDone(): // closeFiles returns its error
 	}
 	if h.Heir() != 0 { // new connections wait for the successor; calls on the old ones continue
+		overdue := time.Now().Add(h.set.host.UpgradeWait)
 		endAPI()
 		err = errors.Join(err, <-apiDone)
 		apiDone <- nil
+		h.leaveRunningJobs(forced, overdue)
 	}
 	endEngine() // The engine drains: running calls finish, and the API still sends their answers.
 	err = errors.Join(err, <-engineDone)

@@ -96,6 +96,7 @@ type Filter struct {
 type Census struct {
 	jobwire.Summary
 
-	Ended   map[jobwire.State]uint64 // by this process
-	Trouble error                    // why the database can't be used; nil: it can
+	OldestPool string                   // of the job of OldestDue
+	Ended      map[jobwire.State]uint64 // by this process
+	Trouble    error                    // why the database can't be used; nil: it can
 }

@@ -14,11 +14,12 @@ import (
 
 // census is what the store knows without a read.
 type census struct {
-	mu       sync.Mutex // guards all below
-	summary  jobwire.Summary
-	ended    map[jobwire.State]uint64
-	readErr  error // of the latest summary or heartbeat
-	writeErr error // of the latest transaction
+	mu         sync.Mutex // guards all below
+	summary    jobwire.Summary
+	oldestPool string
+	ended      map[jobwire.State]uint64
+	readErr    error // of the latest summary or heartbeat
+	writeErr   error // of the latest transaction
 }
 
 // Summary implements jobstore.Store.
@@ -35,17 +36,18 @@ func (s *store) readSummary(ctx context.Context) (sum jobwire.Summary, err error
 		coalesce((SELECT jobs FROM snakepit.usage WHERE owner = '` + allOwners + `'), 0),
 		coalesce((SELECT bytes FROM snakepit.usage WHERE owner = '` + allOwners + `'), 0),
 		(SELECT count(*) FROM snakepit.job WHERE state = 'running'),
-		coalesce((SELECT at FROM snakepit.job WHERE state = 'queued' AND at <= ? ORDER BY at LIMIT 1), 0)
+		coalesce((SELECT at FROM snakepit.job WHERE state = 'queued' AND at <= ? ORDER BY at LIMIT 1), 0),
+		coalesce((SELECT pool FROM snakepit.job WHERE state = 'queued' ORDER BY at LIMIT 1), '')
 		FROM snakepit.store`
-	var owner string
+	var owner, oldestPool string
 	var unfinished int64
-	if err := s.db.reads().one(ctx, []any{&owner, &sum.Paused, &unfinished, &sum.Bytes, &sum.Running, &sum.OldestDue}, query, nowMicros()); err != nil {
+	if err := s.db.reads().one(ctx, []any{&owner, &sum.Paused, &unfinished, &sum.Bytes, &sum.Running, &sum.OldestDue, &oldestPool}, query, nowMicros()); err != nil {
 		return sum, err
 	}
 	sum.Queued = unfinished - sum.Running
 	s.census.mu.Lock()
 	defer s.census.mu.Unlock()
-	s.census.summary = sum
+	s.census.summary, s.census.oldestPool = sum, oldestPool
 	return sum, s.checkOwner(owner)
 }
 
@@ -53,7 +55,9 @@ func (s *store) readSummary(ctx context.Context) (sum jobwire.Summary, err error
 func (s *store) Census() jobstore.Census {
 	s.census.mu.Lock()
 	defer s.census.mu.Unlock()
-	return jobstore.Census{Summary: s.census.summary, Ended: maps.Clone(s.census.ended), Trouble: cmp.Or(s.census.readErr, s.census.writeErr)}
+	return jobstore.Census{
+		Summary: s.census.summary, OldestPool: s.census.oldestPool, Ended: maps.Clone(s.census.ended), Trouble: cmp.Or(s.census.readErr, s.census.writeErr),
+	}
 }
 
 // takeCensus also finds out whether the database is there.

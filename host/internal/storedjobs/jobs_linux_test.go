@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/slow"
@@ -198,6 +199,17 @@ func TestLostJobDoesNotRunAgainAfterItsIDIsForgotten(t *testing.T) {
 	if r.wantError(snakepit.Result(t.Context(), r, "a", nil), errdefs.OutcomeUnknown, ""); r.runsOf("a") != 1 {
 		t.Errorf("the job has run %d times", r.runsOf("a"))
 	}
+}
+
+func TestStatusNamesAMissingPoolThatJobsWaitFor(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1").start()
+	r.must(r.Call(t.Context(), jobwire.Tool, jobwire.Request{Op: jobwire.Pause}, nil))
+	r.work("a")
+	r.must(r.Close())
+	r.cfg.Adapter, r.cfg.Pools = "", []embed.Pool{{Name: "renamed", Adapter: r.cfg.Adapter}}
+	r.start()
+	r.until("a warning", func() bool { return strings.Contains(strings.Join(r.Warnings(), " "), "wait for the pool default") })
 }
 
 func TestJobsBelongToTheirSession(t *testing.T) {

@@ -3,6 +3,7 @@ package storedjobs
 import (
 	"context"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -112,6 +113,9 @@ func (l *Layer) Warnings() (all []string) {
 	}
 	if census.Trouble != nil {
 		all = append(all, "stored jobs wait, and none can be submitted: "+errdefs.Of(census.Trouble).Message)
+	}
+	if pool := census.OldestPool; census.OldestDue != 0 && pool != "" && !slices.Contains(l.cfg.Engine.Pools(), pool) && len(l.cfg.Engine.Tools(pool)) == 0 {
+		all = append(all, "stored jobs wait for the pool "+pool+", which no node has: bring it back, or cancel or replace those jobs")
 	}
 	if l.hasUnusedFile {
 		all = append(all, "the jobs in "+jobstore.File+" don't run, since only a single host with the driver for SQLite and without job_database runs them: "+
