@@ -50,22 +50,22 @@ func (p part) rewrite(page string, measured measurements, machine string) (strin
 	if !found {
 		return "", fmt.Errorf("the page has no place for the part %s", p.name)
 	}
-	tables := valueTables(p.name, measured) + header("figure", "value")
+	tables := []string{valueTables(p.name, measured), header("figure", "value")}
 	for _, f := range p.figures {
 		value, isMeasured := measured[f.name]
 		switch {
 		case f.what == "":
 		case !isMeasured && measured.hasOtherSetUp(f):
-			tables += regexp.MustCompile(regexp.QuoteMeta("| "+f.what+" |") + ".*\n").FindString(old)
+			tables = append(tables, regexp.MustCompile(regexp.QuoteMeta("| "+f.what+" |")+".*\n").FindString(old))
 		case !isMeasured:
 			return "", fmt.Errorf("%s wasn't measured, so the page stays as it is", f.name)
 		case !f.allows(value):
 			return "", fmt.Errorf("%s is %.4g and should be %s, so the page stays as it is", f.name, value, f.bound())
 		default:
-			tables += row(f.what, strings.TrimSpace(rounded(value)+" "+f.unit()))
+			tables = append(tables, row(f.what, strings.TrimSpace(rounded(value)+" "+f.unit())))
 		}
 	}
-	return fmt.Sprintf("%s%s\nFrom `make bench PARTS=%s`, on %s.\n\n%s", before, tables, p.name, machine, after), nil
+	return fmt.Sprintf("%s%s\nFrom `make bench PARTS=%s`, on %s.\n\n%s", before, strings.Join(tables, ""), p.name, machine, after), nil
 }
 
 func (f figure) unit() string {
