@@ -94,6 +94,9 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	select {
 	case <-h.quit:
 		h.recordStopping()
+		if h.Heir() == 0 {
+			h.jobs.AwaitRescues(forced)
+		}
 		if h.isDetaching() {
 			h.beginDetach(forced)
 		} else if h.node != nil && h.Heir() == 0 {

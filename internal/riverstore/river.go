@@ -117,7 +117,8 @@ type steeredExecutor struct {
 func (e steeredExecutor) JobGetAvailable(ctx context.Context, params *riverdriver.JobGetAvailableParams) (*riverdriver.JobGetAvailableResult, error) {
 	own, held := *params, &e.store.held
 	limits := e.store.cfg.Limits()
-	if params.Queue != rescueQueue || len(limits) == 0 {
+	leavesRescues := e.store.db.IsShared && len(limits) == 0 // to the nodes that start jobs
+	if params.Queue != rescueQueue || leavesRescues {
 		pool := poolOf(params.Queue, limits)
 		own.MaxToLock = held.reserve(pool, limits[pool])
 		defer held.unreserve(pool, own.MaxToLock)

@@ -160,6 +160,17 @@ func TestNextHostJoinsARunningJob(t *testing.T) {
 	}
 }
 
+func TestHostThatStopsAtOnceKeepsTheOutcomesOfTheLastHostsJobs(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).start()
+	r.work("a")
+	r.awaitRun("a")
+	r.must(r.Detach())
+	r.finish("a")
+	r.must(r.start().Close())
+	r.must(snakepit.Result(t.Context(), r.start(), "a", nil))
+}
+
 func TestJobThatAStopCutsShortRunsAgainOnlyIfItIsIdempotent(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "shutdown_timeout=100ms", "job_share=1").start()

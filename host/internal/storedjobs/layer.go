@@ -20,6 +20,8 @@ import (
 const (
 	openTimeout = 20 * time.Second
 	openRetry   = time.Second
+	// rescueWait is how long after its start a host may take to join the jobs of the last host.
+	rescueWait = 5 * time.Second
 	// otherClusterWait is how long a host waits for another cluster to leave its database, as after a restore. It doesn't try
 	// for longer, because after an outage of the database that cluster's store would look abandoned.
 	otherClusterWait = 10 * time.Second
@@ -54,6 +56,7 @@ type Layer struct {
 	cfg     Config
 	lookups jobs.Lookups
 	shares  shares
+	started time.Time
 	ctx     context.Context //nolint:containedctx // It ends the goroutine that a first submission starts.
 	end     context.CancelFunc
 
@@ -70,7 +73,7 @@ type Layer struct {
 
 // New makes the layer, and gives it to the engine.
 func New(cfg Config) *Layer {
-	l := &Layer{cfg: cfg}
+	l := &Layer{cfg: cfg, started: time.Now()}
 	l.ctx, l.end = context.WithCancel(context.Background())
 	l.lookups = cfg.Engine.UseStoredJobs(l)
 	l.shares.read = l.lookups.Shares
@@ -82,6 +85,24 @@ func New(cfg Config) *Layer {
 func (l *Layer) Start() {
 	if l.hasStore() {
 		l.begin()
+	}
+}
+
+// AwaitRescues blocks briefly until a single host that has just started has joined the jobs of the last host. A stop would
+// otherwise end the workers that have their outcomes.
+func (l *Layer) AwaitRescues(ctx context.Context) {
+	if !l.isUsed.Load() || l.cfg.IsNode {
+		return
+	}
+	ctx, cancel := context.WithDeadline(ctx, l.started.Add(rescueWait))
+	defer cancel()
+	store, err := l.open(ctx)
+	for err == nil {
+		var summary jobwire.Summary
+		summary, err = store.Summary(ctx)
+		if summary.Running <= int64(l.Running()) || !sleep.For(ctx, 10*time.Millisecond) {
+			return
+		}
 	}
 }
 
