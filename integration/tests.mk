@@ -106,7 +106,7 @@ in_turn = $(MAKE) -j1 --keep-going
 test-slow: ## The slow tests that need no set-up of their own
 	@$(in_turn) slow-go slow-lean slow-python slow-installers
 
-slow-go: need-cc build dev python-clients $(BIN)/rclone movable-python
+slow-go: need-cc build dev python-clients $(BIN)/rclone $(BIN)/minio movable-python
 	@$(call marked,test-slow,Test) -race
 
 slow-lean: need-go dev
@@ -141,6 +141,13 @@ $(BIN)/rclone:
 	rm -rf $(BIN)/s3; \
 	.ci/step "installing rclone" $(CONDA_CREATE) $(BIN)/s3 rclone; \
 	ln -sf s3/bin/rclone $@
+
+# Some of them need MinIO's regions, roles and host names.
+$(BIN)/minio:
+	@command -v micromamba >/dev/null || { echo "micromamba isn't installed: the tests with MinIO are skipped unless minio is" >&2; exit 0; }; \
+	rm -rf $(BIN)/minio-server; \
+	.ci/step "installing MinIO" $(CONDA_CREATE) $(BIN)/minio-server minio-server; \
+	ln -sf minio-server/bin/minio $@
 
 .PHONY: test-models with-libraries with-models-go with-models-python
 test-models: ## Real libraries, and models from the hub; installs about 6 GB

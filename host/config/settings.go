@@ -111,6 +111,7 @@ type Settings struct {
 	BackupMemory     bool
 	BackupEncryption string
 	BackupKMSKey     string
+	BackupAddressing string
 
 	// Of a pool: what its workers are.
 	Adapter               string

@@ -104,5 +104,10 @@ func clusterKnobs() []Knob {
 			Text: "The id, alias or ARN of the key with which the store encrypts backups. It sets `backup_encryption` to `aws:kms`. If it's empty, the store chooses the key.",
 			slot: in(func(s *Settings) *string { return &s.BackupKMSKey }),
 		},
+		{
+			Name: "backup_addressing", Kind: Choice, Default: "auto", Choices: []string{"auto", "path", "virtual"}, Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "Where a request to the store names the bucket: in the `path`, or with `virtual` in the host name. `auto` is `path` if AWS_ENDPOINT_URL is set, and otherwise `virtual`. An IP address always gets `path`. The commands that restore read this knob too.",
+			slot: in(func(s *Settings) *string { return &s.BackupAddressing }),
+		},
 	}
 }

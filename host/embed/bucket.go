@@ -37,14 +37,14 @@ func (h *Host) newBucketWriter() *bucket.Writer {
 	knobs := h.set.host
 	dir, _ := files.ParseBucketURL(knobs.BackupDir) // zero for a folder
 	isMemorySet := cmp.Or(h.set.loaded.Origin("backup_memory").Kind, config.FromDefault) != config.FromDefault
-	var encryption bucket.Encryption
+	options := bucket.Options{Addressing: knobs.BackupAddressing}
 	if knobs.BackupEncryption != "bucket" {
-		encryption = bucket.Encryption{Kind: knobs.BackupEncryption, KMSKey: knobs.BackupKMSKey}
+		options.Encryption, options.KMSKey = knobs.BackupEncryption, knobs.BackupKMSKey
 	}
 	return bucket.NewWriter(bucket.Config{
 		Driver: h.cfg.S3, Registry: h.registry, Source: bucketSource{h.deploys, h.registry, h.memory.store}, WithJobs: h.withJobStore,
 		Node: cmp.Or(knobs.Node, "local"), Log: h.logger.Named("backups"),
-		Dir: dir, Interval: knobs.BackupInterval, Keep: knobs.BackupKeep, Memory: knobs.BackupMemory || !isMemorySet, Encryption: encryption,
+		Dir: dir, Interval: knobs.BackupInterval, Keep: knobs.BackupKeep, Memory: knobs.BackupMemory || !isMemorySet, Options: options,
 	})
 }
 

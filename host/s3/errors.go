@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"regexp"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
@@ -17,7 +16,12 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-const keyHint = "check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile or role"
+const (
+	keyHint     = "check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile or role"
+	permissions = ", which must be allowed to list, get, put and delete objects"
+	// writing is the action of Put.
+	writing = "write to"
+)
 
 var errTooSlow = errors.New("the store is too slow, or doesn't answer")
 
@@ -29,9 +33,8 @@ func (s *store) explain(ctx context.Context, action string, err error) error {
 	if own, ok := errors.AsType[*errdefs.Error](err); ok {
 		return own
 	}
-	if r, ok := errors.AsType[*smithyhttp.ResponseError](err); ok && r.HTTPStatusCode() >= http.StatusMultipleChoices {
-		status := r.HTTPStatusCode()
-		reason, hint := meaningOf(status)
+	if status := statusOf(err); status >= http.StatusMultipleChoices {
+		reason, hint := s.meaningOf(action, err)
 		e := errdefs.New(reason, "%s %s: the store answers %d %s", action, s.at, status, cmp.Or(codeOf(err), http.StatusText(status)))
 		e.Hint = hint
 		if codeOf(err) == "InvalidObjectState" {
@@ -53,19 +56,67 @@ func (s *store) explain(ctx context.Context, action string, err error) error {
 	return e
 }
 
-func meaningOf(status int) (_ errdefs.Reason, hint string) {
+// meaningOf says who is at fault for an answer of the store, and what to do.
+func (s *store) meaningOf(action string, err error) (_ errdefs.Reason, hint string) {
+	status, code, region := statusOf(err), codeOf(err), regionIn(err)
 	switch {
+	case region != "" && s.hasEndpoint:
+		return errdefs.InvalidConfig, "the bucket is in another region: set AWS_REGION=" + region + ", and AWS_ENDPOINT_URL to that region's address"
+	case region != "":
+		return errdefs.InvalidConfig, "the bucket is in another region: set AWS_REGION=" + region
+	case expiredCodes.MatchString(code):
+		return errdefs.InvalidConfig, "the key has expired, and its source gives no newer one: renew AWS_SESSION_TOKEN with its key, or the profile or role"
+	case pathStyleCodes.MatchString(code):
+		return errdefs.InvalidConfig, "the store wants the bucket in its host name: set backup_addressing=virtual"
+	case action == writing && s.options.Encryption != "" && refusesEncryption(status, code):
+		return errdefs.InvalidConfig, "the store refuses backup_encryption: " + s.options.Encryption +
+			". Remove that knob and backup_kms_key, or give the store a key service with that key"
+	case status == http.StatusForbidden && action == writing && code == "AccessDenied":
+		return errdefs.InvalidConfig, keyHint + permissions + "; the bucket's policy may also demand or forbid a backup_encryption"
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
-		return errdefs.InvalidConfig, keyHint + ", which must be allowed to list, get, put and delete objects"
+		return errdefs.InvalidConfig, keyHint + permissions
 	case status == http.StatusNotFound:
-		return errdefs.NotFound, "check that the bucket exists, and try again"
-	case status < http.StatusInternalServerError && status != http.StatusTooManyRequests:
-		return errdefs.InvalidConfig, "check the key, AWS_REGION, AWS_ENDPOINT_URL and backup_encryption"
+		return errdefs.NotFound, "check that the bucket exists, and try again; some stores need backup_addressing=virtual"
+	case status == http.StatusNotImplemented || (status < http.StatusInternalServerError && status != http.StatusTooManyRequests):
+		return errdefs.InvalidConfig, "check the key, AWS_REGION, AWS_ENDPOINT_URL, backup_addressing and backup_encryption"
 	}
 	return errdefs.Internal, "try again when the store works"
 }
 
-var plainCode = regexp.MustCompile(`^[A-Za-z0-9.]{1,64}$`)
+// pathStyleCodes come from stores that take a bucket only in their host name.
+var pathStyleCodes = regexp.MustCompile(`^(PathStyleRequestNotAllowed|PathStyleDomainForbidden|SecondLevelDomainForbidden|VirtualHostDomainRequired)$`)
+
+var encryptionCode = regexp.MustCompile(`(?i)^kms|encryption|^Invalid(Argument|Request)$`)
+
+// refusesEncryption judges the answer to a write that has asked for encryption.
+func refusesEncryption(status int, code string) bool {
+	return status == http.StatusNotImplemented || (status < http.StatusInternalServerError && encryptionCode.MatchString(code))
+}
+
+// otherRegionCodes come with the status 400 for a request that is signed for the wrong region.
+var otherRegionCodes = regexp.MustCompile(`^(AuthorizationHeaderMalformed|IllegalLocationConstraintException|InvalidRegion|InvalidRegionName)$`)
+
+var plainRegion = regexp.MustCompile(`^[A-Za-z0-9-]{1,63}$`)
+
+// regionIn returns the region that the store wants in place of the request's; empty: err has another cause. Stores
+// name their region in other answers too.
+func regionIn(err error) string {
+	r, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	if !ok || (statusOf(err)/100 != 3 && !otherRegionCodes.MatchString(codeOf(err))) {
+		return ""
+	}
+	return plainRegion.FindString(r.Response.Header.Get(regionHeader))
+}
+
+// statusOf returns the HTTP status of the store's answer; 0: there was none.
+func statusOf(err error) int {
+	if r, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
+		return r.HTTPStatusCode()
+	}
+	return 0
+}
+
+var plainCode = regexp.MustCompile(`^[A-Za-z0-9.:]{1,64}$`)
 
 // codeOf returns a code such as AccessDenied; empty: the error has none.
 func codeOf(err error) string {
@@ -73,18 +124,4 @@ func codeOf(err error) string {
 		return plainCode.FindString(e.ErrorCode())
 	}
 	return ""
-}
-
-// quietCredentials hides the errors of a provider, which may quote the output of a credential_process.
-type quietCredentials struct{ provider aws.CredentialsProvider }
-
-// Retrieve implements aws.CredentialsProvider.
-func (q quietCredentials) Retrieve(ctx context.Context) (aws.Credentials, error) {
-	key, err := q.provider.Retrieve(ctx)
-	if err == nil || ctx.Err() != nil {
-		return key, ctx.Err()
-	}
-	e := errdefs.New(errdefs.InvalidConfig, "there is no key for the store: %s", cmp.Or(codeOf(err), "the AWS SDK has found none"))
-	e.Hint = keyHint
-	return key, e
 }

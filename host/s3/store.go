@@ -6,13 +6,11 @@ import (
 	"context"
 	"crypto/md5" //nolint:gosec // Content-MD5 is the checksum that all stores know
 	"encoding/base64"
-	"io"
-	"net/http"
+	"os"
 	"strings"
-	"time"
+	"sync/atomic"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
@@ -25,30 +23,30 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-const (
-	// S3 expects a client to repeat a request after 500 or 503, with growing pauses.
-	maxAttempts = 6
-	maxBackoff  = 3 * time.Second
-	// answerWait bounds the silence after one attempt was sent.
-	answerWait = 20 * time.Second
-	// requestWait bounds a request with all its attempts. Each MiB of the object adds waitPerMiB.
-	requestWait = 45 * time.Second
-	waitPerMiB  = 30 * time.Second
-)
-
 // Driver returns the value for embed.Config.S3. Its type is private, and may change.
-func Driver() bucket.Driver { return open }
+func Driver() bucket.Driver {
+	hasAnswered := new(atomic.Bool) // A host opens the store anew for each backup.
+	return func(ctx context.Context, at files.BucketURL, options bucket.Options) (bucket.Store, error) {
+		return open(ctx, at, options, hasAnswered)
+	}
+}
 
 // store implements bucket.Store.
 type store struct {
-	client     *s3.Client
-	transport  *http.Transport
-	at         files.BucketURL
-	encryption bucket.Encryption
+	transport
+
+	client      *s3.Client
+	at          files.BucketURL
+	options     bucket.Options
+	key         credentials
+	region      atomic.Pointer[string] // for which requests are signed
+	hasEndpoint bool                   // the operator has set the store's address
+	retryer     aws.Retryer            // knows which errors pass, and the pauses
+	maxAttempts int                    // of a request, except during an outage
 }
 
-func open(ctx context.Context, at files.BucketURL, encryption bucket.Encryption) (bucket.Store, error) {
-	cfg, err := config.LoadDefaultConfig(ctx, config.WithLogger(logging.Nop{}))
+func open(ctx context.Context, at files.BucketURL, options bucket.Options, hasAnswered *atomic.Bool) (bucket.Store, error) {
+	cfg, err := loadConfig(ctx)
 	if err != nil {
 		return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "the AWS_ variables or AWS's configuration files can't be used")
 	}
@@ -57,62 +55,72 @@ func open(ctx context.Context, at files.BucketURL, encryption bucket.Encryption)
 	if !ok {
 		base = awshttp.NewBuildableClient()
 	}
-	s := &store{transport: base.GetTransport(), at: at, encryption: encryption}
-	s.transport.ResponseHeaderTimeout = answerWait
+	s := &store{
+		transport: transport{base.GetTransport(), hasAnswered}, at: at, options: options, key: credentials{provider: cfg.Credentials},
+		retryer:     retry.NewStandard(func(r *retry.StandardOptions) { r.MaxBackoff = maxBackoff }),
+		maxAttempts: cmp.Or(cfg.RetryMaxAttempts, defaultAttempts),
+	}
+	s.ResponseHeaderTimeout = answerWait
+	s.region.Store(&cfg.Region)
 	s.client = s3.NewFromConfig(cfg, s.configure)
 	return s, nil
 }
 
-func (s *store) configure(o *s3.Options) {
-	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	o.HTTPClient = &http.Client{Transport: s.transport, CheckRedirect: noRedirect}
-	o.Credentials = quietCredentials{o.Credentials}
-	o.Region = cmp.Or(o.Region, "us-east-1")
-	// Other stores than AWS's often lack a host name for each bucket, and the SDK's newer checksums.
-	o.UsePathStyle = o.BaseEndpoint != nil
-	o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
-	o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
-	o.Retryer = retry.NewStandard(func(r *retry.StandardOptions) {
-		r.MaxAttempts, r.MaxBackoff, r.RateLimiter = maxAttempts, maxBackoff, ratelimit.None
-	})
+// loadConfig gives the default region also to the client that assumes a role, unless the operator has set only the
+// store's endpoint. That client ignores AWS_ENDPOINT_URL, and with a region it would send the role's token to Amazon.
+func loadConfig(ctx context.Context) (aws.Config, error) {
+	const defaultRegion = "us-east-1"
+	quiet := config.WithLogger(logging.Nop{})
+	cfg, err := config.LoadDefaultConfig(ctx, quiet)
+	if err != nil || cfg.Region != "" {
+		return cfg, err
+	}
+	if cfg.BaseEndpoint != nil && os.Getenv("AWS_ENDPOINT_URL_STS") == "" {
+		cfg.Region = defaultRegion
+		return cfg, nil
+	}
+	return config.LoadDefaultConfig(ctx, quiet, config.WithDefaultRegion(defaultRegion))
 }
 
-func bound(ctx context.Context, size int64) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, requestWait+time.Duration(size>>20)*waitPerMiB, errTooSlow)
+func (s *store) configure(o *s3.Options) {
+	s.hasEndpoint = o.BaseEndpoint != nil
+	o.HTTPClient, o.Credentials = s.transport, &s.key
+	o.APIOptions = append(o.APIOptions, leaveEncodingUnsigned)
+	// Other stores than AWS's often lack a host name for each bucket, and the SDK's newer checksums.
+	o.UsePathStyle = s.options.Addressing == bucket.InPath || (s.hasEndpoint && s.options.Addressing != bucket.InHostName)
+	o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
+	o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
+	o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0 // request repeats
 }
 
 // Put implements bucket.Store.
 func (s *store) Put(ctx context.Context, key string, data []byte) error {
-	ctx, cancel := bound(ctx, int64(len(data)))
-	defer cancel()
 	sum := md5.Sum(data) //nolint:gosec // as at the import
 	in := &s3.PutObjectInput{
-		Bucket: &s.at.Bucket, Key: new(s.at.Prefix + key), Body: bytes.NewReader(data),
-		ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:])), ServerSideEncryption: types.ServerSideEncryption(s.encryption.Kind),
+		Bucket: &s.at.Bucket, Key: new(s.at.Prefix + key),
+		ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:])), ServerSideEncryption: types.ServerSideEncryption(s.options.Encryption),
 	}
-	if s.encryption.KMSKey != "" {
-		in.SSEKMSKeyId = &s.encryption.KMSKey
+	if s.options.KMSKey != "" {
+		in.SSEKMSKeyId = &s.options.KMSKey
 	}
-	_, err := s.client.PutObject(ctx, in)
-	return s.explain(ctx, "write to", err)
+	return s.request(ctx, writing, int64(len(data)), func(ctx context.Context, inRegion func(*s3.Options)) error {
+		in.Body = bytes.NewReader(data)
+		_, err := s.client.PutObject(ctx, in, inRegion)
+		return err
+	})
 }
 
 // Get implements bucket.Store.
-func (s *store) Get(ctx context.Context, o bucket.Object) ([]byte, error) {
-	ctx, cancel := bound(ctx, o.Size)
-	defer cancel()
-	for attempt := 1; ; attempt++ { // The SDK doesn't repeat a request whose answer breaks off.
-		out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.at.Bucket, Key: new(s.at.Prefix + o.Key)})
+func (s *store) Get(ctx context.Context, o bucket.Object) (data []byte, err error) {
+	err = s.request(ctx, "read from", o.Size, func(ctx context.Context, inRegion func(*s3.Options)) error {
+		out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.at.Bucket, Key: new(s.at.Prefix + o.Key)}, inRegion)
 		if err != nil {
-			return nil, s.explain(ctx, "read from", err)
+			return err
 		}
-		data := make([]byte, o.Size)
-		_, err = io.ReadFull(out.Body, data)
-		_ = out.Body.Close() // it was only read
-		if err == nil || attempt == maxAttempts {
-			return data, s.explain(ctx, "read from", err)
-		}
-	}
+		data, err = readBody(out.Body, o.Size)
+		return err
+	})
+	return data, err
 }
 
 // List implements bucket.Store. A page has at most 1,000 keys, and only IsTruncated tells whether more follow.
@@ -146,23 +154,25 @@ func (s *store) objectOf(o types.Object) bucket.Object {
 	}
 }
 
-func (s *store) page(ctx context.Context, folder string, token *string) (*s3.ListObjectsV2Output, error) {
-	ctx, cancel := bound(ctx, 0)
-	defer cancel()
-	page, err := s.client.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.at.Bucket, Prefix: new(s.at.Prefix + folder), ContinuationToken: token})
-	return page, s.explain(ctx, "list", err)
+func (s *store) page(ctx context.Context, folder string, token *string) (page *s3.ListObjectsV2Output, err error) {
+	in := &s3.ListObjectsV2Input{Bucket: &s.at.Bucket, Prefix: new(s.at.Prefix + folder), ContinuationToken: token}
+	err = s.request(ctx, "list", 0, func(ctx context.Context, inRegion func(*s3.Options)) (err error) {
+		page, err = s.client.ListObjectsV2(ctx, in, inRegion)
+		return err
+	})
+	return page, err
 }
 
 // Delete implements bucket.Store.
 func (s *store) Delete(ctx context.Context, key string) error {
-	ctx, cancel := bound(ctx, 0)
-	defer cancel()
-	_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.at.Bucket, Key: new(s.at.Prefix + key)})
-	if codeOf(err) == "NoSuchKey" { // S3 itself answers with success.
-		return nil
-	}
-	return s.explain(ctx, "delete from", err)
+	return s.request(ctx, "delete from", 0, func(ctx context.Context, inRegion func(*s3.Options)) error {
+		_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.at.Bucket, Key: new(s.at.Prefix + key)}, inRegion)
+		if codeOf(err) == "NoSuchKey" { // S3 itself answers with success.
+			return nil
+		}
+		return err
+	})
 }
 
 // Close implements bucket.Store.
-func (s *store) Close() { s.transport.CloseIdleConnections() }
+func (s *store) Close() { s.CloseIdleConnections() }

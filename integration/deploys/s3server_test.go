@@ -29,7 +29,7 @@ const (
 	keySecret = "test-secret-0123456789"
 )
 
-// s3Server is rclone on loopback, behind a proxy that counts uploads and brings about faults.
+// s3Server is rclone or MinIO on loopback, behind a proxy that counts uploads and brings about faults.
 type s3Server struct {
 	proxy    *httptest.Server
 	real     http.Handler
@@ -46,7 +46,30 @@ func (s *site) startS3(flags ...string) *s3Server {
 	if _, err := exec.LookPath("rclone"); err != nil {
 		s.Skip("`make test-slow` installs rclone, with micromamba")
 	}
-	address := s.startRclone(flags)
+	return s.startFrontEnd(s.startRclone(flags))
+}
+
+// startMinIO is startS3 with MinIO. settings are its variables.
+func (s *site) startMinIO(settings ...string) *s3Server {
+	s.Helper()
+	if _, err := exec.LookPath("minio"); err != nil {
+		s.Skip("`make test-slow` installs MinIO, with micromamba")
+	}
+	address := program.FreeAddress(s.T)
+	cmd := exec.Command("minio", "server", "--quiet", "--address", address, "s3")
+	cmd.Env = append([]string{"MINIO_ROOT_USER=" + keyID, "MINIO_ROOT_PASSWORD=" + keySecret, "MINIO_UPDATE=off", "MINIO_BROWSER=off"}, settings...)
+	s.startStore(cmd)
+	s.eventually("MinIO is ready", func() bool {
+		request, err := http.NewRequestWithContext(s.Context(), http.MethodGet, "http://"+address+"/minio/health/cluster", nil)
+		s.check(err)
+		request.Close = true
+		answer, err := http.DefaultClient.Do(request)
+		return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
+	})
+	return s.startFrontEnd(address)
+}
+
+func (s *site) startFrontEnd(address string) *s3Server {
 	transport := &http.Transport{MaxIdleConnsPerHost: 16, DisableCompression: true}
 	v := &s3Server{real: &httputil.ReverseProxy{
 		Transport:    transport,
@@ -64,21 +87,26 @@ func (s *site) startS3(flags ...string) *s3Server {
 
 func (s *site) startRclone(flags []string) (address string) {
 	address = program.FreeAddress(s.T)
-	s.check(os.MkdirAll(filepath.Join(s.dir, "s3/vault"), 0o700))
 	cmd := exec.Command("rclone", "serve", "s3", "s3", "--addr", address, "--auth-key", keyID+","+keySecret)
 	cmd.Args = append(cmd.Args, flags...)
-	cmd.Dir, cmd.Env = s.dir, []string{"HOME=" + s.dir}
+	s.startStore(cmd)
+	s.eventually("rclone listens, which needs a version with `serve s3`", func() bool {
+		conn, err := net.Dial("tcp", address)
+		return err == nil && conn.Close() == nil
+	})
+	return address
+}
+
+// startStore starts a server whose folder s3 has the bucket vault.
+func (s *site) startStore(cmd *exec.Cmd) {
+	s.check(os.MkdirAll(filepath.Join(s.dir, "s3/vault"), 0o700))
+	cmd.Dir, cmd.Env = s.dir, append(cmd.Env, "HOME="+s.dir)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	s.check(cmd.Start())
 	s.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
-	s.eventually("rclone listens, which needs a version with `serve s3`", func() bool {
-		conn, err := net.Dial("tcp", address)
-		return err == nil && conn.Close() == nil
-	})
-	return address
 }
 
 func (v *s3Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {

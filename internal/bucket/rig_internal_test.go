@@ -85,7 +85,7 @@ type node struct {
 func (w *world) node(content string) *node {
 	n := &node{world: w, registry: w, content: content, cluster: "first", onRequest: func() {}, onPut: func() {}, onRegistry: func() {}}
 	n.Writer = NewWriter(Config{
-		Driver:   func(context.Context, files.BucketURL, Encryption) (Store, error) { return n, nil },
+		Driver:   func(context.Context, files.BucketURL, Options) (Store, error) { return n, nil },
 		Registry: n, Source: n, Log: hclog.NewNullLogger(), Dir: vault, Interval: time.Hour, Keep: 1,
 	})
 	return n

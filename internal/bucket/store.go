@@ -38,11 +38,18 @@ var ErrArchived = errors.New("the object is archived")
 // ArchivedHint says what to do about ErrArchived.
 const ArchivedHint = "bring the archived objects back in the store, as `aws s3api restore-object` does, and let no lifecycle rule archive this prefix"
 
-// Encryption is what each Put asks of the store. The zero value asks for nothing.
-type Encryption struct {
-	Kind   string // AES256 or aws:kms
-	KMSKey string // empty: the store chooses
+// Options say how a store is used. The zero value asks for no encryption, and lets the driver place the bucket's name.
+type Options struct {
+	Addressing string // InPath or InHostName; otherwise the driver chooses
+	Encryption string // what each Put asks for: AES256 or aws:kms
+	KMSKey     string // empty: the store chooses
 }
 
+// The places of the bucket's name in a request, as the knob backup_addressing calls them.
+const (
+	InPath     = "path"
+	InHostName = "virtual"
+)
+
 // Driver opens a store.
-type Driver func(ctx context.Context, at files.BucketURL, encryption Encryption) (Store, error)
+type Driver func(ctx context.Context, at files.BucketURL, options Options) (Store, error)

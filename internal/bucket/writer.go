@@ -37,11 +37,11 @@ type Config struct {
 	WithJobs func(ctx context.Context, use func(store io.Reader, size int64) error) error
 
 	// The knobs backup_*.
-	Dir        files.BucketURL // zero: there is no schedule
-	Interval   time.Duration
-	Keep       int
-	Memory     bool
-	Encryption Encryption
+	Dir      files.BucketURL // zero: there is no schedule
+	Interval time.Duration
+	Keep     int
+	Memory   bool
+	Options  Options
 }
 
 // Writer writes a node's backups, on demand and on a schedule.
@@ -75,7 +75,7 @@ func (w *Writer) Write(ctx context.Context, to files.BucketURL, withMemory bool,
 }
 
 func (w *Writer) write(ctx context.Context, l *lock, to files.BucketURL, withMemory bool, progress *Progress) (Report, error) {
-	store, err := w.cfg.Driver(ctx, to, w.cfg.Encryption)
+	store, err := w.cfg.Driver(ctx, to, w.cfg.Options)
 	if err != nil {
 		return Report{}, err
 	}

@@ -105,7 +105,11 @@ func (p *program) readFromBucket(ctx context.Context, url, name string, sessions
 	if err != nil {
 		return output.AsUsage(err)
 	}
-	store, err := s3.Driver()(ctx, from, bucket.Encryption{})
+	var options bucket.Options
+	if c, err := p.location(); err == nil { // A host that is named by its address needs no readable configuration.
+		options.Addressing = c.BackupAddressing
+	}
+	store, err := s3.Driver()(ctx, from, options)
 	if err != nil {
 		return err
 	}
