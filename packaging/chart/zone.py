@@ -12,10 +12,14 @@ LABEL = "topology.kubernetes.io/zone"
 
 def zone_of(node: str, account: Path) -> str:
     """Ask the API server, with the token and the authority in the folder `account`."""
+    context = ssl.create_default_context(cafile=account / "ca.crt")
+    # From Python 3.13 on, the default demands extensions that older clusters' certificates lack.
+    # The chain and the server's name are verified without this flag too.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     server = http.client.HTTPSConnection(
         os.environ["KUBERNETES_SERVICE_HOST"],
         int(os.environ["KUBERNETES_SERVICE_PORT"]),
-        context=ssl.create_default_context(cafile=account / "ca.crt"),
+        context=context,
         timeout=30,
     )
     server.request(
