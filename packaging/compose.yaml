@@ -22,15 +22,13 @@ x-node: &node
   stop_grace_period: 1m
   healthcheck:
     # The image has no curl, and urllib would obey HTTP_PROXY.
-    test:
-      - CMD
-      - python3
-      - -c
-      - |
-        import http.client, sys
-        host = http.client.HTTPConnection("127.0.0.1", 8081)
-        host.request("GET", "/readyz")
-        sys.exit(host.getresponse().status != 200)
+    # It's one command for the shell, since podman 4.3 splits the items of a list at their spaces.
+    test: |
+      python3 -c '
+      import http.client, sys
+      host = http.client.HTTPConnection("127.0.0.1", 8081)
+      host.request("GET", "/readyz")
+      sys.exit(host.getresponse().status != 200)'
     interval: 5s
     start_period: 15m
 
