@@ -125,13 +125,13 @@ slow-installers: dev python-clients
 test-system: need-cc build $(VENV)/.lint system-packages python-clients tools-proto generators movable-python $(BIN)/containers/.ready $(if $(TWELFTH),,cross) ## The tests with root, a browser or containers; installs system packages
 	@$(call marked,$@,System) -race
 
-# The Python stands in for that of the base image.
+# The tests make their stand-in for the image of Python from this one.
 CONDA_CREATE := micromamba create --quiet --yes --override-channels --channel conda-forge --prefix
 $(BIN)/containers/.ready:
 	@command -v micromamba >/dev/null || { echo "micromamba isn't installed: the tests of containers will be skipped" >&2; exit 0; }; \
 	rm -rf $(@D); \
 	.ci/step "installing Helm, Kubernetes and Compose" $(CONDA_CREATE) $(@D)/tools \
-	  kubernetes-helm=4.2 kubernetes-server=1.34 kubernetes-client=1.34 etcd=3.4 docker-compose=5 bubblewrap; \
+	  kubernetes-helm=4.2 kubernetes-server=1.34 kubernetes-client=1.34 etcd=3.4 docker-compose=5; \
 	.ci/step "installing the image's Python" $(CONDA_CREATE) $(@D)/python python=3.13 pip; \
 	touch $@
 

@@ -10,15 +10,15 @@ import (
 
 // release is the installed chart, with one session that counts through all that happens to it.
 type release struct {
-	*kubernetes
+	*kubelet
 
 	token string
 	calls int
 }
 
-func testChart(r rig, built *image) {
-	c := &release{kubernetes: r.newKubernetes(built)}
-	r.refused("violates PodSecurity", c.in("kubectl", "run", "unrestricted", "--image=tools:1")...)
+func testChart(e *engine) {
+	c := &release{kubelet: newKubelet(e)}
+	e.refused("violates PodSecurity", c.in("kubectl", "run", "unrestricted", "--image=tools:1")...)
 	c.install()
 	c.upgrade()
 	c.rollBack()
@@ -71,11 +71,10 @@ func (c *release) install() {
 
 // addImage adds a copy of the first image, whose tools a script of sed has changed.
 func (c *release) addImage(name, script string) {
-	changed := *c.images["tools:1"]
-	changed.root = c.TempDir()
-	c.run("cp", "-alT", c.images["tools:1"].root, changed.root)
-	c.run("sed", "-i", script, changed.path("tools.py"))
-	c.images[name] = &changed
+	dir := c.TempDir()
+	c.write(dir, "Dockerfile", "FROM tools:1\nCOPY tools.py .\n")
+	c.write(dir, "tools.py", c.engine.podmanRun("--rm", "--network=none", "--entrypoint=sed", "tools:1", script, "tools.py"))
+	c.engine.podman("build", "--pull=never", "-t", name, dir)
 }
 
 func (c *release) upgrade() {
@@ -97,7 +96,7 @@ func (c *release) rollBack() {
 	c.eventually("the broken image has failed", func() bool {
 		c.settled(3)
 		c.count()
-		return len(c.running) == 3 && c.running["snakepit-2"].container.child() == 0
+		return len(c.running) == 3 && !c.running["snakepit-2"].container.runs()
 	})
 	c.run(c.in("helm", "rollback", "snakepit")...)
 	c.rollOut(3)
@@ -118,7 +117,7 @@ func (c *release) scale() {
 		leaving := c.running[name].container
 		_, err := c.try(leaving.exec("snakepit", "cluster", "leave")...)
 		c.Logf("%s leaves: %v", name, err) // the command may end with its container
-		c.eventually(name+" has ended", func() bool { return leaving.child() == 0 })
+		c.eventually(name+" has ended", func() bool { return !leaving.runs() })
 	}
 	c.helm("--set=replicas=3")
 	c.rollOut(3)
@@ -136,7 +135,8 @@ knobs:
   pools: {ml: {pool_size: 7}}
 `
 
-func testValues(r rig, built *image) {
+func testValues(e *engine) {
+	r := e.rig
 	values := r.write(r.TempDir(), "values.yaml", ownValues)
 	r.run("helm", "lint", "--strict", "packaging/chart", "-f", values)
 	for value, why := range map[string]string{"image=": "packaging/Dockerfile", "replicas=14": "replicas", "replicaCount=5": "replicaCount", "knobs.join=a": "knobs.join"} {
@@ -148,13 +148,13 @@ func testValues(r rig, built *image) {
 		r.Error("the chart makes a secret beside the user's")
 	}
 	config := r.write(r.TempDir(), "snakepit.yaml", "pools: {ml: {adapter: tools.py}}\n")
-	show := []string{built.path("/usr/local/bin/snakepit"), "config", "show", "-c", config}
+	show := []string{"--rm", "--network=none", "--volume=" + config + ":/app/snakepit.yaml:ro", "tools:1", "config", "show", "-c", "snakepit.yaml"}
 	for _, quoted := range regexp.MustCompile(`"--set=.*`).FindAllString(rendered, -1) {
 		var flag string
 		r.decode(quoted, &flag)
 		show = append(show, flag)
 	}
-	shown := r.run(show...)
+	shown := e.podmanRun(show...)
 	for _, want := range []string{"bootstrap_expect: 7", "queue_size: 1000000", "auto_prefetch: false", "B_*", "a, b", "pool_size: 7"} {
 		r.contains(shown, want)
 	}

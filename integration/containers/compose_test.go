@@ -5,83 +5,70 @@ package containers_test
 import (
 	"crypto/rand"
 	"fmt"
-	"strings"
 )
 
-// project is what `docker compose config` prints.
+const apiSocket = "unix:///run/podman.sock"
+
+// project is packaging/compose.yaml, which Docker's Compose runs through podman's API.
 type project struct {
-	Services map[string]struct {
-		Hostname         string
-		Command, Tmpfs   []string
-		Volumes, Secrets []struct{ Source, Target string }
-		Ports            []struct{ Target int }
-		Healthcheck      struct{ Test []string }
-	}
-	Secrets map[string]struct{ File string }
+	*engine
+
+	dir   string
+	nodes []*container
 }
 
-func (p *project) container(l *lan, built *image, name string) *container {
-	service := p.Services[name]
-	mounts := []string{"--ro-bind", l.hosts, "/etc/hosts"}
-	for _, volume := range service.Volumes { // a new volume is a copy of the image's folder
-		dir := l.TempDir()
-		l.run("cp", "-aT", built.path(volume.Target), dir)
-		mounts = append(mounts, "--bind", dir, volume.Target)
+func newProject(e *engine) *project {
+	p := &project{engine: e, dir: e.TempDir()}
+	e.write(p.dir, "secrets/cluster", rand.Text()+"\n")
+	e.write(p.dir, "cgroups.yaml", fmt.Sprintf("services: {n1: &in {cgroup_parent: %s}, n2: *in, n3: *in}", e.cgroup))
+	e.background("podman", e.enter("setpriv", "--pdeathsig=KILL", "podman", "system", "service", "--time=0", apiSocket)...)
+	e.eventually("podman's API answers", func() bool {
+		_, err := e.try(p.compose("ps")...)
+		return err == nil
+	})
+	for _, name := range []string{"n1", "n2", "n3"} {
+		p.nodes = append(p.nodes, e.adopt("snakepit-"+name+"-1"))
 	}
-	for _, secret := range service.Secrets {
-		l.write(built.root, secret.Target, "") // bwrap would make its folders for root alone
-		mounts = append(mounts, "--ro-bind", p.Secrets[secret.Source].File, secret.Target)
-	}
-	for _, tmpfs := range service.Tmpfs {
-		target, _, _ := strings.Cut(tmpfs, ":")
-		mounts = append(mounts, "--perms", "1777", "--tmpfs", target)
-	}
-	return &container{rig: l.rig, image: built, name: service.Hostname, user: built.user, args: service.Command, mounts: mounts, network: l.plug()}
+	return p
 }
 
-// up starts the containers, and waits for their health checks.
-func (p *project) up(nodes []*container) {
-	for _, c := range nodes {
-		c.start()
-	}
-	for _, c := range nodes {
-		c.eventually(c.name+" is healthy", func() bool {
-			_, err := c.try(c.exec(p.Services[c.name].Healthcheck.Test[1:]...)...)
-			return err == nil
+func (p *project) compose(args ...string) []string {
+	return p.enter(append([]string{
+		"env", "DOCKER_HOST=" + apiSocket, "IMAGE=tools:1",
+		"docker-compose", "-f", "packaging/compose.yaml", "-f", p.dir + "/cgroups.yaml", "--project-directory", p.dir,
+	}, args...)...)
+}
+
+// up starts the nodes, and runs their health checks, for which podman has no timer without systemd.
+func (p *project) up() {
+	p.run(p.compose("up", "--detach", "--pull=never")...)
+	for _, c := range p.nodes {
+		p.eventually(c.name+" is healthy", func() bool {
+			_, _ = p.try(p.enter("podman", "healthcheck", "run", c.name)...)
+			return c.inspect(".State.Health.Status") == "healthy"
 		})
-		c.awaitCluster(len(nodes))
+		c.awaitCluster(len(p.nodes))
 	}
 }
 
-func (p *project) url(c *container) string {
-	return fmt.Sprint("http://", c.network.address, ":", p.Services[c.name].Ports[0].Target)
-}
+func testCompose(e *engine) {
+	const n1, n2, n3 = "http://127.0.0.1:8001", "http://127.0.0.1:8002", "http://127.0.0.1:8003"
+	p := newProject(e)
+	p.up()
+	token := e.run(p.compose("exec", "-T", "n1", "snakepit", "token", "create", "ops", "--role", "admin")...)
+	e.contains(e.call(n1, token, "count"), "1")
+	e.refused("401", e.curl(n1+"/v1/status")...)
 
-func testCompose(r rig, built *image) {
-	l, dir := r.newLAN(), r.TempDir()
-	r.write(dir, "secrets/cluster", rand.Text()+"\n")
-	var p project
-	r.decode(r.run("env", "IMAGE=tools:1", "docker-compose", "-f", "packaging/compose.yaml", "--project-directory", dir, "config", "--format=json"), &p)
-	var nodes []*container
-	var names []string
-	for name := range p.Services {
-		c := p.container(l, built, name)
-		nodes, names = append(nodes, c), append(names, c.network.address+" "+name)
-	}
-	l.publish(names)
-	p.up(nodes)
-	token := nodes[0].snakepit("token", "create", "ops", "--role", "admin")
-	r.contains(l.call(p.url(nodes[0]), token, "count"), "1")
-	r.refused("401", l.curl(p.url(nodes[0])+"/v1/status")...)
+	deployed := e.podmanRun("--rm", "--network=host", "--env=SNAKEPIT_TOKEN="+token, "--volume="+e.app("two", "")+":/mnt:ro",
+		"tools:1", "deploy", "/mnt", "--host", n1)
+	e.contains(deployed, "nodes=3/3")
 
-	deploy := l.in("env", "SNAKEPIT_TOKEN="+token, built.path("/usr/local/bin/snakepit"), "deploy", r.app("two", ""), "--host", p.url(nodes[0]))
-	r.contains(r.run(deploy...), "nodes=3/3")
-
-	r.Log("the token, the session and the deployed version outlive all containers")
-	nodes[0].kill()
-	nodes[1].stop()
-	nodes[2].stop()
-	p.up(nodes)
-	r.contains(l.call(p.url(nodes[1]), token, "count"), "2")
-	r.contains(l.call(p.url(nodes[2]), token, "version"), "two")
+	e.Log("the token, the session and the deployed version outlive all containers")
+	e.run(p.compose("kill", "n1")...)
+	p.nodes[1].stop()
+	p.nodes[2].stop()
+	e.run(p.compose("down")...)
+	p.up()
+	e.contains(e.call(n2, token, "count"), "2")
+	e.contains(e.call(n3, token, "version"), "two")
 }

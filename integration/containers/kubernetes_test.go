@@ -17,24 +17,18 @@ clusters: [{name: test, cluster: {server: "https://127.0.0.1:6443", certificate-
 users: [{name: test, user: {token: %s}}]
 `
 
-// kubernetes is a real control plane on the loopback of a lan. Its namespace "tools" enforces the restricted policy.
-type kubernetes struct {
-	*lan
+// kubernetes is a real control plane on the loopback of a network. Its namespace "tools" enforces the restricted policy.
+type kubernetes struct{ *network }
 
-	images  map[string]*image // by name
-	running map[string]*pod   // by name
-	claims  map[string]string // the folder of each claim, by name
-}
-
-func (r rig) newKubernetes(built *image) *kubernetes {
-	k := &kubernetes{lan: r.newLAN(), images: map[string]*image{"tools:1": built}, running: map[string]*pod{}, claims: map[string]string{}}
+func (n *network) newKubernetes() *kubernetes {
+	k, r := &kubernetes{n}, n.rig
 	dir, token := r.TempDir(), rand.Text()
 	config, key := r.write(dir, "config", fmt.Sprintf(kubeconfig, token)), filepath.Join(dir, "accounts.key")
 	r.Setenv("KUBECONFIG", config)
 	r.run("openssl", "genrsa", "-out", key, "2048")
 	r.background("etcd", k.in("etcd", "--data-dir", filepath.Join(dir, "etcd"))...)
 	r.background("kube-apiserver", k.in("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--cert-dir="+dir,
-		"--bind-address=127.0.0.1", "--advertise-address="+k.address, "--service-cluster-ip-range=10.79.0.0/24",
+		"--bind-address=127.0.0.1", "--advertise-address=10.78.0.1", "--service-cluster-ip-range=10.79.0.0/24",
 		"--authorization-mode=RBAC", "--feature-gates=PodTopologyLabelsAdmission=true", // the default from 1.35 on
 		"--token-auth-file="+r.write(dir, "tokens", token+",test,test,system:masters\n"),
 		"--service-account-issuer=test", "--service-account-key-file="+key, "--service-account-signing-key-file="+key)...)
@@ -67,34 +61,6 @@ func (k *kubernetes) helm(flags ...string) {
 
 func (k *kubernetes) endpoints(service string) []string {
 	return strings.Fields(k.get("endpoints/"+service, "{.subsets[*].addresses[*].ip}"))
-}
-
-// resolve gives the headless service's name the addresses that Kubernetes lists for it.
-func (k *kubernetes) resolve() {
-	var lines []string
-	for _, address := range k.endpoints("snakepit-nodes") {
-		lines = append(lines, address+" snakepit-nodes.tools.svc")
-	}
-	k.publish(lines)
-}
-
-// settled runs the pods, and reports whether there are just so many, all ready and of the latest revision.
-func (k *kubernetes) settled(replicas int) bool {
-	k.syncPods()
-	k.resolve()
-	var set struct {
-		Metadata struct{ Generation int }
-		Status   struct{ ObservedGeneration, UpdatedReplicas, ReadyReplicas int }
-	}
-	k.decode(k.kubectl("get", "statefulset/snakepit", "-o=json"), &set)
-	return set.Status.ObservedGeneration == set.Metadata.Generation && set.Status.UpdatedReplicas == replicas &&
-		set.Status.ReadyReplicas == replicas && len(k.running) == replicas
-}
-
-func (k *kubernetes) settle(replicas int) {
-	k.Helper()
-	k.eventually(fmt.Sprint(replicas, " pods are ready"), func() bool { return k.settled(replicas) })
-	k.running["snakepit-0"].container.awaitCluster(replicas)
 }
 
 // eviction is the request that `kubectl drain` makes for a pod.

@@ -15,23 +15,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/integration/program"
-	"github.com/snakepit-go/snakepit/internal/slow"
 )
-
-// The subtests share one image, whose build takes a minute.
-func TestPackagingRunsInContainers(t *testing.T) {
-	slow.System(t)
-	installed := useTools(t)
-	r := rig{t}
-	r.needNamespaces()
-	built := r.buildImage(filepath.Join(installed, "python"), r.app("one", "iniconfig"))
-	t.Setenv("HOME", t.TempDir()) // the tools must not find the user's clusters or settings
-
-	t.Run("image", func(t *testing.T) { testImage(rig{t}, built) })
-	t.Run("compose", func(t *testing.T) { testCompose(rig{t}, built) })
-	t.Run("chart", func(t *testing.T) { testChart(rig{t}, built) })
-	t.Run("values", func(t *testing.T) { testValues(rig{t}, built) })
-}
 
 // useTools puts Helm and the other tools on the path, and returns their folder.
 func useTools(t *testing.T) string {
@@ -46,12 +30,6 @@ func useTools(t *testing.T) string {
 
 // rig runs commands in the repository's root, and ends the test when a step fails.
 type rig struct{ *testing.T }
-
-func (r rig) needNamespaces() {
-	if _, err := r.try("unshare", "--net", "--mount", "ip", "link", "add", "lan", "type", "bridge"); err != nil {
-		r.Skipf("namespaces need root and iproute2: %v", err)
-	}
-}
 
 func (r rig) check(err error) {
 	r.Helper()
@@ -95,7 +73,7 @@ func (r rig) folder(owner, mode string) string {
 
 // app returns a copy of packaging/app that answers with version. It imports the package requirement, if there is one.
 func (r rig) app(version, requirement string) string {
-	dir, sample := r.TempDir(), filepath.Join(program.Root(r), "packaging", "app")
+	dir, sample := r.folder("0", "755"), filepath.Join(program.Root(r), "packaging", "app")
 	tools := strings.Replace(r.read(sample, "tools.py"), `"one"`, `"`+version+`"`, 1)
 	config := r.read(sample, "snakepit.yaml")
 	if requirement != "" {
@@ -108,12 +86,14 @@ func (r rig) app(version, requirement string) string {
 	return dir
 }
 
+// try also works in a test's clean-up.
 func (r rig) try(command ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), 10*time.Minute)
 	defer cancel()
 	var complaint strings.Builder
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Dir, cmd.Stderr = program.Root(r), &complaint
+	cmd.WaitDelay = time.Minute // A child of nsenter outlives it, and keeps the pipes open.
 	out, err := cmd.Output()
 	if err != nil {
 		err = fmt.Errorf("%s: %w: %s%s", command[0], err, out, &complaint)

@@ -16,9 +16,8 @@ func TestPodsLearnTheirZoneFromKubernetes(t *testing.T) {
 	slow.System(t)
 	installed := useTools(t)
 	r := rig{t}
-	r.needNamespaces()
 	t.Setenv("HOME", t.TempDir())
-	k := r.newKubernetes(nil)
+	k := r.newNetwork().newKubernetes()
 	k.kubectl("create", "-f", r.write(t.TempDir(), "node.yaml", "apiVersion: v1\nkind: Node\nmetadata: {name: machine, labels: {topology.kubernetes.io/zone: west}}"))
 	k.helm("-f", r.write(t.TempDir(), "values.yaml", usualValues), "--set=zoneFrom=pod,replicas=1")
 	k.kubectl("wait", "--for=create", "--timeout=2m", "pod/snakepit-0")
