@@ -79,3 +79,65 @@ def test_call_logger_adds_the_call() -> None:
     assert fields["@message"] == "slow: 3"
     assert (fields["tool"], fields["call"]) == ("predict", "c-1")
     assert "session" not in fields
+
+
+@pytest.fixture
+def lines():
+    """The lines that the host would get, as dicts."""
+    written = []
+
+    class Collector(logging.Handler):
+        def emit(self, record):
+            written.append(json.loads(log.format_line(record)))
+
+    handler = Collector()
+    logging.getLogger().addHandler(handler)
+    yield written
+    logging.getLogger().removeHandler(handler)
+
+
+@pytest.fixture(params=["plain", "of a call"])
+def logger(request):
+    is_plain = request.param == "plain"
+    return logging.getLogger("shop") if is_plain else log.for_call("index", "c1", "ann")
+
+
+def test_extra_arrives_as_fields(logger, lines):
+    logger.error("x", extra={"document": "a.pdf", "pages": 3, "_private": 1})
+    own = {name for name in lines[0] if name[0] != "@"} - {"tool", "call", "session"}
+    assert own == {"document", "pages"}
+    assert (lines[0]["document"], lines[0]["pages"]) == ("a.pdf", "3")
+
+
+def test_extra_replaces_no_field_of_the_host(logger, lines):
+    taken = ["tool", "session", "trace_id", "worker", "pool", "level"]
+    logger.error("x", extra=dict.fromkeys([*taken, "@level", "a b=c"], "mine"))
+    mine = {name for name, value in lines[0].items() if value == "mine"}
+    assert mine == {*(f"extra_{name}" for name in taken), "_level", "a_b_c"}
+    assert lines[0]["@level"] == "error"
+
+
+def test_extra_is_bounded_as_labels_are(logger, lines):
+    logger.error("x", extra={f"{i:02}{'k' * 1000}": "é" * 1000 for i in range(50)})
+    kept = {name: value for name, value in lines[0].items() if name[0].isdigit()}
+    assert [len(name) for name in kept] == [64] * 8
+    assert set(kept.values()) == {"é" * 64}
+    assert lines[0]["extra_dropped"] == "42"
+
+
+def test_value_without_a_text_costs_no_record(logger, lines):
+    class Broken:
+        def __str__(self):
+            raise RuntimeError
+
+    logger.error("x", extra={"value": Broken()})
+    assert lines[0]["value"] == "<Broken>"
+
+
+def test_call_logger_takes_names_that_logging_refuses(lines, caplog):
+    logger = log.for_call("index", "c1", "ann")
+    logger.error("x", extra={"name": "a.pdf", "message": "m", "snakepit": {"tool": "t"}, "n": 1})
+    logger.error("y", extra="no mapping")
+    assert (lines[0]["extra_name"], lines[0]["extra_message"]) == ("a.pdf", "m")
+    assert (lines[0]["tool"], lines[1]["@message"]) == ("index", "y")
+    assert caplog.records[0].n == 1

@@ -7,12 +7,13 @@ import json
 import logging
 import os
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, MutableMapping
 from datetime import UTC, datetime
 from typing import Any, Final, Protocol, cast
 
 from typing_extensions import override
 
+from snakepit._telemetry import logextra
 from snakepit._telemetry.loglevel import VARIABLE, HostLevel
 
 # A host reads lines of up to 64 KiB.
@@ -79,6 +80,7 @@ def format_line(record: logging.LogRecord, message: str | None = None) -> bytes:
         "@timestamp": datetime.fromtimestamp(record.created, UTC).isoformat(
             timespec="microseconds"
         ),
+        **logextra.fields_of(record),
         **_call_fields(),
     }
     extra: object = getattr(record, "snakepit", None)
@@ -124,7 +126,14 @@ def level_name(level: int) -> str:
 
 
 class _CallLogger(logging.LoggerAdapter[logging.Logger]):
-    """Adds the call to every record."""
+    """Adds the call to every record, and keeps the ``extra=`` that LoggerAdapter would drop."""
+
+    @override
+    def process(
+        self, msg: Any, kwargs: MutableMapping[str, Any]
+    ) -> tuple[Any, MutableMapping[str, Any]]:
+        kwargs["extra"] = {**(self.extra or {}), logextra.DEFERRED: kwargs.get("extra")}
+        return msg, kwargs
 
 
 class Listener(Protocol):
@@ -167,9 +176,11 @@ def for_call(
     """Makes a logger for one call."""
     fields = {"tool": tool, "call": call, "session": session}
     extra = {"snakepit": {k: v for k, v in fields.items() if v}}
+    shared = logging.getLogger("snakepit.tool")
+    shared.addFilter(logextra.spread)  # it's added once
     if listener is None:
-        return _CallLogger(logging.getLogger("snakepit.tool"), extra)
-    logger = _ListenedLogger(logging.getLogger("snakepit.tool"), extra)
+        return _CallLogger(shared, extra)
+    logger = _ListenedLogger(shared, extra)
     logger.listener = listener
     return logger
 
