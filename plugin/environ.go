@@ -67,6 +67,8 @@ func (p *process) environ(spec driver.Spec, more ...string) []string {
 	}
 	if p.l.cfg.Debugger != "" && p.sandbox == nil {
 		env = append(env, "SNAKEPIT_WORKER_DEBUGGER="+p.l.cfg.Debugger)
+		// By this file a worker at a breakpoint asks the others for the debugger's port.
+		env = append(env, "SNAKEPIT_WORKER_DEBUGGER_CLAIM="+filepath.Join(p.l.cfg.Dir, "debugger-claim"))
 	}
 	return lastOfEach(append(env, p.l.spawner.environ()...))
 }

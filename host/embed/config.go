@@ -76,8 +76,10 @@ type Config struct {
 	// Serve opens the API on a Unix socket in the run folder. The data directory's
 	// host.json names the socket.
 	Serve bool
-	// Debugger is where a tool's breakpoint() leads: a port on loopback for debugpy, or the socket
-	// of the command line's terminal; empty: nowhere.
+	// Debugger is a port on loopback, such as "5678", at which an editor attaches to a worker that has
+	// debugpy, or the socket of the command line's terminal; empty: none. An editor attaches to one worker,
+	// so set Workers to 1. Unless a timeout or a timeout_profile is set, calls may then take 24 hours.
+	// Every user of the machine can connect to the port, and run code in the worker.
 	Debugger string
 	// Progress gets lines while a Python environment is built or a pack is unpacked; nil: the log does.
 	Progress io.Writer

@@ -128,6 +128,7 @@ func start(ctx context.Context, cfg Config, set settings, health *probes.Server)
 	if err := h.awaitPredecessor(ctx); err != nil {
 		return nil, errors.Join(err, h.shared.GiveBack(h.inherited.Shared), h.dirs.CloseLocks())
 	}
+	h.warnOfDebugger(ctx)
 	if err := h.openParts(ctx); err != nil {
 		return nil, errors.Join(err, h.abandon(ctx))
 	}

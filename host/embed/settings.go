@@ -163,6 +163,9 @@ func (cfg Config) sources() (config.Sources, error) {
 	for _, p := range cfg.Pools {
 		src.Pools = append(src.Pools, config.Named{Name: p.Name, Flags: flags(p.Set, p.Adapter, p.Workers)})
 	}
+	if cfg.Debugger != "" {
+		src = withTimeForBreakpoints(src)
+	}
 	return src, nil
 }
 

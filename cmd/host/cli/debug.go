@@ -53,7 +53,7 @@ func (p *program) startDebugging(ctx context.Context, debug string, l *backend.L
 	if l.Workers == 0 && !c.Multi {
 		l.Workers = 1 // only one worker can listen on the port
 	}
-	_, err = fmt.Fprintf(p.stderr, "snakepit: at a breakpoint(), debugpy waits for an editor at 127.0.0.1:%s\n", debug)
+	_, err = fmt.Fprintf(p.stderr, "snakepit: an editor can attach at 127.0.0.1:%s, and a breakpoint() waits for one\n", debug)
 	return err
 }
 

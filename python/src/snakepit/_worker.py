@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 from snakepit import _adapter, _target, errors
 from snakepit._api import context, editions
 from snakepit._api.tool import DefinitionError
-from snakepit._calls import pathhint, wire
+from snakepit._calls import breakpointhint, pathhint, wire
 from snakepit._calls.dispatch import Dispatcher
 from snakepit._calls.runners import ThreadRunner
 from snakepit._lane.attachment import Attachment
@@ -200,12 +200,12 @@ class _Worker:
         with contextlib.suppress(RuntimeError, ValueError, AttributeError):
             faulthandler.enable()
         stackdump.print_during_start()
-        if debugger := os.environ.get("SNAKEPIT_WORKER_DEBUGGER"):
-            import_module("snakepit._process.debugger").install(debugger)
 
     def run(self, target: str, find: Callable[[], object]) -> NoReturn:
         log.install(_target.package(target), context.log_fields)
         logs.install()
+        if debugger := os.environ.get("SNAKEPIT_WORKER_DEBUGGER"):
+            import_module("snakepit._process.debugger").install(debugger)
         self._running.on_shutdown(self._shut_down)
         self._service.host.on_attach = self._set_stop_timeout
         try:
@@ -387,6 +387,8 @@ def start_failure(target: str, e: BaseException) -> errors.StartFailedError:
 
 
 def _hint(target: str, e: BaseException) -> str:
+    if hint := breakpointhint.for_breakpoint(e):
+        return hint
     if isinstance(e, ModuleNotFoundError) and e.name:
         package = e.name.split(".")[0]
         if package == "snakepit_bridge":  # it's part of the SDK, and its message has the advice

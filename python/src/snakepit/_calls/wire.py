@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 from google.protobuf import any_pb2, empty_pb2
 
 from snakepit import errors
-from snakepit._calls import origins, pathhint, response, threadlimit
+from snakepit._calls import breakpointhint, origins, pathhint, response, threadlimit
 from snakepit._calls.errordetails import details_of
 from snakepit._calls.hiddenerror import HiddenError, hidden, is_hidden
 from snakepit._tools.faults import MAX_FAULTS
@@ -210,13 +210,17 @@ def _converted(raised: BaseException, where: errors.Where) -> errors.Error:
         return raised
     described = describe(raised)
     message = f"{described.type}: {described.message}" if described.message else described.type
-    hint = (
-        threadlimit.HINT if threadlimit.is_cause_of(raised) else pathhint.for_missing_file(raised)
-    )
+    hint = _hint_for(raised)
     failed = errors.ToolFailedError(cut(message), where=where, exception=described, hint=hint)
     failed.__cause__ = raised
     response.adopt_http_exception(failed, raised)
     return failed
+
+
+def _hint_for(raised: BaseException) -> str:
+    if threadlimit.is_cause_of(raised):
+        return threadlimit.HINT
+    return pathhint.for_missing_file(raised) or breakpointhint.for_breakpoint(raised)
 
 
 def _check_fields(error: errors.Error) -> None:

@@ -1,4 +1,4 @@
-"""What breakpoint() does in a worker of a host that runs with --debug."""
+"""What breakpoint() does in a worker of a host that has a debugger."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ import pdb
 import socket
 import sys
 import threading
-from functools import cache
-from importlib import import_module
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TextIO
 
 from typing_extensions import override
 
-from snakepit import errors
+from snakepit._process.editorport import EditorPort
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from types import FrameType
 
 _threads: Final = threading.local()
@@ -24,30 +24,29 @@ _threads: Final = threading.local()
 
 def install(debugger: str) -> None:
     """Sets the hook. debugger is the socket of the host's terminal, or a port for debugpy."""
+    sys.breakpointhook = _for_editor(int(debugger)) if debugger.isdigit() else _for_pdb(debugger)
+
+
+def _for_editor(port: int) -> Callable[..., None]:
+    claim = os.environ.get("SNAKEPIT_WORKER_DEBUGGER_CLAIM")
+    editor = EditorPort(port, Path(claim) if claim else None)
+    editor.open()
 
     def stop(*_args: object, **_named: object) -> None:
-        if debugger.isdigit():
-            _debugpy(int(debugger)).wait_for_client()
-            _debugpy(int(debugger)).breakpoint()
-            return
+        editor.await_editor().breakpoint()
+
+    return stop
+
+
+def _for_pdb(terminal: str) -> Callable[..., None]:
+    def stop(*_args: object, **_named: object) -> None:
         frame = inspect.currentframe()
         if frame is not None:
             if not hasattr(_threads, "pdb"):
-                _threads.pdb = _Pdb(debugger)
+                _threads.pdb = _Pdb(terminal)
             _threads.pdb.set_trace(frame.f_back)
 
-    sys.breakpointhook = stop
-
-
-@cache
-def _debugpy(port: int) -> Any:
-    try:
-        debugpy: Any = import_module("debugpy")
-    except ModuleNotFoundError:
-        hint = f"{sys.executable} -m pip install debugpy"
-        raise errors.UnimplementedError("--debug=PORT needs debugpy", hint=hint) from None
-    debugpy.listen(("127.0.0.1", port))
-    return debugpy
+    return stop
 
 
 class _Pdb(pdb.Pdb):
