@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path
 
-from . import handover, hidden, indexes, private, programs, prune, store
+from . import freethreaded, handover, hidden, indexes, private, programs, prune, store
 from .files import files_in, follow_umask, is_landmark, programs_in
 from .fill import TOOLS, Filler
 from .formats import digest, name_of, table_if_any, uv_options_near
@@ -179,6 +179,7 @@ class Build:
                 raise
             msg = f"`python -m venv` has failed: {programs.reason_of(e)}"
             raise CannotBuildError(msg) from e
+        hint_of_python = freethreaded.check_grpcio(installer)
         filler = Filler(installer, self.needs, wheel, self.scratch, set(overruled), self.locks)
         try:
             if can_use_pip and installer.uv:
@@ -190,6 +191,8 @@ class Build:
             if can_do_without:
                 installer.check_index()
             private.explain(e, self.locks, self.outages)
+            if hint_of_python and "grpc" in str(e):
+                e.hint = hint_of_python
             raise
         pins = map(normal_pin, self.versions(only_from_indexes=True))
         installed = [pin for pin in pins if name_of(pin) not in overruled]

@@ -2,6 +2,7 @@ package sdk
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -76,14 +77,16 @@ func (t tools) put(ctx context.Context, path string, before state) error {
 	if err != nil {
 		return err
 	}
-	commands := [][]string{{path, "-m", "pip", "install", "--no-input", "--progress-bar", "off", wheel}}
+	install := []string{path, "-m", "pip", "install", "--no-input", "--progress-bar", "off"}
+	commands := [][]string{slices.Concat(install, []string{wheel})}
 	if before.SDK != "" { // pip keeps a package of the same version, whatever its files are
 		commands = append(commands, append(slices.Clone(commands[0]), "--force-reinstall", "--no-deps"))
 		slices.Reverse(commands)
 	}
 	prefersUV := before.UV || !before.Pip
 	if uv, err := exec.LookPath("uv"); err == nil && prefersUV {
-		commands = [][]string{{uv, "pip", "install", "--python", path, "--reinstall-package", "snakepit-sdk", wheel}}
+		install = []string{uv, "pip", "install", "--python", path}
+		commands = [][]string{slices.Concat(install, []string{"--reinstall-package", "snakepit-sdk", wheel})}
 	} else if !before.Pip {
 		if err := t.addPip(ctx, path); err != nil {
 			return err
@@ -93,7 +96,17 @@ func (t tools) put(ctx context.Context, path string, before state) error {
 	if before.Program {
 		what += " and this program"
 	}
+	hint := t.checkGRPCIO(ctx, path, before, install)
 	t.progress("installing " + what + " for " + path)
+	err = t.runAll(ctx, path, before, commands)
+	if e, ok := errors.AsType[*errdefs.Error](err); ok && e.Reason == errdefs.StartFailed {
+		e.Hint = hint
+	}
+	return err
+}
+
+// runAll runs the installer's commands for the Python at path.
+func (t tools) runAll(ctx context.Context, path string, before state, commands [][]string) error {
 	for _, command := range commands {
 		// The newest packages that the SDK needs would replace a protobuf or a grpcio that fits.
 		tail, err := t.run(ctx, command[0], slices.Concat(command[1:], before.pinsFor(command))...)

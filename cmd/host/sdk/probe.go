@@ -31,7 +31,8 @@ type state struct {
 	Folder   string `json:"folder"`   // of the SDK's package; empty: it can't be imported
 	Fault    string `json:"fault"`    // why it can't
 
-	Pins []string `json:"pins"` // its protobuf and its grpcio, as NAME==VERSION
+	FreeThreaded bool     `json:"free_threaded"`
+	Pins         []string `json:"pins"` // its protobuf and its grpcio, as NAME==VERSION
 }
 
 // look asks a Python what it has.

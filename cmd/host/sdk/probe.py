@@ -7,6 +7,7 @@ found = {"version": "%d.%d.%d" % sys.version_info[:3], "old": sys.version_info <
 if not found["old"]:
     import importlib.metadata
     import os
+    import sysconfig
 
     def version(name):
         try:
@@ -19,6 +20,7 @@ if not found["old"]:
             found["uv"] = any(line.startswith("uv =") for line in config)
     except OSError:
         found["uv"] = False
+    found["free_threaded"] = bool(sysconfig.get_config_var("Py_GIL_DISABLED"))
     found["sdk"] = version("snakepit-sdk")
     found["other"] = version("snakepit")
     found["pip"] = version("pip") != ""
