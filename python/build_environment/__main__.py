@@ -1,4 +1,4 @@
-"""The program. Its argument is a Request as JSON, or {"prune": FOLDER}.
+"""The program. Its argument is JSON: a Request, {"prune": FOLDER} or {"own_metadata": FOLDERS}.
 
 Standard output gets one object: the answer, or error and hint. Standard error gets progress.
 """
@@ -34,6 +34,10 @@ def detach() -> None:
 def serve(argument: str) -> dict[str, object]:
     """Answers the program's argument."""
     fields = json.loads(argument)
+    if "own_metadata" in fields:
+        from .ownmetadata import own_metadata  # noqa: PLC0415 - a host's start doesn't need it
+
+        return own_metadata(*map(Path, fields["own_metadata"]))
     if "prune" not in fields:
         return answer(Request(**fields))
     from .prune import prune  # noqa: PLC0415 - a host's start doesn't need it

@@ -216,6 +216,8 @@ def remember(r: Request, needs: Needs, folder: Path, record: store.Record) -> No
     has_packages = wanted.packages or wanted.files or needs.beyond_pip() or needs.sdk_extras()
     if has_packages or Path(r.lock).exists():
         update_lock(r, needs, record)
+    if r.for_pack:
+        return
     key = Key(r, needs)
     note = store.Note(r.lock, folder.name, key.inputs, digests_of_private(needs))
     as_host = replace(r, setup=False, upgrade=False)

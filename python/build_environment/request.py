@@ -22,6 +22,8 @@ class Request:
     sdk: str
     source: str
     """The folder of the SDK's project. If it's empty, no environment is built."""
+    for_pack: bool = False
+    """The setup serves a pack, so it doesn't decide in which environment the pool's hosts run."""
 
 
 class InstallError(ValueError):

@@ -74,9 +74,10 @@ func (s Spec) Ensure(ctx context.Context, progress io.Writer) (Environment, erro
 func (s Spec) run(ctx context.Context, source string, progress io.Writer) (Environment, error) {
 	request := struct {
 		Spec
-		SDK    string `json:"sdk"`
-		Source string `json:"source"`
-	}{s, python.Digest(), source}
+		SDK     string `json:"sdk"`
+		Source  string `json:"source"`
+		ForPack bool   `json:"for_pack"`
+	}{s, python.Digest(), source, envbuilder.IsForPack(ctx)}
 	var env Environment
 	builder := envbuilder.Builder{Python: s.Python, Dir: s.Dir, Progress: progress}
 	// Pruning can remove an environment between the answer and Hold. The second answer is then that the

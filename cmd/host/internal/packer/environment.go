@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/internal/pack"
 )
 
@@ -29,7 +30,7 @@ func (d *draft) addEnvironment(ctx context.Context) error {
 	}
 	spec := d.source.spec
 	spec.Setup = true
-	env, err := spec.Ensure(ctx, output.LogWriter{W: d.Progress})
+	env, err := spec.Ensure(envbuilder.ForPack(ctx), output.LogWriter{W: d.Progress})
 	if err != nil {
 		return err
 	}
@@ -45,8 +46,15 @@ func (d *draft) addEnvironment(ctx context.Context) error {
 	if err := d.addTree("", env.Dir, ofThisMachine.MatchString); err != nil {
 		return err
 	}
-	for _, name := range d.entries.Names() {
-		if err := d.detach(name, env.Dir); err != nil {
+	if err := d.detachAll(d.entries.Names(), env.Dir); err != nil {
+		return err
+	}
+	return d.addOwnMetadata(ctx, env.Dir)
+}
+
+func (d *draft) detachAll(names []string, dir string) error {
+	for _, name := range names {
+		if err := d.detach(name, dir); err != nil {
 			return err
 		}
 	}

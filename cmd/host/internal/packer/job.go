@@ -137,11 +137,20 @@ func (d *draft) scratchFile() string {
 	return filepath.Join(d.scratch, strconv.Itoa(d.written))
 }
 
+// progress shows a step as a bar on a terminal. Anywhere else the step gets one line, at its end.
 func (d *draft) progress(what string, total int64) (show func(done int64), end func()) {
-	bar := output.NewProgressBar(d.Progress)
-	return func(done int64) {
-		bar.Show(snakepit.Progress{Done: float64(done), Total: float64(total), Message: what})
-	}, bar.End
+	bar, isLive := output.NewProgressBar(d.Progress), output.IsTerminal(d.Progress)
+	newest := snakepit.Progress{Total: float64(total), Message: what}
+	show = func(done int64) {
+		newest.Done = float64(done)
+		if isLive {
+			bar.Show(newest)
+		}
+	}
+	return show, func() {
+		bar.Show(newest)
+		bar.End()
+	}
 }
 
 func (d *draft) sayf(format string, args ...any) {
