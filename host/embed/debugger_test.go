@@ -111,28 +111,20 @@ func TestEditorAttachesFirstAndItsBreakpointsStopTools(t *testing.T) {
 	if err := sp.Reload(t.Context(), "", nil); err != nil {
 		t.Fatal(err)
 	}
-	awaitListener(t, sp, cfg.Debugger, "any")
+	await(t, "the new worker listens", func() bool { return listens(t, sp, cfg.Debugger, "any") })
 	e = attach(t, cfg.Debugger, cfg.Adapter, 7)
 	stepThrough(t, sp, "double", 10, func() *editor { return e })
 }
 
-// awaitListener waits until the worker of one of the sessions listens on the port, and returns that session's index.
-func awaitListener(t *testing.T, sp *embed.Host, port string, sessions ...string) int {
+// listens reports whether the worker of a session listens on a port.
+func listens(t *testing.T, sp *embed.Host, port, session string) bool {
 	t.Helper()
 	number, _ := strconv.Atoi(port)
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		for i, session := range sessions {
-			listens, err := snakepit.Call[bool](t.Context(), sp, "listens", object{"port": number}, snakepit.Session(session))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if listens {
-				return i
-			}
-		}
+	does, err := snakepit.Call[bool](t.Context(), sp, "listens", object{"port": number}, snakepit.Session(session))
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Fatal("no worker listens")
-	return 0
+	return does
 }
 
 func TestWorkerAtABreakpointGetsThePortFromAnother(t *testing.T) {
@@ -141,15 +133,15 @@ func TestWorkerAtABreakpointGetsThePortFromAnother(t *testing.T) {
 	cfg := debugConfig(t, "affinity=strict_queue")
 	cfg.Workers = 2
 	sp := start(t, cfg)
-	sessions := []string{"a", "b"}
-	listening := awaitListener(t, sp, cfg.Debugger, sessions...)
-	number, _ := strconv.Atoi(cfg.Debugger)
+	listening, other := "a", "b"
+	await(t, "a worker listens", func() bool {
+		listening, other = other, listening
+		return listens(t, sp, cfg.Debugger, listening)
+	})
 	stepThrough(t, sp, "stop", 20, func() *editor {
-		for listens := true; listens; time.Sleep(20 * time.Millisecond) {
-			listens, _ = snakepit.Call[bool](t.Context(), sp, "listens", object{"port": number}, snakepit.Session(sessions[listening]))
-		}
+		await(t, "that worker yields", func() bool { return !listens(t, sp, cfg.Debugger, listening) })
 		return attach(t, cfg.Debugger, cfg.Adapter)
-	}, snakepit.Session(sessions[1-listening]))
+	}, snakepit.Session(other))
 }
 
 func TestTakenPortFailsNoStart(t *testing.T) {

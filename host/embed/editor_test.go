@@ -46,13 +46,11 @@ type object = map[string]any
 func attach(t *testing.T, port, file string, lines ...int) *editor {
 	t.Helper()
 	e := &editor{T: t}
-	for deadline := time.Now().Add(time.Minute); e.conn == nil; time.Sleep(20 * time.Millisecond) {
+	await(t, "the port is open", func() bool {
 		var err error
 		e.conn, err = new(net.Dialer).DialContext(t.Context(), "tcp", "127.0.0.1:"+port)
-		if err != nil && time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+		return err == nil
+	})
 	t.Cleanup(func() { _ = e.conn.Close() })
 	e.check(e.conn.SetDeadline(time.Now().Add(3 * time.Minute)))
 	e.in = textproto.NewReader(bufio.NewReader(e.conn))

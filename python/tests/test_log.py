@@ -136,7 +136,8 @@ def test_value_without_a_text_costs_no_record(logger, lines):
 
 def test_call_logger_takes_names_that_logging_refuses(lines, caplog):
     logger = log.for_call("index", "c1", "ann")
-    logger.error("x", extra={"name": "a.pdf", "message": "m", "snakepit": {"tool": "t"}, "n": 1})
+    fields = {"name": "a.pdf", "message": "m", "snakepit": {"tool": "t"}, "n": 1}
+    logger.error("x", extra=fields)
     logger.error("y", extra="no mapping")
     assert (lines[0]["extra_name"], lines[0]["extra_message"]) == ("a.pdf", "m")
     assert (lines[0]["tool"], lines[1]["@message"]) == ("index", "y")

@@ -38,7 +38,7 @@ class EditorPort:
     """Listens whenever the port is free, and leads editors to this worker's debugpy."""
 
     def __init__(self, port: int, claim: Path | None) -> None:
-        """Takes the port, and the file by which the host's workers claim it; older hosts have none."""
+        """Takes the port, and the file by which workers claim it, which older hosts don't name."""
         self._port, self._claim = port, claim
         self._starting = threading.Lock()  # guards _address, and is held while debugpy starts
         self._address: tuple[str, int] | None = None
