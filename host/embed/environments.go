@@ -96,7 +96,7 @@ func (s *settings) giveEnvironment(ctx context.Context, cfg Config, i int) error
 	if err != nil {
 		return withPool(err, p, s.loaded.Multi)
 	}
-	env, err := ensureObserved(ctx, p.Name, spec, cfg.progress())
+	env, err := ensureObserved(ctx, p.Name, s.orUVProject(ctx, i, spec), cfg.progress())
 	if err == nil && env.Dir != "" && s.prunesEnvironmentOf(p) {
 		err = s.deployed.store.NoteEnvironment(s.deployed.Release, env.Dir)
 	}

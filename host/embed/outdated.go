@@ -26,7 +26,7 @@ func (h *Host) reportOutdatedEnvironments(ctx context.Context, name string) {
 		if name != "" && p.Name != name {
 			continue
 		}
-		env, err := next.environmentOf(i).Find(ctx)
+		env, err := next.orUVProject(ctx, i, next.environmentOf(i)).Find(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return

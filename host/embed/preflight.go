@@ -29,8 +29,11 @@ type PoolPreflight struct {
 	config.Pool
 
 	Environment environment.Spec // without Python for a pool in another language
-	spec        driver.Spec
-	closed      []string // as in plugin.Config
+	// Started is the environment of a start. It differs from Environment for an adapter in a uv
+	// project, if Python lacks the SDK and no knob names packages.
+	Started environment.Spec
+	spec    driver.Spec
+	closed  []string // as in plugin.Config
 }
 
 // Examine looks at what a host with this configuration would use. It fails as Check does, and changes
@@ -53,7 +56,8 @@ func Examine(cfg Config) (Preflight, error) {
 		}
 		p := s.pools[i]
 		spec := driver.Spec{Pool: p.Name, Worker: "trial", Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout, Examined: true}
-		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], env, spec, ownPaths(s.loaded, cfg.DataDir)})
+		started := s.orUVProject(context.Background(), i, env)
+		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], env, started, spec, ownPaths(s.loaded, cfg.DataDir)})
 	}
 	return f, nil
 }

@@ -167,6 +167,37 @@ def test_a_changed_uv_lock_wins_over_the_pools_lock(either):
     assert own(either.ask(project=".", setup=True)) == ["alpha==2.0"]
 
 
+def test_a_host_follows_a_changed_uv_lock_and_keeps_the_other_pins(either):
+    for name in "alpha", "beta", "extra":
+        either.publish(name, "1.0")
+    either.write({"pyproject.toml": project("mine", "alpha")})
+    either.uv("lock")
+    pool = {"project": ".", "packages": ["extra"]}
+    either.ask(**pool, setup=True)
+    for name in "alpha", "extra":
+        either.publish(name, "2.0")
+    either.write({"pyproject.toml": project("mine", "alpha>=2", "beta")})
+    with pytest.raises(BuildError, match="have changed"):  # uv.lock lacks the change too
+        either.ask(**pool)
+    either.uv("lock")
+    before = either.files()
+    assert own(either.ask(**pool)) == ["alpha==2.0", "beta==1.0", "extra==1.0"]
+    assert not either.ask(**pool)["built"]
+    assert either.files() == before
+    with pytest.raises(BuildError, match="have changed"):
+        either.ask(project=".", packages=["extra>=2"])
+
+
+def test_a_pack_decides_nothing_for_the_pools_hosts(either):
+    either.publish("alpha", "1.0")
+    either.write({"pyproject.toml": project("mine", more='[dependency-groups]\ndev = ["alpha"]')})
+    developers = either.ask(project=".", setup=True)
+    either.env["UV_NO_DEV"] = "1"
+    assert own(either.ask(project=".", setup=True, for_pack=True)) == []
+    del either.env["UV_NO_DEV"]
+    assert either.ask(project=".")["dir"] == developers["dir"]
+
+
 @pytest.mark.parametrize("option", ["", "--require-hashes\n"])
 def test_hashes_are_checked_and_the_files_index_serves_the_sdk_too(either, option):
     either.stock("private")

@@ -2,7 +2,7 @@
 
 A lock is named after its pool, so two configurations in one folder need different names for pools
 with different packages. A pin moves only if the installer names it in a conflict, or if uv.lock has
-another version.
+another version. A host follows a changed uv.lock without a new lock of its own.
 """
 
 import contextlib
@@ -13,7 +13,8 @@ from pathlib import Path
 from .formats import lines_of, name_of, text_of, with_lone_cr
 from .request import Request
 from .store import Record
-from .wanted import Needs
+from .versions import applies, fits
+from .wanted import Needs, without_sdk
 
 HEADING = "# Written by `snakepit setup`, for the requirements "
 
@@ -34,15 +35,35 @@ def pins_of(r: Request, needs: Needs) -> Pins:
     first, _, rest = text_of(Path(r.lock)).partition("\n")
     if first == HEADING + needs.digest():
         return Pins(rest.split(), current=True)
-    if not r.setup and first not in former_headings(r, needs):
+    # A merge can leave lines that aren't pins.
+    lines = [line for line in rest.split() if "==" in line.strip("=")]
+    # Earlier versions read no lock of a workspace or a script, and only `setup` moves their pins.
+    if not r.setup and first in former_headings(r, needs):
+        return Pins(lines, current=False)
+    if not r.setup and not is_locked_by_uv(needs, lines):
         msg = f"the requirements have changed since {r.lock} was written: run `snakepit setup`"
         msg += ". If another configuration in that folder has a pool of this name, rename one"
         raise ValueError(msg)
-    # uv's lock decides the versions that it has. A merge can leave lines that aren't pins.
-    # Earlier versions read no lock of a workspace or a script, and only `setup` moves their pins.
-    decided = {p["name"] for d in needs.documents for p in d.locked if r.setup}
-    lines = [line for line in rest.split() if "==" in line.strip("=")]
+    decided = {p["name"] for d in needs.documents for p in d.locked}
     return Pins([line for line in lines if name_of(line) not in decided], current=False)
+
+
+def is_locked_by_uv(needs: Needs, pins: list[str]) -> bool:
+    """Tells whether the pool has a lock of uv, and that or the pins meet each requirement."""
+    by_uv = [(p["name"], p.get("version", "")) for d in needs.documents for p in d.all_locked]
+    decided = {name for name, _ in by_uv}
+    pinned = [(name_of(pin), pin.partition("==")[2]) for pin in pins if name_of(pin) not in decided]
+    listed = [line.partition(" --")[0] for line in needs.files if line[:1].isalnum()]
+
+    def is_met(requirement: str) -> bool:
+        versions = (version for name, version in by_uv + pinned if name == name_of(requirement))
+        return any(
+            not version or "@" in requirement or fits(version, requirement) for version in versions
+        )
+
+    return bool(by_uv) and all(
+        map(is_met, filter(applies, needs.plain().packages + without_sdk(listed)))
+    )
 
 
 def former_headings(r: Request, needs: Needs) -> Iterator[str]:

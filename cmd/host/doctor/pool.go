@@ -22,7 +22,7 @@ const (
 )
 
 func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
-	env, ok := d.python(ctx, p.Environment)
+	env, ok := d.python(ctx, p.Started)
 	if !ok {
 		return
 	}

@@ -1,0 +1,83 @@
+package embed
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/snakepit-go/snakepit/adapters/program"
+	"github.com/snakepit-go/snakepit/adapters/python"
+	"github.com/snakepit-go/snakepit/adapters/python/environment"
+	"github.com/snakepit-go/snakepit/adapters/python/venv"
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+// orUVProject returns the environment in which pool i starts. That is spec, unless no worker could start
+// there for lack of the SDK, and the adapter lies in a uv project. The pool then runs as with the knob project.
+func (s *settings) orUVProject(ctx context.Context, i int, spec environment.Spec) environment.Spec {
+	p, cmd := s.knobsOf(i), s.pools[i].Command
+	isChosen := spec.Named || spec.Script != "" || namesPackages(p.Settings) || s.deployed.Has(p.Name)
+	if isChosen || spec.Lock == "" || strings.HasPrefix(p.Settings.Adapter, "builtin:") {
+		return spec
+	}
+	folder := spec.Dir
+	if file := python.File(p.Settings.Adapter); file != "" {
+		folder = filepath.Dir(pathOfKnob(p, "adapter", file))
+	}
+	project := uvProjectAround(folder, spec.Dir)
+	if project == "" || findsSDK(ctx, cmd) {
+		return spec
+	}
+	spec.Project, spec.Dir, spec.Lock = project, project, filepath.Join(project, filepath.Base(spec.Lock))
+	spec.Python = cmp.Or(pythonOfProject(ctx, spec), spec.Python)
+	return spec
+}
+
+// uvProjectAround returns the nearest folder with a pyproject.toml, if that or a workspace above it has a
+// uv.lock. It looks at folder and at its parents within top, since a folder above may be another user's.
+func uvProjectAround(folder, top string) string {
+	folders := []string{folder}
+	for inside, err := filepath.Rel(top, folder); err == nil && filepath.IsLocal(inside) && inside != "."; {
+		inside = filepath.Dir(inside)
+		folders = append(folders, filepath.Join(top, inside))
+	}
+	having := func(name string) func(string) bool {
+		return func(folder string) bool {
+			_, err := os.Stat(filepath.Join(folder, name))
+			return err == nil
+		}
+	}
+	nearest := slices.IndexFunc(folders, having("pyproject.toml"))
+	if nearest < 0 || !slices.ContainsFunc(folders[nearest:], having("uv.lock")) {
+		return ""
+	}
+	return folders[nearest]
+}
+
+// findsSDK reports whether a worker's Python finds a package snakepit, wherever that is.
+func findsSDK(ctx context.Context, worker driver.Command) bool {
+	if env := venv.Of(worker.Path); env != "" && venv.HasSDK(env) {
+		return true
+	}
+	const look = "import sys,importlib.util as u;s=u.find_spec('snakepit');sys.exit(not (s and s.origin))"
+	cmd := exec.CommandContext(ctx, worker.Path, "-c", look) //nolint:gosec // the workers' own Python
+	cmd.Env, cmd.Dir = append(os.Environ(), worker.Env...), worker.Dir
+	return cmd.Run() == nil
+}
+
+// pythonOfProject returns the Python that uv has chosen for a project, or would choose. It's empty without uv.
+func pythonOfProject(ctx context.Context, spec environment.Spec) string {
+	if own := filepath.Join(spec.Project, ".venv"); venv.Usable(own) {
+		return venv.Interpreter(own)
+	}
+	uv, ok := program.OnPath("uv")
+	if !ok {
+		return ""
+	}
+	found, _ := pythonOfUV(ctx, uv, spec) // the build says which Python the project wants
+	return found
+}

@@ -1,0 +1,92 @@
+//go:build integration && linux
+
+package packs_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
+)
+
+const aboutItself = `import subprocess, sys
+from importlib import metadata
+from snakepit import tool
+@tool
+def about() -> str:
+    (plugin,) = metadata.entry_points(group="shop.plugins")
+    return f"{metadata.version('my-shop')} {plugin.load()} {subprocess.getoutput('greet')}"
+@tool
+def version(name: str) -> str:
+    return metadata.version(name)
+`
+
+const entryPoints = `scripts = {greet = "shop:greet"}
+entry-points."shop.plugins" = {word = "shop:WORD"}
+`
+
+// withUV is newPlace whose scripts have uv.
+func withUV(t *testing.T) *place {
+	t.Helper()
+	p := newPlace(t)
+	p.run(`mkdir bin; ln -s "$ROOT/.bin/clients/venv/bin/uv" bin; bin/uv --version`)
+	p.env = append(p.env, "PATH="+p.dir+"/bin:"+filepath.Dir(binary)+":/usr/bin:/bin", "VIRTUAL_ENV=", "UV_PYTHON_DOWNLOADS=never",
+		"PYTHON="+program.Python(t))
+	return p
+}
+
+func TestPackedProjectKnowsItsVersionAndEntryPoints(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for name, version := range map[string]string{
+		"stated": "version = '1.4.2'\n" + entryPoints,
+		"dynamic": "dynamic = ['version']\n" + entryPoints + "[tool.setuptools.dynamic]\nversion = {attr = 'shop.VERSION'}\n" +
+			"[build-system]\nrequires = ['setuptools']\nbuild-backend = 'setuptools.build_meta'\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := withUV(t)
+			if name == "dynamic" {
+				p.run("rm bin/uv") // so pip installs
+			}
+			p.write("app/pyproject.toml", "[project]\nname = 'My_Shop'\n"+version)
+			p.write("app/src/shop/__init__.py", "VERSION = '1.4.2'\nWORD = 'tea'\ndef greet(): print('hello')\n")
+			p.write("app/tools.py", aboutItself)
+			said := p.run(`snakepit pack app/tools.py --no-python --python "$PYTHON" --out shop.pack`)
+			if compiled, compressed := strings.Count(said, "modules compiled"), strings.Count(said, "MiB compressed"); compiled != 1 || compressed != 1 {
+				t.Errorf("a step has several lines, or none:\n%s", said)
+			}
+			p.run(`test "$(ls app/src)" = shop; rm -r app; snakepit call shop.pack about --set python="$PYTHON"`, "1.4.2 tea hello\n")
+		})
+	}
+}
+
+func TestUVProjectRunsWhateverUVSyncHasRemoved(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p := withUV(t)
+	p.run(`uv init --python "$PYTHON" shop; cd shop; uv add --python "$PYTHON" six==1.16.0; snakepit install-sdk; uv sync`)
+	p.write("shop/src/tools.py", aboutItself)
+	const call = "cd shop; snakepit call src/tools.py version name=six"
+	p.run(call, "\n1.16.0\n")
+	p.run("cd shop; snakepit doctor src/tools.py", "is imported and set up")
+	p.run("(cd shop; uv add --no-sync six==1.17.0); "+call, "\n1.17.0\n")
+	// A pack has only what its own folder names.
+	p.run(`cd shop; snakepit pack src/tools.py --no-python --python "$PYTHON" --out ../tools.pack`, "the pack has only the SDK")
+}
+
+func TestGettingStartedWithUVSurvivesASyncAndAPack(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p := withUV(t)
+	page := p.run(`ln -s "$ROOT" snakepit; cat snakepit/docs/getting-started.md`)
+	_, afterGo, _ := strings.Cut(program.Blocks(page, "sh")[1], "GOPATH)/bin\n")
+	p.run(`PATH=$PATH:$(dirname "$PYTHON")` + "\n" + afterGo)
+	p.write("shop/shop.py", program.Block(t, page, "python", "# shop.py"))
+	const call = "snakepit call shop.py brew cups=1 --stream"
+	p.run("cd shop; uv sync; "+call, "cup 1")
+	p.run(`cd shop; uv pip freeze > ../before; UV_NO_DEV=1 snakepit pack shop.py --no-python --out ../shop.pack
+		uv pip freeze | cmp - ../before; `+call, "cup 1")
+}
