@@ -53,6 +53,27 @@ def test_cell_does_what_it_does_in_jupyter(nb, code, stdout, value):
     assert (result.error, result.stdout, result.value) == (None, stdout, value)
 
 
+@pytest.mark.parametrize(
+    ("code", "said"),
+    [
+        ("%pip install tea", "Skipped `%pip install tea`"),
+        ("%uv pip install tea", "Skipped `%uv pip install tea`"),
+        ("%conda install tea", "Skipped `%conda install tea`"),
+        ("open('l.py', 'w').write('c = 3')\n%load l.py", "nothing is loaded"),
+        ("%tb", "%tb has nothing to show"),
+        ("%debug", "no terminal"),
+        ("%pdb off", "no terminal"),
+        ("%xmode Plain", "no effect"),
+        ("%gui qt", "no effect"),
+    ],
+)
+def test_magic_that_cannot_work_says_so(nb, code, said):
+    result = nb.run(code)
+    assert result.error is None
+    assert said in result.stderr
+    assert "restart" not in result.stdout + result.stderr
+
+
 def test_history_has_the_numbers_of_the_cells_and_is_no_variable(nb):
     cell = nb.run("(n for n in 'ab')").cell
     assert nb.value(f"[next(_), next(Out[{cell}]), In[{cell}]]") == ["a", "b", "(n for n in 'ab')"]

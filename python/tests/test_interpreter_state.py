@@ -269,6 +269,18 @@ def test_file_without_a_session_is_refused():
         assert nb.end(number).error.hint == notes.NAME_A_SESSION
 
 
+@pytest.mark.parametrize(
+    ("tool", "arguments"),
+    [("run", {"code": "x"}), ("get_file", {"name": "f"}), ("put_file", {"name": "f", "text": ""})],
+)
+def test_mcp_client_without_a_session_is_told_only_of_its_argument(tool, arguments):
+    fields = {"session": "", "metadata": {"snakepit-mcp": "relay,secret,,"}}
+    with notebook() as nb:
+        number = nb.start(tool, fields, **arguments)
+        advice = nb.result(number)["notes"][0] if tool == "run" else nb.end(number).error.hint
+    assert advice.endswith(notes.NAME_AN_MCP_SESSION)
+
+
 def test_cells_are_numbered_and_the_first_explains_a_missing_name(nb):
     assert [nb.run(code).cell for code in ("1", SEGFAULT, "1")] == [2, 3, 3]
     assert nb.run("y").notes == []

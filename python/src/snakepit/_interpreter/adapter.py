@@ -136,7 +136,8 @@ class Interpreter(Adapter, Keeper):
         call = self._call()
         if not call.request.session:
             text = "the call names no session, so no cell could read the file"
-            raise errors.InvalidArgumentsError(text, hint=notes.NAME_A_SESSION)
+            hint = notes.how_to_name_a_session(call.request)
+            raise errors.InvalidArgumentsError(text, hint=hint)
         self._session.ask(call, messages.PutFile(_utf8(name, "name"), data), messages.Done)
         return file_entry(name, len(data))
 
@@ -149,7 +150,12 @@ class Interpreter(Adapter, Keeper):
         """
         call = self._call()
         request = messages.GetFile(_utf8(name, "name"), max(call.link.max_payload - _ENVELOPE, 0))
-        found = self._session.ask(call, request, messages.Content)
+        try:
+            found = self._session.ask(call, request, messages.Content)
+        except errors.Error as e:
+            if not call.request.session and not e.hint:
+                e.hint = f"This call names no session. {notes.how_to_name_a_session(call.request)}"
+            raise
         return File(PurePosixPath(name).name, found.content)
 
     @tool(cancel="cooperative", idempotent=True, read_only=True, title="List the files")

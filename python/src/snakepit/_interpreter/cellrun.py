@@ -312,7 +312,7 @@ class CellRun:
             found.append(notes.NO_STANDBY)
         found += [notes.REPLACED_PATH.format(repr(path)) for path in readpaths.replaced()]
         if self.number == 1 and self.error is not None and self.error.type == "NameError":
-            found.append(notes.NEW_SESSION if self._call.request.session else notes.NO_SESSION)
+            found.append(notes.of_missing_variables(self._call.request))
         return found
 
 

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from snakepit._api import mcpclient
 from snakepit._interpreter.plain import cut
 
 if TYPE_CHECKING:
+    from snakepit._calls.request import Request
     from snakepit._interpreter.messages import News
 
 ROLLED_BACK: Final = "This cell's changes to variables are undone; those to files aren't."
@@ -42,9 +44,22 @@ NAME_A_SESSION: Final = (
     "Give the calls the same session: the argument snakepit_session where a tool has it, the "
     'header Snakepit-Session, snakepit.Session("NAME") in Go, or --session NAME in a command.'
 )
-NO_SESSION: Final = (
-    f"This call names no session, so it had no variables of earlier calls. {NAME_A_SESSION}"
+NAME_AN_MCP_SESSION: Final = (
+    "To keep variables and files, make up a name, and pass it as the argument snakepit_session "
+    "in each call of any tool. Then run the earlier calls again."
 )
+_NO_VARIABLES: Final = "This call names no session, so it had no variables of earlier calls."
+NO_SESSION: Final = f"{_NO_VARIABLES} {NAME_A_SESSION}"
+
+
+def how_to_name_a_session(request: Request) -> str:
+    """Gives an MCP client only the way that it has."""
+    return NAME_AN_MCP_SESSION if request.metadata.get(mcpclient.KEY) else NAME_A_SESSION
+
+
+def of_missing_variables(request: Request) -> str:
+    """Explains a NameError in a first cell."""
+    return NEW_SESSION if request.session else f"{_NO_VARIABLES} {how_to_name_a_session(request)}"
 
 
 def of_loss(news: News) -> str:

@@ -7,6 +7,8 @@
 - Under edition 2 the shell is IPython's, with its magics, ``display``, ``In`` and ``Out``.
   ``%matplotlib`` always chooses the inline backend. There are no widgets. As in Jupyter, an
   exception inside ``%run`` or ``%%capture`` is printed, and isn't the cell's error.
+  ``%load``, ``%recall``, ``%tb``, ``%debug``, ``%pdb``, ``%xmode`` and ``%gui`` only say that they
+  can't work, and there is no ``%store``.
 - ``!command`` runs bash in the sandbox. ``pip install`` is skipped.
 - ``import mine`` also finds ``mine.py`` in the session's folder, after the installed modules.
 - ``input()`` raises ``EOFError``. ``sys.exit()`` ends the cell, and a status other than 0 is an

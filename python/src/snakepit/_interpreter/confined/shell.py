@@ -22,7 +22,7 @@ from traitlets.config import Config
 from typing_extensions import override
 
 from snakepit._interpreter import messages
-from snakepit._interpreter.confined import commands, moduleobjects
+from snakepit._interpreter.confined import commands, limitedmagics, moduleobjects
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -114,8 +114,19 @@ class Shell(InteractiveShell):
         failure = exc_tuple[1] if isinstance(exc_tuple, tuple) else sys.exception()
         if failure is not None:
             self.failures.append(failure)
+        else:
+            limitedmagics.tell(limitedmagics.NO_TRACEBACK)
 
     showsyntaxerror = showindentationerror = showtraceback
+
+    @override
+    def set_next_input(self, s: str, replace: bool = False) -> None:
+        limitedmagics.tell(limitedmagics.NO_PROMPT)
+
+    @override
+    def debugger(self, force: bool = False) -> None:
+        if force:
+            limitedmagics.tell(limitedmagics.NO_DEBUGGER)
 
     @override
     def _tee(self, channel: str) -> Any:
@@ -145,6 +156,7 @@ def instance() -> Shell:
             displayhook_class=_ValueHook,
             display_pub_class=_Publisher,
         )
+    limitedmagics.wrap_all(shell)
     atexit.unregister(shell.atexit_operations)
     for name in _OF_PYTHON:
         shell.builtin_trap.auto_builtins.pop(name, None)
