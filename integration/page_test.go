@@ -46,6 +46,17 @@ func TestPageShowsOutputsInOrderAndRunsNoneOfThem(t *testing.T) {
 	p.foreign(t, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")).exec(t, "node", "browser_outputs.mjs", chromium, address)
 }
 
+func TestPageShowsAFailedCellAsFailedAndTheBoxForCodeInSight(t *testing.T) {
+	slow.System(t)
+	chromium := chromiumPath(t)
+	for _, edition := range []string{"1", "2"} {
+		p := newPlace(t)
+		s := p.serve(t, "builtin:interpreter", append(knobs("edition="+edition, "adapter_args.preload=json"), "--workers", "1", "-o", "json")...)
+		address := decode[struct{ Page string }](t, s.ready).Page
+		p.foreign(t, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")).exec(t, "node", "browser_cells.mjs", chromium, address)
+	}
+}
+
 func TestActivityCoversAllNodesWithinATokensPools(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -7,7 +7,7 @@ import { h, save, show } from "./dom.js";
 import { bytes, count } from "./format.js";
 import { parse, plain } from "./json.js";
 import { inUse } from "./patch.js";
-import { hasOutputs, isText, resultOf } from "./result.js";
+import { cellErrorOf, hasOutputs, isText, resultOf } from "./result.js";
 import { TextRun } from "./textrun.js";
 
 const MAX_KEPT = 128 * 2 ** 20; // characters of JSON
@@ -31,6 +31,8 @@ export class Output {
   #latestProgress;
   #isLayoutChosen = false;
   #timer;
+  /** Why the call's cell hasn't run to its end. @type {{type: string} | undefined} */
+  cellError;
 
   #progress = h("div");
   #list = h("div");
@@ -55,6 +57,7 @@ export class Output {
   /** Takes a chunk, or the result of a tool that doesn't stream. @param {unknown} chunk */
   add(chunk) {
     this.#drawSoon();
+    this.cellError = cellErrorOf(this.#tool, chunk);
     const json = JSON.stringify(chunk);
     this.#size += json.length + CHUNK_COST;
     if (this.#size > MAX_KEPT && this.#kept.length > 0) {

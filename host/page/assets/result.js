@@ -31,7 +31,11 @@ export const isText = (tool, value) => typeof value === "string" && !fileOf(valu
 /** Reports whether a chunk is a cell's result with its outputs. @param {Record<string, any>} tool @param {any} value */
 export const hasOutputs = (tool, value) => Array.isArray(value?.outputs) && Boolean(partOf(schemaOf(tool), "outputs", tool.output_schema)["x-bundles"]);
 
-/** @param {Record<string, any>} tool @param {unknown} value */
+/** Gives the error of a cell's result. Edition 1 has no outputs, but declares them. @param {Record<string, any>} tool @param {any} value */
+export const cellErrorOf = (tool, value) =>
+  (typeof value?.error?.type === "string" && partOf(schemaOf(tool), "outputs", tool.output_schema)["x-bundles"] ? value.error : undefined);
+
+/** @param {Record<string, any>} tool @param {any} value */
 export function resultOf(tool, value) {
   const root = tool.output_schema;
   const figures = [];
@@ -50,17 +54,22 @@ export function resultOf(tool, value) {
     if (files <= MAX_FILES) figures.push({ name, content: file.content });
     return `‹${name}›`;
   };
-  const rest = withoutFiles(value, schemaOf(tool), [tool.name]);
+  const error = cellErrorOf(tool, value);
+  const rest = withoutFiles(error ? { ...value, error: "‹shown above›" } : value, schemaOf(tool), [tool.name]);
   const text = typeof rest === "string" ? rest : JSON.stringify(rest, null, 2);
   const isOnlyFile = files > 0 && typeof rest === "string";
   const drawn = outputs.slice(0, MAX_FILES);
   const inOutputs = new Set(drawn.flatMap((output) => PICTURES.map((type) => output?.bundle?.[type]?.trim?.())));
   return h("div", {},
     drawn.map((output, i) => outputOf(output, `${tool.name}-${i + 1}`)), outputs.length > MAX_FILES && cutNote(MAX_FILES, outputs.length, "outputs"),
+    error && h("div", { class: "output bad" }, formOf("text/plain", errorText(error))),
     !isOnlyFile && pre(text.slice(0, MAX_TEXT)), text.length > MAX_TEXT && cutNote(MAX_TEXT, text.length, "characters"),
     figures.filter(({ content }) => !inOutputs.has(content)).map(({ name, content }) => figure(name, content)),
     files > MAX_FILES && cutNote(MAX_FILES, files, "files"));
 }
+
+/** A crash has no traceback, and that of a timeout may lack the message. @param {{type: string, message: string, traceback?: string}} error */
+const errorText = ({ type, message, traceback = "" }) => (traceback.includes(type) && traceback.includes(message) ? traceback : `${traceback}${type}: ${message}`);
 
 /** Shows an output of a cell by its richest form, and offers a form that the page can't show as a file.
  * @param {any} output @param {string} name for files, without a suffix */

@@ -1,14 +1,13 @@
 // A tool's form, and the card with its result.
 
 import { events, LOST_LOGIN, Problem, send } from "./api.js";
+import { descriptionOf } from "./description.js";
 import { card, h, more, pre } from "./dom.js";
 import { fieldsOf, streamField } from "./form.js";
 import { span } from "./format.js";
 import { parse } from "./json.js";
 import { Output } from "./output.js";
 import { bodyOf, curl } from "./request.js";
-
-const ARGS = /\n+Args:(\n +.*)+/; // the fields show that part of a docstring
 
 /** A browser reads no answer until it has sent the body. A tool that answers a larger stream piece by piece would wait for ever. */
 const MAX_DUPLEX = 64 * 1024;
@@ -30,7 +29,7 @@ export class Trial {
     this.#stream = tool.input && streamField(tool.input);
     this.path = tool.path;
     this.cards = [
-      card(tool.title || tool.name, h("code", { class: "quiet" }, `POST ${tool.path}`), h("p", { class: "prose" }, tool.description.replace(ARGS, "")),
+      card(tool.title || tool.name, h("code", { class: "quiet" }, `POST ${tool.path}`), descriptionOf(tool.description),
         this.#form(),
         more("Schema of the arguments", pre(JSON.stringify(tool.input_schema, null, 2))),
         more("Schema of the result", pre(JSON.stringify(tool.output_schema, null, 2)))),
@@ -84,6 +83,7 @@ export class Trial {
     if (own.signal.aborted) this.#tell("bad", "Cancelled.");
     else if (isLoginRefused(failure?.details)) this.#tell("bad", LOST_LOGIN);
     else if (failure) this.#tell("bad", failure.message);
+    else if (output.cellError) this.#tell("bad", `The cell has failed with ${output.cellError.type}.`);
     else this.#tell("good", `Done in ${span((performance.now() - began) / 1000)}.`);
   }
 
