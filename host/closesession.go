@@ -1,10 +1,13 @@
 package host
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -15,7 +18,34 @@ import (
 //
 // A host tool that runs for one of the session's own calls can't wait for that call. Given such
 // a tool's ctx, CloseSession returns at once, and the session ends after the call.
+//
+// The sessions that MCP clients have under the same name in other pools end too.
 func (h *Host) CloseSession(ctx context.Context, id driver.SessionID) error {
+	return h.withCompanions(ctx, id, h.closeSession)
+}
+
+// withCompanions ends a session, and then its companions, so that the next user of its id finds no state.
+func (h *Host) withCompanions(ctx context.Context, id driver.SessionID, end func(context.Context, driver.SessionID) error) error {
+	err := end(ctx, id)
+	pools := h.pools.Names()
+	for _, t := range h.catalog.All() {
+		if t.Pool != "" && !slices.Contains(pools, t.Pool) {
+			pools = append(pools, t.Pool)
+		}
+	}
+	if len(pools) < 2 {
+		return err
+	}
+	for _, name := range pools {
+		companion := driver.SessionID(toolhints.CompanionOf(string(id), name))
+		if record, missing := h.cfg.Registry.Session(ctx, companion); missing == nil && record.Pool == name {
+			err = cmp.Or(err, end(ctx, companion))
+		}
+	}
+	return err
+}
+
+func (h *Host) closeSession(ctx context.Context, id driver.SessionID) error {
 	end := ownerRequest{session: id, here: h.sessions.End}
 	if h.routes != nil {
 		end.there = h.routes.peers.CloseSession
@@ -48,6 +78,10 @@ func stillBusy(err error) bool {
 // first, the session ends all the same. Called by one of the session's own calls, it
 // returns at once. A node of an earlier version waits for the calls.
 func (h *Host) TerminateSession(ctx context.Context, id driver.SessionID) error {
+	return h.withCompanions(ctx, id, h.terminateSession)
+}
+
+func (h *Host) terminateSession(ctx context.Context, id driver.SessionID) error {
 	end := ownerRequest{session: id, here: h.sessions.EndWithCalls, isForced: true}
 	if h.routes != nil {
 		end.there = h.routes.terminate

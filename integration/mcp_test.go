@@ -5,14 +5,22 @@ package integration_test
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
@@ -111,6 +119,124 @@ func TestMCPSessionAndTaskOutliveAnUpgrade(t *testing.T) {
 	}
 	defer d.must(t, "stop")
 	d.foreign(t, "TOKEN="+d.token(t, "agent"), "UPGRADE="+string(upgrade)).exec(t, "node", "mcp_notes.mjs", d.URL+"/mcp")
+}
+
+// twoPools starts a host whose pools a and b both have the tool visit, and returns a function that calls it as a model does.
+func twoPools(t *testing.T) (d doors, visit func(token, pool, session, key string) string) {
+	t.Helper()
+	p := newPlace(t)
+	adapter := p.adapter(t, "shapes.py")
+	file := filepath.Join(p.dir, "pools.yaml")
+	if err := os.WriteFile(file, fmt.Appendf(nil, "pool_size: 1\npools: {a: {adapter: %q}, b: {adapter: %[1]q}}", adapter), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d = doors{p, observe(t, p.servePools(t, append(knobs(), "-c", file, "-o", "json")...))}
+	return d, func(token, pool, session, key string) string {
+		transport := &mcp.StreamableClientTransport{Endpoint: roundRobin(t, token, d.URL)}
+		c, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(t.Context(), transport, nil)
+		if err != nil {
+			return err.Error()
+		}
+		defer c.Close()
+		params := &mcp.CallToolParams{Name: pool + "__visit", Arguments: map[string]any{"snakepit_session": session}, Meta: mcp.Meta{"snakepit/idempotency-key": key}}
+		result, err := c.CallTool(t.Context(), params)
+		if err != nil {
+			return err.Error()
+		}
+		text, _ := result.Content[0].(*mcp.TextContent)
+		return text.Text
+	}
+}
+
+func TestOneMCPSessionNameServesSeveralPoolsUntilItIsClosed(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	d, visit := twoPools(t)
+	ann, bob := d.token(t, "ann"), d.token(t, "bob")
+	want := func(token, pool, key, count string) {
+		t.Helper()
+		if got := visit(token, pool, "me", key); got != count {
+			t.Errorf("pool %s with the key %q gives %s, want %s", pool, key, got, count)
+		}
+	}
+	want(ann, "a", "", "1")
+	want(ann, "b", "k", "1")
+	want(ann, "b", "k", "1")
+	want(ann, "b", "", "2")
+	want(bob, "b", "", "1")
+	want(bob, "a", "", "1")
+	d.want(t, ann, "POST /v1/pools/a/tools/visit", "Snakepit-Session: me", "200 application/json 2")
+	d.want(t, ann, "DELETE /v1/sessions/me", "", "20")
+	if listed := d.must(t, "sessions"); strings.Contains(listed, "ann/") || !strings.Contains(listed, "bob/me@mcp:a") {
+		t.Errorf("after ann's close there are:\n%s", listed)
+	}
+	want(ann, "b", "", "1")
+
+	var atOnce sync.WaitGroup
+	for _, pool := range []string{"a", "b"} {
+		atOnce.Go(func() {
+			if got := visit(ann, pool, "new", "") + visit(ann, pool, "new", ""); got != "12" {
+				t.Errorf("pool %s counts %s", pool, got)
+			}
+		})
+	}
+	atOnce.Wait()
+}
+
+func TestTextWithJSONIsTakenForAListUnlessAValidatorTakesTheText(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	d := serveMCP(t, "jsontexts.py")
+	token := d.token(t, "agent")
+	ask := func(method, name string, params, meta map[string]any) string {
+		meta[mcp.MetaKeyProtocolVersion] = "2026-07-28"
+		params["_meta"] = meta
+		body, _ := json.Marshal(map[string]any{"jsonrpc": "2.0", "id": 1, "method": method, "params": params})
+		headers := []string{"Accept: */*", "Mcp-Protocol-Version: 2026-07-28", "Mcp-Method: " + method, "Mcp-Name: " + name}
+		return d.ask(t.Context(), token, "POST /mcp "+string(body), headers...)
+	}
+	call := func(tool, parameter, text, key string, extensions map[string]any) string {
+		meta := map[string]any{"snakepit/idempotency-key": key, mcp.MetaKeyClientCapabilities: map[string]any{"extensions": extensions}}
+		return ask("tools/call", tool, map[string]any{"name": tool, "arguments": map[string]any{parameter: text}}, meta)
+	}
+	if got := call("count", "texts", `["a", "b"]`, "", nil); !strings.Contains(got, `{"result":1}`) {
+		t.Errorf("the validator's tool gives %s", got)
+	}
+	const guests, greeting = `[{"name": "Ann"}]`, `{"result":"Ann"}`
+	for _, key := range []string{"", "k", "k"} {
+		if got := call("greet", "guests", guests, key, nil); !strings.Contains(got, greeting) {
+			t.Errorf("with the key %q: %s", key, got)
+		}
+	}
+	for _, key := range []string{"", "of a task"} {
+		started := call("greet", "guests", guests, key, map[string]any{"io.modelcontextprotocol/tasks": struct{}{}})
+		id := regexp.MustCompile(`task-[\w-]+`).FindString(started)
+		eventually(t, "the task greets: "+started, func() bool {
+			return strings.Contains(ask("tasks/get", id, map[string]any{"taskId": id}, map[string]any{mcp.MetaKeyClientCapabilities: struct{}{}}), greeting)
+		})
+	}
+}
+
+func TestAnalystsTenStepsSucceedWithRealClientsAndChartsCostLittleText(t *testing.T) {
+	slow.System(t)
+	p := newPlace(t)
+	ofManual := []string{"--set", "edition=2", "--set", "mcp_results=unstructured"}
+	d := doors{p, observe(t, p.serve(t, interpreter.Adapter, slices.Concat(ofManual, knobs(), []string{"--workers", "1", "-o", "json"})...))}
+	f := d.foreign(t, "TOKEN="+d.token(t, "agent"), "FASTMCP_CHECK_FOR_UPDATES=off")
+	t.Log(f.exec(t, "python", "mcp_analyst.py", d.URL+"/mcp"))
+	command := d.command(t.Context(), append([]string{"mcp", interpreter.Adapter, "--set", "python=" + program.Python(t)}, ofManual...)...)
+	t.Log(f.exec(t, "python", append([]string{"mcp_analyst.py"}, command.Args...)...))
+}
+
+func TestMCPConformanceSuitePassesForTheNewestRevision(t *testing.T) {
+	slow.System(t)
+	d := serveMCP(t, "mcp_conformance.py", "slots=32")
+	address := roundRobin(t, d.token(t, "suite"), d.URL)
+	f := d.foreign(t, "SUITE=newest-conformance")
+	out := f.exec(t, "node", "mcp_conformance.mjs", "server", "--url", address, "--requirements", "2026-07-28", "--expected-failures", "mcp_failures_newest.yaml")
+	if passed := strings.Count(out, " passed, 0 failed"); passed != 40 {
+		t.Errorf("%d scenarios have passed:\n%s", passed, out)
+	}
 }
 
 func TestMCPConformanceSuitePasses(t *testing.T) {

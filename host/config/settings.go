@@ -79,6 +79,7 @@ type Settings struct {
 	MCPName          string
 	MCPInstructions  string
 	MCPLog           string
+	MCPResults       string
 	OTLPEndpoint     string // empty: nothing is pushed
 	OTLPProtocol     string
 	OTLPInterval     time.Duration // zero: no metrics are pushed

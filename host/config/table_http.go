@@ -78,6 +78,11 @@ func httpKnobs() []Knob {
 			Text: "Which MCP clients get the lines that their own calls write to ctx.logger. A client of `snakepit mcp` counts as an operator.",
 			slot: in(func(s *Settings) *string { return &s.MCPLog }),
 		},
+		{
+			Name: "mcp_results", Kind: Choice, Choices: []string{"structured", "unstructured"}, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "structured",
+			Text: "Whether MCP results also have structured content, which programs read. Choose `unstructured` for models, because some clients give them that content, with its pictures in base64.",
+			slot: in(func(s *Settings) *string { return &s.MCPResults }),
+		},
 	}
 }
 

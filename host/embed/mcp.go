@@ -33,6 +33,7 @@ var _ interface {
 	abilities.OfferingHost
 	abilities.NodeHost
 	abilities.RelayingHost
+	abilities.SessionHost
 } = mcpHost{}
 
 func (m mcpHost) Tools(ctx context.Context) ([]driver.OfferedTool, error) {
@@ -42,6 +43,16 @@ func (m mcpHost) Tools(ctx context.Context) ([]driver.OfferedTool, error) {
 
 func (m mcpHost) Offer(ctx context.Context, tool snakepit.HostTool) error {
 	return m.host.Offer(ctx, tool)
+}
+
+func (m mcpHost) PoolOfSession(ctx context.Context, id string) string {
+	own := driver.SessionID(access.Of(ctx).Own(id))
+	if m.host.registry != nil { // SessionDetails would ask the session's node.
+		record, _ := m.host.registry.Session(ctx, own) // An unknown session is in no pool.
+		return record.Pool
+	}
+	details, _ := m.Engine.SessionDetails(ctx, own)
+	return details.Pool
 }
 
 func (m mcpHost) IsNode() bool { return m.host.node != nil }

@@ -42,31 +42,47 @@ type outcome struct {
 
 func failed(err error) outcome { return outcome{End: mcptool.Failed(err)} }
 
-func (s *server) callTool(ctx context.Context, t driver.OfferedTool, r *mcp.CallToolRequest) *mcp.CallToolResult {
-	in, err := invocationOf(clientOf(ctx), t, r.Params)
+func (s *server) callTool(ctx context.Context, t driver.OfferedTool, r *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
+	c := clientOf(ctx)
+	in, err := s.invocationOf(ctx, t, r.Params)
 	if err != nil {
-		return toolResult(t, mcptool.Failed(err))
+		return s.toolResult(t, mcptool.Failed(err)), nil
+	}
+	if c.stateless && in.state != "" && !isTaskID(in.state) && !isJobID(in.state) {
+		return nil, invalidParams("this server hasn't given out that requestState; send it back unchanged")
 	}
 	out := s.call(ctx, in)
 	if out.End == nil {
-		return &mcp.CallToolResult{InputRequests: out.questions, RequestState: out.state}
+		return &mcp.CallToolResult{InputRequests: out.questions, RequestState: out.state}, nil
 	}
-	return toolResult(t, out.End)
+	if err := missingCapability(c, out.End); err != nil {
+		return nil, err
+	}
+	return s.toolResult(t, out.End), nil
+}
+
+// isJobID reports whether rand.Text may have made a text. A later Go may make longer ones.
+func isJobID(text string) bool {
+	return len(text) >= 26 && strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
 }
 
 // toolResult turns an error into a result with IsError, so that a model can read it.
-func toolResult(t driver.OfferedTool, end *mcptool.End) *mcp.CallToolResult {
+func (n *node) toolResult(t driver.OfferedTool, end *mcptool.End) *mcp.CallToolResult {
 	if end.Reason != "" {
 		return &mcp.CallToolResult{IsError: true, Content: []mcp.Content{&mcp.TextContent{Text: end.Failure}}}
 	}
-	result, err := mcptool.Result(t.Tool, end.Payload)
+	present := mcptool.Result
+	if !n.isStructured() {
+		present = mcptool.UnstructuredResult
+	}
+	result, err := present(t.Tool, end.Payload)
 	if err != nil {
-		return toolResult(t, mcptool.Failed(err))
+		return n.toolResult(t, mcptool.Failed(err))
 	}
 	return result
 }
 
-func invocationOf(c *client, t driver.OfferedTool, p *mcp.CallToolParamsRaw) (in invocation, err error) {
+func (s *server) invocationOf(ctx context.Context, t driver.OfferedTool, p *mcp.CallToolParamsRaw) (in invocation, err error) {
 	in = invocation{tool: t, arguments: p.Arguments, state: p.RequestState, answers: p.InputResponses}
 	var named map[string]json.RawMessage
 	if json.Unmarshal(p.Arguments, &named) == nil && named[sessionArgument] != nil {
@@ -78,7 +94,8 @@ func invocationOf(c *client, t driver.OfferedTool, p *mcp.CallToolParamsRaw) (in
 			in.arguments = encode(named)
 		}
 	}
-	in.key, err = c.idempotencyKey()
+	in.session = s.sessionIn(ctx, t.Pool, in.session)
+	in.key, err = clientOf(ctx).idempotencyKey()
 	return in, err
 }
 

@@ -36,7 +36,7 @@ type Endpoint struct {
 	handing   sync.Once // closes node.handedOver
 
 	mu      sync.Mutex             // guards servers, and their fields requests and used
-	servers map[string]*httpServer // by the pools and tools that they are narrowed to
+	servers map[string]*httpServer // by the pools and tools that they are narrowed to, and the kind of revision
 }
 
 type httpServer struct {
@@ -56,7 +56,8 @@ func (e *Endpoint) Serve(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx := r.Context()
 	e.start(ctx)
-	s := e.acquire(access.Of(ctx))
+	isStateless := r.Header.Get("Mcp-Protocol-Version") >= firstStateless
+	s := e.acquire(access.Of(ctx), isStateless)
 	defer e.release(s)
 	s.filling.Do(func() { s.offer(ctx) })
 	if r.Method == http.MethodGet || r.Header.Get("Mcp-Method") == "subscriptions/listen" {
@@ -64,10 +65,10 @@ func (e *Endpoint) Serve(w http.ResponseWriter, r *http.Request) error {
 		defer stop()
 		r = r.WithContext(bounded)
 	}
-	if r.Header.Get("Mcp-Protocol-Version") < firstStateless {
+	if !isStateless {
 		return e.serveInSession(w, r, s.server)
 	}
-	s.handler(access.Of(ctx).MaxBody).ServeHTTP(w, r)
+	s.handler(access.Of(ctx).MaxBody).ServeHTTP(withLargeAsJSON(w, r), r)
 	return nil
 }
 
@@ -105,13 +106,14 @@ func (e *Endpoint) prepare() {
 }
 
 // acquire returns the server for a principal's rights, and makes it at the first request.
-func (e *Endpoint) acquire(p *access.Principal) *httpServer {
-	key := fmt.Sprintf("%q %q", p.Pools, p.Tools)
+func (e *Endpoint) acquire(p *access.Principal, isStateless bool) *httpServer {
+	key := fmt.Sprintf("%q %q %t", p.Pools, p.Tools, isStateless)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.servers[key] == nil {
 		rights := access.NewPrincipal(access.Token{Role: access.Call, Pools: p.Pools, Tools: p.Tools})
 		e.servers[key] = &httpServer{server: newServer(e.node, rights)}
+		e.servers[key].lacksSessions = isStateless
 	}
 	e.servers[key].requests++
 	return e.servers[key]

@@ -160,6 +160,7 @@ func (s *server) post(r *http.Request, x *exchange) error {
 	var batch []json.RawMessage
 	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) || json.Unmarshal(body, &batch) != nil {
 		body = s.intercept(ctx, x.session, body)
+		x.w.ResponseWriter = withLargeAsJSON(x.w.ResponseWriter, r)
 	}
 	if int64(len(batch)) > access.Of(ctx).MaxRequests {
 		return errdefs.New(errdefs.RateLimited, "a batch of this token may have %d messages", access.Of(ctx).MaxRequests)

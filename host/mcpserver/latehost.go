@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -32,6 +33,7 @@ func (s *server) attach(ctx context.Context) (awaitHost func(context.Context) er
 	}
 	start := &hostStart{ended: make(chan struct{})}
 	s.mcp.AddReceivingMiddleware(start.hold)
+	s.mcp.AddSendingMiddleware(withoutChanges(func() bool { return s.hasChanged.Load() || start.isMissed.Load() || late.HasBuilt() }))
 	return func(ctx context.Context) error {
 		defer close(start.ended)
 		start.err = late.Await(ctx)
@@ -42,10 +44,25 @@ func (s *server) attach(ctx context.Context) (awaitHost func(context.Context) er
 	}
 }
 
+// withoutChanges drops the notifications of changed lists while isNews reports false. The first offer is no
+// news for a client whose lists have waited for it. That client may have given up during a build, without a word.
+func withoutChanges(isNews func() bool) mcp.Middleware {
+	return func(next mcp.MethodHandler) mcp.MethodHandler {
+		return func(ctx context.Context, method string, r mcp.Request) (mcp.Result, error) {
+			if strings.HasSuffix(method, "/list_changed") && !isNews() {
+				return nil, nil //nolint:nilnil // a notification has no result
+			}
+			return next(ctx, method, r)
+		}
+	}
+}
+
 // hostStart is the start of an abilities.LateHost.
 type hostStart struct {
 	ended chan struct{}
 	err   error // set before ended is closed
+
+	isMissed atomic.Bool // the client has given up a request that waited
 }
 
 // hold sets no deadline, because a build may take minutes and a client may list only once.
@@ -58,6 +75,7 @@ func (h *hostStart) hold(next mcp.MethodHandler) mcp.MethodHandler {
 		select {
 		case <-h.ended:
 		case <-ctx.Done():
+			h.isMissed.Store(true)
 			return nil, errdefs.Ended(ctx, "while the host was starting")
 		}
 		if h.err != nil {

@@ -54,12 +54,50 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcptool.Jo
 		if job.Task && n.stdio == nil {
 			run = detached(run, in.starts)
 		}
-		payload, err := n.runInTurn(ctx, run, job, in.tool.Tool, req)
+		payload, err := n.runInTurn(ctx, withSecondTries(run, in), job, in.tool.Tool, req)
 		if err != nil {
 			return mcptool.Failed(n.replaceExpired(ctx, c, req, err))
 		}
 		return &mcptool.End{Payload: payload}
 	})
+}
+
+// withSecondTries lets a call go on that is refused for a reason which a model can't help. A task with its
+// client's key has one try, because its id has the digest of its call.
+func withSecondTries(door jobs.Door, in invocation) jobs.Door {
+	if in.hasOwnKey {
+		return door
+	}
+	if in.session != "" {
+		door = withCompanion(door)
+	}
+	return withParsedTexts(door, in)
+}
+
+// withParsedTexts repeats a refused call that has an object or a list as a text with its JSON. The text is tried
+// first, because a validator may take texts that the schema doesn't mention.
+func withParsedTexts(door jobs.Door, in invocation) jobs.Door {
+	return func(ctx context.Context, req driver.Request, each func(driver.Message) error) error {
+		err := door(ctx, req, each)
+		isRepeat := req.Named && isRefusal(err, errdefs.Conflict) // The key may belong to an earlier second try.
+		if !isRepeat && !isRefusal(err, errdefs.InvalidArguments) {
+			return err
+		}
+		parsed := mcptool.WithoutJSONTexts(in.tool.Tool, in.arguments)
+		if parsed == nil {
+			return err
+		}
+		req.Payload, err = jsontool.Arguments(parsed)
+		if err != nil {
+			return err
+		}
+		return door(ctx, req, each)
+	}
+}
+
+// isRefusal reports whether a call has failed for a reason, and before its tool began.
+func isRefusal(err error, reason errdefs.Reason) bool {
+	return errdefs.ReasonOf(err) == reason && !errdefs.MayHaveRun(err) && !errdefs.Of(err).Ran
 }
 
 // longTimeout is the deadline of a tool that is marked as a task.
@@ -99,7 +137,7 @@ func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcptool.Job, t
 			return nil
 		})
 		cancel()
-		neverRan := errdefs.ReasonOf(err) == errdefs.QueueTimeout && !errdefs.MayHaveRun(err) && !errdefs.Of(err).Ran
+		neverRan := isRefusal(err, errdefs.QueueTimeout)
 		if neverRan && n.jobs.GiveWay(req.Pool) {
 			told := *errdefs.Of(err)
 			told.Hint = "a tool keeps its slot while it waits for an MCP client's answer; give the pool more workers or slots"
@@ -126,8 +164,9 @@ func (n *node) boundAttempt(ctx context.Context, job *mcptool.Job, tool driver.T
 }
 
 // detached returns the door for one call that goes on when ctx ends. An upgrade passes that call on, even
-// from the queue. starts must have room for one value.
+// from the queue. starts must have room for one value, which is that of the first try.
 func detached(door jobs.Door, starts chan<- *jobs.State) jobs.Door {
+	var telling sync.Once
 	return func(ctx context.Context, req driver.Request, each func(driver.Message) error) error {
 		deadline, _ := ctx.Deadline()
 		// The client may have the task's id already, so the end of this process mustn't keep the call from starting.
@@ -135,10 +174,10 @@ func detached(door jobs.Door, starts chan<- *jobs.State) jobs.Door {
 		defer cancel()
 		state, err := door.Start(starting, req)
 		if err != nil {
-			starts <- nil
+			telling.Do(func() { starts <- nil })
 			return err
 		}
-		starts <- &state
+		telling.Do(func() { starts <- &state })
 		return door.Read(ctx, state, 0, each)
 	}
 }

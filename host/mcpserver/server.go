@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -63,12 +64,19 @@ func newNode(cfg Config) *node {
 	return &node{Config: cfg, handedOver: make(chan struct{})}
 }
 
+// isStructured applies the knob mcp_results.
+func (n *node) isStructured() bool { return n.Knobs == nil || n.Knobs.MCPResults != "unstructured" }
+
 // server has the tools, resources and prompts of all principals that are narrowed alike.
 type server struct {
 	*node
 
 	mcp    *mcp.Server
 	rights *access.Principal // has only Pools and Tools; nil on standard input and output
+
+	lacksSessions   bool // its clients have no sessions of their own
+	hasSeveralPools atomic.Bool
+	hasChanged      atomic.Bool // the lists have changed after the first offer
 
 	listing sync.Mutex // is held during offer, so that an older list never replaces a newer one
 

@@ -63,7 +63,7 @@ func (s *server) newTask(c *client, id taskID, t driver.OfferedTool) task {
 // startTask runs a tool as a call with an id, and doesn't wait for its end.
 func (s *server) startTask(ctx context.Context, t driver.OfferedTool, p *mcp.CallToolParamsRaw) (task, error) {
 	c := clientOf(ctx)
-	in, err := invocationOf(c, t, p)
+	in, err := s.invocationOf(ctx, t, p)
 	if err != nil {
 		return task{}, err
 	}
@@ -74,6 +74,11 @@ func (s *server) startTask(ctx context.Context, t driver.OfferedTool, p *mcp.Cal
 	starts := make(chan *jobs.State, 1)
 	in.key, in.task, in.starts = id.callID(), id.jobID(), starts
 	in.hasOwnKey = id.Key != ""
+	if in.hasOwnKey { // The task's id has the digest of its call, so there is no second try with other arguments.
+		if parsed := mcptool.WithoutJSONTexts(t.Tool, in.arguments); parsed != nil {
+			in.arguments = parsed
+		}
+	}
 	if _, err := s.start(ctx, c, in); err != nil {
 		return task{}, err
 	}
@@ -222,7 +227,7 @@ func (t task) result(ctx context.Context, end *mcptool.End) *mcp.CallToolResult 
 	if end.Reason == "" && t.node.stdio == nil {
 		jobs.Door(t.node.Host.Run).MarkDelivered(ctx, t.id.callID())
 	}
-	return toolResult(t.tool, end)
+	return t.node.toolResult(t.tool, end)
 }
 
 // await blocks until the task has ended, and asks the client the task's questions meanwhile.

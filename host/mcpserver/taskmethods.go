@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"strconv"
 	"sync"
 	"time"
 
@@ -26,8 +28,23 @@ const (
 type taskParams struct {
 	mcp.ParamsBase
 
-	TaskID         string               `json:"taskId"`
-	InputResponses mcp.InputResponseMap `json:"inputResponses"`
+	TaskID         string        `json:"taskId"`
+	InputResponses taskResponses `json:"inputResponses"`
+}
+
+// taskResponses ignores the responses under keys that no question has, whatever their form.
+type taskResponses mcp.InputResponseMap
+
+func (r *taskResponses) UnmarshalJSON(text []byte) error {
+	var byKey map[string]json.RawMessage
+	if err := json.Unmarshal(text, &byKey); err != nil {
+		return err
+	}
+	maps.DeleteFunc(byKey, func(key string, _ json.RawMessage) bool {
+		_, err := strconv.Atoi(key)
+		return err != nil
+	})
+	return json.Unmarshal(encode(byKey), (*mcp.InputResponseMap)(r))
 }
 
 // markTask adds taskMark to a call with the parameter task, and reports whether it has done so.
@@ -120,7 +137,14 @@ func (s *server) addTaskMethods() {
 			if p == nil {
 				return nil, invalidParams("%s needs a taskId", method)
 			}
-			t, err := s.taskOf(clientOf(ctx), p)
+			c := clientOf(ctx)
+			if c.stateless && method == "tasks/result" {
+				return nil, &jsonrpc.Error{Code: jsonrpc.CodeMethodNotFound, Message: "in this revision tasks/get has the result"}
+			}
+			t, err := s.taskOf(c, p)
+			if err != nil && c.stateless && !c.hasTasks { // A client that has a task's id is served without the declaration.
+				return nil, errUndeclared(method+" needs the extension "+tasksExtension, object{"extensions": object{tasksExtension: object{}}})
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -150,7 +174,7 @@ func getTask(ctx context.Context, t task, _ *taskParams) (object, error) {
 }
 
 func updateTask(ctx context.Context, t task, p *taskParams) (object, error) {
-	_, err := t.look(ctx, mcptool.Visit{Answers: answersOf(p.InputResponses)})
+	_, err := t.look(ctx, mcptool.Visit{Answers: answersOf(mcp.InputResponseMap(p.InputResponses))})
 	return object{}, err
 }
 
@@ -170,9 +194,6 @@ func cancelTask(ctx context.Context, t task, _ *taskParams) (object, error) {
 }
 
 func awaitTask(ctx context.Context, t task, _ *taskParams) (object, error) {
-	if t.client.stateless {
-		return nil, &jsonrpc.Error{Code: jsonrpc.CodeMethodNotFound, Message: "in this revision tasks/get has the result"}
-	}
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)

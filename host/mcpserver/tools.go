@@ -17,9 +17,6 @@ import (
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
-// sessionArgument names a session. The newest revision of the protocol has no sessions of its own.
-const sessionArgument = "snakepit_session"
-
 // offerKey is how clients name a tool, a prompt or a resource.
 type offerKey struct {
 	kind toolhints.Kind
@@ -43,6 +40,10 @@ func (s *server) offer(ctx context.Context) {
 	} else if s.startingSince.IsZero() {
 		s.startingSince = time.Now()
 	}
+	if s.offered != nil && !maps.Equal(s.offered, now) {
+		s.hasChanged.Store(true)
+	}
+	s.hasSeveralPools.Store(hasSeveralPools(all))
 	for key := range s.offered {
 		if _, stays := now[key]; !stays {
 			s.remove(key)
@@ -90,8 +91,8 @@ func (s *server) byKey(all []driver.OfferedTool) map[offerKey]driver.OfferedTool
 func (s *server) add(key offerKey, t driver.OfferedTool) {
 	switch key.kind {
 	case toolhints.Tool:
-		s.mcp.AddTool(describe(key.name, t.Tool), func(ctx context.Context, r *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
-			return s.callTool(ctx, t, r), nil
+		s.mcp.AddTool(s.describeTool(key.name, t.Tool), func(ctx context.Context, r *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
+			return s.callTool(ctx, t, r)
 		})
 	case toolhints.Resource:
 		s.addResource(t)
@@ -115,11 +116,28 @@ func (s *server) remove(key offerKey) {
 	}
 }
 
+// describeTool is describe for this server's clients and knobs.
+func (s *server) describeTool(name string, t driver.Tool) *mcp.Tool {
+	tool := describe(name, t)
+	if s.lacksSessions && !declaresSession(t) {
+		input, _ := tool.InputSchema.(jsontool.Schema)
+		addSessionArgument(input, mustNameSession)
+	}
+	if !s.isStructured() {
+		tool.OutputSchema = nil
+	}
+	return tool
+}
+
+func addSessionArgument(input jsontool.Schema, description string) {
+	properties, _ := input["properties"].(jsontool.Schema)
+	properties[sessionArgument] = jsontool.Schema{"type": "string", "description": description}
+}
+
 func describe(name string, t driver.Tool) *mcp.Tool {
 	input, hints := mcptool.InputSchema(t), toolhints.Of(t)
-	properties, _ := input["properties"].(jsontool.Schema)
-	if properties[sessionArgument] == nil {
-		properties[sessionArgument] = jsontool.Schema{"type": "string", "description": "Optional. Calls with the same name here share their state."}
+	if !declaresSession(t) {
+		addSessionArgument(input, mayNameSession)
 	}
 	tool := &mcp.Tool{Name: name, Title: hints.Title, Description: t.Description, InputSchema: input, Annotations: &mcp.ToolAnnotations{
 		Title: hints.Title, IdempotentHint: t.Idempotent, ReadOnlyHint: hints.ReadOnly, DestructiveHint: hints.Destructive, OpenWorldHint: hints.OpenWorld,

@@ -4,6 +4,7 @@ integration/peers_test.go runs this. It starts two hosts for adapter.py, and nam
 "URL TOKEN": PLAIN_HOST, and KNOBS_HOST with the knobs result_aliases and check_results.
 """
 
+import contextlib
 import dataclasses
 import functools
 import json
@@ -15,7 +16,7 @@ import pytest
 import servers
 from anyio.from_thread import start_blocking_portal
 from cases import CASES
-from cases.calls import ANY_JSON, AS_FASTAPI, UNCHANGED, Outcome
+from cases.calls import ANY_JSON, AS_FASTAPI, REFUSED, UNCHANGED, Outcome
 from cases.stand_ins import WRONG
 from differences import ARGUMENTS, RESULTS, SAME
 
@@ -40,6 +41,14 @@ def comparable(outcome: Any) -> str:
         return outcome.name
     whole = json.loads(json.dumps(outcome), parse_float=_number)
     return json.dumps(whole, sort_keys=True)
+
+
+def parsed(argument: Any) -> Any:
+    """Gives the object or the list that a text holds, and else the argument."""
+    if isinstance(argument, str) and argument.startswith(("[", "{")):
+        with contextlib.suppress(ValueError):
+            return json.loads(argument)
+    return argument
 
 
 def _number(text: str) -> float:
@@ -114,7 +123,10 @@ def test_the_knobs_change_only_what_the_case_says(answers, name, i):
 def test_both_doors_give_the_same_and_it_fits_their_schemas(answers, hosts, name, i):
     call, got = CASES[name].calls[i], answers(name, i)
     for host, result in zip(hosts, (got.plain, got.with_knobs), strict=True):
-        assert comparable(host.over_mcp(name, call.arguments)) == comparable(result)
+        want = result
+        if result is REFUSED:  # MCP's door tries again, with the values of texts that hold JSON
+            want = host.over_http(name, {key: parsed(v) for key, v in call.arguments.items()})
+        assert comparable(host.over_mcp(name, call.arguments)) == comparable(want)
         if not isinstance(result, Outcome) and call.row != WRONG:
             jsonschema.Draft202012Validator(host.http_schema(name)).validate(result)
             jsonschema.Draft202012Validator(host.mcp_schema(name)).validate({"result": result})

@@ -1,5 +1,6 @@
 """The tools, resources and prompts that MCP's conformance suite expects, under its names."""
 
+import asyncio
 import io
 import time
 import wave
@@ -7,7 +8,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from PIL import Image
-from snakepit import Context, File, mcp, tool
+from snakepit import Context, File, errors, mcp, tool
 
 
 @dataclass
@@ -153,3 +154,116 @@ def test_prompt_with_embedded_resource(resourceUri: str) -> list[File | str]:  #
 def test_prompt_with_image() -> list[mcp.Message]:
     """A picture."""
     return [mcp.Message(test_image_content()), mcp.Message("Describe it.")]
+
+
+# The scenarios of the revision 2026-07-28 need these too.
+
+
+@dataclass
+class Name:
+    name: str
+
+
+@dataclass
+class Confirmation:
+    ok: bool
+
+
+def ask_for(field, kind="string"):
+    """Asks for one optional field, because the suite answers some forms with other fields."""
+    return mcp.elicit(f"Your {field}?", {"type": "object", "properties": {field: {"type": kind}}})
+
+
+@tool
+def test_missing_capability() -> str:
+    """Asks the model of a client that declares no sampling."""
+    return mcp.sample("Hello.")
+
+
+@tool
+def test_streaming_elicitation() -> str:
+    """Asks the user."""
+    return repr(mcp.elicit("Who are you?", Name))
+
+
+@tool
+def test_logging_tool(ctx: Context) -> None:
+    """Logs a line."""
+    ctx.logger.info("a line")
+
+
+@tool
+def test_input_required_result_elicitation() -> str:
+    """Asks for a name."""
+    return repr(mcp.elicit("What is your name?", Name))
+
+
+@tool
+def test_input_required_result_sampling() -> str:
+    """Asks the model."""
+    return mcp.sample("What is the capital of France?", max_tokens=100)
+
+
+@tool
+def test_input_required_result_request_state() -> str:
+    """Goes on after a question."""
+    return f"state-ok {mcp.elicit('Please confirm', Confirmation)}"
+
+
+@tool
+def test_input_required_result_tampered_state() -> str:
+    """Goes on after a question."""
+    return test_input_required_result_request_state()
+
+
+@tool
+def test_input_required_result_multi_round() -> str:
+    """Asks twice."""
+    return f"{ask_for('name')} {ask_for('color')}"
+
+
+@tool
+def test_input_required_result_capabilities() -> str:
+    """Asks the user if the client can do that, and else the model."""
+    try:
+        return repr(ask_for("name"))
+    except errors.UnimplementedError:
+        return mcp.sample("Hello.")
+
+
+@mcp.prompt
+def test_input_required_result_prompt() -> str:
+    """A prompt that asks."""
+    return repr(ask_for("context"))
+
+
+@tool
+def greet(name: str) -> str:
+    """Is never a task."""
+    return f"Hello, {name}!"
+
+
+@tool(task=True)
+async def slow_compute(seconds: float, label: str = "") -> str:
+    """Waits."""
+    await asyncio.sleep(seconds)
+    return label
+
+
+@tool(task=True)
+def failing_job() -> None:
+    """Fails."""
+    raise ValueError("as asked")
+
+
+@tool(task=True)
+def confirm_delete(filename: str) -> str:
+    """Asks inside a task."""
+    return f"{filename}: {ask_for('confirm', 'boolean')}"
+
+
+@tool(task=True)
+async def multi_input() -> str:
+    """Asks twice at once."""
+    form = {"type": "object", "properties": {"name": {"type": "string"}}}
+    return repr(await asyncio.gather(mcp.aelicit("Who?", form), mcp.aelicit("And who?", form)))

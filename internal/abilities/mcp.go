@@ -15,8 +15,16 @@ type StartingHost interface {
 
 // LateHost doesn't exist yet when its server begins to read standard input.
 type LateHost interface {
-	// Await blocks until the start of the host has ended. No other method is called before it has returned nil.
+	// Await blocks until the start of the host has ended. No method of the host is called before it has returned nil.
 	Await(ctx context.Context) error
+	// HasBuilt reports whether the start has begun to build an environment.
+	HasBuilt() bool
+}
+
+// SessionHost can look up a session of its caller.
+type SessionHost interface {
+	// PoolOfSession returns "" if there is no such session, or the host doesn't tell.
+	PoolOfSession(ctx context.Context, id string) string
 }
 
 // OfferingHost takes host tools.

@@ -15,6 +15,7 @@ type ForMCP struct{ Host }
 var _ interface {
 	abilities.StartingHost
 	abilities.OfferingHost
+	abilities.SessionHost
 } = ForMCP{}
 
 // Tools implements mcpserver.Host.
@@ -42,6 +43,16 @@ func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Mess
 		return err
 	}
 	return each(driver.Message{Payload: result, Last: true})
+}
+
+// PoolOfSession implements abilities.SessionHost.
+func (h ForMCP) PoolOfSession(ctx context.Context, id string) string {
+	reader, ok := h.Host.(SessionReader)
+	if !ok {
+		return ""
+	}
+	s, _ := reader.Session(ctx, id) // A token with the role call sees no sessions.
+	return s.Pool
 }
 
 // StartingPools names the pools that have no worker yet, and will probably get one. An empty name is any pool.

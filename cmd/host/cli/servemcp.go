@@ -5,6 +5,8 @@ package cli
 import (
 	"context"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
@@ -13,8 +15,11 @@ import (
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 )
 
-// serveMCP serves one client on standard input and output. It begins when the host is there, or when the host begins
-// to build an environment, which may take longer than a client waits for its first answer.
+// hostWait is how long the first answer waits for the host. Some clients give up after five seconds.
+const hostWait = time.Second
+
+// serveMCP serves one client on standard input and output. It begins when the host is there, when the host begins
+// to build an environment, or after hostWait.
 // The knobs of MCP and the timeouts come from this command's own configuration, also when it uses a running host.
 func (p *program) serveMCP(ctx context.Context, f callFlags, tools []string) error {
 	c, err := p.configuration(f.config, f.hostFlags)
@@ -37,8 +42,16 @@ func (p *program) serveMCP(ctx context.Context, f callFlags, tools []string) err
 	}
 	late := &lateHost{settled: make(chan struct{})}
 	starting := envbuilder.WithObserver(ctx, func(string) (ended func()) {
+		late.hasBuilt.Store(true)
 		begin(late)
 		return func() {}
+	})
+	serving.Go(func() {
+		select {
+		case <-time.After(hostWait):
+			begin(late)
+		case <-late.settled:
+		}
 	})
 	err = p.call(starting, f, "", nil, func(ctx context.Context, h backend.Host, _ callFlags, _ string, _ []string) error {
 		late.settle(h, nil)
@@ -55,6 +68,7 @@ type lateHost struct {
 	backend.ForMCP // set before settled is closed, as err is
 
 	err      error
+	hasBuilt atomic.Bool
 	settling sync.Once
 	settled  chan struct{}
 }
@@ -70,6 +84,9 @@ func (l *lateHost) Await(ctx context.Context) error {
 		return ctx.Err()
 	}
 }
+
+// HasBuilt implements abilities.LateHost.
+func (l *lateHost) HasBuilt() bool { return l.hasBuilt.Load() }
 
 // settle records how the start has ended. Only its first call counts.
 func (l *lateHost) settle(h backend.Host, err error) {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,6 +62,40 @@ func TestMCPClientIsGreetedDuringABuildAndItsListWaits(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMCPClientIsGreetedWhileWorkersStartAndHearsOfNoChangedList(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		requests, clientOut := io.Pipe()
+		clientIn, answers := io.Pipe()
+		p, _ := bareProgram()
+		p.stdin, p.stdout = requests, answers
+		p.launch = func(context.Context, backend.LaunchOptions) (backend.LocalHost, error) {
+			time.Sleep(time.Minute)
+			return &fakeHost{tools: fixedTools()}, nil
+		}
+		var running sync.WaitGroup
+		defer running.Wait()
+		running.Go(func() {
+			defer answers.Close()
+			p.run(t.Context(), []string{"mcp", "builtin:interpreter"})
+		})
+		options := &mcp.ClientOptions{ToolListChangedHandler: func(context.Context, *mcp.ToolListChangedRequest) { t.Error("the list has changed") }}
+		began, transport := time.Now(), &mcp.IOTransport{Reader: clientIn, Writer: clientOut}
+		c, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, options).Connect(t.Context(), transport, &mcp.ClientSessionOptions{ProtocolVersion: "2025-11-25"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		if waited := time.Since(began); waited >= 2*time.Second {
+			t.Errorf("initialize took %s", waited)
+		}
+		if list, err := c.ListTools(t.Context(), nil); err != nil || len(list.Tools) != len(fixedTools()) {
+			t.Errorf("it lists %+v, %v", list, err)
+		}
+		time.Sleep(time.Minute)
+	})
 }
 
 func TestFailedBuildIsToldToTheMCPClientAndEndsTheCommand(t *testing.T) {

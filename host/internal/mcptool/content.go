@@ -22,24 +22,52 @@ const typeJSON = "application/json"
 
 // Result returns a result as blocks, and as structured content, in which programs find all its bytes.
 func Result(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
-	if picture := pictureOf(t, payload); picture != nil {
-		return &mcp.CallToolResult{Content: []mcp.Content{picture}}, nil
-	}
-	if f, ok := fileOf(payload); ok && !IsStructured(t) {
-		return &mcp.CallToolResult{Content: []mcp.Content{withBlob(f.block(uriOf(t.Name, f)))}}, nil
+	if block := onlyBlockOf(t, payload); block != nil {
+		return &mcp.CallToolResult{Content: []mcp.Content{withBlob(block)}}, nil
 	}
 	structured, err := jsontool.Result(payload)
 	if err != nil {
 		return nil, err
 	}
 	b := builder{tool: t.Name}
-	if err := b.add(withoutBundles(t, payload)); err != nil {
+	short, richBytes := withoutBundles(t, payload)
+	if err := b.add(short); err != nil {
 		return nil, err
 	}
 	if _, isFile := fileOf(payload); isFile {
 		b.blocks[0] = withBlob(b.blocks[0])
 	}
+	if richBytes > maxRichBytes && b.files == 0 {
+		b.blocks = append(b.blocks, outputsNote(t.Name))
+	}
 	return &mcp.CallToolResult{Content: b.blocks, StructuredContent: map[string]json.RawMessage{"result": structured}}, nil
+}
+
+// UnstructuredResult returns a result only as blocks, which have each file once.
+func UnstructuredResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
+	if block := onlyBlockOf(t, payload); block != nil {
+		return &mcp.CallToolResult{Content: []mcp.Content{block}}, nil
+	}
+	if _, err := jsontool.Result(payload); err != nil { // The builder needs a well-formed value.
+		return nil, err
+	}
+	b := builder{tool: t.Name}
+	short, _ := withoutBundles(t, payload)
+	if err := b.add(short); err != nil {
+		return nil, err
+	}
+	return &mcp.CallToolResult{Content: b.blocks}, nil
+}
+
+// onlyBlockOf returns the block of a result that is just a picture or a file, or nil.
+func onlyBlockOf(t driver.Tool, payload []byte) mcp.Content {
+	if picture := pictureOf(t, payload); picture != nil {
+		return picture
+	}
+	if f, ok := fileOf(payload); ok && !IsStructured(t) {
+		return f.block(uriOf(t.Name, f))
+	}
+	return nil
 }
 
 // pictureOf returns the image of a tool that declares one and has sent pixels, or nil.
