@@ -17,12 +17,12 @@ func memoryKnobs() []Knob {
 		},
 		{
 			Name: "sleep_after", Kind: Duration, Default: "10m", Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "A session's memory leaves its worker when the session has had no call for this long. The next call loads it from its checkpoint. Unless you set it, an interpreter with a variable that can't be saved stays awake until memory or seats run short.",
+			Text: "A session's memory leaves its worker when the session has had no call for this long. The next call loads it from its checkpoint. Unless you set it, an interpreter with a variable that can't be saved stays awake until memory or seats run short. That is when `max_session_workers` or `max_session_workers_per_token` is reached, or less than a quarter of the machine's or the container's memory is left. The longest idle session goes first, and a burst of new sessions can exceed these two knobs until it has left.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SleepAfter }),
 		},
 		{
 			Name: "move_after", Kind: Duration, Default: "auto", Min: "1ms", Max: "24h", Words: append([]Word{{"auto", time.Duration(0)}}, forever()...), Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "When a call of a session with a memory has waited this long for its busy home, the session moves to a free worker. With auto, it moves only when the call would otherwise fail with queue_timeout, and with infinity it stays. For a service with many users, 20ms is a good value.",
+			Text: "When a call of a session with a memory has waited this long for its busy home, the session moves to a free worker. With auto, it moves only when the call would otherwise fail with queue_timeout, and with infinity it stays. For a service with many users, 20ms is a good value. With auto, the call gets about a second more for the move. While workers are seldom free, a session that has moved often waits longer each time. A pool with a `max_size` grows for calls that have waited this long.",
 			slot: in(func(s *Settings) *time.Duration { return &s.MoveAfter }),
 		},
 		{

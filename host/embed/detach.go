@@ -27,6 +27,14 @@ const jobsFile = "jobs"
 // environment or shipped code have changed. The calls on those workers end with outcome_unknown. Any other worker
 // keeps its code until [Host.Reload]. A node of a cluster keeps its sessions for orphan_grace, or five minutes at most.
 //
+// A session that uses its memory ends its resources before that checkpoint, and its next call makes them anew. A
+// session is told of a loss if its worker is replaced during its call, or if long calls had all slots, so that
+// its resources couldn't end. A tool that ignores its cancel still costs its worker, with the other calls there.
+//
+// Under the next host, a call that was taken over waits for the program's host tools until orphan_grace after Start
+// has returned, and for half of its remaining time at most. In a cluster the sessions' calls wait or fail meanwhile.
+// A worker that runs a session's call is frozen while its node is away, and is killed after stop_after.
+//
 // Detach blocks until the host has ended. Without a data directory, with an orphan_grace of zero, and on other
 // systems than Linux, it's Close. After the first of Detach, Close and Shutdown, the others only wait for the end.
 func (h *Host) Detach() error {

@@ -142,6 +142,8 @@ def tool(
         cancel: how it's stopped. ``interrupt`` raises Cancelled in it, ``cooperative`` sets
             ``ctx.cancelled`` and leaves the rest to it, ``kill`` ends its process. What a
             cooperative tool returns is its result; ``ctx.check()`` fails a partial one instead.
+            Python 3.14 can skip a ``finally`` if an interrupt arrives at the end of a loop directly
+            inside its ``try``; ``cooperative`` with ``ctx.check()`` in the loop avoids that.
         timeout: how many seconds a run may take from its start, whatever its caller allows. Then
             it's stopped as at its caller's deadline.
         batch: how many concurrent calls, up to 512, one run may serve. A parameter with the hint

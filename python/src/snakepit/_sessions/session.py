@@ -79,6 +79,22 @@ class Session:
         Keep the worker's own files in ``TMPDIR``, and open the adapter's files by
         ``Path(__file__).parent``.
 
+        The constructor runs before the files come and once more after them, so it may start no
+        thread. If ``setup`` raises, the call fails and the session's data is kept. If ``os.mkdir``
+        or a ``CREATE TABLE`` of ``sqlite3`` has raised since its target exists, ``setup`` runs
+        again without those steps, in a new worker if it has left a thread. Files that ``setup``
+        changes are put back. If it may have moved data to another file, or has written to DuckDB,
+        the calls fail instead, and the checkpoint is kept.
+
+        If the import has read or looked for a file that a restore then brings, a call that would
+        replace the file fails with ``internal``. Appending works, and so does replacing once the
+        file has been read again or ``setup`` has changed it. The call replaces the file, and the
+        log has an error, where the time of access can't tell of a read, if a call has removed or
+        renamed the file, or if a forkserver's import has found that name in the host's folder. The
+        import's listings, and what C code or another process reads there or writes, go unseen.
+
+        ``shelve``'s ``sync()`` writes nothing on ``dbm.ndbm``, so close a shelf.
+
         Raises:
             UnimplementedError: the pool's workers are shared by its sessions.
             Error: as for memory.
