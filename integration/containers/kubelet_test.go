@@ -141,8 +141,9 @@ func (k *kubelet) provide(v volume, group int) string {
 	}
 }
 
+// passes gives up soon on connecting, since nothing answers at the address of a container that has ended.
 func (k *kubelet) passes(p *pod, check probe) bool {
-	_, err := k.try(k.curl(p.url(check.HTTPGet.Port) + check.HTTPGet.Path)...)
+	_, err := k.try(k.curl("--connect-timeout", "2", p.url(check.HTTPGet.Port)+check.HTTPGet.Path)...)
 	return err == nil
 }
 

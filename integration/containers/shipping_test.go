@@ -3,6 +3,7 @@
 package containers_test
 
 import (
+	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -12,15 +13,14 @@ import (
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
-const shopProject = `[project]
-name = "shop"
-version = "1.0"
-requires-python = ">=3.11"
-dependencies = ["six"]
-
-[dependency-groups]
-dev = ["iniconfig"]
-`
+// shopScript makes a uv project and a Go module beside the clone. Its lock has an old version of six.
+const shopScript = `uv init --python '>=3.11' --vcs=none
+uv add --no-sync --editable ../snakepit/python
+uv add --no-sync --dev iniconfig
+uv add --no-sync 'six>=1' --upgrade-package six==1.16.0
+go mod init shop
+go mod edit -replace github.com/snakepit-go/snakepit=../snakepit
+go mod tidy`
 
 // shopTools has the tool that the manual's program calls. It fails unless the pack has what uv.lock names for a server.
 const shopTools = `from importlib.util import find_spec
@@ -37,7 +37,7 @@ def mean(numbers: list[float]) -> float:
     return sum(numbers) / len(numbers)
 `
 
-func TestDockerfileOfShippingPacksAUvProject(t *testing.T) {
+func TestDockerfileOfShippingWorksAsWritten(t *testing.T) {
 	slow.System(t)
 	useTools(t)
 	e := rig{t}.newEngine()
@@ -65,11 +65,8 @@ func (r rig) newShop(page string) string {
 	r.write(shop, "Dockerfile", program.Block(r.T, page, "dockerfile", "FROM golang"))
 	r.write(shop, "main.go", program.Blocks(page, "go")[0])
 	r.write(shop, "tools.py", shopTools)
-	r.write(shop, "pyproject.toml", shopProject)
-	r.run("env", "-C", shop, "UV_PYTHON="+program.Python(r), "sh", "-ec", `"$0" lock --upgrade-package six==1.16.0
-		go mod init shop
-		go mod edit -replace github.com/snakepit-go/snakepit=../snakepit
-		go mod tidy`, filepath.Join(root, ".bin", "clients", "venv", "bin", "uv"))
+	path := filepath.Join(root, ".bin", "clients", "venv", "bin") + ":" + os.Getenv("PATH") // has uv
+	r.run("env", "-C", shop, "PATH="+path, "sh", "-ec", shopScript)
 	r.write(shop, ".venv/pyvenv.cfg", "home = /opt/homebrew/bin\n")
 	r.write(shop, ".venv/bin/python", "a program for macOS")
 	return shop
