@@ -19,7 +19,7 @@ import plainuser
 if sys.platform != "linux":
     pytest.skip("only Linux has a sandbox", allow_module_level=True)
 
-from snakepit._sandbox import bpf, leftovers, policy, readable, seccomp, syscalls
+from snakepit._sandbox import bpf, layers, leftovers, policy, readable, seccomp, syscalls
 from snakepit._sandbox.selftest.actions import ACTIONS, GROUPS
 
 MANUAL = Path(__file__).parents[2] / "docs/reference/sandbox.md"
@@ -134,14 +134,17 @@ def test_ordinary_work_is_possible(user, namespaces, abi):
     assert run(user, code) == "[b'text', b'a', b'd.db', b'e', b'f', b'folder']"
 
 
-@pytest.mark.parametrize(("namespaces", "abi"), [("off", 0), ("off", 5), ("required", 0)])
+@LEVELS
+@pytest.mark.parametrize("abi", [0, 5])
 def test_a_cell_cannot_signal_its_supervisor(user, namespaces, abi):
     code = f"""
         def work():
-            return refusal(lambda: os.kill(os.getppid(), signal.SIGKILL))
+            return refusal(lambda: os.kill(os.getppid(), signal.SIGKILL)) or os.getppid()
         confined(work, namespaces={namespaces!r}, newest_abi={abi})
     """
-    assert run(user, code) == "EPERM"
+    # Before Linux 6.12 the call succeeds, but the kernel drops a SIGKILL for process 1.
+    is_scoped = layers.scopes_signals(policy.Policy(Path("/none"), newest_abi=abi))
+    assert run(user, code) == ("EPERM" if is_scoped or namespaces == "off" else "1")
 
 
 @LEVELS
