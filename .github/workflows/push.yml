@@ -31,3 +31,18 @@ jobs:
         with:
           go-version: "1.26"
       - run: make test
+
+  arm64:
+    name: make test on ARM64
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+      # Without user namespaces, the tests would skip that level of the sandbox.
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: make test
