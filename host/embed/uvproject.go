@@ -20,8 +20,9 @@ import (
 // there for lack of the SDK, and the adapter lies in a uv project. The pool then runs as with the knob project.
 func (s *settings) orUVProject(ctx context.Context, i int, spec environment.Spec) environment.Spec {
 	p, cmd := s.knobsOf(i), s.pools[i].Command
-	isChosen := spec.Named || spec.Script != "" || namesPackages(p.Settings) || s.deployed.Has(p.Name)
-	if isChosen || spec.Lock == "" || strings.HasPrefix(p.Settings.Adapter, "builtin:") {
+	isChosen := spec.Named || spec.Script != "" || spec.Requirements != "" || spec.Project != "" || len(spec.Packages) > 0
+	hasOwnFolder := spec.Lock != "" && !s.deployed.Has(p.Name) && !strings.HasPrefix(p.Settings.Adapter, "builtin:")
+	if isChosen || !hasOwnFolder || p.Settings.Sandbox { // A build would run the project's code outside the sandbox.
 		return spec
 	}
 	folder := spec.Dir
