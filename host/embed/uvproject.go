@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/adapters/program"
@@ -39,24 +38,26 @@ func (s *settings) orUVProject(ctx context.Context, i int, spec environment.Spec
 }
 
 // uvProjectAround returns the nearest folder with a pyproject.toml, if that or a workspace above it has a
-// uv.lock. It looks at folder and at its parents within top, since a folder above may be another user's.
+// uv.lock. The project must be folder, or a parent within top, since a folder above may be another user's.
 func uvProjectAround(folder, top string) string {
-	folders := []string{folder}
-	for inside, err := filepath.Rel(top, folder); err == nil && filepath.IsLocal(inside) && inside != "."; {
-		inside = filepath.Dir(inside)
-		folders = append(folders, filepath.Join(top, inside))
+	for !hasFile(folder, "pyproject.toml") {
+		inside, err := filepath.Rel(top, folder)
+		if err != nil || !filepath.IsLocal(inside) || inside == "." {
+			return ""
+		}
+		folder = filepath.Dir(folder)
 	}
-	having := func(name string) func(string) bool {
-		return func(folder string) bool {
-			_, err := os.Stat(filepath.Join(folder, name))
-			return err == nil
+	for above := folder; !hasFile(above, "uv.lock"); above = filepath.Dir(above) {
+		if above == filepath.Dir(above) {
+			return ""
 		}
 	}
-	nearest := slices.IndexFunc(folders, having("pyproject.toml"))
-	if nearest < 0 || !slices.ContainsFunc(folders[nearest:], having("uv.lock")) {
-		return ""
-	}
-	return folders[nearest]
+	return folder
+}
+
+func hasFile(folder, name string) bool {
+	_, err := os.Stat(filepath.Join(folder, name))
+	return err == nil
 }
 
 // findsSDK reports whether a worker's Python finds a package snakepit, wherever that is.

@@ -87,6 +87,18 @@ func TestGettingStartedWithUVSurvivesASyncAndAPack(t *testing.T) {
 	p.write("shop/shop.py", program.Block(t, page, "python", "# shop.py"))
 	const call = "snakepit call shop.py brew cups=1 --stream"
 	p.run("cd shop; uv sync; "+call, "cup 1")
-	p.run(`cd shop; uv pip freeze > ../before; UV_NO_DEV=1 snakepit pack shop.py --no-python --out ../shop.pack
-		uv pip freeze | cmp - ../before; `+call, "cup 1")
+	p.write("shop/about.py", aboutItself)
+	p.run("cd shop; uv add --no-sync humanize==4.9.0; snakepit call about.py version name=humanize", "\n4.9.0\n")
+	p.run(`cd shop; uv add --dev --editable ../snakepit/python; uv pip freeze > ../before
+		UV_NO_DEV=1 snakepit pack shop.py --no-python --out ../shop.pack; uv pip freeze | cmp - ../before; `+call, "cup 1")
+}
+
+func TestMemberOfAWorkspaceRunsAlthoughSeveralMembersListTheSDK(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p := withUV(t)
+	p.run(`export UV_PYTHON=$PYTHON; uv init --bare .; uv init --lib lib; uv init --no-package app
+		for member in lib app; do (cd $member; uv add --no-sync --editable "$ROOT/python"); done; cd app; uv add --no-sync lib`)
+	p.write("app/tools.py", aboutItself)
+	p.run(`cd app; PATH=$PATH:$(dirname "$(realpath "$PYTHON")") snakepit call tools.py version name=lib`, "\n0.1.0\n")
 }

@@ -14,8 +14,8 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 from . import indexes, programs, uvlock
-from .documents import Document
-from .formats import uv_table
+from .documents import Document, members_of
+from .formats import name_of, table_if_any, uv_table
 from .installers import Installer, options_in
 from .public import is_public
 from .request import SDK
@@ -28,9 +28,13 @@ SDK_MARKER = "python_version >= '3.11'"  # a project may support older ones, whi
 def sync(
     installer: Installer, d: Document, added: list[str], choices: list[str], scratch: Path
 ) -> None:
-    """Installs a document's packages and those added. choices are flags of `uv sync`."""
+    """Installs a document's packages and those added, of which the first is the SDK.
+
+    choices are flags of `uv sync`.
+    """
     root = Path(tempfile.mkdtemp(dir=scratch)).resolve()
-    copy = mirror(d, root)
+    siblings = siblings_with_sdk(d)
+    copy = mirror(d, siblings, root)
     flags, env = configuration(installer, d)
     env |= FOR_UV_SYNC | (WITHOUT_GROUPS if d.is_script else {})
     env |= dict.fromkeys(("VIRTUAL_ENV", "UV_PROJECT_ENVIRONMENT"), str(installer.folder))
@@ -42,12 +46,16 @@ def sync(
     # uv would write the variables' indexes into the copy, and can't if that has an inline list.
     without_indexes: Changes = dict.fromkeys(("UV_INDEX", "UV_DEFAULT_INDEX"))
     programs.run(installer.uv, *add, env=env | WITHOUT_GROUPS | without_indexes)
+    for sibling in siblings:  # uv allows one source of the SDK in a workspace
+        place = "--project", twin_of(sibling.parent, root), "--group", GROUP
+        add = "add", "--python", installer.python, *place, "--frozen", "--marker", SDK_MARKER
+        programs.run(installer.uv, *add, added[0], env=env | WITHOUT_GROUPS | without_indexes)
     flags += installer.rebuilds
     own = "--active" if d.is_script else "--no-install-project"
     programs.run(
         installer.uv, "sync", *common, *target, own, "--inexact", *flags, *choices, env=env
     )
-    twin = replace(d, lock=root / d.lock.relative_to(d.lock.anchor))
+    twin = replace(d, lock=twin_of(d.lock, root))
     for p in twin.locked:
         pin = f"{p['name']}=={p['version']}"
         installer.taken.setdefault(pin, uvlock.files_of(p))
@@ -81,24 +89,39 @@ def configuration(installer: Installer, d: Document) -> tuple[list[str], Changes
     return flags, env
 
 
-def mirror(d: Document, root: Path) -> Path:
-    """Repeats the folders down to a document below root, and gives the document's copy."""
-    copied = {d.path, d.lock}
+def siblings_with_sdk(d: Document) -> list[Path]:
+    """Gives each other pyproject.toml of a workspace that has a source for the SDK."""
+    if d.is_script:
+        return []
+    files = (folder / d.path.name for folder in (d.lock.parent, *members_of(d.lock.parent)))
+    sources = {file: uv_table(table_if_any(file)).get("sources", {}) for file in files}
+    return [f for f, names in sources.items() if f != d.path and SDK in map(name_of, names)]
+
+
+def mirror(d: Document, siblings: list[Path], root: Path) -> Path:
+    """Repeats the folders down to a document and its siblings below root, and gives its copy."""
+    copied = {d.path, d.lock, *siblings}
     # uv can take any folder above for the root of a workspace, and would write through a link.
     for name in "pyproject.toml", "uv.lock":
         files = (folder / name for folder in d.path.parents)
         copied.update(file for file in files if os.access(file, os.R_OK) and file.is_file())
-    for folder in reversed(d.path.parents):
-        twin = root / folder.relative_to(folder.anchor)
+    folders = {folder for file in (d.path, *siblings) for folder in file.parents}
+    for folder in sorted(folders):
+        twin = twin_of(folder, root)
         twin.mkdir(exist_ok=True)
         with contextlib.suppress(PermissionError):  # a folder can be closed to listing
             for entry in folder.iterdir():
-                if entry not in copied and entry not in d.path.parents and entry.name != ".venv":
+                if entry not in copied and entry not in folders and entry.name != ".venv":
                     (twin / entry.name).symlink_to(entry)
     for file in filter(Path.exists, copied):
         content = re.sub(rb"\r(?!\n)", b"\n", file.read_bytes())  # TOML has no lone CR
-        (root / file.relative_to(file.anchor)).write_bytes(content)
-    return root / d.path.relative_to(d.path.anchor)
+        twin_of(file, root).write_bytes(content)
+    return twin_of(d.path, root)
+
+
+def twin_of(path: Path, root: Path) -> Path:
+    """Gives a path's place in the mirror below root."""
+    return root / path.relative_to(path.anchor)
 
 
 def editables_in(installer: Installer, root: Path) -> list[Path]:
