@@ -3,6 +3,7 @@ package s3
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"regexp"
 	"sync/atomic"
 
@@ -32,8 +33,16 @@ func (c *credentials) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	}
 	e := errdefs.New(errdefs.InvalidConfig, "there is no key for the store: %s", cmp.Or(codeOf(err), "the AWS SDK has found none"))
 	e.Hint = keyHint + "; a role at another store than Amazon's needs AWS_ENDPOINT_URL_STS"
+	if isUnanswered(err) || statusOf(err) >= http.StatusInternalServerError {
+		return key, issuerDownError{e}
+	}
 	return key, e
 }
+
+// issuerDownError says that the service which gives a role its key is out of order. A store may be that service itself.
+type issuerDownError struct{ error }
+
+func (e issuerDownError) Unwrap() error { return e.error }
 
 // discardIfRefused reports whether err refuses a temporary key. The next Retrieve then fetches a new key.
 // The SDK by itself renews only after some of these codes, and only for some providers.

@@ -89,8 +89,13 @@ func (s *store) isOutage(err error) bool {
 	if broken, ok := errors.AsType[brokenBodyError](err); ok {
 		return !errors.Is(broken.error, io.EOF)
 	}
-	_, isUnanswered := errors.AsType[*smithyhttp.RequestSendError](err)
-	return isUnanswered && s.hasAnswered.Load()
+	_, lacksIssuer := errors.AsType[issuerDownError](err)
+	return (isUnanswered(err) || lacksIssuer) && s.hasAnswered.Load()
+}
+
+func isUnanswered(err error) bool {
+	_, is := errors.AsType[*smithyhttp.RequestSendError](err)
+	return is
 }
 
 // followRegion signs for the region that the store names, and keeps that region once it works. It does so only at an

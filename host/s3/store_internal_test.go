@@ -212,6 +212,23 @@ func TestRefusedKeyOfARoleIsFetchedAnew(t *testing.T) {
 	}
 }
 
+func TestOutageOfARolesIssuerIsWaitedFor(t *testing.T) {
+	const sdkAttempts = 3
+	var asked atomic.Int64
+	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if asked.Add(1) <= sdkAttempts {
+			panic(http.ErrAbortHandler)
+		}
+		_, _ = io.WriteString(w, `{"AccessKeyId": "K", "SecretAccessKey": "s"}`)
+	}))
+	defer source.Close()
+	g := newRig(t, bucket.Options{}, accept, "AWS_ACCESS_KEY_ID", "", "AWS_SECRET_ACCESS_KEY", "", "AWS_CONTAINER_CREDENTIALS_FULL_URI", source.URL)
+	g.hasAnswered.Store(true)
+	if err := g.Put(t.Context(), "a", nil); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestExpiredKeyThatNothingRenewsIsToldAsSuch(t *testing.T) {
 	g := newRig(t, bucket.Options{}, func(w http.ResponseWriter, _ *http.Request) { refuse(w, 400, "ExpiredToken", "") },
 		"AWS_SESSION_TOKEN", "old", "AWS_MAX_ATTEMPTS", "2")
