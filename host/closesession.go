@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -27,6 +28,9 @@ func (h *Host) CloseSession(ctx context.Context, id driver.SessionID) error {
 // withCompanions ends a session, and then its companions, so that the next user of its id finds no state.
 func (h *Host) withCompanions(ctx context.Context, id driver.SessionID, end func(context.Context, driver.SessionID) error) error {
 	err := end(ctx, id)
+	if err != nil && !errors.Is(err, errdefs.ErrNotFound) {
+		return err
+	}
 	pools := h.pools.Names()
 	for _, t := range h.catalog.All() {
 		if t.Pool != "" && !slices.Contains(pools, t.Pool) {

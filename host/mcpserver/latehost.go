@@ -44,8 +44,9 @@ func (s *server) attach(ctx context.Context) (awaitHost func(context.Context) er
 	}
 }
 
-// withoutChanges drops the notifications of changed lists while isNews reports false. The first offer is no
-// news for a client whose lists have waited for it. That client may have given up during a build, without a word.
+// withoutChanges drops the notifications of changed lists while isNews reports false. The releases sent none after a
+// slow start, and a simple client takes the next line for its answer. After a build they did, since a client's
+// list may have timed out by then.
 func withoutChanges(isNews func() bool) mcp.Middleware {
 	return func(next mcp.MethodHandler) mcp.MethodHandler {
 		return func(ctx context.Context, method string, r mcp.Request) (mcp.Result, error) {

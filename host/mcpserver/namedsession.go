@@ -52,7 +52,7 @@ func withCompanion(door jobs.Door) jobs.Door {
 	}
 }
 
-// isOfOtherPool goes by the message, because the refusal has no reason of its own on any release's node.
+// isOfOtherPool goes by the message, because nodes of all releases report this as a plain invalid_arguments.
 func isOfOtherPool(err error, req driver.Request) bool {
 	if !isRefusal(err, errdefs.InvalidArguments) || !mayBeAbout(err, req.Session) {
 		return false

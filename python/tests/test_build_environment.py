@@ -897,3 +897,22 @@ def test_a_password_that_uv_has_cut_at_a_hash_is_masked():
 )
 def test_a_constraint_may_exclude_a_pin_by_its_suffix(have, limit, want):
     assert versions.may_exclude(limit, have) is want
+
+
+def test_free_threaded_python_is_named_before_grpcio_is_compiled(
+    ask, installer, monkeypatch, capsys
+):
+    said_before = []
+
+    def fail():
+        said_before.append(capsys.readouterr().err)
+        raise InstallError(FAILED + "grpcio can't be had")
+
+    real = sysconfig.get_config_var
+    monkeypatch.setattr(sysconfig, "get_config_var", lambda n: n == "Py_GIL_DISABLED" or real(n))
+    installer.meanwhile = fail
+    with pytest.raises(InstallError) as failure:
+        ask(packages=["a"])
+    assert "--dry-run" in installer.commands[0]
+    assert "free-threaded" in said_before[1]
+    assert "free-threaded" in failure.value.hint

@@ -37,6 +37,7 @@ func (p *program) startDebugging(ctx context.Context, debug string, l *backend.L
 	if debug == "" {
 		return nil
 	}
+	// Unlike Config.Debugger, the flag also overrides a timeout_profile.
 	for _, knob := range []string{"call_timeout", "stream_timeout"} {
 		if !sets(c, knob) {
 			l.Set = append(l.Set, knob+"=24h")

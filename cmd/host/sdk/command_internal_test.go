@@ -47,3 +47,24 @@ func TestInterruptReachesWhatAProgramHasStarted(t *testing.T) {
 		t.Errorf("%v is told as %v", err, got)
 	}
 }
+
+func TestOnlyAFreeThreadedPythonWithoutAWheelIsNamed(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		before    state
+		installer string
+		isNamed   bool
+	}{
+		"no wheel":        {state{FreeThreaded: true}, "false", true},
+		"a wheel":         {state{FreeThreaded: true}, "true", false},
+		"grpcio is there": {state{FreeThreaded: true, Pins: []string{"grpcio==1.70.0"}}, "false", false},
+		"the GIL":         {state{}, "false", false},
+	} {
+		said := ""
+		tools := tools{dir: t.TempDir(), progress: func(line string) { said += line }}
+		hint := tools.checkGRPCIO(t.Context(), "python", c.before, []string{c.installer})
+		if strings.Contains(hint, "free-threaded") != c.isNamed || strings.Contains(said, "free-threaded") != c.isNamed {
+			t.Errorf("%s: said %q, and the hint is %q", name, said, hint)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package sdk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -99,8 +100,8 @@ func (t tools) put(ctx context.Context, path string, before state) error {
 	hint := t.checkGRPCIO(ctx, path, before, install)
 	t.progress("installing " + what + " for " + path)
 	err = t.runAll(ctx, path, before, commands)
-	if e, ok := errors.AsType[*errdefs.Error](err); ok && e.Reason == errdefs.StartFailed {
-		e.Hint = hint
+	if e, ok := errors.AsType[*errdefs.Error](err); ok && e.Exit != nil && strings.Contains(strings.Join(e.Exit.Stderr, "\n"), "grpc") {
+		e.Hint = cmp.Or(e.Hint, hint)
 	}
 	return err
 }
