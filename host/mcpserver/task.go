@@ -74,11 +74,6 @@ func (s *server) startTask(ctx context.Context, t driver.OfferedTool, p *mcp.Cal
 	starts := make(chan *jobs.State, 1)
 	in.key, in.task, in.starts = id.callID(), id.jobID(), starts
 	in.hasOwnKey = id.Key != ""
-	if in.hasOwnKey { // The task's id has the digest of its call, so there is no second try with other arguments.
-		if parsed := mcptool.WithoutJSONTexts(t.Tool, in.arguments); parsed != nil {
-			in.arguments = parsed
-		}
-	}
 	if _, err := s.start(ctx, c, in); err != nil {
 		return task{}, err
 	}

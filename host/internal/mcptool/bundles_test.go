@@ -53,15 +53,3 @@ func TestOnlyAResultWithDeclaredOutputsIsShortened(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyLargeRichOutputsGetABlockThatIsNoText(t *testing.T) {
-	t.Parallel()
-	large := strings.Repeat("x", 20_000)
-	for kind, want := range map[string]int{"text/plain": 1, "text/html": 2} {
-		cell := interpreter.Result{Outputs: []interpreter.Output{{Bundle: map[string]string{"text/latex": "small", kind: large}}}}
-		got, err := mcptool.Result(driver.Tool{Name: "t", OutputSchema: withBundles}, encoded(t, cell))
-		if whole, _ := json.Marshal(got.StructuredContent); err != nil || len(got.Content) != want || !strings.Contains(string(whole), large) {
-			t.Errorf("%s gives %.300s, %v", kind, summary(got.Content...), err)
-		}
-	}
-}

@@ -30,15 +30,11 @@ func Result(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 		return nil, err
 	}
 	b := builder{tool: t.Name}
-	short, richBytes := withoutBundles(t, payload)
-	if err := b.add(short); err != nil {
+	if err := b.add(withoutBundles(t, payload)); err != nil {
 		return nil, err
 	}
 	if _, isFile := fileOf(payload); isFile {
 		b.blocks[0] = withBlob(b.blocks[0])
-	}
-	if richBytes > maxRichBytes && b.files == 0 {
-		b.blocks = append(b.blocks, outputsNote(t.Name))
 	}
 	return &mcp.CallToolResult{Content: b.blocks, StructuredContent: map[string]json.RawMessage{"result": structured}}, nil
 }
@@ -52,8 +48,7 @@ func UnstructuredResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, err
 		return nil, err
 	}
 	b := builder{tool: t.Name}
-	short, _ := withoutBundles(t, payload)
-	if err := b.add(short); err != nil {
+	if err := b.add(withoutBundles(t, payload)); err != nil {
 		return nil, err
 	}
 	return &mcp.CallToolResult{Content: b.blocks}, nil
