@@ -156,6 +156,16 @@ func TestTakenPortFailsNoStart(t *testing.T) {
 	stepThrough(t, sp, "double", 10, func() *editor { return e })
 }
 
+func TestAdapterMayListenAtTheDebuggersPortItself(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	cfg := debugConfig(t)
+	cfg.Adapter = write(t, debugged+"import debugpy\ndebugpy.listen("+cfg.Debugger+")\n")
+	sp := start(t, cfg)
+	e := attach(t, cfg.Debugger, cfg.Adapter, 7)
+	stepThrough(t, sp, "double", 10, func() *editor { return e })
+}
+
 func TestMissingDebugpyFailsOnlyABreakpoint(t *testing.T) {
 	t.Parallel()
 	site := t.TempDir()

@@ -134,11 +134,33 @@ def test_value_without_a_text_costs_no_record(logger, lines):
     assert lines[0]["value"] == "<Broken>"
 
 
-def test_call_logger_takes_names_that_logging_refuses(lines, caplog):
+def test_call_logger_takes_what_logging_or_a_handler_would_refuse(lines, caplog):
     logger = log.for_call("index", "c1", "ann")
-    fields = {"name": "a.pdf", "message": "m", "snakepit": {"tool": "t"}, "n": 1}
+    fields = {"name": "a.pdf", "snakepit": {"tool": "t"}, "at": datetime.max}
     logger.error("x", extra=fields)
     logger.error("y", extra="no mapping")
-    assert (lines[0]["extra_name"], lines[0]["extra_message"]) == ("a.pdf", "m")
-    assert (lines[0]["tool"], lines[1]["@message"]) == ("index", "y")
-    assert caplog.records[0].n == 1
+    assert (lines[0]["name"], lines[0]["tool"], lines[1]["@message"]) == ("a.pdf", "index", "y")
+    assert "a.pdf" in json.dumps(vars(caplog.records[0]))
+
+
+def test_only_the_beginning_of_a_long_list_is_read(logger, lines):
+    class Unread:
+        def __repr__(self):
+            raise AssertionError
+
+    logger.error("x", extra={"ids": [*range(1000), Unread()]})
+    assert lines[0]["ids"] == str(list(range(1000)))[:128]
+
+
+@pytest.mark.parametrize("is_own", [False, True])
+def test_formatter_of_the_adapters_own_class_decides_on_the_fields(capfd, monkeypatch, is_own):
+    class Masking(logging.Formatter):
+        pass
+
+    monkeypatch.setattr(log, "_writes_to_console", lambda _: True)
+    handler = logging.StreamHandler()
+    handler.setFormatter(Masking() if is_own else logging.Formatter())
+    made = record("login")
+    made.pin = "1234"
+    assert log.write_for(handler, made)
+    assert ("1234" in capfd.readouterr().err) != is_own

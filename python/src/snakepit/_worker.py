@@ -204,8 +204,8 @@ class _Worker:
     def run(self, target: str, find: Callable[[], object]) -> NoReturn:
         log.install(_target.package(target), context.log_fields)
         logs.install()
-        if debugger := os.environ.get("SNAKEPIT_WORKER_DEBUGGER"):
-            import_module("snakepit._process.debugger").install(debugger)
+        debugger = os.environ.get("SNAKEPIT_WORKER_DEBUGGER")
+        editor = import_module("snakepit._process.debugger").install(debugger) if debugger else None
         self._running.on_shutdown(self._shut_down)
         self._service.host.on_attach = self._set_stop_timeout
         try:
@@ -214,6 +214,8 @@ class _Worker:
             ownmodules.record_names()
         except BaseException as e:  # noqa: BLE001  sys.exit in an adapter too
             self._fail_start(target, e)
+        if editor is not None:  # only now, since the adapter may have debugpy listen there itself
+            editor.open()
         self._service.stacks = stackdump.write_in_service()
         self._open(toolbox)
         del toolbox  # a restore may replace it

@@ -22,16 +22,18 @@ if TYPE_CHECKING:
 _threads: Final = threading.local()
 
 
-def install(debugger: str) -> None:
-    """Sets the hook. debugger is the socket of the host's terminal, or a port for debugpy."""
-    sys.breakpointhook = _for_editor(int(debugger)) if debugger.isdigit() else _for_pdb(debugger)
-
-
-def _for_editor(port: int) -> Callable[..., None]:
+def install(debugger: str) -> EditorPort | None:
+    """Sets the hook. debugger is the socket of the host's terminal, or the editor's port."""
+    if not debugger.isdigit():
+        sys.breakpointhook = _for_pdb(debugger)
+        return None
     claim = os.environ.get("SNAKEPIT_WORKER_DEBUGGER_CLAIM")
-    editor = EditorPort(port, Path(claim) if claim else None)
-    editor.open()
+    editor = EditorPort(int(debugger), Path(claim) if claim else None)
+    sys.breakpointhook = _for_editor(editor)
+    return editor
 
+
+def _for_editor(editor: EditorPort) -> Callable[..., None]:
     def stop(*_args: object, **_named: object) -> None:
         editor.await_editor().breakpoint()
 

@@ -62,12 +62,15 @@ def _write(fd: int, line: bytes) -> None:
             line = line[os.write(fd, line) :]
 
 
-def format_line(record: logging.LogRecord, message: str | None = None) -> bytes:
+def format_line(
+    record: logging.LogRecord, message: str | None = None, *, with_extra: bool = True
+) -> bytes:
     """Formats a record as a line.
 
     Args:
         record: the record.
         message: its text; None for its message and exception.
+        with_extra: whether the fields of its ``extra=`` are added.
     """
     if message is None:
         message = record.getMessage()
@@ -80,7 +83,7 @@ def format_line(record: logging.LogRecord, message: str | None = None) -> bytes:
         "@timestamp": datetime.fromtimestamp(record.created, UTC).isoformat(
             timespec="microseconds"
         ),
-        **logextra.fields_of(record),
+        **(logextra.fields_of(record) if with_extra else {}),
         **_call_fields(),
     }
     extra: object = getattr(record, "snakepit", None)
@@ -132,7 +135,9 @@ class _CallLogger(logging.LoggerAdapter[logging.Logger]):
     def process(
         self, msg: Any, kwargs: MutableMapping[str, Any]
     ) -> tuple[Any, MutableMapping[str, Any]]:
-        kwargs["extra"] = {**(self.extra or {}), logextra.DEFERRED: kwargs.get("extra")}
+        given, kwargs["extra"] = kwargs.get("extra"), dict(self.extra or {})
+        if isinstance(given, Mapping):
+            kwargs["extra"][logextra.OF_CALL_LOGGER] = logextra.as_fields(given)
         return msg, kwargs
 
 
@@ -176,11 +181,9 @@ def for_call(
     """Makes a logger for one call."""
     fields = {"tool": tool, "call": call, "session": session}
     extra = {"snakepit": {k: v for k, v in fields.items() if v}}
-    shared = logging.getLogger("snakepit.tool")
-    shared.addFilter(logextra.spread)  # it's added once
     if listener is None:
-        return _CallLogger(shared, extra)
-    logger = _ListenedLogger(shared, extra)
+        return _CallLogger(logging.getLogger("snakepit.tool"), extra)
+    logger = _ListenedLogger(logging.getLogger("snakepit.tool"), extra)
     logger.listener = listener
     return logger
 
@@ -229,8 +232,10 @@ def write_for(handler: logging.StreamHandler[Any], record: logging.LogRecord) ->
     if not _writes_to_console(handler):
         return False
     record.__dict__[_WRITTEN] = True
+    # A class of the adapter's own decides what is shown of the fields, and may mask them.
+    is_plain = handler.formatter is None or type(handler.formatter) is logging.Formatter
     try:
-        _write(2, format_line(record, handler.format(record)))
+        _write(2, format_line(record, handler.format(record), with_extra=is_plain))
     except Exception:  # noqa: BLE001  as logging's handlers do
         handler.handleError(record)
     return True

@@ -5,10 +5,13 @@ from __future__ import annotations
 import contextlib
 import logging
 import re
-from collections.abc import Mapping
-from typing import Final, cast
+from itertools import islice
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._telemetry.recorder import text
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
 
 # These are the bounds on a metric's labels.
 _MAX_FIELDS: Final = 8
@@ -17,8 +20,9 @@ _MAX_VALUE: Final = 128
 
 # Goes before a name that is taken.
 _PREFIX: Final = "extra_"
-# The attribute in which a call's logger passes its caller's `extra=` to `spread`.
-DEFERRED: Final = "_snakepit_extra"
+# The attribute in which a call's logger keeps its fields, as texts. As attributes of their own,
+# `logging` would refuse some names, and the adapter's handlers would meet values of any type.
+OF_CALL_LOGGER: Final = "_snakepit_fields"
 
 # Formatters add `message` and `asctime`, and a call's logger adds `snakepit`.
 _OF_RECORD: Final = frozenset(
@@ -30,15 +34,18 @@ _NOT_IN_NAME: Final = re.compile(r"[^\w.-]")  # hclog quotes no name
 
 
 def fields_of(record: logging.LogRecord) -> dict[str, str]:
-    """Gives the attributes that were added to a record, as texts under names that are free."""
-    added = [
-        (str(name), value)
-        for name, value in list(vars(record).items())
-        if name not in _OF_RECORD and not str(name).startswith("_")
-    ]
-    fields = {_free_name(name): _text_of(value) for name, value in added[:_MAX_FIELDS]}
-    if len(added) > _MAX_FIELDS:
-        fields[_PREFIX + "dropped"] = str(len(added) - _MAX_FIELDS)
+    """Gives the fields of a record's ``extra=``, and whatever else was added to the record."""
+    attributes = dict(vars(record))
+    added = {name: value for name, value in attributes.items() if name not in _OF_RECORD}
+    return {**as_fields(added), **attributes.get(OF_CALL_LOGGER, {})}
+
+
+def as_fields(extra: Mapping[Any, object]) -> dict[str, str]:
+    """Gives short texts under names that the host doesn't use. It leaves out private names."""
+    public = [(str(name), value) for name, value in extra.items() if str(name)[:1] != "_"]
+    fields = {_free_name(name): _text_of(value) for name, value in public[:_MAX_FIELDS]}
+    if len(public) > _MAX_FIELDS:
+        fields[_PREFIX + "dropped"] = str(len(public) - _MAX_FIELDS)
     return fields
 
 
@@ -49,20 +56,14 @@ def _free_name(name: str) -> str:
 
 def _text_of(value: object) -> str:
     with contextlib.suppress(Exception):  # a field mustn't cost the record
-        return text(value, _MAX_VALUE)
+        return text(_beginning_of(value), _MAX_VALUE)
     return text(f"<{type(value).__name__}>", _MAX_VALUE)
 
 
-def spread(record: logging.LogRecord) -> bool:
-    """Is a filter that makes attributes of the deferred fields.
-
-    ``logging`` itself raises KeyError for a field such as ``name``, which ``ctx.logger`` accepts.
-    """
-    attributes = vars(record)
-    deferred: object = attributes.pop(DEFERRED, None)
-    if isinstance(deferred, Mapping):
-        for key, value in cast("Mapping[object, object]", deferred).items():
-            name = str(key)
-            is_taken = name in attributes or name in _OF_RECORD
-            attributes[_PREFIX + name if is_taken else name] = value
-    return True
+def _beginning_of(value: Any) -> object:
+    """Cuts a built-in collection to more items than its text has room for."""
+    kind = type(value)
+    if kind is dict:
+        return dict(islice(value.items(), _MAX_VALUE))
+    is_collection = kind in (list, tuple, set, frozenset, bytes, bytearray)
+    return kind(islice(value, _MAX_VALUE)) if is_collection else value
