@@ -75,7 +75,8 @@ func loadConfig(ctx context.Context) (aws.Config, error) {
 	if err != nil || cfg.Region != "" {
 		return cfg, err
 	}
-	if cfg.BaseEndpoint != nil && os.Getenv("AWS_ENDPOINT_URL_STS") == "" {
+	hasEndpoint := s3.NewFromConfig(cfg).Options().BaseEndpoint != nil // also by AWS_ENDPOINT_URL_S3 or a profile
+	if hasEndpoint && os.Getenv("AWS_ENDPOINT_URL_STS") == "" {
 		cfg.Region = defaultRegion
 		return cfg, nil
 	}
