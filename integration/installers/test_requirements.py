@@ -709,3 +709,15 @@ def test_lock_holds_that_a_release_has_written_for_requirements_with_lone_crs(ba
     heading = "# Written by `snakepit setup`, for the requirements 2306e9010750ba26"
     bare.write({"r.txt": "alpha\rbeta\r", "the.lock": f"{heading}\nalpha==1.0\nbeta==1.0\n"})
     assert own(bare.ask(requirements="r.txt")) == ["alpha==1.0", "beta==1.0"]
+
+
+@pytest.mark.parametrize("groups", [{}, {"UV_NO_DEV": "1"}], ids=["all groups", "no dev"])
+def test_no_stranger_stands_in_for_the_private_package_of_a_pack(with_uv, groups):
+    with_uv.publish("alpha", "1.0")
+    wheel = with_uv.publish("alpha", "1.0", index="private")
+    with_uv.write({"pyproject.toml": project("mine", "alpha")})
+    usual = dict(with_uv.env)
+    with_uv.env |= groups | {"UV_INDEX": wheel.parents[1].as_uri()}
+    with_uv.ask(project=".", setup=True, for_pack=True)
+    with_uv.env = usual
+    assert with_uv.word(with_uv.ask(project="."), "alpha") == "private"

@@ -11,13 +11,12 @@ import (
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
-const aboutItself = `import subprocess, sys
-from importlib import metadata
+const aboutItself = `from importlib import metadata
 from snakepit import tool
 @tool
 def about() -> str:
     (plugin,) = metadata.entry_points(group="shop.plugins")
-    return f"{metadata.version('my-shop')} {plugin.load()} {subprocess.getoutput('greet')}"
+    return f"{metadata.version('my-shop')} {plugin.load()} {metadata.entry_points(name='greet').names}"
 @tool
 def version(name: str) -> str:
     return metadata.version(name)
@@ -58,7 +57,7 @@ func TestPackedProjectKnowsItsVersionAndEntryPoints(t *testing.T) {
 			if compiled, compressed := strings.Count(said, "modules compiled"), strings.Count(said, "MiB compressed"); compiled != 1 || compressed != 1 {
 				t.Errorf("a step has several lines, or none:\n%s", said)
 			}
-			p.run(`test "$(ls app/src)" = shop; rm -r app; snakepit call shop.pack about --set python="$PYTHON"`, "1.4.2 tea hello\n")
+			p.run(`test "$(ls app/src)" = shop; rm -r app; snakepit call shop.pack about --set python="$PYTHON"`, "1.4.2 tea {'greet'}\n")
 		})
 	}
 }

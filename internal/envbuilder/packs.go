@@ -4,13 +4,13 @@ import "context"
 
 type packKey struct{}
 
-// ForPack returns a context whose setups serve a pack. They don't decide in which environment a host runs the pool.
+// ForPack returns a context whose setups serve a pack. A host doesn't follow their choice of dependency groups.
 func ForPack(ctx context.Context) context.Context { return context.WithValue(ctx, packKey{}, true) }
 
 // IsForPack reports whether ctx comes from [ForPack].
 func IsForPack(ctx context.Context) bool { return ctx.Value(packKey{}) != nil }
 
-// OwnMetadata is a project's metadata and commands, without its code.
+// OwnMetadata is a project's metadata, without its code.
 type OwnMetadata struct {
 	Dir     string   `json:"dir"`     // the environment that has the files
 	Files   []string `json:"files"`   // relative to Dir

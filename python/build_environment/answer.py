@@ -5,10 +5,12 @@ the environment of `setup`. A host whose indexes, variables or local files diffe
 can't, it runs in the environment of `setup` with a warning.
 
 What a variable such as UV_NO_DEV has decided for `setup` holds until the next `setup`, for a
-host that lacks the variable.
+host that lacks the variable. A pack counts as a `setup`, unless a variable has chosen its groups:
+then a host runs in its environment only if it can't build its own.
 """
 
 import contextlib
+import os
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -20,6 +22,7 @@ from .key import Key
 from .lock import Pins, moved, pins_of, update_lock
 from .passwords import anonymous, masked
 from .request import CannotBuildError, InstallError, Request
+from .variables import WITHOUT_GROUPS
 from .wanted import Needs, needs_of
 
 
@@ -52,7 +55,7 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
     pins, key, warnings = pins_of(r, needs), Key(r, needs), needs.warnings()
     folder = None if r.upgrade else find(r, key, pins)
     built, keys = False, [key]
-    note = store.note_at(key.note(pins))
+    note = latest_note(key, pins)
     has_version = misplaced(r, needs, folder) if folder else {}
     if has_version:
         folder = None
@@ -119,6 +122,11 @@ def find(r: Request, key: Key, pins: Pins) -> Path | None:
     if record and store.additions(own, record) and store.is_whole(own, thorough=r.setup):
         return own.resolve()
     return shared.resolve() if store.is_intact(shared, thorough=r.setup) else None
+
+
+def latest_note(key: Key, pins: Pins) -> store.Note | None:
+    """Gives the note of `setup`, or else that of a pack."""
+    return store.note_at(key.note(pins)) or store.note_at(key.note_of_pack(pins))
 
 
 def misplaced(r: Request, needs: Needs, folder: Path) -> dict[str, bool]:
@@ -196,7 +204,7 @@ def last_resort(r: Request, key: Key, pins: Pins, why: Exception, warnings: list
     """Gives a host that can't build what `setup` has built, with a warning. Else it raises why."""
     from .programs import reason_of  # noqa: PLC0415 - finding an environment doesn't need it
 
-    note = store.note_at(key.note(pins))
+    note = latest_note(key, pins)
     record = store.record_of(Path(r.cache, note.folder)) if note else None
     if r.setup or note is None or record is None:
         raise why
@@ -216,11 +224,13 @@ def remember(r: Request, needs: Needs, folder: Path, record: store.Record) -> No
     has_packages = wanted.packages or wanted.files or needs.beyond_pip() or needs.sdk_extras()
     if has_packages or Path(r.lock).exists():
         update_lock(r, needs, record)
-    if r.for_pack:
-        return
     key = Key(r, needs)
     note = store.Note(r.lock, folder.name, key.inputs, digests_of_private(needs))
     as_host = replace(r, setup=False, upgrade=False)
+    if r.for_pack and any(map(os.environ.get, WITHOUT_GROUPS)):
+        of_pack = replace(note, lock=f"{r.lock}.pack")  # pruning keeps one environment for a lock
+        store.write_note(key.note_of_pack(pins_of(as_host, needs)), of_pack)
+        return
     store.write_note(key.note(pins_of(as_host, needs)), note)
     if remote_lists(needs):  # a host's key lacks their content, and a copy of the pool has no note
         store.publish(folder, Key(as_host, needs).link(pins_of(as_host, needs)))

@@ -76,6 +76,11 @@ class Key:
         """Gives the path of this pool's note."""
         return Path(self.request.cache, f"setup-{digest(self.base, pins, self.request.lock)}.json")
 
+    def note_of_pack(self, pins: Pins) -> Path:
+        """Gives the path of the note that a pack of this pool leaves."""
+        name = digest(self.base, pins, self.request.lock, "pack")
+        return Path(self.request.cache, f"setup-{name}.json")
+
     def accepts(self, note: Note) -> bool:
         """Tells whether a note's environment is right. A host may lack inputs that `setup` had."""
         if self.request.setup and not self.unfetched:

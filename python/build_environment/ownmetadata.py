@@ -4,7 +4,6 @@ The project's code stays in its folder. What pyproject.toml states is taken from
 leaves the version or the entry points to the build backend does that run, as in `uv sync`.
 """
 
-import os
 import shutil
 from pathlib import Path
 
@@ -41,9 +40,9 @@ def own_metadata(project: Path, environment: Path, scratch: Path) -> dict[str, o
         for folder in egg_infos(d) - were_there:
             shutil.rmtree(folder, ignore_errors=True)
     added = [it for name, it in installer.installed().items() if name not in before | present]
-    scripts = installer.path("scripts")
-    paths = [Path(os.path.normpath(file.locate())) for it in added for file in it.files or ()]
-    kept = [p for p in paths if p.parent == scripts or p.parent.suffix == ".dist-info"]
+    # The project's commands stay out, since they would hide the machine's programs of those names.
+    paths = [Path(file.locate()) for it in added for file in it.files or ()]
+    kept = [path for path in paths if path.parent.suffix == ".dist-info"]
     files = [str(path.relative_to(installer.folder)) for path in kept]
     return {"dir": str(installer.folder), "files": files}
 

@@ -23,7 +23,7 @@ class Request:
     source: str
     """The folder of the SDK's project. If it's empty, no environment is built."""
     for_pack: bool = False
-    """The setup serves a pack, so it doesn't decide in which environment the pool's hosts run."""
+    """The setup serves a pack, whose choice of groups doesn't hold for the pool's hosts."""
 
 
 class InstallError(ValueError):

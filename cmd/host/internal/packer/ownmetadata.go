@@ -8,8 +8,8 @@ import (
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 )
 
-// addOwnMetadata adds what importlib.metadata reads of the project itself, and the project's commands. The
-// environment in dir lacks them, since it doesn't have the project installed.
+// addOwnMetadata adds what importlib.metadata reads of the project itself. The
+// environment in dir lacks that, since it doesn't have the project installed.
 func (d *draft) addOwnMetadata(ctx context.Context, dir string) error {
 	spec := d.source.spec
 	if spec.Project == "" {
@@ -25,7 +25,7 @@ func (d *draft) addOwnMetadata(ctx context.Context, dir string) error {
 	}
 	var added []string
 	for _, name := range own.Files {
-		if _, isTaken := d.entries[name]; isTaken || ofThisMachine.MatchString(name) {
+		if ofThisMachine.MatchString(name) {
 			continue
 		}
 		if err := d.entries.Add(name, filepath.Join(own.Dir, name)); err != nil {
