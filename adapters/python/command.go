@@ -16,7 +16,7 @@ type Target struct {
 	Adapter string
 	// Interpreter is a Python executable, or a virtual environment's folder. Empty: that of
 	// VIRTUAL_ENV, else the first with the SDK of: an environment on PATH, .venv beside the
-	// adapter or in Dir, the environment of this program; else python3 in PATH.
+	// adapter or in Dir, the environment of this program; else python3 in PATH, else uv's.
 	Interpreter string
 	// Dir is the folder of relative names, and modules are imported from it. Empty: the
 	// current directory.

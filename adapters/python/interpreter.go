@@ -1,9 +1,12 @@
 package python
 
 import (
+	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/snakepit-go/snakepit/adapters/program"
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
@@ -21,7 +24,7 @@ type interpreter struct {
 // findInterpreter resolves the knob python. If the interpreter that it names doesn't
 // exist, no other one replaces it. Without one it takes the active environment, then
 // .venv in one of the folders, then the environment that this program is installed in,
-// then PATH. Those between VIRTUAL_ENV and PATH count only with the SDK in them: an
+// then PATH, then what uv finds. Those between VIRTUAL_ENV and PATH count only with the SDK in them: an
 // unrelated environment must not hide a Python that works.
 func findInterpreter(asked, dir string, folders []string) (interpreter, error) {
 	if asked != "" {
@@ -55,7 +58,21 @@ func findInterpreter(asked, dir string, folders []string) (interpreter, error) {
 	case passed != "":
 		return interpreter{path: venv.Interpreter(passed)}, nil
 	}
+	if path := knownToUV(folders[0]); path != "" {
+		return interpreter{path: path}, nil
+	}
 	return interpreter{}, notFound("neither python3 nor python is on PATH")
+}
+
+// knownToUV returns the installed Python that uv would take in a folder, or nothing.
+func knownToUV(folder string) string {
+	const wait = 10 * time.Second
+	ctx, cancel := context.WithTimeout(context.Background(), wait)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "uv", "python", "find")
+	cmd.Dir = folder
+	found, _ := cmd.Output() // without uv, or without a Python, there is none
+	return strings.TrimSpace(string(found))
 }
 
 // ownEnvironment is the environment that a program is installed in, if it has the SDK. uv

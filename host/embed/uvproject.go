@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/python/environment"
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // orUVProject returns the environment in which pool i starts. That is spec, unless no worker could start
@@ -28,7 +29,7 @@ func (s *settings) orUVProject(ctx context.Context, i int, spec environment.Spec
 	if file := python.File(p.Settings.Adapter); file != "" {
 		folder = filepath.Dir(pathOfKnob(p, "adapter", file))
 	}
-	project := uvProjectAround(folder, spec.Dir)
+	project := uvProjectAround(folder)
 	if project == "" || findsSDK(ctx, cmd) {
 		return spec
 	}
@@ -38,14 +39,16 @@ func (s *settings) orUVProject(ctx context.Context, i int, spec environment.Spec
 }
 
 // uvProjectAround returns the nearest folder with a pyproject.toml, if that or a workspace above it has a
-// uv.lock. The project must be folder, or a parent within top, since a folder above may be another user's.
-func uvProjectAround(folder, top string) string {
-	for !hasFile(folder, "pyproject.toml") {
-		inside, err := filepath.Rel(top, folder)
-		if err != nil || !filepath.IsLocal(inside) || inside == "." {
+// uv.lock. Another user's project above code doesn't count, as in /tmp, since its build would run that user's code.
+func uvProjectAround(code string) string {
+	folder := code
+	for ; !hasFile(folder, "pyproject.toml"); folder = filepath.Dir(folder) {
+		if folder == filepath.Dir(folder) {
 			return ""
 		}
-		folder = filepath.Dir(folder)
+	}
+	if folder != code && !files.SameOwner(code, filepath.Join(folder, "pyproject.toml")) {
+		return ""
 	}
 	for above := folder; !hasFile(above, "uv.lock"); above = filepath.Dir(above) {
 		if above == filepath.Dir(above) {

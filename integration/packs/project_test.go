@@ -70,8 +70,12 @@ func TestUVProjectRunsWhateverUVSyncHasRemoved(t *testing.T) {
 	p.write("shop/src/tools.py", aboutItself)
 	const call = "cd shop; snakepit call src/tools.py version name=six"
 	p.run(call, "\n1.16.0\n")
+	p.run(`cd /; snakepit call "$OLDPWD/shop/src/tools.py" version name=six`, "1.16.0\n")
 	p.run("cd shop; snakepit doctor src/tools.py", "is imported and set up")
 	p.run("(cd shop; uv add --no-sync six==1.17.0); "+call, "\n1.17.0\n")
+	// A fresh clone, on a machine where only uv knows a Python.
+	p.run(`cd shop; rm -r .venv; realpath "$PYTHON" > .python-version; program=$(command -v snakepit)
+		PATH=$OLDPWD/bin "$program" call src/tools.py version name=six; rm .python-version`, "1.17.0\n")
 	// A pack has only what its own folder names.
 	p.run(`cd shop; snakepit pack src/tools.py --no-python --python "$PYTHON" --out ../tools.pack`, "the pack has only the SDK")
 }

@@ -1,0 +1,4 @@
+package files
+
+// SameOwner is false here, where owners aren't compared.
+func SameOwner(string, string) bool { return false }
