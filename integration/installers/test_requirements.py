@@ -712,12 +712,24 @@ def test_lock_holds_that_a_release_has_written_for_requirements_with_lone_crs(ba
 
 
 @pytest.mark.parametrize("groups", [{}, {"UV_NO_DEV": "1"}], ids=["all groups", "no dev"])
-def test_no_stranger_stands_in_for_the_private_package_of_a_pack(with_uv, groups):
+@pytest.mark.parametrize("was_set_up", [False, True])
+def test_no_stranger_stands_in_for_the_private_package_of_a_pack(with_uv, groups, was_set_up):
     with_uv.publish("alpha", "1.0")
     wheel = with_uv.publish("alpha", "1.0", index="private")
     with_uv.write({"pyproject.toml": project("mine", "alpha")})
+    if was_set_up:
+        with_uv.ask(project=".", setup=True)
     usual = dict(with_uv.env)
     with_uv.env |= groups | {"UV_INDEX": wheel.parents[1].as_uri()}
     with_uv.ask(project=".", setup=True, for_pack=True)
     with_uv.env = usual
     assert with_uv.word(with_uv.ask(project="."), "alpha") == "private"
+
+
+@pytest.mark.parametrize("inline", [False, True])
+def test_a_source_of_the_sdk_at_a_workspaces_root_gives_way_to_the_programs(with_uv, inline):
+    source = 'snakepit-sdk = {path = "../sdk"}'
+    sources = f"[tool.uv]\nsources = {{{source}}}" if inline else f"[tool.uv.sources]\n{source}"
+    root = f'{sources}\n[tool.uv.workspace]\nmembers = ["app"]'
+    with_uv.write({"pyproject.toml": root, "app/pyproject.toml": project("mine", "snakepit-sdk")})
+    assert "warning" not in with_uv.ask("app", project=".")

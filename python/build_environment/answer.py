@@ -211,6 +211,8 @@ def last_resort(r: Request, key: Key, pins: Pins, why: Exception, warnings: list
     folder = Path(r.cache, note.folder).resolve()
     is_current = key.accepts(note) and not store.is_stale(record)
     fault = "is damaged" if is_current else "was built from other indexes or local files"
+    if note.lock != r.lock:
+        fault = "was built for a pack, with its choice of groups"
     warnings.append(
         f"the pool runs in {folder}, which {fault}. A new environment can't be built: "
         f"{reason_of(why)}. Run `snakepit setup`"
@@ -227,7 +229,10 @@ def remember(r: Request, needs: Needs, folder: Path, record: store.Record) -> No
     key = Key(r, needs)
     note = store.Note(r.lock, folder.name, key.inputs, digests_of_private(needs))
     as_host = replace(r, setup=False, upgrade=False)
-    if r.for_pack and any(map(os.environ.get, WITHOUT_GROUPS)):
+    former = store.note_at(key.note(pins_of(as_host, needs)))
+    # That note would lead hosts to public packages in the place of the pack's private ones.
+    must_replace = former is not None and not set(note.private) <= set(former.private)
+    if r.for_pack and any(map(os.environ.get, WITHOUT_GROUPS)) and not must_replace:
         of_pack = replace(note, lock=f"{r.lock}.pack")  # pruning keeps one environment for a lock
         store.write_note(key.note_of_pack(pins_of(as_host, needs)), of_pack)
         return

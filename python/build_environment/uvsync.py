@@ -18,7 +18,7 @@ from .documents import Document, members_of
 from .formats import name_of, table_if_any, uv_table
 from .installers import Installer, options_in
 from .public import is_public
-from .request import SDK
+from .request import SDK, InstallError
 from .variables import FOR_UV_SYNC, WITHOUT_GROUPS, Changes
 
 GROUP = "snakepit-sdk"  # the dependency group that the mirror's project gets
@@ -49,7 +49,8 @@ def sync(
     for sibling in siblings:  # uv allows one source of the SDK in a workspace
         place = "--project", twin_of(sibling.parent, root), "--group", GROUP
         add = "add", "--python", installer.python, *place, "--frozen", "--marker", SDK_MARKER
-        programs.run(installer.uv, *add, added[0], env=env | WITHOUT_GROUPS | without_indexes)
+        with contextlib.suppress(InstallError):  # the sync tells whether its source is in the way
+            programs.run(installer.uv, *add, added[0], env=env | WITHOUT_GROUPS | without_indexes)
     flags += installer.rebuilds
     own = "--active" if d.is_script else "--no-install-project"
     programs.run(
