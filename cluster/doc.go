@@ -1,11 +1,11 @@
-// Package cluster keeps the registry of sessions and processes on disk, in a Raft log, so that it
-// outlives the host. [Open] gives a [Node], which implements driver.Registry and
-// driver.ProcessRegistry. Without a [Transport] it's a cluster of one node, which listens nowhere.
-// With a Transport, other nodes join it ([Join]). Each node has a [Lease], without which it must serve
-// no session. When a node is dead, its sessions are given to other nodes. What the registry holds, and
-// how it changes, is package fsm. What a node does while it leads is package leader.
+// Package cluster, which isn't for users, keeps the registry of sessions and processes on disk, in a Raft log, so that
+// it outlives the host. [Open] gives a [Node], which implements driver.Registry and driver.ProcessRegistry. Without a
+// [Transport] it's a cluster of one node, which listens nowhere. With a Transport, other nodes join it ([Join]). Each
+// node has a [Lease], without which it must serve no session. When a node is dead, its sessions are given to other
+// nodes. What the registry holds, and how it changes, is package fsm. What a node does while it leads is package
+// leader.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,12 +1,11 @@
-// Package host is the engine. It finds the worker that a call runs on, on this node or
-// another one, runs the call there, retries it where that is safe, and moves sessions
-// between nodes. Workers of one adapter are in package host/pool, and the life of sessions is
-// in host/internal/sessions.
+// Package host, which is for authors of backends, is the engine. It finds the worker that a call runs on, on this node
+// or another one, runs the call there, retries it where that is safe, and moves sessions between nodes. Workers of one
+// adapter are in package host/pool, and the life of sessions is in host/internal/sessions.
 //
 // What the engine needs from outside is declared in host/driver: [Launcher] and [Worker],
 // [Registry], [Peers]. It starts no process, and knows nothing of go-plugin, Raft or disks.
 //
-// This package is for programs that give the engine other workers, registries or doors.
+// A backend gives the engine other workers, registries or doors.
 //
 // # Concurrency
 //

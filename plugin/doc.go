@@ -1,6 +1,6 @@
-// Package plugin runs one worker process: it launches it as a go-plugin plugin, shakes hands,
-// opens its lane, notices its death, and ends it within a bound. It implements driver.Launcher
-// and driver.Worker. No other package imports go-plugin.
+// Package plugin, which isn't for users, runs one worker process: it launches it as a go-plugin plugin, shakes hands,
+// opens its lane, notices its death, and ends it within a bound. It implements driver.Launcher and driver.Worker. No
+// other package imports go-plugin.
 //
 // go-plugin gets a runner from this package, so it never owns a process or a pipe. The first
 // line of standard output that is a handshake goes to go-plugin, and everything else to the
@@ -10,7 +10,7 @@
 // A launcher reattaches the workers of its host's last start ([Launcher.Recover]) and those of
 // another host of this machine that is dead ([Launcher.Adopt]).
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Limits
 //

@@ -1,7 +1,7 @@
-// Package python holds the source of the Python SDK, so that the program can install the
-// SDK that fits it without a network address or a checkout.
+// Package python, which isn't for users, holds the source of the Python SDK, so that the program can install the SDK
+// that fits it without a network address or a checkout.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package python
 
 import (

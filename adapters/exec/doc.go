@@ -1,8 +1,7 @@
-// Package exec is the adapter for workers that are programs in any language. It makes
-// the command that starts one. It starts no process and owns nothing. proto/WORKER.md
-// says what such a program has to do.
+// Package exec, which isn't for users, is the adapter for workers that are programs in any language. It makes the
+// command that starts one. It starts no process and owns nothing. proto/WORKER.md says what such a program has to do.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Errors
 //

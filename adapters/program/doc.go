@@ -1,5 +1,5 @@
-// Package program finds the executables that adapters name. It doesn't import os/exec:
-// an adapter starts no process. It owns nothing.
+// Package program, which isn't for users, finds the executables that adapters name. It doesn't import os/exec: an
+// adapter starts no process. It owns nothing.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package program

@@ -1,8 +1,7 @@
-// Package python is the adapter for workers written in Python with the SDK. It makes
-// the command that serves a file, a module or a class with an interpreter. It starts no
-// process and owns nothing.
+// Package python, which isn't for users, is the adapter for workers written in Python with the SDK. It makes the
+// command that serves a file, a module or a class with an interpreter. It starts no process and owns nothing.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Errors
 //

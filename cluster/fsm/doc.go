@@ -1,12 +1,12 @@
-// Package fsm is the replicated state machine of the registry: sessions, processes,
-// nodes, and what else the nodes of a cluster share. Raft applies its log to a [Machine],
-// entry by entry, on each node. The state follows from the entries alone: the package
-// reads no clock, rolls no dice, starts no goroutine and knows nothing of leaders.
+// Package fsm, which isn't for users, is the replicated state machine of the registry: sessions, processes, nodes, and
+// what else the nodes of a cluster share. Raft applies its log to a [Machine], entry by entry, on each node. The state
+// follows from the entries alone: the package reads no clock, rolls no dice, starts no goroutine and knows nothing of
+// leaders.
 //
 // A change is a command, made by a function like [OpenSession] or [RegisterNode]. Up to
 // [MaxCommands] commands share an entry: see [EncodeEntry]. Each comes to an [Outcome].
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Epochs
 //

@@ -1,13 +1,12 @@
-// Package leader is what a node of a cluster does while it leads. A [Leader] lives for one
-// term: it grants leases, declares nodes down whose lease has ended, gives their sessions to
-// others, admits and removes members, and chooses the voters. It decides by its own clock, and
-// by what Raft and the registry say. What it decides is a command that carries its term, and
-// changes nothing in a later one.
+// Package leader, which isn't for users, is what a node of a cluster does while it leads. A [Leader] lives for one
+// term: it grants leases, declares nodes down whose lease has ended, gives their sessions to others, admits and removes
+// members, and chooses the voters. It decides by its own clock, and by what Raft and the registry say. What it decides
+// is a command that carries its term, and changes nothing in a later one.
 //
 // Raft decides which node leads. The node's own side of leases and membership is
 // package cluster.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,7 +1,7 @@
-// Package access says who may do what on a host's HTTP listener: roles, tokens and the limits of each
-// caller. HTTP, MCP, gRPC and the page all ask a [Principal]. golang.org/x/time/rate counts requests.
+// Package access, which isn't for users, says who may do what on a host's HTTP listener: roles, tokens and the limits
+// of each caller. HTTP, MCP, gRPC and the page all ask a [Principal]. golang.org/x/time/rate counts requests.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

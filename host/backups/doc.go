@@ -1,7 +1,7 @@
-// Package backups keeps backups of a registry in files: one by [WriteFile], or a series by a
+// Package backups, which isn't for users, keeps backups of a registry in files: one by [WriteFile], or a series by a
 // [Schedule]. It knows nothing of their content.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,5 +1,5 @@
-// Package boltfile opens bbolt files that may be torn: cut short, overwritten, or half
-// written when a machine lost its power.
+// Package boltfile, which isn't for users, opens bbolt files that may be torn: cut short, overwritten, or half written
+// when a machine lost its power.
 //
 // bbolt maps its file into memory and trusts it. With a damaged file it panics, or
 // touches memory that isn't mapped. The latter ends the program, and recover can't
@@ -11,7 +11,7 @@
 // bbolt has no checksums of values, so a flipped bit inside a value isn't noticed. A
 // program that needs that must add checksums to its values.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

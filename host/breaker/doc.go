@@ -1,4 +1,4 @@
-// Package breaker refuses a pool's calls for a while when its workers keep crashing.
+// Package breaker, which isn't for users, refuses a pool's calls for a while when its workers keep crashing.
 //
 // A [Breaker] counts crashes, hangs and failed starts, which mostly aren't the outcome
 // of a call. A tool's error isn't a failure, since its worker has answered; a cancelled
@@ -6,7 +6,7 @@
 // outcome of each call under a mutex; here a call reads one atomic flag while nothing is
 // wrong.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,6 +1,6 @@
-// Package config is the one table of knobs: each has a name, other names, a type, a
-// unit, a default, a range, the layer it governs and a sentence. The loader, the
-// schema, the reference page and the program's completion are all made from it.
+// Package config, which isn't for users, is the one table of knobs: each has a name, other names, a type, a unit, a
+// default, a range, the layer it governs and a sentence. The loader, the schema, the reference page and the program's
+// completion are all made from it.
 //
 // [Load] brings a YAML file, SNAKEPIT_ variables, flags and a Go program's knobs
 // into one checked [Config], in that order of rising precedence; both forms of a
@@ -9,7 +9,7 @@
 //
 // The package reads no files and no environment: its callers pass both in.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Errors
 //

@@ -1,7 +1,7 @@
-// Package crashes keeps the reports of the latest 100 crashes of workers, as one JSON file each in
-// a folder of the data directory.
+// Package crashes, which isn't for users, keeps the reports of the latest 100 crashes of workers, as one JSON file each
+// in a folder of the data directory.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

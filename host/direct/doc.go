@@ -1,9 +1,9 @@
-// Package direct is the second connection of release e02d026's client to a host's Unix socket. It carries
-// one small call at a time: the caller's goroutine writes it and reads the answer, and one goroutine
-// of the host reads it, runs it and answers. Over gRPC a call passes eight goroutines, which costs
-// more than running it. The service Batch in proto/snakepit/v1/batch.proto has the protocol.
+// Package direct, which isn't for users, is the second connection of release e02d026's client to a host's Unix socket.
+// It carries one small call at a time: the caller's goroutine writes it and reads the answer, and one goroutine of the
+// host reads it, runs it and answers. Over gRPC a call passes eight goroutines, which costs more than running it. The
+// service Batch in proto/snakepit/v1/batch.proto has the protocol.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,13 +1,12 @@
-// Package driver holds the contracts between the engine and the packages that
-// implement it: [Launcher] and [Worker] start and run worker processes, [Registry]
-// keeps the record of sessions, [Peers] reaches other nodes. It stands to package
-// host as database/sql/driver stands to database/sql.
+// Package driver, which is for authors of backends, holds the contracts between the engine and the packages that
+// implement it: [Launcher] and [Worker] start and run worker processes, [Registry] keeps the record of sessions,
+// [Peers] reaches other nodes. It stands to package host as database/sql/driver stands to database/sql.
 //
 // Abilities that not every implementation has are interfaces of their own, such as
 // [Killer] and [OwnerRegistry]. The engine finds them by type assertion.
 // [MemoryRegistry] is the registry of a host that keeps nothing on disk.
 //
-// This package is for programs that give the engine other workers, registries or doors.
+// A backend gives the engine other workers, registries or doors.
 //
 // # Concurrency
 //

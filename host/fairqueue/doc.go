@@ -1,6 +1,6 @@
-// Package fairqueue is a queue in which callers take turns. Entries are served by
-// class, the higher first; within a class their flows take turns by deficit round
-// robin; within a flow the order is that of arrival.
+// Package fairqueue, which isn't for users, is a queue in which callers take turns. Entries are served by class, the
+// higher first; within a class their flows take turns by deficit round robin; within a flow the order is that of
+// arrival.
 //
 // A [Queue] gives two bounds. Between two entries of a flow that always has one
 // waiting, no other flow of its class is served more entries than its weight. And a
@@ -10,7 +10,7 @@
 // Every operation takes constant time, however many entries wait. Start-time fair
 // queueing would need a heap.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,5 +1,5 @@
-// Package hosttest tests against the engine's interfaces. It has fakes in memory, which
-// work inside a testing/synctest bubble, and contract tests for implementations.
+// Package hosttest, which is for authors of backends, tests against the engine's interfaces. It has fakes in memory,
+// which work inside a testing/synctest bubble, and contract tests for implementations.
 //
 // The fakes are [Launcher], whose workers are Go functions, and [Cluster], whose nodes
 // several engines share.
@@ -8,7 +8,7 @@
 // for registries, [TestLauncher] for launchers, and [TestReattacher] for launchers
 // whose workers outlive a host.
 //
-// This package is for programs that give the engine other workers, registries or doors.
+// A backend gives the engine other workers, registries or doors.
 //
 // # Concurrency
 //

@@ -1,7 +1,7 @@
-// Package httpapi has the routes under /v1, and their OpenAPI document. Calls go straight to the engine.
-// The routes of operators are methods of host/rpc in JSON, so they have its rules and its audit log.
+// Package httpapi, which isn't for users, has the routes under /v1, and their OpenAPI document. Calls go straight to
+// the engine. The routes of operators are methods of host/rpc in JSON, so they have its rules and its audit log.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Calls
 //

@@ -1,8 +1,7 @@
-// Package inprocess calls the tools of an engine that runs in the same process. It
-// turns the values of Go callers into the engine's messages and back, for host/embed
-// and host/snakepittest.
+// Package inprocess, which isn't for users, calls the tools of an engine that runs in the same process. It turns the
+// values of Go callers into the engine's messages and back, for host/embed and host/snakepittest.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,7 +1,7 @@
-// Package input sends the chunks that a caller gives by the option snakepit.Input to the
-// call's tool. Both implementations of snakepit.Caller use it.
+// Package input, which isn't for users, sends the chunks that a caller gives by the option snakepit.Input to the call's
+// tool. Both implementations of snakepit.Caller use it.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

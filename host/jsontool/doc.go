@@ -1,7 +1,7 @@
-// Package jsontool is a tool as callers that speak JSON see it: its schemas, arguments and results.
-// The HTTP API and the MCP server share it.
+// Package jsontool, which isn't for users, is a tool as callers that speak JSON see it: its schemas, arguments and
+// results. The HTTP API and the MCP server share it.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,7 +1,7 @@
-// Package mcpserver offers a host's tools by the Model Context Protocol, on standard input and output
-// or over HTTP. github.com/modelcontextprotocol/go-sdk, the official SDK, speaks the protocol.
+// Package mcpserver, which isn't for users, offers a host's tools by the Model Context Protocol, on standard input and
+// output or over HTTP. github.com/modelcontextprotocol/go-sdk, the official SDK, speaks the protocol.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Schemas
 //

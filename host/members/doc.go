@@ -1,10 +1,10 @@
-// Package members describes a cluster for its operator: the nodes, the state of each, what is wrong, and what
-// to do about it. [Cluster.Judge] is a pure function that derives the warnings and the advice from the nodes'
-// states.
+// Package members, which isn't for users, describes a cluster for its operator: the nodes, the state of each, what is
+// wrong, and what to do about it. [Cluster.Judge] is a pure function that derives the warnings and the advice from the
+// nodes' states.
 //
 // host/rpc collects the facts from the nodes. Programs get them over the wire.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,4 +1,4 @@
-// Package nearest finds the name that someone who mistyped one most likely meant.
+// Package nearest, which isn't for users, finds the name that someone who mistyped one most likely meant.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package nearest

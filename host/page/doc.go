@@ -1,5 +1,5 @@
-// Package page is the web page of a host: plain modules of JavaScript in assets, without a build step,
-// and the points of its charts. Everything else that it shows comes from host/httpapi.
+// Package page, which isn't for users, is the web page of a host: plain modules of JavaScript in assets, without a
+// build step, and the points of its charts. Everything else that it shows comes from host/httpapi.
 //
 // # Forms
 //
@@ -21,7 +21,7 @@
 // text, and the first 200 and the newest of other chunks. "Save as JSON" has the rest, up to 128 MiB of a
 // stream.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

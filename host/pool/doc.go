@@ -1,11 +1,11 @@
-// Package pool runs the workers of one adapter. A [Pool] decides which worker runs a
-// call, keeps the calls that wait in a fair and bounded queue, and has one reconciler
-// that launches, replaces, recycles and stops workers.
+// Package pool, which isn't for users, runs the workers of one adapter. A [Pool] decides which worker runs a call,
+// keeps the calls that wait in a fair and bounded queue, and has one reconciler that launches, replaces, recycles and
+// stops workers.
 //
 // A call takes a [Ticket], asks for a slot with [Pool.Checkout], and gets a [Grant],
 // which it releases once. Package host drives calls; this package starts no call itself.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

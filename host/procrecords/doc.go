@@ -1,10 +1,10 @@
-// Package procrecords keeps the registry's records of worker processes up to date, for
-// this host's next start and for its neighbours.
+// Package procrecords, which isn't for users, keeps the registry's records of worker processes up to date, for this
+// host's next start and for its neighbours.
 //
 // [Records.Claim] and [Records.Release] note a change and return at once, so no start, stop
 // or call waits for a registry that hangs. Changes wait in a map with one entry a worker,
 // since only the newest counts; [Records.Run] writes them. So a record may lag behind: a
 // reader verifies a process before it acts on its record.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package procrecords

@@ -1,9 +1,9 @@
-// Package results keeps the chunks and results of calls under their ids, for package callids. It has
-// named calls, whose ids are idempotency keys, and the calls that workers have kept from an earlier host.
+// Package results, which isn't for users, keeps the chunks and results of calls under their ids, for package callids.
+// It has named calls, whose ids are idempotency keys, and the calls that workers have kept from an earlier host.
 //
 // An [Entry] has one writer and any number of readers. The slowest reader paces a stream.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,8 +1,7 @@
-// Package rpc serves a host's API, snakepit.v1.Host, over gRPC, and connects the
-// engines of a cluster's nodes. It translates messages to the engine's values and back.
-// The engine makes all decisions.
+// Package rpc, which isn't for users, serves a host's API, snakepit.v1.Host, over gRPC, and connects the engines of a
+// cluster's nodes. It translates messages to the engine's values and back. The engine makes all decisions.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

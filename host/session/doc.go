@@ -1,4 +1,5 @@
-// Package session has the released names of the table of sessions, which is in host/internal/sessions.
+// Package session, which isn't for users, has the released names of the table of sessions, which is in
+// host/internal/sessions.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package session

@@ -1,7 +1,7 @@
-// Package stacks reads the stacks of Python workers, from faulthandler's text and from the wire,
-// and finds a tool's frames in them.
+// Package stacks, which isn't for users, reads the stacks of Python workers, from faulthandler's text and from the
+// wire, and finds a tool's frames in them.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

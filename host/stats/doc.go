@@ -1,10 +1,10 @@
-// Package stats counts calls, errors and durations.
+// Package stats, which isn't for users, counts calls, errors and durations.
 //
 // Counting takes no lock and allocates nothing, so it can be part of each call. A
 // reader gets a snapshot. Histogram libraries such as HDR's and Prometheus's lock,
 // allocate or bring a registry of their own.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,10 +1,10 @@
-// Package telemetry shows a host to its operators: the catalogue of metrics, their export to
+// Package telemetry, which isn't for users, shows a host to its operators: the catalogue of metrics, their export to
 // Prometheus and over OTLP, the export of spans, events, and what adapters report.
 //
 // Metrics are read from counters that the engine keeps anyway, at each scrape or push. The build
 // tag snakepit_nootlp leaves the export over OTLP out.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # What is dropped
 //

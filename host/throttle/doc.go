@@ -1,10 +1,10 @@
-// Package throttle bounds how many workers start at once, and how soon one follows another.
+// Package throttle, which isn't for users, bounds how many workers start at once, and how soon one follows another.
 //
 // A host has one [Limit], at which its pools take turns. Each pool has its [Batches], and each seat has a
 // [Backoff]. Together they keep a pool whose workers crash or can't start from taking the machine from the
 // other pools.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,8 +1,8 @@
-// Package toolfunc runs the Go functions that are offered as host tools. The host that
-// embeds a program and the client that offers a function over a socket both run them by
-// this package, so a function ends in the same way by either.
+// Package toolfunc, which isn't for users, runs the Go functions that are offered as host tools. The host that embeds a
+// program and the client that offers a function over a socket both run them by this package, so a function ends in the
+// same way by either.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Errors
 //

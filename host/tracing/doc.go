@@ -1,10 +1,10 @@
-// Package tracing carries W3C trace context in the metadata of calls, and records the spans of
+// Package tracing, which isn't for users, carries W3C trace context in the metadata of calls, and records the spans of
 // sampled calls. host/telemetry exports them.
 //
 // It doesn't use OpenTelemetry's tracer: that costs a microsecond or two for a span that isn't
 // sampled, and can't take the ids of spans that a worker has made.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

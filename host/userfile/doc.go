@@ -1,8 +1,8 @@
-// Package userfile reads files as people name and save them: paths that begin with
-// ~, and text in UTF-8 or UTF-16, with or without a byte-order mark.
+// Package userfile, which isn't for users, reads files as people name and save them: paths that begin with ~, and text
+// in UTF-8 or UTF-16, with or without a byte-order mark.
 //
 // What can't be read for certain is an error that says where it is and what to do. The
 // package opens no files: its callers pass paths and contents in.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package userfile

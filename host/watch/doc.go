@@ -1,11 +1,11 @@
-// Package watch notices changes of an adapter's source files. It watches folders, since
-// editors replace files instead of writing to them. It reports a change when it's
-// complete: a save, a checkout or a deployment changes many files one after the other.
+// Package watch, which isn't for users, notices changes of an adapter's source files. It watches folders, since editors
+// replace files instead of writing to them. It reports a change when it's complete: a save, a checkout or a deployment
+// changes many files one after the other.
 //
 // Besides the folders of the adapter, it follows the files that workers have imported, which they
 // list as package adaptercode describes.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -27,11 +27,12 @@ var (
 	forBackends = []string{"host", "host/driver", "host/hosttest", "plugin/lane/lanetest", "proto/snakepit/v1"}
 )
 
-// What the comment of a package that can be imported says of its audience.
+// What the comment of a package that can be imported says of its audience. The last two stand in its
+// first sentence, which is all that a list of packages shows.
 const (
 	saysForUsers    = "This package is for programs that use Snakepit."
-	saysForBackends = "This package is for programs that give the engine other workers, registries or doors."
-	saysKept        = "This package isn't meant for use outside this module. Its names are kept, and none are added."
+	saysForBackends = ", which is for authors of backends, "
+	saysKept        = ", which isn't for users, "
 )
 
 // addedNames lists the exported names that no release has, and that had to be added all the same.
@@ -63,7 +64,11 @@ func TestEveryPackageSaysWhomItIsFor(t *testing.T) {
 		if p.generated() || p.Name == "main" || isPrivate(dir) {
 			continue
 		}
-		if want := audienceOf(dir); !strings.Contains(packageComment(t, p), want) {
+		want := audienceOf(dir)
+		if want != saysForUsers {
+			want = "Package " + p.Name + want
+		}
+		if !strings.Contains(packageComment(t, p), want) {
 			t.Errorf("%s: the package's comment lacks %q", p.ImportPath, want)
 		}
 	}

@@ -1,7 +1,6 @@
-// Package arena is the memory that a host shares with a worker, for messages that are too
-// large to pass a socket quickly. An arena is a memfd that one side writes and the other reads.
-// It has no name, so it's gone with the last process that has it mapped.
-// A container's limit for /dev/shm doesn't apply to it.
+// Package arena, which isn't for users, is the memory that a host shares with a worker, for messages that are too large
+// to pass a socket quickly. An arena is a memfd that one side writes and the other reads. It has no name, so it's gone
+// with the last process that has it mapped. A container's limit for /dev/shm doesn't apply to it.
 //
 // The host makes the arenas of both directions, and seals their size. So a worker can't make
 // the host fault by truncating an arena. The host keeps its list of loans in its own memory,
@@ -9,7 +8,7 @@
 //
 // There are arenas on Linux alone. Elsewhere [New] fails, and messages take the socket.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,8 +1,8 @@
-// Package hardware detects what a machine computes with: its CPU and the CPU's features, its
-// memory, and the accelerators that their drivers' own programs list (nvidia-smi, rocm-smi,
-// rocminfo). Detection starts with the first call of [Detector.Detect].
+// Package hardware, which isn't for users, detects what a machine computes with: its CPU and the CPU's features, its
+// memory, and the accelerators that their drivers' own programs list (nvidia-smi, rocm-smi, rocminfo). Detection starts
+// with the first call of [Detector.Detect].
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

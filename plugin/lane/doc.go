@@ -1,6 +1,6 @@
-// Package lane is the channel of frames between a host and a worker: calls in both directions,
-// chunks in both directions of a call, credit, cancels, deadlines and pings, over a Unix
-// socket or a gRPC stream. proto/LANE.md has the rules, and lanetest tests them.
+// Package lane, which isn't for users, is the channel of frames between a host and a worker: calls in both directions,
+// chunks in both directions of a call, credit, cancels, deadlines and pings, over a Unix socket or a gRPC stream.
+// proto/LANE.md has the rules, and lanetest tests them.
 //
 // [Dial] opens the host's side and [Accept] the worker's; after that they are alike.
 // [Lane.Run] has to run for as long as the lane is used.
@@ -10,7 +10,7 @@
 //	call, err := l.Open(ctx, lane.Request{Tool: "predict", Payload: args})
 //	m, err := call.Recv(ctx)
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,6 +1,6 @@
-// Package ledger is the local, durable record of a host's worker processes: what was about to
-// be forked, what was forked, and how to reach it. After a crash, the next host on the same
-// data directory and `snakepit cleanup` learn from it which processes may be left.
+// Package ledger, which isn't for users, is the local, durable record of a host's worker processes: what was about to
+// be forked, what was forked, and how to reach it. After a crash, the next host on the same data directory and
+// `snakepit cleanup` learn from it which processes may be left.
 //
 // A worker's record goes through three writes and an end:
 //
@@ -15,7 +15,7 @@
 // It is a bbolt file under bbolt's lock: one host has it open. The tokens are the only secrets
 // in it, and only its owner can read the file.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Durability
 //

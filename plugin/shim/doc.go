@@ -1,7 +1,7 @@
-// Package shim keeps a host's workers alive beyond the host's end. On Linux a host starts a
-// pair of small processes, its own binary executed again: the guard, and below it the shim.
-// The shim is the parent of every worker and the subreaper of all that they fork. Therefore a
-// worker doesn't end with its host, and nothing that a worker has started outlives the pair:
+// Package shim, which isn't for users, keeps a host's workers alive beyond the host's end. On Linux a host starts a
+// pair of small processes, its own binary executed again: the guard, and below it the shim. The shim is the parent of
+// every worker and the subreaper of all that they fork. Therefore a worker doesn't end with its host, and nothing that
+// a worker has started outlives the pair:
 //
 //   - The shim notices its host's death by the end of their connection. It waits for another host
 //     for as long as the grace, then kills every worker with all that descends from it, and ends.
@@ -16,7 +16,7 @@
 // given, and never returns to the program's own main. The package imports only the standard
 // library, x/sys and plugin/proc, so that both processes stay small.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Limits
 //

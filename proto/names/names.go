@@ -1,7 +1,7 @@
-// Package names says what names and metadata may look like, for both sides of the
-// wire: the engine checks what callers give, the lane what the other process sends.
+// Package names, which isn't for users, says what names and metadata may look like, for both sides of the wire: the
+// engine checks what callers give, the lane what the other process sends.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Errors
 //

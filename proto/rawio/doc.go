@@ -1,9 +1,9 @@
-// Package rawio reads and writes sockets without telling Go's scheduler of the system calls,
-// which never block. In a program that was idle, telling it wakes the runtime's monitor thread, for
-// every call of a tool. Waits are in Go's poller, so deadlines and Close work as usual.
-// With the race detector the calls are ordinary ones, so that it knows that a read follows its write.
+// Package rawio, which isn't for users, reads and writes sockets without telling Go's scheduler of the system calls,
+// which never block. In a program that was idle, telling it wakes the runtime's monitor thread, for every call of a
+// tool. Waits are in Go's poller, so deadlines and Close work as usual. With the race detector the calls are ordinary
+// ones, so that it knows that a read follows its write.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,7 +1,7 @@
-// Package environment finds and builds the Python environments of pools. The work is done by
+// Package environment, which isn't for users, finds and builds the Python environments of pools. The work is done by
 // python/build_environment in the pool's interpreter, which has a parser for TOML.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Concurrency
 //

@@ -1,8 +1,8 @@
-// Package venv tells of Python environments what their files say: where the interpreter
-// is, whether the SDK is installed, and whether pip may install there. An environment is
-// a folder that venv, virtualenv, uv or conda made.
+// Package venv, which isn't for users, tells of Python environments what their files say: where the interpreter is,
+// whether the SDK is installed, and whether pip may install there. An environment is a folder that venv, virtualenv, uv
+// or conda made.
 //
 // The package starts no process, so that a host can ask it before each start of a worker.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package venv

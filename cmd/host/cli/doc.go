@@ -1,5 +1,5 @@
-// Package cli is the program snakepit: it starts hosts, calls tools on them, and shows their state.
-// Its commands are in cmd/snakepit, and in cmd/host under the program's first name.
+// Package cli, which isn't for users, is the program snakepit: it starts hosts, calls tools on them, and shows their
+// state. Its commands are in cmd/snakepit, and in cmd/host under the program's first name.
 //
 // docs/cli.md is its reference. It's generated from the commands, and docs/json.md from
 // the types that they print.
@@ -7,7 +7,7 @@
 // Only this package reads the command line, ends on signals, opens the standard
 // streams and exits. All of that goes through [program], whose fields a test can replace.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Output
 //

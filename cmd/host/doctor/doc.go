@@ -1,5 +1,5 @@
-// Package doctor checks whether a host can run: its pools, the machine, and its network. It connects
-// only to the nodes that the configuration names.
+// Package doctor, which isn't for users, checks whether a host can run: its pools, the machine, and its network. It
+// connects only to the nodes that the configuration names.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package doctor

@@ -1,5 +1,5 @@
-// Package flamegraph draws sampled stacks as an SVG without scripts. Callers are above what they
-// call; the adapter's own functions are orange, and libraries blue.
+// Package flamegraph, which isn't for users, draws sampled stacks as an SVG without scripts. Callers are above what
+// they call; the adapter's own functions are orange, and libraries blue.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package flamegraph

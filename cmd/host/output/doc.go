@@ -1,6 +1,6 @@
-// Package output writes what the program's commands print: tables and measures for
-// people, JSON for scripts, errors, progress, and the results of calls. Text that comes
-// from elsewhere can't drive the reader's terminal.
+// Package output, which isn't for users, writes what the program's commands print: tables and measures for people, JSON
+// for scripts, errors, progress, and the results of calls. Text that comes from elsewhere can't drive the reader's
+// terminal.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package output

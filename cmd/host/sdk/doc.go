@@ -1,10 +1,10 @@
-// Package sdk installs the Python SDK that the program carries into Python environments,
-// with pip or uv, and makes environments that don't exist yet.
+// Package sdk, which isn't for users, installs the Python SDK that the program carries into Python environments, with
+// pip or uv, and makes environments that don't exist yet.
 //
 // It starts other programs, and waits for them. When ctx ends they are interrupted, with what
 // they have started, as Ctrl-C would.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Errors
 //

@@ -1,13 +1,12 @@
-// Package top watches a host's pools and workers: it redraws a terminal's screen, or
-// prints a table or a JSON object each interval. One goroutine asks the host, and one reads
-// keys; both end before [Run] does.
+// Package top, which isn't for users, watches a host's pools and workers: it redraws a terminal's screen, or prints a
+// table or a JSON object each interval. One goroutine asks the host, and one reads keys; both end before [Run] does.
 //
 // Two tables that are redrawn each second need no framework: the terminal is put into raw
 // mode by golang.org/x/term, reads time out after a tenth of a second so that the reader can
 // end, and a frame is one write. bubbletea and what it brings would be 14 modules and 3 MiB
 // in a program that is also its own shim and guard.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package top
 
 import (

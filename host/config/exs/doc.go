@@ -1,9 +1,8 @@
-// Package exs reads the literal part of an Elixir configuration script: keyword
-// lists, maps, lists, tuples, atoms, strings, numbers, booleans, and System.get_env
-// with a default. It evaluates nothing: whatever else stands there is reported with
-// its line, and left out.
+// Package exs, which isn't for users, reads the literal part of an Elixir configuration script: keyword lists, maps,
+// lists, tuples, atoms, strings, numbers, booleans, and System.get_env with a default. It evaluates nothing: whatever
+// else stands there is reported with its line, and left out.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 //
 // # Errors
 //

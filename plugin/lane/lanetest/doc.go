@@ -1,8 +1,8 @@
-// Package lanetest is proto/LANE.md as tests: [Run] drives a worker over a lane,
-// whatever language it's written in and whichever carrier it's reached by, and
-// checks what it answers, frame by frame where that matters.
+// Package lanetest, which is for authors of backends, is proto/LANE.md as tests: [Run] drives a worker over a lane,
+// whatever language it's written in and whichever carrier it's reached by, and checks what it answers, frame by frame
+// where that matters.
 //
-// This package is for programs that give the engine other workers, registries or doors.
+// A backend gives the engine other workers, registries or doors.
 //
 // # What a worker needs
 //

@@ -1,6 +1,6 @@
-// Package backendtest has the fixed state of a host that the tests of commands show.
+// Package backendtest, which isn't for users, has the fixed state of a host that the tests of commands show.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package backendtest
 
 import (
