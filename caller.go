@@ -1,38 +1,3 @@
-// Package snakepit runs Python tools from Go. It has what two packages share:
-// host/embed runs a host inside the program, and host/client talks to a host over a
-// socket. Both give a [Caller].
-//
-//	var out Prediction
-//	err := sp.Call(ctx, "predict", Input{Text: "hi"}, &out, snakepit.Session("user-1"))
-//
-//	for chunk, err := range sp.Stream(ctx, "train", cfg) { … }
-//
-//	err := snakepit.Handle(ctx, sp, "validate", func(ctx context.Context, in Order) (Verdict, error) { … })
-//
-// Arguments are a struct or a map with string keys. A struct's field is named by its
-// json tag, else by its msgpack tag, else by its own name. A result is decoded into the
-// pointer that is given. proto/values says how each type is encoded. A map in which two
-// keys would arrive as the same key is refused.
-//
-// This package is for programs that use Snakepit.
-//
-// # Numbers that JSON writes as text
-//
-// A number or a bool whose field has the tag json:",string" reaches Python as text if the parameter's hint
-// takes text, or if no hint names the value's type. Otherwise it arrives as the number or the bool. There are
-// four special cases:
-//
-//   - A field of a named type, such as time.Duration or json.Number, always arrives as a number.
-//   - A function of an adapter module:NAME gets the number only if the parameter itself is a number.
-//   - A pydantic validator that runs before the type check gets the text. If the type check then refuses the
-//     text, the check is repeated with the number.
-//   - A number type whose MarshalJSON returns text is treated like ",string" if the text spells that same
-//     number. So 150 cents that marshal as "1.50" don't fit an int.
-//
-// # Errors
-//
-// Errors are *errdefs.Error values: errors.Is finds the class, errdefs.ReasonOf the
-// reason, and the field Exception has a Python exception.
 package snakepit
 
 import (

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/snakepittest"
@@ -42,4 +43,40 @@ func ExampleSubmit() {
 	// Output:
 	// doc-7 3 <nil>
 	// conflict
+}
+
+func ExampleJobs() {
+	ctx, sp := context.Background(), openShop()
+	defer func() { _ = sp.Close() }()
+
+	_, err := snakepit.Submit(ctx, sp, "total", Order{Item: "tea"}, snakepit.Plan{Cron: "0 3 * * *"}, snakepit.CallID("nightly"))
+	fmt.Println(err)
+	for job, err := range snakepit.Jobs(ctx, sp, snakepit.JobFilter{State: snakepit.JobQueued}) {
+		if err != nil {
+			fmt.Println(err)
+			return
+		}
+		fmt.Println(job.ID, job.Tool)
+	}
+	// Output:
+	// <nil>
+	// nightly total
+}
+
+func ExampleFindJob() {
+	ctx, sp := context.Background(), openShop()
+	defer func() { _ = sp.Close() }()
+
+	_, err := snakepit.Submit(ctx, sp, "total", Order{Item: "tea"}, snakepit.Plan{After: time.Hour}, snakepit.CallID("later"))
+	fmt.Println(err)
+	job, err := snakepit.FindJob(ctx, sp, "later")
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	err = job.Cancel(ctx)
+	fmt.Println(job.State, err)
+	// Output:
+	// <nil>
+	// cancelled <nil>
 }

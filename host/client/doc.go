@@ -1,6 +1,6 @@
 // Package client talks to a host over a socket, or to several nodes of a cluster. Its
-// [Client] has the same methods as the host of host/embed: both implement
-// snakepit.Caller.
+// [Client] implements snakepit.Caller, as the host of host/embed does. Their other methods differ, also where
+// they have the same name.
 //
 //	sp, err := client.Dial(ctx, "unix:///run/user/1000/snakepit/1a2b3c4d/api.sock")
 //	if err != nil { … }
