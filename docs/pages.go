@@ -1,6 +1,6 @@
-// Package docs holds the manual, so that an installed program can print it.
+// Package docs, which isn't for users, holds the manual, so that an installed program can print it.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// Its exported names stay for the releases' sake, and none are added.
 package docs
 
 import "embed"
