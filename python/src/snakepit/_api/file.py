@@ -15,11 +15,7 @@ from snakepit._api.pickling import pickled_in
 
 @pickled_in("snakepit._file")
 class File(msgspec.Struct, frozen=True, rename={"name": "$file"}):
-    """Bytes with a name. The command line saves them; HTTP and MCP deliver them as a file.
-
-    As a field of a pydantic model, ``model_dump()`` keeps it, and ``model_dump_json()`` writes the
-    JSON that HTTP has for a file.
-    """
+    """Bytes with a name. The command line saves them; HTTP and MCP deliver them as a file."""
 
     name: str
     content: bytes
