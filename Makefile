@@ -35,9 +35,16 @@ ETCD ?=
 # The last number of "[1/4]": how many steps the goal has.
 STEPS := 3
 
+FIRST_TARGETS := run setup build check test fmt generate compat test-full bench
+described = grep -hE '^$(1):.*\#\# ' $(MAKEFILE_LIST)
+in_columns := awk 'BEGIN {FS = ":.*\#\# "} {printf "  %-16s %s\n", $$1, $$2}'
+
 .PHONY: help
 help: ## List the targets
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk 'BEGIN {FS = ":.*## "} {printf "%-16s %s\n", $$1, $$2}'
+	@echo "To begin with:"
+	@{ $(foreach target,$(FIRST_TARGETS),$(call described,$(target));) } | $(in_columns)
+	@echo; echo "Others:"
+	@$(call described,[a-z0-9-]+) | grep -v $(FIRST_TARGETS:%=-e '^%:') | $(in_columns)
 
 ## Using it
 
