@@ -188,7 +188,7 @@ test-python-%: $(abspath .)/.venv-%/arrow/.ready
 	@$(call sdk_tests,$(abspath .venv-$*),test-pythons+$*,not arrow$(if $(filter $(NEWEST),$*),, and not slow))
 
 .PHONY: test-releases
-test-releases: need-go $(VENV)/.lint tools-proto python-clients $(BIN)/rclone movable-python ## Each release's own tests, and the data that it stored
+test-releases: need-go $(VENV)/.lint tools-proto python-clients $(BIN)/rclone movable-python ## The newest release's own tests, and the data that each release stored
 	@$(TESTRUN) go $@ $(GO_FLAGS) -count=1 -tags integration ./integration/releases
 
 ## Beyond both

@@ -84,14 +84,12 @@ func exceptionsFor(all []exception, r release.Release, test ownTest) []exception
 
 func TestEachExceptionMatchesATest(t *testing.T) {
 	t.Parallel()
-	unused := readExceptions(t)
-	for _, r := range release.All() {
-		tests := ownTests(t, filesOf(t, r))
-		unused = slices.DeleteFunc(unused, func(e exception) bool {
-			return slices.ContainsFunc(tests, func(test ownTest) bool { return e.concerns(r, test) })
-		})
-	}
+	r := newest()
+	tests := ownTests(t, filesOf(t, r))
+	unused := slices.DeleteFunc(readExceptions(t), func(e exception) bool {
+		return slices.ContainsFunc(tests, func(test ownTest) bool { return e.concerns(r, test) })
+	})
 	for _, e := range unused {
-		t.Errorf("%s: %s matches no test of %s: correct it or remove it", e.Where, e.pattern, e.Release)
+		t.Errorf("%s: %s matches no test of %s: correct it or remove it", e.Where, e.pattern, r)
 	}
 }

@@ -29,7 +29,6 @@ var (
 	testFunction     = regexp.MustCompile(`(?m)^func (Test|Fuzz|Benchmark|Example)`)
 	goTest           = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(\w+ \*testing\.[TF]\)`)
 	goExample        = regexp.MustCompile(`(?m)^func (Example\w*)\(\) \{\n(?:(?:\t.*)?\n)*?\t// (?:Unordered o|O)utput:`)
-	slowTest         = regexp.MustCompile(`(?m)^[\w-]+ (Test\w+) # `)
 	markedTest       = regexp.MustCompile(`(?m)^func (Test\w+)\(.*\n\tslow\.`)
 	pythonTest       = regexp.MustCompile(`(?m)^(?:    )?(?:async )?def (test_\w+)\(`)
 )
@@ -55,18 +54,15 @@ func ownTests(t *testing.T, files fs.FS) []ownTest {
 	return all
 }
 
-// withoutSlowTests leaves out the Go tests that the release itself keeps out of its `make test`, in a list or by a mark.
+// withoutSlowTests leaves out the Go tests that the release itself keeps out of its `make test`.
 func withoutSlowTests(t *testing.T, files fs.FS, tests []ownTest) []ownTest {
 	t.Helper()
 	slow := map[string]bool{}
 	for _, file := range fileNames(t, files) {
-		pattern := markedTest
-		if file == "integration/slices.txt" {
-			pattern = slowTest
-		} else if !strings.HasSuffix(file, "_test.go") {
+		if !strings.HasSuffix(file, "_test.go") {
 			continue
 		}
-		for _, match := range pattern.FindAllSubmatch(readFile(t, files, file), -1) {
+		for _, match := range markedTest.FindAllSubmatch(readFile(t, files, file), -1) {
 			slow[string(match[1])] = true
 		}
 	}

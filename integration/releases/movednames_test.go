@@ -9,8 +9,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/snakepit-go/snakepit/integration/internal/release"
 )
 
 var (
@@ -22,20 +20,16 @@ var (
 	privateUse = regexp.MustCompile(fromImport.String() + "|" + privateModule.String())
 )
 
-// movedNames has today's name for each private name of the SDK that has moved since a release.
+// movedNames has today's name for each private name of the SDK that has moved since the newest release.
 type movedNames map[string]string
 
-func readMovedNames(t *testing.T, since release.Release) movedNames {
+func readMovedNames(t *testing.T) movedNames {
 	t.Helper()
 	moved := movedNames{}
 	for line := range strings.Lines(string(readFile(t, os.DirFS("."), "movednames.txt"))) {
 		line, _, _ = strings.Cut(line, "#")
 		switch names := strings.Fields(line); len(names) {
 		case 0:
-		case 1:
-			if names[0] == since.String() {
-				clear(moved)
-			}
 		case 2:
 			moved[names[0]] = names[1]
 		default:

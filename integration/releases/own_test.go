@@ -23,31 +23,35 @@ type trial struct {
 	compile    func() error // compiles the tree's packages, once for all suites
 }
 
+// newest is the release whose tests are replayed. Its own tests hold what the earlier releases have promised.
+func newest() release.Release {
+	all := release.All()
+	return all[len(all)-1]
+}
+
 // TestOwnTestsPass has subtests RELEASE/SUITE/TEST. Only those that -run selects are run.
 func TestOwnTestsPass(t *testing.T) {
 	t.Parallel()
-	exceptions := readExceptions(t)
-	for _, r := range release.All() {
-		t.Run(r.String(), func(t *testing.T) {
-			t.Parallel()
-			files := filesOf(t, r)
-			tr := trial{release: r, exceptions: exceptions, tree: mixedTree(t, files, readMovedNames(t, r))}
-			compiler := command(bounded(t), tr.tree, "go", "list", "-export", "./cmd/...", "./examples/...")
-			tr.compile = sync.OnceValue(func() error {
-				_, err := output(compiler)
-				return err
-			})
-			tests := ownTests(t, files)
-			tr.removePrivateGoFiles(t, tests)
-			suites := tr.suites(t, withoutSlowTests(t, files, tests))
-			for _, folder := range slices.Sorted(maps.Keys(suites)) {
-				t.Run(suiteName(folder), func(t *testing.T) {
-					t.Parallel()
-					tr.run(t, suites[folder])
-				})
-			}
+	r := newest()
+	t.Run(r.String(), func(t *testing.T) {
+		t.Parallel()
+		files := filesOf(t, r)
+		tr := trial{release: r, exceptions: readExceptions(t), tree: mixedTree(t, files, readMovedNames(t))}
+		compiler := command(bounded(t), tr.tree, "go", "list", "-export", "./cmd/...", "./examples/...")
+		tr.compile = sync.OnceValue(func() error {
+			_, err := output(compiler)
+			return err
 		})
-	}
+		tests := ownTests(t, files)
+		tr.removePrivateGoFiles(t, tests)
+		suites := tr.suites(t, withoutSlowTests(t, files, tests))
+		for _, folder := range slices.Sorted(maps.Keys(suites)) {
+			t.Run(suiteName(folder), func(t *testing.T) {
+				t.Parallel()
+				tr.run(t, suites[folder])
+			})
+		}
+	})
 }
 
 // removePrivateGoFiles removes the files that are listed whole as private: one file that doesn't
