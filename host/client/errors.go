@@ -26,8 +26,7 @@ func unaryErrors(ctx context.Context, method string, req, reply any, cc *grpc.Cl
 			return refused
 		}
 	}
-	runsOnce := method == snakepitv1.Host_Call_FullMethodName || method == snakepitv1.Host_CopySession_FullMethodName
-	return fromStatus(runsOnce && to.Addr != nil, err)
+	return fromStatus(runsOnce(method) && to.Addr != nil, err)
 }
 
 // streamErrors is unaryErrors for streams.
@@ -36,7 +35,12 @@ func streamErrors(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientCon
 	if err != nil {
 		return nil, fromStatus(notSent, err)
 	}
-	return &clientStream{ClientStream: s, runs: method == snakepitv1.Host_Stream_FullMethodName}, nil
+	return &clientStream{ClientStream: s, runs: runsOnce(method)}, nil
+}
+
+// runsOnce reports whether a request that was sent counts as "may have run" when its connection breaks.
+func runsOnce(method string) bool {
+	return method == snakepitv1.Host_Call_FullMethodName || method == snakepitv1.Host_CopySession_FullMethodName || method == snakepitv1.Host_Stream_FullMethodName
 }
 
 type clientStream struct {

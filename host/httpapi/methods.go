@@ -19,7 +19,15 @@ import (
 )
 
 func (a API) methodRoutes() (routes []web.Route) {
-	for pattern, method := range map[string]string{
+	for pattern, method := range methodsByRoute() {
+		serve := func(w http.ResponseWriter, r *http.Request) error { return a.invoke(w, r, method) }
+		routes = append(routes, web.Route{Pattern: pattern, Role: rpc.RoleOf(method), Serve: serve})
+	}
+	return append(routes, web.Route{Pattern: "GET /v1/forms", Role: access.Any, Serve: a.listForms})
+}
+
+func methodsByRoute() map[string]string {
+	return map[string]string{
 		"GET /v1/status":                   snakepitv1.Host_Status_FullMethodName,
 		"GET /v1/cluster":                  snakepitv1.Cluster_Status_FullMethodName,
 		"PATCH /v1/pools/{pool}":           snakepitv1.Host_SetPoolOverrides_FullMethodName,
@@ -32,11 +40,7 @@ func (a API) methodRoutes() (routes []web.Route) {
 		"DELETE /v1/sessions/{session}":    snakepitv1.Host_CloseSession_FullMethodName,
 		"POST /v1/sessions/{session}/copy": snakepitv1.Host_CopySession_FullMethodName,
 		"POST /v1/sessions/{session}/move": snakepitv1.Cluster_MoveSession_FullMethodName,
-	} {
-		serve := func(w http.ResponseWriter, r *http.Request) error { return a.invoke(w, r, method) }
-		routes = append(routes, web.Route{Pattern: pattern, Role: rpc.RoleOf(method), Serve: serve})
 	}
-	return append(routes, web.Route{Pattern: "GET /v1/forms", Role: access.Any, Serve: a.listForms})
 }
 
 // invoke answers a request by a method of the gRPC API, within the request's own timeout.

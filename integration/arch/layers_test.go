@@ -38,7 +38,7 @@ func layers() []layer {
 				"host/access", "host/client", "host/config", "host/direct", "host/discover", "host/httpapi",
 				"host/inprocess", "host/jsontool", "host/mcpserver", "host/page", "host/rpc", "host/web",
 				"host/internal/activity", "host/internal/arrival", "host/internal/edge", "host/internal/httptool",
-				"host/internal/mcptool", "host/internal/mux", "host/internal/probes", "host/internal/quota",
+				"host/internal/mcptool", "host/internal/mux", "host/internal/policy", "host/internal/probes", "host/internal/quota",
 				"host/internal/socket", "host/internal/upgrade", "internal/putbuffer", "internal/tokens",
 			},
 		},

@@ -1,0 +1,14 @@
+package client
+
+import (
+	"testing"
+
+	"github.com/snakepit-go/snakepit/host/internal/policy/policytest"
+)
+
+func TestReleasedOperationsAreRepeatedAndRoutedAsBefore(t *testing.T) {
+	t.Parallel()
+	policytest.CheckFlag(t, "repeat", mayRepeat)
+	policytest.CheckFlag(t, "sent", runsOnce)
+	policytest.CheckFlag(t, "any-node", anyNodeAnswers)
+}

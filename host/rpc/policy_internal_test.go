@@ -1,0 +1,69 @@
+package rpc
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/snakepit-go/snakepit/host/internal/policy/policytest"
+)
+
+func TestReleasedOperationsKeepTheirRights(t *testing.T) {
+	t.Parallel()
+	policytest.Check(t, "role", func(method string) string { return string(RoleOf(method)) })
+	forCaller := &api{cfg: Config{MayOperate: func(context.Context) bool { return false }}}
+	policytest.CheckFlag(t, "callers", func(method string) bool { return forCaller.checkPermission(t.Context(), method) == nil })
+	policytest.CheckFlag(t, "work", isWork)
+	policytest.CheckFlag(t, "subscription", isSubscription)
+}
+
+func TestReleasedOperationsKeepTheirAudit(t *testing.T) {
+	t.Parallel()
+	byCommand := metadata.NewIncomingContext(t.Context(), metadata.Pairs("snakepit-command", "yes"))
+	policytest.Check(t, "audit", func(method string) string {
+		switch {
+		case reachesAuditLog(t.Context(), t, method):
+			return "always"
+		case reachesAuditLog(byCommand, t, method):
+			return "operator"
+		}
+		return policytest.None
+	})
+}
+
+func reachesAuditLog(ctx context.Context, t *testing.T, method string) (isLogged bool) {
+	t.Helper()
+	s := NewServer(nil, Config{Audit: func(context.Context, string, Target, error) { isLogged = true }})
+	if _, err := intercept(ctx, s.api, method, isStream(method)); err != nil {
+		t.Errorf("%s: %v", method, err)
+	}
+	return isLogged
+}
+
+// intercept passes a request through the server's interceptor, to a handler that does nothing.
+func intercept(ctx context.Context, a *api, method string, asStream bool) (isHandled bool, err error) {
+	if asStream {
+		stream := &localCall{ctx: func() context.Context { return ctx }}
+		err = a.stream(nil, stream, &grpc.StreamServerInfo{FullMethod: method}, func(any, grpc.ServerStream) error {
+			isHandled = true
+			return nil
+		})
+		return isHandled, err
+	}
+	_, err = a.unary(ctx, nil, &grpc.UnaryServerInfo{FullMethod: method}, func(_ context.Context, req any) (any, error) {
+		isHandled = true
+		return req, nil
+	})
+	return isHandled, err
+}
+
+func isStream(method string) bool {
+	found, _ := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(method[1:], "/", ".")))
+	m, ok := found.(protoreflect.MethodDescriptor)
+	return ok && (m.IsStreamingClient() || m.IsStreamingServer())
+}

@@ -1,0 +1,51 @@
+"""Which requests the client sends again, against the record that Go's tests read too."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from snakepit import errors
+from snakepit.client._queries import Query
+from snakepit.v1 import host_pb2
+
+RECORD = Path(__file__).parents[2] / "host/internal/policy/policytest/released.txt"
+
+
+def released(method: str) -> dict[str, str]:
+    rows = [line.split() for line in RECORD.read_text().splitlines() if line[:1] not in ("", "#")]
+    row = next(row for row in rows if row[0] == f"/snakepit.v1.Host/{method}")
+    return dict(zip(rows[0], row, strict=False))
+
+
+@pytest.mark.parametrize(
+    ("method", "ask"),
+    [
+        ("ListTools", lambda query: query.tools("")),
+        ("Status", lambda query: query._ask("Status", host_pb2.StatusRequest())),
+        ("CloseSession", lambda query: query.close_session("a")),
+        ("CopySession", lambda query: query.copy_session("a", "b")),
+    ],
+)
+def test_a_request_that_may_have_run_is_repeated_as_released(method: str, ask: Any) -> None:
+    sent: list[str] = []
+
+    class Breaking(Query):
+        async def _ask_once(self, method: str, request: object, **_: Any) -> Any:
+            sent.append(method)
+            error = errors.make("host_unreachable", "the connection broke")
+            error.may_have_run = True
+            raise error
+
+    patience: Any = SimpleNamespace(
+        check=lambda: None, pause_after=lambda _: 0 if len(sent) == 1 else None
+    )
+    waiter: Any = SimpleNamespace(sleep=asyncio.sleep)
+    nodes: Any = None
+    with pytest.raises(errors.Error):
+        asyncio.run(ask(Breaking(nodes, waiter, patience)))
+    assert sent == [method] * (2 if released(method)["repeat"] == "yes" else 1)
