@@ -30,7 +30,7 @@ type PoolPreflight struct {
 
 	Environment environment.Spec // without Python for a pool in another language
 	// Started is the environment of a start. It differs from Environment for an adapter in a uv
-	// project, if Python lacks the SDK and no knob names packages.
+	// project, if Python lacks the SDK and no knob names packages. The zero value stands for Environment.
 	Started environment.Spec
 	spec    driver.Spec
 	closed  []string // as in plugin.Config

@@ -22,7 +22,11 @@ const (
 )
 
 func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
-	env, ok := d.python(ctx, p.Started)
+	spec := p.Started
+	if spec.Python == "" {
+		spec = p.Environment
+	}
+	env, ok := d.python(ctx, spec)
 	if !ok {
 		return
 	}
