@@ -109,7 +109,7 @@ func (a *adoption) wants(f foundProcess, keep func(driver.WorkerID) bool) bool {
 		return false // each host starts its own forkservers
 	}
 	if why := a.unusable(f); why != "" {
-		a.l.log(id).Warn("a worker of another host that is dead is ended", "why", why, "pid", f.id.PID)
+		a.l.log(id).Warn("killing a worker of a dead host", "why", why, "pid", f.id.PID)
 		return false
 	}
 	return keep(id)

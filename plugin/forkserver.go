@@ -235,7 +235,7 @@ func (f *forkserver) watch() {
 	case <-f.discarded:
 	case <-f.proc.exited:
 		if !isClosed(f.discarded) {
-			f.logger().Warn("a forkserver has died; the next worker's start brings another", "exit", f.proc.exit.String())
+			f.logger().Warn("a forkserver has died; the next worker's start replaces it", "exit", f.proc.exit.String())
 		}
 	}
 }

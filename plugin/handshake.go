@@ -49,11 +49,11 @@ func parseHandshake(line string) (handshake, error) {
 	}
 	core, err := strconv.Atoi(f[0])
 	if err != nil {
-		return handshake{}, fmt.Errorf("core protocol version %q is no number", f[0])
+		return handshake{}, fmt.Errorf("core protocol version %q isn't a number", f[0])
 	}
 	app, err := strconv.Atoi(f[1])
 	if err != nil {
-		return handshake{}, fmt.Errorf("protocol version %q is no number", f[1])
+		return handshake{}, fmt.Errorf("protocol version %q isn't a number", f[1])
 	}
 	h := handshake{core: core, app: app, network: f[2], addr: f[3]}
 	switch {
@@ -62,7 +62,7 @@ func parseHandshake(line string) (handshake, error) {
 	case h.addr == "":
 		return h, errors.New("no address")
 	case h.network == "unix" && len(h.addr) > MaxSocketPath:
-		return h, fmt.Errorf("socket path of %d bytes, and %d is the most", len(h.addr), MaxSocketPath)
+		return h, fmt.Errorf("the socket's path has %d bytes, and the limit is %d", len(h.addr), MaxSocketPath)
 	case f[4] != "grpc":
 		return h, fmt.Errorf("protocol %q, want grpc", f[4])
 	case len(f) > 5 && f[5] != "":

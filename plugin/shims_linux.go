@@ -97,7 +97,7 @@ func (s *shims) start(ctx context.Context, p *process) (child, error) {
 	}
 	ch, err := spawn(c, p)
 	if errors.Is(err, shim.ErrGone) {
-		return nil, errdefs.Wrap(errdefs.StartFailed, err, "the process that keeps the workers died during the start")
+		return nil, errdefs.Wrap(errdefs.StartFailed, err, "the shim, which is the workers' parent process, died during the start")
 	}
 	if err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func (s *shims) startPair() (*shim.Client, error) {
 			defer func() { _ = f.Close() }() // the guard has its own descriptor
 			cfg.Errors = f
 		} else { // the workers start all the same: they matter more than this log
-			s.logger.Warn("the shim's complaints can't be kept", "path", s.errorLog, "error", err)
+			s.logger.Warn("the shim's log can't be written", "path", s.errorLog, "error", err)
 		}
 	}
 	s.mu.Lock()

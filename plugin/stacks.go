@@ -35,7 +35,7 @@ func makeStackFile(dir string) {
 // faulthandler reads other threads' frames without a lock, which is safe only while they stand still.
 func (w *worker) Stacks(ctx context.Context, sample time.Duration) ([]driver.Stack, error) {
 	if !w.hasStacks {
-		return nil, errdefs.New(errdefs.Unimplemented, "the worker can't tell its stacks: that takes Linux, and a Python SDK as new as the host")
+		return nil, errdefs.New(errdefs.Unimplemented, "the worker's stacks aren't available: they need Linux, and a Python SDK as new as the host")
 	}
 	asking, cancel := context.WithTimeout(ctx, sample+answerTime)
 	defer cancel()

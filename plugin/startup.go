@@ -153,7 +153,7 @@ func (s *startup) end(ctx context.Context) {
 
 var (
 	errExited  = errors.New("the process has ended")
-	errStarted = errors.New("the start is over")
+	errStarted = errors.New("the start was cancelled")
 )
 
 // handshake runs go-plugin's part. It returns once the connection is there. go-plugin returns nil

@@ -31,7 +31,7 @@ func dialStoreLink(ctx context.Context, p *process) (*storeLink, error) {
 	address := &net.UnixAddr{Net: "unix", Name: filepath.Join(p.socketFolder(), storeLinkSocket)}
 	conn, err := (&net.Dialer{}).DialUnix(ctx, address.Net, nil, address)
 	if err != nil {
-		return nil, fmt.Errorf("the worker's way to the store: %w", err)
+		return nil, fmt.Errorf("link the worker to the store of checkpoints: %w", err)
 	}
 	if err := verifyListener(conn, p.identity().PID); err != nil {
 		return nil, errors.Join(err, conn.Close())

@@ -114,7 +114,7 @@ func (p *takeover) keep(ctx context.Context) error {
 		err = p.c.Settle(ctx)
 	}
 	if errors.Is(err, shim.ErrGone) {
-		return errdefs.Wrap(errdefs.WorkerNotFound, err, "the process that keeps the workers died while they were adopted")
+		return errdefs.Wrap(errdefs.WorkerNotFound, err, "the shim, which is the workers' parent process, died while they were adopted")
 	}
 	return err
 }

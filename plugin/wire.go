@@ -25,7 +25,7 @@ const (
 // descriptionOf checks what a worker says about itself, and cuts what's too long.
 func descriptionOf(r *snakepitv1.DescribeResponse) (driver.Description, error) {
 	if len(r.GetTools()) > maxTools {
-		return driver.Description{}, fmt.Errorf("%d tools, and %d are the most", len(r.GetTools()), maxTools)
+		return driver.Description{}, fmt.Errorf("the adapter has %d tools, and the limit is %d", len(r.GetTools()), maxTools)
 	}
 	d := driver.Description{
 		Adapter: clean(r.GetAdapter(), maxWord),

@@ -179,7 +179,7 @@ func (w *worker) Unpin() {
 }
 
 func errFenced(id driver.WorkerID) error {
-	e := errdefs.New(errdefs.Fenced, "the host's lease has ended: it may not run what is bound to a session")
+	e := errdefs.New(errdefs.Fenced, "the host's lease has ended, so it may not run calls of sessions")
 	e.Hint = "call again: another host takes the session over, or this one gets its lease back"
 	return e.At(errdefs.Where{Worker: string(id)})
 }
@@ -314,7 +314,7 @@ func (w *worker) leave(endLane context.CancelCauseFunc, parts *sync.WaitGroup) {
 	close(w.done)
 }
 
-var errLeft = errors.New("the host has left the worker to another")
+var errLeft = errors.New("the worker was handed over to another host")
 
 func (w *worker) runLane(ctx context.Context) {
 	if err := w.lane.Run(ctx); err != nil && ctx.Err() == nil {

@@ -38,7 +38,7 @@ func Parse(adapter string) (Target, error) {
 	if len(words) == 0 || words[0] == "" {
 		return Target{}, &errdefs.Error{
 			Reason: errdefs.InvalidConfig, Message: "adapter " + adapter + " names no program",
-			Hint: "write exec:./worker, or exec:NAME for a program on PATH, with its arguments behind it",
+			Hint: "write exec:./worker, or exec:NAME for a program on PATH, followed by its arguments",
 		}
 	}
 	return Target{Path: words[0], Args: words[1:]}, nil

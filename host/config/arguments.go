@@ -33,7 +33,7 @@ func checkArguments(v any) error {
 		}
 	}
 	if size := len(ArgumentsJSON(args)); size > maxArguments {
-		return fmt.Errorf("the arguments have %d bytes, and %d are the most; give the path of a file instead", size, maxArguments)
+		return fmt.Errorf("the arguments have %d bytes, and the limit is %d; give the path of a file instead", size, maxArguments)
 	}
 	return checkMasks(args)
 }

@@ -75,7 +75,7 @@ func checkCallers(v any) error {
 	weights, _ := v.(map[string]int)
 	for _, name := range slices.Sorted(maps.Keys(weights)) {
 		if !utf8.ValidString(name) {
-			return fmt.Errorf("%q isn't UTF-8, and no caller's name", clip(name))
+			return fmt.Errorf("the caller's name %q isn't UTF-8", clip(name))
 		}
 	}
 	return nil

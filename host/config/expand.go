@@ -40,7 +40,7 @@ func (r *reader) expand(text string) (string, error) {
 func (r *reader) variable(inner string, closed bool) (string, error) {
 	name, otherwise, hasDefault := strings.Cut(inner, ":-")
 	if !closed || !isVariable(name) {
-		return "", fmt.Errorf("%q is no variable: write ${NAME}, ${NAME:-default}, or $$ for a dollar", clip("${"+inner))
+		return "", fmt.Errorf("%q isn't a valid reference to a variable: write ${NAME}, ${NAME:-default}, or $$ for a dollar", clip("${"+inner))
 	}
 	value, ok := r.env(name)
 	switch {
@@ -49,7 +49,7 @@ func (r *reader) variable(inner string, closed bool) (string, error) {
 	case hasDefault:
 		return otherwise, nil
 	}
-	return "", fmt.Errorf("the environment variable %s isn't set; ${%s:-default} would do without it", name, name)
+	return "", fmt.Errorf("the environment variable %s isn't set; write ${%s:-default} to give it a default", name, name)
 }
 
 func isVariable(name string) bool {

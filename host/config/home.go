@@ -19,7 +19,7 @@ func (r *reader) homePath(k *Knob, value any, at Origin) (any, error) {
 		return value, nil
 	}
 	if at.Kind == FromFile && strings.ContainsAny(path, "\t\r\n") && !strings.HasPrefix(path, execPrefix) {
-		return nil, fmt.Errorf("%q has a tab or a line end; in double quotes YAML reads \\t and \\n so: write the path in single quotes", clip(path))
+		return nil, fmt.Errorf("%q has a tab or a line end; YAML reads \\t and \\n in double quotes as escapes, so write the path in single quotes", clip(path))
 	}
 	if trimmed := strings.TrimLeft(path, " "); strings.HasPrefix(trimmed, "/") || strings.HasPrefix(trimmed, "~") {
 		path = trimmed // KNOB= /x would make a folder that is called " "

@@ -149,7 +149,7 @@ func (k Knob) readIn(text string, unit Unit) (any, error) {
 		return nil, errors.New("it has quotes around it, a control character, or line ends of Windows; it isn't shown, because it's a secret")
 	}
 	if err != nil && k.isMap() {
-		return nil, fmt.Errorf("%w; %s.NAME=VALUE sets one, whatever its value, and a JSON object several", err, k.Name)
+		return nil, fmt.Errorf("%w; use %s.NAME=VALUE for one entry with any value, or a JSON object for several", err, k.Name)
 	}
 	if err != nil {
 		return nil, err

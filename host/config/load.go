@@ -231,7 +231,7 @@ func (r *reader) readFlags() {
 func (r *reader) readPair(f Flag, pool string) {
 	at := Origin{Kind: FromFlag, Name: f.Name}
 	if several := len(r.pools) + len(r.src.Pools); f.One && pool == "" && several > 0 {
-		r.fault(at, "", "it's for one pool, and several are named: set it with each of them")
+		r.fault(at, "", "this applies to a single pool, and there are several: set it in each pool")
 		return
 	}
 	name, value, ok := strings.Cut(f.Pair, "=")

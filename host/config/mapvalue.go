@@ -73,7 +73,7 @@ func parsePairs(text string) (map[string]string, error) {
 		continuesValue := !ok && last != ""
 		switch why := wrongText(value); {
 		case closesQuote, continuesValue:
-			return nil, fmt.Errorf("a comma ends the value of %s, and what follows is no name=value", clip(last))
+			return nil, fmt.Errorf("a comma ends the value of %s, and what follows isn't name=value", clip(last))
 		case !ok || key == "":
 			return nil, errors.New("want name=value, or several with commas between them")
 		case why != "":

@@ -69,7 +69,7 @@ func scalarOf(v exs.Value) (string, error) {
 		}
 	case exs.Unread, exs.Nil, exs.Module, exs.List, exs.Map, exs.Env:
 	}
-	return "", errors.New("it's no plain value")
+	return "", errors.New("it isn't a literal value")
 }
 
 func (f found) list(items []exs.Value) (string, error) {

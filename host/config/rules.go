@@ -107,7 +107,7 @@ func (r *rules) judgeSlots(d *draft, key func(string) string) {
 		r.warn(d, key("slots"), "slots", "with one slot the thread profile is the process profile")
 	}
 	if s.Prefetch > 0 && s.Affinity == "strict_fail_fast" {
-		r.warn(d, key("prefetch"), "prefetch", "a worker that holds calls in advance is busy more often, and strict_fail_fast refuses then")
+		r.warn(d, key("prefetch"), "prefetch", "prefetched calls keep a worker busy more often, and strict_fail_fast refuses calls to a busy worker")
 	}
 }
 

@@ -78,7 +78,7 @@ func (r *reader) document() *yaml.Node {
 		r.syntax(whole, err)
 		return nil
 	default:
-		r.fault(r.at(&more), "", "a second document: a file has one")
+		r.fault(r.at(&more), "", "a second document begins here, and a file may have only one")
 		return nil
 	}
 	top := doc.Content[0]
@@ -102,7 +102,7 @@ func (r *reader) pairs(m *yaml.Node, path string) func(func(key, value *yaml.Nod
 		for i := 0; i+1 < len(m.Content); i += 2 {
 			key, value := m.Content[i], resolve(m.Content[i+1])
 			if key.Kind != yaml.ScalarNode || key.Tag == "!!merge" {
-				r.fault(r.at(key), path, "a key must be a plain name; what several pools share stands at the top")
+				r.fault(r.at(key), path, "a key must be a plain name; put the knobs that pools share at the top level")
 				continue
 			}
 			if !yield(key, value) {

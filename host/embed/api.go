@@ -56,7 +56,7 @@ func (h *Host) recordStopping() {
 	r := h.record
 	r.Stopping = true
 	if err := h.dirs.WriteRecord(r); err != nil {
-		h.logger.Warn("host.json doesn't say that the host stops", "error", err)
+		h.logger.Warn("the host's stop can't be recorded in host.json", "error", err)
 	}
 }
 

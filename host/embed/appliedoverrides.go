@@ -49,7 +49,7 @@ func (h *Host) newEngine() (*host.Host, error) {
 	if err == nil {
 		return engine, nil
 	}
-	h.logger.Warn("what is set for all hosts can't be applied here: this host goes by its own configuration", "error", err)
+	h.logger.Warn("the overrides of `snakepit pools set` can't be applied, so this host uses its own configuration", "error", err)
 	h.set.replacePools(own)
 	return host.New(h.engineConfig(h.launcher))
 }
@@ -129,7 +129,7 @@ func (h *Host) applyOverrides(ctx context.Context) {
 			if ctx.Err() != nil || errors.Is(err, errdefs.ErrUnavailable) {
 				return // the host is ending
 			}
-			h.logger.Warn("the pool can't take what is set for all hosts, and stays as it is", "pool", p.Name, "error", err)
+			h.logger.Warn("the overrides of `snakepit pools set` can't be applied to the pool, which stays as it is", "pool", p.Name, "error", err)
 			next.loaded = next.loaded.WithPoolOf(was.loaded, p.Name)
 			continue
 		}

@@ -93,7 +93,7 @@ func (h *Host) preparePort(ctx context.Context, next *upgrade.Successor) error {
 	}
 	if err := h.http.port.Prepare(ctx); err != nil {
 		next.End()
-		return errdefs.Wrap(errdefs.StartFailed, err, "this host goes on, because it can't hand its HTTP port on")
+		return errdefs.Wrap(errdefs.StartFailed, err, "the upgrade is called off, because the HTTP port can't be passed to the new process")
 	}
 	h.http.handsOn = true
 	return nil

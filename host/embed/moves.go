@@ -41,7 +41,7 @@ func (h *Host) mover() (rpc.Mover, error) {
 		return rpc.Mover{}, err
 	}
 	if h.node == nil {
-		return rpc.Mover{}, errdefs.New(errdefs.Conflict, "this host is no node of a cluster")
+		return rpc.Mover{}, errdefs.New(errdefs.Conflict, "this host isn't a node of a cluster")
 	}
 	return rpc.Mover{Engine: h.engine, View: h.node.ClusterView()}, nil
 }

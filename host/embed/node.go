@@ -18,7 +18,7 @@ import (
 func (h *Host) openNode(ctx context.Context) (err error) {
 	if h.dirs.Data() == "" {
 		e := errdefs.New(errdefs.InvalidConfig, "a node of a cluster needs a data directory")
-		e.Hint = "give it one: what it promised the others must be there when it starts again"
+		e.Hint = "give it one: its Raft log must survive a restart"
 		return e
 	}
 	defer h.announceWait()()
@@ -100,7 +100,7 @@ func (h *Host) Leave(ctx context.Context) error {
 		return err
 	}
 	if h.node == nil {
-		return errdefs.New(errdefs.Conflict, "this host is no node of a cluster")
+		return errdefs.New(errdefs.Conflict, "this host isn't a node of a cluster")
 	}
 	if err := h.node.PrepareLeave(ctx); err != nil {
 		return err

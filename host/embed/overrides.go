@@ -157,7 +157,7 @@ func (h *Host) checkPool(pool string) error {
 // change again when another host has changed them meanwhile.
 func (h *Host) changeOverrides(ctx context.Context, pool string, change func(former map[string]string) (map[string]string, error)) error {
 	if h.registry == nil {
-		e := errdefs.New(errdefs.Conflict, "this host keeps nothing: what is set would be forgotten")
+		e := errdefs.New(errdefs.Conflict, "this host has no data directory, so it can't store overrides")
 		e.Hint = "start it with a data directory: --data-dir DIR"
 		return e
 	}
@@ -175,7 +175,7 @@ func (h *Host) changeOverrides(ctx context.Context, pool string, change func(for
 			return err
 		}
 	}
-	return errdefs.New(errdefs.Conflict, "the overrides of pool %q keep changing: others change them too", names.Cut(pool))
+	return errdefs.New(errdefs.Conflict, "the overrides of pool %q are being changed by another command at the same time", names.Cut(pool))
 }
 
 // awaitConsistent waits, for at most consistentWait, until this node knows all
@@ -187,7 +187,7 @@ func (h *Host) awaitConsistent(ctx context.Context) error {
 	if err == nil || asking.Err() == nil || ctx.Err() != nil {
 		return err
 	}
-	e := errdefs.Wrap(errdefs.NoQuorum, err, "no majority of the nodes is reached, and nothing has changed")
+	e := errdefs.Wrap(errdefs.NoQuorum, err, "a majority of the nodes can't be reached, so nothing was changed")
 	e.Hint = "`snakepit cluster status` says which nodes don't answer, and what to do"
 	return e
 }
@@ -218,8 +218,8 @@ func (h *Host) checkOverrides(pool string, former, next map[string]string) ([]co
 	if len(wrong) == 0 {
 		return all, nil
 	}
-	e := errdefs.New(errdefs.InvalidConfig, "it doesn't go with the rest: %s", strings.Join(wrong, "; "))
-	e.Hint = "set, or unset, together what belongs together; `snakepit pools overrides` lists what is set"
+	e := errdefs.New(errdefs.InvalidConfig, "it conflicts with the pool's other knobs: %s", strings.Join(wrong, "; "))
+	e.Hint = "set or unset the related knobs in one command; `snakepit pools overrides` lists what is set"
 	return nil, e
 }
 

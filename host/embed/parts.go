@@ -30,7 +30,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 		return err
 	}
 	if torn := h.ledger.SetAside(); torn != "" {
-		h.logger.Warn("the ledger of processes was damaged and is set aside; a new one is made from the processes that live", "damaged", torn)
+		h.logger.Warn("the ledger of processes was damaged and is set aside; a new one is made from the running processes", "damaged", torn)
 	}
 	h.launcher = &restoringLauncher{Launcher: plugin.NewLauncher(h.launcherConfig()), dirs: h.dirs, logger: h.logger}
 	if h.set.host.ClusterListen != "" { // without a lease, surviving workers must not continue calls of sessions

@@ -152,7 +152,7 @@ func (h *Host) refuseUnwatched() error {
 }
 
 func errInstalled(p host.PoolConfig) error {
-	e := errdefs.New(errdefs.InvalidConfig, "pool %s: the files of adapter %q can't be watched: it's installed somewhere", p.Name, p.Command.Adapter)
+	e := errdefs.New(errdefs.InvalidConfig, "pool %s: the files of adapter %q can't be watched, since it's an installed package", p.Name, p.Command.Adapter)
 	e.Hint = "start in the folder that has its code, or name a file"
 	return e
 }

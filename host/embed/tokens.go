@@ -27,7 +27,7 @@ func (h *Host) openTokens() {
 	if h.web != nil {
 		h.tokens.store = h.web.Tokens()
 	} else {
-		h.tokens.store = access.NewStore(dir.Folder(), func(err error) { log.Warn("token files are wrong", "error", err) })
+		h.tokens.store = access.NewStore(dir.Folder(), func(err error) { log.Warn("some token files are invalid", "error", err) })
 	}
 	h.tokens.set = tokens.Open(tokens.Config{
 		Dir: dir, Store: h.tokens.store, Records: h.registry.Records(), CaughtUp: h.registry.Ready(), IsNode: h.node != nil, Logger: log,

@@ -35,7 +35,7 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	case h.heirless.Load():
 		return 0, errdefs.New(errdefs.Draining, "this host was told to stop")
 	case h.cfg.Successor == nil || h.listener == nil || h.dirs.Data() == "":
-		return 0, errdefs.New(errdefs.InvalidConfig, "only a host with a data directory, an API and a program of its own can be upgraded in place")
+		return 0, errdefs.New(errdefs.InvalidConfig, "only a host that `snakepit serve` runs with a data directory can be upgraded in place")
 	case h.upgrading.Swap(true):
 		return 0, errdefs.New(errdefs.Conflict, "an upgrade is under way already")
 	}
@@ -173,6 +173,6 @@ func (h *Host) pauseNode(ctx context.Context, within time.Duration) {
 		return
 	}
 	if err := h.node.Pause(ctx, within); err != nil {
-		h.logger.Warn("other nodes may take this one's sessions over meanwhile", "error", err)
+		h.logger.Warn("other nodes may take over this node's sessions meanwhile", "error", err)
 	}
 }

@@ -44,7 +44,7 @@ func (h *Host) Warnings() []string {
 func (h *Host) clusterReports() []members.Warning {
 	all := []members.Warning{
 		{Kind: "backup", Text: h.bucketWarning(), Hint: "calls go on, and the nodes keep trying; `snakepit manual backup` has the causes"},
-		{Kind: "memory_stranded", Text: h.strandedWarning(), Hint: "go back, or deploy code that converts the memory in on_memory_migrate"},
+		{Kind: "memory_stranded", Text: h.strandedWarning(), Hint: "roll back, or deploy code that converts the memory in on_memory_migrate"},
 	}
 	return slices.DeleteFunc(all, func(w members.Warning) bool { return w.Text == "" })
 }

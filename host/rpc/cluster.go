@@ -247,7 +247,7 @@ func (p backupWriter) Write(b []byte) (int, error) {
 
 // errNoNode is the error of a host that isn't a node of a cluster.
 func errNoNode() error {
-	e := errdefs.New(errdefs.Conflict, "this host is no node of a cluster")
+	e := errdefs.New(errdefs.Conflict, "this host isn't a node of a cluster")
 	e.Hint = "start it with `snakepit serve --cluster-listen HOST:PORT`: `snakepit manual cluster` says how"
 	return e
 }

@@ -73,7 +73,7 @@ func ofSession(run func(context.Context, *Call, *Session) (any, error)) func(con
 	return func(ctx context.Context, c *Call) (any, error) {
 		s := c.Session()
 		if s == nil {
-			return nil, errdefs.New(errdefs.InvalidArguments, "%s is about a session, and this call belongs to none", c.Tool())
+			return nil, errdefs.New(errdefs.InvalidArguments, "%s needs a session, and this call has none", c.Tool())
 		}
 		return run(ctx, c, s)
 	}

@@ -46,7 +46,7 @@ func brokenJSON(text []byte, err error) error {
 		return errors.New("the JSON is empty")
 	}
 	if trimmed := bytes.TrimSpace(text); len(trimmed) > 1 && trimmed[0] == '\'' && trimmed[len(trimmed)-1] == '\'' {
-		return errors.New("the single quotes around the JSON are part of the argument: the shell, like cmd.exe, knows only double ones")
+		return errors.New("the JSON still has its single quotes, since this shell doesn't remove them: use double quotes")
 	}
 	at := int(syntax.Offset) - 1 // of the character that doesn't fit
 	switch said := syntax.Error(); {

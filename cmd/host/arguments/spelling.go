@@ -93,13 +93,13 @@ func doubtful(text string, allowed kinds) error {
 	case comma != nil && allowed&kindArray != 0:
 		return fmt.Errorf("%s may be a number or a list; write %s.%s or '[%[2]s, %[3]s]'", output.Clip(text), comma[1], comma[2])
 	case comma != nil && len(comma[2]) == 3:
-		return fmt.Errorf("the comma in %s may part thousands or decimals; write %s%s or %[2]s.%[3]s", output.Clip(text), comma[1], comma[2])
+		return fmt.Errorf("the comma in %s could separate thousands or decimals; write %s%s or %[2]s.%[3]s", output.Clip(text), comma[1], comma[2])
 	case comma != nil:
 		return fmt.Errorf("%s has a comma; write %s.%s", output.Clip(text), comma[1], comma[2])
 	case leadingZero.MatchString(text):
 		return fmt.Errorf("%s has a leading zero, which makes it octal for some programs; write it without, or with 0o", output.Clip(text))
 	case allowed&kindNumber == 0 && dottedThousands.MatchString(text):
-		return fmt.Errorf("the dot in %s may part thousands or decimals, and the tool takes a whole number; write it without", output.Clip(text))
+		return fmt.Errorf("the dot in %s could separate thousands or decimals, and the tool takes a whole number; write it without", output.Clip(text))
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (p *program) runAlone(root *cobra.Command) {
 			return nil
 		case isCode(args[0]) || isConfiguration(args[0]):
 			name := output.Clip(args[0])
-			return fmt.Errorf("%q is no command. `snakepit call %s TOOL` calls one of its tools, `snakepit serve %[2]s` starts a host that runs until Ctrl-C", name, name)
+			return fmt.Errorf("%q isn't a command. `snakepit call %s TOOL` calls one of its tools, `snakepit serve %[2]s` starts a host that runs until Ctrl-C", name, name)
 		}
 		return unknownCommand(cmd, args[0])
 	})

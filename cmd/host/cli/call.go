@@ -238,7 +238,7 @@ func (p *program) connect(ctx context.Context, f callFlags) (backend.Host, strin
 
 func (p *program) connectLive(ctx context.Context, f callFlags) (backend.Host, string, error) {
 	if f.workers != 0 {
-		return nil, "", output.Usagef("--workers goes with --adapter and -c")
+		return nil, "", output.Usagef("--workers applies only to a host that this command starts: add --adapter or -c")
 	}
 	if f.debug != "" {
 		return nil, "", output.Usagef("--debug needs a host of its own: name the adapter's file, or start the host with `snakepit serve --debug`")

@@ -50,7 +50,7 @@ has recorded it, or it's in the host's cgroup. The cgroup doesn't count with --d
 
 func (p *program) cleanup(ctx context.Context, dryRun bool) error {
 	if p.opts.host != "" {
-		return output.Usagef("--host names a running host, but cleanup is about dead ones")
+		return output.Usagef("cleanup can't take --host: it removes what dead hosts have left on this machine")
 	}
 	if _, err := p.settings(); err != nil {
 		return err
@@ -100,8 +100,8 @@ func stuckError(stuck []embed.Process) error {
 	for _, x := range stuck {
 		pids = append(pids, strconv.Itoa(x.PID))
 	}
-	e := errdefs.New(errdefs.Conflict, "%s couldn't be ended: %s", output.Count(len(stuck), "process", "es"), strings.Join(pids, ", "))
-	e.Hint = "see `ps -o pid,stat,user,wchan,args -p PID`: in state D the kernel holds it, and it ends when that is over; another user's needs that user, or root"
+	e := errdefs.New(errdefs.Conflict, "%s couldn't be killed: %s", output.Count(len(stuck), "process", "es"), strings.Join(pids, ", "))
+	e.Hint = "see `ps -o pid,stat,user,wchan,args -p PID`: a process in state D ends once its I/O completes; another user's process must be killed by that user or root"
 	return e
 }
 

@@ -42,7 +42,7 @@ func TestCleanupFailsOverWhatItCouldNotEnd(t *testing.T) {
 	t.Parallel()
 	h := &fakeHost{report: fixedReport(embed.Stuck)}
 	o := runWith(t.Context(), t, h, nil, "cleanup")
-	if o.code != 1 || !strings.Contains(o.stderr, "1 process couldn't be ended: 4713") || !strings.Contains(o.stdout, "couldn't end  process 4713") {
+	if o.code != 1 || !strings.Contains(o.stderr, "1 process couldn't be killed: 4713") || !strings.Contains(o.stdout, "couldn't end  process 4713") {
 		t.Errorf("exit %d, %s%s", o.code, o.stdout, o.stderr)
 	}
 	o = runWith(t.Context(), t, h, nil, "cleanup", "-o", "json")

@@ -57,7 +57,7 @@ func (p *program) clusterSubcommands() []*cobra.Command {
 
 // withNode runs f on the running host, as a node.
 func (p *program) withNode(ctx context.Context, f func(ctx context.Context, h backend.Node) error) error {
-	return withHostAs(ctx, p, "this host is no node of a cluster", f)
+	return withHostAs(ctx, p, "this host isn't a node of a cluster", f)
 }
 
 // withHostAs runs f on the running host. It fails with the text cannot if the host isn't a T.

@@ -158,7 +158,7 @@ func (b *backupRun) reportLacking(stderr io.Writer) error {
 	}
 	e := errdefs.New(errdefs.NotFound, "the backup is written to %s, but lacks the memory of %d of %d sessions: %s",
 		cmp.Or(b.file, "stdout"), lacking, lacking+b.memory.GetIncluded(), strings.Join(b.memory.GetReasons(), "; "))
-	e.Hint = "it has their state, and all else; back up again when their nodes or disks are back, or close those sessions"
+	e.Hint = "the backup has everything else, including their state; back up again when their nodes or disks are back, or close those sessions"
 	return e
 }
 

@@ -47,7 +47,7 @@ Ctrl-C nor a failure ends the drain: run the command again to go on waiting, or 
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: p.completeNode(isMember),
 	}, func(ctx context.Context, args []string) error {
-		return withHostAs(ctx, p, "this host is no node of a cluster", func(ctx context.Context, h drainingHost) error {
+		return withHostAs(ctx, p, "this host isn't a node of a cluster", func(ctx context.Context, h drainingHost) error {
 			n, err := findNode(ctx, h, args[0], isMember)
 			if err != nil {
 				return err

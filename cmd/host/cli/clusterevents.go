@@ -22,7 +22,7 @@ since its own start, with the time at which it learned of them.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(ctx context.Context, _ []string) error {
-		return withHostAs(ctx, p, "this host is no node of a cluster", p.clusterEvents)
+		return withHostAs(ctx, p, "this host isn't a node of a cluster", p.clusterEvents)
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 )
 
-const noTokens = "this host is no node of a cluster"
+const noTokens = "this host isn't a node of a cluster"
 
 func (p *program) tokenListCommand() *cobra.Command {
 	return p.command(&cobra.Command{

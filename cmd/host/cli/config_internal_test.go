@@ -181,7 +181,7 @@ func TestServeOfAWrongConfigurationStartsNothing(t *testing.T) {
 		{nil, []string{"-c", configured(t, "pool_size: 0\nadapter: x\n")}, 1, ":1: pool_size: 0 is outside its range"},
 		{nil, []string{"-c", configured(t, "pool_size: 1\n")}, 2, "names no Python code to serve"},
 		{nil, []string{"-c", "nowhere.yaml"}, 2, "nowhere.yaml: no such file"},
-		{nil, []string{"-c", configured(t, "pools: [{name: a, adapter: x}]\n"), "--adapter", "y"}, 2, "--adapter: it's for one pool"},
+		{nil, []string{"-c", configured(t, "pools: [{name: a, adapter: x}]\n"), "--adapter", "y"}, 2, "--adapter: this applies to a single pool"},
 		{[]string{"SNAKEPIT_POOL_SZIE=1"}, []string{"--adapter", "x"}, 1, "did you mean SNAKEPIT_POOL_SIZE?"},
 		{nil, []string{"--adapter", "x", "--set", "pool_size=0"}, 2, "--set: pool_size"},
 	} {

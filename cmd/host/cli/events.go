@@ -70,7 +70,7 @@ func (f eventFlags) checkKinds() error {
 		f.kinds[i] = strings.ReplaceAll(strings.ToLower(strings.TrimSpace(given)), "-", "_")
 		if !slices.Contains(eventKinds(), f.kinds[i]) {
 			hint := nearest.Hint(f.kinds[i], slices.Values(eventKinds()))
-			return output.Usagef("--kind %q is no kind of event: %s", given, cmp.Or(hint, "`snakepit manual metrics` lists them"))
+			return output.Usagef("--kind %q isn't a kind of event: %s", given, cmp.Or(hint, "`snakepit manual metrics` lists them"))
 		}
 	}
 	return nil

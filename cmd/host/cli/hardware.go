@@ -52,7 +52,7 @@ type hardwareIdentity struct {
 
 func (p *program) hardware(ctx context.Context, names []string) error {
 	if p.opts.host != "" {
-		return output.Usagef("--host names a running host, but hardware tells of this machine")
+		return output.Usagef("hardware can't take --host: it describes this machine")
 	}
 	h, err := p.detect(ctx)
 	if err != nil {

@@ -73,7 +73,7 @@ func knownTopic(cmd *cobra.Command, words []string) error {
 		return nil
 	}
 	if hint := nearest.Hint(termName(word), terms); hint != "" && len(words) == 1 && nearestCommand(topic, word) == "" {
-		return fmt.Errorf("%q is no command, knob or error: %s", output.Clip(word), hint)
+		return fmt.Errorf("%q isn't a command, a knob or an error's reason: %s", output.Clip(word), hint)
 	}
 	if _, isPage := manualPages()[word]; isPage {
 		return fmt.Errorf("%q is a page of the manual: run `snakepit manual %s`", word, word)

@@ -14,7 +14,7 @@ type hostProcess struct{}
 
 // openProcess refuses: a pid alone may be another process's by now.
 func openProcess(r embed.Record) (*hostProcess, error) {
-	e := errdefs.New(errdefs.Conflict, "process %d can't be told from a later one with its pid on this system", r.PID)
+	e := errdefs.New(errdefs.Conflict, "this system can't verify that process %d is still the host", r.PID)
 	e.Hint = "press Ctrl-C where the host runs, or send it SIGTERM"
 	return nil, e
 }

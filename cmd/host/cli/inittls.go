@@ -137,13 +137,13 @@ func (m *tlsResult) authority(mayExist bool) (*link.Authority, error) {
 		return link.OpenAuthority(m.Dir)
 	}
 	if errdefs.ReasonOf(err) == errdefs.Exists && !link.HasAuthority(m.Dir) {
-		e := errdefs.New(errdefs.Exists, "%s has the certificate of an authority, and not its key", m.Dir)
+		e := errdefs.New(errdefs.Exists, "%s contains a CA's certificate, but not its key", m.Dir)
 		e.Hint = "copy ca-key.pem there from where the authority was made. If that key is lost, move the folder away to make a new authority: all nodes and clients then need new certificates"
 		return nil, e
 	}
 	if errdefs.ReasonOf(err) == errdefs.Exists {
-		e := errdefs.New(errdefs.Exists, "%s has an authority already", m.Dir)
-		e.Hint = "its cluster trusts that one alone; --client NAME makes a client's certificate, and another --dir another cluster's authority"
+		e := errdefs.New(errdefs.Exists, "%s already contains a CA", m.Dir)
+		e.Hint = "its cluster trusts only that CA; use --client NAME for a client's certificate, or another --dir for another cluster's CA"
 		return nil, e
 	}
 	return nil, err

@@ -44,7 +44,7 @@ replaced by this program too.`,
 // that name is ./help.
 func oneEnvironment(cmd *cobra.Command, args []string) error {
 	if len(args) == 1 && args[0] == "help" {
-		return errors.New("help is no environment") // orHelp turns this error into the help
+		return errors.New("\"help\" isn't an environment") // orHelp turns this error into the help
 	}
 	return cobra.MaximumNArgs(1)(cmd, args)
 }
@@ -59,7 +59,7 @@ func firstPath(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, c
 
 func (p *program) installSDK(ctx context.Context, name string) error {
 	if p.opts.host != "" {
-		return output.Usagef("--host names a running host, but install-sdk is about this machine")
+		return output.Usagef("install-sdk can't take --host: it installs on this machine")
 	}
 	if name == "" {
 		c, err := p.settings()

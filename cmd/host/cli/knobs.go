@@ -89,7 +89,7 @@ func readConfig(file string) ([]byte, error) {
 // and no signal could end that wait.
 func refusePipe(file string) error {
 	if st, err := os.Stat(file); err == nil && !st.Mode().IsRegular() {
-		return output.Usagef("configuration %s: want a file, which can be read again", file)
+		return output.Usagef("configuration %s: it must be a regular file, so that a reload can read it again", file)
 	}
 	return nil
 }

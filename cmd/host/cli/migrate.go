@@ -72,5 +72,5 @@ func (p *program) configMigrate(ctx context.Context, file string) error {
 			}
 		}
 	}
-	return errdefs.New(errdefs.InvalidConfig, "%s couldn't be translated: see to them by hand", output.Count(len(m.Problems), "setting", "s"))
+	return errdefs.New(errdefs.InvalidConfig, "%s couldn't be translated: migrate those by hand", output.Count(len(m.Problems), "setting", "s"))
 }

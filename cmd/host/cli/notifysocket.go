@@ -15,7 +15,7 @@ func notifySocket(address string, message []byte) error {
 		return notifyVsock(address, message)
 	}
 	if !strings.HasPrefix(address, "/") && !strings.HasPrefix(address, "@") {
-		return errdefs.New(errdefs.InvalidConfig, "NOTIFY_SOCKET=%s is no address that this program knows", address)
+		return errdefs.New(errdefs.InvalidConfig, "NOTIFY_SOCKET=%s isn't a supported address", address)
 	}
 	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: address, Net: "unixgram"}) // DialUnix understands the @
 	if err != nil {

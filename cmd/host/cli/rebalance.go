@@ -193,7 +193,7 @@ func (r *rebalanceResult) failure() error {
 		return nil
 	}
 	e := errdefs.New(errdefs.Reason(failed[0].Reason), "%d of %d sessions weren't moved", len(failed), r.Planned)
-	e.Hint = "they go on where they are; the same command tries again"
+	e.Hint = "they stay on their nodes; run the command again to retry"
 	return answeredError{e}
 }
 

@@ -99,7 +99,7 @@ func (p *program) serve(ctx context.Context, f hostFlags) error {
 		return output.Usagef("say which Python code to serve, as in `snakepit serve tools.py`: FILE.py, FILE.py:Class, MODULE, MODULE:Class, or a configuration's FILE.yaml. The flags --adapter and -c take them too%s", p.hereIs(f.config))
 	}
 	if p.opts.host != "" {
-		return output.Usagef("--host names a running host, but serve is one")
+		return output.Usagef("serve can't take --host: it starts a host, and doesn't connect to one")
 	}
 	if l.DataDir, err = p.dataDirOf(c); err != nil {
 		return err
@@ -221,7 +221,7 @@ func (s serving) untilDone(ctx context.Context, reread <-chan os.Signal) error {
 		_, _ = fmt.Fprintln(s.stderr, "snakepit: this node has left its cluster")
 		return nil
 	case err == nil && s.host.Heir() == 0:
-		return errdefs.New(errdefs.Internal, "the host ended by itself")
+		return errdefs.New(errdefs.Internal, "the host has stopped unexpectedly")
 	}
 	return err
 }

@@ -47,7 +47,7 @@ func (f *hostFlags) setSource(word string) error {
 		flag, value = "--config", &f.config
 	}
 	if *value != "" && *value != word {
-		return output.Usagef("%s and %s %s name two things to start: give one of them", output.Clip(word), flag, output.Clip(*value))
+		return output.Usagef("%s and %s %s both name what to start: give only one", output.Clip(word), flag, output.Clip(*value))
 	}
 	*value = word
 	return nil
@@ -57,7 +57,7 @@ func (f *hostFlags) setSource(word string) error {
 func oneSource(_ *cobra.Command, args []string) error {
 	switch {
 	case len(args) > 1:
-		return fmt.Errorf("%q is one too many: a configuration's `pools` serves several adapters", output.Clip(args[1]))
+		return fmt.Errorf("unexpected argument %q: to serve several adapters, list them under `pools` in a configuration", output.Clip(args[1]))
 	case len(args) == 1 && args[0] == "help":
 		return errors.New("help is no adapter") // orHelp turns this error into the help
 	}

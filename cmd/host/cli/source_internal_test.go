@@ -60,7 +60,7 @@ func TestWhatToStartIsSaidOnce(t *testing.T) {
 	for line, want := range map[string]string{
 		"x.py":                       "snakepit serve x.py",
 		"x.py f a=1":                 "snakepit call x.py TOOL",
-		"serve x.py y.py":            "one too many",
+		"serve x.py y.py":            "unexpected argument",
 		"serve x.py --adapter y.py":  "x.py and --adapter y.py",
 		"serve x.yaml -c y.yaml":     "x.yaml and --config y.yaml",
 		"call x.py f --adapter y.py": "x.py and --adapter y.py",

@@ -92,7 +92,7 @@ func printLines(w io.Writer, text string) error {
 
 func (p *program) nativeStack(ctx context.Context, h backend.Host, worker string) error {
 	if p.json() {
-		return output.Usagef("--native prints another program's text, and no JSON")
+		return output.Usagef("--native prints the text of py-spy or gdb, so it can't give JSON")
 	}
 	pid, err := localWorker(ctx, h, worker)
 	if err != nil {
@@ -127,7 +127,7 @@ func localWorker(ctx context.Context, h backend.Host, worker string) (pid int, e
 		return 0, errdefs.New(errdefs.WorkerNotFound, "no worker %q", worker)
 	}
 	if proc.Getenv(all[i].PID, "SNAKEPIT_WORKER_ID") != worker {
-		return 0, withHintOf(errdefs.New(errdefs.Conflict, "process %d isn't that worker here", all[i].PID), "run this where the host runs, as its user or as root")
+		return 0, withHintOf(errdefs.New(errdefs.Conflict, "process %d on this machine isn't that worker", all[i].PID), "run this where the host runs, as its user or as root")
 	}
 	return all[i].PID, nil
 }

@@ -209,10 +209,10 @@ func (s *stopping) mayEnd(r embed.Record) error {
 		if line := proc.CommandLine(r.PID); line != "" {
 			e.Message += ": " + output.Clip(line)
 		}
-		e.Hint = "stop that program as it wants to be stopped"
+		e.Hint = "stop the program that embeds the host"
 	case !s.asked.IsZero() && r.StartedAt.After(s.asked):
 		e.Message = fmt.Sprintf("process %d has ended, and process %d runs a host there since", s.pid, r.PID)
-		e.Hint = "something starts it again: stop that instead, such as with `systemctl stop`"
+		e.Hint = "a supervisor restarts it: stop it through the supervisor, such as with `systemctl stop`"
 	default:
 		return nil
 	}
@@ -226,7 +226,7 @@ func (s *stopping) awaitRecord(ctx context.Context) error {
 	}
 	if time.Since(s.unclear) > unclearWait {
 		e := errdefs.New(errdefs.Conflict, "a host has %s, and no host.json there says which process it is", s.dir)
-		e.Hint = "it's part of a program without an API, which stops it, or it still starts: then try again"
+		e.Hint = "if a Go program embeds the host, stop that program; if the host is still starting, try again"
 		return e
 	}
 	select {
@@ -267,7 +267,7 @@ func (s *stopping) end(ctx context.Context, r embed.Record, process *hostProcess
 
 // gaveUp returns the error for a wait that has timed out or was cancelled.
 func (s *stopping) gaveUp(ctx context.Context, pid int) error {
-	e := errdefs.New(errdefs.Cancelled, "the wait was left")
+	e := errdefs.New(errdefs.Cancelled, "the wait was interrupted")
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		e = errdefs.New(errdefs.Deadline, "the host hasn't ended in time")
 	}

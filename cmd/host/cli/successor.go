@@ -48,7 +48,7 @@ func inheritedFiles() ([]*os.File, error) {
 	}
 	n, err := strconv.Atoi(strings.TrimSpace(text))
 	if err != nil || n < 1 || n > most {
-		return nil, errdefs.New(errdefs.InvalidConfig, "%s=%q is no number of files", inheritedVariable, text)
+		return nil, errdefs.New(errdefs.InvalidConfig, "%s=%q isn't a number of file descriptors", inheritedVariable, text)
 	}
 	var files []*os.File
 	for fd := range n {

@@ -46,7 +46,7 @@ func countError(cmd *cobra.Command, args []string, check cobra.PositionalArgs) e
 	}
 	for n := range slices.Backward(args) {
 		if check(cmd, args[:n]) == nil {
-			return fmt.Errorf("%q is one too many: %s", output.Clip(args[n]), cmd.UseLine())
+			return fmt.Errorf("unexpected argument %q: %s", output.Clip(args[n]), cmd.UseLine())
 		}
 	}
 	if wanted := requiredWords(cmd.Use); len(args) < len(wanted) {

@@ -32,8 +32,8 @@ func TestMisspeltWordsGetTheNearestOne(t *testing.T) {
 		"sessions move s-1":            "NODE is missing: snakepit sessions move SESSION NODE",
 		"sessions close":               "SESSION is missing",
 		"pools set default":            "KNOB=VALUE is missing",
-		"drain w-1 w-2":                `"w-2" is one too many: snakepit drain WORKER`,
-		"logs w-1 w-2 w-3":             `"w-2" is one too many: snakepit logs [WORKER]`,
+		"drain w-1 w-2":                `unexpected argument "w-2": snakepit drain WORKER`,
+		"logs w-1 w-2 w-3":             `unexpected argument "w-2": snakepit logs [WORKER]`,
 	} {
 		o := runWith(t.Context(), t, &fakeHost{}, nil, strings.Fields(line)...)
 		if o.code != 2 || o.stdout != "" || !strings.Contains(o.stderr, want) {

@@ -186,7 +186,7 @@ host puts it in front of the ids of the token's sessions. The roles allow:
 		emptyPools := cmd.Flags().Changed("pool") && len(f.Pools) == 0
 		emptyTools := cmd.Flags().Changed("tool") && len(f.Tools) == 0
 		if emptyPools || emptyTools {
-			return output.Usagef("--pool or --tool is empty, so the token would allow all")
+			return output.Usagef("--pool or --tool is empty, so the token would allow every pool or tool")
 		}
 		if len(args) > 0 {
 			f.Name = args[0]

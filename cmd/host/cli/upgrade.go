@@ -62,13 +62,13 @@ func (p *program) upgrade(ctx context.Context, e backend.Host) error {
 	after, err := p.awaitUpgrade(ctx, e, before.PID)
 	switch {
 	case errdefs.ReasonOf(err) == errdefs.HostUnreachable:
-		e := errdefs.Wrap(errdefs.HostUnreachable, err, "process %d was to take over, and doesn't answer", pid)
-		e.Hint = "the host's log says why; if its workers couldn't start, mend the cause and run `snakepit serve` again"
+		e := errdefs.Wrap(errdefs.HostUnreachable, err, "the new host, process %d, doesn't answer", pid)
+		e.Hint = "the host's log says why; if its workers couldn't start, fix the cause and run `snakepit serve` again"
 		return e
 	case err != nil:
 		return err
 	case after.PID != pid:
-		return errdefs.New(errdefs.StartFailed, "process %d was to take over, and process %d serves", pid, after.PID)
+		return errdefs.New(errdefs.StartFailed, "the upgrade has started process %d, but process %d is serving", pid, after.PID)
 	case p.json():
 		return output.JSON(p.stdout, upgraded{before.PID, after.PID})
 	}

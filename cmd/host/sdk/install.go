@@ -181,7 +181,7 @@ func (t tools) addPip(ctx context.Context, path string) error {
 
 // managed is the error of a system's Python, whose packages aren't pip's to install.
 func managed(path string) error {
-	e := errdefs.New(errdefs.InvalidConfig, "the packages of %s belong to the system's package manager, so that pip may not install any (PEP 668)", path)
+	e := errdefs.New(errdefs.InvalidConfig, "the packages of %s are managed by the system, so pip may not install any (PEP 668)", path)
 	e.Hint = "name a folder, in which an environment is made: `snakepit install-sdk .venv`"
 	return e
 }

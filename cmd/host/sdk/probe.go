@@ -48,7 +48,7 @@ func (t tools) look(ctx context.Context, path string) (state, error) {
 		if ctx.Err() != nil {
 			return s, failure(ctx, err, "look at "+path, path, nil)
 		}
-		e := errdefs.New(errdefs.InvalidConfig, "%s isn't a Python that works", path)
+		e := errdefs.New(errdefs.InvalidConfig, "%s isn't a working Python interpreter", path)
 		if len(lines) > 0 {
 			e.Exit = &errdefs.Exit{Code: 1, Stderr: lines}
 		}

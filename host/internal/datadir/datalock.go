@@ -71,7 +71,7 @@ func writePID(f *os.File, what string) error {
 	return err
 }
 
-var errLocked = errors.New("somebody has it")
+var errLocked = errors.New("another process has locked it")
 
 // lockDataDir locks a data directory, so that no host starts in it. A host that
 // starts meanwhile finds cleanupMark and waits.

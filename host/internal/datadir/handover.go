@@ -36,7 +36,7 @@ func (d *Dirs) inherit(locks []*os.File) error {
 		}
 		have, err := locks[i].Stat()
 		if err != nil || !os.SameFile(there, have) {
-			return errdefs.New(errdefs.InvalidConfig, "the lock that was handed over isn't that of %s", path)
+			return errdefs.New(errdefs.InvalidConfig, "the inherited lock doesn't belong to %s", path)
 		}
 	}
 	d.holdRun()

@@ -283,7 +283,7 @@ def _define(
         )
         raise DefinitionError(msg)
     if name.startswith(RESERVED):
-        msg = f"tool {name!r}: names that begin with {RESERVED!r} are Snakepit's own; take another"
+        msg = f"tool {name!r}: names that begin with {RESERVED!r} are reserved; choose another name"
         raise DefinitionError(msg)
     if cancel not in get_args(Cancel):
         msg = f"tool {name!r}: cancel is 'interrupt', 'cooperative' or 'kill', not {cancel!r}"

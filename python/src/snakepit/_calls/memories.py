@@ -172,7 +172,7 @@ class Memories:
     def _run_load_hook(self, ctx: Context, *, restores: bool = False, **_more: Any) -> bool | None:
         call = running_call()
         if call is None or ctx.session is None:
-            text = f"{ctx.tool} is about a session, and this call belongs to none"
+            text = f"{ctx.tool} needs a session, and this call has none"
             raise errors.InvalidArgumentsError(text)
         try:
             stay = self._open_in_turn(call)

@@ -68,13 +68,13 @@ def follow_setup(toolbox: Toolbox, before: Mapping[str, object]) -> None:
         if m.attribute not in changed or name not in toolbox.tools:
             continue
         if not marked.wraps(own[m.attribute], m):
-            text = "setup has set %r, and the tool of that name goes on running the method"
+            text = "setup has set %r, but the tool of that name still runs the original method"
             _logger.error(text, m.attribute)
             continue
         try:
             toolbox.tools[name] = _wrapped_anew(m, toolbox)
         except DefinitionError as e:
-            text = "tool %r runs without what setup has put around it: %s"
+            text = "tool %r runs without the wrapper that setup has put around it: %s"
             _logger.error(text, name, e)  # noqa: TRY400  the stack says nothing
 
 

@@ -199,7 +199,7 @@ def _as_async(run: Callable[..., Any]) -> Callable[..., Any]:
 
 def _session_of(ctx: Context, given: dict[str, Any]) -> Session:
     if ctx.session is None:
-        text = f"{ctx.tool} is about a session, and this call belongs to none"
+        text = f"{ctx.tool} needs a session, and this call has none"
         raise errors.InvalidArgumentsError(text)
     if "state" in given:
         ctx.session.state.seed(given["state"])

@@ -177,11 +177,11 @@ def make_tool(
 def _check_fit(d: Definition, s: Signature, options: frozenset[str], *, in_session: bool) -> None:
     """Refuses a function that can't have batches or a cache."""
     if (d.batch or d.cache) and (s.input or in_session):
-        msg = f"tool {d.name!r}: batch and cache don't go with chunks from the caller, or a "
+        msg = f"tool {d.name!r}: batch and cache can't be combined with an Input parameter, or a "
         msg += "session's resources"
         raise DefinitionError(msg)
     if d.cache and s.stream:
-        msg = f"tool {d.name!r}: cache doesn't go with chunks; return the whole result instead"
+        msg = f"tool {d.name!r}: cache can't be used on a tool that yields; return a list instead"
         raise DefinitionError(msg)
     if d.batch and (s.positional or s.extra or not s.checkers):
         msg = f"tool {d.name!r}: a batch needs named parameters"
@@ -222,7 +222,7 @@ def _warn_of_near_resources(tool: str, hints: dict[str, Any], resources: Resourc
 
 def _views(d: Definition, hints: dict[str, Any]) -> frozenset[str]:
     if d.cache or d.batch:  # both use arguments of a call that has ended
-        msg = f"tool {d.name!r}: in_place doesn't go with batch or cache"
+        msg = f"tool {d.name!r}: in_place can't be combined with batch or cache"
         raise DefinitionError(msg)
     return frozenset(name for name, hint in hints.items() if _is_view(hint))
 
