@@ -3,7 +3,10 @@ package host
 import (
 	"context"
 
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/host/pool"
 )
 
 // MarkMemory lets a session with a home count as one that uses its memory, which takes a Python worker otherwise.
@@ -16,3 +19,6 @@ func (h *Host) MarkMemory(id SessionID) {
 func (h *Host) Depart(ctx context.Context, id SessionID, why sessions.Reason) (hasLeft bool, err error) {
 	return h.sessions.Depart(ctx, id, why)
 }
+
+// Doubt returns what the result of a kept call must wait for. No fake worker keeps calls for the next host.
+func (h *Host) Doubt(kept pool.Kept, call driver.KeptCall) callids.Doubt { return h.doubt(kept, call) }

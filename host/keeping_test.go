@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -306,6 +307,8 @@ type checkpointStore struct {
 	byTicket sync.Map
 	size     int64                // of each checkpoint, beyond its first byte
 	leftOut  []checkpoint.LeftOut // what each checkpoint lacks
+
+	isUnreadable atomic.Bool // what the tickets of loads report
 }
 
 func (s *checkpointStore) write(ticket []byte, m storedMemory) { s.byTicket.Store(string(ticket), m) }
@@ -321,8 +324,8 @@ func (s *checkpointStore) Receive(ctx context.Context, u checkpoint.Upload) (che
 	return checkpoint.Stored{Manifest: manifest, Size: 1 + s.size, LeftOut: s.leftOut}, u.Ask(ctx, checkpoint.Ticket{Secret: manifest[:]})
 }
 
-func (*checkpointStore) Offer(of checkpoint.Row) (checkpoint.Ticket, error) {
-	return checkpoint.Ticket{Secret: of.Manifest[:]}, nil
+func (s *checkpointStore) Offer(of checkpoint.Row) (checkpoint.Ticket, error) {
+	return checkpoint.Ticket{Secret: of.Manifest[:], IsUnreadable: s.isUnreadable.Load}, nil
 }
 
 func (*checkpointStore) Replicate(context.Context, checkpoint.Hash, checkpoint.Row) ([]string, error) {
