@@ -144,7 +144,7 @@ func TestRebalanceDoesNotBlameItsHostForANodeThatIsUnreachable(t *testing.T) {
 		planStep(&snakepitv1.ClusterBalance{Moves: 1}), shiftStep("a", errdefs.New(errdefs.HostUnreachable, "node %q", "id-b")),
 	}
 	o := runOn(t, h, "cluster", "rebalance")
-	want := "snakepit: host_unreachable: 1 of 1 sessions weren't moved\n  hint: they stay on their nodes; run the command again\n"
+	want := "snakepit: host_unreachable: 1 of 1 sessions weren't moved\n  hint: they stay on their nodes; run the command again to retry\n"
 	if o.code != 1 || !strings.HasSuffix(o.stderr, want) {
 		t.Errorf("%d %s", o.code, o.stderr)
 	}

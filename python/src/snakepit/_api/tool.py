@@ -283,7 +283,7 @@ def _define(
         )
         raise DefinitionError(msg)
     if name.startswith(RESERVED):
-        msg = f"tool {name!r}: names that begin with {RESERVED!r} are reserved; choose another name"
+        msg = f"tool {name!r}: names that begin with {RESERVED!r} are Snakepit's own; rename it"
         raise DefinitionError(msg)
     if cancel not in get_args(Cancel):
         msg = f"tool {name!r}: cancel is 'interrupt', 'cooperative' or 'kill', not {cancel!r}"
