@@ -8,7 +8,8 @@ import (
 
 // The slots that a batch tool adds to a worker run no call of another tool. Such a call is granted one all the
 // same, so neither QueueSize nor QueueTimeout applies to it. But it's parked: it stays in Checkout until its
-// worker can run it, or another worker can and the call takes any worker.
+// worker can run it, or another worker can and the call takes any worker. A worker that drains, and a host that
+// ends, send their parked calls on. A dead or stuck worker gives them back.
 
 // toolUse is what a worker with a batch tool knows about one of its tools. The pool's mutex guards it.
 type toolUse struct {
