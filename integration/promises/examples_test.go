@@ -79,7 +79,7 @@ func TestExampleOfMakeRunTrainsAClassifier(t *testing.T) {
 
 func TestWorkerIsAPluginThatAStockGoPluginHostLaunchesAndReattachesTo(t *testing.T) {
 	t.Parallel()
-	m, text := newMachine(t), page(t, "docs/workers.md")
+	m, text := newMachine(t), page(t, "proto/WORKER.md")
 	m.write(t, "counter.py", program.Block(t, text, "python", "# counter.py"))
 	m.write(t, "main.go", program.Block(t, text, "go", "// Command stockhost"))
 	must(t, os.Rename(m.compile(t, m.path("main.go")), m.path("stockhost")))
