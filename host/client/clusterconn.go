@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/snakepit-go/snakepit/host/internal/policy"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -251,12 +252,7 @@ func retryable(err error, again bool) bool {
 
 // mayRepeat reports whether a request other than a call may be sent twice.
 func mayRepeat(method string) bool {
-	switch method {
-	case snakepitv1.Host_Status_FullMethodName, snakepitv1.Host_ListTools_FullMethodName, snakepitv1.Host_ListWorkers_FullMethodName,
-		snakepitv1.Host_ListSessions_FullMethodName, snakepitv1.Host_CloseSession_FullMethodName, snakepitv1.Cluster_Status_FullMethodName:
-		return true
-	}
-	return false
+	return policy.Of(method).GetRepeat() == snakepitv1.OperationPolicy_REPEAT_ALWAYS
 }
 
 // errNoNodeTook is the error of a call that no node accepted before ctx ended.

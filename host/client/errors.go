@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/snakepit-go/snakepit/host/internal/policy"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -26,7 +27,7 @@ func unaryErrors(ctx context.Context, method string, req, reply any, cc *grpc.Cl
 			return refused
 		}
 	}
-	return fromStatus(runsOnce(method) && to.Addr != nil, err)
+	return fromStatus(err != nil && to.Addr != nil && runsOnce(method), err)
 }
 
 // streamErrors is unaryErrors for streams.
@@ -40,7 +41,7 @@ func streamErrors(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientCon
 
 // runsOnce reports whether a request that was sent counts as "may have run" when its connection breaks.
 func runsOnce(method string) bool {
-	return method == snakepitv1.Host_Call_FullMethodName || method == snakepitv1.Host_CopySession_FullMethodName || method == snakepitv1.Host_Stream_FullMethodName
+	return policy.Of(method).GetRepeat() == snakepitv1.OperationPolicy_REPEAT_UNLESS_SENT
 }
 
 type clientStream struct {

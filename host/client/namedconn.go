@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/snakepit-go/snakepit/host/internal/policy"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -97,12 +98,7 @@ func (c *namedConn) Close() error {
 
 // anyNodeAnswers reports whether a request gets the same answer from each node.
 func anyNodeAnswers(method string) bool {
-	switch method {
-	case snakepitv1.Host_Call_FullMethodName, snakepitv1.Host_Stream_FullMethodName, snakepitv1.Host_CloseSession_FullMethodName,
-		snakepitv1.Host_CopySession_FullMethodName, snakepitv1.Host_Serve_FullMethodName:
-		return true
-	}
-	return false
+	return policy.Of(method).GetAnswerer() == snakepitv1.OperationPolicy_ANSWERER_ANY_NODE
 }
 
 // learnNodes looks for further nodes of the host's cluster until the client is closed.

@@ -13,34 +13,18 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/internal/policy"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/host/web"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func (a API) methodRoutes() (routes []web.Route) {
-	for pattern, method := range methodsByRoute() {
+	for pattern, method := range policy.Routes() {
 		serve := func(w http.ResponseWriter, r *http.Request) error { return a.invoke(w, r, method) }
 		routes = append(routes, web.Route{Pattern: pattern, Role: rpc.RoleOf(method), Serve: serve})
 	}
 	return append(routes, web.Route{Pattern: "GET /v1/forms", Role: access.Any, Serve: a.listForms})
-}
-
-func methodsByRoute() map[string]string {
-	return map[string]string{
-		"GET /v1/status":                   snakepitv1.Host_Status_FullMethodName,
-		"GET /v1/cluster":                  snakepitv1.Cluster_Status_FullMethodName,
-		"PATCH /v1/pools/{pool}":           snakepitv1.Host_SetPoolOverrides_FullMethodName,
-		"POST /v1/pools/{pool}/reload":     snakepitv1.Host_Reload_FullMethodName,
-		"GET /v1/workers":                  snakepitv1.Host_ListWorkers_FullMethodName,
-		"GET /v1/workers/{worker}/stacks":  snakepitv1.Debug_Stacks_FullMethodName,
-		"POST /v1/workers/{worker}/drain":  snakepitv1.Host_DrainWorker_FullMethodName,
-		"POST /v1/workers/{worker}/kill":   snakepitv1.Host_KillWorker_FullMethodName,
-		"GET /v1/sessions":                 snakepitv1.Host_ListSessions_FullMethodName,
-		"DELETE /v1/sessions/{session}":    snakepitv1.Host_CloseSession_FullMethodName,
-		"POST /v1/sessions/{session}/copy": snakepitv1.Host_CopySession_FullMethodName,
-		"POST /v1/sessions/{session}/move": snakepitv1.Cluster_MoveSession_FullMethodName,
-	}
 }
 
 // invoke answers a request by a method of the gRPC API, within the request's own timeout.

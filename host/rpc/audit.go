@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/internal/policy"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -71,20 +72,16 @@ func targetOf(req any) (t Target) {
 	return t
 }
 
-// isAudited reports whether a method is an operator's, and changes something or reads what users keep.
-func isAudited(method string) bool {
-	switch method {
-	case snakepitv1.Batch_Calls_FullMethodName, snakepitv1.Host_Serve_FullMethodName, snakepitv1.Events_Read_FullMethodName, snakepitv1.Debug_Stacks_FullMethodName:
-		return false
+// isAudited reports whether the audit log gets a request.
+func (a *api) isAudited(ctx context.Context, op *policy.Policy, req any) bool {
+	if op.GetAudit() == snakepitv1.OperationPolicy_AUDIT_BY_OPERATOR {
+		return a.isByOperator(ctx, req)
 	}
-	role := RoleOf(method)
-	return (role == access.Operate || role == access.Admin) && !strings.Contains(method, "/List")
+	return op.GetAudit() == snakepitv1.OperationPolicy_AUDIT_ALWAYS
 }
 
-func (a *api) audit(ctx context.Context, method string, req any, err error) {
-	closesOrCopies := method == snakepitv1.Host_CloseSession_FullMethodName || method == snakepitv1.Host_CopySession_FullMethodName
-	audited := isAudited(method) || (closesOrCopies && a.isByOperator(ctx, req))
-	if a.cfg.Audit == nil || !audited {
+func (a *api) audit(ctx context.Context, method string, op *policy.Policy, req any, err error) {
+	if a.cfg.Audit == nil || !a.isAudited(ctx, op, req) {
 		return
 	}
 	t := targetOf(req)
@@ -129,9 +126,9 @@ func cutAll(all []string) (cut []string) {
 type checkedStream struct {
 	grpc.ServerStream
 
-	api    *api
-	method string
-	first  any
+	api   *api
+	op    *policy.Policy
+	first any
 }
 
 func (s *checkedStream) RecvMsg(m any) error {
@@ -139,5 +136,5 @@ func (s *checkedStream) RecvMsg(m any) error {
 		return err
 	}
 	s.first = m
-	return s.api.checkScope(s.Context(), s.method, m)
+	return s.api.checkScope(s.Context(), s.op, m)
 }

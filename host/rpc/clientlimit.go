@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc/peer"
 
+	"github.com/snakepit-go/snakepit/host/internal/policy"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 const (
@@ -193,13 +193,7 @@ func (l *clientLimit) begin(ctx context.Context, method string) (end func(), err
 }
 
 // isWork reports whether a request runs a tool or offers some. Operators' requests don't.
-func isWork(method string) bool {
-	switch method {
-	case snakepitv1.Host_Call_FullMethodName, snakepitv1.Batch_Calls_FullMethodName, snakepitv1.Host_Stream_FullMethodName, snakepitv1.Host_Serve_FullMethodName:
-		return true
-	}
-	return false
-}
+func isWork(method string) bool { return policy.Of(method).GetToolWork() }
 
 // refuseWork returns an error if the places for operators are the only ones that c could have.
 func (l *clientLimit) refuseWork(c *clientConn) error {

@@ -10,7 +10,12 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/events"
+	"github.com/snakepit-go/snakepit/host/internal/policy"
 	"github.com/snakepit-go/snakepit/host/internal/policy/policytest"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func TestReleasedOperationsKeepTheirRights(t *testing.T) {
@@ -66,4 +71,50 @@ func isStream(method string) bool {
 	found, _ := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(method[1:], "/", ".")))
 	m, ok := found.(protoreflect.MethodDescriptor)
 	return ok && (m.IsStreamingClient() || m.IsStreamingServer())
+}
+
+func TestEachMethodThatIsServedHasAPolicy(t *testing.T) {
+	t.Parallel()
+	served := NewServer(nil, Config{
+		Access:  snakepitv1.UnimplementedAccessServer{},
+		Deploys: noDeploys{},
+		Events:  &events.History{},
+		Health:  func(context.Context, string) error { return nil },
+	}).methods.byName
+	if released := len(policytest.Rows()); len(served) < released {
+		t.Fatalf("%d methods are served, and %d were released", len(served), released)
+	}
+	for method := range served {
+		if policy.Of(method) == nil {
+			t.Errorf("%s needs `option (policy)` with role, audit, repeat and answerer: see proto/snakepit/v1/policy.proto", method)
+		}
+	}
+}
+
+type noDeploys struct {
+	snakepitv1.UnimplementedDeploysServer
+}
+
+func (noDeploys) Summary() *snakepitv1.DeployState { return nil }
+
+func TestAMethodWithoutAPolicyIsRefusedEvenToAnAdmin(t *testing.T) {
+	t.Parallel()
+	a := NewServer(nil, Config{}).api
+	for _, asStream := range []bool{false, true} {
+		isHandled, err := intercept(t.Context(), a, "/snakepit.v1.Host/ToCome", asStream)
+		if isHandled || errdefs.ReasonOf(errdefs.FromStatus(err)) != errdefs.Unimplemented || !strings.Contains(err.Error(), "no policy") {
+			t.Errorf("as a stream: %t; handled: %t; error: %v", asStream, isHandled, err)
+		}
+	}
+}
+
+func TestOtherMethodsOfGRPCAreForAdmins(t *testing.T) {
+	t.Parallel()
+	const method = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"
+	if role := RoleOf(method); role != access.Admin {
+		t.Errorf("its role is %s", role)
+	}
+	if !reachesAuditLog(t.Context(), t, method) {
+		t.Error("it isn't audited")
+	}
 }

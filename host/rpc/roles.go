@@ -4,38 +4,36 @@ import (
 	"context"
 	"slices"
 
-	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
-
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/internal/policy"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// RoleOf is the role that a token needs for a method. A method that isn't listed here is for admins.
-func RoleOf(method string) access.Role {
-	switch method {
-	case snakepitv1.Host_Ping_FullMethodName, snakepitv1.Host_Status_FullMethodName, snakepitv1.Host_ListTools_FullMethodName:
+// RoleOf is the role that a token needs for a method, by the method's policy. For an unknown method it's Admin.
+func RoleOf(method string) access.Role { return roleIn(policy.Of(method)) }
+
+func roleIn(p *policy.Policy) access.Role {
+	switch p.GetRole() {
+	case snakepitv1.OperationPolicy_ROLE_ANY:
 		return access.Any
-	case snakepitv1.Host_Call_FullMethodName, snakepitv1.Host_Stream_FullMethodName, snakepitv1.Host_CloseSession_FullMethodName,
-		snakepitv1.Host_CopySession_FullMethodName:
-		return access.Call
-	case snakepitv1.Host_ListWorkers_FullMethodName, snakepitv1.Host_ListSessions_FullMethodName, snakepitv1.Cluster_Status_FullMethodName,
-		snakepitv1.Cluster_Events_FullMethodName, snakepitv1.Deploys_ListDeploys_FullMethodName, healthv1.Health_Check_FullMethodName, healthv1.Health_Watch_FullMethodName:
+	case snakepitv1.OperationPolicy_ROLE_READ:
 		return access.Read
-	case snakepitv1.Host_Reload_FullMethodName, snakepitv1.Host_DrainWorker_FullMethodName, snakepitv1.Host_KillWorker_FullMethodName,
-		snakepitv1.Host_SetPoolOverrides_FullMethodName, snakepitv1.Host_GetSession_FullMethodName, snakepitv1.Debug_Stacks_FullMethodName,
-		snakepitv1.Cluster_MoveSession_FullMethodName, snakepitv1.Cluster_Rebalance_FullMethodName, snakepitv1.Events_Read_FullMethodName:
+	case snakepitv1.OperationPolicy_ROLE_CALL:
+		return access.Call
+	case snakepitv1.OperationPolicy_ROLE_OPERATE:
 		return access.Operate
+	case snakepitv1.OperationPolicy_ROLE_ADMIN, snakepitv1.OperationPolicy_ROLE_UNSPECIFIED:
 	}
 	return access.Admin
 }
 
 // checkScope refuses an operator's request that is beyond its pools, or that sets another knob than a
 // size.
-func (a *api) checkScope(ctx context.Context, method string, req any) error {
+func (a *api) checkScope(ctx context.Context, op *policy.Policy, req any) error {
 	p := access.Of(ctx)
-	if p.Has(access.Admin) || RoleOf(method) != access.Operate {
+	if p.Has(access.Admin) || roleIn(op) != access.Operate {
 		return nil
 	}
 	t := targetOf(req)

@@ -281,15 +281,19 @@ func (a *api) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, ne
 	a.calls.begin()
 	defer a.calls.end()
 	defer func() { err = a.outcome(ctx, info.FullMethod, recover(), err) }()
+	op, err := policyOf(info.FullMethod)
+	if err != nil {
+		return nil, err
+	}
 	end, err := a.admit(ctx, admittedAs(info.FullMethod, req))
 	if err != nil {
 		return nil, err
 	}
 	defer end()
-	if err = a.checkScope(ctx, info.FullMethod, req); err == nil {
+	if err = a.checkScope(ctx, op, req); err == nil {
 		resp, err = next(ctx, req)
 	}
-	a.audit(ctx, info.FullMethod, req, err)
+	a.audit(ctx, info.FullMethod, op, req, err)
 	return resp, err
 }
 
@@ -302,17 +306,21 @@ func (a *api) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo,
 		defer a.calls.end()
 	}
 	defer func() { err = a.outcome(ss.Context(), info.FullMethod, recover(), err) }()
+	op, err := policyOf(info.FullMethod)
+	if err != nil {
+		return err
+	}
 	end, err := a.admit(ss.Context(), info.FullMethod)
 	if err != nil {
 		return err
 	}
 	defer end()
-	if RoleOf(info.FullMethod) != access.Operate && !isAudited(info.FullMethod) {
+	if roleIn(op) != access.Operate && op.GetAudit() == snakepitv1.OperationPolicy_AUDIT_NEVER {
 		return next(srv, ss)
 	}
-	checked := &checkedStream{ServerStream: ss, api: a, method: info.FullMethod}
+	checked := &checkedStream{ServerStream: ss, api: a, op: op}
 	err = next(srv, checked)
-	a.audit(ss.Context(), info.FullMethod, checked.first, err)
+	a.audit(ss.Context(), info.FullMethod, op, checked.first, err)
 	return err
 }
 

@@ -6,10 +6,8 @@ import (
 	"sync"
 	"time"
 
-	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
-
 	"github.com/snakepit-go/snakepit/host/access"
-	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+	"github.com/snakepit-go/snakepit/host/internal/policy"
 )
 
 // tokenCheckInterval is how long a subscription may outlive its token.
@@ -17,13 +15,7 @@ const tokenCheckInterval = 250 * time.Millisecond
 
 // isSubscription reports whether a method's stream lasts for as long as its client wants. A call's
 // stream has a deadline.
-func isSubscription(method string) bool {
-	switch method {
-	case snakepitv1.Events_Read_FullMethodName, snakepitv1.Host_Serve_FullMethodName, healthv1.Health_Watch_FullMethodName:
-		return true
-	}
-	return false
-}
+func isSubscription(method string) bool { return policy.Of(method).GetSubscription() }
 
 // endSubscriptions cancels each subscription when its token expires or is revoked.
 func endSubscriptions(next http.Handler) http.Handler {

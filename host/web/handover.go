@@ -8,11 +8,9 @@ import (
 	"sync"
 	"time"
 
-	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
-
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/edge"
-	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+	"github.com/snakepit-go/snakepit/host/internal/policy"
 )
 
 // jobsPath is where stored jobs are submitted and listed.
@@ -107,19 +105,17 @@ func (s *Server) answerUntil(end <-chan struct{}, route Route, w http.ResponseWr
 
 // isSubscription reports whether a request lasts for as long as its client wants.
 func isSubscription(r *http.Request) bool {
-	switch r.URL.Path {
-	case snakepitv1.Events_Read_FullMethodName, snakepitv1.Host_Serve_FullMethodName, healthv1.Health_Watch_FullMethodName:
-		return true
-	case mcpPath:
+	if r.URL.Path == mcpPath {
 		return r.Method == http.MethodGet || r.Header.Get("Mcp-Method") == "subscriptions/listen"
 	}
-	return false
+	return policy.Of(r.URL.Path).GetSubscription()
 }
 
 // isCall reports whether a request needs the engine only for calls and for its list of tools.
 func isCall(route Route, r *http.Request) bool {
-	closes := r.Method == http.MethodDelete || r.URL.Path == snakepitv1.Host_CloseSession_FullMethodName
-	copies := route.Pattern == "POST /v1/sessions/{session}/copy" || r.URL.Path == snakepitv1.Host_CopySession_FullMethodName
+	if op := policy.OfRoute(route.Pattern); op != nil && !op.GetToolWork() {
+		return false
+	}
 	needsStore := r.URL.Path == jobsPath || route.Pattern == "POST /v1/jobs/{id}/retry"
-	return route.Role == access.Call && !closes && !copies && !needsStore
+	return route.Role == access.Call && r.Method != http.MethodDelete && !needsStore
 }

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import subprocess
+import sys
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -35,8 +37,9 @@ def test_a_request_that_may_have_run_is_repeated_as_released(method: str, ask: A
     sent: list[str] = []
 
     class Breaking(Query):
-        async def _ask_once(self, method: str, request: object, **_: Any) -> Any:
+        async def _ask_once(self, method: str, _request: object, *, runs: bool) -> Any:
             sent.append(method)
+            assert runs == (released(method)["sent"] == "yes")
             error = errors.make("host_unreachable", "the connection broke")
             error.may_have_run = True
             raise error
@@ -49,3 +52,12 @@ def test_a_request_that_may_have_run_is_repeated_as_released(method: str, ask: A
     with pytest.raises(errors.Error):
         asyncio.run(ask(Breaking(nodes, waiter, patience)))
     assert sent == [method] * (2 if released(method)["repeat"] == "yes" else 1)
+
+
+def test_a_worker_loads_no_policy() -> None:
+    code = (
+        "import sys, snakepit, snakepit._calls.dispatch, snakepit._process.service\n"
+        "assert 'snakepit.v1.debug_pb2' in sys.modules\n"
+        "assert 'snakepit.v1.policy_pb2' not in sys.modules"
+    )
+    subprocess.run([sys.executable, "-c", code], check=True, timeout=60)  # noqa: S603

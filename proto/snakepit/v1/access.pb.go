@@ -547,7 +547,7 @@ var File_snakepit_v1_access_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_access_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/access.proto\x12\vsnakepit.v1\"\x9f\x02\n" +
+	"\x18snakepit/v1/access.proto\x12\vsnakepit.v1\x1a\x18snakepit/v1/policy.proto\"\x9f\x02\n" +
 	"\vAccessToken\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
@@ -578,12 +578,12 @@ const file_snakepit_v1_access_proto_rawDesc = "" +
 	"\x17ListAccessTokensRequest\"b\n" +
 	"\x18ListAccessTokensResponse\x120\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x18.snakepit.v1.AccessTokenR\x06tokens\x12\x14\n" +
-	"\x05fault\x18\x02 \x01(\tR\x05fault2\x98\x03\n" +
-	"\x06Access\x12b\n" +
-	"\x11CreateAccessToken\x12%.snakepit.v1.CreateAccessTokenRequest\x1a&.snakepit.v1.CreateAccessTokenResponse\x12b\n" +
-	"\x11RevokeAccessToken\x12%.snakepit.v1.RevokeAccessTokenRequest\x1a&.snakepit.v1.RevokeAccessTokenResponse\x12e\n" +
-	"\x12ImportAccessTokens\x12&.snakepit.v1.ImportAccessTokensRequest\x1a'.snakepit.v1.ImportAccessTokensResponse\x12_\n" +
-	"\x10ListAccessTokens\x12$.snakepit.v1.ListAccessTokensRequest\x1a%.snakepit.v1.ListAccessTokensResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"\x05fault\x18\x02 \x01(\tR\x05fault2\xd8\x03\n" +
+	"\x06Access\x12r\n" +
+	"\x11CreateAccessToken\x12%.snakepit.v1.CreateAccessTokenRequest\x1a&.snakepit.v1.CreateAccessTokenResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12r\n" +
+	"\x11RevokeAccessToken\x12%.snakepit.v1.RevokeAccessTokenRequest\x1a&.snakepit.v1.RevokeAccessTokenResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12u\n" +
+	"\x12ImportAccessTokens\x12&.snakepit.v1.ImportAccessTokensRequest\x1a'.snakepit.v1.ImportAccessTokensResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12o\n" +
+	"\x10ListAccessTokens\x12$.snakepit.v1.ListAccessTokensRequest\x1a%.snakepit.v1.ListAccessTokensResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x01\x18\x02 \x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_access_proto_rawDescOnce sync.Once
@@ -632,6 +632,7 @@ func file_snakepit_v1_access_proto_init() {
 	if File_snakepit_v1_access_proto != nil {
 		return
 	}
+	file_snakepit_v1_policy_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

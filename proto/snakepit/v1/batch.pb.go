@@ -163,7 +163,7 @@ var File_snakepit_v1_batch_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_batch_proto_rawDesc = "" +
 	"\n" +
-	"\x17snakepit/v1/batch.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\">\n" +
+	"\x17snakepit/v1/batch.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\x1a\x18snakepit/v1/policy.proto\">\n" +
 	"\fCallsRequest\x12\x14\n" +
 	"\x05calls\x18\x01 \x03(\fR\x05calls\x12\x18\n" +
 	"\acancels\x18\x02 \x03(\x04R\acancels\"\x9b\x01\n" +
@@ -172,9 +172,9 @@ const file_snakepit_v1_batch_proto_rawDesc = "" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12(\n" +
 	"\x05error\x18\x03 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\x12\x1a\n" +
 	"\bdraining\x18\x04 \x01(\bR\bdraining\x12\x16\n" +
-	"\x06ticket\x18\x05 \x01(\fR\x06ticket2K\n" +
-	"\x05Batch\x12B\n" +
-	"\x05Calls\x12\x19.snakepit.v1.CallsRequest\x1a\x1a.snakepit.v1.CallsResponse(\x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"\x06ticket\x18\x05 \x01(\fR\x06ticket2_\n" +
+	"\x05Batch\x12V\n" +
+	"\x05Calls\x12\x19.snakepit.v1.CallsRequest\x1a\x1a.snakepit.v1.CallsResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x05\x10\x01\x18\x02 \x01(\x010\x01(\x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_batch_proto_rawDescOnce sync.Once
@@ -211,6 +211,7 @@ func file_snakepit_v1_batch_proto_init() {
 		return
 	}
 	file_snakepit_v1_error_proto_init()
+	file_snakepit_v1_policy_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -2832,7 +2832,7 @@ var File_snakepit_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x19snakepit/v1/cluster.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17snakepit/v1/error.proto\"3\n" +
+	"\x19snakepit/v1/cluster.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17snakepit/v1/error.proto\x1a\x18snakepit/v1/policy.proto\"3\n" +
 	"\x14ClusterStatusRequest\x12\x1b\n" +
 	"\there_only\x18\x01 \x01(\bR\bhereOnly\"\x8e\x05\n" +
 	"\x15ClusterStatusResponse\x12\x18\n" +
@@ -3024,25 +3024,24 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x19ClusterRevokeTokenRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"M\n" +
 	"\x1aClusterRevokeTokenResponse\x12/\n" +
-	"\x05token\x18\x01 \x01(\v2\x19.snakepit.v1.ClusterTokenR\x05token2\xa8\n" +
+	"\x05token\x18\x01 \x01(\v2\x19.snakepit.v1.ClusterTokenR\x05token2\xce\f\n" +
+	"\aCluster\x12r\n" +
+	"\x06Status\x12!.snakepit.v1.ClusterStatusRequest\x1a\".snakepit.v1.ClusterStatusResponse\"!\xaa\xa6\xaa\xbd\f\x1b\b\x02\x10\x01\x18\x01 \x01(\x01B\x0fGET /v1/cluster\x12e\n" +
+	"\bNewToken\x12#.snakepit.v1.ClusterNewTokenRequest\x1a$.snakepit.v1.ClusterNewTokenResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12^\n" +
+	"\x05Leave\x12 .snakepit.v1.ClusterLeaveRequest\x1a!.snakepit.v1.ClusterLeaveResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x010\x01\x12_\n" +
+	"\x06Remove\x12!.snakepit.v1.ClusterRemoveRequest\x1a\".snakepit.v1.ClusterRemoveResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12_\n" +
+	"\x06Forget\x12!.snakepit.v1.ClusterForgetRequest\x1a\".snakepit.v1.ClusterForgetResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12\\\n" +
+	"\x05Drain\x12 .snakepit.v1.ClusterDrainRequest\x1a!.snakepit.v1.ClusterDrainResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12e\n" +
+	"\bTransfer\x12#.snakepit.v1.ClusterTransferRequest\x1a$.snakepit.v1.ClusterTransferResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12a\n" +
+	"\x06Backup\x12!.snakepit.v1.ClusterBackupRequest\x1a\".snakepit.v1.ClusterBackupResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x010\x01\x12\x90\x01\n" +
+	"\vMoveSession\x12&.snakepit.v1.ClusterMoveSessionRequest\x1a'.snakepit.v1.ClusterMoveSessionResponse\"0\xaa\xa6\xaa\xbd\f*\b\x04\x10\x02\x18\x02 \x01B POST /v1/sessions/{session}/move\x12j\n" +
+	"\tRebalance\x12$.snakepit.v1.ClusterRebalanceRequest\x1a%.snakepit.v1.ClusterRebalanceResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x02 \x010\x01\x12_\n" +
+	"\x06Events\x12!.snakepit.v1.ClusterEventsRequest\x1a\".snakepit.v1.ClusterEventsResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x02\x10\x01\x18\x02 \x01\x12k\n" +
 	"\n" +
-	"\aCluster\x12O\n" +
-	"\x06Status\x12!.snakepit.v1.ClusterStatusRequest\x1a\".snakepit.v1.ClusterStatusResponse\x12U\n" +
-	"\bNewToken\x12#.snakepit.v1.ClusterNewTokenRequest\x1a$.snakepit.v1.ClusterNewTokenResponse\x12N\n" +
-	"\x05Leave\x12 .snakepit.v1.ClusterLeaveRequest\x1a!.snakepit.v1.ClusterLeaveResponse0\x01\x12O\n" +
-	"\x06Remove\x12!.snakepit.v1.ClusterRemoveRequest\x1a\".snakepit.v1.ClusterRemoveResponse\x12O\n" +
-	"\x06Forget\x12!.snakepit.v1.ClusterForgetRequest\x1a\".snakepit.v1.ClusterForgetResponse\x12L\n" +
-	"\x05Drain\x12 .snakepit.v1.ClusterDrainRequest\x1a!.snakepit.v1.ClusterDrainResponse\x12U\n" +
-	"\bTransfer\x12#.snakepit.v1.ClusterTransferRequest\x1a$.snakepit.v1.ClusterTransferResponse\x12Q\n" +
-	"\x06Backup\x12!.snakepit.v1.ClusterBackupRequest\x1a\".snakepit.v1.ClusterBackupResponse0\x01\x12^\n" +
-	"\vMoveSession\x12&.snakepit.v1.ClusterMoveSessionRequest\x1a'.snakepit.v1.ClusterMoveSessionResponse\x12Z\n" +
-	"\tRebalance\x12$.snakepit.v1.ClusterRebalanceRequest\x1a%.snakepit.v1.ClusterRebalanceResponse0\x01\x12O\n" +
-	"\x06Events\x12!.snakepit.v1.ClusterEventsRequest\x1a\".snakepit.v1.ClusterEventsResponse\x12[\n" +
-	"\n" +
-	"ListTokens\x12%.snakepit.v1.ClusterListTokensRequest\x1a&.snakepit.v1.ClusterListTokensResponse\x12^\n" +
-	"\vRevokeToken\x12&.snakepit.v1.ClusterRevokeTokenRequest\x1a'.snakepit.v1.ClusterRevokeTokenResponse\x12V\n" +
-	"\aRestore\x12\".snakepit.v1.ClusterRestoreRequest\x1a#.snakepit.v1.ClusterRestoreResponse(\x010\x01\x12i\n" +
-	"\x0eBackupToBucket\x12).snakepit.v1.ClusterBackupToBucketRequest\x1a*.snakepit.v1.ClusterBackupToBucketResponse0\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"ListTokens\x12%.snakepit.v1.ClusterListTokensRequest\x1a&.snakepit.v1.ClusterListTokensResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x01\x18\x02 \x01\x12n\n" +
+	"\vRevokeToken\x12&.snakepit.v1.ClusterRevokeTokenRequest\x1a'.snakepit.v1.ClusterRevokeTokenResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12f\n" +
+	"\aRestore\x12\".snakepit.v1.ClusterRestoreRequest\x1a#.snakepit.v1.ClusterRestoreResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01(\x010\x01\x12y\n" +
+	"\x0eBackupToBucket\x12).snakepit.v1.ClusterBackupToBucketRequest\x1a*.snakepit.v1.ClusterBackupToBucketResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_cluster_proto_rawDescOnce sync.Once
@@ -3163,6 +3162,7 @@ func file_snakepit_v1_cluster_proto_init() {
 		return
 	}
 	file_snakepit_v1_error_proto_init()
+	file_snakepit_v1_policy_proto_init()
 	file_snakepit_v1_cluster_proto_msgTypes[4].OneofWrappers = []any{}
 	file_snakepit_v1_cluster_proto_msgTypes[29].OneofWrappers = []any{
 		(*ClusterRebalanceResponse_Plan)(nil),

@@ -842,7 +842,7 @@ var File_snakepit_v1_deploy_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_deploy_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/deploy.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"f\n" +
+	"\x18snakepit/v1/deploy.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/policy.proto\"f\n" +
 	"\rDeployRequest\x12\x16\n" +
 	"\x06bundle\x18\x01 \x01(\tR\x06bundle\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12)\n" +
@@ -896,12 +896,12 @@ const file_snakepit_v1_deploy_proto_rawDesc = "" +
 	"\x12FetchBundleRequest\x12\x16\n" +
 	"\x06bundle\x18\x01 \x01(\tR\x06bundle\")\n" +
 	"\x13FetchBundleResponse\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data2\xd0\x02\n" +
-	"\aDeploys\x12C\n" +
-	"\x06Deploy\x12\x1a.snakepit.v1.DeployRequest\x1a\x1b.snakepit.v1.DeployResponse(\x01\x12Y\n" +
-	"\x0eRollBackDeploy\x12\".snakepit.v1.RollBackDeployRequest\x1a#.snakepit.v1.RollBackDeployResponse\x12S\n" +
-	"\fRemoveDeploy\x12 .snakepit.v1.RemoveDeployRequest\x1a!.snakepit.v1.RemoveDeployResponse\x12P\n" +
-	"\vListDeploys\x12\x1f.snakepit.v1.ListDeploysRequest\x1a .snakepit.v1.ListDeploysResponse2]\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data2\x90\x03\n" +
+	"\aDeploys\x12S\n" +
+	"\x06Deploy\x12\x1a.snakepit.v1.DeployRequest\x1a\x1b.snakepit.v1.DeployResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01(\x01\x12i\n" +
+	"\x0eRollBackDeploy\x12\".snakepit.v1.RollBackDeployRequest\x1a#.snakepit.v1.RollBackDeployResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12c\n" +
+	"\fRemoveDeploy\x12 .snakepit.v1.RemoveDeployRequest\x1a!.snakepit.v1.RemoveDeployResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12`\n" +
+	"\vListDeploys\x12\x1f.snakepit.v1.ListDeploysRequest\x1a .snakepit.v1.ListDeploysResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x02\x10\x01\x18\x02 \x012]\n" +
 	"\aBundles\x12R\n" +
 	"\vFetchBundle\x12\x1f.snakepit.v1.FetchBundleRequest\x1a .snakepit.v1.FetchBundleResponse0\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
@@ -964,6 +964,7 @@ func file_snakepit_v1_deploy_proto_init() {
 	if File_snakepit_v1_deploy_proto != nil {
 		return
 	}
+	file_snakepit_v1_policy_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

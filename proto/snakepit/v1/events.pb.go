@@ -172,7 +172,7 @@ var File_snakepit_v1_events_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_events_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/events.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"+\n" +
+	"\x18snakepit/v1/events.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/policy.proto\"+\n" +
 	"\x11EventsReadRequest\x12\x16\n" +
 	"\x06follow\x18\x01 \x01(\bR\x06follow\"\xb0\x02\n" +
 	"\x12EventsReadResponse\x12\x12\n" +
@@ -185,9 +185,10 @@ const file_snakepit_v1_events_proto_rawDesc = "" +
 	"\x06fields\x18\a \x03(\v2+.snakepit.v1.EventsReadResponse.FieldsEntryR\x06fields\x1a9\n" +
 	"\vFieldsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x012S\n" +
-	"\x06Events\x12I\n" +
-	"\x04Read\x12\x1e.snakepit.v1.EventsReadRequest\x1a\x1f.snakepit.v1.EventsReadResponse0\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x012e\n" +
+	"\x06Events\x12[\n" +
+	"\x04Read\x12\x1e.snakepit.v1.EventsReadRequest\x1a\x1f.snakepit.v1.EventsReadResponse\"\x10\xaa\xa6\xaa\xbd\f\n" +
+	"\b\x04\x10\x01\x18\x02 \x018\x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_events_proto_rawDescOnce sync.Once
@@ -225,6 +226,7 @@ func file_snakepit_v1_events_proto_init() {
 	if File_snakepit_v1_events_proto != nil {
 		return
 	}
+	file_snakepit_v1_policy_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

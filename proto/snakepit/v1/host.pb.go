@@ -4470,7 +4470,7 @@ var File_snakepit_v1_host_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x16snakepit/v1/host.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/deploy.proto\x1a\x17snakepit/v1/error.proto\x1a\x16snakepit/v1/lane.proto\x1a\x18snakepit/v1/worker.proto\"\xa0\x06\n" +
+	"\x16snakepit/v1/host.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/deploy.proto\x1a\x17snakepit/v1/error.proto\x1a\x16snakepit/v1/lane.proto\x1a\x18snakepit/v1/policy.proto\x1a\x18snakepit/v1/worker.proto\"\xa0\x06\n" +
 	"\n" +
 	"Invocation\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
@@ -4833,29 +4833,31 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x03own\x18\x04 \x01(\tR\x03own\x12\x19\n" +
 	"\bown_from\x18\x05 \x01(\tR\aownFrom\x12\x14\n" +
 	"\x05holds\x18\x06 \x01(\bR\x05holds\x12\x12\n" +
-	"\x04note\x18\a \x01(\tR\x04note2\xfc\v\n" +
-	"\x04Host\x12C\n" +
-	"\x04Call\x12\x1c.snakepit.v1.HostCallRequest\x1a\x1d.snakepit.v1.HostCallResponse\x12M\n" +
-	"\x06Stream\x12\x1e.snakepit.v1.HostStreamRequest\x1a\x1f.snakepit.v1.HostStreamResponse(\x010\x01\x12B\n" +
-	"\x05Serve\x12\x19.snakepit.v1.ServeRequest\x1a\x1a.snakepit.v1.ServeResponse(\x010\x01\x12C\n" +
-	"\x04Ping\x12\x1c.snakepit.v1.HostPingRequest\x1a\x1d.snakepit.v1.HostPingResponse\x12A\n" +
-	"\x06Status\x12\x1a.snakepit.v1.StatusRequest\x1a\x1b.snakepit.v1.StatusResponse\x12J\n" +
-	"\tListTools\x12\x1d.snakepit.v1.ListToolsRequest\x1a\x1e.snakepit.v1.ListToolsResponse\x12P\n" +
-	"\vListWorkers\x12\x1f.snakepit.v1.ListWorkersRequest\x1a .snakepit.v1.ListWorkersResponse\x12S\n" +
-	"\fListSessions\x12 .snakepit.v1.ListSessionsRequest\x1a!.snakepit.v1.ListSessionsResponse\x12M\n" +
+	"\x04note\x18\a \x01(\tR\x04note2\xb5\x10\n" +
+	"\x04Host\x12W\n" +
+	"\x04Call\x12\x1c.snakepit.v1.HostCallRequest\x1a\x1d.snakepit.v1.HostCallResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x03\x10\x01\x18\x03 \x02(\x010\x01\x12a\n" +
+	"\x06Stream\x12\x1e.snakepit.v1.HostStreamRequest\x1a\x1f.snakepit.v1.HostStreamResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x03\x10\x01\x18\x03 \x02(\x010\x01(\x010\x01\x12V\n" +
+	"\x05Serve\x12\x19.snakepit.v1.ServeRequest\x1a\x1a.snakepit.v1.ServeResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x05\x10\x01\x18\x02 \x020\x018\x01(\x010\x01\x12U\n" +
+	"\x04Ping\x12\x1c.snakepit.v1.HostPingRequest\x1a\x1d.snakepit.v1.HostPingResponse\"\x10\xaa\xa6\xaa\xbd\f\n" +
+	"\b\x01\x10\x01\x18\x02 \x01(\x01\x12c\n" +
+	"\x06Status\x12\x1a.snakepit.v1.StatusRequest\x1a\x1b.snakepit.v1.StatusResponse\" \xaa\xa6\xaa\xbd\f\x1a\b\x01\x10\x01\x18\x01 \x01(\x01B\x0eGET /v1/status\x12\\\n" +
+	"\tListTools\x12\x1d.snakepit.v1.ListToolsRequest\x1a\x1e.snakepit.v1.ListToolsResponse\"\x10\xaa\xa6\xaa\xbd\f\n" +
+	"\b\x01\x10\x01\x18\x01 \x01(\x01\x12s\n" +
+	"\vListWorkers\x12\x1f.snakepit.v1.ListWorkersRequest\x1a .snakepit.v1.ListWorkersResponse\"!\xaa\xa6\xaa\xbd\f\x1b\b\x02\x10\x01\x18\x01 \x01(\x01B\x0fGET /v1/workers\x12w\n" +
+	"\fListSessions\x12 .snakepit.v1.ListSessionsRequest\x1a!.snakepit.v1.ListSessionsResponse\"\"\xaa\xa6\xaa\xbd\f\x1c\b\x02\x10\x01\x18\x01 \x01(\x01B\x10GET /v1/sessions\x12]\n" +
 	"\n" +
-	"GetSession\x12\x1e.snakepit.v1.GetSessionRequest\x1a\x1f.snakepit.v1.GetSessionResponse\x12S\n" +
-	"\fCloseSession\x12 .snakepit.v1.CloseSessionRequest\x1a!.snakepit.v1.CloseSessionResponse\x12P\n" +
-	"\vCopySession\x12\x1f.snakepit.v1.CopySessionRequest\x1a .snakepit.v1.CopySessionResponse\x12D\n" +
-	"\aUpgrade\x12\x1b.snakepit.v1.UpgradeRequest\x1a\x1c.snakepit.v1.UpgradeResponse\x12S\n" +
-	"\fReloadConfig\x12 .snakepit.v1.ReloadConfigRequest\x1a!.snakepit.v1.ReloadConfigResponse\x12_\n" +
-	"\x10SetPoolOverrides\x12$.snakepit.v1.SetPoolOverridesRequest\x1a%.snakepit.v1.SetPoolOverridesResponse\x12e\n" +
-	"\x12UnsetPoolOverrides\x12&.snakepit.v1.UnsetPoolOverridesRequest\x1a'.snakepit.v1.UnsetPoolOverridesResponse\x12b\n" +
-	"\x11ListPoolOverrides\x12%.snakepit.v1.ListPoolOverridesRequest\x1a&.snakepit.v1.ListPoolOverridesResponse\x12C\n" +
-	"\x06Reload\x12\x1a.snakepit.v1.ReloadRequest\x1a\x1b.snakepit.v1.ReloadResponse0\x01\x12P\n" +
-	"\vDrainWorker\x12\x1f.snakepit.v1.DrainWorkerRequest\x1a .snakepit.v1.DrainWorkerResponse\x12M\n" +
+	"GetSession\x12\x1e.snakepit.v1.GetSessionRequest\x1a\x1f.snakepit.v1.GetSessionResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x02 \x01\x12\x84\x01\n" +
+	"\fCloseSession\x12 .snakepit.v1.CloseSessionRequest\x1a!.snakepit.v1.CloseSessionResponse\"/\xaa\xa6\xaa\xbd\f)\b\x03\x10\x03\x18\x01 \x02(\x01B\x1dDELETE /v1/sessions/{session}\x12\x84\x01\n" +
+	"\vCopySession\x12\x1f.snakepit.v1.CopySessionRequest\x1a .snakepit.v1.CopySessionResponse\"2\xaa\xa6\xaa\xbd\f,\b\x03\x10\x03\x18\x03 \x02(\x01B POST /v1/sessions/{session}/copy\x12T\n" +
+	"\aUpgrade\x12\x1b.snakepit.v1.UpgradeRequest\x1a\x1c.snakepit.v1.UpgradeResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12c\n" +
+	"\fReloadConfig\x12 .snakepit.v1.ReloadConfigRequest\x1a!.snakepit.v1.ReloadConfigResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12\x87\x01\n" +
+	"\x10SetPoolOverrides\x12$.snakepit.v1.SetPoolOverridesRequest\x1a%.snakepit.v1.SetPoolOverridesResponse\"&\xaa\xa6\xaa\xbd\f \b\x04\x10\x02\x18\x02 \x01B\x16PATCH /v1/pools/{pool}\x12u\n" +
+	"\x12UnsetPoolOverrides\x12&.snakepit.v1.UnsetPoolOverridesRequest\x1a'.snakepit.v1.UnsetPoolOverridesResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12r\n" +
+	"\x11ListPoolOverrides\x12%.snakepit.v1.ListPoolOverridesRequest\x1a&.snakepit.v1.ListPoolOverridesResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x01\x18\x02 \x01\x12q\n" +
+	"\x06Reload\x12\x1a.snakepit.v1.ReloadRequest\x1a\x1b.snakepit.v1.ReloadResponse\",\xaa\xa6\xaa\xbd\f&\b\x04\x10\x02\x18\x02 \x01B\x1cPOST /v1/pools/{pool}/reload0\x01\x12\x81\x01\n" +
+	"\vDrainWorker\x12\x1f.snakepit.v1.DrainWorkerRequest\x1a .snakepit.v1.DrainWorkerResponse\"/\xaa\xa6\xaa\xbd\f)\b\x04\x10\x02\x18\x02 \x01B\x1fPOST /v1/workers/{worker}/drain\x12}\n" +
 	"\n" +
-	"KillWorker\x12\x1e.snakepit.v1.KillWorkerRequest\x1a\x1f.snakepit.v1.KillWorkerResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"KillWorker\x12\x1e.snakepit.v1.KillWorkerRequest\x1a\x1f.snakepit.v1.KillWorkerResponse\".\xaa\xa6\xaa\xbd\f(\b\x04\x10\x02\x18\x02 \x01B\x1ePOST /v1/workers/{worker}/killB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_host_proto_rawDescOnce sync.Once
@@ -5043,6 +5045,7 @@ func file_snakepit_v1_host_proto_init() {
 	file_snakepit_v1_deploy_proto_init()
 	file_snakepit_v1_error_proto_init()
 	file_snakepit_v1_lane_proto_init()
+	file_snakepit_v1_policy_proto_init()
 	file_snakepit_v1_worker_proto_init()
 	file_snakepit_v1_host_proto_msgTypes[3].OneofWrappers = []any{
 		(*HostStreamRequest_Open)(nil),

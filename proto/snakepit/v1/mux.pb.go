@@ -127,14 +127,14 @@ var File_snakepit_v1_mux_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_mux_proto_rawDesc = "" +
 	"\n" +
-	"\x15snakepit/v1/mux.proto\x12\vsnakepit.v1\"(\n" +
+	"\x15snakepit/v1/mux.proto\x12\vsnakepit.v1\x1a\x18snakepit/v1/policy.proto\"(\n" +
 	"\x0eMuxOpenRequest\x12\x16\n" +
 	"\x06frames\x18\x01 \x01(\fR\x06frames\"A\n" +
 	"\x0fMuxOpenResponse\x12\x16\n" +
 	"\x06frames\x18\x01 \x01(\fR\x06frames\x12\x16\n" +
-	"\x06ticket\x18\x02 \x01(\fR\x06ticket2L\n" +
-	"\x03Mux\x12E\n" +
-	"\x04Open\x12\x1b.snakepit.v1.MuxOpenRequest\x1a\x1c.snakepit.v1.MuxOpenResponse(\x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"\x06ticket\x18\x02 \x01(\fR\x06ticket2\\\n" +
+	"\x03Mux\x12U\n" +
+	"\x04Open\x12\x1b.snakepit.v1.MuxOpenRequest\x1a\x1c.snakepit.v1.MuxOpenResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x01\x18\x02 \x01(\x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_mux_proto_rawDescOnce sync.Once
@@ -168,6 +168,7 @@ func file_snakepit_v1_mux_proto_init() {
 	if File_snakepit_v1_mux_proto != nil {
 		return
 	}
+	file_snakepit_v1_policy_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -1,14 +1,15 @@
-"""The requests that run no tool. All but the copy of a session may be sent twice."""
+"""The requests that run no tool. Each method's policy says whether it may be sent twice."""
 
 from __future__ import annotations
 
+import functools
 import json
 import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
-from snakepit.v1 import host_pb2
+from snakepit.v1 import host_pb2, policy_pb2
 
 if TYPE_CHECKING:
     from snakepit.client._attempts import Patience
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
 
 _START_WAIT: Final = 120.0
 _START_POLL: Final = 0.05
+_Policy: Final = policy_pb2.OperationPolicy
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,28 +68,31 @@ class Query:
 
     async def copy_session(self, source: str, to: str) -> None:
         request = host_pb2.CopySessionRequest(session=source, to=to)
-        await self._ask("CopySession", request, may_repeat=False)
+        await self._ask("CopySession", request)
 
     async def _listed_input(self, tool: str, pool: str) -> str | None:
         answer = await self._ask("ListTools", host_pb2.ListToolsRequest(pool=pool))
         return next((t.tool.input_stream for t in answer.tools if t.tool.name == tool), None)
 
-    async def _ask(self, method: str, request: object, *, may_repeat: bool = True) -> Any:
+    async def _ask(self, method: str, request: object) -> Any:
+        repeat = _repeat_of(method)
+        may_repeat = repeat == _Policy.REPEAT_ALWAYS
+        runs = repeat == _Policy.REPEAT_UNLESS_SENT
         while True:
             self.patience.check()
             try:
-                return await self._ask_once(method, request, may_repeat=may_repeat)
+                return await self._ask_once(method, request, runs=runs)
             except errors.Error as e:
                 pause = self.patience.pause_after(e)
                 if pause is None or (e.may_have_run and not may_repeat):
                     raise
             await self.waiter.sleep(pause)
 
-    async def _ask_once(self, method: str, request: object, *, may_repeat: bool) -> Any:
+    async def _ask_once(self, method: str, request: object, *, runs: bool) -> Any:
         connection = await self.nodes.connect(self.waiter, self.patience.check)
         try:
             metadata, timeout = connection.address.metadata(), self.patience.request_timeout()
-            with connection.translating(runs=not may_repeat):
+            with connection.translating(runs=runs):
                 send = getattr(connection.stub, method)
                 return await self.waiter.request(send, request, timeout=timeout, metadata=metadata)
         except errors.Error as e:
@@ -95,6 +100,14 @@ class Query:
             raise
         finally:
             connection.release()
+
+
+@functools.cache
+def _repeat_of(method: str) -> int:
+    """Reads from the policy of a method of Host when a request may be sent again."""
+    options = host_pb2.DESCRIPTOR.services_by_name["Host"].methods_by_name[method].GetOptions()
+    # A process that loaded an earlier host_pb2 before the SDK was updated on disk finds no policy.
+    return int(options.Extensions[policy_pb2.policy].repeat or _Policy.REPEAT_UNLESS_SENT)
 
 
 def _offered(offered: host_pb2.OfferedTool) -> OfferedTool:

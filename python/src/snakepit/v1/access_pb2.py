@@ -12,9 +12,10 @@ from google.protobuf.internal import builder as _builder
 _sym_db = _symbol_database.Default()
 
 
+from snakepit.v1 import policy_pb2 as snakepit_dot_v1_dot_policy__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18snakepit/v1/access.proto\x12\x0bsnakepit.v1\"\xc3\x01\n\x0b\x41\x63\x63\x65ssToken\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0c\n\x04role\x18\x02 \x01(\t\x12\r\n\x05pools\x18\x03 \x03(\t\x12\r\n\x05tools\x18\x04 \x03(\t\x12\x0c\n\x04rate\x18\x05 \x01(\x01\x12\x10\n\x08max_body\x18\x06 \x01(\x03\x12\x14\n\x0cmax_requests\x18\x07 \x01(\x03\x12\x0f\n\x07\x65xpires\x18\x08 \x01(\t\x12\x13\n\x0b\x63\x65rtificate\x18\t \x01(\x08\x12\x0e\n\x06sha256\x18\n \x01(\t\x12\x0e\n\x06shared\x18\x0b \x01(\x08\"C\n\x18\x43reateAccessTokenRequest\x12\'\n\x05token\x18\x01 \x01(\x0b\x32\x18.snakepit.v1.AccessToken\"L\n\x19\x43reateAccessTokenResponse\x12\x0e\n\x06secret\x18\x01 \x01(\t\x12\x0e\n\x06shared\x18\x02 \x01(\x08\x12\x0f\n\x07warning\x18\x03 \x01(\t\"(\n\x18RevokeAccessTokenRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"<\n\x19RevokeAccessTokenResponse\x12\x0e\n\x06shared\x18\x01 \x01(\x08\x12\x0f\n\x07warning\x18\x02 \x01(\t\"*\n\x19ImportAccessTokensRequest\x12\r\n\x05names\x18\x01 \x03(\t\"\x1c\n\x1aImportAccessTokensResponse\"\x19\n\x17ListAccessTokensRequest\"S\n\x18ListAccessTokensResponse\x12(\n\x06tokens\x18\x01 \x03(\x0b\x32\x18.snakepit.v1.AccessToken\x12\r\n\x05\x66\x61ult\x18\x02 \x01(\t2\x98\x03\n\x06\x41\x63\x63\x65ss\x12\x62\n\x11\x43reateAccessToken\x12%.snakepit.v1.CreateAccessTokenRequest\x1a&.snakepit.v1.CreateAccessTokenResponse\x12\x62\n\x11RevokeAccessToken\x12%.snakepit.v1.RevokeAccessTokenRequest\x1a&.snakepit.v1.RevokeAccessTokenResponse\x12\x65\n\x12ImportAccessTokens\x12&.snakepit.v1.ImportAccessTokensRequest\x1a\'.snakepit.v1.ImportAccessTokensResponse\x12_\n\x10ListAccessTokens\x12$.snakepit.v1.ListAccessTokensRequest\x1a%.snakepit.v1.ListAccessTokensResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18snakepit/v1/access.proto\x12\x0bsnakepit.v1\x1a\x18snakepit/v1/policy.proto\"\xc3\x01\n\x0b\x41\x63\x63\x65ssToken\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0c\n\x04role\x18\x02 \x01(\t\x12\r\n\x05pools\x18\x03 \x03(\t\x12\r\n\x05tools\x18\x04 \x03(\t\x12\x0c\n\x04rate\x18\x05 \x01(\x01\x12\x10\n\x08max_body\x18\x06 \x01(\x03\x12\x14\n\x0cmax_requests\x18\x07 \x01(\x03\x12\x0f\n\x07\x65xpires\x18\x08 \x01(\t\x12\x13\n\x0b\x63\x65rtificate\x18\t \x01(\x08\x12\x0e\n\x06sha256\x18\n \x01(\t\x12\x0e\n\x06shared\x18\x0b \x01(\x08\"C\n\x18\x43reateAccessTokenRequest\x12\'\n\x05token\x18\x01 \x01(\x0b\x32\x18.snakepit.v1.AccessToken\"L\n\x19\x43reateAccessTokenResponse\x12\x0e\n\x06secret\x18\x01 \x01(\t\x12\x0e\n\x06shared\x18\x02 \x01(\x08\x12\x0f\n\x07warning\x18\x03 \x01(\t\"(\n\x18RevokeAccessTokenRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"<\n\x19RevokeAccessTokenResponse\x12\x0e\n\x06shared\x18\x01 \x01(\x08\x12\x0f\n\x07warning\x18\x02 \x01(\t\"*\n\x19ImportAccessTokensRequest\x12\r\n\x05names\x18\x01 \x03(\t\"\x1c\n\x1aImportAccessTokensResponse\"\x19\n\x17ListAccessTokensRequest\"S\n\x18ListAccessTokensResponse\x12(\n\x06tokens\x18\x01 \x03(\x0b\x32\x18.snakepit.v1.AccessToken\x12\r\n\x05\x66\x61ult\x18\x02 \x01(\t2\xd8\x03\n\x06\x41\x63\x63\x65ss\x12r\n\x11\x43reateAccessToken\x12%.snakepit.v1.CreateAccessTokenRequest\x1a&.snakepit.v1.CreateAccessTokenResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x02\x18\x02 \x01\x12r\n\x11RevokeAccessToken\x12%.snakepit.v1.RevokeAccessTokenRequest\x1a&.snakepit.v1.RevokeAccessTokenResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x02\x18\x02 \x01\x12u\n\x12ImportAccessTokens\x12&.snakepit.v1.ImportAccessTokensRequest\x1a\'.snakepit.v1.ImportAccessTokensResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x02\x18\x02 \x01\x12o\n\x10ListAccessTokens\x12$.snakepit.v1.ListAccessTokensRequest\x1a%.snakepit.v1.ListAccessTokensResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x01\x18\x02 \x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -22,24 +23,32 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'snakepit.v1.access_pb2', _g
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1'
-  _globals['_ACCESSTOKEN']._serialized_start=42
-  _globals['_ACCESSTOKEN']._serialized_end=237
-  _globals['_CREATEACCESSTOKENREQUEST']._serialized_start=239
-  _globals['_CREATEACCESSTOKENREQUEST']._serialized_end=306
-  _globals['_CREATEACCESSTOKENRESPONSE']._serialized_start=308
-  _globals['_CREATEACCESSTOKENRESPONSE']._serialized_end=384
-  _globals['_REVOKEACCESSTOKENREQUEST']._serialized_start=386
-  _globals['_REVOKEACCESSTOKENREQUEST']._serialized_end=426
-  _globals['_REVOKEACCESSTOKENRESPONSE']._serialized_start=428
-  _globals['_REVOKEACCESSTOKENRESPONSE']._serialized_end=488
-  _globals['_IMPORTACCESSTOKENSREQUEST']._serialized_start=490
-  _globals['_IMPORTACCESSTOKENSREQUEST']._serialized_end=532
-  _globals['_IMPORTACCESSTOKENSRESPONSE']._serialized_start=534
-  _globals['_IMPORTACCESSTOKENSRESPONSE']._serialized_end=562
-  _globals['_LISTACCESSTOKENSREQUEST']._serialized_start=564
-  _globals['_LISTACCESSTOKENSREQUEST']._serialized_end=589
-  _globals['_LISTACCESSTOKENSRESPONSE']._serialized_start=591
-  _globals['_LISTACCESSTOKENSRESPONSE']._serialized_end=674
-  _globals['_ACCESS']._serialized_start=677
-  _globals['_ACCESS']._serialized_end=1085
+  _globals['_ACCESS'].methods_by_name['CreateAccessToken']._loaded_options = None
+  _globals['_ACCESS'].methods_by_name['CreateAccessToken']._serialized_options = b'\252\246\252\275\014\010\010\005\020\002\030\002 \001'
+  _globals['_ACCESS'].methods_by_name['RevokeAccessToken']._loaded_options = None
+  _globals['_ACCESS'].methods_by_name['RevokeAccessToken']._serialized_options = b'\252\246\252\275\014\010\010\005\020\002\030\002 \001'
+  _globals['_ACCESS'].methods_by_name['ImportAccessTokens']._loaded_options = None
+  _globals['_ACCESS'].methods_by_name['ImportAccessTokens']._serialized_options = b'\252\246\252\275\014\010\010\005\020\002\030\002 \001'
+  _globals['_ACCESS'].methods_by_name['ListAccessTokens']._loaded_options = None
+  _globals['_ACCESS'].methods_by_name['ListAccessTokens']._serialized_options = b'\252\246\252\275\014\010\010\005\020\001\030\002 \001'
+  _globals['_ACCESSTOKEN']._serialized_start=68
+  _globals['_ACCESSTOKEN']._serialized_end=263
+  _globals['_CREATEACCESSTOKENREQUEST']._serialized_start=265
+  _globals['_CREATEACCESSTOKENREQUEST']._serialized_end=332
+  _globals['_CREATEACCESSTOKENRESPONSE']._serialized_start=334
+  _globals['_CREATEACCESSTOKENRESPONSE']._serialized_end=410
+  _globals['_REVOKEACCESSTOKENREQUEST']._serialized_start=412
+  _globals['_REVOKEACCESSTOKENREQUEST']._serialized_end=452
+  _globals['_REVOKEACCESSTOKENRESPONSE']._serialized_start=454
+  _globals['_REVOKEACCESSTOKENRESPONSE']._serialized_end=514
+  _globals['_IMPORTACCESSTOKENSREQUEST']._serialized_start=516
+  _globals['_IMPORTACCESSTOKENSREQUEST']._serialized_end=558
+  _globals['_IMPORTACCESSTOKENSRESPONSE']._serialized_start=560
+  _globals['_IMPORTACCESSTOKENSRESPONSE']._serialized_end=588
+  _globals['_LISTACCESSTOKENSREQUEST']._serialized_start=590
+  _globals['_LISTACCESSTOKENSREQUEST']._serialized_end=615
+  _globals['_LISTACCESSTOKENSRESPONSE']._serialized_start=617
+  _globals['_LISTACCESSTOKENSRESPONSE']._serialized_end=700
+  _globals['_ACCESS']._serialized_start=703
+  _globals['_ACCESS']._serialized_end=1175
 # @@protoc_insertion_point(module_scope)

@@ -13,9 +13,10 @@ _sym_db = _symbol_database.Default()
 
 
 from snakepit.v1 import error_pb2 as snakepit_dot_v1_dot_error__pb2
+from snakepit.v1 import policy_pb2 as snakepit_dot_v1_dot_policy__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17snakepit/v1/batch.proto\x12\x0bsnakepit.v1\x1a\x17snakepit/v1/error.proto\".\n\x0c\x43\x61llsRequest\x12\r\n\x05\x63\x61lls\x18\x01 \x03(\x0c\x12\x0f\n\x07\x63\x61ncels\x18\x02 \x03(\x04\"s\n\rCallsResponse\x12\x0c\n\x04\x63\x61ll\x18\x01 \x01(\x04\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12!\n\x05\x65rror\x18\x03 \x01(\x0b\x32\x12.snakepit.v1.Error\x12\x10\n\x08\x64raining\x18\x04 \x01(\x08\x12\x0e\n\x06ticket\x18\x05 \x01(\x0c\x32K\n\x05\x42\x61tch\x12\x42\n\x05\x43\x61lls\x12\x19.snakepit.v1.CallsRequest\x1a\x1a.snakepit.v1.CallsResponse(\x01\x30\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17snakepit/v1/batch.proto\x12\x0bsnakepit.v1\x1a\x17snakepit/v1/error.proto\x1a\x18snakepit/v1/policy.proto\".\n\x0c\x43\x61llsRequest\x12\r\n\x05\x63\x61lls\x18\x01 \x03(\x0c\x12\x0f\n\x07\x63\x61ncels\x18\x02 \x03(\x04\"s\n\rCallsResponse\x12\x0c\n\x04\x63\x61ll\x18\x01 \x01(\x04\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12!\n\x05\x65rror\x18\x03 \x01(\x0b\x32\x12.snakepit.v1.Error\x12\x10\n\x08\x64raining\x18\x04 \x01(\x08\x12\x0e\n\x06ticket\x18\x05 \x01(\x0c\x32_\n\x05\x42\x61tch\x12V\n\x05\x43\x61lls\x12\x19.snakepit.v1.CallsRequest\x1a\x1a.snakepit.v1.CallsResponse\"\x12\xaa\xa6\xaa\xbd\x0c\x0c\x08\x05\x10\x01\x18\x02 \x01(\x01\x30\x01(\x01\x30\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -23,10 +24,12 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'snakepit.v1.batch_pb2', _gl
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1'
-  _globals['_CALLSREQUEST']._serialized_start=65
-  _globals['_CALLSREQUEST']._serialized_end=111
-  _globals['_CALLSRESPONSE']._serialized_start=113
-  _globals['_CALLSRESPONSE']._serialized_end=228
-  _globals['_BATCH']._serialized_start=230
-  _globals['_BATCH']._serialized_end=305
+  _globals['_BATCH'].methods_by_name['Calls']._loaded_options = None
+  _globals['_BATCH'].methods_by_name['Calls']._serialized_options = b'\252\246\252\275\014\014\010\005\020\001\030\002 \001(\0010\001'
+  _globals['_CALLSREQUEST']._serialized_start=91
+  _globals['_CALLSREQUEST']._serialized_end=137
+  _globals['_CALLSRESPONSE']._serialized_start=139
+  _globals['_CALLSRESPONSE']._serialized_end=254
+  _globals['_BATCH']._serialized_start=256
+  _globals['_BATCH']._serialized_end=351
 # @@protoc_insertion_point(module_scope)

@@ -31,7 +31,8 @@ if _version_not_supported:
 
 
 class DebugStub(object):
-    """Debug is served beside Host, to operators.
+    """Debug is served beside Host, to operators. Its policy is in host/internal/policy/withoutoption.go,
+    so that workers, which load this file, needn't load policy.proto.
     """
 
     def __init__(self, channel):
@@ -48,7 +49,8 @@ class DebugStub(object):
 
 
 class DebugServicer(object):
-    """Debug is served beside Host, to operators.
+    """Debug is served beside Host, to operators. Its policy is in host/internal/policy/withoutoption.go,
+    so that workers, which load this file, needn't load policy.proto.
     """
 
     def Stacks(self, request, context):
@@ -76,7 +78,8 @@ def add_DebugServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class Debug(object):
-    """Debug is served beside Host, to operators.
+    """Debug is served beside Host, to operators. Its policy is in host/internal/policy/withoutoption.go,
+    so that workers, which load this file, needn't load policy.proto.
     """
 
     @staticmethod

@@ -13,9 +13,10 @@ _sym_db = _symbol_database.Default()
 
 
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
+from snakepit.v1 import policy_pb2 as snakepit_dot_v1_dot_policy__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18snakepit/v1/events.proto\x12\x0bsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"#\n\x11\x45ventsReadRequest\x12\x0e\n\x06\x66ollow\x18\x01 \x01(\x08\"\xf4\x01\n\x12\x45ventsReadResponse\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12&\n\x02\x61t\x18\x02 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0c\n\x04pool\x18\x03 \x01(\t\x12\x0e\n\x06worker\x18\x04 \x01(\t\x12\x0e\n\x06reason\x18\x05 \x01(\t\x12\x0e\n\x06\x64\x65tail\x18\x06 \x01(\t\x12;\n\x06\x66ields\x18\x07 \x03(\x0b\x32+.snakepit.v1.EventsReadResponse.FieldsEntry\x1a-\n\x0b\x46ieldsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x32S\n\x06\x45vents\x12I\n\x04Read\x12\x1e.snakepit.v1.EventsReadRequest\x1a\x1f.snakepit.v1.EventsReadResponse0\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18snakepit/v1/events.proto\x12\x0bsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/policy.proto\"#\n\x11\x45ventsReadRequest\x12\x0e\n\x06\x66ollow\x18\x01 \x01(\x08\"\xf4\x01\n\x12\x45ventsReadResponse\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12&\n\x02\x61t\x18\x02 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0c\n\x04pool\x18\x03 \x01(\t\x12\x0e\n\x06worker\x18\x04 \x01(\t\x12\x0e\n\x06reason\x18\x05 \x01(\t\x12\x0e\n\x06\x64\x65tail\x18\x06 \x01(\t\x12;\n\x06\x66ields\x18\x07 \x03(\x0b\x32+.snakepit.v1.EventsReadResponse.FieldsEntry\x1a-\n\x0b\x46ieldsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x32\x65\n\x06\x45vents\x12[\n\x04Read\x12\x1e.snakepit.v1.EventsReadRequest\x1a\x1f.snakepit.v1.EventsReadResponse\"\x10\xaa\xa6\xaa\xbd\x0c\n\x08\x04\x10\x01\x18\x02 \x01\x38\x01\x30\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -25,12 +26,14 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._serialized_options = b'Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1'
   _globals['_EVENTSREADRESPONSE_FIELDSENTRY']._loaded_options = None
   _globals['_EVENTSREADRESPONSE_FIELDSENTRY']._serialized_options = b'8\001'
-  _globals['_EVENTSREADREQUEST']._serialized_start=74
-  _globals['_EVENTSREADREQUEST']._serialized_end=109
-  _globals['_EVENTSREADRESPONSE']._serialized_start=112
-  _globals['_EVENTSREADRESPONSE']._serialized_end=356
-  _globals['_EVENTSREADRESPONSE_FIELDSENTRY']._serialized_start=311
-  _globals['_EVENTSREADRESPONSE_FIELDSENTRY']._serialized_end=356
-  _globals['_EVENTS']._serialized_start=358
-  _globals['_EVENTS']._serialized_end=441
+  _globals['_EVENTS'].methods_by_name['Read']._loaded_options = None
+  _globals['_EVENTS'].methods_by_name['Read']._serialized_options = b'\252\246\252\275\014\n\010\004\020\001\030\002 \0018\001'
+  _globals['_EVENTSREADREQUEST']._serialized_start=100
+  _globals['_EVENTSREADREQUEST']._serialized_end=135
+  _globals['_EVENTSREADRESPONSE']._serialized_start=138
+  _globals['_EVENTSREADRESPONSE']._serialized_end=382
+  _globals['_EVENTSREADRESPONSE_FIELDSENTRY']._serialized_start=337
+  _globals['_EVENTSREADRESPONSE_FIELDSENTRY']._serialized_end=382
+  _globals['_EVENTS']._serialized_start=384
+  _globals['_EVENTS']._serialized_end=485
 # @@protoc_insertion_point(module_scope)

@@ -2,6 +2,7 @@ from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from snakepit.v1 import deploy_pb2 as _deploy_pb2
 from snakepit.v1 import error_pb2 as _error_pb2
 from snakepit.v1 import lane_pb2 as _lane_pb2
+from snakepit.v1 import policy_pb2 as _policy_pb2
 from snakepit.v1 import worker_pb2 as _worker_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor

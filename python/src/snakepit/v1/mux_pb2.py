@@ -12,9 +12,10 @@ from google.protobuf.internal import builder as _builder
 _sym_db = _symbol_database.Default()
 
 
+from snakepit.v1 import policy_pb2 as snakepit_dot_v1_dot_policy__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x15snakepit/v1/mux.proto\x12\x0bsnakepit.v1\" \n\x0eMuxOpenRequest\x12\x0e\n\x06\x66rames\x18\x01 \x01(\x0c\"1\n\x0fMuxOpenResponse\x12\x0e\n\x06\x66rames\x18\x01 \x01(\x0c\x12\x0e\n\x06ticket\x18\x02 \x01(\x0c\x32L\n\x03Mux\x12\x45\n\x04Open\x12\x1b.snakepit.v1.MuxOpenRequest\x1a\x1c.snakepit.v1.MuxOpenResponse(\x01\x30\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x15snakepit/v1/mux.proto\x12\x0bsnakepit.v1\x1a\x18snakepit/v1/policy.proto\" \n\x0eMuxOpenRequest\x12\x0e\n\x06\x66rames\x18\x01 \x01(\x0c\"1\n\x0fMuxOpenResponse\x12\x0e\n\x06\x66rames\x18\x01 \x01(\x0c\x12\x0e\n\x06ticket\x18\x02 \x01(\x0c\x32\\\n\x03Mux\x12U\n\x04Open\x12\x1b.snakepit.v1.MuxOpenRequest\x1a\x1c.snakepit.v1.MuxOpenResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x01\x18\x02 \x01(\x01\x30\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -22,10 +23,12 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'snakepit.v1.mux_pb2', _glob
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1'
-  _globals['_MUXOPENREQUEST']._serialized_start=38
-  _globals['_MUXOPENREQUEST']._serialized_end=70
-  _globals['_MUXOPENRESPONSE']._serialized_start=72
-  _globals['_MUXOPENRESPONSE']._serialized_end=121
-  _globals['_MUX']._serialized_start=123
-  _globals['_MUX']._serialized_end=199
+  _globals['_MUX'].methods_by_name['Open']._loaded_options = None
+  _globals['_MUX'].methods_by_name['Open']._serialized_options = b'\252\246\252\275\014\010\010\005\020\001\030\002 \001'
+  _globals['_MUXOPENREQUEST']._serialized_start=64
+  _globals['_MUXOPENREQUEST']._serialized_end=96
+  _globals['_MUXOPENRESPONSE']._serialized_start=98
+  _globals['_MUXOPENRESPONSE']._serialized_end=147
+  _globals['_MUX']._serialized_start=149
+  _globals['_MUX']._serialized_end=241
 # @@protoc_insertion_point(module_scope)
