@@ -15,8 +15,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -230,6 +233,56 @@ func TestNoJournalIsWrittenUntilAllNodesReadIt(t *testing.T) {
 	b.wantFiles(1, 1)
 	c.wantMemory("s", "upgraded")
 	b.restart().wantMemory("s", "upgraded")
+}
+
+func TestANodeSaysOnceThatAPeerKeepsItFromItsJournal(t *testing.T) {
+	t.Parallel()
+	_, a, _, c := newNetwork(t)
+	var log bytes.Buffer
+	a.withJournal().log = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error}) // the default of log_level
+	ctx, cancel := context.WithCancel(t.Context())
+	var flushing sync.WaitGroup
+	defer flushing.Wait()
+	defer cancel()
+	awaitWarning := func(isWanted bool) {
+		for giveUp := time.Now().Add(time.Minute); (a.JournalWarning() != "") != isWanted; sleep.For(ctx, time.Millisecond) {
+			if time.Now().After(giveUp) {
+				t.Fatalf("the warning stays %q", a.JournalWarning())
+			}
+		}
+	}
+
+	c.setState(Down)
+	flushing.Go(func() { a.keepFlushing(ctx) })
+	a.saveSmall("s", "first")
+	awaitWarning(true)
+	a.updateJournalWarning() // as after further calls
+	warning := a.JournalWarning()
+	a.wantFormat("1")
+
+	c.setState(Up)
+	awaitWarning(false) // without a further call
+	a.saveSmall("s", "back")
+	a.wantFormat("2")
+	cancel()
+	flushing.Wait()
+	if !strings.Contains(warning, "node c is down") || strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), warning) {
+		t.Errorf("the warning was %q, and the log is %q", warning, &log)
+	}
+}
+
+func TestAPeerThatHasAnsweredMayBeDownWithoutAWarning(t *testing.T) {
+	t.Parallel()
+	_, a, _, c := newNetwork(t)
+	a.withJournal().peers.askAboutJournals(t.Context())
+	c.setState(Down)
+	a.peers.askAboutJournals(t.Context())
+	a.updateJournalWarning()
+	a.saveSmall("s", "one")
+	a.wantFormat("2")
+	if warning := a.JournalWarning(); warning != "" {
+		t.Error(warning)
+	}
 }
 
 func TestCallersShareABatchAndOutliveItsFirst(t *testing.T) {

@@ -31,10 +31,11 @@ func (s *Store) keepFlushing(ctx context.Context) {
 		}
 		if s.peers != nil {
 			s.peers.askAboutJournals(ctx)
+			s.updateJournalWarning()
 		}
 		err := s.writeError(s.disk.journal.flush(ctx, flushAge))
 		trouble(ctx, err)
-		if err != nil || s.disk.journal.used() > 0 {
+		if err != nil || s.disk.journal.used() > 0 || s.JournalWarning() != "" {
 			s.noteSmall()
 		}
 		sleep.For(ctx, flushEvery)

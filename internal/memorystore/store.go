@@ -47,14 +47,15 @@ type Store struct {
 	loaded  chan struct{} // closed when each manifest was read, or tried, once
 	backlog backlog       // set before opened is closed; then only the collector's goroutine uses it
 
-	collecting    slots         // capacity 1: held during a collection
-	changed       chan struct{} // capacity 1: there may be something new to collect
-	hasSmall      chan struct{} // capacity 1: the journal may have records
-	unreplicated  atomic.Int64
-	damagedChunks atomic.Uint64
-	lastCensus    atomic.Pointer[census]
-	greeted       sync.Map    // the set of the ids of the nodes that have answered this newcomer
-	isNewcomer    atomic.Bool // see newcomer.go
+	collecting     slots         // capacity 1: held during a collection
+	changed        chan struct{} // capacity 1: there may be something new to collect
+	hasSmall       chan struct{} // capacity 1: the journal may have records
+	unreplicated   atomic.Int64
+	damagedChunks  atomic.Uint64
+	journalWarning atomic.Pointer[string] // nil: none
+	lastCensus     atomic.Pointer[census]
+	greeted        sync.Map    // the set of the ids of the nodes that have answered this newcomer
+	isNewcomer     atomic.Bool // see newcomer.go
 }
 
 var _ checkpoint.Store = (*Store)(nil)
