@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -96,8 +97,8 @@ type Config struct {
 const mostSessions = 1_000_000
 
 func (c Config) withDefaults() Config {
-	c.Node = cmp.Or(c.Node, "local")
-	c.MaxSessions = cmp.Or(c.MaxSessions, 10_000)
+	c.Node = cmp.Or(c.Node, defaults.Node)
+	c.MaxSessions = cmp.Or(c.MaxSessions, defaults.MaxSessions)
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
 	}

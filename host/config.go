@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -68,21 +69,21 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	c.Node = cmp.Or(c.Node, "local")
-	c.CallTimeout = cmp.Or(c.CallTimeout, 30*time.Second)
+	c.Node = cmp.Or(c.Node, defaults.Node)
+	c.CallTimeout = cmp.Or(c.CallTimeout, defaults.CallTimeout)
 	c.StreamTimeout = cmp.Or(c.StreamTimeout, c.CallTimeout)
-	c.ShutdownTimeout = cmp.Or(c.ShutdownTimeout, 10*time.Second)
-	c.LeaveWait = cmp.Or(c.LeaveWait, 30*time.Second)
-	c.SessionTTL = cmp.Or(c.SessionTTL, time.Hour)
-	c.QuorumWait = cmp.Or(c.QuorumWait, 2*time.Second)
-	c.MaxSessions = cmp.Or(c.MaxSessions, 10_000)
-	c.SaveTimeout = cmp.Or(c.SaveTimeout, 5*time.Second)
-	c.MaxSaved = max(cmp.Or(c.MaxSaved, 1<<20), 0)
+	c.ShutdownTimeout = cmp.Or(c.ShutdownTimeout, defaults.ShutdownTimeout)
+	c.LeaveWait = cmp.Or(c.LeaveWait, defaults.UpgradeWait)
+	c.SessionTTL = cmp.Or(c.SessionTTL, defaults.SessionTTL)
+	c.QuorumWait = cmp.Or(c.QuorumWait, defaults.QuorumWait)
+	c.MaxSessions = cmp.Or(c.MaxSessions, defaults.MaxSessions)
+	c.SaveTimeout = cmp.Or(c.SaveTimeout, defaults.SaveTimeout)
+	c.MaxSaved = max(cmp.Or(c.MaxSaved, defaults.MaxSaved), 0)
 	c.LaunchLimit = cmp.Or(c.LaunchLimit, max(runtime.GOMAXPROCS(0), 2))
-	c.HostToolLimit = cmp.Or(c.HostToolLimit, 256)
-	c.ResultTTL = cmp.Or(c.ResultTTL, 10*time.Minute)
-	c.ResultMemory = cmp.Or(c.ResultMemory, 64<<20)
-	c.MaxCallIDs = cmp.Or(c.MaxCallIDs, 1_000_000)
+	c.HostToolLimit = cmp.Or(c.HostToolLimit, defaults.HostToolLimit)
+	c.ResultTTL = cmp.Or(c.ResultTTL, defaults.ResultTTL)
+	c.ResultMemory = cmp.Or(c.ResultMemory, defaults.ResultMemory)
+	c.MaxCallIDs = cmp.Or(c.MaxCallIDs, defaults.MaxCallIDs)
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
 	}

@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 )
 
@@ -103,7 +105,7 @@ func threadLimits(env []string, threads int) []string {
 	var out []string
 	for _, key := range keys {
 		if !slices.ContainsFunc(env, func(kv string) bool { return strings.HasPrefix(kv, key+"=") }) {
-			out = append(out, key+"="+strconv.Itoa(max(threads, 1)))
+			out = append(out, key+"="+strconv.Itoa(cmp.Or(threads, defaults.BLASThreads)))
 		}
 	}
 	return out

@@ -20,6 +20,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 	"github.com/snakepit-go/snakepit/plugin/internal/confined"
@@ -92,8 +93,8 @@ type Config struct {
 
 func (c Config) withDefaults() Config {
 	c.Instance = cmp.Or(c.Instance, NewInstance())
-	c.StopAfter = cmp.Or(c.StopAfter, 10*time.Second)
-	c.ProbeTimeout = cmp.Or(c.ProbeTimeout, 2*time.Second)
+	c.StopAfter = cmp.Or(c.StopAfter, defaults.StopAfter)
+	c.ProbeTimeout = cmp.Or(c.ProbeTimeout, defaults.ProbeTimeout)
 	if c.Ledger != nil {
 		c.Incarnation = c.Ledger.Incarnation()
 	}
@@ -105,9 +106,6 @@ func (c Config) withDefaults() Config {
 	}
 	return c
 }
-
-// defaultStartTimeout is long because imports of machine learning libraries are slow.
-const defaultStartTimeout = time.Minute
 
 // Launcher starts workers, in Python or any language that speaks the protocol, and reattaches
 // the workers of an earlier host.
@@ -197,7 +195,7 @@ func (l *Launcher) SetLease(deadline int64) error { return l.spawner.lease(deadl
 func (l *Launcher) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	where := errdefs.Where{Pool: spec.Pool, Worker: string(spec.Worker)}
 	if spec.Timeout <= 0 {
-		spec.Timeout = defaultStartTimeout
+		spec.Timeout = defaults.StartTimeout
 	}
 	callers := ctx
 	ctx, cancel := driver.WithStartTimeout(callers, spec.Timeout)

@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/cells"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/internal/confined"
@@ -35,7 +36,6 @@ const sandboxVariable = "SNAKEPIT_WORKER_SANDBOX"
 const (
 	maxUntrustedMessage = 4 << 20 // of gRPC, such as the description; go-plugin takes 2 GiB
 	maxUntrustedCalls   = 64      // open calls of host tools
-	defaultMaxPayload   = 256 << 20
 )
 
 // policyOf returns the sandbox of a pool's workers, or nil if the pool has none. It refuses what would open the host to them.
@@ -152,7 +152,7 @@ func (s *startup) checkLaneAddress(address string) error {
 func distrust(cfg *lane.Config) {
 	cfg.Untrusted = true
 	cfg.Limits.MaxCalls = maxUntrustedCalls
-	cfg.MaxInbound = 2 * cmp.Or(cfg.Limits.MaxPayload, defaultMaxPayload)
+	cfg.MaxInbound = 2 * cmp.Or(cfg.Limits.MaxPayload, defaults.MaxPayload)
 }
 
 // startWatchdog holds a worker in a sandbox to its totals from before its adapter is imported. The watchdog ends with

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/internal/confined"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -244,7 +245,7 @@ func (s *startup) stopTimeout() time.Duration {
 	if given := s.spec.Settings.StopTimeout; given > 0 {
 		return given
 	}
-	return defaultStopTimeout
+	return defaults.StopTimeout
 }
 
 // incarnation returns the incarnation to attach as. A worker refuses every incarnation below its last.

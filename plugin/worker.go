@@ -21,9 +21,6 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// defaultStopTimeout is how long a worker has to end by itself.
-const defaultStopTimeout = 2 * time.Second
-
 // termTimeout is how long a worker has after SIGTERM.
 const termTimeout = 500 * time.Millisecond
 

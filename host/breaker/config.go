@@ -3,6 +3,8 @@ package breaker
 import (
 	"cmp"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/defaults"
 )
 
 // Config says when a breaker opens, and for how long.
@@ -14,9 +16,9 @@ type Config struct {
 
 // WithDefaults fills in what is zero.
 func (c Config) WithDefaults() Config {
-	c.Threshold = cmp.Or(c.Threshold, 5)
-	c.Reset = cmp.Or(c.Reset, 30*time.Second)
-	c.Probes = cmp.Or(c.Probes, 1)
+	c.Threshold = cmp.Or(c.Threshold, defaults.BreakerThreshold)
+	c.Reset = cmp.Or(c.Reset, defaults.BreakerReset)
+	c.Probes = cmp.Or(c.Probes, defaults.BreakerProbes)
 	return c
 }
 

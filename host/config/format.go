@@ -35,6 +35,9 @@ func (k Knob) format(v any) string {
 	return fmt.Sprint(v)
 }
 
+// written is a value as a knob's Default has it. A size takes formatBytes.
+func written(v any) string { return Knob{}.format(v) }
+
 func join[T any](m map[string]T, sign string) string {
 	var parts []string
 	for _, key := range slices.Sorted(maps.Keys(m)) {

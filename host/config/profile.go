@@ -3,6 +3,8 @@ package config
 import (
 	"slices"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/defaults"
 )
 
 // profile is a set of deadlines for one sort of work.
@@ -14,7 +16,7 @@ type profile struct {
 // profiles are the timeout profiles; all but the first are the Elixir project's.
 func profiles() []profile {
 	return []profile{
-		{"standard", 30 * time.Second, 15 * time.Minute, 5 * time.Second},
+		{"standard", defaults.CallTimeout, defaults.StreamTimeout, defaults.QueueTimeout},
 		{"balanced", 5 * time.Minute, 15 * time.Minute, 10 * time.Second},
 		{"production", 5 * time.Minute, 15 * time.Minute, 10 * time.Second},
 		{"production_strict", time.Minute, 5 * time.Minute, 5 * time.Second},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 )
 
 // Knobs is the table, in the order in which it is shown.
@@ -103,7 +104,7 @@ func workerKnobs() []Knob {
 		},
 		{
 			Name: "blas_threads", Aliases: []Alias{{"python_thread_limits_openblas", Own}, {"python_thread_limits_omp", Own}, {"python_thread_limits_mkl", Own}, {"python_thread_limits_numexpr", Own}},
-			Kind: Int, Default: "1", Min: "1", Max: "1024", Words: []Word{{"unlimited", -1}}, Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Kind: Int, Default: written(defaults.BLASThreads), Min: "1", Max: "1024", Words: []Word{{"unlimited", -1}}, Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "How many threads BLAS and OpenMP libraries may start in a worker. With unlimited, they start one thread for each CPU, in every worker. If you or `pool_profile` set it, it also limits onnxruntime and tokenizers. It sets OPENBLAS_NUM_THREADS, OMP_NUM_THREADS, MKL_NUM_THREADS, NUMEXPR_NUM_THREADS and VECLIB_MAXIMUM_THREADS, unless the host's environment or `env` has the variable already.",
 			slot: in(func(s *Settings) *int { return &s.BLASThreads }),
 		},
@@ -128,12 +129,12 @@ func workerKnobs() []Knob {
 			slot: in(func(s *Settings) *int64 { return &s.SharedMemoryThreshold }),
 		},
 		{
-			Name: "stop_timeout", Aliases: []Alias{{"graceful_shutdown_timeout_ms", Milliseconds}}, Kind: Duration, Default: "2s", Min: "1ms", Max: "1h", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Name: "stop_timeout", Aliases: []Alias{{"graceful_shutdown_timeout_ms", Milliseconds}}, Kind: Duration, Default: written(defaults.StopTimeout), Min: "1ms", Max: "1h", Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "How long a worker may take to stop when it's asked to. After that it gets SIGTERM, and half a second later SIGKILL.",
 			slot: in(func(s *Settings) *time.Duration { return &s.StopTimeout }),
 		},
 		{
-			Name: "probe_timeout", Kind: Duration, Default: "2s", Min: "1ms", Max: "1h", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "probe_timeout", Kind: Duration, Default: written(defaults.ProbeTimeout), Min: "1ms", Max: "1h", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How long a worker may stay stopped by a signal such as SIGSTOP. After that it's killed, and its calls fail with worker_hung.",
 			slot: in(func(s *Settings) *time.Duration { return &s.ProbeTimeout }),
 		},
@@ -144,7 +145,7 @@ func sizeKnobs() []Knob {
 	const layer = "scale"
 	return []Knob{
 		{
-			Name: "pool_size", Aliases: []Alias{{"workers", Own}, {"default_pool_size", Own}}, Kind: Int, Default: "2", Min: "1", Max: "10000", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "pool_size", Aliases: []Alias{{"workers", Own}, {"default_pool_size", Own}}, Kind: Int, Default: written(defaults.PoolSize), Min: "1", Max: "10000", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "How many workers the pool has. If the pool can grow and shrink, this is the number that it starts with.",
 			slot: in(func(s *Settings) *int { return &s.PoolSize }),
 		},
@@ -169,12 +170,12 @@ func sizeKnobs() []Knob {
 			slot: in(func(s *Settings) *int { return &s.SpareWorkers }),
 		},
 		{
-			Name: "scale_up_delay", Kind: Duration, Default: "100ms", Min: "1ms", Max: "1h", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "scale_up_delay", Kind: Duration, Default: written(defaults.ScaleUpDelay), Min: "1ms", Max: "1h", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "The pool grows when a call has waited for a worker for this long.",
 			slot: in(func(s *Settings) *time.Duration { return &s.ScaleUpDelay }),
 		},
 		{
-			Name: "idle_timeout", Kind: Duration, Default: "1m", Min: "10ms", Max: "720h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "idle_timeout", Kind: Duration, Default: written(defaults.IdleTimeout), Min: "10ms", Max: "720h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "A worker that has had no call for this long is stopped, as long as the pool has more than `min_size` workers.",
 			slot: in(func(s *Settings) *time.Duration { return &s.IdleTimeout }),
 		},
@@ -185,12 +186,12 @@ func scheduleKnobs() []Knob {
 	const layer = "pool"
 	return []Knob{
 		{
-			Name: "queue_size", Aliases: []Alias{{"pool_max_queue_size", Own}, {"max_queue_size", Own}}, Kind: Int, Default: "1000", Min: "0", Max: "1000000", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "queue_size", Aliases: []Alias{{"pool_max_queue_size", Own}, {"max_queue_size", Own}}, Kind: Int, Default: written(defaults.QueueSize), Min: "0", Max: "1000000", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "How many calls may wait for a worker. Further calls fail with queue_full.",
 			slot: in(func(s *Settings) *int { return &s.QueueSize }),
 		},
 		{
-			Name: "queue_timeout", Aliases: []Alias{{"pool_queue_timeout", Milliseconds}, {"checkout_timeout", Milliseconds}}, Kind: Duration, Default: "5s", Min: "1ms", Max: "24h", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "queue_timeout", Aliases: []Alias{{"pool_queue_timeout", Milliseconds}, {"checkout_timeout", Milliseconds}}, Kind: Duration, Default: written(defaults.QueueTimeout), Min: "1ms", Max: "24h", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "How long a call may wait for a worker. After that it fails with queue_timeout.",
 			slot: in(func(s *Settings) *time.Duration { return &s.QueueTimeout }),
 		},
@@ -233,28 +234,28 @@ func callKnobs() []Knob {
 				{"grpc_worker_execute_timeout", Milliseconds},
 				{"grpc_command_timeout", Milliseconds},
 				{"grpc_client_execute_timeout", Milliseconds},
-			}, Kind: Duration, Default: "30s", Min: "1ms", Max: "720h", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			}, Kind: Duration, Default: written(defaults.CallTimeout), Min: "1ms", Max: "720h", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "The deadline of a call whose caller gives none. It includes the time in the queue. Unless you set it or a `timeout_profile`, the `timeout` of an interpreter's cell is added to it, up to `stream_timeout`.",
 			slot: in(func(s *Settings) *time.Duration { return &s.CallTimeout }),
 		},
 		{
 			Name: "stream_timeout", Aliases: []Alias{{"pool_streaming_timeout", Milliseconds}, {"grpc_worker_stream_timeout", Milliseconds}},
-			Kind: Duration, Default: "15m", Min: "1ms", Max: "720h", Words: forever(), Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Kind: Duration, Default: written(defaults.StreamTimeout), Min: "1ms", Max: "720h", Words: forever(), Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "The deadline of a stream whose caller gives none. It includes the time in the queue. It's also the most that an interpreter's cell can ask for.",
 			slot: in(func(s *Settings) *time.Duration { return &s.StreamTimeout }),
 		},
 		{
-			Name: "cancel_grace", Kind: Duration, Default: "500ms", Min: "1ms", Max: "1h", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "cancel_grace", Kind: Duration, Default: written(defaults.CancelGrace), Min: "1ms", Max: "1h", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "How long a cancelled tool may take to stop. After that its worker is killed and replaced. The tool gets more time if other threads of its worker are computing.",
 			slot: in(func(s *Settings) *time.Duration { return &s.CancelGrace }),
 		},
 		{
-			Name: "neighbour_grace", Kind: Duration, Default: "2s", Min: "0s", Max: "1h", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "neighbour_grace", Kind: Duration, Default: written(defaults.NeighbourGrace), Min: "0s", Max: "1h", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "When a worker must be killed because of one call, its other calls get this much time to finish. With 0, they fail at once.",
 			slot: in(func(s *Settings) *time.Duration { return &s.NeighbourGrace }),
 		},
 		{
-			Name: "max_payload", Kind: Bytes, Default: "256MiB", Min: "1KiB", Max: "256MiB", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Name: "max_payload", Kind: Bytes, Default: formatBytes(defaults.MaxPayload), Min: "1KiB", Max: "256MiB", Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "The largest size of a call's arguments, of a chunk or of a result. Anything larger fails with payload_too_large.",
 			slot: in(func(s *Settings) *int64 { return &s.MaxPayload }),
 		},
@@ -284,7 +285,7 @@ func callKnobs() []Knob {
 			slot: in(func(s *Settings) *bool { return &s.ResultAliases }),
 		},
 		{
-			Name: "host_tool_limit", Kind: Int, Default: "256", Min: "1", Max: "100000", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "host_tool_limit", Kind: Int, Default: written(defaults.HostToolLimit), Min: "1", Max: "100000", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How many calls from workers to host tools, which are Go functions, may run at once. Further calls are refused.",
 			slot: in(func(s *Settings) *int { return &s.HostToolLimit }),
 		},
@@ -295,7 +296,7 @@ func sessionKnobs() []Knob {
 	const layer = "session"
 	return []Knob{
 		{
-			Name: "session_ttl", Aliases: []Alias{{"session_default_ttl", Own}}, Kind: Duration, Default: "1h", Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "session_ttl", Aliases: []Alias{{"session_default_ttl", Own}}, Kind: Duration, Default: written(defaults.SessionTTL), Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "A session expires when it has had no call for this long. It keeps the value that it was opened with.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SessionTTL }),
 		},
@@ -305,7 +306,7 @@ func sessionKnobs() []Knob {
 			slot: in(func(s *Settings) *string { return &s.ExpiredSessions }),
 		},
 		{
-			Name: "max_sessions", Aliases: []Alias{{"session_max_sessions", Own}}, Kind: Int, Default: "10000", Min: "1", Max: "1000000", Words: []Word{{"unlimited", 1_000_000}, {"infinity", 1_000_000}}, Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "max_sessions", Aliases: []Alias{{"session_max_sessions", Own}}, Kind: Int, Default: written(defaults.MaxSessions), Min: "1", Max: "1000000", Words: []Word{{"unlimited", 1_000_000}, {"infinity", 1_000_000}}, Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How many sessions may be open, not counting expired ones. A call that would open another fails with session_quota.",
 			slot: in(func(s *Settings) *int { return &s.MaxSessions }),
 		},

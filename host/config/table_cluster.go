@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 )
 
 func clusterKnobs() []Knob {
@@ -60,12 +61,12 @@ func clusterKnobs() []Knob {
 			slot: in(func(s *Settings) *int { return &s.Spill }),
 		},
 		{
-			Name: "save_timeout", Kind: Duration, Default: "5s", Min: "1ms", Max: "1h", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "save_timeout", Kind: Duration, Default: written(defaults.SaveTimeout), Min: "1ms", Max: "1h", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How long the adapter's on_session_save may take when a session moves.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SaveTimeout }),
 		},
 		{
-			Name: "max_saved", Kind: Bytes, Default: "1MiB", Min: "0", Max: "64MiB", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "max_saved", Kind: Bytes, Default: formatBytes(defaults.MaxSaved), Min: "0", Max: "64MiB", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How much on_session_save may return for one session. With 0, nothing is saved, and a session moves with only its replicated state.",
 			slot: in(func(s *Settings) *int64 { return &s.MaxSaved }),
 		},

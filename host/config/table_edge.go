@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 )
 
 func proxyKnobs() []Knob {
@@ -54,7 +55,7 @@ func jwtKnobs() []Knob {
 			slot: in(func(s *Settings) *[]string { return &s.JWTAudience }),
 		},
 		{
-			Name: "jwt_audience_claim", Kind: Texts, Default: "aud", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "jwt_audience_claim", Kind: Texts, Default: defaults.JWTAudienceClaim, Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "The claims of which one must have a value of `jwt_audience`. The access tokens of Amazon Cognito need `client_id`.",
 			slot: in(func(s *Settings) *[]string { return &s.JWTAudienceClaim }),
 		},

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 )
 
 func httpKnobs() []Knob {
@@ -64,7 +65,7 @@ func httpKnobs() []Knob {
 			slot: in(func(s *Settings) *[]string { return &s.MCPTools }),
 		},
 		{
-			Name: "mcp_name", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "snakepit",
+			Name: "mcp_name", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: defaults.MCPName,
 			Text: "The name under which MCP clients show the server.",
 			slot: in(func(s *Settings) *string { return &s.MCPName }),
 		},
@@ -74,7 +75,7 @@ func httpKnobs() []Knob {
 			slot: in(func(s *Settings) *string { return &s.MCPInstructions }),
 		},
 		{
-			Name: "mcp_log", Kind: Choice, Choices: []string{"none", "operators", "all"}, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "operators",
+			Name: "mcp_log", Kind: Choice, Choices: []string{"none", "operators", "all"}, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: defaults.MCPLog,
 			Text: "Which MCP clients get the lines that their own calls write to ctx.logger. A client of `snakepit mcp` counts as an operator.",
 			slot: in(func(s *Settings) *string { return &s.MCPLog }),
 		},

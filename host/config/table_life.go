@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 )
 
 func startKnobs() []Knob {
@@ -17,7 +18,7 @@ func startKnobs() []Knob {
 		{
 			Name: "start_timeout", Aliases: []Alias{
 				{"pool_startup_timeout", Milliseconds}, {"worker_ready_timeout", Milliseconds}, {"grpc_server_ready_timeout", Milliseconds},
-			}, Kind: Duration, Default: "1m", Min: "10ms", Max: "24h", Scope: OfPool, Layer: layer, Effect: Live,
+			}, Kind: Duration, Default: written(defaults.StartTimeout), Min: "10ms", Max: "24h", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "How long a worker may take to start, including the adapter's setup.",
 			slot: in(func(s *Settings) *time.Duration { return &s.StartTimeout }),
 		},
@@ -48,7 +49,7 @@ func recycleKnobs() []Knob {
 			slot: in(func(s *Settings) *time.Duration { return &s.MaxAge }),
 		},
 		{
-			Name: "max_age_jitter", Kind: Number, Default: "0.1", Min: "0", Max: "1", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "max_age_jitter", Kind: Number, Default: written(defaults.MaxAgeJitter), Min: "0", Max: "1", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "A worker may be replaced earlier than `max_age` by up to this share of it, so that the workers aren't all replaced at once.",
 			slot: in(func(s *Settings) *float64 { return &s.MaxAgeJitter }),
 		},
@@ -63,7 +64,7 @@ func recycleKnobs() []Knob {
 			slot: in(func(s *Settings) *int64 { return &s.MaxMemory }),
 		},
 		{
-			Name: "memory_grace", Kind: Duration, Default: "30s", Min: "1ms", Max: "24h", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "memory_grace", Kind: Duration, Default: written(defaults.MemoryGrace), Min: "1ms", Max: "24h", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "How long a worker that exceeds `max_memory` may take to finish its calls, once its replacement is ready.",
 			slot: in(func(s *Settings) *time.Duration { return &s.MemoryGrace }),
 		},
@@ -109,7 +110,7 @@ func hostKnobs() []Knob {
 	const layer = "host"
 	return []Knob{
 		{
-			Name: "node", Kind: Text, Default: "local", Scope: OfHost, Layer: layer, Effect: ByRestart, check: checkName,
+			Name: "node", Kind: Text, Default: defaults.Node, Scope: OfHost, Layer: layer, Effect: ByRestart, check: checkName,
 			Text: "The host's name in lists, logs and errors. Set it for each node of a cluster, or else nodes appear by their address or id.",
 			slot: in(func(s *Settings) *string { return &s.Node }),
 		},
@@ -154,12 +155,12 @@ func hostKnobs() []Knob {
 			slot: in(func(s *Settings) *string { return &s.LogLevel }),
 		},
 		{
-			Name: "shutdown_timeout", Kind: Duration, Default: "10s", Min: "1ms", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "shutdown_timeout", Kind: Duration, Default: written(defaults.ShutdownTimeout), Min: "1ms", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How long running calls may take to finish when the host stops.",
 			slot: in(func(s *Settings) *time.Duration { return &s.ShutdownTimeout }),
 		},
 		{
-			Name: "upgrade_wait", Kind: Duration, Default: "30s", Min: "1ms", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "upgrade_wait", Kind: Duration, Default: written(defaults.UpgradeWait), Min: "1ms", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How long an upgrade waits for running calls to finish, unless the new process can resume them all. After that time the calls fail, and may have run. A call that begins during the wait gets the same time, so an upgrade can wait for twice as long. A node's sessions wait for its upgrade for at most 5 minutes. The save and close hooks have the rest of this time, and at least 10 s, in all.",
 			slot: in(func(s *Settings) *time.Duration { return &s.UpgradeWait }),
 		},
@@ -174,12 +175,12 @@ func hostKnobs() []Knob {
 			slot: in(func(s *Settings) *bool { return &s.ResumeCalls }),
 		},
 		{
-			Name: "result_ttl", Kind: Duration, Default: "10m", Min: "1s", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "result_ttl", Kind: Duration, Default: written(defaults.ResultTTL), Min: "1s", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How long after a call's end the host keeps its result, if the call has an id. In that time, a call with the same id gets this result instead of running again.",
 			slot: in(func(s *Settings) *time.Duration { return &s.ResultTTL }),
 		},
 		{
-			Name: "result_memory", Kind: Bytes, Default: "64MiB", Min: "1KiB", Max: "64GiB", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "result_memory", Kind: Bytes, Default: formatBytes(defaults.ResultMemory), Min: "1KiB", Max: "64GiB", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How much memory the host may use for the results of calls with an id. If a result doesn't fit, a call that repeats its id still doesn't run, and fails with outcome_unknown.",
 			slot: in(func(s *Settings) *int64 { return &s.ResultMemory }),
 		},
@@ -194,12 +195,12 @@ func hostKnobs() []Knob {
 			slot: in(func(s *Settings) *string { return &s.CallIDs }),
 		},
 		{
-			Name: "max_call_ids", Kind: Int, Default: "1000000", Min: "1", Max: "100000000", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "max_call_ids", Kind: Int, Default: written(defaults.MaxCallIDs), Min: "1", Max: "100000000", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How many ids of calls the host or its cluster remembers at once. Beyond that, a call with a new id fails with rate_limited.",
 			slot: in(func(s *Settings) *int { return &s.MaxCallIDs }),
 		},
 		{
-			Name: "stop_after", Kind: Duration, Default: "10s", Min: "1ms", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "stop_after", Kind: Duration, Default: written(defaults.StopAfter), Min: "1ms", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How long a worker stays frozen after the lease of its node has ended. After that it's killed.",
 			slot: in(func(s *Settings) *time.Duration { return &s.StopAfter }),
 		},

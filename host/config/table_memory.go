@@ -1,6 +1,10 @@
 package config
 
-import "time"
+import (
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/defaults"
+)
 
 func memoryKnobs() []Knob {
 	const layer = "session"
@@ -11,12 +15,12 @@ func memoryKnobs() []Knob {
 			slot: in(func(s *Settings) *string { return &s.SessionDurability }),
 		},
 		{
-			Name: "checkpoint_interval", Kind: Duration, Default: "5s", Min: "1ms", Max: "24h", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "checkpoint_interval", Kind: Duration, Default: written(defaults.CheckpointInterval), Min: "1ms", Max: "24h", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "How long a change of a session's memory waits for its checkpoint, if `session_durability` is async.",
 			slot: in(func(s *Settings) *time.Duration { return &s.CheckpointInterval }),
 		},
 		{
-			Name: "sleep_after", Kind: Duration, Default: "10m", Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "sleep_after", Kind: Duration, Default: written(defaults.SleepAfter), Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "A session's memory leaves its worker when the session has had no call for this long. The next call loads it from its checkpoint. Unless you set it, an interpreter with a variable that can't be saved stays awake until memory or seats run short. That is when `max_session_workers` or `max_session_workers_per_token` is reached, or less than a quarter of the machine's or the container's memory is left. The longest idle session goes first, and a burst of new sessions can exceed these two knobs until it has left.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SleepAfter }),
 		},
@@ -26,7 +30,7 @@ func memoryKnobs() []Knob {
 			slot: in(func(s *Settings) *time.Duration { return &s.MoveAfter }),
 		},
 		{
-			Name: "max_session_memory", Kind: Bytes, Default: "4GiB", Min: "1KiB", Max: "1TiB", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "max_session_memory", Kind: Bytes, Default: formatBytes(defaults.MaxSessionMemory), Min: "1KiB", Max: "1TiB", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "The largest size of the checkpoint of one session's memory. A larger checkpoint is refused with payload_too_large, and the session keeps its last one.",
 			slot: in(func(s *Settings) *int64 { return &s.MaxSessionMemory }),
 		},

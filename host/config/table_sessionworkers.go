@@ -1,5 +1,7 @@
 package config
 
+import "github.com/snakepit-go/snakepit/internal/defaults"
+
 func sessionWorkerKnobs() []Knob {
 	const layer = "session"
 	return []Knob{
@@ -9,12 +11,12 @@ func sessionWorkerKnobs() []Knob {
 			slot: in(func(s *Settings) *bool { return &s.WorkerPerSession }),
 		},
 		{
-			Name: "max_session_workers", Kind: Int, Default: "512", Min: "1", Max: "10000", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "max_session_workers", Kind: Int, Default: written(defaults.MaxSessionWorkers), Min: "1", Max: "10000", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "With `worker_per_session`, how many sessions of the pool may have a worker on this node. A further session is refused with session_quota. A sleeping session has no worker.",
 			slot: in(func(s *Settings) *int { return &s.MaxSessionWorkers }),
 		},
 		{
-			Name: "max_session_workers_per_token", Kind: Int, Default: "64", Min: "1", Max: "10000", Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "max_session_workers_per_token", Kind: Int, Default: written(defaults.MaxSessionWorkersPerToken), Min: "1", Max: "10000", Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "How many of `max_session_workers` one token, one subject of JWTs or one named caller may have.",
 			slot: in(func(s *Settings) *int { return &s.MaxSessionWorkersPerToken }),
 		},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/overdue"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -33,7 +34,7 @@ type MemoryRegistry struct {
 // NewMemoryRegistry returns an empty registry for at most limit sessions (zero: 10,000). It
 // remembers as many expired ones.
 func NewMemoryRegistry(limit int) *MemoryRegistry {
-	limit = cmp.Or(max(limit, 0), 10_000)
+	limit = cmp.Or(max(limit, 0), defaults.MaxSessions)
 	return &MemoryRegistry{
 		max:       limit,
 		sessions:  map[SessionID]Session{},

@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
 	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -43,7 +44,7 @@ func (h *Host) newBucketWriter() *bucket.Writer {
 	}
 	return bucket.NewWriter(bucket.Config{
 		Driver: h.cfg.S3, Registry: h.registry, Source: bucketSource{h.deploys, h.registry, h.memory.store}, WithJobs: h.withJobStore,
-		Node: cmp.Or(knobs.Node, "local"), Log: h.logger.Named("backups"),
+		Node: cmp.Or(knobs.Node, defaults.Node), Log: h.logger.Named("backups"),
 		Dir: dir, Interval: knobs.BackupInterval, Keep: knobs.BackupKeep, Memory: knobs.BackupMemory || !isMemorySet, Options: options,
 	})
 }

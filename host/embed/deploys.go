@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -27,7 +28,7 @@ func (h *Host) openDeploys(ctx context.Context) error {
 		FailingPools: h.failingPools, OnEnd: h.auditRollout,
 	}
 	if h.node == nil {
-		cfg.Alone = cmp.Or(h.set.host.Node, "local")
+		cfg.Alone = cmp.Or(h.set.host.Node, defaults.Node)
 	}
 	h.deploys = deploy.NewReconciler(cfg)
 	if h.Quorum() {

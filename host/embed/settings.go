@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"time"
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host"
@@ -16,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/container"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -202,10 +202,6 @@ func fileError(name string, err error) error {
 	return e
 }
 
-// quorumWait is how long a session's call waits on a node without a lease, on a fast
-// network: an election there takes one second.
-const quorumWait = 2 * time.Second
-
 // choosesCallTimeout reports whether the operator has set call_timeout, also by a timeout_profile.
 func choosesCallTimeout(c *config.Config) bool {
 	origin := c.Origin("call_timeout")
@@ -219,7 +215,7 @@ func (h *Host) engineConfig(l host.Launcher) host.Config {
 	cfg := host.Config{
 		Node: k.Node, Pools: h.set.pools, Launcher: l, Logger: h.logger, Events: h.telemetry.PoolEvent, Tracer: h.telemetry.Tracer(),
 		CallTimeout: k.CallTimeout, StreamTimeout: k.StreamTimeout, ShutdownTimeout: k.ShutdownTimeout, LeaveWait: k.UpgradeWait,
-		QuorumWait: cluster.Patience(k.Timing, quorumWait),
+		QuorumWait: cluster.Patience(k.Timing, defaults.QuorumWait),
 		SessionTTL: unbounded(k.SessionTTL, config.Forever, -1), MaxSessions: k.MaxSessions,
 		ResumeWait: h.resumeWait(), ResultTTL: k.ResultTTL, ResultMemory: k.ResultMemory, OnCall: h.cfg.OnCall,
 		MaxCallIDs: k.MaxCallIDs, IDsInMemory: k.CallIDs == "memory",

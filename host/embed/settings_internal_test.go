@@ -1,6 +1,7 @@
 package embed
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -130,6 +131,23 @@ func TestWordsBecomeWhatTheEngineMeansByThem(t *testing.T) {
 	} {
 		if !ok {
 			t.Errorf("%s: %+v", what, p)
+		}
+	}
+}
+
+func TestAPoolWithoutKnobsIsTheEnginesZeroPool(t *testing.T) {
+	t.Parallel()
+	got := mustLoadSettings(t, "worker_per_session=true").pools[0]
+	zero := host.PoolConfig{Settings: host.WorkerSettings{PerSession: true}}.WithDefaults(0)
+	for what, pair := range map[string][2]any{
+		"queue_size": {got.QueueSize, zero.QueueSize}, "queue_timeout": {got.QueueTimeout, zero.QueueTimeout}, "start_timeout": {got.StartTimeout, zero.StartTimeout},
+		"cancel_grace": {got.CancelGrace, zero.CancelGrace}, "neighbour_grace": {got.NeighbourGrace, zero.NeighbourGrace},
+		"stop_timeout": {got.Settings.StopTimeout, zero.Settings.StopTimeout}, "max_payload": {got.Settings.MaxPayload, zero.Settings.MaxPayload},
+		"pool_size": {mustLoadSettings(t).pools[0].Size, zero.Size}, "session workers": {got.SessionWorkers, zero.SessionWorkers}, "recycling": {got.Recycle, zero.Recycle},
+		"retry": {got.Retry, zero.Retry}, "crash barrier": {got.Barrier, zero.Barrier}, "breaker": {got.Breaker, zero.Breaker}, "heartbeat": {got.Heartbeat, zero.Heartbeat},
+	} {
+		if table, engine := fmt.Sprint(pair[0]), fmt.Sprint(pair[1]); table != engine {
+			t.Errorf("%s: the table's default is %s, and the engine's %s", what, table, engine)
 		}
 	}
 }

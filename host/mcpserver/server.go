@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcptool"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
@@ -59,7 +60,7 @@ type node struct {
 
 func newNode(cfg Config) *node {
 	if cfg.Knobs == nil {
-		cfg.Knobs = &config.Settings{MCPLog: "operators", CallTimeout: 30 * time.Second, StreamTimeout: 15 * time.Minute, ResultTTL: 10 * time.Minute}
+		cfg.Knobs = &config.Settings{MCPLog: defaults.MCPLog, CallTimeout: defaults.CallTimeout, StreamTimeout: defaults.StreamTimeout, ResultTTL: defaults.ResultTTL}
 	}
 	return &node{Config: cfg, handedOver: make(chan struct{})}
 }
@@ -96,7 +97,7 @@ func newServer(n *node, rights *access.Principal) *server {
 		Logging:    &mcp.LoggingCapabilities{}, //nolint:staticcheck // deprecated, but clients use it
 		Extensions: object{tasksExtension: object{}},
 	}
-	s.mcp = mcp.NewServer(&mcp.Implementation{Name: cmp.Or(n.Knobs.MCPName, "snakepit"), Version: n.Version}, &mcp.ServerOptions{
+	s.mcp = mcp.NewServer(&mcp.Implementation{Name: cmp.Or(n.Knobs.MCPName, defaults.MCPName), Version: n.Version}, &mcp.ServerOptions{
 		Instructions: n.Knobs.MCPInstructions, Capabilities: capabilities, CompletionHandler: s.complete,
 		SetCacheable: func(_ context.Context, _ mcp.Request, c *mcp.Cacheable) { c.CacheScope = "private" },
 	})

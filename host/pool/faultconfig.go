@@ -4,28 +4,30 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/defaults"
 )
 
 func (r Retry) withDefaults() Retry {
-	r.Attempts = cmp.Or(r.Attempts, 3)
-	r.Backoff = cmp.Or(r.Backoff, 20*time.Millisecond)
-	r.MaxDelay = cmp.Or(r.MaxDelay, 2*time.Second)
-	r.Jitter = cmp.Or(r.Jitter, 0.25)
+	r.Attempts = cmp.Or(r.Attempts, defaults.RetryMaxAttempts)
+	r.Backoff = cmp.Or(r.Backoff, defaults.RetryBackoff)
+	r.MaxDelay = cmp.Or(r.MaxDelay, defaults.RetryMaxDelay)
+	r.Jitter = cmp.Or(r.Jitter, defaults.RetryJitter)
 	return r
 }
 
 func (b Barrier) withDefaults() Barrier {
 	if b.ExitCodes == nil {
-		b.ExitCodes = []int{139, 134, 137}
+		b.ExitCodes = defaults.CrashBarrierExitCodes()
 	}
-	b.Retries = cmp.Or(b.Retries, 1)
+	b.Retries = cmp.Or(b.Retries, defaults.CrashBarrierRetries)
 	return b
 }
 
 func (h Heartbeat) withDefaults() Heartbeat {
-	h.Interval = cmp.Or(h.Interval, 2*time.Second)
-	h.Timeout = cmp.Or(h.Timeout, 10*time.Second)
-	h.MaxMissed = cmp.Or(h.MaxMissed, 3)
+	h.Interval = cmp.Or(h.Interval, defaults.HeartbeatInterval)
+	h.Timeout = cmp.Or(h.Timeout, defaults.HeartbeatTimeout)
+	h.MaxMissed = cmp.Or(h.MaxMissed, defaults.HeartbeatMaxMissed)
 	return h
 }
 

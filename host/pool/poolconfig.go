@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
@@ -117,21 +118,21 @@ type Heartbeat struct {
 // WithDefaults fills in what is zero; ttl is what sessions get that have no time to live.
 func (p Config) WithDefaults(ttl time.Duration) Config {
 	p.Name = cmp.Or(p.Name, "default")
-	p.Size = cmp.Or(p.Size, 2)
-	p.QueueSize = max(cmp.Or(p.QueueSize, 1000), 0)
-	p.QueueTimeout = cmp.Or(p.QueueTimeout, 5*time.Second)
-	p.StartTimeout = cmp.Or(p.StartTimeout, time.Minute)
-	p.CancelGrace = cmp.Or(p.CancelGrace, 500*time.Millisecond)
-	p.NeighbourGrace = cmp.Or(p.NeighbourGrace, 2*time.Second)
+	p.Size = cmp.Or(p.Size, defaults.PoolSize)
+	p.QueueSize = max(cmp.Or(p.QueueSize, defaults.QueueSize), 0)
+	p.QueueTimeout = cmp.Or(p.QueueTimeout, defaults.QueueTimeout)
+	p.StartTimeout = cmp.Or(p.StartTimeout, defaults.StartTimeout)
+	p.CancelGrace = cmp.Or(p.CancelGrace, defaults.CancelGrace)
+	p.NeighbourGrace = cmp.Or(p.NeighbourGrace, defaults.NeighbourGrace)
 	p.SessionTTL = max(cmp.Or(p.SessionTTL, ttl), 0)
 	if p.Settings.PerSession {
 		p.Scale, p.Prefetch, p.AutoPrefetch = Scale{}, 0, false
-		p.SessionWorkers.Max = cmp.Or(p.SessionWorkers.Max, 512)
-		p.SessionWorkers.MaxPerCaller = cmp.Or(p.SessionWorkers.MaxPerCaller, 64)
+		p.SessionWorkers.Max = cmp.Or(p.SessionWorkers.Max, defaults.MaxSessionWorkers)
+		p.SessionWorkers.MaxPerCaller = cmp.Or(p.SessionWorkers.MaxPerCaller, defaults.MaxSessionWorkersPerToken)
 	}
 	p.Scale = p.Scale.withDefaults()
 	p.Recycle = p.Recycle.withDefaults()
-	p.Settings.StopTimeout = cmp.Or(p.Settings.StopTimeout, 2*time.Second)
+	p.Settings.StopTimeout = cmp.Or(p.Settings.StopTimeout, defaults.StopTimeout)
 	p.Settings.MaxPayload = cmp.Or(p.Settings.MaxPayload, DefaultMaxPayload)
 	p.Retry = p.Retry.withDefaults()
 	p.Barrier = p.Barrier.withDefaults()
@@ -187,8 +188,8 @@ func (s Scale) withDefaults() Scale {
 	if s.Max == 0 {
 		return s
 	}
-	s.QueueDelay = cmp.Or(s.QueueDelay, 100*time.Millisecond)
-	s.IdleAfter = cmp.Or(s.IdleAfter, time.Minute)
+	s.QueueDelay = cmp.Or(s.QueueDelay, defaults.ScaleUpDelay)
+	s.IdleAfter = cmp.Or(s.IdleAfter, defaults.IdleTimeout)
 	return s
 }
 
@@ -200,8 +201,8 @@ func (s Scale) validate(name string, check func(ok bool, format string, args ...
 }
 
 func (r Recycle) withDefaults() Recycle {
-	r.Jitter = max(cmp.Or(r.Jitter, 0.1), 0)
-	r.MemoryGrace = cmp.Or(r.MemoryGrace, 30*time.Second)
+	r.Jitter = max(cmp.Or(r.Jitter, defaults.MaxAgeJitter), 0)
+	r.MemoryGrace = cmp.Or(r.MemoryGrace, defaults.MemoryGrace)
 	return r
 }
 
@@ -215,7 +216,7 @@ func (r Recycle) validate(name string, check func(ok bool, format string, args .
 
 const (
 	// DefaultMaxPayload is the largest payload in bytes of a pool that sets none.
-	DefaultMaxPayload = 256 << 20
+	DefaultMaxPayload = defaults.MaxPayload
 	maxPoolSize       = 10_000
 	maxSlots          = 1024
 	// KillWait is how long a SIGKILL may take to show, beyond a worker's polite stop.

@@ -55,6 +55,7 @@ func sourceFaults(path string, src []byte) []string {
 	}
 	emptyNames(file, complain)
 	hiddenActions(file, complain)
+	copiedDefaults(file, complain)
 	if !strings.HasSuffix(filepath.ToSlash(path), "plugin/shim/init.go") {
 		inits(file, complain)
 	}

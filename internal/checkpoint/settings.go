@@ -3,6 +3,8 @@ package checkpoint
 import (
 	"cmp"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/defaults"
 )
 
 // ToolPrefix begins the name of each tool of proto/MEMORY.md, the host's and the worker's.
@@ -29,9 +31,9 @@ type Settings struct {
 
 // WithDefaults fills in what is zero.
 func (s Settings) WithDefaults() Settings {
-	s.Interval = cmp.Or(s.Interval, 5*time.Second)
-	s.SleepAfter = cmp.Or(s.SleepAfter, 10*time.Minute)
-	s.Limit = cmp.Or(s.Limit, 4<<30)
+	s.Interval = cmp.Or(s.Interval, defaults.CheckpointInterval)
+	s.SleepAfter = cmp.Or(s.SleepAfter, defaults.SleepAfter)
+	s.Limit = cmp.Or(s.Limit, defaults.MaxSessionMemory)
 	return s
 }
 

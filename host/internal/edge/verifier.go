@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/quota"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -57,7 +58,7 @@ func NewVerifier(cfg JWTConfig) *Verifier {
 		cfg.Roles = map[string]string{"read": "read", "call": "call"}
 	}
 	if len(cfg.AudienceClaims) == 0 {
-		cfg.AudienceClaims = []string{"aud"}
+		cfg.AudienceClaims = []string{defaults.JWTAudienceClaim}
 	}
 	v := &Verifier{cfg: cfg, quota: quota.New(cfg.Rate, cfg.MaxRequests), fetchKeys: fetchKeys, missed: make(chan struct{}, 1)}
 	v.keys.Store(&keySet{replaced: make(chan struct{})})

@@ -12,13 +12,12 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const (
-	// defaultTimeout is the default of the knob stream_timeout.
-	defaultTimeout = 15 * time.Minute
 	// array32 begins a msgpack list, whose length follows in four bytes.
 	array32 = 0xdd
 )
@@ -129,7 +128,7 @@ func (r *run) wait(ctx context.Context) ([]byte, error) {
 
 func (q *Queue) attempt(ctx context.Context, j *job) ([]byte, error) {
 	s := j.call
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(s.Timeout)*time.Microsecond, defaultTimeout))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(s.Timeout)*time.Microsecond, defaults.StreamTimeout))
 	defer cancel()
 	r := calls.FromOptions(s.Tool, snakepit.CallOptions{
 		Pool: s.Pool, Session: s.Session, MustExist: s.MustExist, Idempotent: s.Idempotent, Metadata: s.Metadata,
