@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
@@ -66,8 +67,8 @@ type attempt struct {
 	reopen     func(context.Context) error // set for a caller that has joined another caller's named call
 	wasCut     atomic.Bool                 // the host has ended its stream for an old sandbox
 	released   sync.Once
-	checkpoint *sessions.Pending // what the answer waits for; set by release; nil: nothing
-	span       *tracing.Span     // of a run on a worker; nil: none
+	checkpoint *durability.Pending // what the answer waits for; set by release; nil: nothing
+	span       *tracing.Span       // of a run on a worker; nil: none
 
 	sparedUntil time.Time // see callids.Resumed
 
@@ -402,7 +403,7 @@ func (a *attempt) release() { a.released.Do(a.free) }
 func (a *attempt) free() {
 	if a.grant != nil {
 		if s := a.session(); s.UsesMemory() {
-			a.checkpoint = a.call.host.sessions.Memory.Ended(s, sessions.EndedCall{Grant: a.grant, Run: a.run, Deadline: a.call.ctx.deadline, HasOpened: a.turn.HasOpened()})
+			a.checkpoint = a.call.host.sessions.Memory.Ended(sessions.Durable(s), durability.EndedCall{Grant: a.grant, Run: a.run, Deadline: a.call.ctx.deadline, HasOpened: a.turn.HasOpened()})
 		}
 		a.grant.CheckOutcome(a.run, a.call.probe.Swap(0))
 		a.countRun()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -15,7 +16,7 @@ import (
 func (h *Host) UseMemoryStore(store checkpoint.Store) { h.sessions.Memory.UseStore(store) }
 
 // CheckpointTrial chooses the checkpoints on which a pool's new code is tried. It's for the deploys of this module.
-func (h *Host) CheckpointTrial(ctx context.Context, pool string) *sessions.Trial {
+func (h *Host) CheckpointTrial(ctx context.Context, pool string) *durability.Trial {
 	return h.sessions.Memory.NewTrial(ctx, pool, h)
 }
 
@@ -30,8 +31,8 @@ func (h *Host) offerSessionTools() {
 	s := h.sessions
 	h.tools.BuiltIn(driver.Tool{Name: driver.StateGet, Description: "Gives the state of the calling tool's session.", Idempotent: true}, s.GetState)
 	h.tools.BuiltIn(driver.Tool{Name: driver.StateSet, Description: "Changes the state of the calling tool's session."}, s.SetState)
-	h.tools.BuiltIn(driver.Tool{Name: sessions.OpenTool, Description: "Says where the memory of the calling tool's session is."}, s.Memory.Open)
-	h.tools.BuiltIn(driver.Tool{Name: sessions.HoldTool, Description: "Records that the calling worker has its session's memory."}, s.Memory.Hold)
+	h.tools.BuiltIn(driver.Tool{Name: durability.OpenTool, Description: "Says where the memory of the calling tool's session is."}, s.Memory.Open)
+	h.tools.BuiltIn(driver.Tool{Name: durability.HoldTool, Description: "Records that the calling worker has its session's memory."}, s.Memory.Hold)
 }
 
 // resumeWorker takes over what a reattached worker has kept.
@@ -81,6 +82,6 @@ func (a *attempt) noteUnanswered(err error) {
 		return
 	}
 	if s := a.session(); s.UsesMemory() {
-		a.call.host.sessions.Memory.Unanswered(s, a.call.id)
+		a.call.host.sessions.Memory.Unanswered(s.ID(), a.call.id)
 	}
 }

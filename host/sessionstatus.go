@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 )
@@ -74,7 +74,7 @@ func (h *Host) sessionStatus(r driver.Session, now time.Time) SessionStatus {
 	if !s.Away {
 		s.ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
 	}
-	if memory, ok := h.sessions.Memory.Status(r); ok {
+	if memory, ok := h.sessions.Memory.Status(r, h.sessions.OwnsElsewhere(r.Owner)); ok {
 		s.Memory = new(SessionMemory(memory))
 		if len(memory.Nodes) == 0 && !memory.CheckpointAt.IsZero() { // The record of a host without other nodes names none.
 			s.Memory.Nodes = []string{s.Node}
@@ -92,4 +92,4 @@ func (h *Host) isUnavailable(node string) bool {
 }
 
 // MemoryStats has the figures of this node's sessions that use their memory. It's for the metrics of this module.
-func (h *Host) MemoryStats() sessions.MemoryStats { return h.sessions.Memory.Stats() }
+func (h *Host) MemoryStats() durability.MemoryStats { return h.sessions.Memory.Stats() }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -23,7 +23,7 @@ const trialTime = 2 * time.Second
 type poolTrial struct {
 	launcher    driver.Launcher
 	spec        driver.Spec
-	checkpoints *sessions.Trial
+	checkpoints *durability.Trial
 
 	worker   driver.Worker // nil: none runs
 	tools    []driver.Tool
@@ -38,7 +38,7 @@ type loadFailure struct {
 }
 
 // tryPool runs the trial of a pool, without devices if the old workers have them all.
-func (h *Host) tryPool(ctx context.Context, p host.PoolConfig, checkpoints *sessions.Trial) (t *poolTrial, lacksGPU bool, err error) {
+func (h *Host) tryPool(ctx context.Context, p host.PoolConfig, checkpoints *durability.Trial) (t *poolTrial, lacksGPU bool, err error) {
 	spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
 	t = &poolTrial{launcher: h.launcher, spec: spec, checkpoints: checkpoints}
 	err = t.run(ctx)

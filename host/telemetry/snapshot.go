@@ -3,7 +3,7 @@ package telemetry
 import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -24,7 +24,7 @@ type Snapshot struct {
 	DiskFailing  bool
 	BackupFailed bool
 	Cluster      *members.Cluster // nil: the host is no node
-	Memory       sessions.MemoryStats
+	Memory       durability.MemoryStats
 	MemoryStore  memorystore.Usage
 	StoredJobs   *jobwire.Summary // nil: no store of jobs is open
 	EndedJobs    map[jobwire.State]uint64

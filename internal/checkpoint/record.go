@@ -1,5 +1,5 @@
 // Package checkpoint has the contracts for the memory of sessions: the record that the registry keeps
-// of it, and the store that has its checkpoints. host/internal/sessions/CHECKPOINTS.md shows how they
+// of it, and the store that has its checkpoints. host/internal/durability/DESIGN.md shows how they
 // work together.
 //
 // This package is internal to Snakepit.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -46,7 +47,7 @@ func (s *slot) openOrRestore(ctx context.Context) error {
 		return IsKeptByHook(turn), err
 	})
 	if err == nil && hasRun {
-		s.lifecycle.Memory.hookEnded(turn)
+		s.lifecycle.Memory.FirstHookEnded(turn.entry.id, turn.HasOpened())
 	}
 	return err
 }
@@ -81,7 +82,7 @@ func (s *slot) loadMemory(ctx context.Context) error {
 		s.keep(ctx, l.running, func() { l.goOn(ctx) })
 		return hookFailed(loadHook, s.grant, errdefs.Ended(ctx, "while its session's memory was loaded, which goes on"))
 	}
-	result, err := lastOf(own, l.running)
+	result, err := calls.ReadHookResult(own, l.running)
 	if err == nil {
 		turn.NoteLoaded(s.grant, result)
 	}
@@ -97,11 +98,8 @@ func (s *slot) loadMemory(ctx context.Context) error {
 }
 
 func (s *slot) beginLoad(ctx context.Context) (*load, error) {
-	memory, entry := s.lifecycle.Memory, s.turn.entry
-	if err := memory.checkLoad(entry, s.grant.Member()); err != nil {
-		return nil, err
-	}
-	if err := memory.awaitMove(ctx, entry, s.grant); err != nil {
+	entry := s.turn.entry
+	if err := s.lifecycle.Memory.AdmitLoad(ctx, Durable(entry), s.grant); err != nil {
 		return nil, err
 	}
 	limit := s.grant.Pool().Config().StartTimeout
@@ -120,7 +118,7 @@ func (l *load) goOn(ctx context.Context) {
 	defer cancel()
 	ctx, stop := l.untilCut(ctx)
 	defer stop()
-	result, err := lastOf(ctx, l.running)
+	result, err := calls.ReadHookResult(ctx, l.running)
 	if err == nil {
 		l.entry.NoteLoaded(l.grant.Member(), result)
 	}
@@ -137,7 +135,7 @@ func (l *load) end(err error) error {
 		err = l.overdue(err)
 	}
 	l.tellPool(err)
-	return l.lifecycle.Memory.loadEnded(l.entry, l.grant, err)
+	return l.lifecycle.Memory.LoadEnded(Durable(l.entry), l.grant, err)
 }
 
 // overdue makes err name the load and its limit. It logs that too, since most callers have left by then.
@@ -153,7 +151,7 @@ func (l *load) overdue(err error) error {
 // followMemory gives a session whose load has failed with err the worker that has its dict as its home, if the
 // dict can't leave that worker. The session's calls can then run, and make the memory smaller.
 func (s *slot) followMemory(ctx context.Context, err error) error {
-	m := s.lifecycle.Memory.stuckAt(s.turn.entry, s.grant)
+	m := s.lifecycle.Memory.StuckAt(Durable(s.turn.entry), s.grant)
 	if m == nil || s.grant.IsAway() || s.turn.MoveHome(ctx, m) != nil {
 		return err
 	}

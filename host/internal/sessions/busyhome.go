@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
+	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -45,8 +47,8 @@ type Follower struct {
 	session   *Entry
 	ticket    *pool.Ticket
 
-	saved    chan struct{} // closed when the checkpoint that the call has begun is over; nil: it has begun none
-	hasTried bool          // the call has tried a move, and tries no other
+	saved    <-chan struct{} // closed when the checkpoint that the call has begun is over; nil: it has begun none
+	hasTried bool            // the call has tried a move, and tries no other
 }
 
 // Follow lets the session of a turn follow its call, which waits with t.
@@ -80,9 +82,9 @@ func (f *Follower) moveTakes() time.Duration {
 // whyStays says why the session can't leave its home now. It's empty if the session can.
 func (f *Follower) whyStays(home *pool.Member) string {
 	l, s := f.lifecycle, f.session
-	d := l.Memory.dictOfEntry(s)
+	obstacle := l.Memory.Transfer(Durable(s)).Obstacle()
 	switch {
-	case hasSessionHooks(home):
+	case poolset.HasSessionHooks(home):
 		return staysForHooks
 	case s.isTiedToHome() || f.ticket.Affinity().Rank() > driver.AffinityHint.Rank():
 		return staysForAffinity
@@ -96,11 +98,11 @@ func (f *Follower) whyStays(home *pool.Member) string {
 		return staysForSize
 	case f.saved != nil && !pool.IsDone(f.saved):
 		return staysForSilence
-	case d != nil && d.failsElsewhere.Load():
+	case obstacle == durability.LoadHasFailed:
 		return staysForLoad
-	case d != nil && d.isClean() && len(d.keysLeftOut()) > 0:
+	case obstacle == durability.KeysAreLeftOut:
 		return staysForKeys
-	case d != nil && d.isFailing():
+	case obstacle == durability.CheckpointsFail:
 		return staysForFailure
 	case f.hasTried:
 		return staysAfterAttempt
@@ -117,18 +119,19 @@ func (f *Follower) MayRunIn(ctx context.Context, g *pool.Grant) bool {
 	if f == nil || f.ticket.MovesFrom() == nil {
 		return true
 	}
-	home, d := f.ticket.MovesFrom(), f.lifecycle.Memory.dictOfEntry(f.session)
-	isUnsaved := d != nil && !d.isClean()
+	home, memory := f.ticket.MovesFrom(), f.lifecycle.Memory.Transfer(Durable(f.session))
+	isUnsaved := memory.IsUnsaved()
 	switch {
 	case !f.session.State().IsAt(home), f.whyStays(home) != "":
 	case !home.Pool().Alive(home): // It drains, so the session gets its next home as with any later call.
 		return true
 	case isUnsaved && f.saved == nil:
-		f.ticket.AwaitCheckpoint(ctx, g, f.beginCheckpoint(d))
+		f.saved = memory.SealInBackground()
+		f.ticket.AwaitCheckpoint(ctx, g, f.saved)
 		return false
 	default:
 		f.hasTried = true
-		if !isUnsaved && f.depart(ctx, home, d) {
+		if !isUnsaved && f.depart(ctx, home, memory) {
 			return true
 		}
 	}
@@ -137,25 +140,10 @@ func (f *Follower) MayRunIn(ctx context.Context, g *pool.Grant) bool {
 	return false
 }
 
-// beginCheckpoint seals a dict in the background, and returns a channel that is closed at the end. The checkpoint
-// outlasts the call, since a cancel would count as its failure.
-func (f *Follower) beginCheckpoint(d *dict) <-chan struct{} {
-	k, saved := f.lifecycle.Memory, make(chan struct{})
-	f.saved = saved
-	seal := func() {
-		defer close(saved)
-		_ = k.sealForMove(k.life, d) // whyStays reads the outcome in the dict.
-	}
-	if !f.lifecycle.life.Background(seal) {
-		close(saved)
-	}
-	return saved
-}
-
-// depart takes the session off its home, and reports whether it has. d is its clean dict, or nil.
-func (f *Follower) depart(ctx context.Context, home *pool.Member, d *dict) bool {
+// depart takes the session off its home, and reports whether it has. Its memory has no unsaved change.
+func (f *Follower) depart(ctx context.Context, home *pool.Member, memory durability.Transfer) bool {
 	l, s := f.lifecycle, f.session
-	if d != nil && l.Memory.sealForMove(ctx, d) != nil {
+	if memory.Seal(ctx) != nil {
 		return false
 	}
 	leaving := departure{lifecycle: l, reason: ForBusyHome, session: s, home: home}
@@ -163,31 +151,8 @@ func (f *Follower) depart(ctx context.Context, home *pool.Member, d *dict) bool 
 		return false
 	}
 	s.noteMove(time.Now())
-	l.Memory.count.movesFromBusyHomes.Add(1)
+	memory.Done()
 	return true
-}
-
-// sealForMove records a checkpoint that has all of a dict. The dict stays in its worker until another has loaded
-// that checkpoint. Calls that get a slot meanwhile wait for the session's lock.
-func (k *Keeper) sealForMove(ctx context.Context, d *dict) error {
-	wait, cancel := context.WithTimeout(ctx, d.member.Pool().Config().QueueTimeout)
-	defer cancel()
-	m, err := k.lockAfterInherited(wait, d)
-	if m == nil {
-		return err
-	}
-	defer m.unlock()
-	if len(d.closeToCalls()) > 0 {
-		return errInUse
-	}
-	if err := m.seal(ctx, d, staysInWorker); err != nil {
-		return err
-	}
-	if err := k.checkKeys(d.entry.Load()); err != nil {
-		return err
-	}
-	d.isHandedOn.Store(true)
-	return nil
 }
 
 // ExplainStay adds a hint to the error of a call whose time has run out while it waited for its session's home.
@@ -199,7 +164,7 @@ func (f *Follower) ExplainStay(turn *Turn, err error) error {
 	}
 	var why string
 	switch {
-	case f == nil && hasSessionHooks(at.Home):
+	case f == nil && poolset.HasSessionHooks(at.Home):
 		why = staysForHooks
 	case f == nil:
 		why = staysForAffinity

@@ -5,11 +5,15 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
 // stopHook ends a session's resources while the host can still store what they write. It isn't
 // the close hook: adapters rely on a save before a close with moved, and a stop saves nothing.
 const stopHook = "snakepit.session.stop"
+
+// loadHook has a worker load a session's memory. It's the SDK's own hook, and no adapter's.
+const loadHook = checkpoint.LoadTool
 
 // What a worker may say of itself, beside the hooks that it has.
 const (
@@ -23,12 +27,6 @@ const (
 func isCapable(m *pool.Member, capability string) bool {
 	worker := m.Worker()
 	return worker != nil && slices.Contains(worker.Description().Capabilities, capability)
-}
-
-// hasSessionHooks reports whether a worker's adapter has any hook of sessions. Session resources imply the close hook.
-func hasSessionHooks(m *pool.Member) bool {
-	worker := m.Worker()
-	return worker != nil && len(driver.HooksOf(worker.Description().Capabilities)) > 0
 }
 
 func tracksSessions(m *pool.Member) bool { return isCapable(m, capableTracking) }

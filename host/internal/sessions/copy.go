@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -156,4 +157,29 @@ func (s *Entry) staysOpen() bool {
 
 func errPoolIsMissing(name string) error {
 	return errdefs.New(errdefs.PoolNotFound, "the session belongs to pool %s, which this host doesn't have", name)
+}
+
+// CopyWithMemory copies a session of this node. A stop or an upgrade waits for the copy, as for a call.
+func (l *Lifecycle) CopyWithMemory(ctx context.Context, from, to driver.SessionID) error {
+	admitted := lifetime.WhileServing
+	if pool.LineageOf(ctx) != nil {
+		admitted = lifetime.WhileDraining
+	}
+	if err := l.life.Enter(admitted); err != nil {
+		return err
+	}
+	defer l.life.Exit()
+	return l.Copy(ctx, from, to, l.copyInTurn)
+}
+
+// copyInTurn is the part of CopyWithMemory that has the turn of s alone.
+func (l *Lifecycle) copyInTurn(ctx context.Context, s *Entry, to driver.SessionID) (driver.Session, error) {
+	if l.can.Memories == nil {
+		return driver.Session{}, errdefs.New(errdefs.Unimplemented, "this host's registry can't copy sessions")
+	}
+	at, err := s.Await(ctx)
+	if err != nil {
+		return driver.Session{}, err
+	}
+	return l.Memory.Copy(ctx, Durable(s), at.durable(), to)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
@@ -224,14 +225,14 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 	case why == errdefs.Draining:
 		return calledOff, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")
 	case why == errdefs.WorkerCrashed && d.reason.takesOff: // The session loses its home, as in any crash.
-		l.Memory.noteLastHook(d.session, hookMissed)
+		l.Memory.NoteLastHook(Durable(d.session), durability.HookMissed)
 		return overtaken, nil
 	}
 	if refusal := d.refusal(err); refusal != nil {
 		return refused, refusal
 	}
 	l.logStateLost(d.session.id, d.home.ID(), err)
-	l.Memory.noteLastHook(d.session, hookMissed)
+	l.Memory.NoteLastHook(Durable(d.session), durability.HookMissed)
 	return departed, nil
 }
 
@@ -311,7 +312,7 @@ func (d *departure) endResources(ctx context.Context, s *slot, record driver.Ses
 
 func (d *departure) noteFailedEnd(err error) {
 	d.lifecycle.logNotTold(d.session.id, d.home, err)
-	d.lifecycle.Memory.noteLastHook(d.session, hookMissed)
+	d.lifecycle.Memory.NoteLastHook(Durable(d.session), durability.HookMissed)
 }
 
 // runHook runs a hook. If that is cancelled, runHook also awaits its stop.
@@ -320,7 +321,7 @@ func (d *departure) runHook(ctx context.Context, s *slot, hook Hook) (result []b
 	if err != nil {
 		return nil, false, err
 	}
-	d.lifecycle.Memory.noteLastHook(d.session, hookBegun)
+	d.lifecycle.Memory.NoteLastHook(Durable(d.session), durability.HookBegun)
 	defer s.awaitStop()
 	result, err = s.finish(ctx, hook.Name, run)
 	return result, true, err

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -172,7 +173,7 @@ func (l *Lifecycle) handOverBatch(ctx context.Context, pool string, ids []driver
 // handOverAnywhere tries the other nodes that have the pool, if the first one doesn't take a session. If no node
 // has room for the session's memory, the session moves all the same, as it would after this node's end.
 func (l *Lifecycle) handOverAnywhere(ctx context.Context, pool string, id driver.SessionID, first driver.Owner, slots places) error {
-	err := l.handOver(ctx, id, destination{first, askForRoom}, slots)
+	err := l.handOver(ctx, id, destination{first, durability.AskForRoom}, slots)
 	isSettled := func() bool {
 		return err == nil || isGone(err) || errdefs.ReasonOf(err) == errdefs.SessionMoved || ctx.Err() != nil
 	}
@@ -184,7 +185,7 @@ func (l *Lifecycle) handOverAnywhere(ctx context.Context, pool string, id driver
 		full = append(full, first)
 	}
 	for _, to := range l.ownersWithPool(pool, first.Node) {
-		err = l.handOver(ctx, id, destination{to, askForRoom}, slots)
+		err = l.handOver(ctx, id, destination{to, durability.AskForRoom}, slots)
 		if isSettled() {
 			return err
 		}
@@ -195,7 +196,7 @@ func (l *Lifecycle) handOverAnywhere(ctx context.Context, pool string, id driver
 	if len(full) == 0 {
 		return err
 	}
-	return l.handOver(ctx, id, destination{full[0], ignoreRoom}, slots)
+	return l.handOver(ctx, id, destination{full[0], durability.IgnoreRoom}, slots)
 }
 
 func (l *Lifecycle) ownersWithPool(pool, except string) []driver.Owner {

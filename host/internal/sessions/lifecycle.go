@@ -8,11 +8,13 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/abilities"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -51,7 +53,7 @@ type Calls interface {
 type Lifecycle struct {
 	*Table
 
-	Memory *Keeper
+	Memory *durability.Keeper
 
 	cfg   Config
 	life  *lifetime.Lifetime
@@ -84,8 +86,12 @@ func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 		Rejoin: l.rejoinInBackground, Restore: l.restoreForEnd, Background: life.Background,
 	}, cfg)
 	l.isServing = func() bool { return life.Phase() == lifetime.Serving }
-	l.Memory = newKeeper(l)
-	l.engine.Memory = l.Memory.adopt
+	l.Memory = durability.New(durability.Config{
+		Sessions: durableSessions{l}, Registry: l.can, Lifetime: life, Log: l.log,
+		Member:      func(id driver.WorkerID) *pool.Member { return l.pools.Member(id) },
+		LacksMemory: cfg.LacksMemory, CloseHookWait: CloseHookWait, MaxSessions: cfg.MaxSessions,
+	})
+	l.engine.Memory = func(s *Entry) checkpoint.Record { return l.Memory.Adopt(Durable(s)) }
 	l.shares = newShares(l.can.Memories, cfg.MaxSessions)
 	l.announcer = abilities.OfPeers(cfg.Peers).Announcer
 	l.ended = &endedStates{states: l.can.States}
@@ -99,7 +105,7 @@ func (l *Lifecycle) Connect(pools *poolset.Set, calls Calls) { l.pools, l.calls 
 func (l *Lifecycle) Start(ctx context.Context) {
 	l.life.Go(func() { l.Sweep(ctx, 0) })
 	l.life.Go(func() { l.renewConnected(ctx) })
-	l.life.Go(func() { l.Memory.run(ctx) })
+	l.life.Go(func() { l.Memory.Run(ctx) })
 	l.life.Go(func() { l.restoreDeparted(ctx) })
 }
 

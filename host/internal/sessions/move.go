@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -21,7 +22,7 @@ const (
 type destination struct {
 	driver.Owner
 
-	roomCheck roomCheck
+	roomCheck durability.RoomCheck
 }
 
 // move is a planned move of a session. The move holds the session's turn alone.
@@ -40,7 +41,7 @@ type move struct {
 // Move hands one session over to another node, as host.Host.HandOverSession says.
 func (l *Lifecycle) Move(ctx context.Context, id driver.SessionID, to driver.Owner) error {
 	l.announce(ctx, id, to.Node)
-	return l.handOver(ctx, id, destination{to, sendCheckpoint}, make(places, 1))
+	return l.handOver(ctx, id, destination{to, durability.SendCheckpoint}, make(places, 1))
 }
 
 // handOver takes the session's turn, ahead of all waiting calls, and moves the session once
@@ -168,15 +169,8 @@ func (m *move) prepare(ctx context.Context, s State) error {
 	if m.session.Busy() {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}
-	if err := m.lifecycle.Memory.seal(ctx, m.session, saved, m.to.Node); err != nil {
-		return err
-	}
-	if m.reason.needsAllKeys {
-		if err := m.lifecycle.Memory.checkKeys(m.session); err != nil {
-			return err
-		}
-	}
-	if err := m.lifecycle.Memory.checkRoom(ctx, m.from.ID, m.to.Node, m.to.roomCheck); err != nil {
+	next := durability.NodeMove{To: m.to.Node, Saved: saved, NeedsAllKeys: m.reason.needsAllKeys, RoomCheck: m.to.roomCheck}
+	if err := m.lifecycle.Memory.SealForNode(ctx, Durable(m.session), next); err != nil {
 		return err
 	}
 	if len(saved) == 0 {

@@ -7,58 +7,13 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// errWouldLose marks the error of a move that was called off for what the session's save hook gives.
-var errWouldLose = errors.New("the move would lose what the session's worker holds")
-
-// roomSearch is a dict's search for a node with room. The dict's job changes it, under the dict's mutex.
-type roomSearch struct {
-	notBefore time.Time
-	pause     time.Duration
-	isOver    bool // a move would lose what the save hook gives, and each further try would run that hook
-}
-
-// shouldMoveForRoom reports whether a session should follow its checkpoints to another node, and loses nothing by that.
-func (k *Keeper) shouldMoveForRoom(d *dict, now time.Time) bool {
-	d.mu.Lock()
-	isDue := d.storage == storedElsewhere && len(d.leftOut) == 0 && !d.search.isOver && !now.Before(d.search.notBefore)
-	d.mu.Unlock()
-	return isDue && !d.hasOwnWorker() && k.lifecycle.mayMoveByItself(d.entry.Load())
-}
 
 // mayMoveByItself is false for a local session, and for one whose call ids would stay behind.
 func (l *Lifecycle) mayMoveByItself(s *Entry) bool {
 	return l.owners != nil && !l.cfg.IDsInMemory && !s.State().Record.Local()
-}
-
-// moveForRoom is the job of shouldMoveForRoom. A session that stays goes on with checkpoints on other nodes.
-func (k *Keeper) moveForRoom(ctx context.Context, d *dict) {
-	const shortest, longest = time.Second, time.Minute
-	err := k.lifecycle.moveToRoom(ctx, d.entry.Load(), ForRoom)
-	if err == nil {
-		return
-	}
-	k.log.Warn("a session stays on this node, which has no room for its checkpoints", "session", d.id, "error", err)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.search.pause = min(max(2*d.search.pause, shortest), longest)
-	d.search.notBefore = time.Now().Add(d.search.pause)
-	d.search.isOver = errors.Is(err, errWouldLose)
-}
-
-// moveBeforeEnd moves the idle sessions for which this node has no room away from a worker that is about to end.
-func (k *Keeper) moveBeforeEnd(ctx context.Context, member *pool.Member) {
-	l := k.lifecycle
-	leaving := slices.DeleteFunc(k.openDicts(), func(d *dict) bool {
-		return d.member != member || !d.isRefused() || !l.mayMoveByItself(d.entry.Load())
-	})
-	_ = forEach(leaving, func(d *dict) error { // A session that stays gets its last checkpoint next.
-		d.isEnding.Store(true)
-		return l.moveToRoom(ctx, d.entry.Load(), ForRoomAtEnd)
-	})
 }
 
 // moveToRoom moves a session to a node that has room for its checkpoint.
@@ -76,10 +31,10 @@ func (l *Lifecycle) moveToRoom(ctx context.Context, s *Entry, why Reason) (err e
 	if err := l.takeTurnForRoom(ctx, s, why); err != nil {
 		return err
 	}
-	m := &move{lifecycle: l, session: s, reason: why, to: destination{to, requireCheckpoint}, places: make(places, 1)}
+	m := &move{lifecycle: l, session: s, reason: why, to: destination{to, durability.RequireCheckpoint}, places: make(places, 1)}
 	err = m.run(ctx)
 	if m.wouldLose {
-		return errors.Join(errWouldLose, err)
+		return errors.Join(durability.ErrWouldLose, err)
 	}
 	ofNode = err
 	return err

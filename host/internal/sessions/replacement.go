@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
@@ -39,7 +40,7 @@ func (l *Lifecycle) EmptyHome(ctx context.Context, m *pool.Member) {
 	all := l.AtHome(m)
 	if hasWritingHooks(m) {
 		for _, s := range all {
-			l.Memory.noteLastHook(s, hookExpected)
+			l.Memory.NoteLastHook(Durable(s), durability.HookExpected)
 		}
 	}
 	h.beginAll(ctx, all)
@@ -138,7 +139,7 @@ func (h *leavingHome) awaitSlot(ctx context.Context, r slotRequest) bool {
 func (l *Lifecycle) noteSkippedHooks(m *pool.Member) {
 	if hasOwnLeavingHook(m) { // The worker itself knows of resources that haven't ended.
 		for _, s := range l.AtHome(m) {
-			l.Memory.noteLastHook(s, hookMissed)
+			l.Memory.NoteLastHook(Durable(s), durability.HookMissed)
 		}
 	}
 }

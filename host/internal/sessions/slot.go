@@ -2,7 +2,6 @@ package sessions
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -116,7 +115,7 @@ func (s *slot) start(ctx context.Context, inv driver.Invocation) (driver.Running
 
 // finish waits for the result of a hook. When ctx ends first, it cancels the hook.
 func (s *slot) finish(ctx context.Context, hook string, run driver.Running) ([]byte, error) {
-	result, err := lastOf(ctx, run)
+	result, err := calls.ReadHookResult(ctx, run)
 	if err == nil {
 		return result, nil
 	}
@@ -223,20 +222,6 @@ func NotStarted(ctx context.Context, g *pool.Grant, err error) error {
 		g.Discard(ctx, e)
 	}
 	return e
-}
-
-// lastOf returns the result of a run. When ctx ends first, it cancels the run, which may go on for a while.
-func lastOf(ctx context.Context, run driver.Running) ([]byte, error) {
-	m, err := calls.ReadResult(ctx, run, nil)
-	if err != nil {
-		var own *errdefs.Error
-		if errdefs.FromContext(err) && !errors.As(err, &own) {
-			err = errdefs.Ended(ctx, "while the hook ran")
-		}
-		run.Cancel(err)
-		return nil, err
-	}
-	return m.Payload, nil
 }
 
 // hookFailed is the error of a call whose hook has failed. The call itself hasn't run.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 )
 
 const (
@@ -65,7 +66,7 @@ func (l *Lifecycle) spreadAnywhere(ctx context.Context, s *Entry, r *driver.Requ
 
 // sleeps reports whether a session, which may be nil, has a memory, and no worker of this node has anything of it.
 func (l *Lifecycle) sleeps(s *Entry) bool {
-	if !s.UsesMemory() || l.Memory.dictOf(s.id) != nil {
+	if !s.UsesMemory() || l.Memory.IsAwake(s.id) {
 		return false
 	}
 	at := s.State()
@@ -99,7 +100,7 @@ func (l *Lifecycle) spreadTo(ctx context.Context, s *Entry, to driver.Owner) err
 		s.PassUnused()
 		return err
 	}
-	m := &move{lifecycle: l, session: s, reason: ForSpreading, to: destination{to, requireCheckpoint}, places: make(places, 1)}
+	m := &move{lifecycle: l, session: s, reason: ForSpreading, to: destination{to, durability.RequireCheckpoint}, places: make(places, 1)}
 	return m.run(ctx)
 }
 

@@ -159,28 +159,3 @@ func (s state) dueHook() string {
 	}
 	return ""
 }
-
-// dictState is the state of a session's memory in a worker. Only dict.transition changes it. A memory without a dict
-// is unused or asleep: memory.wake makes a dict, and memory.unload and memory.recordLoss end it.
-type dictState int
-
-const (
-	dictAwake   dictState = iota // calls may use it
-	dictSealed                   // the record may say Asleep, so no call may use it before the next write
-	dictMissing                  // the worker has said that it doesn't have it; that is final
-)
-
-// transition changes the state of a dict, unless it's missing. The caller has the session's lock.
-func (d *dict) transition(to dictState) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.state != dictMissing {
-		d.state = to
-	}
-}
-
-func (d *dict) is(s dictState) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.state == s
-}

@@ -6,12 +6,10 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessionstate"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// maxStateCall is above the size of the largest change of a state.
-const maxStateCall = 512 << 10
 
 // stateAccess is the session whose state a tool may reach, and its epoch. Both are those of
 // the call that the tool runs for, as the engine knows them. A session or epoch that the
@@ -54,7 +52,7 @@ func (l *Lifecycle) GetState(ctx context.Context, _ []byte) ([]byte, error) {
 		return nil, err
 	}
 	l.stateReaders.noteRead(a.session)
-	return encodeState(state)
+	return sessionstate.Encode(state)
 }
 
 func (l *Lifecycle) readState(ctx context.Context, a stateAccess) (map[string]driver.StateValue, error) {
@@ -70,27 +68,13 @@ func (l *Lifecycle) readState(ctx context.Context, a stateAccess) (map[string]dr
 	return a.registry.State(ctx, a.session)
 }
 
-func encodeState(state map[string]driver.StateValue) ([]byte, error) {
-	type value struct {
-		_msgpack struct{} `msgpack:",as_array"` //nolint:unused // read by the encoder
-
-		Bytes   []byte
-		Version uint64
-	}
-	out := make(map[string]value, len(state))
-	for key, v := range state {
-		out[key] = value{Bytes: v.Bytes, Version: v.Version}
-	}
-	return msgpack.Marshal(out)
-}
-
 // SetState is the function of driver.StateSet.
 func (l *Lifecycle) SetState(ctx context.Context, args []byte) ([]byte, error) {
 	a, err := l.stateAccess(ctx)
 	if err != nil {
 		return nil, err
 	}
-	changes, err := decodeChanges(args)
+	changes, err := sessionstate.DecodeChanges(args)
 	if err != nil {
 		return nil, err
 	}
@@ -101,30 +85,4 @@ func (l *Lifecycle) SetState(ctx context.Context, args []byte) ([]byte, error) {
 		return nil, err
 	}
 	return msgpack.Marshal(version)
-}
-
-func decodeChanges(args []byte) ([]driver.StateChange, error) {
-	if len(args) > maxStateCall {
-		return nil, errdefs.New(errdefs.PayloadTooLarge, "%d bytes of changes; at most %d", len(args), maxStateCall)
-	}
-	var in struct {
-		Changes []struct {
-			Key      string  `msgpack:"key"`
-			Value    []byte  `msgpack:"value"`    // nil: delete the key
-			Expected *uint64 `msgpack:"expected"` // nil: any version
-		} `msgpack:"changes"`
-	}
-	if err := msgpack.Unmarshal(args, &in); err != nil {
-		return nil, errdefs.Wrap(errdefs.InvalidArguments, err, "the changes of a state can't be read")
-	}
-	changes := make([]driver.StateChange, 0, len(in.Changes))
-	for _, c := range in.Changes {
-		change := driver.StateChange{Key: c.Key, Value: c.Value, Delete: c.Value == nil}
-		if c.Expected != nil {
-			change.Compare = true
-			change.Expected = *c.Expected
-		}
-		changes = append(changes, change)
-	}
-	return changes, nil
 }

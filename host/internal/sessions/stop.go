@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -30,8 +31,8 @@ func (l *Lifecycle) EndResources(ctx context.Context, workers []pool.WorkerStatu
 func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
 	all := l.AtHome(m)
 	for _, s := range all {
-		if !s.Busy() && !workerHasEnded(m) { // The hook of one session may end the worker before the others have had theirs.
-			l.Memory.noteLastHook(s, hookExpected)
+		if !s.Busy() && !poolset.WorkerHasEnded(m) { // The hook of one session may end the worker before the others have had theirs.
+			l.Memory.NoteLastHook(Durable(s), durability.HookExpected)
 		}
 	}
 	for _, s := range all {
@@ -52,8 +53,8 @@ func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
 // last checkpoint says which resources haven't ended.
 func (l *Lifecycle) noteSkippedStop(s *Entry, home *pool.Member, err error) {
 	l.logNotTold(s.id, home, err)
-	if errdefs.ReasonOf(err) == errdefs.WorkerCrashed || workerHasEnded(home) {
-		l.Memory.noteLastHook(s, hookMissed)
+	if errdefs.ReasonOf(err) == errdefs.WorkerCrashed || poolset.WorkerHasEnded(home) {
+		l.Memory.NoteLastHook(Durable(s), durability.HookMissed)
 	}
 }
 
@@ -73,7 +74,7 @@ func (l *Lifecycle) cutCalls(ctx context.Context, p *pool.Pool) {
 	p.CloseWith(func() *errdefs.Error { return poolset.Removed(p) })
 	saving, cancel := l.withSealTime(ctx)
 	defer cancel()
-	l.Memory.evacuateNeighbours(saving, l.membersOf(p.Workers()))
+	l.Memory.EvacuateNeighbours(saving, l.membersOf(p.Workers()))
 	if busy := p.Status().Busy; busy > 0 {
 		l.log.Warn("calls are cut short", "pool", p.Name(), "busy_workers", busy, "after", l.cfg.ShutdownTimeout)
 	}
@@ -85,7 +86,7 @@ func (l *Lifecycle) cutCalls(ctx context.Context, p *pool.Pool) {
 func (l *Lifecycle) Evacuate(ctx context.Context, workers []pool.WorkerStatus) {
 	ctx, cancel := l.withSealTime(ctx)
 	defer cancel()
-	l.Memory.evacuateAll(ctx, l.membersOf(workers))
+	l.Memory.EvacuateAll(ctx, l.membersOf(workers))
 }
 
 // SealMemory takes the last checkpoints of a host that stops.
@@ -93,7 +94,11 @@ func (l *Lifecycle) Evacuate(ctx context.Context, workers []pool.WorkerStatus) {
 func (l *Lifecycle) SealMemory(ctx context.Context) {
 	ctx, cancel := l.withSealTime(ctx)
 	defer cancel()
-	l.Memory.sealAll(ctx, !l.life.IsLeaving())
+	workers := durability.WorkerEnds
+	if l.life.IsLeaving() {
+		workers = durability.WorkerStays
+	}
+	l.Memory.SealAll(ctx, workers)
 }
 
 // withSealTime bounds one round of last checkpoints.

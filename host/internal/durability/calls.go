@@ -1,0 +1,197 @@
+package durability
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/poolset"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Pending is a checkpoint that a call's answer waits for.
+type Pending struct {
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+// Wait blocks until the checkpoint is stored. An error says that the tool has run. A nil Pending returns at once.
+func (p *Pending) Wait(ctx context.Context) error {
+	if p == nil {
+		return nil
+	}
+	select {
+	case <-p.done:
+		return p.err
+	case <-ctx.Done():
+		return notStored(errdefs.Ended(ctx, "while the checkpoint was written"))
+	}
+}
+
+// Unanswered takes a call whose caller gets no result, though the worker may have sent one. A session's own worker
+// is told so, since that result may have had news for the caller. It returns once that request is on its way.
+func (k *Keeper) Unanswered(id driver.SessionID, call string) {
+	d := k.dictOf(id)
+	if d == nil || !d.hasOwnWorker() {
+		return
+	}
+	w := d.member.Worker()
+	if w == nil {
+		return
+	}
+	sent := make(chan struct{})
+	send := func() {
+		defer close(sent)
+		k.tellWithheld(k.life, d, w, call)
+	}
+	if k.lifetime.Background(send) {
+		<-sent
+	}
+}
+
+// FirstHookEnded takes the success of the hook before a call, which no tool may follow. A restore hook counts as a
+// change only if there is no checkpoint. Otherwise the next home would run it again on that checkpoint.
+func (k *Keeper) FirstHookEnded(id driver.SessionID, isOpenHook bool) {
+	d := k.dictOf(id)
+	if d == nil {
+		return
+	}
+	if row, _ := k.records.Row(d.id); isOpenHook || row.Manifest.IsZero() {
+		d.noteFirstHook(hookCounted)
+		d.noteChange(0, time.Now())
+	} else {
+		d.noteFirstHook(hookUncounted)
+	}
+}
+
+// EndedCall is a call that has ended on its worker.
+type EndedCall struct {
+	Grant     *pool.Grant
+	Run       driver.Running
+	Deadline  time.Time
+	HasOpened bool // the open hook has run for it, so it counts even if its tool hasn't begun
+}
+
+// Ended counts a call, and begins the checkpoint that is due. The call still has
+// its session's turn, so that checkpoint comes before the next call. Ended doesn't block. It returns what the
+// answer must wait for, or nil.
+func (k *Keeper) Ended(s Session, c EndedCall) *Pending {
+	d, g := k.dictOf(s.ID()), c.Grant
+	if d == nil || d.member != g.Member() {
+		return nil
+	}
+	if !mayHaveChanged(c.Run) && (!c.HasOpened || poolset.WorkerHasEnded(d.member)) {
+		return nil
+	}
+	now, settings := time.Now(), d.settings()
+	made := d.noteChange(1, now)
+	// A call that is nested in one of its own session can't wait for a gap between calls. The outer call does.
+	if (settings.Sync || d.holdsAnswers()) && !g.Lineage().Has(s.ID()) {
+		return k.saveForAnswer(s, d, made, c.Deadline)
+	}
+	if d.isDue(now, settings.Interval) && !d.hasJob.Swap(true) {
+		k.saveInGap(s, d, g)
+	}
+	return nil
+}
+
+// mayHaveChanged reports whether a run has begun, and its worker has outlived it.
+func mayHaveChanged(run driver.Running) bool {
+	ender, ok := run.(driver.Ender)
+	if !ok {
+		return run != nil
+	}
+	err := ender.End()
+	switch reason := errdefs.ReasonOf(err); {
+	case err == nil:
+		return true
+	case reason == errdefs.WorkerCrashed, reason == errdefs.WorkerHung:
+		return errdefs.Of(err).Ran // A tool may pass on the error of another worker.
+	}
+	return !errors.Is(err, driver.ErrRevoked) && !calls.NeverReached(err) && !errdefs.Of(err).NotBegun
+}
+
+// saveForAnswer begins a checkpoint that has made.
+func (k *Keeper) saveForAnswer(s Session, d *dict, made progress, deadline time.Time) *Pending {
+	p := &Pending{done: make(chan struct{})}
+	await := s.ReserveTurn()
+	finish := func(ctx context.Context) {
+		defer close(p.done)
+		p.err = k.saveUntil(ctx, s, d, made, turnWait{await, deadline})
+	}
+	if !k.lifetime.Background(func() { finish(k.life) }) {
+		ended, cancel := context.WithCancelCause(k.life)
+		cancel(driver.Draining())
+		finish(ended)
+	}
+	return p
+}
+
+// turnWait is a reserved turn, and until when it's awaited.
+type turnWait struct {
+	await func(context.Context) error
+	until time.Time
+}
+
+func (t turnWait) take(ctx context.Context) error {
+	ctx, cancel := context.WithDeadline(ctx, t.until)
+	defer cancel()
+	return t.await(ctx)
+}
+
+// saveUntil takes checkpoints until one has made, and returns the error for the call's caller.
+func (k *Keeper) saveUntil(ctx context.Context, s Session, d *dict, made progress, turn turnWait) error {
+	for try := 1; ; try++ {
+		err := turn.take(ctx)
+		if err == nil {
+			err = k.saveInTurn(ctx, s, d)
+		}
+		switch {
+		case d.isSaved(made):
+			return refuseLeftOut(d)
+		case err == nil:
+			return notStored(errdefs.New(errdefs.WorkerCrashed, "worker %s has ended", d.member.ID()))
+		case try == maxTries || (!mayTryAgain(err) && !d.mayRelay(err)):
+			return notStored(err)
+		}
+		turn.await = s.ReserveTurn()
+	}
+}
+
+// saveOrPostpone is saveInTurn for the dict's job.
+func (k *Keeper) saveOrPostpone(ctx context.Context, s Session, d *dict) {
+	d.gap = gapSearch{}
+	if err := k.saveInTurn(ctx, s, d); err != nil && errdefs.ReasonOf(err) != errdefs.WorkerBusy && !d.mayRelay(err) {
+		d.postpone()
+	}
+}
+
+// notStored is the error of a call whose tool has run, and whose checkpoint has failed.
+func notStored(cause error) error {
+	e := *errdefs.Of(cause)
+	e.Message = "the tool has run, but the session's memory isn't stored: " + e.Message
+	e.MayHaveRun, e.Ran, e.NotBegun = true, true, false
+	switch {
+	case e.Hint != "":
+	case e.Reason == errdefs.SessionNotFound:
+		e.Hint = "the session was closed meanwhile, or its worker has dropped the memory"
+	default:
+		e.Hint = "the call's changes stay for as long as its worker lives, so look before you repeat it"
+	}
+	return &e
+}
+
+// refuseLeftOut fails a sync call whose checkpoint lacks keys.
+func refuseLeftOut(d *dict) error {
+	leftOut := d.keysLeftOut()
+	if len(leftOut) == 0 || !d.settings().Sync {
+		return nil
+	}
+	e := errdefs.New(errdefs.InvalidResult, "the tool has run, but these keys of the session's memory can't be pickled: %s", describeLeftOut(leftOut))
+	e.Hint = "the other keys are stored; delete these, and keep such objects in a resource of the session"
+	e.MayHaveRun, e.Ran = true, true
+	return e
+}

@@ -1,0 +1,279 @@
+package durability
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// takeWait bounds the time for which a checkpoint holds a session's calls back.
+	takeWait = 2 * time.Minute
+	// writeWait bounds a whole checkpoint.
+	writeWait = 30 * time.Minute
+	// secondCopyWait is how long an async checkpoint is tried again for want of a second node.
+	secondCopyWait = 30 * time.Second
+	// maxTries is how often a checkpoint is tried in a row, for the reasons of mayTryAgain.
+	maxTries = 3
+)
+
+// fate is what becomes of a dict once its record is written.
+type fate int
+
+const (
+	staysInWorker fate = iota
+	leavesWorker
+)
+
+// of returns a record that says so.
+func (f fate) of(r checkpoint.Record) checkpoint.Record {
+	if f == leavesWorker {
+		r.Worker, r.Stay = "", 0
+	}
+	return r
+}
+
+// saveInTurn takes a checkpoint for a caller that has the session's turn alone. It passes the turn on as soon
+// as calls can't change the checkpoint any more. After a refusal it keeps the turn, so that the worker can send the
+// checkpoint to another node too.
+func (k *Keeper) saveInTurn(ctx context.Context, s Session, d *dict) error {
+	pass := sync.OnceFunc(s.PassUnused)
+	defer pass()
+	m, err := k.lockAfterInherited(ctx, d)
+	if m == nil {
+		return err
+	}
+	defer m.unlock()
+	if d.isClean() {
+		return nil
+	}
+	if d.isRefused() && len(m.relayTargets(checkpoint.Row{})) > 0 {
+		return m.save(ctx, d, staysInWorker, nil)
+	}
+	return m.save(ctx, d, staysInWorker, pass)
+}
+
+// saveAtRest takes a checkpoint of a dict that no call uses until it returns.
+func (m *memory) saveAtRest(ctx context.Context, d *dict, f fate) error {
+	err := m.save(ctx, d, f, nil)
+	for try := 1; try < maxTries && mayTryAgain(err); try++ {
+		err = m.save(ctx, d, f, nil)
+	}
+	return err
+}
+
+// mayTryAgain reports whether another checkpoint may succeed at once: the worker will try another way, or the
+// session has got another home meanwhile, and with that another epoch.
+func mayTryAgain(err error) bool {
+	r := errdefs.ReasonOf(err)
+	return r == errdefs.WorkerBusy || r == errdefs.Fenced
+}
+
+// save takes a checkpoint and records it. No call of the session runs until taken is called; nil: until save returns.
+func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error {
+	ctx, cancel := context.WithTimeout(ctx, writeWait)
+	defer cancel()
+	w, err := d.worker(ctx)
+	if err != nil {
+		return err
+	}
+	isSync := d.settings().Sync
+	d.countRestore()
+	has := d.beginCheckpoint(isSync)
+	d.saves++
+	leftOut, err := m.receiveAndRecord(ctx, d, w, upload{has: has, fate: f, isSync: isSync, taken: taken})
+	if err != nil {
+		d.failCheckpoint(err)
+		if !d.mayRelay(err) {
+			m.reportFailure(ctx, d, err)
+			m.recordFailure(ctx, d, err)
+		}
+		return err
+	}
+	d.endCheckpoint(has, isSync, leftOut)
+	m.keeper.settleDoubt(d, refuseLeftOut(d))
+	if len(leftOut) == 0 {
+		m.keeper.confirm(ctx, d, w)
+	}
+	m.keeper.count.checkpoints.Add(1)
+	m.report(d, "keys of a session's memory can't be pickled, and would be lost with its worker", describeLeftOut(leftOut))
+	return nil
+}
+
+// recordFailure notes in the record that a checkpoint has failed with err, so that each node can show that. It takes Sync
+// out, so that the session is told of a loss if this host ends before the next checkpoint. It writes nothing if the
+// registry or the worker is at fault.
+func (m *memory) recordFailure(ctx context.Context, d *dict, err error) {
+	const wait = 2 * time.Second // The call's error waits for this, also without a majority.
+	if mayTryAgain(err) || errdefs.ReasonOf(err) == errdefs.WorkerCrashed || d.failedWrite != nil || d.isLost() {
+		return
+	}
+	isGivenUp := ctx.Err() != nil
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	row, err := m.row(d)
+	if err != nil || (!row.Sync && (row.Failing || isGivenUp)) {
+		return
+	}
+	next := row.Record
+	next.Sync, next.Failing = false, true
+	if err := m.write(ctx, row, next); err != nil {
+		m.keeper.log.Warn("a failed checkpoint of a session's memory isn't recorded", "session", m.id, "error", err)
+	}
+}
+
+// upload has the terms of one checkpoint.
+type upload struct {
+	has    progress
+	fate   fate
+	isSync bool
+	taken  func()
+}
+
+func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker, u upload) ([]checkpoint.LeftOut, error) {
+	row, err := m.settledRow(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	if row.Sync && !u.isSync {
+		m.keeper.warnOfAsync(d.member.Pool().Name(), m.id)
+	}
+	next := u.fate.of(row.Record)
+	next.Lost, next.LostUnknown = 0, false // The worker has been told, and keeps that in the checkpoint.
+	next.Sync, next.Failing = u.isSync, false
+	next.Asleep = d.is(dictSealed)
+	next.StateDigest, err = m.keeper.stateDigest(ctx, m.id)
+	if err != nil {
+		return nil, err
+	}
+	origin := checkpoint.Origin{Session: m.id, Epoch: row.Epoch, Number: m.nextNumber(row)}
+	takenAt := time.Now()
+	stored, storedAt, err := m.receiveAnywhere(ctx, d, w, row, checkpoint.Upload{
+		Origin: origin, Base: row.Manifest, Limit: d.settings().Limit, Taken: u.taken, IsAwaited: u.isSync,
+	})
+	if err != nil {
+		return nil, err
+	}
+	m.keeper.count.writtenBytes.Add(uint64(max(stored.Written, 0)))
+	next.Manifest, next.Size = stored.Manifest, stored.Size
+	next.LeftOut = uint32(len(stored.LeftOut)) //nolint:gosec // at most 32
+	if reflect.DeepEqual(next, row.Record) {
+		return stored.LeftOut, nil
+	}
+	next.Number, next.TakenAt = origin.Number, takenAt
+	if next.Manifest != row.Manifest {
+		next.Nodes, err = m.replicate(ctx, d, row, next, storedAt)
+		if err != nil {
+			return nil, err
+		}
+	}
+	d.failedWrite = &failedWrite{number: next.Number, has: u.has}
+	if err := m.keeper.records.SetMemory(ctx, m.id, row.Epoch, row.Manifest, next); err != nil {
+		return nil, err
+	}
+	d.failedWrite = nil
+	return stored.LeftOut, nil
+}
+
+// settledRow is row after a write that rules out the last failed one. The store keeps the checkpoint of a write
+// that may still be made, so each further try would take room until the store is full.
+func (m *memory) settledRow(ctx context.Context, d *dict) (checkpoint.Row, error) {
+	row, err := m.row(d)
+	if err != nil || d.failedWrite == nil {
+		return row, err
+	}
+	if err := m.write(ctx, row, row.Record); err != nil {
+		return row, err
+	}
+	d.failedWrite = nil
+	return m.row(d)
+}
+
+// receive has the worker send a checkpoint to the store. It has called u.Taken, which may be nil, when it returns.
+// isRefusal tells a store's refusal from a failure of the worker.
+func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkpoint.Upload) (_ checkpoint.Stored, isRefusal bool, _ error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	tooSlow := time.AfterFunc(takeWait, func() {
+		cancel(errdefs.New(errdefs.WorkerHung, "worker %s hasn't pickled the session's memory within %s", d.member.ID(), takeWait))
+	})
+	pass := u.Taken
+	u.Taken = sync.OnceFunc(func() {
+		tooSlow.Stop()
+		if pass != nil {
+			pass()
+		}
+	})
+	defer u.Taken()
+	var ofWorker error
+	u.Ask = func(ctx context.Context, t checkpoint.Ticket) error {
+		ofWorker = d.save(ctx, w, t)
+		return ofWorker
+	}
+	stored, err := m.keeper.store.Receive(ctx, u)
+	if cause := context.Cause(ctx); err != nil && errdefs.ReasonOf(cause) == errdefs.WorkerHung {
+		err = cause
+	}
+	return stored, mayBeOfStore(err) && err != ofWorker, err //nolint:errorlint // errors.Is would also match another error with that reason
+}
+
+// replicate copies a new checkpoint to a second node. If that fails without Sync, a last checkpoint that two nodes
+// have is kept for a while, since the loss of this machine would otherwise take the whole memory. After that, or
+// when the dict may be dropped, a checkpoint on one node is better than none. The store makes the copy later.
+func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, next checkpoint.Record, storedAt string) ([]string, error) {
+	nodes, err := m.makeCopies(ctx, next.Manifest, row, storedAt)
+	keepsLast := len(row.Nodes) > 1 && !next.Asleep && d.unsavedFor() < d.settings().Interval+secondCopyWait
+	if err != nil && (next.Sync || keepsLast) {
+		m.keeper.store.Discard(next.Manifest)
+		return nil, err
+	}
+	if err != nil {
+		m.keeper.log.Warn("a checkpoint of a session's memory is on this node alone for now", "session", m.id, "error", err)
+	}
+	return nodes, nil
+}
+
+// makeCopies copies a checkpoint from the node storedAt; empty: from this node.
+func (m *memory) makeCopies(ctx context.Context, manifest checkpoint.Hash, of checkpoint.Row, storedAt string) (nodes []string, err error) {
+	if storedAt != "" {
+		return m.keeper.store.ReplicateFrom(ctx, storedAt, manifest, of)
+	}
+	return m.keeper.store.Replicate(ctx, manifest, of)
+}
+
+// reportFailure logs why a checkpoint has failed, unless that passes by itself or is logged as a loss.
+func (m *memory) reportFailure(ctx context.Context, d *dict, err error) {
+	reason := errdefs.ReasonOf(err)
+	isOver := reason == errdefs.SessionNotFound || reason == errdefs.SessionExpired || !d.session().State().IsOpen
+	if mayTryAgain(err) || ctx.Err() != nil || d.isLost() || isOver {
+		return
+	}
+	m.keeper.count.failedCheckpoints.Add(1)
+	if d.reported != string(reason) {
+		d.reported = string(reason)
+		m.keeper.log.Error("a session's memory gets no checkpoint, and its last one is kept", "session", m.id, "error", err)
+	}
+}
+
+// report logs a trouble once for as long as it lasts. An empty detail says that there is none.
+func (m *memory) report(d *dict, trouble, detail string) {
+	if detail != "" && detail != d.reported {
+		m.keeper.log.Error(trouble, "session", m.id, "keys", detail)
+	}
+	d.reported = detail
+}
+
+func describeLeftOut(all []checkpoint.LeftOut) string {
+	texts := make([]string, len(all))
+	for i, one := range all {
+		texts[i] = fmt.Sprintf("%s (%s)", one.Key, one.Reason)
+	}
+	return strings.Join(texts, ", ")
+}

@@ -1,0 +1,36 @@
+package durability
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+)
+
+// SealIdle takes the last checkpoints of a host that leaves its workers to a next host. It skips the sessions that
+// run a call. It first calls endResources for each session, which reports whether the session's resources have ended.
+func (k *Keeper) SealIdle(ctx context.Context, endResources func(driver.SessionID, *pool.Member) (haveEnded bool)) {
+	isInCall := func(d *dict) bool { return d.session().Use(time.Now()).Running > 0 || k.sessions.HasResumedCall(d.id) }
+	idle := slices.DeleteFunc(k.openDicts(), isInCall)
+	err := forEach(unsavedFirst(idle), func(d *dict) error { return k.sealOrSave(ctx, d, endResources(d.id, d.member)) })
+	if err != nil {
+		k.log.Error("the host detaches without the last checkpoints of sessions", "error", err, "hint", timeHint)
+	}
+}
+
+// sealOrSave only checkpoints a dict whose resources may still write. So its session is told of a loss if its
+// worker is ended, and not if that goes on.
+func (k *Keeper) sealOrSave(ctx context.Context, d *dict, isComplete bool) error {
+	s := d.session()
+	turn := turnWait{s.ReserveTurn(), time.Now().Add(restWait)}
+	if err := turn.take(ctx); err != nil {
+		return err
+	}
+	if !isComplete {
+		return k.saveInTurn(ctx, s, d)
+	}
+	defer s.PassUnused()
+	return k.seal(ctx, s, nil, "")
+}

@@ -1,0 +1,355 @@
+package durability
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/poolset"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// dict is what the host knows of a session's live dict in a worker.
+type dict struct {
+	id       driver.SessionID
+	member   *pool.Member
+	stay     uint64
+	latest   atomic.Pointer[Session] // the session, as Sessions.Find has last returned it
+	hasJob   atomic.Bool
+	isEnding atomic.Bool // its worker is about to be stopped, and runs no further hook
+
+	isPartial atomic.Bool // the worker has said that its last checkpoint lacks a variable
+	isEvicted atomic.Bool // evictLingering is putting it to sleep
+
+	isHandedOn     atomic.Bool // it's sealed for a move, and no call has used it since
+	failsElsewhere atomic.Bool // another worker couldn't load its checkpoint in such a move
+
+	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
+	parked   sync.Map                   // the *pool.Grant of the calls in awaitMove
+
+	// The session's lock guards these.
+	failedWrite  *failedWrite // nil: the last checkpoint was recorded
+	savedForMove []byte       // what the save hook has given for a move, until calls use the dict again
+	saves        uint64       // counts the checkpoints that this host has asked for
+	reported     string       // the last trouble that was logged
+
+	awaySince time.Time // when lookAt first found the session gone from this node; only lookAt uses it
+	checkedAt time.Time // when lookAt last read whether the record has lost its nodes; only lookAt uses it
+	gap       gapSearch // only the holder of hasJob uses it
+
+	mu           sync.Mutex // guards the fields below
+	state        dictState
+	firstHook    firstHook
+	made         progress
+	saved        progress      // what the last checkpoint has
+	changedAt    time.Time     // of the oldest change that no checkpoint has or is getting; zero: there's none
+	unsavedSince time.Time     // of the oldest change that no recorded checkpoint has; only Stats reads it
+	notBefore    time.Time     // when a failed job is tried again
+	pause        time.Duration // after the last job, if that has failed
+	isInherited  bool          // an earlier host may have run calls since the last checkpoint
+	promisesSync bool          // the record may say Sync
+	last         checkpointResult
+	storage      storage
+	search       roomSearch
+	isKeptAwake  bool // see keepAwake
+	leftOut      []checkpoint.LeftOut
+}
+
+// progress counts what has happened to a dict.
+type progress struct {
+	calls       uint64 // that have ended
+	changes     uint64 // these calls, and whatever else may have changed the dict
+	lastHooks   uint64 // the hooks of departures that have begun, and may write to it
+	missedHooks uint64 // such hooks that were cut short or skipped
+	expectsHook bool   // its worker hands its sessions over, and has yet to begin such a hook
+}
+
+// firstHook is how far the open hook or the restore hook has come on a dict.
+type firstHook int
+
+const (
+	hookToCome    firstHook = iota
+	hookCounted             // it won't be repeated, and made has what it wrote
+	hookUncounted           // it won't be repeated, and may have written what neither the last checkpoint nor made has
+)
+
+// checkpointResult is how the last checkpoint has ended.
+type checkpointResult int
+
+const (
+	checkpointStored checkpointResult = iota
+	checkpointFailed
+	checkpointTooLarge // it, or an earlier one since the last success, was refused for its size
+)
+
+// failedWrite is the write of a checkpoint that has failed. The registry may make it all the same, unless another follows.
+type failedWrite struct {
+	number uint64
+	has    progress
+}
+
+func newDict(s Session, m *pool.Member, r checkpoint.Record) *dict {
+	d := &dict{id: s.ID(), member: m, stay: r.Stay, promisesSync: r.Sync}
+	d.setSession(s)
+	if r.Asleep {
+		d.transition(dictSealed)
+	}
+	return d
+}
+
+func (d *dict) session() Session { return *d.latest.Load() }
+
+func (d *dict) setSession(s Session) { d.latest.Store(&s) }
+
+// settings are the knobs of the session's pool, as they are now.
+func (d *dict) settings() checkpoint.Settings { return d.member.Pool().Config().Memory.WithDefaults() }
+
+// markInherited records that the dict may have changes which no host has counted. Its checkpoint is due at once.
+func (d *dict) markInherited() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.isInherited = true
+	d.unsavedSince = time.Now()
+	d.made.changes++
+	d.changedAt = time.Now().Add(-d.settings().Interval)
+}
+
+// noteChange counts a change by so many calls, and returns the progress that includes it.
+func (d *dict) noteChange(calls uint64, now time.Time) progress {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.made.changes == d.saved.changes {
+		d.unsavedSince = now
+	}
+	d.isKeptAwake = d.isKeptAwake && calls == 0
+	d.made.calls += calls
+	d.made.changes++
+	if d.changedAt.IsZero() {
+		d.changedAt = now
+	}
+	return d.made
+}
+
+// countRestore counts what the restore hook may have written as a change. A checkpoint then replaces the one on
+// which the hook would run again.
+func (d *dict) countRestore() {
+	d.mu.Lock()
+	isUncounted := d.firstHook == hookUncounted
+	if isUncounted {
+		d.firstHook = hookCounted
+	}
+	d.mu.Unlock()
+	if isUncounted && d.hasHooks() {
+		d.noteChange(0, time.Now())
+	}
+}
+
+// noteFirstHook records that the open hook or the restore hook has succeeded. Only countRestore takes hookUncounted back.
+func (d *dict) noteFirstHook(h firstHook) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.firstHook = max(d.firstHook, h)
+}
+
+// isSaved reports whether a checkpoint has p.
+func (d *dict) isSaved(p progress) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.saved.changes >= p.changes
+}
+
+// unsaved is what the last checkpoint lacks. isExact is false if there may be more calls.
+func (d *dict) unsaved() (p progress, isExact bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return progress{
+		calls: d.made.calls - d.saved.calls, changes: d.made.changes - d.saved.changes,
+		lastHooks: d.made.lastHooks - d.saved.lastHooks, missedHooks: d.made.missedHooks - d.saved.missedHooks, expectsHook: d.made.expectsHook,
+	}, !d.isInherited
+}
+
+// hasUnsavedCalls reports whether the last checkpoint lacks calls, or may lack those of an earlier host.
+func (d *dict) hasUnsavedCalls() bool {
+	p, isExact := d.unsaved()
+	return p.calls > 0 || (p.changes > 0 && !isExact)
+}
+
+func (d *dict) isClean() bool {
+	p, _ := d.unsaved()
+	return p.changes == 0
+}
+
+func (d *dict) isFailing() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.last != checkpointStored
+}
+
+// isDue reports whether a checkpoint must begin now, so that no change waits longer than interval.
+func (d *dict) isDue(now time.Time, interval time.Duration) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.changedAt.IsZero() || (d.last != checkpointStored && now.Before(d.notBefore)) {
+		return false
+	}
+	return now.Sub(d.changedAt) >= interval-lookEvery
+}
+
+// makeDue ends the wait of the dict's changes for their checkpoint, and returns the progress that includes them.
+func (d *dict) makeDue() progress {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.changedAt.IsZero() {
+		d.changedAt = time.Now().Add(-d.settings().Interval)
+	}
+	return d.made
+}
+
+// holdsAnswers reports whether calls wait for their checkpoint, whatever the knob says. After a refusal for
+// its size they do, so that their callers get that refusal.
+func (d *dict) holdsAnswers() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.promisesSync || d.last == checkpointTooLarge
+}
+
+// beginCheckpoint returns what a checkpoint that begins now will have. isSync says that its record will say Sync.
+func (d *dict) beginCheckpoint(isSync bool) progress {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.changedAt = time.Time{}
+	d.promisesSync = d.promisesSync || isSync
+	return d.made
+}
+
+// endCheckpoint records a checkpoint that the registry has.
+func (d *dict) endCheckpoint(has progress, isSync bool, leftOut []checkpoint.LeftOut) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved = has
+	d.unsavedSince = d.changedAt
+	d.promisesSync = isSync
+	d.leftOut = leftOut
+	d.isInherited = false
+	d.last = checkpointStored
+	d.notBefore, d.pause = time.Time{}, 0
+}
+
+// noteRecord finds out whether the last failed write was made. The caller has the session's lock.
+func (d *dict) noteRecord(r checkpoint.Record) {
+	if d.failedWrite == nil || d.failedWrite.number != r.Number {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved = d.failedWrite.has
+}
+
+// failCheckpoint makes a checkpoint due again.
+func (d *dict) failCheckpoint(err error) {
+	result := checkpointFailed
+	if errdefs.ReasonOf(err) == errdefs.PayloadTooLarge {
+		result = checkpointTooLarge
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.changedAt = time.Now().Add(-d.settings().Interval)
+	d.last = max(d.last, result)
+}
+
+// setPromisesSync records whether the record may say Sync.
+func (d *dict) setPromisesSync(on bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.promisesSync = on
+}
+
+// postpone lets no job begin for a time that doubles with each failure, since each try may pickle the whole
+// memory. A checkpoint that is due waits only if the last one has failed.
+func (d *dict) postpone() {
+	const shortest, longest = time.Second, time.Minute
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.pause = min(max(2*d.pause, shortest), longest)
+	d.notBefore = time.Now().Add(d.pause)
+}
+
+// isUnused reports whether neither a call nor the hook before it has succeeded on the dict, as far as this host knows.
+func (d *dict) isUnused() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.made.calls == 0 && !d.isInherited && d.firstHook == hookToCome
+}
+
+func (d *dict) isPostponed(now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return now.Before(d.notBefore)
+}
+
+// keysLeftOut lists the keys that the last checkpoint lacks.
+func (d *dict) keysLeftOut() []checkpoint.LeftOut {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.leftOut
+}
+
+// maySleep is false if the session would lose something: keys that can't be pickled, or the result of a save
+// hook that has failed.
+func (d *dict) maySleep() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.leftOut) == 0 && !d.isKeptAwake
+}
+
+// keepAwake makes maySleep false until the next call has ended.
+func (d *dict) keepAwake() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.isKeptAwake = true
+}
+
+// isLost reports whether the dict is gone, mostly with its worker.
+func (d *dict) isLost() bool { return d.is(dictMissing) || poolset.WorkerHasEnded(d.member) }
+
+// hasHooks reports whether the adapter has hooks, which may change the dict outside of calls.
+func (d *dict) hasHooks() bool { return poolset.HasSessionHooks(d.member) }
+
+// awaitsLoad reports whether the dict stays, unchanged, until another worker has loaded its checkpoint. If that load
+// fails, the session can go on with the dict.
+func (d *dict) awaitsLoad() bool { return d.isHandedOn.Load() && d.isClean() && !d.isLost() }
+
+// hasOwnWorker reports whether the worker is the session's alone. Its threads and child processes may then go on
+// to change the dict and the folder after a call has ended.
+func (d *dict) hasOwnWorker() bool { return d.member.Pool().Config().Settings.PerSession }
+
+// changesBetweenCalls reports whether a dict may differ from a checkpoint that has all its calls.
+func (d *dict) changesBetweenCalls() bool { return d.hasHooks() || d.hasOwnWorker() }
+
+// dictState is the state of a session's memory in a worker. Only dict.transition changes it. A memory without a dict
+// is unused or asleep: memory.wake makes a dict, and memory.unload and memory.recordLoss end it.
+type dictState int
+
+const (
+	dictAwake   dictState = iota // calls may use it
+	dictSealed                   // the record may say Asleep, so no call may use it before the next write
+	dictMissing                  // the worker has said that it doesn't have it; that is final
+)
+
+// transition changes the state of a dict, unless it's missing. The caller has the session's lock.
+func (d *dict) transition(to dictState) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.state != dictMissing {
+		d.state = to
+	}
+}
+
+func (d *dict) is(s dictState) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.state == s
+}

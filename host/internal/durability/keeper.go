@@ -1,0 +1,151 @@
+package durability
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/abilities"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+)
+
+// lookEvery is how often Run looks at the sessions that are awake.
+const lookEvery = 250 * time.Millisecond
+
+// Config is what a Keeper needs of its host.
+type Config struct {
+	Sessions Sessions
+	Registry abilities.Registry
+	Lifetime *lifetime.Lifetime // owns the Keeper's goroutines
+	Log      hclog.Logger
+
+	Member        func(driver.WorkerID) *pool.Member // finds a worker of this host; nil: there is none
+	LacksMemory   func() bool                        // reports whether the machine is short of memory; may be nil
+	CloseHookWait time.Duration                      // how long the dict of an ended session is kept for its close hook
+	MaxSessions   int                                // bounds the checkpoints that CheckRoom waits for
+}
+
+// Keeper looks after the sessions whose memory is in a worker of this host. It decides when a checkpoint is
+// taken, when a session sleeps, and what a session is told of a loss.
+type Keeper struct {
+	sessions Sessions
+	can      abilities.Registry
+	records  checkpoint.Registry // nil: the host's registry can't keep them
+	lifetime *lifetime.Lifetime
+	log      hclog.Logger
+
+	member        func(driver.WorkerID) *pool.Member
+	lacksMemory   func() bool // may be nil
+	closeHookWait time.Duration
+	maxSessions   int
+
+	store    checkpoint.Store // nil: there is none; set before Run
+	memories sync.Map         // SessionID to *memory
+	woken    chan struct{}    // capacity 1; see wake
+	workers  sync.Map         // *pool.Member to *workerJobs
+	offers   sync.Map         // the set of open offers
+	doubts   sync.Map         // doubtKey to each *Doubt that isn't settled
+	count    counters
+
+	loadCrashes  sync.Map // Session to *loadCrashes
+	asyncPools   sync.Map // the set of the pools that warnOfAsync has named
+	replacements sync.Map // the set of each *Replacement that hasn't ended
+
+	isHurried atomic.Bool // the cluster's majority is ending, so each idle session goes to sleep at once
+
+	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run
+	end  context.CancelFunc
+}
+
+// New makes a Keeper. It refuses all use of memory until it has a store.
+func New(cfg Config) *Keeper {
+	k := &Keeper{
+		sessions: cfg.Sessions, can: cfg.Registry, records: cfg.Registry.Memories, lifetime: cfg.Lifetime, log: cfg.Log,
+		member: cfg.Member, lacksMemory: cfg.LacksMemory, closeHookWait: cfg.CloseHookWait, maxSessions: cfg.MaxSessions,
+		woken: make(chan struct{}, 1),
+	}
+	k.life, k.end = context.WithCancel(context.Background())
+	return k
+}
+
+// UseStore gives the Keeper its store. It's called before Run.
+func (k *Keeper) UseStore(s checkpoint.Store) { k.store = s }
+
+// Run takes the checkpoints of idle sessions, puts sessions to sleep, and drops the dicts of those that
+// have ended, until ctx ends. It uses no time while no session is awake.
+func (k *Keeper) Run(ctx context.Context) {
+	defer k.end()
+	for {
+		select {
+		case <-k.woken:
+		case <-ctx.Done():
+			return
+		}
+		k.store.Prepare()
+		for sleep.For(ctx, lookEvery) {
+			awake := k.dicts()
+			k.look(ctx, awake)
+			if hasOffers := k.dropUnclaimed(ctx); !hasOffers && len(awake) == 0 {
+				break
+			}
+		}
+	}
+}
+
+// wake has Run look again, if it has found nothing the last time.
+func (k *Keeper) wake() {
+	select {
+	case k.woken <- struct{}{}:
+	default:
+	}
+}
+
+// Adopt tells the Keeper that the table takes a session's record over, and returns the record of its memory.
+// A worker that an earlier host has left may have the dict. Adopt doesn't block.
+func (k *Keeper) Adopt(s Session) checkpoint.Record {
+	if k.records == nil {
+		return checkpoint.Record{}
+	}
+	row, _ := k.records.Row(s.ID())
+	if !row.Exists() {
+		return row.Record
+	}
+	if d := k.dictOf(s.ID()); d != nil && d.stay == row.Stay {
+		d.setSession(s)
+	} else if m := k.tryLock(s.ID()); m != nil {
+		m.inherit(s, row)
+		m.unlock()
+	}
+	return row.Record
+}
+
+// IsAwake reports whether a worker of this host has a session's dict.
+func (k *Keeper) IsAwake(id driver.SessionID) bool { return k.dictOf(id) != nil }
+
+// dictOf returns a session's dict in a worker of this host, or nil.
+func (k *Keeper) dictOf(id driver.SessionID) *dict {
+	v, _ := k.memories.Load(id)
+	if m, ok := v.(*memory); ok {
+		return m.dict.Load()
+	}
+	return nil
+}
+
+// dicts lists the dicts in this host's workers.
+func (k *Keeper) dicts() (all []*dict) {
+	k.memories.Range(func(_, v any) bool {
+		m, _ := v.(*memory)
+		if d := m.dict.Load(); d != nil {
+			all = append(all, d)
+		}
+		return true
+	})
+	return all
+}

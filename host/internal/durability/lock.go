@@ -1,0 +1,114 @@
+package durability
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// memory is one session's lock, and the dict that this host has of the session. Only the holder of the lock
+// writes the session's record. A memory without a dict leaves the Keeper when it's unlocked.
+type memory struct {
+	keeper *Keeper
+	id     driver.SessionID
+	locked chan struct{}        // capacity 1; full while the lock is held
+	dict   atomic.Pointer[dict] // nil: no worker here has one; set under the lock
+
+	// The lock guards these.
+	isRemoved bool
+	number    uint64 // the highest Record.Number that was tried
+	nextOwner string // the node to which the session is about to move; empty: none
+}
+
+func (k *Keeper) memoryOf(id driver.SessionID) *memory {
+	v, _ := k.memories.LoadOrStore(id, &memory{keeper: k, id: id, locked: make(chan struct{}, 1)})
+	m, _ := v.(*memory)
+	return m
+}
+
+// lock waits for a session's lock.
+func (k *Keeper) lock(ctx context.Context, id driver.SessionID) (*memory, error) {
+	for {
+		m := k.memoryOf(id)
+		select {
+		case m.locked <- struct{}{}:
+		case <-ctx.Done():
+			return nil, errdefs.Ended(ctx, "while a checkpoint of the session's memory was written")
+		}
+		if !m.isRemoved {
+			return m, nil
+		}
+		<-m.locked
+	}
+}
+
+// tryLock is lock that returns nil instead of waiting.
+func (k *Keeper) tryLock(id driver.SessionID) *memory {
+	m := k.memoryOf(id)
+	select {
+	case m.locked <- struct{}{}:
+	default:
+		return nil
+	}
+	if m.isRemoved {
+		<-m.locked
+		return k.tryLock(id)
+	}
+	return m
+}
+
+// lockDict is lock for work on d. It returns nil without an error if d has left its worker meanwhile.
+func (k *Keeper) lockDict(ctx context.Context, d *dict) (*memory, error) {
+	m, err := k.lock(ctx, d.id)
+	if err == nil && m.dict.Load() != d {
+		m.unlock()
+		return nil, nil
+	}
+	return m, err
+}
+
+func (m *memory) unlock() {
+	if m.dict.Load() == nil {
+		m.isRemoved = true
+		m.keeper.memories.Delete(m.id)
+	}
+	<-m.locked
+}
+
+// setDict records that a worker has the session's dict.
+func (m *memory) setDict(d *dict) {
+	m.dict.Store(d)
+	m.keeper.wake()
+}
+
+// row reads the session's record for work on d. It fails unless the record names d, and this node may
+// write it.
+func (m *memory) row(d *dict) (checkpoint.Row, error) {
+	row, ok := m.keeper.records.Row(m.id)
+	at := d.session().State()
+	switch {
+	case !ok:
+		return row, driver.SessionNotFound(m.id)
+	case !at.IsOpen || row.Stay != d.stay:
+		return row, driver.SessionMoved(m.id)
+	}
+	d.noteRecord(row.Record)
+	row.Epoch = at.Record.Epoch // The row's own may be that of a later owner.
+	return row, m.keeper.sessions.Owns(at.Record)
+}
+
+// nextNumber is the Number for the next write. It's above that of a write whose outcome is unknown, so
+// that such a write can't follow a later one.
+func (m *memory) nextNumber(row checkpoint.Row) uint64 {
+	m.number = max(m.number, row.Number) + 1
+	return m.number
+}
+
+// write replaces the record of row.
+func (m *memory) write(ctx context.Context, row checkpoint.Row, next checkpoint.Record) error {
+	next.Number = m.nextNumber(row)
+	return m.keeper.records.SetMemory(ctx, m.id, row.Epoch, row.Manifest, next)
+}

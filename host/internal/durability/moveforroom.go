@@ -1,0 +1,54 @@
+package durability
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/pool"
+)
+
+// ErrWouldLose marks the error of a move that was called off for what the session's save hook gives.
+var ErrWouldLose = errors.New("the move would lose what the session's worker holds")
+
+// roomSearch is a dict's search for a node with room. The dict's job changes it, under the dict's mutex.
+type roomSearch struct {
+	notBefore time.Time
+	pause     time.Duration
+	isOver    bool // a move would lose what the save hook gives, and each further try would run that hook
+}
+
+// shouldMoveForRoom reports whether a session should follow its checkpoints to another node, and loses nothing by that.
+func (k *Keeper) shouldMoveForRoom(d *dict, now time.Time) bool {
+	d.mu.Lock()
+	isDue := d.storage == storedElsewhere && len(d.leftOut) == 0 && !d.search.isOver && !now.Before(d.search.notBefore)
+	d.mu.Unlock()
+	return isDue && !d.hasOwnWorker() && k.sessions.MayMove(d.session())
+}
+
+// moveForRoom is the job of shouldMoveForRoom. A session that stays goes on with checkpoints on other nodes.
+func (k *Keeper) moveForRoom(ctx context.Context, d *dict) {
+	const shortest, longest = time.Second, time.Minute
+	err := k.sessions.MoveToRoom(ctx, d.session(), WorkerStays)
+	if err == nil {
+		return
+	}
+	k.log.Warn("a session stays on this node, which has no room for its checkpoints", "session", d.id, "error", err)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.search.pause = min(max(2*d.search.pause, shortest), longest)
+	d.search.notBefore = time.Now().Add(d.search.pause)
+	d.search.isOver = errors.Is(err, ErrWouldLose)
+}
+
+// moveBeforeEnd moves the idle sessions for which this node has no room away from a worker that is about to end.
+func (k *Keeper) moveBeforeEnd(ctx context.Context, member *pool.Member) {
+	leaving := slices.DeleteFunc(k.openDicts(), func(d *dict) bool {
+		return d.member != member || !d.isRefused() || !k.sessions.MayMove(d.session())
+	})
+	_ = forEach(leaving, func(d *dict) error { // A session that stays gets its last checkpoint next.
+		d.isEnding.Store(true)
+		return k.sessions.MoveToRoom(ctx, d.session(), WorkerEnds)
+	})
+}

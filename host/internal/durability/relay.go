@@ -1,0 +1,101 @@
+package durability
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// storage says which node's store has taken the last checkpoint that a dict's worker has sent.
+type storage int
+
+const (
+	storedHere      storage = iota
+	relayDue                // this node's store has refused it, and calls have gone on before another node was asked
+	storedElsewhere         // this node's store has refused it, and another node's has taken it
+	storedNowhere           // all have refused it
+)
+
+func (d *dict) lastStorage() storage {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.storage
+}
+
+func (d *dict) noteStorage(s storage) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.storage = s
+}
+
+// isRefused reports whether this node's store has refused the dict's last checkpoint.
+func (d *dict) isRefused() bool { return d.lastStorage() != storedHere }
+
+// mayRelay reports whether a checkpoint that has failed with err may succeed at once, on another node.
+func (d *dict) mayRelay(err error) bool { return mayBeOfStore(err) && d.lastStorage() == relayDue }
+
+// receiveAnywhere is receive into this node's store. If that refuses the checkpoint, the worker sends it again, to the
+// store of a node with room, which receiveAnywhere returns. That needs a dict at rest, which a nil u.Taken stands for.
+func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, row checkpoint.Row, u checkpoint.Upload) (checkpoint.Stored, string, error) {
+	stored, isRefusal, refusal := m.receive(ctx, d, w, u)
+	if refusal == nil {
+		d.noteStorage(storedHere)
+	}
+	if !isRefusal {
+		return stored, "", refusal
+	}
+	nodes := m.relayTargets(row)
+	if len(nodes) > 0 && u.Taken != nil {
+		d.noteStorage(relayDue)
+		return stored, "", refusal
+	}
+	for _, u.To = range nodes {
+		stored, isRefusal, err := m.receive(ctx, d, w, u)
+		if err == nil {
+			d.noteStorage(storedElsewhere)
+			return stored, u.To, nil
+		}
+		if u.To == m.nextOwner { // The mover asks why that node can't have the session.
+			return stored, "", err
+		}
+		if !isRefusal && errdefs.ReasonOf(err) != errdefs.HostUnreachable {
+			return stored, "", err
+		}
+	}
+	d.noteStorage(storedNowhere)
+	return stored, "", refusal
+}
+
+// relayTargets lists the nodes that may take a checkpoint in this node's place. Those with the session's last
+// checkpoint come first, since they have most chunks already.
+func (m *memory) relayTargets(row checkpoint.Row) []string {
+	can := m.keeper.can
+	if m.nextOwner != "" {
+		return []string{m.nextOwner}
+	}
+	if can.OwnerList == nil {
+		return nil
+	}
+	var holders, others []string
+	for _, o := range can.OwnerList.OtherOwners() {
+		switch {
+		case can.Stores != nil && can.Stores.HasFullStore(o.Node):
+		case slices.Contains(row.Nodes, o.Node):
+			holders = append(holders, o.Node)
+		default:
+			others = append(others, o.Node)
+		}
+	}
+	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	return append(holders, others...)
+}
+
+// mayBeOfStore reports whether a checkpoint may have failed because a disk is full, or refuses to write.
+func mayBeOfStore(err error) bool {
+	reason := errdefs.ReasonOf(err)
+	return err != nil && (reason == errdefs.DiskFull || reason == errdefs.Internal)
+}

@@ -1,0 +1,316 @@
+package durability
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// restWait is how long the host waits for the calls that use a dict, when no caller waits for it.
+	restWait = 2 * time.Second
+	// sealsAtOnce bounds the checkpoints of a stop, and those that relieve a worker.
+	sealsAtOnce = 16
+	// timeHint follows checkpoint.SealTime.
+	timeHint = "they keep their earlier checkpoints; if the time was too short, raise shutdown_timeout above 30s"
+)
+
+// seal records a checkpoint that has all of a session's memory, so that the session can leave this node. The
+// caller has the session's turn alone. If the session stays after all, its next call goes on with the dict.
+// saved is what the save hook has just given, for that checkpoint; nil: nothing. If this node's store refuses the
+// checkpoint, it goes straight to nextOwner; empty: to any node with room.
+func (k *Keeper) seal(ctx context.Context, s Session, saved []byte, nextOwner string) error {
+	d := k.dictOfSession(s)
+	if d == nil {
+		return nil
+	}
+	m, err := k.lockAfterInherited(ctx, d)
+	if m == nil {
+		return err
+	}
+	defer m.unlock()
+	if saved != nil {
+		d.savedForMove = saved
+	}
+	m.nextOwner = nextOwner
+	defer func() { m.nextOwner = "" }()
+	return m.seal(ctx, d, staysInWorker)
+}
+
+// checkKeys fails if the worker of a sealed session has keys that the checkpoint lacks.
+func (k *Keeper) checkKeys(s Session) error {
+	d := k.dictOfSession(s)
+	if d == nil || len(d.keysLeftOut()) == 0 {
+		return nil
+	}
+	const text = "session %q has keys that can't be pickled; delete them, or drop them with `snakepit sessions move`: %s"
+	return errdefs.New(errdefs.InvalidResult, text, s.ID(), describeLeftOut(d.keysLeftOut()))
+}
+
+// dictOfSession is dictOf, but gives nil for the dict of another Session with that id.
+func (k *Keeper) dictOfSession(s Session) *dict {
+	d := k.dictOf(s.ID())
+	if d == nil || d.session() != s {
+		return nil
+	}
+	return d
+}
+
+// LastHook is what has become of a hook by which a session leaves its worker, and which may write to its memory.
+type LastHook int
+
+// The stages of such a hook.
+const (
+	HookExpected LastHook = iota // until it begins, the worker's death is a loss of unknown size
+	HookBegun                    // the same holds until a checkpoint has its work
+	HookMissed                   // it has failed or was skipped, which is such a loss
+)
+
+// NoteLastHook tells a session's dict of such a hook. After a hook that has begun or was missed a checkpoint
+// follows, even if the session stays.
+func (k *Keeper) NoteLastHook(s Session, h LastHook) {
+	d := k.dictOfSession(s)
+	if d == nil {
+		return
+	}
+	d.mu.Lock()
+	switch h {
+	case HookExpected:
+		d.made.expectsHook = true
+	case HookBegun:
+		d.made.expectsHook = false
+		d.made.lastHooks++
+	case HookMissed:
+		d.made.missedHooks++
+	}
+	d.mu.Unlock()
+	if h != HookExpected {
+		d.noteChange(0, time.Now())
+	}
+}
+
+// SealAll seals the memory of all sessions, for a host that stops. It blocks until that's done or ctx ends.
+// With WorkerEnds, no later host takes the workers over.
+func (k *Keeper) SealAll(ctx context.Context, workers WorkerFate) {
+	err := forEach(unsavedFirst(k.openDicts()), func(d *dict) error {
+		d.isEnding.Store(workers == WorkerEnds)
+		s := d.session()
+		turn := turnWait{s.ReserveTurn(), time.Now().Add(restWait)}
+		if err := turn.take(ctx); err != nil {
+			return err
+		}
+		defer s.PassUnused()
+		return k.seal(ctx, s, nil, "")
+	})
+	if err != nil {
+		k.log.Error("the host stops without the last checkpoints of sessions", "error", err, "hint", timeHint)
+	}
+}
+
+// Evacuate takes the sessions' memory out of a worker that gets no more calls, and is about to be stopped.
+func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
+	k.moveBeforeEnd(ctx, member)
+	if err := k.evacuate(ctx, func(d *dict) bool { return d.member == member }); err != nil {
+		k.log.Error("a worker is stopped without the last checkpoints of sessions", "worker", member.ID(), "error", err)
+	}
+}
+
+// EvacuateAll is Evacuate for workers that share the time of a stop.
+func (k *Keeper) EvacuateAll(ctx context.Context, members map[*pool.Member]bool) {
+	if err := k.evacuate(ctx, func(d *dict) bool { return members[d.member] }); err != nil {
+		k.log.Error("workers are stopped without the last checkpoints of sessions", "error", err, "hint", timeHint)
+	}
+}
+
+// EvacuateNeighbours saves what the end of a call's worker would take from other sessions. What it can't save,
+// as the memory of that call's session, is left to EvacuateAll.
+func (k *Keeper) EvacuateNeighbours(ctx context.Context, members map[*pool.Member]bool) {
+	sharesWorker := func(d *dict) bool { return members[d.member] && !d.hasOwnWorker() }
+	_ = k.evacuate(ctx, sharesWorker) // EvacuateAll tries again, and reports
+}
+
+func (k *Keeper) evacuate(ctx context.Context, leaves func(*dict) bool) error {
+	here := slices.DeleteFunc(k.openDicts(), func(d *dict) bool { return !leaves(d) })
+	for _, d := range here {
+		d.isEnding.Store(true)
+	}
+	return forEach(unsavedFirst(here), func(d *dict) error {
+		err := k.unloadAtRest(ctx, d)
+		if err != nil && d.hasUnsavedCalls() && d.session().State().IsOpen {
+			k.noteUnsaved(d)
+		}
+		return err
+	})
+}
+
+// openDicts lists the dicts of the sessions that are open on this node.
+func (k *Keeper) openDicts() []*dict {
+	return slices.DeleteFunc(k.dicts(), func(d *dict) bool { return !d.session().State().IsOpen })
+}
+
+// unsavedFirst puts the dicts with calls that no checkpoint has before the others, in case the time is too short for all.
+func unsavedFirst(dicts []*dict) []*dict {
+	var unsaved, others []*dict
+	for _, d := range dicts {
+		if d.hasUnsavedCalls() {
+			unsaved = append(unsaved, d)
+		} else {
+			others = append(others, d)
+		}
+	}
+	return append(unsaved, others...)
+}
+
+// forEach runs work for several dicts at once. Its error counts the failures, and has the first.
+func forEach(dicts []*dict, work func(*dict) error) error {
+	var failures atomic.Int64
+	var group errgroup.Group
+	group.SetLimit(sealsAtOnce)
+	for _, d := range dicts {
+		group.Go(func() error {
+			if err := work(d); err != nil {
+				failures.Add(1)
+				return fmt.Errorf("session %q: %w", d.id, err)
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return fmt.Errorf("%d of %d, such as %w", failures.Load(), len(dicts), err)
+	}
+	return nil
+}
+
+// unloadAtRest is unload for a dict on whose worker the session's calls are over, or about to be.
+func (k *Keeper) unloadAtRest(ctx context.Context, d *dict) error {
+	giveUp := time.Now().Add(restWait)
+	return k.whenAtRest(ctx, d.session(), func(m *memory) error {
+		switch {
+		case m.dict.Load() != d:
+			return nil
+		case len(d.closeToCalls()) == 0:
+			epoch := d.session().State().Record.Epoch
+			err := m.unload(ctx, d)
+			if m.isRebound(d, epoch, err) && time.Now().Before(giveUp) {
+				return errInUse
+			}
+			return err
+		case time.Now().After(giveUp):
+			return errdefs.New(errdefs.WorkerBusy, "a call of the session still runs")
+		}
+		return errInUse
+	})
+}
+
+// isRebound reports whether a write under epoch has failed because a call gives the session another home.
+// The write can succeed once the session's entry has the new epoch.
+func (m *memory) isRebound(d *dict, epoch uint64, err error) bool {
+	if errdefs.ReasonOf(err) != errdefs.Fenced {
+		return false
+	}
+	row, ok := m.keeper.records.Row(m.id)
+	return ok && row.Epoch != epoch && d.session().State().IsOpen
+}
+
+// unload seals a dict that is at rest, and has its worker drop it.
+func (m *memory) unload(ctx context.Context, d *dict) error {
+	if err := m.seal(ctx, d, leavesWorker); err != nil {
+		return err
+	}
+	m.dict.Store(nil)
+	d.drop(ctx)
+	return nil
+}
+
+// seal records that no call uses a dict which is at rest, with a checkpoint that has all of it. If the dict is
+// lost, it records what is lost instead.
+func (m *memory) seal(ctx context.Context, d *dict, f fate) error {
+	d.session().SetMemoryAt(nil)
+	var err error
+	if !d.isLost() {
+		err = m.sealLive(ctx, d, f)
+		if err == nil {
+			return nil
+		}
+	}
+	if errdefs.ReasonOf(err) == errdefs.WorkerCrashed {
+		d.awaitEnd(ctx)
+	}
+	if d.isLost() {
+		return m.recordLoss(ctx, d)
+	}
+	return err
+}
+
+func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
+	row, err := m.row(d)
+	if err != nil {
+		return err
+	}
+	m.keeper.noteMissingFiles(d)
+	if d.is(dictSealed) && row.Asleep && d.isClean() && f == staysInWorker && !d.changesBetweenCalls() {
+		return nil
+	}
+	d.transition(dictSealed)
+	if !d.isClean() || d.changesBetweenCalls() {
+		return m.saveAtRest(ctx, d, f)
+	}
+	return m.recordAsleep(ctx, row, f)
+}
+
+// noteMissingFiles counts it as a change if this node lacks files of a clean dict's checkpoint. The dict may be
+// the last copy, and the next checkpoint writes them again.
+func (k *Keeper) noteMissingFiles(d *dict) {
+	row, _ := k.records.Row(d.id)
+	if d.isClean() && !row.Manifest.IsZero() && !k.store.Has(row.Manifest) {
+		d.noteChange(0, time.Now())
+	}
+}
+
+// sealClean is seal without a checkpoint, for a dict that stays and whose last checkpoint has all its calls.
+// What a hook has changed since is made again by the next home's restore hook.
+func (m *memory) sealClean(ctx context.Context, d *dict) error {
+	row, err := m.row(d)
+	if err != nil {
+		return err
+	}
+	d.session().SetMemoryAt(nil)
+	d.transition(dictSealed)
+	return m.recordAsleep(ctx, row, staysInWorker)
+}
+
+func (m *memory) recordAsleep(ctx context.Context, row checkpoint.Row, f fate) error {
+	next := f.of(row.Record)
+	next.Asleep = true
+	return m.write(ctx, row, next)
+}
+
+// recordLoss writes into the record how many calls are lost with a dict, and forgets the dict.
+func (m *memory) recordLoss(ctx context.Context, d *dict) error {
+	row, err := m.row(d)
+	if err != nil {
+		return err
+	}
+	lost, isExact := d.unsaved()
+	next := leavesWorker.of(row.Record)
+	next.Lost += lost.calls
+	next.LostUnknown = row.LostUnknown || !isExact || lost.missedHooks > 0 || lost.lastHooks > 0 || lost.expectsHook
+	next.Asleep = true
+	if err := m.write(ctx, row, next); err != nil {
+		return err
+	}
+	m.keeper.count.lostCalls.Add(lost.calls)
+	if lost.calls > 0 {
+		m.keeper.log.Error("a session has lost calls with its worker, and goes on from its last checkpoint", "session", m.id, "worker", d.member.ID(), "calls", lost.calls)
+	}
+	m.dict.Store(nil)
+	return nil
+}

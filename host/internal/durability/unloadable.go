@@ -1,0 +1,96 @@
+package durability
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// unloadableWait bounds the write of noteUnloadable. The call's error waits for it, also without a majority.
+const unloadableWait = 2 * time.Second
+
+// isOfCheckpoint reports whether a load has failed for its checkpoint or the adapter's code. Any other load was
+// cut short, or has met a change of the session's home.
+func isOfCheckpoint(err error) bool {
+	reasons := []errdefs.Reason{errdefs.Internal, errdefs.Protocol, errdefs.VersionMismatch, errdefs.Deadline}
+	return errors.Is(err, errdefs.ErrToolFailed) || slices.Contains(reasons, errdefs.ReasonOf(err))
+}
+
+// noteUnloadable logs that a session's checkpoint can't be loaded, and records it, so that each node can show it. It
+// does both once, until the session has woken.
+func (k *Keeper) noteUnloadable(s Session, cause error) {
+	ctx, cancel := context.WithTimeout(k.life, unloadableWait)
+	defer cancel()
+	m, err := k.lock(ctx, s.ID())
+	if err != nil {
+		return
+	}
+	defer m.unlock()
+	row, err := m.rowFor(opening{session: s})
+	if err != nil || m.dict.Load() != nil || row.Manifest.IsZero() || row.IsUnloadable() || k.awaitsNode(row) {
+		return
+	}
+	k.log.Error("a session's checkpoint can't be loaded, so its calls fail", "session", s.ID(), "pool", row.Pool, "error", cause)
+	next := row.Record
+	next.Worker = checkpoint.NoWorker
+	if err := m.write(ctx, row, next); err != nil {
+		k.log.Warn("a failed load of a session's memory isn't recorded", "session", s.ID(), "error", err)
+	}
+}
+
+// awaitsNode reports whether no node that is up has a row's checkpoint. The store counts such sessions, and their
+// trouble ends when a node returns.
+func (k *Keeper) awaitsNode(row checkpoint.Row) bool {
+	nodes := k.can.Nodes
+	return row.Owner != "" && nodes != nil && len(row.Nodes) > 0 && !slices.ContainsFunc(row.Nodes, nodes.Serves)
+}
+
+// UnloadableWarning says how many sessions can't be loaded, and what to do. text is empty if there are none.
+func (s MemoryStats) UnloadableWarning() (text, hint string) {
+	switch {
+	case s.Unloadable == 1:
+		text = "1 session has a checkpoint that can't be loaded, as of its last call"
+	case s.Unloadable > 1:
+		text = fmt.Sprintf("%d sessions have a checkpoint that can't be loaded, as of their last calls", s.Unloadable)
+	}
+	return text, "see TROUBLE in `snakepit sessions`, and the cause in the host's log; a session counts until a call or new code loads it, or it's closed"
+}
+
+// ChooseUnloadable gives the trial a pool's sessions among this node's marked ones. The trial's worker must have the
+// code that is in force, since each load that succeeds then ends its session's mark.
+func (t *Trial) ChooseUnloadable(marked []checkpoint.Row, pool string) {
+	t.Sessions, t.endsMarks = nil, true
+	for _, row := range marked {
+		if row.Pool == pool {
+			t.Sessions = append(t.Sessions, row.Session)
+		}
+	}
+}
+
+// noteLoadable undoes noteUnloadable.
+func (k *Keeper) noteLoadable(ctx context.Context, id driver.SessionID) {
+	s := k.sessions.Find(id)
+	if s == nil {
+		return
+	}
+	m, err := k.lock(ctx, id)
+	if err != nil {
+		return
+	}
+	defer m.unlock()
+	row, err := m.rowFor(opening{session: s})
+	if err != nil || !row.IsUnloadable() {
+		return
+	}
+	next := row.Record
+	next.Worker = ""
+	if err := m.write(ctx, row, next); err != nil {
+		k.log.Warn("a session counts as unloadable until its next call, although its checkpoint loads", "session", id, "error", err)
+	}
+}

@@ -1,0 +1,179 @@
+package durability
+
+import (
+	"context"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// The names of proto/MEMORY.md.
+const (
+	OpenTool = checkpoint.ToolPrefix + "open"
+	HoldTool = checkpoint.ToolPrefix + "hold"
+
+	saveTool     = checkpoint.SaveTool
+	confirmTool  = checkpoint.ToolPrefix + "confirm"
+	withheldTool = checkpoint.ToolPrefix + "withheld"
+	dropTool     = checkpoint.ToolPrefix + "drop"
+	listTool     = checkpoint.ToolPrefix + "list"
+)
+
+// dropWait bounds the wait for a worker to drop a dict. A tool that holds the interpreter's lock delays that.
+const dropWait = 2 * time.Second
+
+// dictRequest is the argument of saveTool, confirmTool, withheldTool and dropTool.
+type dictRequest struct {
+	Session  driver.SessionID `msgpack:"session"`
+	Stay     uint64           `msgpack:"stay"`
+	Socket   string           `msgpack:"socket,omitempty"`
+	Ticket   []byte           `msgpack:"ticket,omitempty"`
+	Saved    []byte           `msgpack:"saved"`
+	Number   uint64           `msgpack:"number,omitempty"`
+	IsLast   bool             `msgpack:"is_last,omitempty"`
+	HasLoss  bool             `msgpack:"has_loss,omitempty"`
+	IsUnused bool             `msgpack:"is_unused,omitempty"`
+	IsSync   bool             `msgpack:"is_sync,omitempty"`
+	Call     string           `msgpack:"call,omitempty"`
+	Small    int              `msgpack:"small,omitempty"`
+}
+
+// saveResult is the result of saveTool.
+type saveResult struct {
+	IsPartial bool   `msgpack:"is_partial"`
+	Layout    []byte `msgpack:"layout"`
+	Chunk     []byte `msgpack:"chunk"`
+}
+
+// worker waits until the dict's worker takes requests.
+func (d *dict) worker(ctx context.Context) (driver.Worker, error) {
+	w := d.member.Worker()
+	if w == nil && d.member.Pool().AwaitStart(ctx, d.member) {
+		w = d.member.Worker()
+	}
+	switch {
+	case w != nil:
+		return w, nil
+	case ctx.Err() != nil:
+		return nil, errdefs.Ended(ctx, "while the worker with the session's memory was reattached")
+	}
+	return nil, errdefs.New(errdefs.WorkerCrashed, "worker %s, which had the session's memory, has ended", d.member.ID())
+}
+
+// save has the worker send a checkpoint to the store.
+func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) error {
+	saved := d.savedForMove
+	if saved == nil {
+		saved = d.session().Saved()
+	}
+	r := dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved, Number: d.saves}
+	unsaved, _ := d.unsaved()
+	r.IsLast, r.IsUnused, r.HasLoss = d.isEnding.Load(), d.isUnused(), unsaved.missedHooks > 0
+	r.IsSync = d.settings().Sync
+	if t.TakeSmall != nil {
+		r.Small = checkpoint.MaxSmall
+	}
+	answer, err := ask(ctx, w, saveTool, r)
+	if err == nil {
+		var result saveResult
+		_ = msgpack.Unmarshal(answer, &result) // A whole checkpoint on the socket has no result.
+		d.isPartial.Store(result.IsPartial)
+		if result.Chunk != nil && t.TakeSmall != nil {
+			t.TakeSmall(result.Layout, result.Chunk)
+		}
+	}
+	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
+		d.transition(dictMissing)
+	}
+	return err
+}
+
+// confirm tells the worker that the dict's last checkpoint is recorded, and doesn't wait for its answer. If
+// that fails, a later host only doubts more results than it must.
+func (k *Keeper) confirm(ctx context.Context, d *dict, w driver.Worker) {
+	k.tell(ctx, w, confirmTool, dictRequest{Session: d.id, Stay: d.stay, Number: d.saves})
+}
+
+// tellWithheld tells the worker that a call's result reaches no caller.
+func (k *Keeper) tellWithheld(ctx context.Context, d *dict, w driver.Worker, call string) {
+	const wait = 250 * time.Millisecond // A worker that doesn't read its lane delays the caller's error so long.
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	k.tell(ctx, w, withheldTool, dictRequest{Session: d.id, Stay: d.stay, Call: call})
+}
+
+// tell is start for a request whose answer doesn't matter.
+func (k *Keeper) tell(ctx context.Context, w driver.Worker, tool string, r dictRequest) {
+	run, err := start(ctx, w, tool, r)
+	if err == nil {
+		k.lifetime.Go(func() { _, _ = calls.ReadResult(k.life, run, nil) })
+	}
+}
+
+// awaitEnd waits a moment for the end of a worker whose lane has broken.
+func (d *dict) awaitEnd(ctx context.Context) {
+	if w := d.member.Worker(); w != nil {
+		select {
+		case <-w.Done():
+		case <-time.After(pool.KillWait):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// drop has the dict's worker forget it.
+func (d *dict) drop(ctx context.Context) {
+	if w := d.member.Worker(); w != nil && !d.isLost() {
+		drop(ctx, w, d.id, d.stay)
+	}
+}
+
+// drop has a worker forget a dict. A failure only costs that worker memory: no record names the dict, so no
+// call gets it. The request isn't cancelled, so that a worker which is slow still gets it.
+func drop(ctx context.Context, w driver.Worker, id driver.SessionID, stay uint64) {
+	run, err := start(context.WithoutCancel(ctx), w, dropTool, dictRequest{Session: id, Stay: stay})
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, dropWait)
+	defer cancel()
+	_, _ = calls.ReadResult(ctx, run, nil)
+}
+
+// list returns the stays of a worker's dicts.
+func list(ctx context.Context, w driver.Worker) (stays map[driver.SessionID]uint64, err error) {
+	result, err := ask(ctx, w, listTool, struct{}{})
+	if err == nil {
+		err = msgpack.Unmarshal(result, &stays)
+	}
+	return stays, err
+}
+
+// start sends a request that takes no slot. A stream is never compact, so it doesn't wait behind the worker's calls.
+func start(ctx context.Context, w driver.Worker, tool string, args any) (driver.Running, error) {
+	payload, err := msgpack.Marshal(args)
+	if err != nil {
+		return nil, err
+	}
+	return w.Start(ctx, driver.Invocation{ID: tool, Tool: tool, Payload: payload, Stream: true, Identity: identity.Host})
+}
+
+// ask is start that waits for the result.
+func ask(ctx context.Context, w driver.Worker, tool string, args any) ([]byte, error) {
+	run, err := start(ctx, w, tool, args)
+	if err != nil {
+		return nil, err
+	}
+	m, err := calls.ReadResult(ctx, run, nil)
+	if err != nil {
+		run.Cancel(err)
+	}
+	return m.Payload, err
+}
