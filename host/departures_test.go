@@ -103,18 +103,28 @@ func TestEachWayToLeaveAWorkerDoesWhatIsRecorded(t *testing.T) {
 	}
 }
 
-func TestDepartRefusesAReasonThatWouldDropWhatIsSaved(t *testing.T) {
+func TestDepartTakesEveryReason(t *testing.T) {
 	t.Parallel()
-	way := departure{bring: func(d *departureRun) error {
-		_, err := d.Depart(d.Context(), "s", sessions.ForNodeStop)
-		return err
-	}}
-	synctest.Test(t, func(t *testing.T) {
-		d := &departureRun{departure: way, tool: "say", worker: "idle", trouble: "nothing fails"}
-		if got := d.record(t); !strings.HasSuffix(got, "internal in 0s | w1 | carried abc |") {
-			t.Error(got)
-		}
-	})
+	for _, c := range []struct {
+		why  sessions.Reason
+		want string
+	}{
+		{sessions.ForReplacement, "w1 save@0 close@0 restore@0"},
+		{sessions.ForSleep, "w1 save@0 close@0 restore@0"},
+		{sessions.ForBusyHome, "w1 save@0 close@0 restore@0"},
+		{sessions.ForStop, "w1 stop@0"},
+	} {
+		way := departure{bring: func(d *departureRun) error {
+			_, err := d.Depart(d.Context(), "s", c.why)
+			return err
+		}}
+		synctest.Test(t, func(t *testing.T) {
+			d := &departureRun{departure: way, tool: "say", worker: "idle", trouble: "nothing fails"}
+			if got := d.record(t); !strings.HasSuffix(got, "done in 0s | "+c.want+" | carried abc |") {
+				t.Errorf("%+v: %s", c.why, got)
+			}
+		})
+	}
 }
 
 func TestDepartNeedsNothingButAReason(t *testing.T) {

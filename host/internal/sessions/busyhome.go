@@ -146,7 +146,7 @@ func (f *Follower) depart(ctx context.Context, home *pool.Member, memory durabil
 	if memory.Seal(ctx) != nil {
 		return false
 	}
-	leaving := departure{lifecycle: l, reason: ForBusyHome, session: s, home: home}
+	leaving := departure{lifecycle: l, rules: ForBusyHome.rules(), session: s, home: home}
 	if v, _ := leaving.run(ctx); v != departed || s.State().IsAt(home) {
 		return false
 	}

@@ -18,11 +18,11 @@ import (
 // homeSlotWait is how long a session's calls wait, at most, for the slot of a departure that waits briefly.
 const homeSlotWait = time.Second
 
-// departure is the one way in which a session leaves a worker that is alive. Its owner has the session's turn
-// alone. That is Depart, unless there's more to do in the same turn.
+// departure is the one way in which a session leaves a worker that is alive. The caller of run has the session's
+// turn. That caller is Depart, or code that has more to do in the same turn.
 type departure struct {
 	lifecycle *Lifecycle
-	reason    Reason
+	rules     rules
 	session   *Entry
 	home      *pool.Member // nil: the session has none
 	makeWay   func()       // called when a patient wait for a slot has lasted a while; may be nil
@@ -50,9 +50,6 @@ const (
 // There's no error if the session has no live home, is too busy for the reason, or is strict and can't be restored.
 // Errors: draining; fenced; those of the waits for the turn and a slot; those of a save hook that the reason requires.
 func (l *Lifecycle) Depart(ctx context.Context, id driver.SessionID, why Reason) (hasLeft bool, err error) {
-	if why.save != saveSkipped && !why.takesOff { // Only a move has a place for those bytes.
-		return false, errdefs.New(errdefs.Internal, "a reason that saves a session must take it off its home")
-	}
 	if !why.homeEnds {
 		if !l.enterUnlessEnding() {
 			return false, driver.Draining()
@@ -69,7 +66,7 @@ func (l *Lifecycle) Depart(ctx context.Context, id driver.SessionID, why Reason)
 	case err != nil:
 		return false, err
 	}
-	d := departure{lifecycle: l, reason: why, session: s, home: s.State().home}
+	d := departure{lifecycle: l, rules: why.rules(), session: s, home: s.State().home}
 	v, err := d.run(ctx)
 	s.PassUnused()
 	if v == departed && s.NeedsHome() {
@@ -103,7 +100,7 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 	if v != departed {
 		return v, err
 	}
-	d.saves = saver != nil && d.reason.save != saveSkipped
+	d.saves = saver != nil && d.rules.save != saveSkipped
 	hasEndHook := d.hasEndHook()
 	if !d.saves && !hasEndHook {
 		d.takeOff()
@@ -122,7 +119,7 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 			return v, err
 		}
 	}
-	if d.reason.takesOff {
+	if d.rules.takesOff {
 		d.close(ctx, s, d.takeOff())
 	} else if hasEndHook {
 		d.endResources(ctx, s, at.Record)
@@ -132,7 +129,7 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 
 // check returns departed if the departure can begin.
 func (d *departure) check(ctx context.Context, at State) (verdict, error) {
-	if d.home == nil || !at.IsAt(d.home) || (d.reason.takesOff && !at.MayLeave()) {
+	if d.home == nil || !at.IsAt(d.home) || (d.rules.takesOff && !at.MayLeave()) {
 		return overtaken, nil
 	}
 	if err := d.lifecycle.resumed.Await(ctx, d.session.id); err != nil { // Such a call may not have joined the turn yet.
@@ -143,7 +140,7 @@ func (d *departure) check(ctx context.Context, at State) (verdict, error) {
 		return noLease, err
 	case err != nil:
 		return calledOff, err
-	case d.reason.takesOff && !d.home.Pool().Alive(d.home):
+	case d.rules.takesOff && !d.home.Pool().Alive(d.home):
 		return overtaken, nil
 	}
 	return departed, nil
@@ -152,17 +149,17 @@ func (d *departure) check(ctx context.Context, at State) (verdict, error) {
 // hasEndHook reports whether the close hook or the stop hook is to run. A session that moves gets its close hook
 // later, so its resources end now only for the sake of its memory.
 func (d *departure) hasEndHook() bool {
-	if d.reason.takesOff {
+	if d.rules.takesOff {
 		return d.home.HasHook(driver.HookClose)
 	}
-	return isCapable(d.home, capableStop) && (d.reason.homeEnds || (d.session.UsesMemory() && !d.session.Busy()))
+	return isCapable(d.home, capableStop) && (d.rules.homeEnds || (d.session.UsesMemory() && !d.session.Busy()))
 }
 
 // acquire waits for a slot of the home, as the reason says.
 func (d *departure) acquire(ctx context.Context) (*slot, error) {
 	l, r := d.lifecycle, d.slotRequest()
 	r.listed = d.session
-	switch d.reason.wait {
+	switch d.rules.wait {
 	case waitAsACall:
 		return l.acquire(ctx, r)
 	case waitBriefly:
@@ -184,13 +181,13 @@ func (d *departure) acquire(ctx context.Context) (*slot, error) {
 
 func (d *departure) slotRequest() slotRequest {
 	r := slotRequest{home: d.home, session: d.session.id, tool: driver.HookSave, priority: driver.PriorityHigh, admission: lifetime.WhileDraining}
-	if d.reason.save == saveSkipped {
+	if d.rules.save == saveSkipped {
 		r.tool = stopHook
 	}
-	if d.reason.wait == waitAsACall {
+	if d.rules.wait == waitAsACall {
 		r.priority = driver.PriorityNormal
 	}
-	if d.reason.homeEnds && d.lifecycle.life.WasLeaving() { // Another host is to restore the session.
+	if d.rules.homeEnds && d.lifecycle.life.WasLeaving() { // Another host is to restore the session.
 		r.isLast, r.admission = true, lifetime.Always
 	}
 	return r
@@ -218,13 +215,13 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 	case err == nil:
 		return departed, nil
 	// The end of the time calls a departure off, unless the session would then be lost with its home.
-	case calls.EndedBy(ctx, err) && !d.reason.homeEnds, why == errdefs.Cancelled && d.reason.takesOff:
+	case calls.EndedBy(ctx, err) && !d.rules.homeEnds, why == errdefs.Cancelled && d.rules.takesOff:
 		return calledOff, errdefs.Wrap(why, err, "the move has ended while the session's save hook ran")
 	case why == errdefs.Fenced:
 		return noLease, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")
 	case why == errdefs.Draining:
 		return calledOff, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")
-	case why == errdefs.WorkerCrashed && d.reason.takesOff: // The session loses its home, as in any crash.
+	case why == errdefs.WorkerCrashed && d.rules.takesOff: // The session loses its home, as in any crash.
 		l.Memory.NoteLastHook(Durable(d.session), durability.HookMissed)
 		return overtaken, nil
 	}
@@ -241,9 +238,9 @@ func (d *departure) refusal(cause error) error {
 	why := errdefs.ReasonOf(cause)
 	var knob string
 	switch {
-	case d.reason.save == saveRequired:
+	case d.rules.save == saveRequired:
 		return cause
-	case d.reason.save != saveWithinLimits, d.lifecycle.cfg.MaxSaved <= 0, d.lifecycle.cfg.MoveWithoutSave:
+	case d.rules.save != saveWithinLimits, d.lifecycle.cfg.MaxSaved <= 0, d.lifecycle.cfg.MoveWithoutSave:
 		return nil
 	case why == errdefs.Deadline:
 		knob = "save_timeout"
@@ -262,7 +259,7 @@ func (d *departure) refusal(cause error) error {
 
 // takeOff takes the session off its home, if the reason says so. It returns the notice for the home, or nil.
 func (d *departure) takeOff() *CloseNotice {
-	if !d.reason.takesOff {
+	if !d.rules.takesOff {
 		return nil
 	}
 	n, kept := d.session.LeaveHome(d.saved)
@@ -294,7 +291,7 @@ func (d *departure) close(ctx context.Context, s *slot, n *CloseNotice) {
 // endResources runs the stop hook. If the session stays after all, its next call makes its resources anew.
 func (d *departure) endResources(ctx context.Context, s *slot, record driver.Session) {
 	var cancel context.CancelFunc
-	if d.reason.homeEnds {
+	if d.rules.homeEnds {
 		ctx, cancel = s.untilCut(ctx)
 	} else { // The mover's deadline doesn't cut that code short.
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), d.lifecycle.cfg.SaveTimeout)
@@ -303,7 +300,7 @@ func (d *departure) endResources(ctx context.Context, s *slot, record driver.Ses
 	_, hasBegun, err := d.runHook(ctx, s, Hook{Name: stopHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local()})
 	switch {
 	case err == nil:
-	case hasBegun, !d.reason.homeEnds:
+	case hasBegun, !d.rules.homeEnds:
 		d.noteFailedEnd(err)
 	default:
 		d.lifecycle.noteSkippedStop(d.session, d.home, err)

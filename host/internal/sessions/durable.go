@@ -54,7 +54,7 @@ func (d durableSessions) DepartToSleep(ctx context.Context, session durability.S
 		return false, driver.Draining()
 	}
 	defer l.life.Exit()
-	leaving := departure{lifecycle: l, reason: ForSleep, session: s, home: l.pools.Member(s.State().Record.Home)}
+	leaving := departure{lifecycle: l, rules: ForSleep.rules(), session: s, home: l.pools.Member(s.State().Record.Home)}
 	if v, err := leaving.run(ctx); err != nil {
 		return v == refused, err
 	}
@@ -70,9 +70,9 @@ func (d durableSessions) MayMove(s durability.Session) bool {
 }
 
 func (d durableSessions) MoveToRoom(ctx context.Context, s durability.Session, worker durability.WorkerFate) error {
-	why := ForRoom
+	why := forRoom
 	if worker == durability.WorkerEnds {
-		why = ForRoomAtEnd
+		why = forRoomAtEnd
 	}
 	return d.lifecycle.moveToRoom(ctx, entryOf(s), why)
 }

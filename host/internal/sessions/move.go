@@ -29,7 +29,7 @@ type destination struct {
 type move struct {
 	lifecycle *Lifecycle
 	session   *Entry
-	reason    Reason
+	reason    moveReason
 	to        destination
 	places    places // bounds the moves of a hand-over that work at once
 	hasPlace  atomic.Bool
@@ -160,7 +160,7 @@ func (m *move) prepare(ctx context.Context, s State) error {
 	if err := m.lifecycle.Owns(s.Record); err != nil {
 		return err
 	}
-	d := departure{lifecycle: m.lifecycle, reason: m.reason, session: m.session, home: m.lifecycle.pools.Member(s.Record.Home), makeWay: m.makeWay}
+	d := departure{lifecycle: m.lifecycle, rules: m.reason.rules(), session: m.session, home: m.lifecycle.pools.Member(s.Record.Home), makeWay: m.makeWay}
 	if err := m.depart(ctx, &d); err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ func (l *Lifecycle) mayMoveByItself(s *Entry) bool {
 }
 
 // moveToRoom moves a session to a node that has room for its checkpoint.
-func (l *Lifecycle) moveToRoom(ctx context.Context, s *Entry, why Reason) (err error) {
+func (l *Lifecycle) moveToRoom(ctx context.Context, s *Entry, why moveReason) (err error) {
 	if !l.enterUnlessEnding() {
 		return driver.Draining()
 	}
@@ -52,7 +52,7 @@ func (l *Lifecycle) chooseRoom(id driver.SessionID) (driver.Owner, bool) {
 }
 
 // takeTurnForRoom gives up in time for the calls that wait behind it, since one of a concurrent session may run for long.
-func (l *Lifecycle) takeTurnForRoom(ctx context.Context, s *Entry, why Reason) error {
+func (l *Lifecycle) takeTurnForRoom(ctx context.Context, s *Entry, why moveReason) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Pool().Config().QueueTimeout/2)
 	defer cancel()
 	if err := l.calls.AwaitArrivals(ctx, &driver.Request{Session: s.id}); err != nil {

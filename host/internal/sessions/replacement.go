@@ -88,7 +88,7 @@ func (h *leavingHome) take(ctx context.Context, s *Entry) bool {
 // handOver hands over a session that was taken. While long calls have all slots of the home, the session's own calls go on.
 func (h *leavingHome) handOver(ctx context.Context, s *Entry) {
 	l := h.lifecycle
-	d := &departure{lifecycle: l, reason: ForReplacement, session: s, home: h.member}
+	d := &departure{lifecycle: l, rules: ForReplacement.rules(), session: s, home: h.member}
 	for !h.try(ctx, d) {
 		if !h.awaitSlot(ctx, d.slotRequest()) || !h.take(ctx, s) {
 			return

@@ -89,7 +89,7 @@ func (l *Lifecycle) spreadTo(ctx context.Context, s *Entry, to driver.Owner) err
 	if err := l.calls.AwaitJoined(ctx, s.id); err != nil {
 		return err
 	}
-	if err := l.takeTurn(ctx, s, ForSpreading.turn); err != nil {
+	if err := l.takeTurn(ctx, s, forSpreading.turn); err != nil {
 		return err
 	}
 	err := errTooBusy // Another call has woken the session meanwhile.
@@ -100,7 +100,7 @@ func (l *Lifecycle) spreadTo(ctx context.Context, s *Entry, to driver.Owner) err
 		s.PassUnused()
 		return err
 	}
-	m := &move{lifecycle: l, session: s, reason: ForSpreading, to: destination{to, durability.RequireCheckpoint}, places: make(places, 1)}
+	m := &move{lifecycle: l, session: s, reason: forSpreading, to: destination{to, durability.RequireCheckpoint}, places: make(places, 1)}
 	return m.run(ctx)
 }
 
