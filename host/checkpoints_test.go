@@ -35,7 +35,7 @@ type memoryRig struct {
 	log     bytes.Buffer
 }
 
-func withMemory(t *testing.T, settings checkpoint.Settings, test func(r *memoryRig)) {
+func inMemoryBubble(t *testing.T, settings checkpoint.Settings, test func(r *memoryRig)) {
 	t.Helper()
 	m := &memoryRig{registry: checkpoint.NewLocal(0), failure: map[string]error{}}
 	m.adapter.hasNoHooks, m.adapter.onMemory = true, m.onMemory
@@ -108,7 +108,7 @@ func (m *memoryRig) wantSaves(want int32) {
 }
 
 func TestLongCallMakesItsSessionWaitForACheckpointOnlyOnce(t *testing.T) {
-	withMemory(t, checkpoint.Settings{}, func(r *memoryRig) {
+	inMemoryBubble(t, checkpoint.Settings{}, func(r *memoryRig) {
 		r.write("s")
 		long := r.startWait(20 * time.Second)
 		time.Sleep(6 * time.Second)
@@ -129,7 +129,7 @@ func TestLongCallMakesItsSessionWaitForACheckpointOnlyOnce(t *testing.T) {
 }
 
 func TestCheckpointWaitsLongerUntilOverlappingCallsLeaveAGap(t *testing.T) {
-	withMemory(t, checkpoint.Settings{}, func(r *memoryRig) {
+	inMemoryBubble(t, checkpoint.Settings{}, func(r *memoryRig) {
 		r.write("s")
 		var calls []<-chan error
 		for i := 0; i < 40 && r.saves.Load() == 0; i++ { // Three or four always run.
@@ -146,7 +146,7 @@ func TestCheckpointWaitsLongerUntilOverlappingCallsLeaveAGap(t *testing.T) {
 }
 
 func TestSessionWithoutAGapForAMinuteIsLoggedOnce(t *testing.T) {
-	withMemory(t, checkpoint.Settings{}, func(r *memoryRig) {
+	inMemoryBubble(t, checkpoint.Settings{}, func(r *memoryRig) {
 		r.write("s")
 		long := r.startWait(3 * time.Minute)
 		for _, want := range []int{0, 0, 1, 1} {

@@ -35,7 +35,7 @@ func (m *memoryRig) launchOnTrial(trial host.ToolServer, migrate func(context.Co
 func noMigration(context.Context, *hosttest.Call) error { return nil }
 
 func TestTrialChoosesTheFiveNewestCheckpointsOfItsPool(t *testing.T) {
-	withMemory(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
+	inMemoryBubble(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
 		for _, id := range []host.SessionID{"a", "b", "c", "d", "e", "f", "b"} {
 			r.write(id)
 			time.Sleep(time.Second)
@@ -51,7 +51,7 @@ func TestTrialChoosesTheFiveNewestCheckpointsOfItsPool(t *testing.T) {
 }
 
 func TestTrialWaitsBrieflyForPendingCheckpoints(t *testing.T) {
-	withMemory(t, checkpoint.Settings{Interval: time.Hour}, func(r *memoryRig) {
+	inMemoryBubble(t, checkpoint.Settings{Interval: time.Hour}, func(r *memoryRig) {
 		r.write("idle")
 		r.write("s")
 		long := r.startWait(10 * time.Second)
@@ -67,7 +67,7 @@ func TestTrialWaitsBrieflyForPendingCheckpoints(t *testing.T) {
 }
 
 func TestTrialLoadsACheckpointAndChangesNothing(t *testing.T) {
-	withMemory(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
+	inMemoryBubble(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
 		r.write("s")
 		before, _ := r.registry.Memories().Row("s")
 		trial := r.CheckpointTrial(r.Context(), "ml")
@@ -104,7 +104,7 @@ func TestTrialLoadsACheckpointAndChangesNothing(t *testing.T) {
 }
 
 func TestTrialBlamesTheCodeUnlessTheStoreFailsOrTheSessionHasEnded(t *testing.T) {
-	withMemory(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
+	inMemoryBubble(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
 		r.write("s")
 		trial := r.CheckpointTrial(r.Context(), "ml")
 		w := r.launchOnTrial(trial, noMigration)
@@ -128,7 +128,7 @@ func TestTrialBlamesTheCodeUnlessTheStoreFailsOrTheSessionHasEnded(t *testing.T)
 }
 
 func TestTrialThatLoadsAnUnloadableCheckpointEndsItsMark(t *testing.T) {
-	withMemory(t, checkpoint.Settings{Sync: true, SleepAfter: time.Second}, func(r *memoryRig) {
+	inMemoryBubble(t, checkpoint.Settings{Sync: true, SleepAfter: time.Second}, func(r *memoryRig) {
 		r.write("s")
 		time.Sleep(2 * time.Second)
 		r.fail(checkpoint.LoadTool, errdefs.New(errdefs.PythonException, "AttributeError: no such class"))

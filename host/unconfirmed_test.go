@@ -24,10 +24,10 @@ func (m *memoryRig) stay() uint64 {
 	return row.Stay
 }
 
-// withDoubt runs a test on a sync session with a kept result that no checkpoint has confirmed yet.
-func withDoubt(t *testing.T, test func(r *memoryRig, d callids.Doubt)) {
+// inBubbleWithDoubt runs a test on a sync session with a kept result that no checkpoint has confirmed yet.
+func inBubbleWithDoubt(t *testing.T, test func(r *memoryRig, d callids.Doubt)) {
 	t.Helper()
-	withMemory(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
+	inMemoryBubble(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
 		r.write("s")
 		d := r.doubtOf(r.stay())
 		time.Sleep(time.Second)
@@ -39,7 +39,7 @@ func withDoubt(t *testing.T, test func(r *memoryRig, d callids.Doubt)) {
 }
 
 func TestKeptResultOfAnAsyncSessionNeedsNoCheckpoint(t *testing.T) {
-	withMemory(t, checkpoint.Settings{}, func(r *memoryRig) {
+	inMemoryBubble(t, checkpoint.Settings{}, func(r *memoryRig) {
 		r.write("s")
 		if r.doubtOf(r.stay()) != nil {
 			r.Error("the result must wait")
@@ -48,7 +48,7 @@ func TestKeptResultOfAnAsyncSessionNeedsNoCheckpoint(t *testing.T) {
 }
 
 func TestKeptResultsOfOneDictAreConfirmedByItsNextCheckpoint(t *testing.T) {
-	withDoubt(t, func(r *memoryRig, d callids.Doubt) {
+	inBubbleWithDoubt(t, func(r *memoryRig, d callids.Doubt) {
 		if r.doubtOf(0) != nil || r.doubtOf(r.stay()) != d {
 			r.Error("a result without changes waits, or two results of a dict wait separately")
 		}
@@ -60,7 +60,7 @@ func TestKeptResultsOfOneDictAreConfirmedByItsNextCheckpoint(t *testing.T) {
 }
 
 func TestKeptResultFailsIfItsWorkerDiesBeforeACheckpoint(t *testing.T) {
-	withDoubt(t, func(r *memoryRig, d callids.Doubt) {
+	inBubbleWithDoubt(t, func(r *memoryRig, d callids.Doubt) {
 		r.launcher.Live()[0].Crash()
 		r.wantRan(r.wantReason(d.Await(r.Context()), errdefs.OutcomeUnknown), true)
 		r.wantReason(d.Err(), errdefs.OutcomeUnknown)
@@ -68,7 +68,7 @@ func TestKeptResultFailsIfItsWorkerDiesBeforeACheckpoint(t *testing.T) {
 }
 
 func TestKeptResultFailsIfItsSessionHasAnotherDict(t *testing.T) {
-	withDoubt(t, func(r *memoryRig, _ callids.Doubt) {
+	inBubbleWithDoubt(t, func(r *memoryRig, _ callids.Doubt) {
 		d := r.doubtOf(r.stay() + 1)
 		synctest.Wait()
 		r.wantReason(d.Err(), errdefs.OutcomeUnknown)
@@ -76,7 +76,7 @@ func TestKeptResultFailsIfItsSessionHasAnotherDict(t *testing.T) {
 }
 
 func TestKeptResultFailsIfItsCheckpointLacksKeys(t *testing.T) {
-	withDoubt(t, func(r *memoryRig, d callids.Doubt) {
+	inBubbleWithDoubt(t, func(r *memoryRig, d callids.Doubt) {
 		r.adapter.store.leftOut = []checkpoint.LeftOut{{Key: "lock", Reason: "can't be pickled"}}
 		_, err := r.tell("say_to_memory", "s", ".")
 		r.wantReason(err, errdefs.InvalidResult)
@@ -85,7 +85,7 @@ func TestKeptResultFailsIfItsCheckpointLacksKeys(t *testing.T) {
 }
 
 func TestKeptResultOfAClosedSessionNeedsNoCheckpoint(t *testing.T) {
-	withDoubt(t, func(r *memoryRig, d callids.Doubt) {
+	inBubbleWithDoubt(t, func(r *memoryRig, d callids.Doubt) {
 		if err := r.CloseSession(r.Context(), "s"); err != nil {
 			r.Fatal(err)
 		}
@@ -96,7 +96,7 @@ func TestKeptResultOfAClosedSessionNeedsNoCheckpoint(t *testing.T) {
 }
 
 func TestReaderOfAKeptResultWaitsWhileItsDictCanBeSaved(t *testing.T) {
-	withDoubt(t, func(r *memoryRig, d callids.Doubt) {
+	inBubbleWithDoubt(t, func(r *memoryRig, d callids.Doubt) {
 		ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
 		defer cancel()
 		r.wantRan(r.wantReason(d.Await(ctx), errdefs.Deadline), true)
@@ -104,7 +104,7 @@ func TestReaderOfAKeptResultWaitsWhileItsDictCanBeSaved(t *testing.T) {
 }
 
 func TestReaderOfAKeptResultGivesUpWhileCheckpointsFail(t *testing.T) {
-	withDoubt(t, func(r *memoryRig, d callids.Doubt) {
+	inBubbleWithDoubt(t, func(r *memoryRig, d callids.Doubt) {
 		r.fail(checkpoint.SaveTool, errdefs.New(errdefs.DiskFull, "no room"))
 		_, err := r.tell("say_to_memory", "s", ".")
 		r.wantReason(err, errdefs.DiskFull)
