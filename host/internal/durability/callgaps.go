@@ -10,22 +10,24 @@ import (
 )
 
 const (
-	// firstPatience is how long a checkpoint first holds a concurrent session's calls back.
+	// firstPatience is how long the first attempt at a checkpoint blocks a concurrent session's new calls, while it waits
+	// for the running calls to end.
 	firstPatience = 250 * time.Millisecond
 	// reportGapAfter is how long a concurrent session may have no gap between its calls before the log says so.
 	reportGapAfter = time.Minute
 )
 
-// gapSearch is the search for a moment at which no call of a concurrent session runs. The dict's job owns it.
+// gapSearch tracks the attempts to find a gap: a moment at which no call of a concurrent session runs, so that a
+// checkpoint can be taken. Only the holder of dict.hasJob uses it.
 type gapSearch struct {
-	since      time.Time     // of the first wait in vain; zero: the last wait has found a gap
-	patience   time.Duration // of the last wait
-	outlasting []*pool.Grant // the calls that have outlasted that wait
+	since      time.Time     // when the first wait timed out; zero: the last wait found a gap
+	patience   time.Duration // the timeout of the last wait
+	outlasting []*pool.Grant // the calls that were still running after that wait
 	isReported bool
 }
 
-// saveInGap begins a checkpoint that no caller waits for, right after the call in the slot ended. The caller
-// has set hasJob.
+// saveInGap starts a background checkpoint, which blocks new calls until the running calls have ended. ended is the slot
+// of the call that has just ended. The caller has set hasJob, and saveInGap clears it.
 func (k *Keeper) saveInGap(s Session, d *dict, ended *pool.Grant) {
 	if d.gap.isHopeless(s, ended) {
 		k.reportNoGap(d)
@@ -57,8 +59,8 @@ func (k *Keeper) awaitGap(ctx context.Context, s Session, d *dict, turn turnWait
 	}
 }
 
-// isHopeless reports whether a call still runs that has outlasted the last wait. Another wait would most
-// likely hold the session's calls back in vain.
+// isHopeless reports whether a call that made the last wait time out is still running. Another wait would probably time
+// out too, and only delay the session's other calls.
 func (g *gapSearch) isHopeless(s Session, ended *pool.Grant) bool {
 	if len(g.outlasting) == 0 {
 		return false
@@ -66,7 +68,8 @@ func (g *gapSearch) isHopeless(s Session, ended *pool.Grant) bool {
 	return slices.ContainsFunc(s.Grants(), func(running *pool.Grant) bool { return running != ended && slices.Contains(g.outlasting, running) })
 }
 
-// nextPatience doubles with each wait in vain, and stays well below the time for which calls may wait.
+// nextPatience returns the timeout of the next wait. It doubles after each timeout, up to half of queue_timeout, so that
+// the blocked calls don't fail.
 func (g *gapSearch) nextPatience(cfg *pool.Config) time.Duration {
 	g.patience = min(max(2*g.patience, firstPatience), cfg.QueueTimeout/2)
 	return g.patience

@@ -31,8 +31,9 @@ func (p *Pending) Wait(ctx context.Context) error {
 	}
 }
 
-// Unanswered takes a call whose caller gets no result, though the worker may have sent one. A session's own worker
-// is told so, since that result may have had news for the caller. It returns once that request is on its way.
+// Unanswered is called when a caller gets an error of the host although the worker may have sent a result. It tells a
+// worker that serves only this session, since the lost result may have carried a notice for the caller. It returns once
+// the message is sent.
 func (k *Keeper) Unanswered(id driver.SessionID, call string) {
 	d := k.dictOf(id)
 	if d == nil || !d.hasOwnWorker() {
@@ -52,8 +53,9 @@ func (k *Keeper) Unanswered(id driver.SessionID, call string) {
 	}
 }
 
-// FirstHookEnded takes the success of the hook before a call, which no tool may follow. A restore hook counts as a
-// change only if there is no checkpoint. Otherwise the next home would run it again on that checkpoint.
+// FirstHookEnded is called after the open hook or the restore hook has succeeded, since the call after it may never run.
+// The open hook counts as a change of the memory. The restore hook counts only if there is no checkpoint yet; otherwise
+// the next home simply runs it again on that checkpoint.
 func (k *Keeper) FirstHookEnded(id driver.SessionID, isOpenHook bool) {
 	d := k.dictOf(id)
 	if d == nil {
@@ -72,12 +74,14 @@ type EndedCall struct {
 	Grant     *pool.Grant
 	Run       driver.Running
 	Deadline  time.Time
-	HasOpened bool // the open hook has run for it, so it counts even if its tool hasn't begun
+	HasOpened bool // the open hook has run for the call, so the memory may have changed even if the tool hasn't begun
 }
 
-// Ended counts a call, and begins the checkpoint that is due. The call still has
-// its session's turn, so that checkpoint comes before the next call. Ended doesn't block. It returns what the
+// Ended counts a call as a change of its session's memory, and starts a checkpoint if one is due. The call still has the
+// session's turn, so the checkpoint comes before the next call. Ended doesn't block. It returns the checkpoint that the
 // answer must wait for, or nil.
+//
+// Every call counts, since a resource may hold an object of the dict and change it without touching ctx.session.memory.
 func (k *Keeper) Ended(s Session, c EndedCall) *Pending {
 	d, g := k.dictOf(s.ID()), c.Grant
 	if d == nil || d.member != g.Member() {
@@ -98,7 +102,8 @@ func (k *Keeper) Ended(s Session, c EndedCall) *Pending {
 	return nil
 }
 
-// mayHaveChanged reports whether a run has begun, and its worker has outlived it.
+// mayHaveChanged reports whether a run may have changed a dict that still exists: its tool has begun, and its worker
+// hasn't died.
 func mayHaveChanged(run driver.Running) bool {
 	ender, ok := run.(driver.Ender)
 	if !ok {
@@ -114,7 +119,7 @@ func mayHaveChanged(run driver.Running) bool {
 	return !errors.Is(err, driver.ErrRevoked) && !calls.NeverReached(err) && !errdefs.Of(err).NotBegun
 }
 
-// saveForAnswer begins a checkpoint that has made.
+// saveForAnswer starts a checkpoint that includes the changes up to made, for a call whose answer waits for it.
 func (k *Keeper) saveForAnswer(s Session, d *dict, made progress, deadline time.Time) *Pending {
 	p := &Pending{done: make(chan struct{})}
 	await := s.ReserveTurn()
@@ -130,7 +135,7 @@ func (k *Keeper) saveForAnswer(s Session, d *dict, made progress, deadline time.
 	return p
 }
 
-// turnWait is a reserved turn, and until when it's awaited.
+// turnWait is a reservation of a session's turn, with the deadline for getting the turn.
 type turnWait struct {
 	await func(context.Context) error
 	until time.Time
@@ -142,7 +147,8 @@ func (t turnWait) take(ctx context.Context) error {
 	return t.await(ctx)
 }
 
-// saveUntil takes checkpoints until one has made, and returns the error for the call's caller.
+// saveUntil takes checkpoints until one includes the changes up to made, or it gives up. It returns the error for the
+// waiting caller.
 func (k *Keeper) saveUntil(ctx context.Context, s Session, d *dict, made progress, turn turnWait) error {
 	for try := 1; ; try++ {
 		err := turn.take(ctx)
@@ -161,7 +167,7 @@ func (k *Keeper) saveUntil(ctx context.Context, s Session, d *dict, made progres
 	}
 }
 
-// saveOrPostpone is saveInTurn for the dict's job.
+// saveOrPostpone is saveInTurn for a background job. After a failure it delays the dict's next job.
 func (k *Keeper) saveOrPostpone(ctx context.Context, s Session, d *dict) {
 	d.gap = gapSearch{}
 	if err := k.saveInTurn(ctx, s, d); err != nil && errdefs.ReasonOf(err) != errdefs.WorkerBusy && !d.mayRelay(err) {

@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	// takeWait bounds the time for which a checkpoint holds a session's calls back.
+	// takeWait bounds how long a session's calls are blocked while its worker pickles the memory.
 	takeWait = 2 * time.Minute
 	// writeWait bounds a whole checkpoint.
 	writeWait = 30 * time.Minute
-	// secondCopyWait is how long an async checkpoint is tried again for want of a second node.
+	// secondCopyWait is how long an async checkpoint is retried while no second node takes a copy.
 	secondCopyWait = 30 * time.Second
-	// maxTries is how often a checkpoint is tried in a row, for the reasons of mayTryAgain.
+	// maxTries bounds the immediate retries of a checkpoint; see mayTryAgain.
 	maxTries = 3
 )
 
-// fate is what becomes of a dict once its record is written.
+// fate says whether a dict stays in its worker after a checkpoint, or is dropped.
 type fate int
 
 const (
@@ -32,7 +32,7 @@ const (
 	leavesWorker
 )
 
-// of returns a record that says so.
+// of returns r, without its worker if the dict is dropped.
 func (f fate) of(r checkpoint.Record) checkpoint.Record {
 	if f == leavesWorker {
 		r.Worker, r.Stay = "", 0
@@ -40,9 +40,9 @@ func (f fate) of(r checkpoint.Record) checkpoint.Record {
 	return r
 }
 
-// saveInTurn takes a checkpoint for a caller that has the session's turn alone. It passes the turn on as soon
-// as calls can't change the checkpoint any more. After a refusal it keeps the turn, so that the worker can send the
-// checkpoint to another node too.
+// saveInTurn takes a checkpoint. The caller has the session's turn alone, and saveInTurn releases the turn as soon as
+// calls can't change the checkpoint any more. If this node's store has refused the last checkpoint, the turn is held to
+// the end, so that the worker can send the same data to another node.
 func (k *Keeper) saveInTurn(ctx context.Context, s Session, d *dict) error {
 	pass := sync.OnceFunc(s.PassUnused)
 	defer pass()
@@ -60,7 +60,8 @@ func (k *Keeper) saveInTurn(ctx context.Context, s Session, d *dict) error {
 	return m.save(ctx, d, staysInWorker, pass)
 }
 
-// saveAtRest takes a checkpoint of a dict that no call uses until it returns.
+// saveAtRest takes a checkpoint, with up to maxTries attempts. The caller makes sure that no call uses the dict
+// meanwhile.
 func (m *memory) saveAtRest(ctx context.Context, d *dict, f fate) error {
 	err := m.save(ctx, d, f, nil)
 	for try := 1; try < maxTries && mayTryAgain(err); try++ {
@@ -69,14 +70,18 @@ func (m *memory) saveAtRest(ctx context.Context, d *dict, f fate) error {
 	return err
 }
 
-// mayTryAgain reports whether another checkpoint may succeed at once: the worker will try another way, or the
-// session has got another home meanwhile, and with that another epoch.
+// mayTryAgain reports whether an immediate retry of a checkpoint may succeed. After worker_busy the worker pickles in
+// another way. After fenced the session has a new epoch, which the retry reads.
 func mayTryAgain(err error) bool {
 	r := errdefs.ReasonOf(err)
 	return r == errdefs.WorkerBusy || r == errdefs.Fenced
 }
 
-// save takes a checkpoint and records it. No call of the session runs until taken is called; nil: until save returns.
+// save takes a checkpoint and records it. The caller blocks the session's calls until save calls taken, or with a nil
+// taken until save returns.
+//
+// A checkpoint takes no slot of the worker. With one slot, another session's long call would delay it without bound, and
+// a move between two workers would wait for a slot on each.
 func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error {
 	ctx, cancel := context.WithTimeout(ctx, writeWait)
 	defer cancel()
@@ -107,9 +112,9 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	return nil
 }
 
-// recordFailure notes in the record that a checkpoint has failed with err, so that each node can show that. It takes Sync
-// out, so that the session is told of a loss if this host ends before the next checkpoint. It writes nothing if the
-// registry or the worker is at fault.
+// recordFailure marks the record as Failing, so that every node can show the failed checkpoint. It also clears Sync, so
+// that the session is told of a loss if this host ends before the next checkpoint. It writes nothing if err comes from
+// the registry or from a dead worker.
 func (m *memory) recordFailure(ctx context.Context, d *dict, err error) {
 	const wait = 2 * time.Second // The call's error waits for this, also without a majority.
 	if mayTryAgain(err) || errdefs.ReasonOf(err) == errdefs.WorkerCrashed || d.failedWrite != nil || d.isLost() {
@@ -129,7 +134,7 @@ func (m *memory) recordFailure(ctx context.Context, d *dict, err error) {
 	}
 }
 
-// upload has the terms of one checkpoint.
+// upload holds the parameters of one checkpoint.
 type upload struct {
 	has    progress
 	fate   fate
@@ -146,7 +151,7 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 		m.keeper.warnOfAsync(d.member.Pool().Name(), m.id)
 	}
 	next := u.fate.of(row.Record)
-	next.Lost, next.LostUnknown = 0, false // The worker has been told, and keeps that in the checkpoint.
+	next.Lost, next.LostUnknown = 0, false // The worker knows of the loss, and stores it in the checkpoint.
 	next.Sync, next.Failing = u.isSync, false
 	next.Asleep = d.is(dictSealed)
 	next.StateDigest, err = m.keeper.stateDigest(ctx, m.id)
@@ -182,8 +187,9 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	return stored.LeftOut, nil
 }
 
-// settledRow is row after a write that rules out the last failed one. The store keeps the checkpoint of a write
-// that may still be made, so each further try would take room until the store is full.
+// settledRow returns the session's row. If the last write has failed, the registry may still apply it, so settledRow
+// first supersedes it with another write. The store can then remove that write's checkpoint; otherwise each retry would
+// leave one more checkpoint behind until the store is full.
 func (m *memory) settledRow(ctx context.Context, d *dict) (checkpoint.Row, error) {
 	row, err := m.row(d)
 	if err != nil || d.failedWrite == nil {
@@ -196,8 +202,8 @@ func (m *memory) settledRow(ctx context.Context, d *dict) (checkpoint.Row, error
 	return m.row(d)
 }
 
-// receive has the worker send a checkpoint to the store. It has called u.Taken, which may be nil, when it returns.
-// isRefusal tells a store's refusal from a failure of the worker.
+// receive has the worker send a checkpoint to the store. It calls u.Taken, unless that is nil, before it returns.
+// isRefusal is true if the error comes from the store, and false if it comes from the worker.
 func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkpoint.Upload) (_ checkpoint.Stored, isRefusal bool, _ error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -224,9 +230,11 @@ func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkp
 	return stored, mayBeOfStore(err) && err != ofWorker, err //nolint:errorlint // errors.Is would also match another error with that reason
 }
 
-// replicate copies a new checkpoint to a second node. If that fails without Sync, a last checkpoint that two nodes
-// have is kept for a while, since the loss of this machine would otherwise take the whole memory. After that, or
-// when the dict may be dropped, a checkpoint on one node is better than none. The store makes the copy later.
+// replicate copies a new checkpoint to other nodes. If that fails, so does a sync checkpoint.
+//
+// An async checkpoint fails too while the previous one is on two nodes, since the loss of this machine would otherwise
+// take the whole memory. After secondCopyWait, or if the dict may be dropped, a checkpoint on one node is accepted, and
+// the store copies it later.
 func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, next checkpoint.Record, storedAt string) ([]string, error) {
 	nodes, err := m.makeCopies(ctx, next.Manifest, row, storedAt)
 	keepsLast := len(row.Nodes) > 1 && !next.Asleep && d.unsavedFor() < d.settings().Interval+secondCopyWait
@@ -248,7 +256,8 @@ func (m *memory) makeCopies(ctx context.Context, manifest checkpoint.Hash, of ch
 	return m.keeper.store.Replicate(ctx, manifest, of)
 }
 
-// reportFailure logs why a checkpoint has failed, unless that passes by itself or is logged as a loss.
+// reportFailure counts and logs a failed checkpoint. It skips transient errors, ended sessions, and lost dicts, which
+// recordLoss logs.
 func (m *memory) reportFailure(ctx context.Context, d *dict, err error) {
 	reason := errdefs.ReasonOf(err)
 	isOver := reason == errdefs.SessionNotFound || reason == errdefs.SessionExpired || !d.session().State().IsOpen
@@ -262,7 +271,7 @@ func (m *memory) reportFailure(ctx context.Context, d *dict, err error) {
 	}
 }
 
-// report logs a trouble once for as long as it lasts. An empty detail says that there is none.
+// report logs a problem, unless the last report had the same detail. An empty detail means that the problem is over.
 func (m *memory) report(d *dict, trouble, detail string) {
 	if detail != "" && detail != d.reported {
 		m.keeper.log.Error(trouble, "session", m.id, "keys", detail)

@@ -37,7 +37,8 @@ func (k *Keeper) Copy(ctx context.Context, s Session, at State, to driver.Sessio
 	return k.records.CopySession(ctx, s.ID(), at.Record.Epoch, to)
 }
 
-// prepareCopy makes the record say all that a copy must know: a checkpoint with every call, or what is lost.
+// prepareCopy brings the record up to date before it's copied: afterwards it names a checkpoint with every call, or
+// reports the loss.
 func (m *memory) prepareCopy(ctx context.Context, s Session, epoch uint64) error {
 	if d := m.dict.Load(); d != nil && d.session() == s {
 		d.countRestore() // The copy's own restore hook gets no saved bytes.

@@ -20,8 +20,8 @@ func (k *Keeper) SealIdle(ctx context.Context, endResources func(driver.SessionI
 	}
 }
 
-// sealOrSave only checkpoints a dict whose resources may still write. So its session is told of a loss if its
-// worker is ended, and not if that goes on.
+// sealOrSave seals a dict if isComplete says that the session's resources have ended. Otherwise they may still write, so
+// it only takes a checkpoint. The session is then told of a loss if the next host ends the worker.
 func (k *Keeper) sealOrSave(ctx context.Context, d *dict, isComplete bool) error {
 	s := d.session()
 	turn := turnWait{s.ReserveTurn(), time.Now().Add(restWait)}

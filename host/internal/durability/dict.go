@@ -12,20 +12,21 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// dict is what the host knows of a session's live dict in a worker.
+// dict is what the host knows of a session's live dict in a worker. A random number, the stay, names the dict. The
+// session's epoch can't do that, since it also changes while a dict stays valid, as when another node adopts the worker.
 type dict struct {
 	id       driver.SessionID
 	member   *pool.Member
 	stay     uint64
 	latest   atomic.Pointer[Session] // the session, as Sessions.Find has last returned it
 	hasJob   atomic.Bool
-	isEnding atomic.Bool // its worker is about to be stopped, and runs no further hook
+	isEnding atomic.Bool // the worker is about to be stopped, and runs no further hook
 
 	isPartial atomic.Bool // the worker has said that its last checkpoint lacks a variable
 	isEvicted atomic.Bool // evictLingering is putting it to sleep
 
 	isHandedOn     atomic.Bool // it's sealed for a move, and no call has used it since
-	failsElsewhere atomic.Bool // another worker couldn't load its checkpoint in such a move
+	failsElsewhere atomic.Bool // another worker couldn't load its checkpoint during a move
 
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
 	parked   sync.Map                   // the *pool.Grant of the calls in awaitMove
@@ -45,12 +46,12 @@ type dict struct {
 	firstHook    firstHook
 	made         progress
 	saved        progress      // what the last checkpoint has
-	changedAt    time.Time     // of the oldest change that no checkpoint has or is getting; zero: there's none
-	unsavedSince time.Time     // of the oldest change that no recorded checkpoint has; only Stats reads it
+	changedAt    time.Time     // the time of the oldest change that no finished or running checkpoint includes; zero: there's none
+	unsavedSince time.Time     // the time of the oldest change that no recorded checkpoint includes; only Stats reads it
 	notBefore    time.Time     // when a failed job is tried again
-	pause        time.Duration // after the last job, if that has failed
+	pause        time.Duration // the backoff after the last failed job
 	isInherited  bool          // an earlier host may have run calls since the last checkpoint
-	promisesSync bool          // the record may say Sync
+	promisesSync bool          // the record may have Sync set, so answers must wait for checkpoints
 	last         checkpointResult
 	storage      storage
 	search       roomSearch
@@ -60,20 +61,21 @@ type dict struct {
 
 // progress counts what has happened to a dict.
 type progress struct {
-	calls       uint64 // that have ended
+	calls       uint64 // the calls that have ended
 	changes     uint64 // these calls, and whatever else may have changed the dict
 	lastHooks   uint64 // the hooks of departures that have begun, and may write to it
 	missedHooks uint64 // such hooks that were cut short or skipped
-	expectsHook bool   // its worker hands its sessions over, and has yet to begin such a hook
+	expectsHook bool   // such a hook is due, and hasn't begun
 }
 
-// firstHook is how far the open hook or the restore hook has come on a dict.
+// firstHook says whether the open hook or the restore hook has run on a dict, and whether its writes are counted as a
+// change.
 type firstHook int
 
 const (
 	hookToCome    firstHook = iota
-	hookCounted             // it won't be repeated, and made has what it wrote
-	hookUncounted           // it won't be repeated, and may have written what neither the last checkpoint nor made has
+	hookCounted             // the hook has run, and dict.made counts its writes
+	hookUncounted           // the hook has run, and its writes are in neither the last checkpoint nor dict.made
 )
 
 // checkpointResult is how the last checkpoint has ended.
@@ -82,10 +84,11 @@ type checkpointResult int
 const (
 	checkpointStored checkpointResult = iota
 	checkpointFailed
-	checkpointTooLarge // it, or an earlier one since the last success, was refused for its size
+	checkpointTooLarge // a checkpoint since the last success was refused for its size
 )
 
-// failedWrite is the write of a checkpoint that has failed. The registry may make it all the same, unless another follows.
+// failedWrite is a checkpoint whose write to the registry has returned an error. The registry may still apply that
+// write, until a later one supersedes it.
 type failedWrite struct {
 	number uint64
 	has    progress
@@ -117,7 +120,8 @@ func (d *dict) markInherited() {
 	d.changedAt = time.Now().Add(-d.settings().Interval)
 }
 
-// noteChange counts a change by so many calls, and returns the progress that includes it.
+// noteChange counts one change of the dict, made by the given number of calls. It returns the progress that includes the
+// change.
 func (d *dict) noteChange(calls uint64, now time.Time) progress {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -133,8 +137,8 @@ func (d *dict) noteChange(calls uint64, now time.Time) progress {
 	return d.made
 }
 
-// countRestore counts what the restore hook may have written as a change. A checkpoint then replaces the one on
-// which the hook would run again.
+// countRestore counts the restore hook's writes as a change, once. It's called before the checkpoint on which that hook
+// has run is replaced or copied.
 func (d *dict) countRestore() {
 	d.mu.Lock()
 	isUncounted := d.firstHook == hookUncounted
@@ -147,21 +151,23 @@ func (d *dict) countRestore() {
 	}
 }
 
-// noteFirstHook records that the open hook or the restore hook has succeeded. Only countRestore takes hookUncounted back.
+// noteFirstHook records that the open hook or the restore hook has succeeded. It never changes hookUncounted to
+// hookCounted; only countRestore does.
 func (d *dict) noteFirstHook(h firstHook) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.firstHook = max(d.firstHook, h)
 }
 
-// isSaved reports whether a checkpoint has p.
+// isSaved reports whether a recorded checkpoint includes the changes up to p.
 func (d *dict) isSaved(p progress) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.saved.changes >= p.changes
 }
 
-// unsaved is what the last checkpoint lacks. isExact is false if there may be more calls.
+// unsaved returns the progress since the last checkpoint. isExact is false if an earlier host may have run further
+// calls.
 func (d *dict) unsaved() (p progress, isExact bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -198,7 +204,7 @@ func (d *dict) isDue(now time.Time, interval time.Duration) bool {
 	return now.Sub(d.changedAt) >= interval-lookEvery
 }
 
-// makeDue ends the wait of the dict's changes for their checkpoint, and returns the progress that includes them.
+// makeDue makes the checkpoint of the dict's unsaved changes due now, and returns the progress that includes them.
 func (d *dict) makeDue() progress {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -208,15 +214,17 @@ func (d *dict) makeDue() progress {
 	return d.made
 }
 
-// holdsAnswers reports whether calls wait for their checkpoint, whatever the knob says. After a refusal for
-// its size they do, so that their callers get that refusal.
+// holdsAnswers reports whether answers must wait for their checkpoint even in an async pool. They must while the record
+// may say Sync. They also wait after a checkpoint has exceeded max_session_memory, since otherwise only the log would
+// show that the session isn't saved any more.
 func (d *dict) holdsAnswers() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.promisesSync || d.last == checkpointTooLarge
 }
 
-// beginCheckpoint returns what a checkpoint that begins now will have. isSync says that its record will say Sync.
+// beginCheckpoint returns the progress that a checkpoint starting now will include. isSync says that its record will
+// have Sync set.
 func (d *dict) beginCheckpoint(isSync bool) progress {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -225,7 +233,7 @@ func (d *dict) beginCheckpoint(isSync bool) progress {
 	return d.made
 }
 
-// endCheckpoint records a checkpoint that the registry has.
+// endCheckpoint notes that a checkpoint is recorded in the registry.
 func (d *dict) endCheckpoint(has progress, isSync bool, leftOut []checkpoint.LeftOut) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -238,7 +246,8 @@ func (d *dict) endCheckpoint(has progress, isSync bool, leftOut []checkpoint.Lef
 	d.notBefore, d.pause = time.Time{}, 0
 }
 
-// noteRecord finds out whether the last failed write was made. The caller has the session's lock.
+// noteRecord checks whether the registry has applied the last failed write after all, and if so counts its changes as
+// saved. The caller has the session's lock.
 func (d *dict) noteRecord(r checkpoint.Record) {
 	if d.failedWrite == nil || d.failedWrite.number != r.Number {
 		return
@@ -267,8 +276,8 @@ func (d *dict) setPromisesSync(on bool) {
 	d.promisesSync = on
 }
 
-// postpone lets no job begin for a time that doubles with each failure, since each try may pickle the whole
-// memory. A checkpoint that is due waits only if the last one has failed.
+// postpone delays the dict's next job, with a backoff that doubles, since each attempt may pickle the whole memory. A
+// checkpoint that is due is delayed only if the last checkpoint has failed.
 func (d *dict) postpone() {
 	const shortest, longest = time.Second, time.Minute
 	d.mu.Lock()
@@ -277,7 +286,8 @@ func (d *dict) postpone() {
 	d.notBefore = time.Now().Add(d.pause)
 }
 
-// isUnused reports whether neither a call nor the hook before it has succeeded on the dict, as far as this host knows.
+// isUnused reports whether the dict is untouched as far as this host knows: no call has ended on it, and no open or
+// restore hook has run.
 func (d *dict) isUnused() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -318,12 +328,12 @@ func (d *dict) isLost() bool { return d.is(dictMissing) || poolset.WorkerHasEnde
 // hasHooks reports whether the adapter has hooks, which may change the dict outside of calls.
 func (d *dict) hasHooks() bool { return poolset.HasSessionHooks(d.member) }
 
-// awaitsLoad reports whether the dict stays, unchanged, until another worker has loaded its checkpoint. If that load
-// fails, the session can go on with the dict.
+// awaitsLoad reports whether the dict is sealed for a move, and is kept unchanged until another worker has loaded its
+// checkpoint. If that load fails, the session goes on with this dict.
 func (d *dict) awaitsLoad() bool { return d.isHandedOn.Load() && d.isClean() && !d.isLost() }
 
-// hasOwnWorker reports whether the worker is the session's alone. Its threads and child processes may then go on
-// to change the dict and the folder after a call has ended.
+// hasOwnWorker reports whether the worker serves only this session. Its threads and child processes may then change the
+// dict and the session's folder between calls.
 func (d *dict) hasOwnWorker() bool { return d.member.Pool().Config().Settings.PerSession }
 
 // changesBetweenCalls reports whether a dict may differ from a checkpoint that has all its calls.

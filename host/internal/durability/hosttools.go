@@ -20,12 +20,12 @@ import (
 const (
 	// maxRequest is above the size of the arguments of OpenTool and HoldTool.
 	maxRequest = 1 << 10
-	// holdGrace is how long the write of HoldTool goes on after its call has ended.
+	// holdGrace is how long Hold's write to the registry may go on after its call has ended.
 	holdGrace = 2 * time.Second
 )
 
-// opening is a worker's request for a session's memory. Its session, epoch and worker are those of the call
-// that asks, as the engine knows them.
+// opening is a worker's request for a session's memory: the arguments of OpenTool or HoldTool. The session, epoch and
+// worker come from the engine's record of the calling call, never from the worker.
 type opening struct {
 	Stay     uint64 `msgpack:"stay"`
 	Manifest []byte `msgpack:"manifest"` // as basisOf has made it
@@ -47,7 +47,7 @@ type opened struct {
 	IsSync   bool   `msgpack:"is_sync,omitempty"`
 }
 
-// loss is what a checkpoint may lack.
+// loss tells a worker what may be missing from the checkpoint that it loads.
 type loss struct {
 	Calls        uint64   `msgpack:"calls"`
 	IsExact      bool     `msgpack:"is_exact"`
@@ -55,7 +55,7 @@ type loss struct {
 	CheckpointAt *float64 `msgpack:"checkpoint_at"`
 }
 
-// Open is the function of OpenTool. It tells a worker whether its dict is current, or else where to read one.
+// Open serves OpenTool. It tells a worker that its dict is current, or else where to read the checkpoint.
 func (k *Keeper) Open(ctx context.Context, args []byte) ([]byte, error) {
 	o, err := k.readOpening(ctx, args)
 	if err != nil {
@@ -82,7 +82,8 @@ func (k *Keeper) Open(ctx context.Context, args []byte) ([]byte, error) {
 	return msgpack.Marshal(result)
 }
 
-// Hold is the function of HoldTool. It records that a worker has the session's dict.
+// Hold serves HoldTool, which a worker calls once it has loaded a checkpoint. It records that this worker has the
+// session's dict.
 func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 	o, err := k.readOpening(ctx, args)
 	if err != nil {
@@ -94,7 +95,8 @@ func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 			return nil, err
 		}
 		defer m.unlock()
-		// A write that succeeds unseen would name a dict that is then dropped, and that reads as a loss.
+		// If a cancelled write succeeded all the same, the record would name a dict that the worker then drops, which looks like
+		// a loss.
 		ctx, cancel := outlasting(ctx, holdGrace)
 		defer cancel()
 		if err := m.hold(ctx, o); err != nil {
@@ -139,7 +141,8 @@ func (k *Keeper) readOpening(ctx context.Context, args []byte) (o opening, err e
 	return o, nil
 }
 
-// stayForCloseHook lets a close hook keep its worker's dict, unless that dict is of an earlier session with the same id.
+// stayForCloseHook returns the stay for Open's answer to a close hook. The hook may use its worker's dict, unless that
+// dict belongs to an earlier session with the same id. Then the result is zero.
 func (k *Keeper) stayForCloseHook(o opening) uint64 {
 	if d := k.dictOf(o.id); d != nil && d.stay == o.Stay && d.session().State().Record.Epoch >= o.epoch {
 		return o.Stay
@@ -147,7 +150,8 @@ func (k *Keeper) stayForCloseHook(o opening) uint64 {
 	return 0
 }
 
-// rowFor reads the session's record for a call that asks, and takes over a dict that the record names.
+// rowFor reads the session's record for a worker's request, and makes m.dict agree with it: it drops a dict that the
+// record doesn't name, and inherits a dict that an earlier host has left.
 func (m *memory) rowFor(o opening) (checkpoint.Row, error) {
 	row, ok := m.keeper.records.Row(m.id)
 	at := o.session.State()
@@ -198,12 +202,14 @@ func (m *memory) open(ctx context.Context, o opening) (opened, error) {
 	return result, err
 }
 
-// basisOf names what a worker loads. It changes with each checkpoint, and when another worker has had the memory.
+// basisOf returns an id for the version of the memory that a worker loads. It changes with each checkpoint, and whenever
+// another worker has had the memory. Hold compares it to detect an outdated load.
 func basisOf(row checkpoint.Row) []byte {
 	return binary.BigEndian.AppendUint64(row.Manifest[:], row.Stay)
 }
 
-// lossOf says what a worker that loads the row's checkpoint must be told; nil: nothing.
+// lossOf returns the loss to report to a worker that loads the row's checkpoint, or nil if nothing is missing. The
+// record has a hash of the session's state at the checkpoint, which shows whether the state is newer.
 func (m *memory) lossOf(ctx context.Context, row checkpoint.Row) (*loss, error) {
 	if !row.Exists() {
 		return nil, nil
@@ -219,8 +225,8 @@ func (m *memory) lossOf(ctx context.Context, row checkpoint.Row) (*loss, error) 
 	return &l, nil
 }
 
-// hasUncountedCalls reports whether answered calls may be missing from a record's checkpoint and its count,
-// now that its dict is gone.
+// hasUncountedCalls reports whether, with the record's dict gone, answered calls may be lost that Record.Lost doesn't
+// count. Asleep and Sync each prove that the checkpoint has all answered calls.
 func hasUncountedCalls(r checkpoint.Record) bool {
 	return r.LostUnknown || (r.Exists() && !r.Asleep && !r.Sync)
 }
@@ -233,7 +239,7 @@ func (m *memory) hold(ctx context.Context, o opening) error {
 	d, member := m.dict.Load(), o.grant.Member()
 	isKept := row.Exists() && row.Stay == o.Stay && row.Worker == member.ID()
 	switch {
-	case isKept && d == nil: // An earlier hold has failed, and was recorded all the same.
+	case isKept && d == nil: // An earlier Hold returned an error, but its write succeeded.
 		d = newDict(o.session, member, row.Record)
 		d.markInherited()
 		m.setDict(d)
@@ -250,7 +256,7 @@ func (m *memory) hold(ctx context.Context, o opening) error {
 	return err
 }
 
-// unseal records that calls use a dict again.
+// unseal clears Asleep in the record of a sealed dict, so that calls may use the dict again.
 func (m *memory) unseal(ctx context.Context, d *dict, row checkpoint.Row) error {
 	d.savedForMove = nil
 	d.isHandedOn.Store(false)
@@ -295,10 +301,10 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	}
 	d := newDict(o.session, member, next)
 	if lost != nil {
-		d.noteChange(0, time.Now()) // The worker keeps the loss in the next checkpoint, until a call has asked.
+		d.noteChange(0, time.Now()) // The next checkpoint must store the loss, until a tool has read it.
 	}
 	if !row.Exists() && m.keeper.hasState(ctx, m.id) {
-		d.noteChange(0, time.Now()) // Until a checkpoint is taken the state counts as newer, and no call may follow.
+		d.noteChange(0, time.Now()) // Without a checkpoint the state counts as newer than the memory, so take one even if no call follows.
 	}
 	if lost != nil && !lost.IsExact {
 		m.keeper.count.uncountedLosses.Add(1)

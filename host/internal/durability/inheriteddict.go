@@ -7,9 +7,9 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-// inherit takes over the dict that the record names, if an earlier host has left its worker here. That
-// host's count of calls is lost with it, and so is what it knew of the hooks: even a record that says Asleep may
-// be older than the restore hook.
+// inherit starts to track the dict that the record names, if its worker has survived an earlier host. That host's count
+// of unsaved calls is gone. So is its knowledge of the hooks: the restore hook may have run even after the record was
+// marked as Asleep.
 func (m *memory) inherit(s Session, row checkpoint.Row) {
 	if m.dict.Load() != nil || row.Worker == "" || m.keeper.store == nil {
 		return
@@ -29,7 +29,7 @@ func (m *memory) inherit(s Session, row checkpoint.Row) {
 	m.setDict(d)
 }
 
-// lockAfterInherited is lockDict after awaitInherited.
+// lockAfterInherited waits for the calls of an earlier host on d, and then calls lockDict.
 func (k *Keeper) lockAfterInherited(ctx context.Context, d *dict) (*memory, error) {
 	if err := k.awaitInherited(ctx, d); err != nil {
 		return nil, err
@@ -37,8 +37,8 @@ func (k *Keeper) lockAfterInherited(ctx context.Context, d *dict) (*memory, erro
 	return k.lockDict(ctx, d)
 }
 
-// awaitInherited waits for the calls that an earlier host has started on a dict, since they may join a turn
-// that is taken. The caller doesn't have the session's lock, which those calls may need.
+// awaitInherited waits for the calls that an earlier host has started on a dict. Holding the session's turn doesn't
+// exclude such calls. The caller must not hold the session's lock, which they may need.
 func (k *Keeper) awaitInherited(ctx context.Context, d *dict) error {
 	if !d.member.Reattached() {
 		return nil

@@ -12,15 +12,17 @@ import (
 const (
 	// maxJobs bounds the jobs for the idle sessions of one worker that run at once.
 	maxJobs = 16
-	// maxHookedSleeps bounds the sessions of one worker that go to sleep with hooks at once. Each takes a place in the pool's queue.
+	// maxHookedSleeps bounds how many sessions of one worker run their hooks for a sleep at once. Each such session takes a
+	// place in the pool's queue.
 	maxHookedSleeps = 2
-	// A worker forks for a checkpoint of more than largeSize bytes, and has at most four such children. A further
-	// checkpoint would hold its session's calls back while it waits for a child. One is left for callers that wait.
+	// A worker forks to take a checkpoint of more than largeSize bytes, and has at most four such children. A fifth
+	// checkpoint would block its session's calls until a child ends. So background jobs use only maxLarge children, and one
+	// is left for sync calls.
 	largeSize = 8 << 20
 	maxLarge  = 3
 )
 
-// A job is work on a dict that no caller waits for.
+// A job is background work on a dict, such as an async checkpoint or putting its session to sleep.
 type job func(context.Context, *dict)
 
 // workerJobs bounds the jobs of one worker. Each worker has its own, so that a stuck worker holds up no other.
@@ -56,7 +58,7 @@ func (k *Keeper) runJob(ctx context.Context, d *dict, work job) {
 	})
 }
 
-// runAlone runs a job, unless the dict has one.
+// runAlone runs a job, unless another job is running on the dict.
 func (d *dict) runAlone(ctx context.Context, work job) {
 	if !d.hasJob.Swap(true) {
 		defer d.hasJob.Store(false)

@@ -16,7 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
-// lookEvery is how often Run looks at the sessions that are awake.
+// lookEvery is how often Run checks the sessions that are awake for work that is due.
 const lookEvery = 250 * time.Millisecond
 
 // Config is what a Keeper needs of its host.
@@ -58,7 +58,7 @@ type Keeper struct {
 	asyncPools   sync.Map // the set of the pools that warnOfAsync has named
 	replacements sync.Map // the set of each *Replacement that hasn't ended
 
-	isHurried atomic.Bool // the cluster's majority is ending, so each idle session goes to sleep at once
+	isHurried atomic.Bool // so many nodes stop that the cluster will lose its majority, so each idle session goes to sleep at once
 
 	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run
 	end  context.CancelFunc
@@ -99,7 +99,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// wake has Run look again, if it has found nothing the last time.
+// wake makes Run resume its periodic checks, which pause while no session is awake.
 func (k *Keeper) wake() {
 	select {
 	case k.woken <- struct{}{}:
@@ -107,8 +107,8 @@ func (k *Keeper) wake() {
 	}
 }
 
-// Adopt tells the Keeper that the table takes a session's record over, and returns the record of its memory.
-// A worker that an earlier host has left may have the dict. Adopt doesn't block.
+// Adopt is called when this node takes a recorded session into use, and returns the record of its memory. If a worker of
+// an earlier host still has the session's dict, the Keeper tracks that dict from now on. Adopt doesn't block.
 func (k *Keeper) Adopt(s Session) checkpoint.Record {
 	if k.records == nil {
 		return checkpoint.Record{}

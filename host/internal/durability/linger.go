@@ -8,13 +8,15 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// lingers reports whether a dict stays in its worker beyond sleep_after, because its checkpoint lacks a variable.
+// lingers reports whether a dict stays in its worker beyond sleep_after, because its checkpoint lacks a variable that a
+// sleep would lose.
 func (k *Keeper) lingers(d *dict) bool {
 	return d.isPartial.Load() && d.settings().KeepPartial && !k.isHurried.Load()
 }
 
-// evictLingering puts lingering sessions to sleep, the longest idle first: those that leave their pool no free seat,
-// and one after the other while memory is short. It doesn't block.
+// evictLingering puts lingering sessions to sleep when their workers or their RAM are needed, the longest idle first. It
+// evicts the sessions that leave their pool no free seat, and one session at a time while the machine is short of
+// memory. It doesn't block.
 func (k *Keeper) evictLingering(ctx context.Context, awake []*dict) {
 	overdue := k.overdue(awake, time.Now())
 	byPool := map[*pool.Pool][]*pool.Member{}

@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// firstLoadPause is how long a session isn't loaded after the second worker in a row has died of that.
-	// Each further death triples it.
+	// firstLoadPause is how long loads of a session's memory are refused after two workers in a row have died while loading
+	// it. Each further death triples the pause.
 	firstLoadPause = 10 * time.Second
 	maxLoadPause   = 5 * time.Minute
 )
 
-// loadCrashes are the deaths of workers in a row while they loaded one session's memory. A value never changes.
+// loadCrashes counts the workers in a row that have died while loading one session's memory. It's immutable.
 type loadCrashes struct {
 	codeVersion uint64 // of the session's pool; new code may be able to load the checkpoint
 	count       int
@@ -34,8 +34,8 @@ func (k *Keeper) AdmitLoad(ctx context.Context, s Session, g *pool.Grant) error 
 	return k.awaitMove(ctx, s, g)
 }
 
-// checkLoad fails for a session whose checkpoint has just killed workers, which other sessions share. The worker
-// that has the session's dict reads no checkpoint.
+// checkLoad refuses a load while the session's checkpoint has recently killed workers, since other sessions share those
+// workers. It allows the worker that still has the session's dict, which reads no checkpoint.
 func (k *Keeper) checkLoad(s Session, at *pool.Member) error {
 	if d := k.dictOf(s.ID()); d != nil && d.member == at && !d.isLost() {
 		return nil
@@ -46,7 +46,8 @@ func (k *Keeper) checkLoad(s Session, at *pool.Member) error {
 	return nil
 }
 
-// LoadEnded takes the end of a session's load hook, and returns the error for the call that has waited for it.
+// LoadEnded records the outcome of a session's load hook, and returns the error for the call that has waited for the
+// load.
 func (k *Keeper) LoadEnded(s Session, g *pool.Grant, err error) error {
 	if err == nil {
 		k.loadCrashes.Delete(s)

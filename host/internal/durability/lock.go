@@ -9,8 +9,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// memory is one session's lock, and the dict that this host has of the session. Only the holder of the lock
-// writes the session's record. A memory without a dict leaves the Keeper when it's unlocked.
+// memory holds a session's lock, and the session's dict on this host. Only the holder of the lock writes the session's
+// record. The Keeper forgets a memory that has no dict when it's unlocked.
 type memory struct {
 	keeper *Keeper
 	id     driver.SessionID
@@ -60,7 +60,8 @@ func (k *Keeper) tryLock(id driver.SessionID) *memory {
 	return m
 }
 
-// lockDict is lock for work on d. It returns nil without an error if d has left its worker meanwhile.
+// lockDict takes the lock of d's session. If d isn't the session's dict any more, it returns nil, without an error or
+// the lock.
 func (k *Keeper) lockDict(ctx context.Context, d *dict) (*memory, error) {
 	m, err := k.lock(ctx, d.id)
 	if err == nil && m.dict.Load() != d {
@@ -100,8 +101,8 @@ func (m *memory) row(d *dict) (checkpoint.Row, error) {
 	return row, m.keeper.sessions.Owns(at.Record)
 }
 
-// nextNumber is the Number for the next write. It's above that of a write whose outcome is unknown, so
-// that such a write can't follow a later one.
+// nextNumber returns the Number for the next write. It's higher than that of any earlier attempt, so the registry
+// refuses a delayed write that arrives after this one.
 func (m *memory) nextNumber(row checkpoint.Row) uint64 {
 	m.number = max(m.number, row.Number) + 1
 	return m.number

@@ -9,14 +9,15 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// ErrWouldLose marks the error of a move that was called off for what the session's save hook gives.
+// ErrWouldLose is joined to the error of a move that was called off because the result of the session's save hook would
+// be lost.
 var ErrWouldLose = errors.New("the move would lose what the session's worker holds")
 
-// roomSearch is a dict's search for a node with room. The dict's job changes it, under the dict's mutex.
+// roomSearch is the backoff between attempts to move a session to a node with room. The dict's mutex guards it.
 type roomSearch struct {
 	notBefore time.Time
 	pause     time.Duration
-	isOver    bool // a move would lose what the save hook gives, and each further try would run that hook
+	isOver    bool // the last attempt failed with ErrWouldLose; each further attempt would run the save hook in vain
 }
 
 // shouldMoveForRoom reports whether a session should follow its checkpoints to another node, and loses nothing by that.
@@ -27,7 +28,8 @@ func (k *Keeper) shouldMoveForRoom(d *dict, now time.Time) bool {
 	return isDue && !d.hasOwnWorker() && k.sessions.MayMove(d.session())
 }
 
-// moveForRoom is the job of shouldMoveForRoom. A session that stays goes on with checkpoints on other nodes.
+// moveForRoom moves a session to a node with room for its checkpoints. If that fails, the session stays, and its
+// checkpoints keep going to other nodes.
 func (k *Keeper) moveForRoom(ctx context.Context, d *dict) {
 	const shortest, longest = time.Second, time.Minute
 	err := k.sessions.MoveToRoom(ctx, d.session(), WorkerStays)

@@ -16,15 +16,15 @@ type NodeMove struct {
 	RoomCheck    RoomCheck
 }
 
-// RoomCheck is how a move finds out whether the next owner has room for the session's checkpoint. A session on a
-// node without room gets no further checkpoint.
+// RoomCheck says how a move checks that the next owner has room for the session's checkpoint. Without room there, the
+// session would get no further checkpoint.
 type RoomCheck int
 
 // The checks.
 const (
-	SendCheckpoint    RoomCheck = iota // the checkpoint takes its room before the move, so later moves can't count on the same room
-	RequireCheckpoint                  // the same, and the session stays unless the checkpoint has arrived
-	AskForRoom                         // no chunk is sent, since a node that stops has little time
+	SendCheckpoint    RoomCheck = iota // send the checkpoint before the move, so that later moves can't count on the same room
+	RequireCheckpoint                  // send it, and call the move off unless it has arrived
+	AskForRoom                         // only ask, since a node that stops has little time
 	IgnoreRoom
 )
 

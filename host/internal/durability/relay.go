@@ -10,12 +10,12 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// storage says which node's store has taken the last checkpoint that a dict's worker has sent.
+// storage says which node's store, if any, has accepted a dict's last checkpoint.
 type storage int
 
 const (
 	storedHere      storage = iota
-	relayDue                // this node's store has refused it, and calls have gone on before another node was asked
+	relayDue                // this node's store has refused it; the next attempt will also try other nodes
 	storedElsewhere         // this node's store has refused it, and another node's has taken it
 	storedNowhere           // all have refused it
 )
@@ -38,8 +38,9 @@ func (d *dict) isRefused() bool { return d.lastStorage() != storedHere }
 // mayRelay reports whether a checkpoint that has failed with err may succeed at once, on another node.
 func (d *dict) mayRelay(err error) bool { return mayBeOfStore(err) && d.lastStorage() == relayDue }
 
-// receiveAnywhere is receive into this node's store. If that refuses the checkpoint, the worker sends it again, to the
-// store of a node with room, which receiveAnywhere returns. That needs a dict at rest, which a nil u.Taken stands for.
+// receiveAnywhere receives a checkpoint into this node's store. If the store refuses it, the worker sends it again to
+// another node with room, and that node's id is returned. The second try needs a dict that no call changes meanwhile, so
+// it's made only if u.Taken is nil.
 func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, row checkpoint.Row, u checkpoint.Upload) (checkpoint.Stored, string, error) {
 	stored, isRefusal, refusal := m.receive(ctx, d, w, u)
 	if refusal == nil {
@@ -59,7 +60,7 @@ func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, 
 			d.noteStorage(storedElsewhere)
 			return stored, u.To, nil
 		}
-		if u.To == m.nextOwner { // The mover asks why that node can't have the session.
+		if u.To == m.nextOwner { // The move needs that node's own error.
 			return stored, "", err
 		}
 		if !isRefusal && errdefs.ReasonOf(err) != errdefs.HostUnreachable {

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// restWait is how long the host waits for the calls that use a dict, when no caller waits for it.
+	// restWait is how long a stop or an evacuation waits for the calls that use a dict.
 	restWait = 2 * time.Second
-	// sealsAtOnce bounds the checkpoints of a stop, and those that relieve a worker.
+	// sealsAtOnce bounds how many dicts forEach works on at once, as in a stop or under memory pressure.
 	sealsAtOnce = 16
-	// timeHint follows checkpoint.SealTime.
+	// timeHint is the hint for checkpoints that a stop couldn't finish. Its 30s comes from checkpoint.SealTime.
 	timeHint = "they keep their earlier checkpoints; if the time was too short, raise shutdown_timeout above 30s"
 )
 
@@ -55,7 +55,7 @@ func (k *Keeper) checkKeys(s Session) error {
 	return errdefs.New(errdefs.InvalidResult, text, s.ID(), describeLeftOut(d.keysLeftOut()))
 }
 
-// dictOfSession is dictOf, but gives nil for the dict of another Session with that id.
+// dictOfSession is dictOf, but returns nil if the dict belongs to an earlier session with the same id.
 func (k *Keeper) dictOfSession(s Session) *dict {
 	d := k.dictOf(s.ID())
 	if d == nil || d.session() != s {
@@ -64,18 +64,19 @@ func (k *Keeper) dictOfSession(s Session) *dict {
 	return d
 }
 
-// LastHook is what has become of a hook by which a session leaves its worker, and which may write to its memory.
+// LastHook is the progress of a save, close or stop hook, which runs as a session leaves its worker and may write to the
+// session's memory.
 type LastHook int
 
 // The stages of such a hook.
 const (
-	HookExpected LastHook = iota // until it begins, the worker's death is a loss of unknown size
-	HookBegun                    // the same holds until a checkpoint has its work
-	HookMissed                   // it has failed or was skipped, which is such a loss
+	HookExpected LastHook = iota // the hook is due; if the worker dies now, the session is told of a loss of unknown size
+	HookBegun                    // the hook has begun; such a loss is reported until a checkpoint has its changes
+	HookMissed                   // the hook has failed or was skipped, which is reported as such a loss
 )
 
-// NoteLastHook tells a session's dict of such a hook. After a hook that has begun or was missed a checkpoint
-// follows, even if the session stays.
+// NoteLastHook records the progress of such a hook in the session's dict. After HookBegun or HookMissed a checkpoint
+// follows, even if the session stays in its worker.
 func (k *Keeper) NoteLastHook(s Session, h LastHook) {
 	d := k.dictOfSession(s)
 	if d == nil {
@@ -130,8 +131,8 @@ func (k *Keeper) EvacuateAll(ctx context.Context, members map[*pool.Member]bool)
 	}
 }
 
-// EvacuateNeighbours saves what the end of a call's worker would take from other sessions. What it can't save,
-// as the memory of that call's session, is left to EvacuateAll.
+// EvacuateNeighbours saves and unloads the sessions that share a worker, before the calls on those workers are
+// cancelled: a call that doesn't stop gets its worker killed. A session that is in a call is left to EvacuateAll.
 func (k *Keeper) EvacuateNeighbours(ctx context.Context, members map[*pool.Member]bool) {
 	sharesWorker := func(d *dict) bool { return members[d.member] && !d.hasOwnWorker() }
 	_ = k.evacuate(ctx, sharesWorker) // EvacuateAll tries again, and reports
@@ -189,7 +190,7 @@ func forEach(dicts []*dict, work func(*dict) error) error {
 	return nil
 }
 
-// unloadAtRest is unload for a dict on whose worker the session's calls are over, or about to be.
+// unloadAtRest unloads a dict, after waiting up to restWait for the calls that still use it.
 func (k *Keeper) unloadAtRest(ctx context.Context, d *dict) error {
 	giveUp := time.Now().Add(restWait)
 	return k.whenAtRest(ctx, d.session(), func(m *memory) error {
@@ -210,8 +211,8 @@ func (k *Keeper) unloadAtRest(ctx context.Context, d *dict) error {
 	})
 }
 
-// isRebound reports whether a write under epoch has failed because a call gives the session another home.
-// The write can succeed once the session's entry has the new epoch.
+// isRebound reports whether a write under epoch was fenced only because a call is giving the session another home. A
+// retry succeeds once the Session has the new epoch.
 func (m *memory) isRebound(d *dict, epoch uint64, err error) bool {
 	if errdefs.ReasonOf(err) != errdefs.Fenced {
 		return false
@@ -230,8 +231,12 @@ func (m *memory) unload(ctx context.Context, d *dict) error {
 	return nil
 }
 
-// seal records that no call uses a dict which is at rest, with a checkpoint that has all of it. If the dict is
-// lost, it records what is lost instead.
+// seal takes a checkpoint if the dict has unsaved changes, and marks the record as Asleep. No call may be using the
+// dict. If the dict is lost, seal records the loss instead.
+//
+// Every way out of a worker ends here. The dict is dropped after a sleep, and when its worker is replaced. It stays
+// after a move, for the close hook or in case the move fails, and when the host stops, for a next host that reattaches
+// the worker.
 func (m *memory) seal(ctx context.Context, d *dict, f fate) error {
 	d.session().SetMemoryAt(nil)
 	var err error
@@ -266,8 +271,8 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 	return m.recordAsleep(ctx, row, f)
 }
 
-// noteMissingFiles counts it as a change if this node lacks files of a clean dict's checkpoint. The dict may be
-// the last copy, and the next checkpoint writes them again.
+// noteMissingFiles marks a clean dict as changed if this node lacks files of its checkpoint. The dict may be the last
+// copy of the data, and the next checkpoint writes the files again.
 func (k *Keeper) noteMissingFiles(d *dict) {
 	row, _ := k.records.Row(d.id)
 	if d.isClean() && !row.Manifest.IsZero() && !k.store.Has(row.Manifest) {
@@ -275,8 +280,8 @@ func (k *Keeper) noteMissingFiles(d *dict) {
 	}
 }
 
-// sealClean is seal without a checkpoint, for a dict that stays and whose last checkpoint has all its calls.
-// What a hook has changed since is made again by the next home's restore hook.
+// sealClean marks the record of a clean dict as Asleep, without a checkpoint. The dict stays in its worker. What the
+// restore hook has changed needn't be saved, since the next home runs that hook again.
 func (m *memory) sealClean(ctx context.Context, d *dict) error {
 	row, err := m.row(d)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// Above nearLimit of max_memory a worker's sessions go to sleep, until it's below wellBelow.
+	// When a worker uses more than nearLimit of max_memory, its idle sessions go to sleep until it uses less than wellBelow
+	// of it.
 	nearLimit, wellBelow = 0.8, 0.7
 	// minIdle keeps a session that is in use from going to sleep between two of its calls.
 	minIdle = time.Second
@@ -19,12 +20,17 @@ const (
 // sleep takes a session out of its worker, unless it's in use.
 func (k *Keeper) sleep(ctx context.Context, d *dict) { k.sleepIf(ctx, d, d.maySleep) }
 
-// sleepUnlessLingering is sleep for sleep_after.
+// sleepUnlessLingering is the job for a session that has been idle for sleep_after. It leaves a dict that lingers in its
+// worker.
 func (k *Keeper) sleepUnlessLingering(ctx context.Context, d *dict) {
 	k.sleepIf(ctx, d, func() bool { return d.maySleep() && !k.lingers(d) })
 }
 
-// sleepIf asks maySleep once the dict has its checkpoint.
+// sleepIf takes a checkpoint of an idle session, and then puts the session to sleep if maySleep returns true. The order
+// matters, since only the checkpoint shows whether keys can't be pickled.
+//
+// A sleep runs the adapter's save and close hooks, as the replacement of a worker does. What they and the session's
+// resources hold would otherwise refer to the objects of a dropped dict.
 func (k *Keeper) sleepIf(ctx context.Context, d *dict, maySleep func() bool) {
 	s := d.session()
 	usedAt := s.Use(time.Now()).UsedAt
@@ -42,7 +48,7 @@ func (k *Keeper) sleepIf(ctx context.Context, d *dict, maySleep func() bool) {
 		return
 	}
 	defer s.PassUnused()
-	if k.dictOf(d.id) != d { // It has slept while this job waited, and the hooks would be those of its next dict.
+	if k.dictOf(d.id) != d { // The session has slept while this job waited, and may have a new dict by now.
 		return
 	}
 	if k.saveWithTurnKept(ctx, d) != nil { // This comes first, because the hooks can't be taken back if it fails.
@@ -77,7 +83,7 @@ func (k *Keeper) saveWithTurnKept(ctx context.Context, d *dict) error {
 	}
 	defer m.unlock()
 	k.noteMissingFiles(d)
-	mayBePartial := d.saves == 0 && d.settings().KeepPartial // Only an earlier host was told.
+	mayBePartial := d.saves == 0 && d.settings().KeepPartial // Only an earlier host knows whether the last checkpoint was partial.
 	if d.isClean() && !mayBePartial {
 		return nil
 	}
@@ -112,8 +118,8 @@ func (k *Keeper) relieve(ctx context.Context, member *pool.Member, dicts []*dict
 	})
 }
 
-// longestIdle picks the sessions that were unused for longest, until they have so many bytes together. A
-// session without a checkpoint counts as guess.
+// longestIdle picks the sessions that have been idle for longest, until their checkpoints add up to bytes. The size of a
+// session without a checkpoint is taken to be guess.
 func (k *Keeper) longestIdle(dicts []*dict, bytes, guess float64) (picked []*dict) {
 	now := time.Now()
 	usedAt := map[*dict]time.Time{}

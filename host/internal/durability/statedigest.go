@@ -16,7 +16,7 @@ func (k *Keeper) stateDigest(ctx context.Context, id driver.SessionID) (uint64, 
 	return digestOf(state), err
 }
 
-// hasState is true if the state can't be read.
+// hasState reports whether a session's state has any key. It also returns true if the state can't be read.
 func (k *Keeper) hasState(ctx context.Context, id driver.SessionID) bool {
 	state, err := k.can.States.State(ctx, id)
 	return err != nil || len(state) > 0

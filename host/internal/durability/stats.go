@@ -7,7 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// counters only grow, from the host's start.
+// counters are the totals since the host's start.
 type counters struct {
 	checkpoints, failedCheckpoints, writtenBytes, wakes, movesFromBusyHomes, lostCalls, uncountedLosses atomic.Uint64
 }

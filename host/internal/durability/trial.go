@@ -19,33 +19,33 @@ import (
 )
 
 const (
-	// trialCheckpoints is how many checkpoints of a pool a Trial has.
+	// trialCheckpoints is how many of a pool's checkpoints a Trial loads.
 	trialCheckpoints = 5
-	// trialSaveWait bounds the wait for the checkpoints of recent calls. A long call leaves no gap for one.
+	// trialSaveWait bounds the wait for pending checkpoints, which can't be taken while a long call runs.
 	trialSaveWait = 3 * time.Second
-	// trialStay is the stay of each dict in a worker on trial.
+	// trialStay is the stay (the id) of every dict that a Trial has a worker load.
 	trialStay = 1
 )
 
-// Trial has workers that belong to no pool load checkpoints, one at a time. It's the ToolServer of those
-// workers, and saves nothing: a migration hook works on a copy of its session's state.
+// Trial tests whether new code can load existing checkpoints. The workers that load them, one at a time, belong to no
+// pool, and the Trial is their ToolServer. It saves nothing: a migration hook works on a copy of its session's state.
 type Trial struct {
-	Sessions []driver.SessionID // those with the pool's newest checkpoints, on any node
+	Sessions []driver.SessionID // the sessions to load: those with the pool's newest checkpoints, on any node
 
 	endsMarks bool // see ChooseUnloadable
 	keeper    *Keeper
-	others    driver.ToolServer // has the host tools that aren't about a session
+	others    driver.ToolServer // serves the host tools that need no session
 	loading   atomic.Pointer[trialLoad]
 }
 
-// trialLoad is what the worker of a running load may read.
+// trialLoad is the load that a Trial runs now. The worker can reach only this session.
 type trialLoad struct {
 	session driver.SessionID
 	state   *sessionstate.Copy
 	ticket  atomic.Pointer[checkpoint.Ticket] // nil until the worker has asked for the checkpoint
 }
 
-// NewTrial chooses the checkpoints of a pool. It blocks for up to trialSaveWait.
+// NewTrial returns a Trial of a pool's newest checkpoints. It waits up to trialSaveWait for pending checkpoints.
 func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolServer) *Trial {
 	t := &Trial{keeper: k, others: others}
 	if k.store == nil || k.records == nil {
@@ -63,8 +63,8 @@ func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolSe
 	return t
 }
 
-// awaitRecentChanges brings at most so many pending checkpoints forward. With async, the classes that the running version
-// has added may be in no checkpoint yet.
+// awaitRecentChanges makes up to most of a pool's pending checkpoints due now, and waits for them. With async
+// durability, objects of classes that only the running code has may be in no checkpoint yet.
 func (k *Keeper) awaitRecentChanges(ctx context.Context, pool string, most int) {
 	changed := slices.DeleteFunc(k.dicts(), func(d *dict) bool { return d.member.Pool().Name() != pool || d.isClean() })
 	awaitCheckpoints(ctx, changed[:min(len(changed), most)])
@@ -90,8 +90,8 @@ func awaitCheckpoints(ctx context.Context, dicts []*dict) {
 	}
 }
 
-// Load has a worker load a session's checkpoint, and drop it again. A session that has ended meanwhile is no error.
-// isOfCode is false for an error of the store, which couldn't give the checkpoint to any code.
+// Load has a worker load a session's checkpoint, and drop it again. It returns nil if the session has ended meanwhile.
+// isOfCode reports whether the worker's code is at fault. It's false if the store couldn't read the checkpoint.
 func (t *Trial) Load(ctx context.Context, w driver.Worker, id driver.SessionID) (isOfCode bool, err error) {
 	l := &trialLoad{session: id}
 	err = t.load(ctx, w, l)
@@ -114,7 +114,7 @@ func (t *Trial) load(ctx context.Context, w driver.Worker, l *trialLoad) error {
 	l.state = sessionstate.NewCopy(state)
 	t.loading.Store(l)
 	defer t.loading.Store(nil)
-	// The lowest epoch is a fencing token with which the hook overrules no owner of the session.
+	// The hook gets the lowest epoch, so its fencing token can't overrule the session's real owner.
 	hook := driver.Invocation{
 		ID: t.keeper.lifetime.NewCallID(), Tool: checkpoint.LoadTool, Payload: []byte{msgpcode.FixedMapLow}, // no arguments
 		Session: id, Epoch: 1, Local: true, Identity: identity.Host,
@@ -148,7 +148,7 @@ func (t *Trial) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.
 	return t.others.ServeTool(ctx, from, inv)
 }
 
-// open reads the record only now, since the store removes a checkpoint that a newer one has replaced.
+// open answers OpenTool. It reads the record anew, since the store may have removed the checkpoint that NewTrial saw.
 func (t *Trial) open(l *trialLoad) ([]byte, error) {
 	row, isOpen := t.keeper.records.Row(l.session)
 	if !isOpen {

@@ -9,15 +9,15 @@ import (
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
-// offer is a dict that a worker has been told to load. It ends when Hold records that dict.
+// offer is a dict that Open has told a worker to load, and that the worker hasn't confirmed through Hold yet.
 type offer struct {
 	id     driver.SessionID
 	member *pool.Member
 	stay   uint64
 }
 
-// dropUnclaimed has workers drop the dicts that they have loaded and never held, as after a cancel. It
-// reports whether any offer is left.
+// dropUnclaimed has workers drop the dicts that they have loaded but never confirmed through Hold, as after a cancelled
+// call. It reports whether it has found any offer.
 func (k *Keeper) dropUnclaimed(ctx context.Context) (areLeft bool) {
 	k.offers.Range(func(key, _ any) bool {
 		areLeft = true
@@ -30,7 +30,7 @@ func (k *Keeper) dropUnclaimed(ctx context.Context) (areLeft bool) {
 	return areLeft
 }
 
-// mayClaim reports whether a call of the offer's session is on the offer's worker.
+// mayClaim reports whether the worker may still confirm an offer, because a call of the session is on that worker.
 func (k *Keeper) mayClaim(o offer) bool {
 	s := k.sessions.Find(o.id)
 	return s != nil && slices.ContainsFunc(s.Grants(), func(g *pool.Grant) bool { return g.Member() == o.member })
@@ -57,7 +57,8 @@ func (k *Keeper) noteOffer(o offer) {
 	k.wake()
 }
 
-// Reattached has the worker of an earlier host drop the dicts that no session here names. It doesn't block.
+// Reattached has a worker that has survived an earlier host drop the dicts that no session of this node uses. It doesn't
+// block.
 func (k *Keeper) Reattached(w driver.Worker) {
 	if k.records == nil || len(k.records.Rows()) == 0 {
 		return

@@ -12,11 +12,15 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// doubtWait is how long a reader of a doubted result waits while no checkpoint is on its way.
+// doubtWait is how long Doubt.Await waits if this node isn't about to take a checkpoint of the dict.
 const doubtWait = 5 * time.Second
 
-// Doubt is the question whether a checkpoint has the calls that earlier hosts have run on a dict. Such a
-// host may have ended between a tool's end and its checkpoint, and the worker kept the result all the same.
+// A Doubt holds back the results that a worker has kept from an earlier host, until a checkpoint confirms them. That
+// host may have died between a tool's end and its checkpoint, and with sync durability no call may be answered before
+// its changes are stored. All such results of one dict share a Doubt.
+//
+// The worker names the dict that a call has changed, unless a host has confirmed a later checkpoint to it. Until the
+// Doubt is settled, the result goes to no caller, other node or next host.
 type Doubt struct {
 	keeper *Keeper
 	key    doubtKey
@@ -31,8 +35,8 @@ type doubtKey struct {
 	stay uint64
 }
 
-// Doubt returns what the success of a call that a reattached worker has kept must wait for, or nil. It's
-// called before that worker is ready, and doesn't block.
+// Doubt returns the Doubt for the result of a call that a reattached worker has kept, or nil if the result needs no
+// checkpoint. It's called before that worker is ready, and doesn't block.
 func (k *Keeper) Doubt(kept pool.Kept, call driver.KeptCall) *Doubt {
 	if call.Stay == 0 || k.records == nil || !k.isSync(kept.ID, call.Session) {
 		return nil
@@ -52,13 +56,15 @@ func (k *Keeper) isSync(w driver.WorkerID, id driver.SessionID) bool {
 	return row.Sync || (member != nil && member.Pool().Config().Memory.Sync)
 }
 
-// Settled is closed when the answer of Await can't change any more.
+// Settled is closed once it's known whether a checkpoint has the calls.
 func (d *Doubt) Settled() <-chan struct{} { return d.settled }
 
-// Err is that answer, once Settled is closed.
+// Err returns nil if a checkpoint has the calls, and otherwise the error for their callers. It's valid once Settled is
+// closed.
 func (d *Doubt) Err() error { return d.err }
 
-// Await returns nil once a checkpoint has the calls. It gives up if this node is taking none.
+// Await blocks until the Doubt is settled, and returns Err. After doubtWait it fails with outcome_unknown, unless this
+// node has the dict and its checkpoints work.
 func (d *Doubt) Await(ctx context.Context) error {
 	for giveUp := time.Now().Add(doubtWait); !pool.IsDone(d.settled); {
 		if time.Now().After(giveUp) && !d.isBeingSaved() {
@@ -79,7 +85,7 @@ func (d *Doubt) isBeingSaved() bool {
 	return live != nil && live.stay == d.key.stay && !live.isFailing()
 }
 
-// watch settles the doubt by the session's record, unless settleDoubt does so first.
+// watch polls the session's record until that settles the Doubt, or a checkpoint does so through settleDoubt.
 func (d *Doubt) watch(ctx context.Context, w driver.Worker) {
 	k := d.keeper
 	for k.records.Consistent(ctx) != nil { // A node that has just started may have an older record.
@@ -113,7 +119,8 @@ func (d *Doubt) settle(err error) {
 	})
 }
 
-// settleDoubt is called after each checkpoint of a dict. err is what the calls before that checkpoint fail with.
+// settleDoubt settles a dict's Doubt, if it has one, after a successful checkpoint. err is the error for the kept
+// results, or nil.
 func (k *Keeper) settleDoubt(d *dict, err error) {
 	found, _ := k.doubts.Load(doubtKey{d.id, d.stay})
 	if doubt, ok := found.(*Doubt); ok {

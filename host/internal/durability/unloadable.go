@@ -15,8 +15,8 @@ import (
 // unloadableWait bounds the write of noteUnloadable. The call's error waits for it, also without a majority.
 const unloadableWait = 2 * time.Second
 
-// isOfCheckpoint reports whether a load has failed for its checkpoint or the adapter's code. Any other load was
-// cut short, or has met a change of the session's home.
+// isOfCheckpoint reports whether a load has failed because of the checkpoint or the adapter's code. Other errors mean
+// that the load was cancelled, or that the session's home has changed.
 func isOfCheckpoint(err error) bool {
 	reasons := []errdefs.Reason{errdefs.Internal, errdefs.Protocol, errdefs.VersionMismatch, errdefs.Deadline}
 	return errors.Is(err, errdefs.ErrToolFailed) || slices.Contains(reasons, errdefs.ReasonOf(err))
@@ -44,8 +44,8 @@ func (k *Keeper) noteUnloadable(s Session, cause error) {
 	}
 }
 
-// awaitsNode reports whether no node that is up has a row's checkpoint. The store counts such sessions, and their
-// trouble ends when a node returns.
+// awaitsNode reports whether all nodes that have a row's checkpoint are down. Such a session isn't marked as unloadable:
+// the store counts it, and it recovers when one of the nodes returns.
 func (k *Keeper) awaitsNode(row checkpoint.Row) bool {
 	nodes := k.can.Nodes
 	return row.Owner != "" && nodes != nil && len(row.Nodes) > 0 && !slices.ContainsFunc(row.Nodes, nodes.Serves)
@@ -62,8 +62,9 @@ func (s MemoryStats) UnloadableWarning() (text, hint string) {
 	return text, "see TROUBLE in `snakepit sessions`, and the cause in the host's log; a session counts until a call or new code loads it, or it's closed"
 }
 
-// ChooseUnloadable gives the trial a pool's sessions among this node's marked ones. The trial's worker must have the
-// code that is in force, since each load that succeeds then ends its session's mark.
+// ChooseUnloadable sets t.Sessions to the rows in marked that belong to pool. marked are this node's sessions that count
+// as unloadable. Each successful Load then clears its session's mark, so the worker must run the code that is in
+// service.
 func (t *Trial) ChooseUnloadable(marked []checkpoint.Row, pool string) {
 	t.Sessions, t.endsMarks = nil, true
 	for _, row := range marked {
@@ -73,7 +74,7 @@ func (t *Trial) ChooseUnloadable(marked []checkpoint.Row, pool string) {
 	}
 }
 
-// noteLoadable undoes noteUnloadable.
+// noteLoadable clears the mark that noteUnloadable has put into a session's record.
 func (k *Keeper) noteLoadable(ctx context.Context, id driver.SessionID) {
 	s := k.sessions.Find(id)
 	if s == nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// maxNamesText bounds the names in a sentence about sessions. A deploy's record keeps 400 bytes of a warning.
+// maxNamesText bounds the length of a list of session ids in a message. A deploy's record keeps only 400 bytes of a
+// warning.
 const maxNamesText = 200
 
 // CheckRoom takes the checkpoints that are pending in a pool. Its error names the sessions for whose checkpoints no node
@@ -21,7 +22,7 @@ const maxNamesText = 200
 func (k *Keeper) CheckRoom(ctx context.Context, pool string) error {
 	k.awaitRecentChanges(ctx, pool, k.maxSessions)
 	refused := slices.DeleteFunc(k.openDicts(), func(d *dict) bool { return d.member.Pool().Name() != pool || !d.isRefused() })
-	_ = forEach(refused, func(d *dict) error { // There may be room by now. The dicts keep the outcome.
+	_ = forEach(refused, func(d *dict) error { // Try again, since there may be room by now. lacksRoom reads the outcome.
 		s := d.session()
 		if err := (turnWait{s.ReserveTurn(), time.Now().Add(restWait)}).take(ctx); err != nil {
 			return err
@@ -44,7 +45,8 @@ func (k *Keeper) CheckRoom(ctx context.Context, pool string) error {
 // lacksRoom reports whether a dict has calls for whose checkpoint no node had room.
 func (d *dict) lacksRoom() bool { return d.lastStorage() == storedNowhere && d.hasUnsavedCalls() }
 
-// A Replacement observes what becomes of a pool's sessions while its workers are replaced, or some of them end.
+// A Replacement collects the sessions that lose calls while workers of their pool are replaced or stopped, for a warning
+// to the operator.
 type Replacement struct {
 	keeper *Keeper
 	pool   *pool.Pool
@@ -76,8 +78,8 @@ func (r *Replacement) add(id driver.SessionID) {
 	r.lost = append(r.lost, id)
 }
 
-// Include covers workers that may end only after End. It takes their pending checkpoints, and notes the sessions for
-// which no node has room. It blocks for up to trialSaveWait.
+// Include adds workers that may be stopped only after End has been called. It takes their pending checkpoints now, and
+// notes the sessions for which no node has room. It blocks for up to trialSaveWait.
 func (r *Replacement) Include(ctx context.Context, workers []*pool.Member) {
 	ending := slices.DeleteFunc(r.keeper.openDicts(), func(d *dict) bool { return !slices.Contains(workers, d.member) })
 	awaitCheckpoints(ctx, ending)

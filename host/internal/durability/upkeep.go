@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// awayWait is how long the dict of a session that has left this node is kept, if it may still be of use. The
-	// close hook has 30 s, and a session that was away for want of a lease may come back.
+	// awayWait is how long a worker keeps the dict of a session that has left this node. The session's close hook may need
+	// the dict for 30 s, and a session that left because this node lost its lease may come back.
 	awayWait = 35 * time.Second
-	// sealAfter is how long a session is idle before its record says that nothing is unsaved. The loss of its
-	// host is then no loss for the session. The price is a write before its next call.
+	// sealAfter is how long a session is idle before its record is marked as Asleep. If the host is lost after that, the
+	// session is told of no loss. The price is one write before its next call.
 	sealAfter = 30 * time.Second
 	// checkEvery is how often checkForLoss reads a dict's record.
 	checkEvery = 10 * time.Second
 )
 
-// look begins the jobs that are due. It doesn't block.
+// look starts the background jobs that are due for the given dicts. It doesn't block.
 func (k *Keeper) look(ctx context.Context, awake []*dict) {
 	k.isHurried.Store(len(awake) > 0 && k.store.IsMajorityEnding())
 	k.evictLingering(ctx, awake)
@@ -71,7 +71,7 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	isIdle := use.Running+use.Waiting == 0
 	isLost := isDead || d.is(dictMissing)
 	idleBeforeSeal := sealAfter
-	if settings.Sync { // The changes are from before the knob was set.
+	if settings.Sync { // Unsaved changes can only date from before the pool became sync, so save them now.
 		settings.Interval = 0
 	}
 	if k.isHurried.Load() {
@@ -85,7 +85,7 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	case d.isPostponed(now):
 	case isLost:
 		return k.noteLoss
-	case at.Record.Local(): // Its next call must not need the registry.
+	case at.Record.Local(): // A local session never sleeps, since its next call must not need the registry.
 	case isIdle && settings.SleepAfter > 0 && now.Sub(use.UsedAt) >= settings.SleepAfter && d.maySleep() && !k.lingers(d):
 		return k.sleepUnlessLingering
 	case isIdle && now.Sub(use.UsedAt) >= idleBeforeSeal && !d.is(dictSealed) && !settings.Sync:
@@ -94,7 +94,7 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	return nil
 }
 
-// checkForLoss has a dict saved again if the store has found that no node has its checkpoint.
+// checkForLoss makes a new checkpoint due if the store has found that no node has the dict's last checkpoint.
 func (k *Keeper) checkForLoss(d *dict, now time.Time) {
 	if now.Sub(d.checkedAt) < checkEvery {
 		return
@@ -105,7 +105,7 @@ func (k *Keeper) checkForLoss(d *dict, now time.Time) {
 	}
 }
 
-// saveIdle takes the checkpoint of a session that runs no call. For any other, Ended does that.
+// saveIdle takes the checkpoint of a session that runs no call. Ended starts the checkpoints of busy sessions.
 func (k *Keeper) saveIdle(ctx context.Context, d *dict) {
 	done, ok := k.admitCheckpoint(d)
 	if !ok {

@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// The names of proto/MEMORY.md.
+// The tools that proto/MEMORY.md specifies.
 const (
 	OpenTool = checkpoint.ToolPrefix + "open"
 	HoldTool = checkpoint.ToolPrefix + "hold"
@@ -95,21 +95,21 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 	return err
 }
 
-// confirm tells the worker that the dict's last checkpoint is recorded, and doesn't wait for its answer. If
-// that fails, a later host only doubts more results than it must.
+// confirm tells the worker that the dict's last checkpoint is recorded, and doesn't wait for an answer. A failure is
+// harmless: a later host then waits for a checkpoint that it wouldn't need; see Doubt.
 func (k *Keeper) confirm(ctx context.Context, d *dict, w driver.Worker) {
 	k.tell(ctx, w, confirmTool, dictRequest{Session: d.id, Stay: d.stay, Number: d.saves})
 }
 
 // tellWithheld tells the worker that a call's result reaches no caller.
 func (k *Keeper) tellWithheld(ctx context.Context, d *dict, w driver.Worker, call string) {
-	const wait = 250 * time.Millisecond // A worker that doesn't read its lane delays the caller's error so long.
+	const wait = 250 * time.Millisecond // The caller's error is delayed this long if the worker doesn't read its lane.
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	k.tell(ctx, w, withheldTool, dictRequest{Session: d.id, Stay: d.stay, Call: call})
 }
 
-// tell is start for a request whose answer doesn't matter.
+// tell sends a request to a worker, and discards the answer.
 func (k *Keeper) tell(ctx context.Context, w driver.Worker, tool string, r dictRequest) {
 	run, err := start(ctx, w, tool, r)
 	if err == nil {
@@ -156,7 +156,8 @@ func list(ctx context.Context, w driver.Worker) (stays map[driver.SessionID]uint
 	return stays, err
 }
 
-// start sends a request that takes no slot. A stream is never compact, so it doesn't wait behind the worker's calls.
+// start sends a request that takes no slot. It's marked as a stream, because the compact frames of plain calls would
+// queue behind the worker's calls.
 func start(ctx context.Context, w driver.Worker, tool string, args any) (driver.Running, error) {
 	payload, err := msgpack.Marshal(args)
 	if err != nil {
@@ -165,7 +166,7 @@ func start(ctx context.Context, w driver.Worker, tool string, args any) (driver.
 	return w.Start(ctx, driver.Invocation{ID: tool, Tool: tool, Payload: payload, Stream: true, Identity: identity.Host})
 }
 
-// ask is start that waits for the result.
+// ask sends a request to a worker, and waits for the result.
 func ask(ctx context.Context, w driver.Worker, tool string, args any) ([]byte, error) {
 	run, err := start(ctx, w, tool, args)
 	if err != nil {

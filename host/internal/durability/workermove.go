@@ -11,11 +11,12 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// restPoll is how often the host looks whether the calls on a dict's worker have ended.
+// restPoll is how often the host checks whether the calls that use a dict have ended. The wait polls, since it's rare
+// and its condition spans the session, the dict and the pool.
 const restPoll = 2 * time.Millisecond
 
-// errInUse says that calls may still use a dict. They may need the session's lock before they can end, so
-// nothing waits for them with that lock.
+// errInUse means that calls may still use a dict. Those calls may need the session's lock to finish, so the lock must be
+// released before waiting for them.
 var errInUse = errors.New("calls use the session's memory")
 
 // whenAtRest runs work with the session's lock, and again for as long as it returns errInUse.
@@ -36,7 +37,8 @@ func (k *Keeper) whenAtRest(ctx context.Context, s Session, work func(*memory) e
 	}
 }
 
-// takeFrom unloads a dict because a worker that doesn't have it asks for the session's memory.
+// takeFrom saves and unloads d, because a worker that doesn't have d asks for the session's memory. It returns errInUse
+// while calls still use d.
 func (m *memory) takeFrom(ctx context.Context, d *dict, o opening) error {
 	if d.member == o.grant.Member() { // The worker would have named the dict if it had it.
 		d.transition(dictMissing)
@@ -61,7 +63,8 @@ func (m *memory) takeFrom(ctx context.Context, d *dict, o opening) error {
 	return m.unload(ctx, d)
 }
 
-// closeToCalls makes further calls ask for the dict, and returns the grants of those that may use it already.
+// closeToCalls makes later calls run the load hook before they use the dict. It returns the slots of the calls that may
+// be using the dict now.
 func (d *dict) closeToCalls() []*pool.Grant {
 	s := d.session()
 	s.SetMemoryAt(nil)
@@ -77,7 +80,7 @@ func (d *dict) isWanted() bool {
 	return g != nil && slices.Contains(d.session().Grants(), g)
 }
 
-// awaitMove holds a call in the slot g back while another worker waits for the dict of g's worker. A steady
+// awaitMove blocks the call in the slot g while another worker waits to take over the dict on g's worker. A steady
 // stream of concurrent calls would otherwise keep the dict in use for ever.
 func (k *Keeper) awaitMove(ctx context.Context, s Session, g *pool.Grant) error {
 	d := k.dictOf(s.ID())
@@ -97,16 +100,17 @@ func (k *Keeper) awaitMove(ctx context.Context, s Session, g *pool.Grant) error 
 	return nil
 }
 
-// noteFailedMove keeps a dict in its worker for good, since the worker of g couldn't load the checkpoint of its move.
+// noteFailedMove records that the worker of g couldn't load the checkpoint of a dict that was moving there. That dict
+// then never leaves a busy home again.
 func (k *Keeper) noteFailedMove(s Session, g *pool.Grant, cause error) {
 	if d := k.dictOf(s.ID()); d != nil && d.member != g.Member() && d.awaitsLoad() && !d.failsElsewhere.Swap(true) {
 		k.log.Error("a session stays at its busy home, because its checkpoint can't be loaded", "session", s.ID(), "error", cause)
 	}
 }
 
-// StuckAt returns the worker that has a session's dict, if that dict can't go to the worker of g because its
-// checkpoint has failed, or couldn't be loaded there. Otherwise it returns nil.
-// The home of an adapter with hooks isn't changed for that.
+// StuckAt returns the worker that has a session's dict, if the dict can't move to the worker of g: its checkpoint has
+// failed, or couldn't be loaded there. The caller then makes that worker the session's home. StuckAt returns nil
+// otherwise, and always for an adapter with hooks.
 func (k *Keeper) StuckAt(s Session, g *pool.Grant) *pool.Member {
 	d := k.dictOf(s.ID())
 	if d == nil || d.member == g.Member() || d.hasHooks() || !g.Pool().Alive(d.member) {

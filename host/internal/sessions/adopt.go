@@ -146,7 +146,7 @@ func (a *adoptions) makeRoom() {
 	}
 }
 
-// takeOver asks Config.Adopt for the workers of a dead owner.
+// takeOver asks Config.Adopt for the surviving workers of a dead owner.
 func (l *Lifecycle) takeOver(ctx context.Context, from driver.Owner) []driver.Survivor {
 	if l.cfg.Reattacher == nil {
 		return nil

@@ -125,7 +125,7 @@ func (l *load) goOn(ctx context.Context) {
 	_ = l.end(err) //nolint:contextcheck // No call waits for the error, which is recorded also after ctx has ended.
 }
 
-// end tells the pool and the keeper how the load has ended, and returns the error for the call that has waited for it.
+// end reports the load's outcome to the pool and the Keeper, and returns the error for the call that has waited for it.
 func (l *load) end(err error) error {
 	reason := errdefs.ReasonOf(err)
 	if reason == errdefs.ToolNotFound { // That worker's SDK has no memory, so its tools use none.
@@ -138,7 +138,8 @@ func (l *load) end(err error) error {
 	return l.lifecycle.Memory.LoadEnded(Durable(l.entry), l.grant, err)
 }
 
-// overdue makes err name the load and its limit. It logs that too, since most callers have left by then.
+// overdue rewrites the error of a load that has exceeded start_timeout, so that it names that limit. It also logs the
+// error, since most callers have left by then.
 func (l *load) overdue(err error) error {
 	worker := l.grant.Member().ID()
 	l.lifecycle.log.Error("a worker hasn't loaded a session's memory within start_timeout", "session", l.session, "worker", worker, "limit", l.limit)
@@ -148,8 +149,8 @@ func (l *load) overdue(err error) error {
 	return &e
 }
 
-// followMemory gives a session whose load has failed with err the worker that has its dict as its home, if the
-// dict can't leave that worker. The session's calls can then run, and make the memory smaller.
+// followMemory handles a load that has failed with err. If the session's dict is stuck on another worker, that worker
+// becomes the session's home. The session's calls can then run there, and shrink or repair the memory.
 func (s *slot) followMemory(ctx context.Context, err error) error {
 	m := s.lifecycle.Memory.StuckAt(Durable(s.turn.entry), s.grant)
 	if m == nil || s.grant.IsAway() || s.turn.MoveHome(ctx, m) != nil {

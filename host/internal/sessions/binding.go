@@ -52,8 +52,8 @@ func (b *binding) try(ctx context.Context) (driver.Session, error) {
 	return record, err
 }
 
-// finishLate repeats the write while the session's calls wait. Only one of the two writes can succeed. Any other
-// record than theirs is left to the next call.
+// finishLate repeats a write whose outcome is unknown, while the session's calls wait. At most one of the two writes
+// succeeds. If the registry has a record from neither write, the next call handles it.
 func (b *binding) finishLate(ctx context.Context) {
 	s, unlock := b.entry, b.unlock
 	b.unlock = nil
@@ -84,7 +84,7 @@ func (t *Table) noteUnseenOpen(id driver.SessionID, home driver.WorkerID) {
 	}
 }
 
-// takeUnseenOpen reports, once, that a record is the one of such a write.
+// takeUnseenOpen reports whether a record comes from a write that noteUnseenOpen has noted, and forgets that note.
 func (t *Table) takeUnseenOpen(record driver.Session) bool {
 	home, isNoted := t.unseen.LoadAndDelete(record.ID)
 	return isNoted && home == record.Home

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// moveSpeed is how many bytes of a memory are saved and loaded in a second. Many small objects are about that slow.
+	// moveSpeed estimates how many bytes of a memory are saved and loaded per second, for a memory of many small objects.
 	moveSpeed = 64 << 20
 	// calmAfter is how long it takes until one move of a session is forgotten.
 	calmAfter = 10 * time.Second
@@ -41,7 +41,13 @@ const (
 const busyHomeCure = "give the adapter more slots, or each session a worker of its own with worker_per_session"
 
 // A Follower moves a session to the free worker that its call was granted in place of a busy home. A nil Follower
-// is that of a call whose session has no memory: such a call takes another worker as its affinity says.
+// belongs to a call whose session has no memory: such a call takes another worker as its affinity says.
+//
+// A call that has waited for move_after keeps its place at its home, and also joins the pool's movers, which get a
+// worker only when no other call waits for it. If the dict has unsaved calls, the call gives that slot back, has the
+// dict sealed, and queues again. With a clean dict the session departs, and the call goes on as a first call at a new
+// home. It holds the session's turn throughout, so no call overtakes it. The old worker keeps the dict until the new one
+// has loaded its own. If that load fails, the session goes back, and stays.
 type Follower struct {
 	lifecycle *Lifecycle
 	session   *Entry
@@ -51,7 +57,8 @@ type Follower struct {
 	hasTried bool            // the call has tried a move, and tries no other
 }
 
-// Follow lets the session of a turn follow its call, which waits with t.
+// Follow returns the Follower for a call that has a turn and waits for a worker with the ticket t. It returns nil if the
+// session has no memory, or has a worker of its own.
 func (l *Lifecycle) Follow(turn *Turn, t *pool.Ticket) *Follower {
 	if !turn.Entry().UsesMemory() || t.Pool().Config().Settings.PerSession {
 		return nil
@@ -61,8 +68,8 @@ func (l *Lifecycle) Follow(turn *Turn, t *pool.Ticket) *Follower {
 	return f
 }
 
-// rule is the call's pool.MoveRule. In a crowded pool, a worker that gets free is soon busy again. So there each
-// recent move makes a session wait longer for the next.
+// rule is the call's pool.MoveRule. In a crowded pool a free worker is soon busy again, so each recent move makes the
+// session wait longer before the next.
 func (f *Follower) rule(home *pool.Member, isCrowded bool) (after, takes time.Duration, mayMove bool) {
 	if !f.session.State().IsAt(home) { // Another call of a concurrent session has moved it.
 		return 0, 0, true
@@ -196,7 +203,7 @@ func (s *Entry) noteMove(now time.Time) {
 	s.calmAt = now.Add(remembered + calmAfter)
 }
 
-// recentMoves counts such moves beyond one in each calmAfter.
+// recentMoves counts the session's recent moves away from busy homes. One move is forgotten every calmAfter.
 func (s *Entry) recentMoves(now time.Time) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

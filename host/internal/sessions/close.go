@@ -98,7 +98,7 @@ func (t *Turn) Explain(err error) error {
 	return err
 }
 
-// unlessEnded drops the error of a turn in a session that has ended meanwhile.
+// unlessEnded returns err, or nil if err only says that the session has ended already.
 func unlessEnded(err error) error {
 	if errors.Is(err, errClosed) || errdefs.ReasonOf(err) == errdefs.SessionExpired {
 		return nil
@@ -132,7 +132,7 @@ func (t *Table) closeAlone(ctx context.Context, s *Entry) error {
 	return nil
 }
 
-// closing has the registry forget a session whose turn the caller has alone.
+// closing removes a session from the registry. The caller has the session's turn alone.
 func (t *Table) closing(ctx context.Context, s *Entry) error {
 	s.note(eventCloseBegun)
 	err := t.registry.CloseSession(ctx, s.id, asClosed)

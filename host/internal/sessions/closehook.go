@@ -33,7 +33,8 @@ func (l *Lifecycle) notifyClosed(n *CloseNotice, rest func()) {
 	l.notifyEnded(n, func() { l.runCloseHook(context.Background(), n, CloseHookWait) }, rest)
 }
 
-// notifyExpired is Engine.NotifyExpired. Mostly no call waits for the hook. A call that does wait ends ctx.
+// notifyExpired is Engine.NotifyExpired. Usually no call waits for the hook, so it may wait long for a slot. A call that
+// needs the session's id cancels ctx.
 func (l *Lifecycle) notifyExpired(ctx context.Context, n *CloseNotice, rest func()) {
 	l.notifyEnded(n, func() { l.runExpiredHook(ctx, n) }, rest)
 }
@@ -72,7 +73,8 @@ func (l *Lifecycle) runExpiredHook(ctx context.Context, n *CloseNotice) {
 	}
 }
 
-// tellHome runs a close hook in one of the places for such hooks. timeout bounds the wait and the hook together.
+// tellHome runs a close hook, after waiting for one of the limited places for such hooks. timeout bounds the wait and
+// the hook together.
 func (l *Lifecycle) tellHome(ctx context.Context, n *CloseNotice, among places, timeout time.Duration) (hasStarted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -10,7 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
-// renewEvery is how often the relays of connected clients are looked for.
+// renewEvery is how often renewConnected checks which MCP clients are still connected.
 const renewEvery = time.Minute
 
 // connection is the MCP client on standard input that has used a session last. The host drops a client's relay when

@@ -15,7 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// homeSlotWait is how long a session's calls wait, at most, for the slot of a departure that waits briefly.
+// homeSlotWait bounds a departure's wait for a slot under waitBriefly. The session's calls are blocked meanwhile.
 const homeSlotWait = time.Second
 
 // departure is the one way in which a session leaves a worker that is alive. The caller of run has the session's
@@ -31,7 +31,8 @@ type departure struct {
 	saved []byte // for the next home's restore hook; nil: nothing
 }
 
-// verdict is how a departure has ended. After the last four, which come with an error, the session hasn't left its home.
+// verdict is the outcome of a departure. noSlot, noLease, calledOff and refused come with an error, and mean that the
+// session hasn't left its home.
 type verdict int
 
 const (
@@ -88,7 +89,11 @@ func (l *Lifecycle) enterUnlessEnding() bool {
 	return true
 }
 
-// run has the home save the session, and end it.
+// run performs the departure: it checks the session, gets a slot of the home, runs the save hook, and then the close
+// hook or the stop hook.
+//
+// It takes no checkpoint. A stop and a reload seal many sessions at once afterwards, under one deadline, and a move
+// seals before it writes the new owner.
 func (d *departure) run(ctx context.Context) (verdict, error) {
 	at, err := d.session.Await(ctx)
 	if err != nil {
@@ -146,8 +151,9 @@ func (d *departure) check(ctx context.Context, at State) (verdict, error) {
 	return departed, nil
 }
 
-// hasEndHook reports whether the close hook or the stop hook is to run. A session that moves gets its close hook
-// later, so its resources end now only for the sake of its memory.
+// hasEndHook reports whether the close hook or the stop hook is to run. A session that moves to another node gets its
+// close hook after the move. It gets the stop hook now only if it has a memory, so that the checkpoint has what its
+// resources write at their end.
 func (d *departure) hasEndHook() bool {
 	if d.rules.takesOff {
 		return d.home.HasHook(driver.HookClose)
@@ -233,7 +239,7 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 	return departed, nil
 }
 
-// refusal returns an error if the session must stay, because cause would drop what its save hook returns.
+// refusal returns an error if the save rule forbids the session to leave after its save hook has failed with cause.
 func (d *departure) refusal(cause error) error {
 	why := errdefs.ReasonOf(cause)
 	var knob string
@@ -274,7 +280,7 @@ func (d *departure) close(ctx context.Context, s *slot, n *CloseNotice) {
 	if !n.Due() {
 		return
 	}
-	if d.session.UsesMemory() { // Its resources write their last to that memory, also if the reload's caller has left.
+	if d.session.UsesMemory() { // The session's resources may write to the memory as they end, so a cancelled reload doesn't cancel the hook.
 		ctx = context.WithoutCancel(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, CloseHookWait)
@@ -293,7 +299,7 @@ func (d *departure) endResources(ctx context.Context, s *slot, record driver.Ses
 	var cancel context.CancelFunc
 	if d.rules.homeEnds {
 		ctx, cancel = s.untilCut(ctx)
-	} else { // The mover's deadline doesn't cut that code short.
+	} else { // The move's deadline doesn't cancel the hook.
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), d.lifecycle.cfg.SaveTimeout)
 	}
 	defer cancel()

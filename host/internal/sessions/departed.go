@@ -9,8 +9,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// departedKept is how long a host waits to own the sessions that the last host has passed on. Other nodes take
-// them over by then.
+// departedKept is how long a host keeps what the previous host has passed on in an upgrade. A session that this node
+// doesn't own by then belongs to another node.
 const departedKept = 5 * time.Minute
 
 // passedSession is a session that a host took off its home, and didn't restore before an upgrade.
@@ -27,7 +27,8 @@ type departedStore struct {
 	owned chan *Entry // has room for all of them
 }
 
-// ExportDeparted encodes the sessions that would lose something with this host, although no worker has them.
+// ExportDeparted encodes, for the next host in an upgrade, the sessions that were taken off their homes and not yet
+// restored, with their saved bytes.
 func (t *Table) ExportDeparted() []byte {
 	all := t.departed.all()
 	t.byID.Range(func(_, v any) bool {
@@ -68,7 +69,8 @@ func (st *departedStore) all() (all []passedSession) {
 	return all
 }
 
-// take removes what was passed on of a session. It returns nothing if that is older than the session's last stay.
+// take removes and returns what the previous host has passed on of a session. It reports false if there is nothing, or
+// if the session has had another home since.
 func (st *departedStore) take(id driver.SessionID, staysSince uint64) (passedSession, bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -77,7 +79,8 @@ func (st *departedStore) take(id driver.SessionID, staysSince uint64) (passedSes
 	return d, ok && d.Epoch >= staysSince
 }
 
-// noteOwned reports an entry that was passed on. Without a report, the session's next call finds the home.
+// noteOwned queues a session that the previous host has passed on, so that it gets a home. If the queue is full, the
+// session's next call finds the home.
 func (st *departedStore) noteOwned(s *Entry) {
 	st.mu.Lock()
 	owned := st.owned

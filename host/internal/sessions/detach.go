@@ -24,8 +24,8 @@ func (l *Lifecycle) SealIdleMemory(ctx context.Context) {
 	})
 }
 
-// endResourcesOf ends a session's resources, which may write their last to its memory. It reports false if it
-// couldn't, as when the busy slots of the worker leave none for the hook.
+// endResourcesOf runs a session's stop hook, in which its resources may write to its memory a last time. It reports
+// false if the hook couldn't run, as when all slots of the worker are busy.
 func (l *Lifecycle) endResourcesOf(ctx context.Context, id driver.SessionID, home *pool.Member, busy int) (haveEnded bool) {
 	if !isCapable(home, capableStop) {
 		return true

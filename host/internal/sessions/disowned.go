@@ -40,7 +40,7 @@ func (s *Entry) disown() *disowned {
 	return d
 }
 
-// leave has the calls that wait for a worker leave. The session's mutex is held.
+// leave wakes the session's calls that wait for a worker, so that they fail. The session's mutex is held.
 func (s *Entry) leave() {
 	if !pool.IsDone(s.gone) {
 		close(s.gone)

@@ -1,5 +1,5 @@
-// Package sessions owns the life of the sessions that this node has in use: their turns, homes, hooks, memory,
-// moves and ends. state.go has the states, and DESIGN.md the reasons.
+// Package sessions owns the life of the sessions that this node has in use: their turns, homes, hooks, moves
+// and ends. state.go has the states, and DESIGN.md the reasons. Package durability saves their memory.
 //
 // A call enters its session through [Table.Enter] and gets a [Turn], which says which worker the call prefers.
 // A driver.Registry keeps the record of a session. It's asked when a session is opened, moved or closed, and never

@@ -92,7 +92,7 @@ func (s *Entry) claim(p *pool.Pool) (phase, *pool.Pool) {
 	return s.phase, s.pool
 }
 
-// The values for the parameter fresh of adopt and takeOver.
+// recordedEarlier and recordedNow name the argument fresh of adopt and takeOver.
 const (
 	recordedEarlier = false
 	recordedNow     = true
@@ -108,8 +108,8 @@ func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left
 	fresh = s.table.takeUnseenOpen(record) || fresh
 	isOld := !fresh && home != nil && home.Reattached() && !isYetToWake(record, memory, home)
 	s.mu.Lock()
-	// Any other home than an old one gets a hook, although that may have run. The answer to the write that named
-	// the home may have been lost, and a restore too many is harmless, one too few isn't.
+	// Only a home that has survived an earlier host skips the hook. Any other home gets it, even if it may have run already:
+	// a second restore is harmless, and a missed restore loses data.
 	e := eventNewHome
 	switch {
 	case isOld && memory.Worker == record.Home:

@@ -101,7 +101,7 @@ func (t *Table) renewForJob(ctx context.Context, s *Entry, now time.Time) {
 	}
 }
 
-// endExpired makes the attempt x for a session that is marked as expired.
+// endExpired ends a session that is marked as expired, and records the outcome in x.
 func (t *Table) endExpired(ctx context.Context, s *Entry, x *expiry) {
 	dropState := t.keepState(ctx, s)
 	err := t.tellExpired(ctx, s)

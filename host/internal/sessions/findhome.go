@@ -10,7 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// restoreCall is a call of the host's own, which only brings a session to a home.
+// restoreCall is an internal call that runs no tool. It only gives a session a home, and restores it there.
 type restoreCall struct {
 	Call
 
@@ -18,7 +18,7 @@ type restoreCall struct {
 	ticket  *pool.Ticket
 }
 
-// newRestoreCall makes one. The caller closes its ticket.
+// newRestoreCall returns a restoreCall for a session. The caller closes its ticket.
 func (l *Lifecycle) newRestoreCall(s *Entry) *restoreCall {
 	c := &restoreCall{
 		Call:    Call{ID: l.life.NewCallID(), Tool: driver.HookRestore},
@@ -132,7 +132,7 @@ func checkoutUnlessHurried(ctx context.Context, turn *Turn, t *pool.Ticket, hurr
 	return turn.entry.Pool().Checkout(ctx, turn.Placement(), t)
 }
 
-// endSlot is the slot of a session's last wake.
+// endSlot is the slot in which a sleeping session was woken to run its close hook.
 type endSlot struct{ slot *slot }
 
 // Run implements HeldSlot.

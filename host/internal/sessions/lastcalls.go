@@ -13,7 +13,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// lastCall is when a session was used last under an earlier host. It holds only for the record that it names.
+// lastCall is when a session was last used under an earlier host. It's ignored if the session's record has changed
+// since.
 type lastCall struct {
 	ID       driver.SessionID `msgpack:"id"`
 	Epoch    uint64           `msgpack:"epoch"`
@@ -27,8 +28,9 @@ func (c *lastCall) isOf(r driver.Session) bool {
 	return c != nil && c.Epoch == r.Epoch && c.OpenedAt.Equal(r.OpenedAt)
 }
 
-// lastCalls are what the last host has left. A start gives each session a whole time to live, so they matter only
-// when there's no room for a new session.
+// lastCalls are the times of the sessions' last calls under the previous host, in the order of their expiry. A restart
+// gives each session a full time to live, so these times matter only when there's no room for a new session.
+// host/embed/lastcalls.go ties their file to the next Raft term, so only the very next start uses them.
 type lastCalls struct {
 	unowned sync.Map // SessionID to *lastCall, until Own finds the session's pool
 
@@ -45,10 +47,12 @@ func (l *lastCalls) unownedOf(r driver.Session) *lastCall {
 	return nil
 }
 
-// earlierUse is an entry's lastCall. It holds for as long as the entry's lastUse is ownedAt.
+// earlierUse is when an entry's session was last used under an earlier host. It's valid until this host uses the
+// session, that is while lastUse equals ownedAt.
 type earlierUse struct{ at, ownedAt time.Time }
 
-// inheritUse is called before the entry is in the table. c may be nil.
+// inheritUse gives an entry its last call under the previous host; c may be nil. It's called before the entry is in the
+// table.
 func (s *Entry) inheritUse(c *lastCall) {
 	if c != nil {
 		s.lastUse = s.lastUse.Add(-time.Nanosecond) // A call changes it then, even before the clock's next tick.
@@ -126,8 +130,8 @@ func (l *Lifecycle) ImportLastCalls(ctx context.Context, data []byte) error {
 // and if it's set back meanwhile, a session seems less idle.
 func onClockOf(now, past time.Time) time.Time { return now.Add(-max(now.Sub(past), 0)) }
 
-// MakeRoom answers a refusal with session_quota: the sessions expire that have had no call for their time to live,
-// counted across restarts. It reports whether a request that began at the given time should try again.
+// MakeRoom handles a refusal with session_quota. It expires the sessions that have been unused for their time to live,
+// counting the time before restarts too. It reports whether a request that began at the given time should try again.
 func (l *Lifecycle) MakeRoom(ctx context.Context, refusal error, began time.Time) bool {
 	if errdefs.ReasonOf(refusal) != errdefs.SessionQuota || errdefs.MayHaveRun(refusal) {
 		return false

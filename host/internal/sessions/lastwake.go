@@ -38,8 +38,10 @@ func (s *Entry) releaseEndSlot() {
 	}
 }
 
-// needsLastWake reports whether the session must be restored before its end. It has a memory, as a
-// sleeping session does, or saved bytes, as in the middle of a move. And it has no home that would run the adapter's close hook.
+// needsLastWake reports whether the session must be restored on a worker before it ends, so that its close hook can run.
+// That holds if it has no home, but has a memory (it sleeps) or saved bytes (it's moving).
+//
+// With a session_ttl above sleep_after, every session that expires is asleep, so the hook would otherwise never run.
 func (s *Entry) needsLastWake() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -84,7 +86,7 @@ func (t *Table) lastWake(ctx context.Context, s *Entry, hurried <-chan struct{})
 	return nil
 }
 
-// restoreUnlessGone gives up when the session is terminated or disowned.
+// restoreUnlessGone calls Engine.Restore, and cancels it when the session is terminated or disowned.
 func (t *Table) restoreUnlessGone(ctx context.Context, s *Entry, hurried <-chan struct{}) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -108,7 +110,8 @@ func (t *Table) restoreUnlessGone(ctx context.Context, s *Entry, hurried <-chan 
 	return err
 }
 
-// expireAfterWake is the rest of expire for a session whose turn beginExpiry has taken. It doesn't block.
+// expireAfterWake wakes an expired session for its close hook, and then ends it, all in the background. beginExpiry has
+// taken the session's turn.
 func (t *Table) expireAfterWake(ctx context.Context, s *Entry, x *expiry) {
 	const writeWait = 30 * time.Second
 	ctx = context.WithoutCancel(ctx) // The call that has found the session expired may leave.
@@ -135,7 +138,7 @@ func (t *Table) expireAfterWake(ctx context.Context, s *Entry, x *expiry) {
 	}
 }
 
-// markExpired reports false if the session isn't open any more.
+// markExpired marks the session as expired. It reports false if the session isn't open any more.
 func (s *Entry) markExpired() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// leaseTerm is a time without a break for which this node may serve its sessions. The next
-// term begins when a call finds that the node has a lease again.
+// leaseTerm is one unbroken period in which this node holds its lease, and so may serve its sessions. The next term
+// begins when a call finds that the node has a lease again.
 type leaseTerm struct {
 	over  chan struct{} // closed by end
 	end   func()        // may be called again
@@ -53,8 +53,7 @@ func (t *Table) leaseOver(record driver.Session) <-chan struct{} {
 	}
 }
 
-// WithoutLease is for how long other nodes may have owned this node's sessions; zero: they
-// don't.
+// WithoutLease returns how long ago this node's lease term ended, or zero while the term lasts.
 func (t *Table) WithoutLease() time.Duration {
 	term := t.lease.Load()
 	if !t.LeaseLost() || !pool.IsDone(term.over) {

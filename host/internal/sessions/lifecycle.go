@@ -41,15 +41,15 @@ type Config struct {
 	SaveTimeout, CallTimeout, ShutdownTimeout, ResumeWait time.Duration
 }
 
-// Calls is what sessions need of the call ids above them. It knows the calls that have come from an earlier host or
-// from another node, which have no place in their sessions' queues yet. callids.Table explains the methods.
+// Calls is what this package needs of package callids. That package knows the calls from an earlier host or another node
+// that haven't joined their sessions' queues yet. callids.Table explains the methods.
 type Calls interface {
 	AwaitArrivals(ctx context.Context, r *driver.Request) error
 	AwaitJoined(ctx context.Context, id driver.SessionID) error
 	AnnounceJobs(ctx context.Context, id driver.SessionID, node string) (finish func(context.Context, error))
 }
 
-// Lifecycle is a Table together with all that brings its sessions to workers and takes them away.
+// Lifecycle adds to a Table everything that involves workers: homes, hooks, departures and moves.
 type Lifecycle struct {
 	*Table
 
@@ -132,7 +132,8 @@ func (l *Lifecycle) GiveUp() {
 	forget()
 }
 
-// AsOwner does what another node has asked of a session's owner. Errors: those of Admits and of do.
+// AsOwner runs do for a request from another node, after checking that this node owns the session. Errors: those of
+// Admits and of do.
 func (l *Lifecycle) AsOwner(ctx context.Context, id driver.SessionID, do func(context.Context, driver.SessionID) error) error {
 	if err := driver.ValidateSessionID(id); err != nil {
 		return err

@@ -29,7 +29,7 @@ func (s *Entry) SetMemoryAt(m *pool.Member) {
 	}
 }
 
-// withMemoryAffinity returns a record with the affinity that the entry goes by.
+// withMemoryAffinity returns the record with AffinityHome if the session uses its memory, and unchanged otherwise.
 func (s *Entry) withMemoryAffinity(record driver.Session) driver.Session {
 	if s.usesMemory.Load() {
 		record.Affinity = driver.AffinityHome
@@ -37,8 +37,8 @@ func (s *Entry) withMemoryAffinity(record driver.Session) driver.Session {
 	return record
 }
 
-// isYetToWake reports whether a session's memory hasn't come to the home that its record names, or has gone to
-// sleep there. With the affinity hint, a call may instead have used the memory on another worker.
+// isYetToWake reports whether the session has a memory that its recorded home must still load. With the affinity hint,
+// the memory may instead be live on another worker of the pool, and then the result is false.
 func isYetToWake(record driver.Session, memory checkpoint.Record, home *pool.Member) bool {
 	if !memory.Exists() || home == nil || memory.Worker == record.Home {
 		return false
@@ -88,7 +88,8 @@ func (t *Turn) LoadHook(name string) Hook {
 	return Hook{Name: name, Session: t.entry.id, Epoch: t.epoch, Local: t.local, Payload: payload}
 }
 
-// NoteLoaded takes the result of a LoadHook on m. It makes the restore hook due if an earlier host has left it undone.
+// NoteLoaded records the result of a LoadHook on m. It makes the restore hook due if the worker reports that an earlier
+// host didn't run it.
 func (s *Entry) NoteLoaded(m *pool.Member, result []byte) {
 	var awaitsRestore bool
 	_ = msgpack.Unmarshal(result, &awaitsRestore) // Only a hint; an SDK may give nothing.

@@ -90,14 +90,14 @@ func (l *Lifecycle) ownSession(ctx context.Context, id driver.SessionID) (*Entry
 	return nil, errPoolIsMissing(record.Pool)
 }
 
-// takePlace gives up when ctx ends. The move then fails at its next step.
+// takePlace waits for a place among the concurrent moves. If ctx ends first, the move fails at its next step.
 func (m *move) takePlace(ctx context.Context) {
 	if !m.hasPlace.Load() && m.places.enter(ctx) {
 		m.hasPlace.Store(true)
 	}
 }
 
-// makeWay lets another session move in this one's place.
+// makeWay releases this move's place among the concurrent moves, so that another session can move meanwhile.
 func (m *move) makeWay() {
 	if m.hasPlace.Swap(false) {
 		m.places.leave()

@@ -11,7 +11,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// mayMoveByItself is false for a local session, and for one whose call ids would stay behind.
+// mayMoveByItself reports whether a session may move to another node without an operator's command. A local session may
+// not, and neither may any session while call ids are kept only in this node's memory.
 func (l *Lifecycle) mayMoveByItself(s *Entry) bool {
 	return l.owners != nil && !l.cfg.IDsInMemory && !s.State().Record.Local()
 }
@@ -51,7 +52,8 @@ func (l *Lifecycle) chooseRoom(id driver.SessionID) (driver.Owner, bool) {
 	return l.shares.choose(wake{row: row, nodes: roomy, mustLeave: true, at: time.Now()})
 }
 
-// takeTurnForRoom gives up in time for the calls that wait behind it, since one of a concurrent session may run for long.
+// takeTurnForRoom takes the session's turn for a move. It gives up after half of queue_timeout, so that the calls behind
+// it don't time out while a long call of a concurrent session runs.
 func (l *Lifecycle) takeTurnForRoom(ctx context.Context, s *Entry, why moveReason) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Pool().Config().QueueTimeout/2)
 	defer cancel()

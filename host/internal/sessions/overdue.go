@@ -25,7 +25,7 @@ type overdueSessions struct {
 	poolless *inbox[driver.SessionID] // have no entry yet
 }
 
-// inbox takes what timers have found to Sweep. It never blocks.
+// inbox is an unbounded queue from the sessions' timers to Sweep. Adding to it never blocks.
 type inbox[T any] struct {
 	arrived chan struct{} // capacity 1: take has something
 
@@ -53,7 +53,7 @@ func (in *inbox[T]) take() []T {
 	return found
 }
 
-// countedAs says which count of its table has an entry.
+// countedAs says which of its table's counters includes an entry.
 type countedAs uint8
 
 const (
@@ -82,11 +82,12 @@ func (t *Table) addTo(count countedAs, n int64) {
 	}
 }
 
-// limit is how many live sessions the table takes. Overdue sessions count once they are more than max, which bounds
-// the table where hooks are slower than new sessions come.
+// limit is how many live sessions the table accepts. The first max overdue sessions don't count against it, but further
+// ones do. That bounds the table when close hooks are slower than new sessions arrive.
 func (t *Table) limit() int64 { return t.max - max(t.overdue.count.Load()-t.max, 0) }
 
-// withOverdue returns the context for a write that opens a session in the registry.
+// withOverdue returns the context for a write that opens a session. It carries the number of overdue sessions, by which
+// the registry raises its own limit.
 func (t *Table) withOverdue(ctx context.Context) context.Context {
 	return overdue.With(ctx, int(t.overdue.count.Load()))
 }
@@ -127,7 +128,7 @@ func (s *Entry) checkOverdue() {
 	}
 }
 
-// checkLater takes back a session that Sweep hasn't ended.
+// checkLater sets the timer again for a session that Sweep couldn't end.
 func (s *Entry) checkLater() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,7 +146,7 @@ func (s *Entry) recount() (isOverdue bool) {
 	return s.counted == asOverdue
 }
 
-// uncount is called when the entry has left its table.
+// uncount removes an entry from its table's counters, once it has left the table.
 func (s *Entry) uncount() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,7 +156,7 @@ func (s *Entry) uncount() {
 	}
 }
 
-// stopTimers lets go of a table whose host has ended.
+// stopTimers stops the expiry timers when the host ends, so that the table can be garbage-collected.
 func (t *Table) stopTimers() {
 	t.overdue.isOver.Store(true)
 	for _, v := range t.poolless.Range {

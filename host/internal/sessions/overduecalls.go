@@ -12,7 +12,8 @@ import (
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
-// stuckPoll is the time between two looks at the stuck calls.
+// stuckPoll is how often the stuck calls are checked. The wait polls, since it's rare and its condition spans the entry,
+// the pool and the host's phase.
 const stuckPoll = 50 * time.Millisecond
 
 // OverdueCall is a cancelled call that still runs on its worker.
@@ -23,8 +24,8 @@ type OverdueCall struct {
 	Grace   time.Duration // after which it counts as stuck
 }
 
-// stuckCalls are the overdue calls of an upgrade that only the end of their worker stops. That end is put off
-// until the worker's sessions are saved.
+// stuckCalls are the calls that ignore their cancel during an upgrade, so that their workers must be killed. The kill is
+// put off until the workers' sessions are saved.
 type stuckCalls struct {
 	mu  sync.Mutex // guards all
 	all []*OverdueCall
@@ -65,7 +66,8 @@ func (l *Lifecycle) cutOverdueCalls(ctx context.Context) {
 	}
 }
 
-// awaitStopped gives the cancelled calls of a pool CancelGrace, unless only stuck ones are left.
+// awaitStopped waits up to CancelGrace for the cancelled calls of a pool to stop. It returns early if only stuck calls
+// are left.
 func (l *Lifecycle) awaitStopped(ctx context.Context, p *pool.Pool) {
 	ctx, cancel := context.WithTimeout(ctx, p.Config().CancelGrace)
 	defer cancel()

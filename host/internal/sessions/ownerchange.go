@@ -23,8 +23,8 @@ func (t *Table) OwnerChanged(c driver.OwnerChange) {
 	}
 }
 
-// isOlderThan reports whether the entry is older than a change. A session that is gone from
-// the registry because this host is closing it isn't.
+// isOlderThan reports whether a change of owner makes the entry outdated. It returns false for a session that has left
+// the registry only because this host is closing it.
 func (s *Entry) isOlderThan(c driver.OwnerChange) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -110,8 +110,8 @@ func (t *Table) LastStay(record driver.Session) (home driver.WorkerID, epoch uin
 	return cmp.Or(record.Home, t.lastHome(record).Home), t.lastEpoch(record)
 }
 
-// lastEpoch is an epoch since which a session has had no other home than its last. It's the record's, unless the session has lost its
-// owner and has had no home since.
+// lastEpoch returns an epoch since which the session has had no home other than its last. That is the record's own
+// epoch, unless the session has lost its owner and has had no home since.
 func (t *Table) lastEpoch(record driver.Session) uint64 {
 	if t.can.LastEpochs != nil && record.Home == "" {
 		return cmp.Or(t.can.LastEpochs.LeftEpoch(record.ID), record.Epoch)

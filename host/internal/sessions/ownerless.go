@@ -9,8 +9,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// isNobody reports whether a session with this owner is in a cluster, and no node's. Such a session is from a
-// backup, or older than the cluster, and the leader hasn't given it to a node.
+// isNobody reports whether a session with this owner is in a cluster, but belongs to no node yet. Such a session comes
+// from a backup or is older than the cluster, and the leader hasn't assigned it.
 func (o *Owners) isNobody(owner driver.Owner) bool {
 	if o == nil || owner != (driver.Owner{}) {
 		return false

@@ -14,8 +14,8 @@ import (
 // to another node, and must not hold up its session then.
 const parkTime = 2 * time.Second
 
-// PassAfter is Pass after a run that is done. If the run's worker has never begun it, the turn is
-// kept for Reenter, so that the session's later calls don't overtake the call.
+// PassAfter releases the turn after a run has ended. If the worker never began the run, the turn is kept for Reenter
+// instead, so that the session's later calls don't overtake the retry.
 func (t *Turn) PassAfter(run driver.Running) {
 	if t == nil || !neverBegan(run) {
 		t.Pass()
@@ -48,7 +48,7 @@ func (t *Turn) unpark() bool {
 	return timer != nil && timer.Stop()
 }
 
-// beginTurn makes the Turn of a call that holds a turn of s. On an error the turn is passed on.
+// beginTurn returns the Turn for a call that has just got the turn of s. After an error it releases the turn.
 func (t *Table) beginTurn(ctx context.Context, s *Entry, r *driver.Request, p *pool.Pool, tk *pool.Ticket) (*Turn, error) {
 	tk.LeaveWhen(s.gone)
 	turn := &Turn{table: t, entry: s, req: r}

@@ -25,7 +25,7 @@ func (t *Table) forgetPoolless(id driver.SessionID) {
 	}
 }
 
-// expirePoollessAfter passes such a session to Sweep after a time.
+// expirePoollessAfter passes a session whose pool this host lacks to Sweep after the given time.
 func (t *Table) expirePoollessAfter(id driver.SessionID, wait time.Duration) {
 	timer := time.AfterFunc(math.MaxInt64, func() { t.overdue.poolless.add(id) }) // It's stored before it may fire.
 	if _, isNoted := t.poolless.LoadOrStore(id, timer); isNoted || t.overdue.isOver.Load() {
@@ -35,7 +35,7 @@ func (t *Table) expirePoollessAfter(id driver.SessionID, wait time.Duration) {
 	timer.Reset(wait)
 }
 
-// expirePoolless is Sweep's part of that.
+// expirePoolless ends, for Sweep, an expired session whose pool this host lacks.
 func (t *Table) expirePoolless(ctx context.Context, id driver.SessionID) {
 	const retryAfter = 10 * time.Second
 	if _, isNoted := t.poolless.LoadAndDelete(id); isNoted && !t.addAsExpired(ctx, id) {

@@ -135,7 +135,7 @@ func (h *leavingHome) awaitSlot(ctx context.Context, r slotRequest) bool {
 	return sleep.For(ctx, hookRetry)
 }
 
-// noteSkippedHooks gives a loss to the memories of the sessions that a worker still has after its hand-over.
+// noteSkippedHooks notes a loss in the memory of each session that a worker still has after its hand-over has timed out.
 func (l *Lifecycle) noteSkippedHooks(m *pool.Member) {
 	if hasOwnLeavingHook(m) { // The worker itself knows of resources that haven't ended.
 		for _, s := range l.AtHome(m) {

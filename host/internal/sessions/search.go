@@ -6,9 +6,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// BeginSearch precedes a checkout. Where each session has a worker of its own, only one call of a concurrent session
-// without a home asks for a worker, since each would have one started. The others wait here until that call has
-// reached EndSearch, which EnsureHome includes. The errors are those of [pool.Ticket.AwaitSearch].
+// BeginSearch is called before a checkout. In a pool with a worker for each session, each call of a concurrent session
+// without a home would have a worker started. So only the first call goes on, and the others wait here until it has
+// called EndSearch or EnsureHome. The errors are those of [pool.Ticket.AwaitSearch].
 func (t *Turn) BeginSearch(ctx context.Context, tk *pool.Ticket) error {
 	p := tk.Pool()
 	if t == nil || t.isSearching || !p.Config().Settings.PerSession {

@@ -98,7 +98,7 @@ func (s *shares) recount(now time.Time) {
 	maps.DeleteFunc(s.failedAt, func(_ string, at time.Time) bool { return now.Sub(at) >= avoidFor })
 }
 
-// finish takes the outcome of a move that choose has asked for. After a failure, the next recount corrects the counts.
+// finish records the outcome of a move that choose has asked for. After a failure, the next recount corrects the counts.
 func (s *shares) finish(id driver.SessionID, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

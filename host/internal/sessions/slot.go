@@ -15,10 +15,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// slot is the one way to run a hook. It runs hooks of a session, one after the other, in one grant of a worker.
+// slot holds one grant of a worker, and runs a session's hooks in it one after the other. Every hook starts here.
 //
-// A hook that is cancelled may go on for a while. It then keeps the grant, a place among the work that a stop waits
-// for, and a call's turn, and frees them once it has stopped or its worker is killed. Only awaitStop waits for that.
+// A hook that is cancelled may go on for a while. Until it has stopped or its worker is killed, it keeps the grant and
+// the call's turn, and a stop of the host waits for it. Its caller goes on, unless it calls awaitStop.
+//
+// Hooks report nothing to the circuit breaker, since an open hook that succeeds would hide a tool that kills each
+// worker.
 type slot struct {
 	lifecycle *Lifecycle
 	grant     *pool.Grant
@@ -29,11 +32,12 @@ type slot struct {
 	listed  *Entry // set: the worker is killed when this node ceases to own that session
 	onFreed func() // may be nil
 
-	sharers atomic.Int32  // the hooks that go on, beside the slot's owner
+	sharers atomic.Int32  // how many cancelled hooks still run in the slot
 	stopped chan struct{} // closed when the last hook that went on has stopped; nil: there was none
 }
 
-// Call names the call under whose id hooks run, so that their host tools find the session by the call's grant.
+// Call identifies the call whose id a hook runs under. A host tool that the hook calls finds the session through that
+// call's grant.
 type Call struct{ ID, Tool string }
 
 // slotRequest asks for a slot of a session's home.
@@ -68,7 +72,8 @@ func (l *Lifecycle) acquire(ctx context.Context, r slotRequest) (*slot, error) {
 	return s, nil
 }
 
-// slotOfCall runs hooks in the grant of the call that has a turn. The call keeps both, unless IsKeptByHook.
+// slotOfCall returns a slot that borrows the grant of a call. The call still owns its grant and its turn afterwards,
+// unless IsKeptByHook is true.
 func (l *Lifecycle) slotOfCall(turn *Turn, g *pool.Grant, call Call) *slot {
 	return &slot{lifecycle: l, grant: g, session: turn.entry.id, call: call, turn: turn}
 }
@@ -91,7 +96,7 @@ func (s *slot) release() {
 	s.lifecycle.life.Exit()
 }
 
-// run is start and finish, for a hook without a result.
+// run starts a hook, waits for its end, and discards its result.
 func (s *slot) run(ctx context.Context, h Hook) error {
 	run, err := s.start(ctx, h.Call(ctx, s.call.ID))
 	if err == nil {
@@ -122,7 +127,8 @@ func (s *slot) finish(ctx context.Context, hook string, run driver.Running) ([]b
 	return nil, s.fail(ctx, hook, run, err)
 }
 
-// fail takes the error of a hook that has ended or is cancelled, and returns the error for its caller.
+// fail returns the caller's error for a hook that has failed or was cancelled. If the hook still runs, it keeps the
+// slot.
 func (s *slot) fail(ctx context.Context, hook string, run driver.Running, err error) error {
 	s.grant.NoteCrash(err)
 	err = hookFailed(hook, s.grant, err)
@@ -173,7 +179,8 @@ func (s *slot) awaitStop() {
 	}
 }
 
-// untilCut returns a context for a hook that no caller waits for. It also ends when a call in its place would be cut short.
+// untilCut returns a context for a hook that no caller waits for. The context also ends for the reasons that cancel a
+// call: the session is terminated, the lease is lost, the host stops, or the pool is removed.
 func (s *slot) untilCut(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	turn := s.turn

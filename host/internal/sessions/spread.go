@@ -104,7 +104,8 @@ func (l *Lifecycle) spreadTo(ctx context.Context, s *Entry, to driver.Owner) err
 	return m.run(ctx)
 }
 
-// announce keeps a node from spreading a session that is moved there by hand.
+// announce tells a node that an operator is moving a session there, so that the node doesn't pass the session on to
+// balance its load.
 func (l *Lifecycle) announce(ctx context.Context, id driver.SessionID, node string) {
 	p := l.PoolOf(id)
 	if l.announcer == nil || p == nil {
@@ -115,5 +116,6 @@ func (l *Lifecycle) announce(ctx context.Context, id driver.SessionID, node stri
 	_ = l.announcer.AnnounceSession(ctx, node, id, p.Name()) // An older node spreads nothing, and the move finds other faults.
 }
 
-// Expect takes the announcement of a session that another node is about to move here.
+// Expect notes that another node is about to move a session here. Spread then leaves that session on this node for a
+// while.
 func (l *Lifecycle) Expect(id driver.SessionID) { l.shares.keep(id, time.Now()) }

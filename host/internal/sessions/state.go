@@ -25,7 +25,8 @@ const (
 	phaseMoved                // owned by another node
 )
 
-// homeState says what a session's home holds of it. Whether that worker is alive is the pool's to say.
+// homeState says what a session's home holds of the session. Only the pool knows whether that worker is alive, so a
+// home's death is no state: the next call finds the home dead, and records another.
 type homeState int
 
 const (

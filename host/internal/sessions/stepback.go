@@ -10,12 +10,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// oldHomePause is how long a call waits before it looks again whether its session has left a home with an old sandbox.
+// oldHomePause is how often a waiting call checks whether its session has left a worker with an outdated sandbox.
 const oldHomePause = 10 * time.Millisecond
 
-// LeaveOldHome waits until a call's session isn't bound to a worker whose sandbox has missed a replaced path.
-// The pool replaces that worker, so the session departs ForReplacement.
-// LeaveOldHome returns the turn that the call has then. After an error the call has none.
+// LeaveOldHome waits while a call's session is bound to a worker with an outdated sandbox, in which a path was replaced
+// after the worker's start. The pool replaces that worker, so the session departs ForReplacement.
+//
+// It returns the turn that the call has afterwards. After an error the call has no turn.
 func LeaveOldHome(ctx context.Context, turn *Turn, t *pool.Ticket) (*Turn, error) {
 	p := t.Pool()
 	if turn == nil || p.Config().Settings.Sandbox == "" {

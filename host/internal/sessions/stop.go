@@ -12,7 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// minStopHookRun is what the stop hooks have when calls have used up ShutdownTimeout.
+// minStopHookRun is the least time that the stop hooks get, even if calls have used up ShutdownTimeout.
 const minStopHookRun = 5 * time.Second
 
 // EndResources runs the stop hooks of the sessions whose homes are about to end with their pool or host.

@@ -39,8 +39,10 @@ func (t *Table) Sweep(ctx context.Context, _ time.Duration) {
 	}
 }
 
-// sweep ends overdue sessions. They wait in one line for each bottleneck, so a busy worker or pool holds up no
-// other, and only a few hooks stand in a pool's queue however many sessions expire.
+// sweep ends overdue sessions. They wait in one line for each bottleneck: the registry, a home with a close hook, or a
+// pool that must wake them. So a busy worker or pool holds up no other, and only a few hooks stand in a pool's queue
+// however many sessions expire. A session stays recorded until it's first in its line, so a reload or a stop loses no
+// hook that waits.
 type sweep struct {
 	table   *Table
 	enders  sync.WaitGroup
@@ -71,7 +73,7 @@ func bottleneckOf(s *Entry) bottleneck {
 	return bottleneck{}
 }
 
-// width is how many sessions of a line end at once.
+// width is how many sessions that wait for this bottleneck may end at once.
 func (b bottleneck) width() int {
 	switch {
 	case b.wakes != nil: // A large memory takes long to load, so half of the workers are left to calls.
@@ -82,7 +84,8 @@ func (b bottleneck) width() int {
 	return maxPlainEnds
 }
 
-// slotsForHooks leaves out the slots that only let calls gather for a batch.
+// slotsForHooks returns how many slots of a worker can run a hook. The extra slots in which calls gather for a batch
+// can't.
 func slotsForHooks(m *pool.Member) int {
 	w := m.Worker()
 	if w == nil {
@@ -117,7 +120,7 @@ func (w *sweep) work(ctx context.Context, b bottleneck) {
 	}
 }
 
-// next returns nil to an ender that is to end.
+// next takes the next session from a line. It returns nil if the calling goroutine should exit.
 func (w *sweep) next(b bottleneck) *Entry {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -5,9 +5,10 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// takenOverAt is the epoch since which the session is at its home, if an earlier host may have died after the home had closed the
-// session, or before the home had restored it. Otherwise it's zero, as for a session with a memory, whose load
-// finds that out. The session's mutex is held.
+// takenOverAt returns a non-zero epoch if it's unknown whether the home still holds the session, because an earlier host
+// may have died in the middle of a move: after the close hook, or before the restore hook. It's the epoch since which
+// the session is at that home. It's zero for a session with a memory, whose load finds that out. The session's mutex is
+// held.
 func (s *Entry) takenOverAt() uint64 {
 	if s.homeIs != homeInherited || s.UsesMemory() {
 		return 0

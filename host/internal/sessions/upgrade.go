@@ -10,7 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// minLastSaves is what the hooks of an upgrade have when calls have used up their time.
+// minLastSaves is the least time that the hooks of an upgrade get, even if calls have used up the upgrade's time.
 const minLastSaves = 10 * time.Second
 
 // EndingWorkers are the workers that won't go on under the next host.
@@ -61,7 +61,7 @@ func (l *Lifecycle) emptyHomes(ctx context.Context, workers []pool.WorkerStatus,
 	}
 }
 
-// reportUnsaved tells the log, and their memories, of the sessions that an ending worker still has.
+// reportUnsaved logs the sessions that a worker still has when it's about to end, and notes a loss in their memories.
 func (l *Lifecycle) reportUnsaved(m *pool.Member) {
 	left := l.AtHome(m)
 	if len(left) == 0 {
