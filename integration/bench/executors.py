@@ -12,6 +12,7 @@ import time
 from collections import deque
 from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
 
 import numpy as np
 
@@ -30,8 +31,17 @@ class Echo:
         return data
 
 
-def ray_actors(folder: str) -> Submit:
+def keep_ray_local(folder: str) -> None:
+    """Keeps Ray on loopback, and its files out of the user's home."""
     os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
+    os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # Despite its name, Linux reads it too.
+    os.environ["HOME"] = folder
+    # Without this file, Ray asks the clouds' metadata servers, even with statistics off.
+    Path(folder, "ray_bootstrap_config.yaml").write_text("{}")
+
+
+def ray_actors(folder: str) -> Submit:
+    keep_ray_local(folder)
     import ray  # noqa: PLC0415  it may not be installed
 
     own = f"{folder}/ray"  # Ray lets all users write it, and a host refuses a socket there
