@@ -28,10 +28,6 @@ PIP_AUDIT_VERSION := 2.10.1
 
 # How long each fuzz target runs under `make fuzz`.
 FUZZTIME ?= 60s
-# Not empty: `make bench` installs and measures Ray.
-RAY ?=
-# Not empty: `make bench` installs etcd with micromamba, and measures durable calls beside it.
-ETCD ?=
 # The last number of "[1/4]": how many steps the goal has.
 STEPS := 3
 
@@ -122,22 +118,6 @@ include packaging/dist.mk packaging/install.mk
 ## Working on it
 
 include integration/tests.mk
-
-# Unless PARTS names others, `make bench` measures calls and the mixed load. It measures more calls than the check does.
-BENCH_PARTS = $(if $(filter file,$(origin PARTS)),calls mixed,$(PARTS))
-# The manual's tables of calls have Ray, so a run without it leaves them as they are.
-WRITTEN_PARTS = $(patsubst calls,$(if $(RAY),calls ray) $(if $(ETCD),durable),$(BENCH_PARTS))
-
-.PHONY: bench compare-calls
-bench: need-go ## Measure calls beside gRPC and others, draw out/bench.png, and write docs/performance.md; its calls need RAY=1 or ETCD=1; PARTS picks parts
-	@mkdir -p out
-	@$(in_turn) $(subst measure-calls,compare-calls,$(addprefix measure-,$(BENCH_PARTS))) | tee out/figures.txt | grep -v '^BenchmarkCalls[[:space:]]'
-	go run ./integration/internal/figures -write docs/performance.md $(WRITTEN_PARTS) <out/figures.txt
-	$(if $(and $(ETCD),$(filter calls,$(WRITTEN_PARTS))),cp out/bench.png docs/images/performance.png)
-
-compare-calls: build $(BENCH_VENV)/.ready $(if $(RAY),$(BENCH_VENV)/.ray) $(if $(ETCD),$(BIN)/etcd/bin/etcd)
-	go run ./integration/bench --python $(BENCH_VENV)/bin/python --metrics --out out/bench.json $(if $(RAY),--ray) $(if $(ETCD),--etcd $(BIN)/etcd/bin/etcd)
-	$(BENCH_VENV)/bin/python integration/bench/chart.py out/bench.json out/bench.png
 
 $(BENCH_VENV)/.ready: python/pyproject.toml integration/bench/requirements.txt
 	@.ci/step "making $(BENCH_VENV)" .ci/python venv $(BENCH_VENV)

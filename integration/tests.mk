@@ -19,8 +19,16 @@ SOAK ?= 1h
 CALLERS ?= 16
 # The memory of all sessions in `make bench-bucket`.
 MIB ?= 2048
-# The parts of `make bench-check`. Each is a target with "measure-" before its name. Further ones are backlog, durable, ids, jobs, packs, ray and models.
-PARTS ?= calls mixed workers memory interpreter $(if $(filter 0,$(shell id -u)),failover)
+# The parts of `make bench`, or "all". Each is a target with "measure-" before its name.
+PARTS ?= calls growth mixed
+ALL_PARTS := calls growth mixed workers memory interpreter failover durable ids jobs backlog packs models
+# Not empty: `make bench` installs Ray, or etcd, and measures it beside the part calls.
+RAY ?=
+ETCD ?=
+# Not empty: `make bench-check` makes today's calls of single callers a fifth slower, and so must fail.
+PLANT ?=
+# Divides the benchmarks' sizes and rounds, for a trial that writes nothing into docs/.
+SNAKEPIT_TEST_SHRINK ?=
 
 # By default each program with the race detector sleeps for a second at its end.
 TESTRUN = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun
@@ -226,21 +234,46 @@ soak: need-go build dev ## Three nodes under CALLERS callers for the time SOAK: 
 bench-bucket: need-go dev $(BIN)/rclone ## Back up MIB of sessions to a bucket, delete all disks and restore; needs 4 times that on disk
 	SNAKEPIT_TEST_MIB=$(MIB) go test -v -count=1 -tags integration -timeout 60m -run '^TestEverySessionAnswersFromTheBucket$$' ./integration/deploys
 
-# The parts run one after the other, also after a failure. integration/internal/figures has the limits.
-.PHONY: bench-check
-bench-check: need-go ## Fail when a figure of the manual is beyond its limit; PARTS picks some; needs a quiet machine
-	@mkdir -p out; status=0; \
-	$(in_turn) $(addprefix measure-,$(PARTS)) | tee out/figures.txt || status=$$?; \
-	go run ./integration/internal/figures $(PARTS) <out/figures.txt; exit $$status
+# With ETCD, the part durable is measured in the run of calls, so that the chart has both.
+named_parts = $(if $(filter all,$(PARTS)),$(ALL_PARTS),$(PARTS))
+bench_parts = $(filter-out $(if $(and $(ETCD),$(filter calls,$(named_parts))),durable),$(named_parts))
+# each_part PARTS,FLAGS measures the parts one after the other, also after a failure, and runs figures with those flags
+# on the output of each that has succeeded.
+each_part = [ "$$(uname)" = Linux ] || { echo "Left out: all parts, since the benchmarks need Linux."; exit 0; }; \
+  mkdir -p out/bench; status=0; for part in $(1); do \
+    $(in_turn) measure-$$part | tee out/bench/$$part.txt | sed '/^BenchmarkCalls[[:space:]]/d' && \
+    go run ./integration/internal/figures $(2) $(if $(ETCD),$${part/calls/calls durable},$$part) <out/bench/$$part.txt || status=1; \
+  done; exit $$status
 
-# measure BENCHMARKS,ROUNDS,FOLDER runs benchmarks of a folder of integration/.
-measure = go test -tags integration,models -timeout 60m -run '^$$' -bench '^Benchmark$(1)' -benchtime $(2)x ./integration/$(3)
+.PHONY: bench bench-check bench-growth
+bench: need-go ## Measure PARTS (or all), and write their tables in docs/performance.md; RAY=1 and ETCD=1 add those peers
+	@$(call each_part,$(bench_parts),$(if $(SNAKEPIT_TEST_SHRINK),,-write docs/performance.md))
 
-.PHONY: measure-calls measure-mixed measure-workers measure-memory measure-interpreter measure-failover measure-durable measure-ids measure-packs measure-ray measure-models
+bench-check: setup ## Fail when calls are slower than in the last release, which runs in turns with the working tree
+	go run ./integration/bench --python $(VENV)/bin/python --check $(if $(PLANT),--plant)
+
+bench-growth: PARTS = growth mixed memory backlog
+bench-growth: need-go ## Fail when a cost grows with the callers, the sessions or the waiting jobs; PARTS picks some
+	@$(call each_part,$(PARTS),-growth)
+
+# measure BENCHMARKS,ROUNDS,FOLDER runs benchmarks of a folder of integration/. Only with -v does a skip say why.
+measure = go test -v -tags integration,models -timeout 0 -run '^$$' -bench '^Benchmark$(1)' -benchtime $(2)x ./integration/$(3)
+# installs TARGETS,WHAT makes what a peer needs. If that fails, it says that the peer is left out, and fails.
+installs = { $(in_turn) $(1) || { echo "Left out: $(2), which couldn't be installed."; false; }; }
+
+.PHONY: $(addprefix measure-,$(ALL_PARTS))
 measure-calls: build $(BENCH_VENV)/.ready
-	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check
+	@peers=; \
+	$(if $(RAY),$(call installs,$(BENCH_VENV)/.ray,Ray) && peers=--ray;) \
+	$(if $(ETCD),$(call installs,$(BIN)/etcd/bin/etcd,etcd) && peers+=" --etcd $(BIN)/etcd/bin/etcd";) \
+	mkdir -p out; go run ./integration/bench --python $(BENCH_VENV)/bin/python --metrics --out out/bench.json $$peers
+	$(BENCH_VENV)/bin/python integration/bench/chart.py out/bench.json out/bench.png
+	$(if $(SNAKEPIT_TEST_SHRINK),,cp out/bench.png docs/images/performance.png)
 
-measure-mixed: build dev
+measure-growth: setup
+	go run ./integration/bench --python $(VENV)/bin/python --metrics --only ratio/growth
+
+measure-mixed: setup
 	go run ./integration/bench --python $(VENV)/bin/python --mixed
 
 measure-workers: build dev
@@ -250,7 +283,8 @@ measure-memory: build dev
 	$(call measure,Memory,1,hostbench)
 
 measure-interpreter: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
-measure-interpreter: $(BIN)/sandbox/.ready
+measure-interpreter:
+	@$(call installs,$(BIN)/sandbox/.ready,the interpreter's environment) || exit 0; \
 	$(call measure,Interpreter,1,interpreter)
 
 measure-failover: dev
@@ -260,12 +294,11 @@ measure-failover: dev
 $(BIN)/etcd/bin/etcd:
 	@.ci/step "installing etcd" $(CONDA_CREATE) $(BIN)/etcd etcd=3.4
 
-measure-durable: build $(BENCH_VENV)/.ready $(BIN)/etcd/bin/etcd
-	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check --etcd $(BIN)/etcd/bin/etcd --only ratio/durable
+measure-durable: setup
+	@$(call installs,$(BIN)/etcd/bin/etcd,etcd) || exit 0; \
+	go run ./integration/bench --python $(VENV)/bin/python --metrics --etcd $(BIN)/etcd/bin/etcd --only ratio/durable
 
 measure-ids: dev
-	$(call measure,WriteOfState,500,failover)
-	$(call measure,CallsWithIDs,8,failover)
 	$(call measure,MillionIDs,1,failover)
 
 $(BIN)/redis/bin/redis-server:
@@ -276,18 +309,18 @@ $(BIN)/celery/.ready: integration/jobbench/testdata/requirements.txt
 	@.ci/step "installing Celery" .ci/python install $(@D) -r $<
 	@touch $@
 
-.PHONY: measure-jobs measure-backlog
-measure-jobs: dev $(BIN)/redis/bin/redis-server $(BIN)/celery/.ready
+measure-jobs: dev
+	@$(call installs,$(BIN)/redis/bin/redis-server $(BIN)/celery/.ready,Celery with Redis) || exit 0; \
 	$(call measure,Jobs,1,jobbench)
 
 measure-backlog: dev
 	$(call measure,Backlog,1,jobbench)
 
-measure-packs: movable-python
+measure-packs:
+	@$(call installs,movable-python,a Python for packs) || exit 0; \
 	$(call measure,Pack,1,packs)
 
-measure-ray: build $(BENCH_VENV)/.ray
-	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check --ray --only 'ratio/.*-ray'
-
-measure-models: $(BIN)/models/.ready
+measure-models:
+	@$(call installs,$(BIN)/models/.ready,torch) || exit 0; \
+	PYTHONPATH=examples/search $(BIN)/models/bin/python -c 'import search; search.load()' || { echo "Left out: the model, which couldn't be loaded."; exit 0; }; \
 	$(call measure,Search,6,models)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
 )
 
@@ -61,14 +60,14 @@ func runAsChild(ctx context.Context, o options) error {
 }
 
 func (s *systems) take(ctx context.Context, t turn) (figures, error) {
-	all := workloads()
-	i := slices.IndexFunc(all, func(w workload) bool { return w.Name == t.Workload })
-	if i < 0 {
-		return figures{}, fmt.Errorf("there is no workload %q", t.Workload)
-	}
-	run, err := s.started(ctx, s.child, all[i])
+	w, err := findWorkload(t.Workload)
 	if err != nil {
 		return figures{}, err
 	}
-	return run(ctx, all[i], t.Length)
+	w.planted = s.plant
+	run, err := s.started(ctx, s.child, w)
+	if err != nil {
+		return figures{}, err
+	}
+	return run(ctx, w, t.Length)
 }

@@ -4,6 +4,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+import snakepit
 from snakepit import Context, tool
 
 
@@ -20,6 +21,11 @@ async def echo_async(data: bytes) -> bytes:
 @tool
 def echo_text(data: str) -> str:
     return data
+
+
+@tool
+def sdk_file() -> str:
+    return snakepit.__file__
 
 
 @tool

@@ -2,17 +2,21 @@
 // processes that echo. They take turns in short measurements, and a figure is the median of
 // its rounds, so that a disturbance meets all of them alike. docs/performance.md has the method.
 //
+// With --check it compares the working tree with the last release instead, for `make bench-check`.
+//
 // It runs on Linux, from the project's root.
 package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"runtime/pprof"
 	"slices"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -39,7 +43,7 @@ type options struct {
 	set                                 []string
 	rounds                              int
 	each                                time.Duration
-	check, metrics, ray, mixed          bool
+	check, plant, metrics, ray, mixed   bool
 }
 
 func main() {
@@ -50,19 +54,23 @@ func main() {
 	pflag.StringVar(&o.python, "python", ".venv/bin/python", "the interpreter, with the SDK and requirements.txt")
 	pflag.StringVar(&o.program, "program", "bin/snakepit", "the program for served hosts")
 	pflag.StringVar(&o.out, "out", "", "write the figures to this `FILE` as JSON")
-	pflag.StringVar(&o.only, "only", "", "measure only what matches this `REGEXP`: rows as in '64 callers/embedded', both sides of ratios as in 'ratio/(async|http)', or telemetry")
+	pflag.StringVar(&o.only, "only", "", "measure only what matches this `REGEXP`: rows as in '64 callers/embedded', both sides of ratios as in 'ratio/(async|http)', or telemetry; with --check, names of figures")
 	pflag.StringVar(&o.profile, "cpuprofile", "", "write a profile of this process to `FILE`")
 	pflag.StringVar(&o.hostProfiles, "hostprofiles", "", "run served hosts from this program's code, and write a profile of each into `FOLDER`")
 	pflag.StringVar(&o.child, "child", "", "measure this `SYSTEM` for the benchmark that has started this one")
 	pflag.StringArrayVar(&o.set, "set", nil, "a `KNOB=VALUE` of all hosts")
-	pflag.IntVar(&o.rounds, "rounds", 9, "measurements for each figure")
+	pflag.IntVar(&o.rounds, "rounds", shrunk(9), fmt.Sprintf("measurements for each figure; %d with --check", checkRounds))
 	pflag.DurationVar(&o.each, "each", 400*time.Millisecond, "the length of one measurement")
-	pflag.BoolVar(&o.check, "check", false, "measure only what has a limit, and print it as go test -bench does")
+	pflag.BoolVar(&o.check, "check", false, "compare with the last release, and fail if a figure is worse")
+	pflag.BoolVar(&o.plant, "plant", false, "with --check: make each call of a single caller a fifth slower on today's side")
 	pflag.BoolVar(&o.metrics, "metrics", false, "print the figures as go test -bench does too")
 	pflag.BoolVar(&o.ray, "ray", false, "measure Ray too")
 	pflag.BoolVar(&o.mixed, "mixed", false, "measure only quick calls beside long ones, and print that as go test -bench does")
 	pflag.StringVar(&o.etcd, "etcd", "", "measure durable calls too, beside this `PROGRAM`")
 	pflag.Parse()
+	if o.check && !pflag.CommandLine.Changed("rounds") {
+		o.rounds = checkRounds
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, o)
 	stop()
@@ -70,6 +78,12 @@ func main() {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
+}
+
+// shrunk is program.Shrunk, whose package is for tests.
+func shrunk(amount int) int {
+	divisor, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_SHRINK")) // unset: the whole amount
+	return max(1, amount/max(1, divisor))
 }
 
 func runAsHost() int {
@@ -90,6 +104,12 @@ func run(ctx context.Context, o options) error {
 	// The SDK is installed in place, so only an import compiles it. pip has compiled its peers.
 	if err := os.Unsetenv("PYTHONDONTWRITEBYTECODE"); err != nil {
 		return err
+	}
+	if o.rounds < 1 {
+		return errors.New("--rounds must be at least 1")
+	}
+	if o.check {
+		return check(ctx, o)
 	}
 	if o.mixed {
 		return measureMixed(ctx, o)

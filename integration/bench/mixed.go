@@ -119,7 +119,7 @@ func (r *mixedRun) run(ctx context.Context) {
 	defer calls.Wait()
 	dice := rand.New(rand.NewPCG(1, 1)) //nolint:gosec // each run has the same users
 	began := time.Now()
-	for n := range mixedCalls {
+	for n := range max(longEvery, shrunk(mixedCalls)) {
 		select {
 		case <-time.After(time.Until(began.Add(time.Duration(n) * mixedPace))):
 		case <-ctx.Done():

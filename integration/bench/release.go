@@ -1,77 +1,89 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 
 	"github.com/snakepit-go/snakepit/integration/internal/release"
 )
 
-// The releases that some ratios compare with.
+// The indexes of the check's two sides.
 const (
-	early    release.Release = "e02d0265538ba5c980f5682a3787de71e3f27b80"
-	previous release.Release = "0c47ac901cf2a040648d006cecc1e2c86dfb73a8"
+	today = iota
+	released
 )
 
-// previousLoad begins the name of a workload that runs on today's code and on the previous release.
-const previousLoad = "beside 0c47ac9: "
-
-// previousWorkloads are plain calls and calls of sessions. Each name ends with that of its ratio.
-func previousWorkloads() []workload {
-	all := []workload{
-		{Name: "small", Callers: 1},
-		{Name: "plain", Callers: 64},
-		{Name: "sessions", Callers: 64, sessions: 64},
-		{Name: "memory", Callers: 64, sessions: 64, remembers: true},
-	}
-	for i := range all {
-		w := &all[i]
-		w.Name, w.Size, w.stage = previousLoad+w.Name, 100, previousStage
-		w.systems = []string{embedded, previousEmbedded, client, previousClient}
-	}
-	return all
+// side is the working tree or the last release. Only the benchmark's own code and its adapter are today's
+// on both sides, so both are measured in the same way.
+type side struct {
+	bench   string // the benchmark, built with this side's Go packages
+	program string
+	sdk     string // the folder with this side's Python package
+	plant   bool
 }
 
-func previousTargets() (all []target) {
-	for _, w := range previousWorkloads() {
-		name := "previous-" + strings.TrimPrefix(w.Name, previousLoad)
-		all = append(all,
-			target{name, rate, rowName{w.Name, embedded}, rowName{w.Name, previousEmbedded}},
-			target{name + "-client", rate, rowName{w.Name, client}, rowName{w.Name, previousClient}})
-	}
-	return all
+func lastRelease() release.Release {
+	all := release.All()
+	return all[len(all)-1]
 }
 
-// startRelease runs a system with the baseline's program, SDK and Go packages. Only the
-// benchmark's own code is today's, so both sides are measured in the same way.
-func (s *systems) startRelease(ctx context.Context, baseline release.Release, name string) (system, error) {
+func buildSides(ctx context.Context, o options) (sides [2]side, err error) {
+	sides[today] = side{program: o.program, plant: o.plant}
+	if sides[today].bench, err = os.Executable(); err != nil {
+		return sides, err
+	}
+	if sides[today].sdk, err = filepath.Abs(filepath.Join("python", "src")); err != nil {
+		return sides, err
+	}
+	if sides[released], err = buildRelease(ctx, lastRelease()); err != nil {
+		return sides, err
+	}
+	return sides, errors.Join(sides[today].checkSDK(ctx, o), sides[released].checkSDK(ctx, o))
+}
+
+func buildRelease(ctx context.Context, baseline release.Release) (side, error) {
 	tree, err := baseline.Tree(ctx, ".")
 	if err != nil {
-		return nil, err
+		return side{}, err
 	}
-	main := "./cmd/snakepit"
-	if baseline == early {
-		main = "./cmd/host"
-	}
-	program, err := baseline.Cached("snakepit", func(path string) error { return build(ctx, tree, path, main) })
+	program, err := baseline.Cached("snakepit", func(path string) error { return build(ctx, tree, path, "./cmd/snakepit") })
 	if err != nil {
-		return nil, err
+		return side{}, err
 	}
-	bench, err := s.buildBench(ctx, baseline, tree)
+	bench, err := buildBench(ctx, baseline, tree)
+	return side{bench: bench, program: program, sdk: filepath.Join(tree, "python", "src")}, err
+}
+
+// flags are those of a child that measures this side.
+func (s side) flags() []string {
+	return []string{"--program", s.program, "--set", s.sdkKnob(), fmt.Sprint("--plant=", s.plant)}
+}
+
+func (s side) sdkKnob() string { return "env=PYTHONPATH=" + s.sdk }
+
+// checkSDK fails if this side's workers import another SDK. The call also compiles the SDK for the later ones.
+func (s side) checkSDK(ctx context.Context, o options) error {
+	cmd := exec.CommandContext(ctx, s.program, "call", adapter, "sdk_file", "--set", "python="+o.python, "--set", s.sdkKnob()) //nolint:gosec // the project's own program
+	cmd.Stderr = os.Stderr
+	file, err := cmd.Output()
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("%s: %w", cmd, err)
 	}
-	return s.startChild(ctx, bench, name, "--program", program, "--set", "env=PYTHONPATH="+filepath.Join(tree, "python", "src"))
+	if !bytes.Contains(file, []byte(s.sdk)) {
+		return fmt.Errorf("the workers of %s import %s instead of the SDK in %s; unset PYTHONPATH", s.program, bytes.TrimSpace(file), s.sdk)
+	}
+	return nil
 }
 
 // buildBench builds today's benchmark in a release's tree, which an overlay leaves unchanged.
-func (s *systems) buildBench(ctx context.Context, baseline release.Release, tree string) (string, error) {
+func buildBench(ctx context.Context, baseline release.Release, tree string) (string, error) {
 	replace := map[string]string{}
 	digest := sha256.New()
 	for _, pattern := range []string{folder + "*.go", "integration/internal/release/*"} {
@@ -92,7 +104,7 @@ func (s *systems) buildBench(ctx context.Context, baseline release.Release, tree
 		}
 	}
 	return baseline.Cached(fmt.Sprintf("bench-%.6x", digest.Sum(nil)), func(path string) error {
-		overlay := filepath.Join(s.dir, "overlay.json")
+		overlay := path + ".json"                                   // in the cache's scratch folder
 		text, _ := json.Marshal(map[string]any{"Replace": replace}) // texts always encode
 		if err := os.WriteFile(overlay, text, 0o600); err != nil {
 			return err

@@ -61,26 +61,22 @@ func newReport(o options) (*report, error) {
 	return r, nil
 }
 
-// runs reports whether a stage may be measured. The comparison with the previous release must be asked for.
+// runs reports whether a stage may be measured.
 func (o options) runs(s stage) bool {
-	if s == previousStage {
-		return strings.HasPrefix(o.only, "ratio/previous")
+	if s == durableStage {
+		return o.etcd != ""
 	}
-	return s < durableStage || o.etcd != ""
+	return s < scaleStage || o.only != ""
 }
 
 // selects reports whether a row is measured: for itself, or as a side of a ratio.
 func (o options) selects(name rowName, only *regexp.Regexp) bool {
-	byRatio := strings.HasPrefix(o.only, "ratio/")
-	if !byRatio && (!only.MatchString(name.String()) || name.system == ray && !o.ray) {
-		return false
-	}
-	if !byRatio && !o.check {
-		return true
+	if !strings.HasPrefix(o.only, "ratio/") {
+		return only.MatchString(name.String()) && (name.system != ray || o.ray)
 	}
 	return slices.ContainsFunc(targets(), func(t target) bool {
 		compares := name == t.ours || name == t.beside
-		return compares && (t.beside.system != ray || o.ray) && (!byRatio || only.MatchString("ratio/"+t.name))
+		return compares && (t.beside.system != ray || o.ray) && only.MatchString("ratio/"+t.name)
 	})
 }
 
@@ -129,9 +125,6 @@ func pairedMedian(ours, theirs []figures, of func(ours, theirs figures) float64)
 }
 
 func (r *report) write(o options) error {
-	if o.check {
-		return r.writeMetrics()
-	}
 	if o.metrics {
 		if err := r.writeMetrics(); err != nil {
 			return err
@@ -179,7 +172,6 @@ func (r *report) writeMetrics() error {
 		metrics["seconds/"+row.Name+"/"+row.System] = row.P50
 		metrics["rate/"+row.Name+"/"+row.System] = row.Rate
 	}
-	maps.Copy(metrics, startMetrics(r.Starts))
 	maps.Copy(metrics, r.Telemetry.metrics())
 	for _, name := range slices.Sorted(maps.Keys(metrics)) {
 		if _, err := fmt.Fprintf(os.Stdout, "BenchmarkCalls\t1\t%.4g %s\n", metrics[name], name); err != nil {

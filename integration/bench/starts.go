@@ -29,19 +29,6 @@ func measureStarts(ctx context.Context, o options) (all []start, _ error) {
 	return all, nil
 }
 
-// startMetrics compares the results of measureStarts with the first of them.
-func startMetrics(all []start) map[string]float64 {
-	if len(all) == 0 {
-		return nil
-	}
-	executed, forked, spare := all[0], all[1], all[2]
-	return map[string]float64{
-		"start-fork":        forked.Seconds / executed.Seconds,
-		"start-spare":       spare.Seconds / executed.Seconds,
-		"start-fork-memory": float64(forked.Memory) / float64(executed.Memory),
-	}
-}
-
 // measureStart lets a pool grow by one worker in each round.
 func measureStart(ctx context.Context, o options, method string) (start, error) {
 	dir, err := os.MkdirTemp("", "bench")
@@ -58,14 +45,38 @@ func measureStart(ctx context.Context, o options, method string) (start, error) 
 	for size := workers + 1; size <= workers+o.rounds; size++ {
 		<-time.After(o.each) // the machine comes to rest, and a spare worker is replaced
 		began := time.Now()
-		if _, err := sp.SetPoolOverrides(ctx, "default", map[string]string{"pool_size": strconv.Itoa(size)}); err != nil {
+		if err := growPool(ctx, sp, size); err != nil {
 			return start{}, err
-		}
-		for tick := time.Tick(time.Millisecond); sp.Status().Pools[0].Ready < size && ctx.Err() == nil; {
-			<-tick
 		}
 		times = append(times, time.Since(began))
 	}
 	memory, err := memoryOf(sp.Workers("")[0].Process.PID, "Pss")
 	return start{method, median(times, time.Duration.Seconds), memory}, err
+}
+
+// growPool returns when the pool has this many ready workers.
+func growPool(ctx context.Context, sp *embed.Host, size int) error {
+	if _, err := sp.SetPoolOverrides(ctx, "default", map[string]string{"pool_size": strconv.Itoa(size)}); err != nil {
+		return err
+	}
+	for tick := time.Tick(time.Millisecond); sp.Status().Pools[0].Ready < size && ctx.Err() == nil; {
+		<-tick
+	}
+	return ctx.Err()
+}
+
+// startGrowingPool starts a system whose call is the start of one more worker.
+func (s *systems) startGrowingPool(ctx context.Context) (system, error) {
+	size := 1
+	sp, err := embed.Start(ctx, embed.Config{Adapter: adapter, Set: s.knobs(workload{}, "pool_size=1", "data_dir="+s.dir)})
+	if err != nil {
+		return nil, err
+	}
+	s.closers = append(s.closers, sp.Close)
+	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
+		return timed(ctx, w, d, func(ctx context.Context, _ int) (int, error) {
+			size++
+			return 0, growPool(ctx, sp, size)
+		})
+	}, nil
 }

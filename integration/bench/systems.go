@@ -74,14 +74,8 @@ func (s *systems) start(ctx context.Context, name string, w workload) (system, e
 		return s.startCluster(ctx, w)
 	case overHTTP:
 		return s.startHTTP(ctx, w)
-	case releaseEmbedded:
-		return s.startRelease(ctx, early, embedded)
-	case releaseCluster:
-		return s.startRelease(ctx, early, cluster)
-	case previousEmbedded:
-		return s.startRelease(ctx, previous, embedded)
-	case previousClient:
-		return s.startRelease(ctx, previous, client)
+	case growingPool:
+		return s.startGrowingPool(ctx)
 	case framed:
 		return s.startFramed(ctx)
 	case grpcUnary, grpcOverTCP, grpcBidi:
@@ -89,7 +83,11 @@ func (s *systems) start(ctx context.Context, name string, w workload) (system, e
 	case etcd:
 		return s.startEtcd(ctx)
 	case command:
-		return runsOf(s.program, "call", adapter, "echo_text", "data=x", "--set", "python="+s.python), nil
+		args := []string{"call", adapter, "echo_text", "data=x", "--set", "python=" + s.python}
+		for _, knob := range s.set {
+			args = append(args, "--set", knob)
+		}
+		return runsOf(s.program, args...), nil
 	case bareImport:
 		return runsOf(s.python, "-c", "import grpc, msgspec"), nil
 	case fastAPI:
@@ -171,6 +169,9 @@ func runsOf(path string, args ...string) system {
 func timed(ctx context.Context, w workload, d time.Duration, echo func(ctx context.Context, caller int) (int, error)) (figures, error) {
 	want := w.Size * max(w.chunks, 1)
 	r := loadgen.Load{Callers: w.Callers, Duration: d}.Run(ctx, func(ctx context.Context, caller int) error {
+		if w.planted && w.Callers == 1 {
+			defer plantSlowdown(time.Now())
+		}
 		got, err := echo(ctx, caller)
 		if err == nil && got != want {
 			return fmt.Errorf("%d bytes came back, of %d", got, want)
@@ -178,6 +179,14 @@ func timed(ctx context.Context, w workload, d time.Duration, echo func(ctx conte
 		return err
 	})
 	return figuresOf(r), r.Err
+}
+
+// plantSlowdown makes a call last a fifth longer, to show that the check sees that. It spins, since a sleep is too
+// coarse. With many callers it would only shorten the queue, so their rates get no planted slowdown.
+func plantSlowdown(began time.Time) {
+	for end := time.Now().Add(time.Since(began) / 5); time.Now().Before(end); {
+		continue
+	}
 }
 
 func figuresOf(r loadgen.Result) figures {

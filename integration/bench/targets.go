@@ -23,7 +23,7 @@ func (q quantity) of(f figures) float64 {
 	return map[quantity]float64{rate: f.Rate, latency: f.P50, cpu: f.CPU}[q]
 }
 
-// target is a ratio of two rows' figures that the manual states. integration/internal/figures has its limit.
+// target is a ratio of two rows' figures of one run.
 type target struct {
 	name         string
 	quantity     quantity
@@ -41,7 +41,6 @@ func targets() []target {
 		{"async", rate, rowName{crowdedAsync, embedded}, rowName{crowded, embedded}},
 		{"client", rate, rowName{crowded, client}, rowName{crowded, embedded}},
 		{"cluster", rate, rowName{inSessions, cluster}, rowName{crowded, client}},
-		{"state", rate, rowName{stateWrites, cluster}, rowName{stateWrites, releaseCluster}},
 		{"large-embedded", latency, rowName{megabyte, embedded}, rowName{megabyte, grpcUnary}},
 		{"large-in-place", latency, rowName{megabyte, inPlace}, rowName{megabyte, grpcUnary}},
 		{"large-client", latency, rowName{megabyte, client}, rowName{megabyte, grpcUnary}},
@@ -49,15 +48,14 @@ func targets() []target {
 		{"array-in-place", latency, rowName{array, inPlace}, rowName{array, processPool}},
 		{"array-ray", latency, rowName{array, client}, rowName{array, ray}},
 		{"huge-ray", latency, rowName{huge, client}, rowName{huge, ray}},
-		{"chunks", rate, rowName{chunks, embedded}, rowName{chunks, releaseEmbedded}},
 		{"http-1", rate, rowName{json1, overHTTP}, rowName{json1, fastAPI}},
 		{"http-32", rate, rowName{json32, overHTTP}, rowName{json32, fastAPI}},
-		{"scale-callers", cpu, rowName{manyCallers, embedded}, rowName{fewCallers, embedded}},
-		{"scale-callers-client", cpu, rowName{manyCallers, client}, rowName{fewCallers, client}},
-		{"scale-sessions", cpu, rowName{manySessions, embedded}, rowName{fewSessions, embedded}},
-		{"scale-sessions-client", cpu, rowName{manySessions, client}, rowName{fewSessions, client}},
+		{"growth-embedded-callers", cpu, rowName{manyCallers, embedded}, rowName{fewCallers, embedded}},
+		{"growth-client-callers", cpu, rowName{manyCallers, client}, rowName{fewCallers, client}},
+		{"growth-embedded-sessions", cpu, rowName{manySessions, embedded}, rowName{fewSessions, embedded}},
+		{"growth-client-sessions", cpu, rowName{manySessions, client}, rowName{fewSessions, client}},
 		{"cold", latency, rowName{cold, command}, rowName{cold, bareImport}},
-	}, previousTargets(), durableTargets())
+	}, durableTargets())
 }
 
 // String says what is compared, and names a shared workload or system once.

@@ -1,50 +1,52 @@
 package main
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // The systems.
 const (
-	embedded         = "embedded"
-	unobserved       = "embedded, no telemetry"
-	inPlace          = "embedded, in place"
-	client           = "client"
-	tcpClient        = "client over TCP"
-	cluster          = "cluster"
-	overHTTP         = "HTTP"
-	releaseEmbedded  = "e02d026 embedded"
-	releaseCluster   = "e02d026 cluster"
-	previousEmbedded = "0c47ac9 embedded"
-	previousClient   = "0c47ac9 client"
-	framed           = "framed socket"
-	grpcUnary        = "gRPC unary"
-	grpcOverTCP      = "gRPC unary over TCP"
-	grpcBidi         = "gRPC bidi"
-	fastAPI          = "FastAPI"
-	processPool      = "ProcessPoolExecutor"
-	ray              = "Ray"
-	etcd             = "etcd"
-	command          = "snakepit call"
-	bareImport       = "import of grpc and msgspec"
+	embedded    = "embedded"
+	unobserved  = "embedded, no telemetry"
+	inPlace     = "embedded, in place"
+	client      = "client"
+	tcpClient   = "client over TCP"
+	cluster     = "cluster"
+	overHTTP    = "HTTP"
+	growingPool = "a growing pool"
+	framed      = "framed socket"
+	grpcUnary   = "gRPC unary"
+	grpcOverTCP = "gRPC unary over TCP"
+	grpcBidi    = "gRPC bidi"
+	fastAPI     = "FastAPI"
+	processPool = "ProcessPoolExecutor"
+	ray         = "Ray"
+	etcd        = "etcd"
+	command     = "snakepit call"
+	bareImport  = "import of grpc and msgspec"
 )
 
-// The workloads that have targets.
+// The workloads that targets or the check name.
 const (
-	small        = "100 B"
-	crowded      = "100 B, 64 callers"
-	inSessions   = "100 B, 64 sessions"
-	crowdedAsync = "100 B, async, 64 callers"
-	megabyte     = "1 MiB"
-	huge         = "16 MiB"
-	array        = "numpy 8 MiB"
-	chunks       = "1,000 chunks of 100 B"
-	json1        = "JSON, 1 connection"
-	json32       = "JSON, 32 connections"
-	stateWrites  = "writes of state, 64 sessions"
-	fewCallers   = "scale: 64 callers"
-	manyCallers  = "scale: 640 callers"
-	fewSessions  = "scale: 1,000 sessions"
-	manySessions = "scale: 10,000 sessions"
-	cold         = "a cold start"
+	small         = "100 B"
+	crowded       = "100 B, 64 callers"
+	inSessions    = "100 B, 64 sessions"
+	crowdedAsync  = "100 B, async, 64 callers"
+	megabyte      = "1 MiB"
+	huge          = "16 MiB"
+	array         = "numpy 8 MiB"
+	chunks        = "1,000 chunks of 100 B"
+	json1         = "JSON, 1 connection"
+	json32        = "JSON, 32 connections"
+	stateWrites   = "writes of state, 64 sessions"
+	fewCallers    = "scale: 64 callers"
+	manyCallers   = "scale: 640 callers"
+	fewSessions   = "scale: 1,000 sessions"
+	manySessions  = "scale: 10,000 sessions"
+	cold          = "a cold start"
+	memoryChanges = "changes of memory, 64 sessions"
+	oneMoreWorker = "one more worker"
 )
 
 // stage is a group of workloads that take turns. Its systems are ended before the next stage begins,
@@ -53,13 +55,12 @@ type stage int
 
 const (
 	callStage stage = iota
-	previousStage
 	stateStage
 	httpStage
-	scaleStage
 	coldStage
-	// The stages from here on need etcd.
-	durableStage
+	durableStage // needs etcd
+	// The stages from here on measure growth, and run only if --only selects them.
+	scaleStage
 	stateScaleStage
 	idsScaleStage
 	memoryScaleStage
@@ -91,6 +92,7 @@ type workload struct {
 	inPlace   bool   // the tool reads its arguments in place, and the caller its result
 	slots     int    // of each worker; zero: the default
 	apart     bool   // it has hosts of its own, each in a process of its own, whose memory is measured
+	planted   bool   // see plantSlowdown
 	stage     stage
 	systems   []string
 }
@@ -113,8 +115,8 @@ func workloads() []workload {
 		{Name: huge, Size: 16 << 20, Callers: 1, systems: append([]string{inPlace}, large...)},
 		{Name: array, Size: 8 << 20, Callers: 1, Array: true, systems: []string{inPlace, embedded, client, processPool, ray}},
 		{Name: "numpy 8 MiB by Put, one way", Size: 8 << 20, Callers: 1, Array: true, put: true, systems: []string{embedded}},
-		{Name: chunks, Size: 100, Callers: 1, chunks: 1000, systems: []string{embedded, releaseEmbedded, client, grpcBidi}},
-		{Name: stateWrites, Callers: 64, sessions: 64, counts: true, stage: stateStage, systems: []string{cluster, releaseCluster}},
+		{Name: chunks, Size: 100, Callers: 1, chunks: 1000, systems: []string{embedded, client, grpcBidi}},
+		{Name: stateWrites, Callers: 64, sessions: 64, counts: true, stage: stateStage, systems: []string{cluster}},
 		{Name: json1, Size: 100, Callers: 1, stage: httpStage, systems: []string{overHTTP, fastAPI}},
 		{Name: json32, Size: 100, Callers: 32, stage: httpStage, systems: []string{overHTTP, fastAPI}},
 		{Name: fewCallers, Size: 100, Callers: 64, apart: true, stage: scaleStage, systems: ours},
@@ -122,5 +124,17 @@ func workloads() []workload {
 		{Name: fewSessions, Size: 100, Callers: 64, sessions: 1000, apart: true, stage: scaleStage, systems: ours},
 		{Name: manySessions, Size: 100, Callers: 64, sessions: 10000, apart: true, stage: scaleStage, systems: ours},
 		{Name: cold, Callers: 1, stage: coldStage, systems: []string{command, bareImport}},
-	}, previousWorkloads(), durableWorkloads())
+		// Only the check measures these.
+		{Name: memoryChanges, Size: 100, Callers: 64, sessions: 64, remembers: true},
+		{Name: oneMoreWorker, Callers: 1, stage: coldStage},
+	}, durableWorkloads())
+}
+
+func findWorkload(name string) (workload, error) {
+	for _, w := range workloads() {
+		if w.Name == name {
+			return w, nil
+		}
+	}
+	return workload{}, fmt.Errorf("there is no workload %q", name)
 }

@@ -104,35 +104,6 @@ func upgradeNodeByNode(t *testing.T, old string) {
 	s.endBy(unix.SIGTERM, s.nodes...)
 }
 
-// BenchmarkCallsWithIDs has 64 callers on three nodes. The release's cluster and today's take turns, since
-// a machine's speed drifts. Run it with -benchtime 8x.
-func BenchmarkCallsWithIDs(b *testing.B) {
-	const turn = 5000
-	var sites [2]*site
-	for i, program := range []string{releasedProgram(b), binary} {
-		sites[i] = chargeSite(b, "timing=slow")
-		for _, n := range sites[i].nodes {
-			n.install(program)
-		}
-		sites[i].start()
-	}
-	var took [2]time.Duration
-	var calls int64
-	for b.Loop() {
-		for i, s := range sites {
-			began := time.Now()
-			s.callWithIDs(calls, calls+turn)
-			took[i] += time.Since(began)
-		}
-		calls += turn
-	}
-	b.ReportMetric(float64(calls)/took[1].Seconds(), "calls/s")
-	b.ReportMetric(took[0].Seconds()/took[1].Seconds(), "today/release")
-	for _, s := range sites {
-		s.end()
-	}
-}
-
 // BenchmarkMillionIDs measures the most that a node has of memory and disk while ids come and expire, once both are level.
 // Run it with -benchtime 1x.
 func BenchmarkMillionIDs(b *testing.B) {

@@ -41,7 +41,8 @@ func newHost(b *testing.B, room int, knobs ...string) *host {
 	return serve(b, "testdata/arrays.py", room, knobs...)
 }
 
-// serve starts a host, if the disk has room for so many bytes of checkpoints and plain pickles. It has two workers, unless a knob says otherwise.
+// serve starts a host, or skips the benchmark if the disk lacks room for so many bytes of checkpoints and plain pickles.
+// The host has two workers, unless a knob says otherwise.
 func serve(b *testing.B, adapter string, room int, knobs ...string) *host {
 	b.Helper()
 	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // b.TempDir is too long for the sockets below it
@@ -49,14 +50,7 @@ func serve(b *testing.B, adapter string, room int, knobs ...string) *host {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _ = os.RemoveAll(dir) })
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(dir, &disk); err != nil {
-		b.Fatal(err)
-	}
-	free, needed := int(disk.Bavail)*int(disk.Bsize), room+gib
-	if free < needed {
-		b.Fatalf("%s has %d MiB free, and this needs %d MiB", dir, free/mib, needed/mib)
-	}
+	program.NeedDisk(b, dir, int64(room+gib))
 	h := &host{b: b, adapter: adapter, dir: dir, knobs: knobs}
 	b.Cleanup(h.stop)
 	h.start()

@@ -20,6 +20,7 @@ func BenchmarkMemoryWake1GiB(b *testing.B) { measureWake(b, program.Shrunk(gib),
 // measureWake times the call that wakes a session, beside a plain dump. The chunks are in the page cache.
 func measureWake(b *testing.B, size int, figure string) {
 	b.Helper()
+	program.NeedMemory(b, int64(3*size))
 	h := newHost(b, 2*size, "sleep_after=1s")
 	h.fill("ann", size)
 	plain := h.plainDump("ann")
@@ -36,6 +37,7 @@ func measureWake(b *testing.B, size int, figure string) {
 // call of each checkpoint is the time for which that checkpoint has held calls up.
 func BenchmarkMemoryCheckpoint(b *testing.B) {
 	size, changed := program.Shrunk(gib), program.Shrunk(8*mib)
+	program.NeedMemory(b, int64(3*size))
 	h := newHost(b, 2*size, "checkpoint_interval=1s")
 	h.fill("ann", size)
 	first := h.longestCallOfCheckpoint("ann")
@@ -84,6 +86,7 @@ func (h *host) longestCallOfCheckpoint(session string) (longest time.Duration) {
 func BenchmarkMemoryCopies(b *testing.B) {
 	const copies = 100
 	size := program.Shrunk(gib)
+	program.NeedMemory(b, int64(3*size))
 	h := newHost(b, 2*size, "checkpoint_interval=1s")
 	h.fill("ann", size)
 	h.touch("ann")

@@ -63,6 +63,7 @@ func (h *host) nextAnswer(spares int) time.Duration {
 func BenchmarkWorkersFiftyForked(b *testing.B) {
 	var times []time.Duration
 	var forked float64
+	program.NeedMemory(b, 2*gib)
 	for range program.Shrunk(rounds) {
 		h := serve(b, learning, 0, "pool_size=50", "start=fork")
 		first, err := os.Stat(filepath.Join(h.dir, "first"))

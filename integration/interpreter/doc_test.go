@@ -1,5 +1,5 @@
 //go:build integration && linux
 
 // Package interpreter_test runs builtin:interpreter under a real host, in its sandbox and as a plain user. Its tests
-// belong to `make test-full`. `make bench-check` runs its benchmarks, and has the limits of their figures.
+// belong to `make test-full`. `make bench PARTS=interpreter` runs its benchmarks.
 package interpreter_test

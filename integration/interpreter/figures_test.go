@@ -57,6 +57,7 @@ func (h *host) timesOfJupyter() (first, small []time.Duration) {
 func BenchmarkInterpreterRollback(b *testing.B) {
 	h := newHost(b, "edition=2", "checkpoint_interval=1h")
 	size := program.Shrunk(gib)
+	program.NeedMemory(b, int64(3*size))
 	h.run("large", fmt.Sprintf("import ctypes, time, numpy as np, pandas as pd\ndf = pd.DataFrame(np.ones((%d, 8)), copy=False)", size/64))
 	var times []time.Duration
 	for range program.Shrunk(rounds) {
@@ -77,6 +78,12 @@ func BenchmarkInterpreterRollback(b *testing.B) {
 func BenchmarkInterpreterLive(b *testing.B) {
 	h := newHost(b, "edition=2", "max_session_workers_per_token=512")
 	count := program.Shrunk(500)
+	version, roomOfASession := "later", 20<<20
+	if h.run("version", "import sys; sys.version_info < (3, 12)").Value == "True" {
+		version, roomOfASession = "3.11", 43<<20
+	}
+	h.must(h.CloseSession(b.Context(), "version"))
+	program.NeedMemory(b, int64(count*roomOfASession))
 	h.usageAtRest()
 	before, _ := h.proportionalBytes()
 	h.each(count, func(i int) error {
@@ -92,10 +99,6 @@ func BenchmarkInterpreterLive(b *testing.B) {
 	}
 	pss, tables := h.proportionalBytes()
 	b.Logf("%.1f MiB each; page tables take a further %.1f MiB each", float64(pss-before)/float64(count<<20), float64(tables)/float64(count<<20))
-	version := "later"
-	if h.run("live-0", "import sys; sys.version_info < (3, 12)").Value == "True" {
-		version = "3.11"
-	}
 	b.ReportMetric(float64(pss)/gib, "live-GiB@"+version)
 }
 

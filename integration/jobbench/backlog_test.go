@@ -21,6 +21,8 @@ const (
 	fillers  = 512
 	pageSize = 100
 	jobsRun  = 400 // in a round; the small backlog has 750 due jobs
+	// roomOfAJob is a generous share of the database, its indexes and its log, in bytes.
+	roomOfAJob = 2 << 10
 )
 
 // The kinds of waiting jobs. A job's kind is its number modulo kinds, and the kinds without a name here are plain due jobs.
@@ -48,6 +50,7 @@ func BenchmarkBacklog(b *testing.B) {
 func compareBacklogs(b *testing.B, kind string) {
 	b.Helper()
 	few, many := &backlog{name: "1,000 on " + kind, size: 1000}, &backlog{name: "1,000,000 on " + kind, size: program.Shrunk(1_000_000)}
+	program.NeedDisk(b, os.TempDir(), int64(many.size)*roomOfAJob)
 	figures := series{}
 	for _, l := range []*backlog{few, many} {
 		url, isThere := newDatabase(b, kind)

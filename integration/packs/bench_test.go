@@ -5,6 +5,7 @@ package packs_test
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
@@ -42,6 +43,10 @@ func (p *place) measure(script string) (seconds, mib float64) {
 // BenchmarkPackStarts compares with the quickest start without a pack: in an environment that the knob python names.
 func BenchmarkPackStarts(b *testing.B) {
 	p := withPython(b)
+	if _, err := exec.LookPath("zstd"); err != nil {
+		b.Skip("left out:", err)
+	}
+	program.NeedDisk(b, p.dir, 6<<30)
 	p.write("app/tools.py", withNumpy)
 	p.run(`snakepit pack app/tools.py --python "$PYTHON" --set packages=numpy`)
 	plain := "snakepit call app/tools.py echo --set python=" + strings.TrimSpace(p.run("echo $PWD/cache/env-*"))
@@ -65,6 +70,7 @@ func BenchmarkPackStarts(b *testing.B) {
 
 func BenchmarkPackMemory(b *testing.B) {
 	p := withPython(b)
+	program.NeedDisk(b, p.dir, 6<<30)
 	p.write("app/tools.py", withNumpy)
 	p.write("wheel.py", largeWheel)
 	const source = ` app/tools.py --set python="$PYTHON" --set packages=numpy,./large-1-py3-none-any.whl`

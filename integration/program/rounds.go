@@ -15,7 +15,7 @@ func Rounds(usual int) int {
 	return usual
 }
 
-// Shrunk divides a benchmark's size or count by SNAKEPIT_TEST_SHRINK, for a quick trial. The limits stay.
+// Shrunk divides a benchmark's size or count by SNAKEPIT_TEST_SHRINK, for a quick trial.
 func Shrunk(amount int) int {
 	divisor, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_SHRINK"))
 	return max(1, amount/max(1, divisor))

@@ -1,14 +1,13 @@
-// Figures compares what benchmarks have measured with their limits, for `make bench-check`.
+// Figures turns the output of benchmarks into the tables of docs/performance.md, for `make bench`.
 //
-//	figures [-write PAGE] PART… <OUTPUT
+//	figures [-write PAGE] [-growth] PART… <OUTPUT
 //
 // OUTPUT has the format of `go test -bench`, so a benchmark gives a figure by testing.B.ReportMetric.
-// The program prints a table, and fails if a figure of these parts is beyond its limit or wasn't measured.
-// With -write it rewrites the tables of these parts in a page instead, for `make bench`.
+// The program prints the tables of these parts, and their bounds on growth. With -write it also puts the tables
+// into a page. No value makes it fail, except with -growth, which is for `make bench-growth`.
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -16,32 +15,62 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 )
 
+type options struct {
+	page         string // empty: none is written
+	holdsGrowth  bool
+	machine      string
+	namesOfParts []string
+}
+
 func main() {
-	page := flag.String("write", "", "rewrite the tables in this `PAGE`")
+	o := options{machine: machine()}
+	flag.StringVar(&o.page, "write", "", "rewrite the tables in this `PAGE`")
+	flag.BoolVar(&o.holdsGrowth, "growth", false, "fail if a figure is beyond its bound on growth")
 	flag.Parse()
-	if err := run(*page, flag.Args()); err != nil {
+	o.namesOfParts = flag.Args()
+	if err := run(o, os.Stdin, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "figures:", err)
 		os.Exit(1)
 	}
 }
 
-func run(page string, chosen []string) error {
-	for _, name := range chosen {
-		if !slices.ContainsFunc(parts(), func(p part) bool { return p.name == name }) {
-			return fmt.Errorf("there is no part %q", name)
-		}
-	}
-	output, err := io.ReadAll(os.Stdin)
+func run(o options, in io.Reader, out io.Writer) error {
+	output, err := io.ReadAll(in)
 	if err != nil {
 		return err
 	}
-	if page != "" {
-		return writePage(page, chosen, parse(string(output)))
+	measured, all := parse(string(output)), parts()
+	var bounds []bound
+	for _, name := range o.namesOfParts {
+		i := slices.IndexFunc(all, func(p part) bool { return p.name == name })
+		if i < 0 {
+			return fmt.Errorf("there is no part %q", name)
+		}
+		if err := report(o, all[i], measured, out); err != nil {
+			return err
+		}
+		bounds = append(bounds, all[i].bounds...)
 	}
-	return check(os.Stdout, parts(), chosen, parse(string(output)))
+	lines, broken := judge(bounds, measured)
+	if _, err := io.WriteString(out, lines); err != nil || !o.holdsGrowth {
+		return err
+	}
+	return broken
+}
+
+// report prints a part's tables, and writes them into the page. A part without any figure leaves the page as it is.
+func report(o options, p part, measured measurements, out io.Writer) error {
+	tables, hasFigures := p.render(measured, o.machine)
+	if !hasFigures {
+		_, err := fmt.Fprintf(out, "Left out: PARTS=%s, of which nothing was measured here. Its tables stay as they are.\n", p.name)
+		return err
+	}
+	if _, err := io.WriteString(out, tables); err != nil || o.page == "" {
+		return err
+	}
+	return rewrite(o.page, p.name, tables)
 }
 
 // measurements has each reported value under its name.
@@ -59,91 +88,4 @@ func parse(output string) measurements {
 		}
 	}
 	return found
-}
-
-// hasOtherSetUp reports whether the run has measured a figure of the same name before the "@".
-func (m measurements) hasOtherSetUp(f figure) bool {
-	common, _, _ := strings.Cut(f.name, "@")
-	for name := range m {
-		if strings.HasPrefix(name, common+"@") {
-			return true
-		}
-	}
-	return false
-}
-
-// check writes the table of the chosen parts, and names the parts that are left out.
-func check(w io.Writer, all []part, chosen []string, measured measurements) error {
-	var failed []string
-	table, leftOut := "\nPART\tFIGURE\tMEASURED\tUSUAL\tLIMIT\tVERDICT\n", ""
-	for _, p := range all {
-		if !slices.Contains(chosen, p.name) {
-			leftOut += p.leftOut()
-			continue
-		}
-		rows, missed := p.judge(measured)
-		table += rows
-		failed = append(failed, missed...)
-	}
-	columns := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, err := io.WriteString(columns, table+leftOut)
-	if len(failed) > 0 {
-		err = errors.Join(err, fmt.Errorf("beyond the limit, or not measured: %s", strings.Join(failed, ", ")))
-	}
-	return errors.Join(err, columns.Flush())
-}
-
-func (p part) leftOut() string {
-	if p.needs == "" {
-		return fmt.Sprintf("Left out: PARTS=%s.\n", p.name)
-	}
-	return fmt.Sprintf("Left out: PARTS=%s, which needs %s.\n", p.name, p.needs)
-}
-
-// judge returns a row for each figure, and the names of the figures that fail.
-func (p part) judge(measured measurements) (rows string, failed []string) {
-	for _, f := range p.figures {
-		value, isMeasured := measured[f.name]
-		if !isMeasured && measured.hasOtherSetUp(f) {
-			continue
-		}
-		shown, verdict := fmt.Sprintf("%.4g", value), "ok"
-		switch {
-		case !isMeasured:
-			shown, verdict = "", "NOT MEASURED"
-		case !f.allows(value):
-			verdict = "BEYOND THE LIMIT"
-		}
-		if verdict != "ok" {
-			failed = append(failed, f.name)
-		}
-		rows += strings.Join([]string{p.name, f.name, shown, f.usual, f.bound(), verdict}, "\t") + "\n"
-	}
-	return rows, failed
-}
-
-// numbers returns the usual value, or both ends of the usual range.
-func (f figure) numbers() (all []float64) {
-	for word := range strings.FieldsSeq(strings.ReplaceAll(f.usual, ",", "")) {
-		if number, err := strconv.ParseFloat(word, 64); err == nil {
-			all = append(all, number)
-		}
-	}
-	return all
-}
-
-func (f figure) hasLowerBound() bool { return f.limit < slices.Min(f.numbers()) }
-
-func (f figure) allows(value float64) bool {
-	if f.hasLowerBound() {
-		return value >= f.limit
-	}
-	return value <= f.limit
-}
-
-func (f figure) bound() string {
-	if f.hasLowerBound() {
-		return fmt.Sprint("≥ ", f.limit)
-	}
-	return fmt.Sprint("≤ ", f.limit)
 }
