@@ -36,6 +36,8 @@ const (
 
 // TestWeekOfAServiceRefusesNoCallAndLeavesNothingBehind fills half of the limits on sessions, ids and checkpoints, day
 // after day. SNAKEPIT_TEST_SESSIONS is max_sessions, and the load follows it. With 10000 that is the default knob.
+// Checkpoints and results are on a real disk, so give such a run TMPDIR=/dev/shm and -timeout 0. Each night the test
+// counts every map, slice and channel that the host leads to, and all files and goroutines.
 func TestWeekOfAServiceRefusesNoCallAndLeavesNothingBehind(t *testing.T) {
 	slow.LeanBuild(t)
 	maxSessions, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_SESSIONS"))

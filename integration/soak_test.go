@@ -34,7 +34,10 @@ const fewestSamples = 20
 const soakLongCallers = soakWorkers - 1
 
 // TestSoakLosesNoCallAndLevelsOff is `make soak`, which sets its length and its callers. Users come and go on
-// three nodes as fast as these answer. No fault is brought about, so no call may fail.
+// three nodes as fast as these answer, and some return before or after their sleep and their TTL. No fault is
+// brought about, so no call may fail. A repeated id must get the same answer, a session's counter must go on
+// until its TTL may have passed, and no session may be left at the end. compareLevels judges memory, descriptors
+// and disk, most sharply under a steady load on the machine. The test needs no root.
 func TestSoakLosesNoCallAndLevelsOff(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

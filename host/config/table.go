@@ -207,7 +207,7 @@ func scheduleKnobs() []Knob {
 		},
 		{
 			Name: "prefetch", Kind: Int, Default: "0", Min: "0", Max: "64", Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "How many calls a worker gets in advance, beyond its slots, so that it needn't wait for its next call. Such a call is stuck if the call before it is slow. If the worker dies first, the call is tried again; that needs Linux and the local carrier. With 0, `auto_prefetch` decides.",
+			Text: "How many calls a worker gets in advance, beyond its slots, so that it needn't wait for its next call. Such a call is stuck if the call before it is slow. If the worker dies first, the call is tried again; that needs Linux, and a worker that takes its calls without gRPC, as the SDK's do. With 0, `auto_prefetch` decides.",
 			slot: in(func(s *Settings) *int { return &s.Prefetch }),
 		},
 		{

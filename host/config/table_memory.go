@@ -21,7 +21,7 @@ func memoryKnobs() []Knob {
 		},
 		{
 			Name: "sleep_after", Kind: Duration, Default: written(defaults.SleepAfter), Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "A session's memory leaves its worker when the session has had no call for this long. The next call loads it from its checkpoint. Unless you set it, an interpreter with a variable that can't be saved stays awake until memory or seats run short. That is when `max_session_workers` or `max_session_workers_per_token` is reached, or less than a quarter of the machine's or the container's memory is left. The longest idle session goes first, and a burst of new sessions can exceed these two knobs until it has left.",
+			Text: "A session's memory leaves its worker when the session has had no call for this long. The next call loads it from its checkpoint. Unless you set it, an interpreter with a variable that can't be saved stays awake until memory or workers run short. That is when `max_session_workers` or `max_session_workers_per_token` is reached, or less than a quarter of the machine's or the container's memory is left. The longest idle session goes first, and a burst of new sessions can exceed these two knobs until it has left.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SleepAfter }),
 		},
 		{

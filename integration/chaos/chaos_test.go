@@ -25,6 +25,8 @@ import (
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
+// TestNothingIsLeftOfAnyOrderOfFaults kills and stops the processes of one host while callers call. Callers may see
+// only errors that a death explains, and at the end no process, socket, cgroup or file may be left.
 func TestNothingIsLeftOfAnyOrderOfFaults(t *testing.T) {
 	slow.Test(t)
 	if *seed == 0 {

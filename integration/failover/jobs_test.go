@@ -22,6 +22,10 @@ import (
 // database is the name of PostgreSQL's namespace.
 const database = "db"
 
+// The tests of this file submit 20 stored jobs around each fault. No job may vanish, start early, overtake one of its
+// session, or run twice unless it's idempotent. A job may fail only in a fault that is marked mayFailJobs.
+// jobmodel_test.go has the rules.
+
 func TestJobsOnSQLiteOutliveFaults(t *testing.T) {
 	slow.Test(t)
 	faults := faultsOfLoneHost()

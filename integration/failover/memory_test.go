@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
+// TestMemoryKeepsItsPromisesUnderFaults breaks machines, networks and disks. memorymodel_test.go has its rules.
 func TestMemoryKeepsItsPromisesUnderFaults(t *testing.T) {
 	slow.System(t)
 	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)

@@ -25,7 +25,7 @@ type Settings struct {
 	// the call would fail; negative: for ever.
 	MoveAfter time.Duration
 	Limit     int64 // bytes of one session's checkpoint; zero: 4 GiB
-	// KeepPartial keeps a session whose checkpoint lacks a variable awake beyond SleepAfter, until memory or seats run short.
+	// KeepPartial keeps a session whose checkpoint lacks a variable awake beyond SleepAfter, until memory or workers run short.
 	KeepPartial bool
 }
 

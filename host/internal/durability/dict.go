@@ -341,6 +341,10 @@ func (d *dict) changesBetweenCalls() bool { return d.hasHooks() || d.hasOwnWorke
 
 // dictState is the state of a session's memory in a worker. Only dict.transition changes it. A memory without a dict
 // is unused or asleep: memory.wake makes a dict, and memory.unload and memory.recordLoss end it.
+//
+//	no dict ──load──▶ awake ◀──call── sealed ──unload──▶ no dict
+//	                    └─────seal─────▶┘
+//	any dict ──its worker lacks it──▶ missing ──loss recorded──▶ no dict
 type dictState int
 
 const (

@@ -2,7 +2,22 @@ package sessions
 
 import "github.com/snakepit-go/snakepit/host/driver"
 
-// This file has all states of a session on this node, and all changes between them. host/DESIGN.md has a drawing.
+// This file has all states of a session on this node, and all changes between them.
+//
+//	phase   new ──record──▶ open ──TTL──▶ expired          any ──end──▶ closed
+//	                         └───────────────┴──another owner──▶ moved
+//
+//	home, while the session is open
+//
+//	  awaited ─┐                      hook              call
+//	  lost ────┼─ new home ─▶ needs hook ──────▶ ready ──────▶ live
+//	  dead ────┘                                                ▲
+//	                                       restore hook         │
+//	  an earlier host's worker ─▶ inherited ────────────────────┤
+//	                           └▶ awaits load ──── load ────────┤
+//	                                   └─▶ lacks hook ── hook ──┘
+//
+//	  any home ──departure──▶ awaited
 
 // state is where a session is in its life. Only Entry.transition changes it.
 type state struct {
