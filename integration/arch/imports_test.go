@@ -25,7 +25,7 @@ const module = "github.com/snakepit-go/snakepit"
 func mustNotReach() map[string][]string {
 	return map[string][]string{
 		"host":           {"os/exec", "github.com/hashicorp/raft", "github.com/hashicorp/go-plugin", "go.etcd.io"},
-		"host/client":    {"github.com/hashicorp", "go.etcd.io"},
+		"host/client":    {"github.com/hashicorp", "go.etcd.io", "google.golang.org/grpc/health"}, // a program may have its own health.proto
 		"":               {"os/exec", "github.com/hashicorp", "go.etcd.io"},
 		"host/httpapi":   {module + "/cluster/fsm", "github.com/hashicorp/go-plugin", "go.etcd.io"},
 		"host/mcpserver": {module + "/cluster", "github.com/hashicorp/go-plugin", "go.etcd.io"},

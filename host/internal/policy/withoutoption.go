@@ -1,10 +1,10 @@
 package policy
 
-import (
-	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+import snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 
-	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
-)
+// health isn't taken from grpc_health_v1. That package registers health.proto, and a client program with its own
+// generated copy of that file would panic.
+const health = "/grpc.health.v1.Health/"
 
 // withoutOption has the policies of the methods whose files can't have the option. The health service is gRPC's. Each
 // worker loads debug.proto when it starts, and would have to load policy.proto with it.
@@ -16,9 +16,9 @@ func withoutOption() map[string]*Policy {
 	stacks := unaudited(snakepitv1.OperationPolicy_ROLE_OPERATE)
 	stacks.Route = "GET /v1/workers/{worker}/stacks"
 	return map[string]*Policy{
-		healthv1.Health_Check_FullMethodName:   check,
-		healthv1.Health_Watch_FullMethodName:   watch,
-		healthv1.Health_List_FullMethodName:    unaudited(snakepitv1.OperationPolicy_ROLE_ADMIN),
+		health + "Check":                       check,
+		health + "Watch":                       watch,
+		health + "List":                        unaudited(snakepitv1.OperationPolicy_ROLE_ADMIN),
 		snakepitv1.Debug_Stacks_FullMethodName: stacks,
 	}
 }

@@ -105,7 +105,8 @@ class Query:
 @functools.cache
 def _repeat_of(method: str) -> int:
     """Reads from the policy of a method of Host when a request may be sent again."""
-    options = host_pb2.DESCRIPTOR.services_by_name["Host"].methods_by_name[method].GetOptions()
+    described = host_pb2.DESCRIPTOR.services_by_name["Host"].methods_by_name[method]
+    options: Any = described.GetOptions()  # The generated stubs don't give an extension its type.
     # A process that loaded an earlier host_pb2 before the SDK was updated on disk finds no policy.
     return int(options.Extensions[policy_pb2.policy].repeat or _Policy.REPEAT_UNLESS_SENT)
 
