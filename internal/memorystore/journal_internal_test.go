@@ -271,6 +271,17 @@ func TestANodeSaysOnceThatAPeerKeepsItFromItsJournal(t *testing.T) {
 	}
 }
 
+func TestANodeWithoutSyncCallsDoesNotWarnOfItsJournal(t *testing.T) {
+	t.Parallel()
+	_, a, _, c := newNetwork(t)
+	c.setState(Down)
+	a.withJournal().peers.askAboutJournals(t.Context())
+	a.updateJournalWarning()
+	if warning := a.JournalWarning(); warning != "" {
+		t.Error(warning)
+	}
+}
+
 func TestAPeerThatHasAnsweredMayBeDownWithoutAWarning(t *testing.T) {
 	t.Parallel()
 	_, a, _, c := newNetwork(t)

@@ -17,7 +17,7 @@ func (s *Store) JournalWarning() string {
 // updateJournalWarning follows askAboutJournals. It logs when the warning begins and when it ends.
 func (s *Store) updateJournalWarning() {
 	m, isAwaited := s.peers.downAndUnasked()
-	if !isAwaited || s.cfg.NoSync {
+	if !isAwaited || !s.hasHadSmall.Load() || s.cfg.NoSync {
 		if s.journalWarning.Swap(nil) != nil {
 			s.log.Warn("the journal no longer waits for a node that is down")
 		}

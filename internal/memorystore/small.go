@@ -48,6 +48,7 @@ func (up *upload) commitSmall(ctx context.Context) (_ checkpoint.Stored, err err
 
 // storeSmall returns when the checkpoints are durable, in the journal if that can take them.
 func (s *Store) storeSmall(ctx context.Context, all ...small) error {
+	s.hasHadSmall.Store(true)
 	defer s.noteSmall()
 	fits := s.disk.journal.used() < maxJournal && !s.cfg.NoSync && (s.peers == nil || s.peers.allReadJournals())
 	for _, one := range all {

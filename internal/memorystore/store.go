@@ -53,6 +53,7 @@ type Store struct {
 	unreplicated   atomic.Int64
 	damagedChunks  atomic.Uint64
 	journalWarning atomic.Pointer[string] // nil: none
+	hasHadSmall    atomic.Bool            // a small checkpoint has come since the start
 	lastCensus     atomic.Pointer[census]
 	greeted        sync.Map    // the set of the ids of the nodes that have answered this newcomer
 	isNewcomer     atomic.Bool // see newcomer.go
