@@ -1,6 +1,7 @@
 package lane
 
 import (
+	knobdefaults "github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -21,7 +22,7 @@ const tables = "tables"
 
 const (
 	version           = 1
-	defaultPayload    = 256 << 20
+	defaultPayload    = knobdefaults.MaxPayload
 	defaultCallWindow = 1 << 20
 	defaultLaneWindow = 4 << 20
 	defaultCalls      = 1024

@@ -8,7 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// Sessions is all that the Keeper knows of the engine: it finds the sessions of this node, and has them leave their
+// Sessions is the engine as the Keeper sees it: it finds the sessions of this node, and has them leave their
 // workers. Package sessions implements it.
 type Sessions interface {
 	// Find returns a session that this node has in use, or nil. It doesn't block.

@@ -1,0 +1,136 @@
+package durability
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// restWait is how long a stop or an evacuation waits for the calls that use a dict.
+	restWait = 2 * time.Second
+	// sealsAtOnce bounds how many dicts forEach works on at once, as in a stop or under memory pressure.
+	sealsAtOnce = 16
+	// timeHint is the hint for checkpoints that a stop couldn't finish. Its 30s comes from checkpoint.SealTime.
+	timeHint = "they keep their earlier checkpoints; if the time was too short, raise shutdown_timeout above 30s"
+)
+
+// SealAll seals the memory of all sessions, for a host that stops. It blocks until that's done or ctx ends.
+// With WorkerEnds, no later host takes the workers over.
+func (k *Keeper) SealAll(ctx context.Context, workers WorkerFate) {
+	err := forEach(unsavedFirst(k.openDicts()), func(d *dict) error {
+		d.isEnding.Store(workers == WorkerEnds)
+		s := d.session()
+		turn := turnWait{s.ReserveTurn(), time.Now().Add(restWait)}
+		if err := turn.take(ctx); err != nil {
+			return err
+		}
+		defer s.PassUnused()
+		return k.seal(ctx, s, nil, "")
+	})
+	if err != nil {
+		k.log.Error("the host stops without the last checkpoints of sessions", "error", err, "hint", timeHint)
+	}
+}
+
+// Evacuate takes the sessions' memory out of a worker that gets no more calls, and is about to be stopped.
+func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
+	k.moveBeforeEnd(ctx, member)
+	if err := k.evacuate(ctx, func(d *dict) bool { return d.member == member }); err != nil {
+		k.log.Error("a worker is stopped without the last checkpoints of sessions", "worker", member.ID(), "error", err)
+	}
+}
+
+// EvacuateAll is Evacuate for workers that share the time of a stop.
+func (k *Keeper) EvacuateAll(ctx context.Context, members map[*pool.Member]bool) {
+	if err := k.evacuate(ctx, func(d *dict) bool { return members[d.member] }); err != nil {
+		k.log.Error("workers are stopped without the last checkpoints of sessions", "error", err, "hint", timeHint)
+	}
+}
+
+// EvacuateNeighbours saves and unloads the sessions that share a worker, before the calls on those workers are
+// cancelled: a call that doesn't stop gets its worker killed. A session that is in a call is left to EvacuateAll.
+func (k *Keeper) EvacuateNeighbours(ctx context.Context, members map[*pool.Member]bool) {
+	sharesWorker := func(d *dict) bool { return members[d.member] && !d.hasOwnWorker() }
+	_ = k.evacuate(ctx, sharesWorker) // EvacuateAll tries again, and reports
+}
+
+func (k *Keeper) evacuate(ctx context.Context, leaves func(*dict) bool) error {
+	here := slices.DeleteFunc(k.openDicts(), func(d *dict) bool { return !leaves(d) })
+	for _, d := range here {
+		d.isEnding.Store(true)
+	}
+	return forEach(unsavedFirst(here), func(d *dict) error {
+		err := k.unloadAtRest(ctx, d)
+		if err != nil && d.hasUnsavedCalls() && d.session().State().IsOpen {
+			k.noteUnsaved(d)
+		}
+		return err
+	})
+}
+
+// openDicts lists the dicts of the sessions that are open on this node.
+func (k *Keeper) openDicts() []*dict {
+	return slices.DeleteFunc(k.dicts(), func(d *dict) bool { return !d.session().State().IsOpen })
+}
+
+// unsavedFirst puts the dicts with calls that no checkpoint has before the others, in case the time is too short for all.
+func unsavedFirst(dicts []*dict) []*dict {
+	var unsaved, others []*dict
+	for _, d := range dicts {
+		if d.hasUnsavedCalls() {
+			unsaved = append(unsaved, d)
+		} else {
+			others = append(others, d)
+		}
+	}
+	return append(unsaved, others...)
+}
+
+// forEach runs work for several dicts at once. Its error counts the failures, and has the first.
+func forEach(dicts []*dict, work func(*dict) error) error {
+	var failures atomic.Int64
+	var group errgroup.Group
+	group.SetLimit(sealsAtOnce)
+	for _, d := range dicts {
+		group.Go(func() error {
+			if err := work(d); err != nil {
+				failures.Add(1)
+				return fmt.Errorf("session %q: %w", d.id, err)
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return fmt.Errorf("%d of %d, such as %w", failures.Load(), len(dicts), err)
+	}
+	return nil
+}
+
+// unloadAtRest unloads a dict, after waiting up to restWait for the calls that still use it.
+func (k *Keeper) unloadAtRest(ctx context.Context, d *dict) error {
+	giveUp := time.Now().Add(restWait)
+	return k.whenAtRest(ctx, d.session(), func(m *memory) error {
+		switch {
+		case m.dict.Load() != d:
+			return nil
+		case len(d.closeToCalls()) == 0:
+			epoch := d.session().State().Record.Epoch
+			err := m.unload(ctx, d)
+			if m.isRebound(d, epoch, err) && time.Now().Before(giveUp) {
+				return errInUse
+			}
+			return err
+		case time.Now().After(giveUp):
+			return errdefs.New(errdefs.WorkerBusy, "a call of the session still runs")
+		}
+		return errInUse
+	})
+}
