@@ -254,7 +254,7 @@ bench-check: setup ## Fail when calls are slower than in the last release, which
 
 bench-growth: PARTS = growth mixed memory backlog
 bench-growth: need-go ## Fail when a cost grows with the callers, the sessions or the waiting jobs; PARTS picks some
-	@$(call each_part,$(PARTS),-growth)
+	@$(call each_part,$(named_parts),-growth)
 
 # measure BENCHMARKS,ROUNDS,FOLDER runs benchmarks of a folder of integration/. Only with -v does a skip say why.
 measure = go test -v -tags integration,models -timeout 0 -run '^$$' -bench '^Benchmark$(1)' -benchtime $(2)x ./integration/$(3)
@@ -262,13 +262,14 @@ measure = go test -v -tags integration,models -timeout 0 -run '^$$' -bench '^Ben
 installs = { $(in_turn) $(1) || { echo "Left out: $(2), which couldn't be installed."; false; }; }
 
 .PHONY: $(addprefix measure-,$(ALL_PARTS))
+# The manual's chart has both peers, so only a run with them replaces it.
 measure-calls: build $(BENCH_VENV)/.ready
 	@peers=; \
 	$(if $(RAY),$(call installs,$(BENCH_VENV)/.ray,Ray) && peers=--ray;) \
 	$(if $(ETCD),$(call installs,$(BIN)/etcd/bin/etcd,etcd) && peers+=" --etcd $(BIN)/etcd/bin/etcd";) \
 	mkdir -p out; go run ./integration/bench --python $(BENCH_VENV)/bin/python --metrics --out out/bench.json $$peers
 	$(BENCH_VENV)/bin/python integration/bench/chart.py out/bench.json out/bench.png
-	$(if $(SNAKEPIT_TEST_SHRINK),,cp out/bench.png docs/images/performance.png)
+	$(if $(SNAKEPIT_TEST_SHRINK),,$(if $(and $(RAY),$(ETCD)),cp out/bench.png docs/images/performance.png))
 
 measure-growth: setup
 	go run ./integration/bench --python $(VENV)/bin/python --metrics --only ratio/growth

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/integration/internal/release"
 )
 
 const (
@@ -63,7 +64,7 @@ func check(ctx context.Context, o options) error {
 		return err
 	}
 	err = measureUntilClear(all, o.rounds, func(round int, open []*comparison) error {
-		fmt.Fprintf(os.Stderr, "round %d: %d figures beside release %s\n", round+1, len(open), lastRelease())
+		fmt.Fprintf(os.Stderr, "round %d: %d figures beside release %s\n", round+1, len(open), release.Newest())
 		return measureRound(ctx, o, sides, round, open)
 	})
 	if err != nil {

@@ -42,7 +42,7 @@ func memoryOf(pid int, field string) (uint64, error) {
 // memoryTable has a line for each pair of rows whose memory was measured.
 func (r *report) memoryTable() [][]string {
 	table := [][]string{{"MEMORY", "HOST", "WORKERS", "FOR EACH MORE CALLER OR SESSION"}}
-	for _, t := range targets() {
+	for _, t := range ratios() {
 		many, few := r.find(t.ours), r.find(t.beside)
 		if many == nil || few == nil || !few.apart {
 			continue
@@ -57,7 +57,7 @@ func (r *report) memoryTable() [][]string {
 // memoryMetrics has the growth for a caller and for a session. Each is the larger of an embedded host's and a served host's.
 func (r *report) memoryMetrics() map[string]float64 {
 	metrics := map[string]float64{}
-	for _, t := range targets() {
+	for _, t := range ratios() {
 		many, few := r.find(t.ours), r.find(t.beside)
 		if many == nil || few == nil || !few.apart {
 			continue

@@ -10,6 +10,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"strings"
 
 	"github.com/snakepit-go/snakepit/integration/internal/release"
 )
@@ -29,11 +31,6 @@ type side struct {
 	plant   bool
 }
 
-func lastRelease() release.Release {
-	all := release.All()
-	return all[len(all)-1]
-}
-
 func buildSides(ctx context.Context, o options) (sides [2]side, err error) {
 	sides[today] = side{program: o.program, plant: o.plant}
 	if sides[today].bench, err = os.Executable(); err != nil {
@@ -42,7 +39,7 @@ func buildSides(ctx context.Context, o options) (sides [2]side, err error) {
 	if sides[today].sdk, err = filepath.Abs(filepath.Join("python", "src")); err != nil {
 		return sides, err
 	}
-	if sides[released], err = buildRelease(ctx, lastRelease()); err != nil {
+	if sides[released], err = buildRelease(ctx, release.Newest()); err != nil {
 		return sides, err
 	}
 	return sides, errors.Join(sides[today].checkSDK(ctx, o), sides[released].checkSDK(ctx, o))
@@ -53,13 +50,16 @@ func buildRelease(ctx context.Context, baseline release.Release) (side, error) {
 	if err != nil {
 		return side{}, err
 	}
-	program, err := baseline.Cached("snakepit", func(path string) error { return build(ctx, tree, path, "./cmd/snakepit") })
+	program, err := baseline.Cached("snakepit-"+toolchain(), func(path string) error { return build(ctx, tree, path, "./cmd/snakepit") })
 	if err != nil {
 		return side{}, err
 	}
 	bench, err := buildBench(ctx, baseline, tree)
 	return side{bench: bench, program: program, sdk: filepath.Join(tree, "python", "src")}, err
 }
+
+// toolchain is part of the names in the cache, since both sides must come from the same compiler.
+func toolchain() string { return strings.Fields(runtime.Version())[0] }
 
 // flags are those of a child that measures this side.
 func (s side) flags() []string {
@@ -103,7 +103,7 @@ func buildBench(ctx context.Context, baseline release.Release, tree string) (str
 			}
 		}
 	}
-	return baseline.Cached(fmt.Sprintf("bench-%.6x", digest.Sum(nil)), func(path string) error {
+	return baseline.Cached(fmt.Sprintf("bench-%s-%.6x", toolchain(), digest.Sum(nil)), func(path string) error {
 		overlay := path + ".json"                                   // in the cache's scratch folder
 		text, _ := json.Marshal(map[string]any{"Replace": replace}) // texts always encode
 		if err := os.WriteFile(overlay, text, 0o600); err != nil {
@@ -114,7 +114,7 @@ func buildBench(ctx context.Context, baseline release.Release, tree string) (str
 }
 
 func build(ctx context.Context, tree, output string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", output}, args...)...) //nolint:gosec // the project's own packages
+	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-trimpath", "-buildvcs=false", "-o", output}, args...)...) //nolint:gosec // the project's own packages
 	cmd.Dir = tree
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build with the release in %s, whose names alone the benchmark may use: %w\n%s", tree, err, out)

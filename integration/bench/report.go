@@ -74,7 +74,7 @@ func (o options) selects(name rowName, only *regexp.Regexp) bool {
 	if !strings.HasPrefix(o.only, "ratio/") {
 		return only.MatchString(name.String()) && (name.system != ray || o.ray)
 	}
-	return slices.ContainsFunc(targets(), func(t target) bool {
+	return slices.ContainsFunc(ratios(), func(t ratio) bool {
 		compares := name == t.ours || name == t.beside
 		return compares && (t.beside.system != ray || o.ray) && only.MatchString("ratio/"+t.name)
 	})
@@ -163,9 +163,9 @@ func (r *report) save(path string) error {
 // writeMetrics prints the figures for integration/internal/figures, in the format of `go test -bench`.
 func (r *report) writeMetrics() error {
 	metrics := r.memoryMetrics()
-	for _, t := range targets() {
+	for _, t := range ratios() {
 		if ours, theirs := r.find(t.ours), r.find(t.beside); ours != nil && theirs != nil {
-			metrics[t.name] = t.ratio(ours, theirs)
+			metrics[t.name] = t.of(ours, theirs)
 		}
 	}
 	for _, row := range r.Rows {
@@ -181,18 +181,18 @@ func (r *report) writeMetrics() error {
 	return nil
 }
 
-// ratioTable has the targets that were measured.
+// ratioTable has the ratios that were measured.
 func (r *report) ratioTable() [][]string {
 	table := [][]string{{"RATIO", "IS", "OF"}}
-	for _, t := range targets() {
+	for _, t := range ratios() {
 		if ours, theirs := r.find(t.ours), r.find(t.beside); ours != nil && theirs != nil {
-			table = append(table, []string{t.name, fmt.Sprintf("%.3f", t.ratio(ours, theirs)), t.String()})
+			table = append(table, []string{t.name, fmt.Sprintf("%.3f", t.of(ours, theirs)), t.String()})
 		}
 	}
 	return table
 }
 
-func (t target) ratio(ours, theirs *row) float64 {
+func (t ratio) of(ours, theirs *row) float64 {
 	return pairedMedian(ours.rounds, theirs.rounds, func(a, b figures) float64 { return t.quantity.of(a) / t.quantity.of(b) })
 }
 

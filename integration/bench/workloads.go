@@ -27,7 +27,7 @@ const (
 	bareImport  = "import of grpc and msgspec"
 )
 
-// The workloads that targets or the check name.
+// The workloads that ratios or the check name.
 const (
 	small         = "100 B"
 	crowded       = "100 B, 64 callers"

@@ -61,8 +61,7 @@ func TestReleasedClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 
 func TestClusterOfTheLastReleaseIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 	slow.System(t)
-	all := release.All()
-	upgradeNodeByNode(t, programOf(t, all[len(all)-1]))
+	upgradeNodeByNode(t, programOf(t, release.Newest()))
 }
 
 func upgradeNodeByNode(t *testing.T, old string) {
@@ -150,24 +149,4 @@ func (s *site) callWithIDs(from, to int64) {
 		})
 	}
 	calling.Wait()
-}
-
-// BenchmarkWriteOfState has one caller change a session's state, in turns on the leader and on a follower.
-func BenchmarkWriteOfState(b *testing.B) {
-	s := chargeSite(b, "timing=slow")
-	s.start()
-	leader, took := s.leader(), map[bool]time.Duration{}
-	clients := s.clients()
-	for b.Loop() {
-		for i, n := range s.nodes {
-			began := time.Now()
-			if err := clients[i].Call(b.Context(), "remember", nil, nil, snakepit.Session(n.name)); err != nil {
-				b.Fatal(err)
-			}
-			took[n == leader] += time.Since(began)
-		}
-	}
-	b.ReportMetric(float64(took[true].Microseconds())/float64(b.N), "leader-µs")
-	b.ReportMetric(took[false].Seconds()/2/took[true].Seconds(), "follower/leader")
-	s.end()
 }

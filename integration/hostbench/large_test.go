@@ -13,13 +13,9 @@ import (
 	"github.com/snakepit-go/snakepit/integration/program"
 )
 
-func BenchmarkMemoryWake64MiB(b *testing.B) { measureWake(b, program.Shrunk(64*mib), "wake-64MiB") }
-
-func BenchmarkMemoryWake1GiB(b *testing.B) { measureWake(b, program.Shrunk(gib), "wake-1GiB") }
-
-// measureWake times the call that wakes a session, beside a plain dump. The chunks are in the page cache.
-func measureWake(b *testing.B, size int, figure string) {
-	b.Helper()
+// BenchmarkMemoryWake times the call that wakes a session, beside a plain dump. The chunks are in the page cache.
+func BenchmarkMemoryWake(b *testing.B) {
+	size := program.Shrunk(gib)
 	program.NeedMemory(b, int64(3*size))
 	h := newHost(b, 2*size, "sleep_after=1s")
 	h.fill("ann", size)
@@ -29,7 +25,7 @@ func measureWake(b *testing.B, size int, figure string) {
 		h.awaitSleep("ann")
 		times = append(times, h.touch("ann"))
 	}
-	b.ReportMetric(program.Median(times).Seconds()/plain.Seconds(), figure)
+	b.ReportMetric(program.Median(times).Seconds()/plain.Seconds(), "wake-1GiB")
 	b.ReportMetric(milliseconds(program.Median(times)), "ms")
 }
 

@@ -89,13 +89,6 @@ func (h *host) memoryOfAWorker() float64 {
 	return program.Median(sizes)
 }
 
-// BenchmarkWorkersOpenSessions opens fewer sessions than BenchmarkWorkersManySessions, since without prefetching each takes long.
-func BenchmarkWorkersOpenSessions(b *testing.B) {
-	count := program.Shrunk(5000)
-	took := serve(b, learning, 0, "max_sessions=unlimited", "prefetch=0").openSessions(count)
-	b.ReportMetric(milliseconds(took)/float64(count), "open-each-ms")
-}
-
 // BenchmarkWorkersManySessions times how long a host takes to open sessions, to restore them, and to start with them.
 func BenchmarkWorkersManySessions(b *testing.B) {
 	count := program.Shrunk(100_000)

@@ -84,7 +84,7 @@ func exceptionsFor(all []exception, r release.Release, test ownTest) []exception
 
 func TestEachExceptionMatchesATest(t *testing.T) {
 	t.Parallel()
-	r := newest()
+	r := release.Newest()
 	tests := ownTests(t, filesOf(t, r))
 	unused := slices.DeleteFunc(readExceptions(t), func(e exception) bool {
 		return slices.ContainsFunc(tests, func(test ownTest) bool { return e.concerns(r, test) })

@@ -23,16 +23,11 @@ type trial struct {
 	compile    func() error // compiles the tree's packages, once for all suites
 }
 
-// newest is the release whose tests are replayed. Its own tests hold what the earlier releases have promised.
-func newest() release.Release {
-	all := release.All()
-	return all[len(all)-1]
-}
-
-// TestOwnTestsPass has subtests RELEASE/SUITE/TEST. Only those that -run selects are run.
+// TestOwnTestsPass replays the newest release's tests, which hold what the earlier releases have promised.
+// It has subtests RELEASE/SUITE/TEST. Only those that -run selects are run.
 func TestOwnTestsPass(t *testing.T) {
 	t.Parallel()
-	r := newest()
+	r := release.Newest()
 	t.Run(r.String(), func(t *testing.T) {
 		t.Parallel()
 		files := filesOf(t, r)

@@ -19,8 +19,3 @@ def charge(order: str, seconds: float) -> str:
 @tool
 def echo(n: int) -> int:
     return n
-
-
-@tool
-def remember(ctx: Context) -> None:
-    ctx.session.state["at"] = time.time()

@@ -73,7 +73,7 @@ func judge(bounds []bound, measured measurements) (text string, broken error) {
 	switch {
 	case len(beyond) > 0:
 		broken = fmt.Errorf("beyond the bound on growth: %s", strings.Join(beyond, ", "))
-	case judged == 0:
+	case judged == 0 && len(bounds) > 0:
 		broken = errors.New("no figure with a bound on growth was measured")
 	}
 	return strings.Join(lines, ""), broken

@@ -31,6 +31,12 @@ func All() []Release {
 	return all
 }
 
+// Newest is the last release.
+func Newest() Release {
+	all := All()
+	return all[len(all)-1]
+}
+
 // String is the short hash, by which messages, subtests and exceptions name the release.
 func (r Release) String() string { return fmt.Sprintf("%.7s", string(r)) }
 

@@ -10,7 +10,7 @@ type rowName struct{ workload, system string }
 
 func (n rowName) String() string { return n.workload + "/" + n.system }
 
-// quantity is the figure that a target compares.
+// quantity is the figure that a ratio compares.
 type quantity string
 
 const (
@@ -23,15 +23,15 @@ func (q quantity) of(f figures) float64 {
 	return map[quantity]float64{rate: f.Rate, latency: f.P50, cpu: f.CPU}[q]
 }
 
-// target is a ratio of two rows' figures of one run.
-type target struct {
+// ratio compares two rows' figures of one run.
+type ratio struct {
 	name         string
 	quantity     quantity
 	ours, beside rowName
 }
 
-func targets() []target {
-	return slices.Concat([]target{
+func ratios() []ratio {
+	return slices.Concat([]ratio{
 		{"small", latency, rowName{small, embedded}, rowName{small, grpcUnary}},
 		{"small-client", latency, rowName{small, client}, rowName{small, grpcUnary}},
 		{"small-framed", latency, rowName{small, embedded}, rowName{small, framed}},
@@ -55,11 +55,11 @@ func targets() []target {
 		{"growth-embedded-sessions", cpu, rowName{manySessions, embedded}, rowName{fewSessions, embedded}},
 		{"growth-client-sessions", cpu, rowName{manySessions, client}, rowName{fewSessions, client}},
 		{"cold", latency, rowName{cold, command}, rowName{cold, bareImport}},
-	}, durableTargets())
+	}, durableRatios())
 }
 
 // String says what is compared, and names a shared workload or system once.
-func (t target) String() string {
+func (t ratio) String() string {
 	switch {
 	case t.ours.workload == t.beside.workload:
 		return fmt.Sprintf("%s of %s: %s to %s", t.quantity, t.ours.workload, t.ours.system, t.beside.system)
