@@ -84,6 +84,9 @@ func TestEveryKnobAndReasonHasHelpThatFitsAScreen(t *testing.T) {
 // An installed program has no folder docs.
 func TestHelpPointsOnlyToWhatTheProgramHas(t *testing.T) {
 	t.Parallel()
+	if *update {
+		t.Skip("this program has embedded the pages from before the update")
+	}
 	p, _ := bareProgram()
 	var texts []string
 	for _, cmd := range commands(p.root()) {
