@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
+	"log" //nolint:depguard // as in a user's program
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/snakepittest"

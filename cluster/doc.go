@@ -1,4 +1,4 @@
-// Package cluster, which isn't for users, keeps the registry of sessions and processes on disk, in a Raft log, so that
+// Package cluster (not for users) keeps the registry of sessions and processes on disk, in a Raft log, so that
 // it outlives the host. [Open] gives a [Node], which implements driver.Registry and driver.ProcessRegistry. Without a
 // [Transport] it's a cluster of one node, which listens nowhere. With a Transport, other nodes join it ([Join]). Each
 // node has a [Lease], without which it must serve no session. When a node is dead, its sessions are given to other

@@ -1,4 +1,4 @@
-// Package docs, which isn't for users, holds the manual, so that an installed program can print it.
+// Package docs (not for users) holds the manual, so that an installed program can print it.
 //
 // Its exported names stay for the releases' sake, and none are added.
 package docs

@@ -1,4 +1,4 @@
-// Package host, which is for authors of backends, is the engine. It finds the worker that a call runs on, on this node
+// Package host (for authors of backends) is the engine. It finds the worker that a call runs on, on this node
 // or another one, runs the call there, retries it where that is safe, and moves sessions between nodes. Workers of one
 // adapter are in package host/pool, and the life of sessions is in host/internal/sessions.
 //

@@ -1,4 +1,4 @@
-// Package plugin, which isn't for users, runs one worker process: it launches it as a go-plugin plugin, shakes hands,
+// Package plugin (not for users) runs one worker process: it launches it as a go-plugin plugin, shakes hands,
 // opens its lane, notices its death, and ends it within a bound. It implements driver.Launcher and driver.Worker. No
 // other package imports go-plugin.
 //

@@ -1,4 +1,4 @@
-// Package exec, which isn't for users, is the adapter for workers that are programs in any language. It makes the
+// Package exec (not for users) is the adapter for workers that are programs in any language. It makes the
 // command that starts one. It starts no process and owns nothing. proto/WORKER.md says what such a program has to do.
 //
 // Its exported names stay for the releases' sake, and none are added.

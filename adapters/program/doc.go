@@ -1,4 +1,4 @@
-// Package program, which isn't for users, finds the executables that adapters name. It doesn't import os/exec: an
+// Package program (not for users) finds the executables that adapters name. It doesn't import os/exec: an
 // adapter starts no process. It owns nothing.
 //
 // Its exported names stay for the releases' sake, and none are added.

@@ -1,4 +1,4 @@
-// Package python, which isn't for users, is the adapter for workers written in Python with the SDK. It makes the
+// Package python (not for users) is the adapter for workers written in Python with the SDK. It makes the
 // command that serves a file, a module or a class with an interpreter. It starts no process and owns nothing.
 //
 // Its exported names stay for the releases' sake, and none are added.

@@ -1,4 +1,4 @@
-// Package fsm, which isn't for users, is the replicated state machine of the registry: sessions, processes, nodes, and
+// Package fsm (not for users) is the replicated state machine of the registry: sessions, processes, nodes, and
 // what else the nodes of a cluster share. Raft applies its log to a [Machine], entry by entry, on each node. The state
 // follows from the entries alone: the package reads no clock, rolls no dice, starts no goroutine and knows nothing of
 // leaders.

@@ -1,4 +1,4 @@
-// Package leader, which isn't for users, is what a node of a cluster does while it leads. A [Leader] lives for one
+// Package leader (not for users) is what a node of a cluster does while it leads. A [Leader] lives for one
 // term: it grants leases, declares nodes down whose lease has ended, gives their sessions to others, admits and removes
 // members, and chooses the voters. It decides by its own clock, and by what Raft and the registry say. What it decides
 // is a command that carries its term, and changes nothing in a later one.

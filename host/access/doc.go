@@ -1,4 +1,4 @@
-// Package access, which isn't for users, says who may do what on a host's HTTP listener: roles, tokens and the limits
+// Package access (not for users) says who may do what on a host's HTTP listener: roles, tokens and the limits
 // of each caller. HTTP, MCP, gRPC and the page all ask a [Principal]. golang.org/x/time/rate counts requests.
 //
 // Its exported names stay for the releases' sake, and none are added.

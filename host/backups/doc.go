@@ -1,4 +1,4 @@
-// Package backups, which isn't for users, keeps backups of a registry in files: one by [WriteFile], or a series by a
+// Package backups (not for users) keeps backups of a registry in files: one by [WriteFile], or a series by a
 // [Schedule]. It knows nothing of their content.
 //
 // Its exported names stay for the releases' sake, and none are added.

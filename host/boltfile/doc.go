@@ -1,4 +1,4 @@
-// Package boltfile, which isn't for users, opens bbolt files that may be torn: cut short, overwritten, or half written
+// Package boltfile (not for users) opens bbolt files that may be torn: cut short, overwritten, or half written
 // when a machine lost its power.
 //
 // bbolt maps its file into memory and trusts it. With a damaged file it panics, or

@@ -1,4 +1,4 @@
-// Package breaker, which isn't for users, refuses a pool's calls for a while when its workers keep crashing.
+// Package breaker (not for users) refuses a pool's calls for a while when its workers keep crashing.
 //
 // A [Breaker] counts crashes, hangs and failed starts, which mostly aren't the outcome
 // of a call. A tool's error isn't a failure, since its worker has answered; a cancelled

@@ -9,7 +9,7 @@ import (
 )
 
 // This runs beside `snakepit serve tools.py`, whose adapter has a tool add.
-func ExampleDial() {
+func ExampleDial() { //nolint:testableexamples // it needs a running host
 	ctx := context.Background()
 	sp, err := client.Dial(ctx, "") // or the path of a socket, or HOST:PORT
 	if err != nil {

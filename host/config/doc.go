@@ -1,4 +1,4 @@
-// Package config, which isn't for users, is the one table of knobs: each has a name, other names, a type, a unit, a
+// Package config (not for users) is the one table of knobs: each has a name, other names, a type, a unit, a
 // default, a range, the layer it governs and a sentence. The loader, the schema, the reference page and the program's
 // completion are all made from it.
 //

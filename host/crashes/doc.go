@@ -1,4 +1,4 @@
-// Package crashes, which isn't for users, keeps the reports of the latest 100 crashes of workers, as one JSON file each
+// Package crashes (not for users) keeps the reports of the latest 100 crashes of workers, as one JSON file each
 // in a folder of the data directory.
 //
 // Its exported names stay for the releases' sake, and none are added.

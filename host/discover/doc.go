@@ -1,4 +1,4 @@
-// Package discover, which isn't for users, finds the running host that a client means. That is the host that an
+// Package discover (not for users) finds the running host that a client means. That is the host that an
 // address, a data directory or a configuration names, or else the only host that this user runs on this machine. The
 // program's commands and the Go SDK share the package.
 //

@@ -1,4 +1,4 @@
-// Package driver, which is for authors of backends, holds the contracts between the engine and the packages that
+// Package driver (for authors of backends) holds the contracts between the engine and the packages that
 // implement it: [Launcher] and [Worker] start and run worker processes, [Registry] keeps the record of sessions,
 // [Peers] reaches other nodes. It stands to package host as database/sql/driver stands to database/sql.
 //

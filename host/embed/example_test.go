@@ -10,7 +10,7 @@ import (
 )
 
 // This runs beside a file tools.py with a tool add, and a .venv that has the Python SDK.
-func ExampleStart() {
+func ExampleStart() { //nolint:testableexamples // it needs those files
 	ctx := context.Background()
 	sp, err := embed.Start(ctx, embed.Config{Adapter: "tools.py", Workers: 2, Set: []string{"call_timeout=2m"}, Slog: slog.Default()})
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package fairqueue, which isn't for users, is a queue in which callers take turns. Entries are served by class, the
+// Package fairqueue (not for users) is a queue in which callers take turns. Entries are served by class, the
 // higher first; within a class their flows take turns by deficit round robin; within a flow the order is that of
 // arrival.
 //

@@ -1,4 +1,4 @@
-// Package hosttest, which is for authors of backends, tests against the engine's interfaces. It has fakes in memory,
+// Package hosttest (for authors of backends) tests against the engine's interfaces. It has fakes in memory,
 // which work inside a testing/synctest bubble, and contract tests for implementations.
 //
 // The fakes are [Launcher], whose workers are Go functions, and [Cluster], whose nodes

@@ -1,4 +1,4 @@
-// Package httpapi, which isn't for users, has the routes under /v1, and their OpenAPI document. Calls go straight to
+// Package httpapi (not for users) has the routes under /v1, and their OpenAPI document. Calls go straight to
 // the engine. The routes of operators are methods of host/rpc in JSON, so they have its rules and its audit log.
 //
 // Its exported names stay for the releases' sake, and none are added.

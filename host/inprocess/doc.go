@@ -1,4 +1,4 @@
-// Package inprocess, which isn't for users, calls the tools of an engine that runs in the same process. It turns the
+// Package inprocess (not for users) calls the tools of an engine that runs in the same process. It turns the
 // values of Go callers into the engine's messages and back, for host/embed and host/snakepittest.
 //
 // Its exported names stay for the releases' sake, and none are added.

@@ -1,4 +1,4 @@
-// Package input, which isn't for users, sends the chunks that a caller gives by the option snakepit.Input to the call's
+// Package input (not for users) sends the chunks that a caller gives by the option snakepit.Input to the call's
 // tool. Both implementations of snakepit.Caller use it.
 //
 // Its exported names stay for the releases' sake, and none are added.

@@ -1,4 +1,4 @@
-// Package jsontool, which isn't for users, is a tool as callers that speak JSON see it: its schemas, arguments and
+// Package jsontool (not for users) is a tool as callers that speak JSON see it: its schemas, arguments and
 // results. The HTTP API and the MCP server share it.
 //
 // Its exported names stay for the releases' sake, and none are added.

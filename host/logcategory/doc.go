@@ -1,4 +1,4 @@
-// Package logcategory, which isn't for users, names the categories of a host's log. host/config checks the knob
+// Package logcategory (not for users) names the categories of a host's log. host/config checks the knob
 // log_categories by it, and host/logging applies it.
 //
 // Its exported names stay for the releases' sake, and none are added.

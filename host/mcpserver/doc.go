@@ -1,4 +1,4 @@
-// Package mcpserver, which isn't for users, offers a host's tools by the Model Context Protocol, on standard input and
+// Package mcpserver (not for users) offers a host's tools by the Model Context Protocol, on standard input and
 // output or over HTTP. github.com/modelcontextprotocol/go-sdk, the official SDK, speaks the protocol.
 //
 // Its exported names stay for the releases' sake, and none are added.

@@ -1,4 +1,4 @@
-// Package members, which isn't for users, describes a cluster for its operator: the nodes, the state of each, what is
+// Package members (not for users) describes a cluster for its operator: the nodes, the state of each, what is
 // wrong, and what to do about it. [Cluster.Judge] is a pure function that derives the warnings and the advice from the
 // nodes' states.
 //

@@ -1,4 +1,4 @@
-// Package page, which isn't for users, is the web page of a host: plain modules of JavaScript in assets, without a
+// Package page (not for users) is the web page of a host: plain modules of JavaScript in assets, without a
 // build step, and the points of its charts. Everything else that it shows comes from host/httpapi.
 //
 // # Forms

@@ -1,4 +1,4 @@
-// Package pool, which isn't for users, runs the workers of one adapter. A [Pool] decides which worker runs a call,
+// Package pool (not for users) runs the workers of one adapter. A [Pool] decides which worker runs a call,
 // keeps the calls that wait in a fair and bounded queue, and has one reconciler that launches, replaces, recycles and
 // stops workers.
 //

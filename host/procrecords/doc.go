@@ -1,4 +1,4 @@
-// Package procrecords, which isn't for users, keeps the registry's records of worker processes up to date, for this
+// Package procrecords (not for users) keeps the registry's records of worker processes up to date, for this
 // host's next start and for its neighbours.
 //
 // [Records.Claim] and [Records.Release] note a change and return at once, so no start, stop

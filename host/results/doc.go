@@ -1,4 +1,4 @@
-// Package results, which isn't for users, keeps the chunks and results of calls under their ids, for package callids.
+// Package results (not for users) keeps the chunks and results of calls under their ids, for package callids.
 // It has named calls, whose ids are idempotency keys, and the calls that workers have kept from an earlier host.
 //
 // An [Entry] has one writer and any number of readers. The slowest reader paces a stream.

@@ -29,12 +29,12 @@ func TestReleasedOperationsKeepTheirRights(t *testing.T) {
 
 func TestReleasedOperationsKeepTheirAudit(t *testing.T) {
 	t.Parallel()
-	byCommand := metadata.NewIncomingContext(t.Context(), metadata.Pairs("snakepit-command", "yes"))
+	byCommand := metadata.Pairs("snakepit-command", "yes")
 	policytest.Check(t, "audit", func(method string) string {
 		switch {
 		case reachesAuditLog(t.Context(), t, method):
 			return "always"
-		case reachesAuditLog(byCommand, t, method):
+		case reachesAuditLog(metadata.NewIncomingContext(t.Context(), byCommand), t, method):
 			return "operator"
 		}
 		return policytest.None
@@ -54,7 +54,7 @@ func reachesAuditLog(ctx context.Context, t *testing.T, method string) (isLogged
 func intercept(ctx context.Context, a *api, method string, asStream bool) (isHandled bool, err error) {
 	if asStream {
 		stream := &localCall{ctx: func() context.Context { return ctx }}
-		err = a.stream(nil, stream, &grpc.StreamServerInfo{FullMethod: method}, func(any, grpc.ServerStream) error {
+		err = a.stream(nil, stream, &grpc.StreamServerInfo{FullMethod: method}, func(any, grpc.ServerStream) error { //nolint:contextcheck // the stream has ctx
 			isHandled = true
 			return nil
 		})

@@ -217,7 +217,7 @@ func TestOutageOfARolesIssuerIsWaitedFor(t *testing.T) {
 	var asked atomic.Int64
 	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if asked.Add(1) <= sdkAttempts {
-			panic(http.ErrAbortHandler)
+			panic(http.ErrAbortHandler) //nolint:forbidigo // net/http's way to drop a connection
 		}
 		_, _ = io.WriteString(w, `{"AccessKeyId": "K", "SecretAccessKey": "s"}`)
 	}))

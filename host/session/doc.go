@@ -1,4 +1,4 @@
-// Package session, which isn't for users, has the released names of the table of sessions, which is in
+// Package session (not for users) has the released names of the table of sessions, which is in
 // host/internal/sessions.
 //
 // Its exported names stay for the releases' sake, and none are added.

@@ -1,4 +1,4 @@
-// Package stacks, which isn't for users, reads the stacks of Python workers, from faulthandler's text and from the
+// Package stacks (not for users) reads the stacks of Python workers, from faulthandler's text and from the
 // wire, and finds a tool's frames in them.
 //
 // Its exported names stay for the releases' sake, and none are added.

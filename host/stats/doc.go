@@ -1,4 +1,4 @@
-// Package stats, which isn't for users, counts calls, errors and durations.
+// Package stats (not for users) counts calls, errors and durations.
 //
 // Counting takes no lock and allocates nothing, so it can be part of each call. A
 // reader gets a snapshot. Histogram libraries such as HDR's and Prometheus's lock,

@@ -1,4 +1,4 @@
-// Package telemetry, which isn't for users, shows a host to its operators: the catalogue of metrics, their export to
+// Package telemetry (not for users) shows a host to its operators: the catalogue of metrics, their export to
 // Prometheus and over OTLP, the export of spans, events, and what adapters report.
 //
 // Metrics are read from counters that the engine keeps anyway, at each scrape or push. The build

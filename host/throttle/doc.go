@@ -1,4 +1,4 @@
-// Package throttle, which isn't for users, bounds how many workers start at once, and how soon one follows another.
+// Package throttle (not for users) bounds how many workers start at once, and how soon one follows another.
 //
 // A host has one [Limit], at which its pools take turns. Each pool has its [Batches], and each seat has a
 // [Backoff]. Together they keep a pool whose workers crash or can't start from taking the machine from the

@@ -1,4 +1,4 @@
-// Package toolfunc, which isn't for users, runs the Go functions that are offered as host tools. The host that embeds a
+// Package toolfunc (not for users) runs the Go functions that are offered as host tools. The host that embeds a
 // program and the client that offers a function over a socket both run them by this package, so a function ends in the
 // same way by either.
 //

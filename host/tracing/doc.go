@@ -1,4 +1,4 @@
-// Package tracing, which isn't for users, carries W3C trace context in the metadata of calls, and records the spans of
+// Package tracing (not for users) carries W3C trace context in the metadata of calls, and records the spans of
 // sampled calls. host/telemetry exports them.
 //
 // It doesn't use OpenTelemetry's tracer: that costs a microsecond or two for a span that isn't

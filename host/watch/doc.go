@@ -1,4 +1,4 @@
-// Package watch, which isn't for users, notices changes of an adapter's source files. It watches folders, since editors
+// Package watch (not for users) notices changes of an adapter's source files. It watches folders, since editors
 // replace files instead of writing to them. It reports a change when it's complete: a save, a checkout or a deployment
 // changes many files one after the other.
 //

@@ -1,4 +1,4 @@
-// Package web, which isn't for users, is a host's HTTP listener. Every request goes through one chain (guard.go): its
+// Package web (not for users) is a host's HTTP listener. Every request goes through one chain (guard.go): its
 // headers Host and Origin are checked, then its token and role, the token's limits, and the size and speed of its body.
 // Other packages provide the routes. After an upgrade, a request goes to the next process instead (relay.go).
 //

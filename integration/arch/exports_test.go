@@ -31,8 +31,8 @@ var (
 // first sentence, which is all that a list of packages shows.
 const (
 	saysForUsers    = "This package is for programs that use Snakepit."
-	saysForBackends = ", which is for authors of backends, "
-	saysKept        = ", which isn't for users, "
+	saysForBackends = " (for authors of backends) "
+	saysKept        = " (not for users) "
 )
 
 // addedNames lists the exported names that no release has, and that had to be added all the same.

@@ -1,4 +1,4 @@
-// Package arena, which isn't for users, is the memory that a host shares with a worker, for messages that are too large
+// Package arena (not for users) is the memory that a host shares with a worker, for messages that are too large
 // to pass a socket quickly. An arena is a memfd that one side writes and the other reads. It has no name, so it's gone
 // with the last process that has it mapped. A container's limit for /dev/shm doesn't apply to it.
 //

@@ -1,4 +1,4 @@
-// Package hardware, which isn't for users, detects what a machine computes with: its CPU and the CPU's features, its
+// Package hardware (not for users) detects what a machine computes with: its CPU and the CPU's features, its
 // memory, and the accelerators that their drivers' own programs list (nvidia-smi, rocm-smi, rocminfo). Detection starts
 // with the first call of [Detector.Detect].
 //

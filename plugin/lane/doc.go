@@ -1,4 +1,4 @@
-// Package lane, which isn't for users, is the channel of frames between a host and a worker: calls in both directions,
+// Package lane (not for users) is the channel of frames between a host and a worker: calls in both directions,
 // chunks in both directions of a call, credit, cancels, deadlines and pings, over a Unix socket or a gRPC stream.
 // proto/LANE.md has the rules, and lanetest tests them.
 //

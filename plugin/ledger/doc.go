@@ -1,4 +1,4 @@
-// Package ledger, which isn't for users, is the local, durable record of a host's worker processes: what was about to
+// Package ledger (not for users) is the local, durable record of a host's worker processes: what was about to
 // be forked, what was forked, and how to reach it. After a crash, the next host on the same data directory and
 // `snakepit cleanup` learn from it which processes may be left.
 //

@@ -1,4 +1,4 @@
-// Package proc, which isn't for users, reads what the kernel says about processes. It's also the one place that signals
+// Package proc (not for users) reads what the kernel says about processes. It's also the one place that signals
 // a process which isn't a child: it opens a pidfd first, then compares pid and start time with the expected values, and
 // only then sends the signal. So a pid that was used again is never hit.
 //

@@ -1,4 +1,4 @@
-// Package shim, which isn't for users, keeps a host's workers alive beyond the host's end. On Linux a host starts a
+// Package shim (not for users) keeps a host's workers alive beyond the host's end. On Linux a host starts a
 // pair of small processes, its own binary executed again: the guard, and below it the shim. The shim is the parent of
 // every worker and the subreaper of all that they fork. Therefore a worker doesn't end with its host, and nothing that
 // a worker has started outlives the pair:

@@ -1,4 +1,4 @@
-// Package names, which isn't for users, says what names and metadata may look like, for both sides of the wire: the
+// Package names (not for users) says what names and metadata may look like, for both sides of the wire: the
 // engine checks what callers give, the lane what the other process sends.
 //
 // Its exported names stay for the releases' sake, and none are added.

@@ -1,4 +1,4 @@
-// Package environment, which isn't for users, finds and builds the Python environments of pools. The work is done by
+// Package environment (not for users) finds and builds the Python environments of pools. The work is done by
 // python/build_environment in the pool's interpreter, which has a parser for TOML.
 //
 // Its exported names stay for the releases' sake, and none are added.

@@ -1,4 +1,4 @@
-// Package venv, which isn't for users, tells of Python environments what their files say: where the interpreter is,
+// Package venv (not for users) tells of Python environments what their files say: where the interpreter is,
 // whether the SDK is installed, and whether pip may install there. An environment is a folder that venv, virtualenv, uv
 // or conda made.
 //

@@ -1,4 +1,4 @@
-// Package cli, which isn't for users, is the program snakepit: it starts hosts, calls tools on them, and shows their
+// Package cli (not for users) is the program snakepit: it starts hosts, calls tools on them, and shows their
 // state. Its commands are in cmd/snakepit, and in cmd/host under the program's first name.
 //
 // docs/cli.md is its reference. It's generated from the commands, and docs/json.md from

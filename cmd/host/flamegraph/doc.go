@@ -1,4 +1,4 @@
-// Package flamegraph, which isn't for users, draws sampled stacks as an SVG without scripts. Callers are above what
+// Package flamegraph (not for users) draws sampled stacks as an SVG without scripts. Callers are above what
 // they call; the adapter's own functions are orange, and libraries blue.
 //
 // Its exported names stay for the releases' sake, and none are added.

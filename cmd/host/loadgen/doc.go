@@ -1,4 +1,4 @@
-// Package loadgen, which isn't for users, makes calls as fast as a number of callers can, and measures them. The
+// Package loadgen (not for users) makes calls as fast as a number of callers can, and measures them. The
 // command bench and the project's own benchmark use it.
 //
 // Each caller makes its next call when the last one has ended. So the times are those of a

@@ -1,4 +1,4 @@
-// Package output, which isn't for users, writes what the program's commands print: tables and measures for people, JSON
+// Package output (not for users) writes what the program's commands print: tables and measures for people, JSON
 // for scripts, errors, progress, and the results of calls. Text that comes from elsewhere can't drive the reader's
 // terminal.
 //

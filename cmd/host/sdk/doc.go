@@ -1,4 +1,4 @@
-// Package sdk, which isn't for users, installs the Python SDK that the program carries into Python environments, with
+// Package sdk (not for users) installs the Python SDK that the program carries into Python environments, with
 // pip or uv, and makes environments that don't exist yet.
 //
 // It starts other programs, and waits for them. When ctx ends they are interrupted, with what

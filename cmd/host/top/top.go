@@ -1,4 +1,4 @@
-// Package top, which isn't for users, watches a host's pools and workers: it redraws a terminal's screen, or prints a
+// Package top (not for users) watches a host's pools and workers: it redraws a terminal's screen, or prints a
 // table or a JSON object each interval. One goroutine asks the host, and one reads keys; both end before [Run] does.
 //
 // Two tables that are redrawn each second need no framework: the terminal is put into raw

@@ -1,4 +1,4 @@
-// Package exs, which isn't for users, reads the literal part of an Elixir configuration script: keyword lists, maps,
+// Package exs (not for users) reads the literal part of an Elixir configuration script: keyword lists, maps,
 // lists, tuples, atoms, strings, numbers, booleans, and System.get_env with a default. It evaluates nothing: whatever
 // else stands there is reported with its line, and left out.
 //

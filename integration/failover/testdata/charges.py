@@ -4,7 +4,7 @@ import os
 import time
 from pathlib import Path
 
-from snakepit import Context, tool
+from snakepit import tool
 
 
 @tool

@@ -1,4 +1,4 @@
-// Package lanetest, which is for authors of backends, is proto/LANE.md as tests: [Run] drives a worker over a lane,
+// Package lanetest (for authors of backends) is proto/LANE.md as tests: [Run] drives a worker over a lane,
 // whatever language it's written in and whichever carrier it's reached by, and checks what it answers, frame by frame
 // where that matters.
 //

@@ -1,4 +1,4 @@
-// Package backendtest, which isn't for users, has the fixed state of a host that the tests of commands show.
+// Package backendtest (not for users) has the fixed state of a host that the tests of commands show.
 //
 // Its exported names stay for the releases' sake, and none are added.
 package backendtest

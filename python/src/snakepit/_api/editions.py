@@ -18,8 +18,8 @@ code looks like a cache under ``args``, it gets them by place. If it seems to fi
 doesn't get that default. If it seems to run an event loop, it runs in a thread. To move to edition
 2: required arguments come in ``args``, so **give ``@tool(by_name=True)`` to a tool whose wrapper
 reads them from ``kwargs``**; a plain ``kwargs.get("user")`` gets them there by itself, and the log
-names other such tools. A cache under ``args`` misses optional arguments: use
-``inspect.signature(f).bind(*args, **kwargs)``. Remove a wrapper that calls ``asyncio.run``.
+names other such tools. A cache under ``args`` misses optional arguments: bind them with
+``inspect.Signature.bind``. Remove a wrapper that calls ``asyncio.run``.
 
 **``self.http_status = …`` in a subclass of ``errors.Error``.** It's taken for the class's own data,
 and isn't sent. The same goes for ``http_headers`` and ``http_detail``. To move to edition 2: rename
