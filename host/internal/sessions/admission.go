@@ -8,18 +8,18 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// startOnWorker records that the call is about to be handed to the worker of g, under the
-// session's present epoch. From here on the call ends with that worker when the session
-// gets another owner. atHome reports whether the worker is the session's home.
+// startOnWorker records that the call is about to be handed to the worker of g, under the session's current epoch. From
+// here on, if another node becomes the session's owner, this node kills that worker to stop the call. atHome reports
+// whether the worker is the session's home.
 //
-// Ownership, epoch and home are read, and g is listed, under the session's mutex, which
-// disown takes too. So a call is either refused, or it's listed and disown's caller has its
-// worker killed. Nothing of a disowned session starts or goes on.
+// startOnWorker checks ownership, epoch and home, and adds g to Entry.running, all under the session's mutex. disown takes
+// that mutex too. So either startOnWorker refuses the call, or disown finds the call and its worker is killed. No call of
+// a disowned session starts or continues.
 func (t *Turn) startOnWorker(g *pool.Grant) (atHome bool, err error) {
 	s := t.entry
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.leaseOver = t.table.leaseOver(s.record) // read before Owns checks the lease, so that its end can't be missed
+	t.leaseOver = t.table.leaseOver(s.record) // read before Owns checks the lease, so that no lease end is missed
 	if err = s.checkCall(); err == nil {
 		err = t.table.Owns(s.record)
 	}
@@ -51,10 +51,9 @@ func (t *Turn) startOnWorker(g *pool.Grant) (atHome bool, err error) {
 	return atHome, nil
 }
 
-// checkAtHome fails for a call that must run on the session's home when the session has no
-// home, when the worker isn't the home, and when the home isn't pinned. Without a pin the
-// worker would go on after the end of the lease. HomeIsPinned tries again to pin a home
-// that an ended lease kept from being pinned.
+// checkAtHome checks a call that must run on the session's home. It fails if the session has no home, if the granted
+// worker isn't the home, or if the home isn't pinned: an unpinned worker would keep running after the node's lease ends.
+// If an ended lease has prevented the pin, HomeIsPinned retries it.
 func (s *Entry) checkAtHome(atHome bool) error {
 	switch {
 	case s.home == nil:
@@ -101,9 +100,8 @@ func leaseEnded() error {
 	return e
 }
 
-// AddHook lists the grant of a hook as running, so that its worker is killed when the
-// session gets another owner. It fails when the session has ended or moved. A nil Entry
-// lists nothing.
+// AddHook adds a hook's grant to the session's running grants, so that the hook's worker is killed if the session gets
+// another owner. It fails if the session has ended or moved. On a nil Entry it does nothing.
 func (s *Entry) AddHook(g *pool.Grant) error {
 	if s == nil {
 		return nil

@@ -12,16 +12,17 @@ import (
 )
 
 const (
-	// AdoptWait is how long a session's calls wait for its last home to answer. That takes 50 ms,
-	// but seconds on an overloaded machine, and the worker's calls are lost with it.
+	// AdoptWait is how long a session's calls wait for its last home, a worker started by another host, to answer. An
+	// answer takes 50 ms, but seconds on an overloaded machine. After AdoptWait the worker is ended, and its calls are
+	// lost.
 	AdoptWait = 5 * time.Second
 	// RejoinWait bounds the registry write that binds a session to its last home.
 	RejoinWait = 3 * time.Second
-	// adoptBound bounds takeOver, which may wait for the dead owner's next start, and then
-	// seatAdopted. It doesn't include ending the workers that aren't taken over.
+	// adoptBound is the time limit of takeOver, which may wait for the dead owner to restart. seatAdopted then gets the
+	// same limit afresh. The time to end the workers that aren't taken over comes on top.
 	adoptBound = 5 * time.Second
-	// maxAdoptions is the number of owners for which the host remembers that their workers
-	// were taken over.
+	// maxAdoptions is the number of dead owners whose takeovers the host remembers, before it forgets the finished
+	// takeovers.
 	maxAdoptions = 64
 )
 
@@ -37,9 +38,8 @@ type adoption struct {
 	cancel context.CancelFunc
 }
 
-// rejoinInBackground binds a session that was moved here to its last home: a worker of this
-// node's earlier host, or one that is adopted from a neighbour. The session's calls wait
-// until settled is called.
+// rejoinInBackground binds a session that was moved here to its last home. That home is a worker of this node's earlier
+// host, or a worker adopted from another node on this machine. The session's calls wait until settled is called.
 func (l *Lifecycle) rejoinInBackground(s *Entry, record driver.Session, left driver.Left, settled func()) {
 	started := l.life.Background(func() {
 		defer settled()
@@ -50,9 +50,8 @@ func (l *Lifecycle) rejoinInBackground(s *Entry, record driver.Session, left dri
 	}
 }
 
-// rejoinLastHome binds a session to its last home, if that worker is here or is adopted in time.
-// When it returns without having done so, the worker can't run the session's calls any
-// more: it has ended, or was sent its end.
+// rejoinLastHome binds a session to its last home, if that worker is on this host or is adopted in time. If the session
+// stays unbound, the worker can't run the session's calls any more: it has exited or is being killed.
 func (l *Lifecycle) rejoinLastHome(s *Entry, record driver.Session, left driver.Left) {
 	m := s.Pool().Reattached(left.Home)
 	if m == nil && l.cfg.Adopt != nil {
@@ -71,7 +70,7 @@ func (l *Lifecycle) rejoinLastHome(s *Entry, record driver.Session, left driver.
 		}
 		return
 	}
-	ctx, cancel = context.WithTimeout(context.Background(), RejoinWait) // all sessions of a lost node write at once
+	ctx, cancel = context.WithTimeout(context.Background(), RejoinWait) // long, as all sessions of a lost node write at once
 	defer cancel()
 	bound, err := l.registry.BindSession(ctx, record.ID, m.ID(), record.Epoch)
 	if err != nil || !l.MayGoOn() {
@@ -81,17 +80,16 @@ func (l *Lifecycle) rejoinLastHome(s *Entry, record driver.Session, left driver.
 	s.GoOn(bound, m)
 }
 
-// endStarting ends a worker that hasn't taken up service, and waits until it's gone.
+// endStarting ends a worker that isn't ready for calls yet, and waits until it's gone.
 func (l *Lifecycle) endStarting(m *pool.Member) {
 	m.Pool().EndStarting(l.life.Stopping(), m)
 }
 
-// adopt takes over the workers of a dead owner, once for all its sessions. It returns a
-// channel that is closed when the workers have seats.
+// adopt takes over the workers of a dead owner. All sessions of that owner share one takeover. adopt returns a channel
+// that is closed when the workers have seats.
 //
-// An adopted worker has a seat beside those that the pool wants, and takes any call while
-// it's there. It goes when no session has its home there any more, but stays for 10 s at
-// least.
+// An adopted worker gets an extra seat beyond the pool's size, and takes any call. The pool stops the worker once it's no
+// session's home any more, but keeps it for at least 10 s.
 func (l *Lifecycle) adopt(from driver.Owner) <-chan struct{} {
 	l.adoptions.mu.Lock()
 	defer l.adoptions.mu.Unlock()
@@ -108,7 +106,7 @@ func (l *Lifecycle) adopt(from driver.Owner) <-chan struct{} {
 	}
 	started := l.life.Background(func() {
 		defer a.finish()
-		l.seatAdopted(l.takeOver(ctx, from)) //nolint:contextcheck // the seating has a time of its own
+		l.seatAdopted(l.takeOver(ctx, from)) //nolint:contextcheck // seatAdopted sets its own timeout
 	})
 	if !started {
 		a.finish()
@@ -121,9 +119,8 @@ func (a *adoption) finish() {
 	close(a.seated)
 }
 
-// abandonAdoptions stops all takeovers, and ends the workers of other hosts that haven't
-// taken up service here: a frozen worker may be in the middle of a call, which would go on
-// under the next lease.
+// abandonAdoptions cancels all takeovers, and ends the workers from other hosts that aren't ready for calls here yet. Such
+// a worker may be frozen in the middle of a call, and that call would otherwise continue under this node's next lease.
 func (l *Lifecycle) abandonAdoptions() {
 	l.adoptions.mu.Lock()
 	under := slices.Collect(maps.Values(l.adoptions.by))
@@ -139,7 +136,7 @@ func (l *Lifecycle) abandonAdoptions() {
 	ending.Wait()
 }
 
-// makeRoom forgets the adoptions that are done, when there are too many. The mutex is held.
+// makeRoom forgets the finished adoptions once there are maxAdoptions or more. The mutex is held.
 func (a *adoptions) makeRoom() {
 	if len(a.by) >= maxAdoptions {
 		maps.DeleteFunc(a.by, func(_ driver.Owner, one *adoption) bool { return pool.IsDone(one.seated) })
@@ -154,9 +151,9 @@ func (l *Lifecycle) takeOver(ctx context.Context, from driver.Owner) []driver.Su
 	return l.cfg.Adopt(ctx, from)
 }
 
-// seatAdopted gives each adopted worker a seat in its pool, and ends those that get none.
+// seatAdopted gives each adopted worker a seat in its pool, and ends the workers that get no seat.
 func (l *Lifecycle) seatAdopted(all []driver.Survivor) {
-	ctx, cancel := context.WithTimeout(context.Background(), adoptBound) // takeOver may have used up its own time
+	ctx, cancel := context.WithTimeout(context.Background(), adoptBound) // a fresh limit: takeOver may have used up the first
 	defer cancel()
 	for _, s := range all {
 		p := l.pools.Named(s.Pool)
@@ -174,8 +171,8 @@ func (l *Lifecycle) StartingReattached() (all []*pool.Member) {
 	return all
 }
 
-// Dislodge ends a worker that another host started, if it hasn't taken up service here, and
-// returns once it's gone. It does nothing to any other worker.
+// Dislodge ends the worker id if another host started it and it isn't ready for calls here yet, and returns once the
+// worker is gone. For any other worker, Dislodge does nothing.
 func (l *Lifecycle) Dislodge(id driver.WorkerID) {
 	for _, m := range l.StartingReattached() {
 		if m.ID() == id {

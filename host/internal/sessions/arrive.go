@@ -11,9 +11,10 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// Begin prepares the worker of g for the call that has a turn. It gives the session a home if it has none, has the
-// worker load the session's memory, and runs the open hook or the restore hook. A known session costs nothing of
-// that. After an error the call isn't started, and its caller looks at [IsKeptByHook].
+// Begin prepares the worker of g for the call that holds turn. It gives the session a home if it has none, has the worker
+// load the session's memory, and runs the open hook or the restore hook. A session that is already set up on that worker
+// skips all three steps. After an error the call must not start, and the caller checks [IsKeptByHook] before it releases
+// g.
 func (l *Lifecycle) Begin(ctx context.Context, turn *Turn, g *pool.Grant, call Call) (atHome bool, err error) {
 	atHome, err = turn.EnsureHome(ctx, g)
 	if err != nil || turn == nil {
@@ -37,7 +38,7 @@ func (s *slot) arrive(ctx context.Context) error {
 }
 
 func (s *slot) openOrRestore(ctx context.Context) error {
-	turn, hasRun := s.turn, false // The adapter may lack the hook, or another call may run it.
+	turn, hasRun := s.turn, false // hasRun stays false if the adapter lacks the hook, or another call runs it.
 	err := turn.RunHook(ctx, s.grant, func(h Hook, over func()) (running bool, err error) {
 		hasRun, s.onFreed = true, over
 		limit := s.grant.Pool().Config().StartTimeout
@@ -65,8 +66,8 @@ type load struct {
 
 // loadMemory has the worker load the session's memory.
 //
-// The load outlasts its call. A cancel could leave an import half done or get the worker killed, and a caller
-// with a short deadline would never wake a large session.
+// The load continues even if the call ends first. Cancelling the load could leave an import half done or get the worker
+// killed, and a caller with a short deadline would never wake a large session.
 func (s *slot) loadMemory(ctx context.Context) error {
 	turn := s.turn
 	l, err := s.beginLoad(ctx)
@@ -75,7 +76,7 @@ func (s *slot) loadMemory(ctx context.Context) error {
 	}
 	own, cancel := context.WithDeadline(context.WithoutCancel(ctx), l.deadline)
 	defer cancel()
-	select { // A read that meets the caller's deadline would cancel the run.
+	select { // Wait here, since ReadHookResult would cancel the load at the caller's deadline.
 	case <-l.running.Done():
 	case <-own.Done():
 	case <-ctx.Done():
@@ -112,7 +113,7 @@ func (s *slot) beginLoad(ctx context.Context) (*load, error) {
 	return &load{slot: s, entry: entry, running: run, deadline: inv.Deadline, limit: limit, tellPool: s.grant.BeginLoad()}, nil
 }
 
-// goOn waits for the end of a load that its call has left.
+// goOn waits for a load whose call has already ended, and records the load's outcome.
 func (l *load) goOn(ctx context.Context) {
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), l.deadline)
 	defer cancel()
@@ -131,7 +132,7 @@ func (l *load) end(err error) error {
 	if reason == errdefs.ToolNotFound { // That worker's SDK has no memory, so its tools use none.
 		err = nil
 	}
-	if reason == errdefs.Deadline { // The caller's deadline doesn't hold for a load.
+	if reason == errdefs.Deadline { // The limit was start_timeout: a load ignores the caller's deadline.
 		err = l.overdue(err)
 	}
 	l.tellPool(err)
@@ -139,7 +140,7 @@ func (l *load) end(err error) error {
 }
 
 // overdue rewrites the error of a load that has exceeded start_timeout, so that it names that limit. It also logs the
-// error, since most callers have left by then.
+// timeout, since most callers have stopped waiting by then.
 func (l *load) overdue(err error) error {
 	worker := l.grant.Member().ID()
 	l.lifecycle.log.Error("a worker hasn't loaded a session's memory within start_timeout", "session", l.session, "worker", worker, "limit", l.limit)
@@ -149,8 +150,9 @@ func (l *load) overdue(err error) error {
 	return &e
 }
 
-// followMemory handles a load that has failed with err. If the session's dict is stuck on another worker, that worker
-// becomes the session's home. The session's calls can then run there, and shrink or repair the memory.
+// followMemory handles a load that has failed with err. If the session's memory is stuck on another worker, followMemory
+// makes that worker the session's home and returns ErrHomeChanged. The session's calls can then run there, and shrink or
+// repair the memory. Otherwise it returns err.
 func (s *slot) followMemory(ctx context.Context, err error) error {
 	m := s.lifecycle.Memory.StuckAt(Durable(s.turn.entry), s.grant)
 	if m == nil || s.grant.IsAway() || s.turn.MoveHome(ctx, m) != nil {

@@ -10,25 +10,28 @@ import (
 )
 
 const (
-	// lateBindWait bounds the time for which a session waits for the write of a home whose call has ended. It
-	// outlasts an election.
+	// lateBindWait is how long a session's calls wait while finishLate retries the registry write of a new home. It's
+	// longer than a Raft election.
 	lateBindWait = 5 * time.Second
-	// unseenOpenKept is how long the table expects the record of a session whose first call has left its write.
+	// unseenOpenKept is how long the table remembers that a session's first call ended during the registry write that
+	// opens the session.
 	unseenOpenKept = 30 * time.Second
 )
 
-// binding is the write that gives a session another home. It has the entry's home lock until release is called.
+// binding is one registry write that gives a session a new home. The binding holds the entry's home lock until release is
+// called.
 type binding struct {
 	entry  *Entry
 	home   *pool.Member
 	from   uint64 // the session's epoch before the write
-	unlock func() // nil once finishLate has the lock
+	unlock func() // releases the home lock; nil once finishLate has taken the lock over
 }
 
-// write records the home. If the registry has a newer record, write returns that instead.
+// write records the new home in the registry, and returns the session's record. If the registry already has a newer
+// record, write returns the newer record.
 //
-// A write may succeed after ctx has ended. The entry would then keep an old epoch, under which no copy, move or
-// checkpoint of the session succeeds. So the binding is finished without its call.
+// A write may succeed after ctx has ended. The entry would then keep an old epoch, under which no copy, move or checkpoint
+// of the session succeeds. So if ctx ends, finishLate completes the binding in the background.
 func (b *binding) write(ctx context.Context) (driver.Session, error) {
 	record, err := b.try(ctx)
 	if err != nil && ctx.Err() != nil {
@@ -52,8 +55,9 @@ func (b *binding) try(ctx context.Context) (driver.Session, error) {
 	return record, err
 }
 
-// finishLate repeats a write whose outcome is unknown, while the session's calls wait. At most one of the two writes
-// succeeds. If the registry has a record from neither write, the next call handles it.
+// finishLate repeats, in the background, a write whose outcome is unknown. The session's calls wait meanwhile. At most one
+// of the two writes succeeds. If the registry's record comes from neither write, the session's next call handles that
+// record.
 func (b *binding) finishLate(ctx context.Context) {
 	s, unlock := b.entry, b.unlock
 	b.unlock = nil
@@ -76,10 +80,10 @@ func (b *binding) finishLate(ctx context.Context) {
 	}
 }
 
-// noteUnseenOpen remembers that a session's first call has ended during the write that opens it. If that write
-// succeeds, the session is still new, and gets its open hook instead of a restore.
+// noteUnseenOpen remembers that a session's first call has ended during the registry write that opens the session. If that
+// write succeeds after all, the session is still new, and must get the open hook instead of the restore hook.
 func (t *Table) noteUnseenOpen(id driver.SessionID, home driver.WorkerID) {
-	if _, isNoted := t.unseen.LoadOrStore(id, home); !isNoted { // Of two such writes, the first one counts.
+	if _, isNoted := t.unseen.LoadOrStore(id, home); !isNoted { // An earlier note for this id is kept.
 		time.AfterFunc(unseenOpenKept, func() { t.unseen.CompareAndDelete(id, home) })
 	}
 }

@@ -13,15 +13,17 @@ import (
 )
 
 const (
-	// moveSpeed estimates how many bytes of a memory are saved and loaded per second, for a memory of many small objects.
+	// moveSpeed estimates how many bytes of session memory a move saves and loads per second, if the memory consists of
+	// many small objects.
 	moveSpeed = 64 << 20
-	// calmAfter is how long it takes until one move of a session is forgotten.
+	// calmAfter is the interval at which a session's count of recent moves drops by one.
 	calmAfter = 10 * time.Second
-	// maxRecentMoves is how many moves are remembered. Each makes the session wait four times as long for the next.
+	// maxRecentMoves caps a session's count of recent moves. In a crowded pool, each counted move makes the session wait
+	// four times as long before its next move.
 	maxRecentMoves = 6
 )
 
-// Why a session stays at a busy home. Each text ends a sentence of a hint.
+// The reasons why a session stays at a busy home. ExplainStay puts one of them into an error's hint, after "because".
 const (
 	staysForHooks     = "its adapter has session hooks or session resources"
 	staysForAffinity  = "its affinity asks for that"
@@ -40,21 +42,23 @@ const (
 
 const busyHomeCure = "give the adapter more slots, or each session a worker of its own with worker_per_session"
 
-// A Follower moves a session to the free worker that its call was granted in place of a busy home. A nil Follower
-// belongs to a call whose session has no memory: such a call takes another worker as its affinity says.
+// A Follower belongs to one call. If the session's home is busy and the pool grants the call another, free worker, the
+// Follower moves the session to that worker. A call whose session has no memory has a nil Follower, and its affinity alone
+// decides whether it may take another worker.
 //
-// A call that has waited for move_after keeps its place at its home, and also joins the pool's movers, which get a
-// worker only when no other call waits for it. If the dict has unsaved calls, the call gives that slot back, has the
-// dict sealed, and queues again. With a clean dict the session departs, and the call goes on as a first call at a new
-// home. It holds the session's turn throughout, so no call overtakes it. The old worker keeps the dict until the new one
-// has loaded its own. If that load fails, the session goes back, and stays.
+// After waiting for move_after, a call keeps its place in its home's queue, and also asks for any worker that no other
+// call waits for. If the call gets such a worker while the session's memory has unsaved changes, the call gives the slot
+// back, has a last checkpoint taken, and queues again. Once the memory is saved, the session departs, and the call runs as
+// the first call at the new home. The call holds the session's turn throughout, so no other call overtakes it. The old
+// worker keeps the memory until the new worker has loaded the checkpoint. If that load fails, the session returns to the
+// old worker and stays there.
 type Follower struct {
 	lifecycle *Lifecycle
 	session   *Entry
 	ticket    *pool.Ticket
 
-	saved    <-chan struct{} // closed when the checkpoint that the call has begun is over; nil: it has begun none
-	hasTried bool            // the call has tried a move, and tries no other
+	saved    <-chan struct{} // closed when the checkpoint that this call started has ended; nil: none was started
+	hasTried bool            // the call has made its one attempt to move the session
 }
 
 // Follow returns the Follower for a call that has a turn and waits for a worker with the ticket t. It returns nil if the
@@ -68,10 +72,11 @@ func (l *Lifecycle) Follow(turn *Turn, t *pool.Ticket) *Follower {
 	return f
 }
 
-// rule is the call's pool.MoveRule. In a crowded pool a free worker is soon busy again, so each recent move makes the
-// session wait longer before the next.
+// rule is the call's pool.MoveRule: it returns how long the call waits for its home first, how long a move takes, and
+// whether the session may move. In a crowded pool a free worker is soon busy again, so each recent move lengthens the
+// wait.
 func (f *Follower) rule(home *pool.Member, isCrowded bool) (after, takes time.Duration, mayMove bool) {
-	if !f.session.State().IsAt(home) { // Another call of a concurrent session has moved it.
+	if !f.session.State().IsAt(home) { // Another call has already moved this concurrent session.
 		return 0, 0, true
 	}
 	takes = f.moveTakes()
@@ -86,7 +91,7 @@ func (f *Follower) moveTakes() time.Duration {
 	return time.Duration(float64(f.lifecycle.Memory.SizeOf(f.session.id)) / moveSpeed * float64(time.Second))
 }
 
-// whyStays says why the session can't leave its home now. It's empty if the session can.
+// whyStays returns the reason why the session can't leave its home now, or "" if the session can leave.
 func (f *Follower) whyStays(home *pool.Member) string {
 	l, s := f.lifecycle, f.session
 	obstacle := l.Memory.Transfer(Durable(s)).Obstacle()
@@ -117,11 +122,11 @@ func (f *Follower) whyStays(home *pool.Member) string {
 	return ""
 }
 
-// MayRunIn reports whether the call goes on in the slot g, which Checkout has just granted. If that is a slot of
-// another worker than the call has waited for, the session departs ForBusyHome. After false g is released, and
-// the call checks out again.
+// MayRunIn reports whether the call may run in the slot g, which Checkout has just granted. If g isn't on the home that
+// the call waited for, MayRunIn tries to take the session off that home, with the reason ForBusyHome. If it returns false,
+// it has released g, and the call must check out again.
 //
-// No slot is held while a checkpoint is taken, since the busy home may be slow to answer.
+// The call holds no slot while a checkpoint is taken, since the busy home may be slow to answer.
 func (f *Follower) MayRunIn(ctx context.Context, g *pool.Grant) bool {
 	if f == nil || f.ticket.MovesFrom() == nil {
 		return true
@@ -130,7 +135,7 @@ func (f *Follower) MayRunIn(ctx context.Context, g *pool.Grant) bool {
 	isUnsaved := memory.IsUnsaved()
 	switch {
 	case !f.session.State().IsAt(home), f.whyStays(home) != "":
-	case !home.Pool().Alive(home): // It drains, so the session gets its next home as with any later call.
+	case !home.Pool().Alive(home): // The home is draining, so the call finds the session a new home in the usual way.
 		return true
 	case isUnsaved && f.saved == nil:
 		f.saved = memory.SealInBackground()
@@ -147,7 +152,8 @@ func (f *Follower) MayRunIn(ctx context.Context, g *pool.Grant) bool {
 	return false
 }
 
-// depart takes the session off its home, and reports whether it has. Its memory has no unsaved change.
+// depart takes the session off its home, and reports whether that succeeded. The session's memory must have no unsaved
+// changes.
 func (f *Follower) depart(ctx context.Context, home *pool.Member, memory durability.Transfer) bool {
 	l, s := f.lifecycle, f.session
 	if memory.Seal(ctx) != nil {
@@ -188,7 +194,7 @@ func (f *Follower) ExplainStay(turn *Turn, err error) error {
 	return &e
 }
 
-// isTiedToHome reports whether the session was opened with another affinity than hint.
+// isTiedToHome reports whether the session was opened with an affinity stricter than hint.
 func (s *Entry) isTiedToHome() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,19 +8,19 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-// stopHook ends a session's resources while the host can still store what they write. It isn't
-// the close hook: adapters rely on a save before a close with moved, and a stop saves nothing.
+// stopHook ends a session's resources while the host can still store what they write as they end. The close hook can't
+// serve for that: adapters expect the save hook to run before a close hook with moved set, and a stop runs no save hook.
 const stopHook = "snakepit.session.stop"
 
-// loadHook has a worker load a session's memory. It's the SDK's own hook, and no adapter's.
+// loadHook makes a worker load a session's memory. The SDK implements this hook, not the adapter.
 const loadHook = checkpoint.LoadTool
 
-// What a worker may say of itself, beside the hooks that it has.
+// The capabilities that a worker may list in its description, in addition to its hooks.
 const (
-	capableStop   = "session_stop"       // it has the stop hook
+	capableStop   = "session_stop"       // the worker has the stop hook
 	capableWrites = "session_end_writes" // the close hook must run before the session goes on elsewhere
-	// capableTracking says that a worker knows which sessions its adapter has. It takes the argument
-	// taken_over in the restore hook and the save hook, and the close hook of a session that has moved.
+	// capableTracking says that the worker keeps track of which sessions its adapter holds. Such a worker accepts the
+	// argument taken_over in the restore hook and the save hook, and expects the close hook when a session has moved away.
 	capableTracking = "tracks_sessions"
 )
 
@@ -31,13 +31,13 @@ func isCapable(m *pool.Member, capability string) bool {
 
 func tracksSessions(m *pool.Member) bool { return isCapable(m, capableTracking) }
 
-// takesPartInMoves reports whether a worker is in service, and its adapter has a hook for a session that changes its home.
+// takesPartInMoves reports whether a worker is in service, and its adapter has the restore, save or close hook.
 func takesPartInMoves(m *pool.Member) bool {
 	isHooked := func(hook string) bool { return m.Pool().Hooked(m, hook) }
 	return slices.ContainsFunc([]string{driver.HookRestore, driver.HookSave, driver.HookClose}, isHooked)
 }
 
-// hasWritingHooks reports whether the hooks by which a session leaves a worker may write to its memory.
+// hasWritingHooks reports whether the hooks that run when a session leaves m may write to the session's memory.
 func hasWritingHooks(m *pool.Member) bool { return hasOwnLeavingHook(m) || isCapable(m, capableWrites) }
 
 // hasOwnLeavingHook reports whether a worker's adapter has on_session_save or on_session_close.

@@ -10,7 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// Close ends a session after the calls that came before have ended.
+// Close ends a session once its earlier calls have finished.
 func (t *Table) Close(ctx context.Context, id driver.SessionID) error {
 	s := t.Find(id)
 	if s == nil {
@@ -43,14 +43,13 @@ func (t *Table) Terminate(ctx context.Context, id driver.SessionID) error {
 	}
 	err := t.closeAlone(ctx, s)
 	if err != nil && s.boundTo() != nil {
-		s.end() // the next call finds the session's record, and goes on with that
+		s.end() // drop the entry; the next call builds a new entry from the registry's record
 		t.remove(s)
 	}
 	return err
 }
 
-// terminate cancels the session's running calls, has its waiting calls fail, and refuses
-// further calls.
+// terminate cancels the session's running calls, fails its waiting calls, and makes the session refuse further calls.
 func (s *Entry) terminate() {
 	s.mu.Lock()
 	if !s.transition(eventTerminated) {
@@ -64,8 +63,9 @@ func (s *Entry) terminate() {
 	tellTurns(calls)
 }
 
-// checkCall fails unless calls may use the session. Once a terminated session has no calls
-// any more, new calls wait for its end, and open a new session. The session's mutex is held.
+// checkCall returns an error if calls may not use the session. A terminated session refuses calls only until its removal
+// from the registry begins. After that, a new call waits for the removal, and then opens a new session. The session's
+// mutex is held.
 func (s *Entry) checkCall() error {
 	if s.isTerminated && !s.isClosing && s.phase != phaseMoved && s.phase != phaseClosed {
 		return errTerminated(s.id)
@@ -73,12 +73,12 @@ func (s *Entry) checkCall() error {
 	return s.checkPhase()
 }
 
-// errTerminated is the error of a call whose session was ended with its calls.
+// errTerminated returns the error for a call that Terminate has cancelled or refused.
 func errTerminated(id driver.SessionID) *errdefs.Error {
 	return errdefs.New(errdefs.Cancelled, "session %q was ended, and its calls with it", names.Cut(string(id)))
 }
 
-// Terminated is closed when the session is ended with its calls. A nil Turn returns a nil channel.
+// Terminated returns a channel that is closed when Terminate is called for the session. A nil Turn returns a nil channel.
 func (t *Turn) Terminated() <-chan struct{} {
 	if t == nil {
 		return nil
@@ -86,7 +86,7 @@ func (t *Turn) Terminated() <-chan struct{} {
 	return t.entry.stop
 }
 
-// WhyTerminated is the error of a call that runs when Terminated is closed.
+// WhyTerminated returns the error for a call that was running when the Terminated channel was closed.
 func (t *Turn) WhyTerminated() *errdefs.Error { return errTerminated(t.entry.id) }
 
 // Explain returns the error for a call that has stopped waiting for a worker with err. If the
@@ -106,10 +106,10 @@ func unlessEnded(err error) error {
 	return err
 }
 
-// closeAlone ends a session whose turn the caller has alone, and passes the turn on.
+// closeAlone ends a session and then releases its turn. The caller holds the turn exclusively.
 func (t *Table) closeAlone(ctx context.Context, s *Entry) error {
 	turn := &Turn{table: t, entry: s}
-	at, err := s.Await(ctx) // the last home may still become the home, which is told of the end
+	at, err := s.Await(ctx) // the session may yet rejoin its last home, which then needs the close hook
 	dropState := t.keepState(ctx, s)
 	switch {
 	case err == nil && at.phase == phaseMoved:
@@ -132,7 +132,7 @@ func (t *Table) closeAlone(ctx context.Context, s *Entry) error {
 	return nil
 }
 
-// closing removes a session from the registry. The caller has the session's turn alone.
+// closing removes a session from the registry. The caller holds the session's turn exclusively.
 func (t *Table) closing(ctx context.Context, s *Entry) error {
 	s.note(eventCloseBegun)
 	err := t.registry.CloseSession(ctx, s.id, asClosed)

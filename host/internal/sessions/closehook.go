@@ -13,33 +13,36 @@ import (
 const (
 	// maxCloseHooks is the number of close hooks that run at once.
 	maxCloseHooks = 32
-	// moveHookWait is the limit for close hooks that no call waits for.
+	// moveHookWait is the time limit for a close hook that no call waits for, including the hook's wait for a slot.
 	moveHookWait = 30 * time.Second
 	// expiredHookWait is how long the close hook of an expired session waits for a slot of a busy home.
 	expiredHookWait = 90 * time.Second
-	// hookRetry is the pause before a hook that couldn't start for want of a lease or a slot is tried again.
+	// hookRetry is the pause before retrying a hook that couldn't start because there was no lease or no free slot.
 	hookRetry = 250 * time.Millisecond
 )
 
-// notifyMoved is Engine.NotifyMoved. No call waits for the hook, so a busy home has moveHookWait.
+// notifyMoved runs the close hook of a moved session in the background (see Engine.NotifyMoved). No call waits for the
+// hook, so it gets the long limit moveHookWait.
 func (l *Lifecycle) notifyMoved(n *CloseNotice) {
 	l.notifyEnded(n, func() { l.runCloseHook(context.Background(), n, moveHookWait) }, func() {})
 }
 
-// notifyClosed is Engine.NotifyClosed. The closer doesn't wait, but the next call under the session's id does, for
-// CloseHookWait at most. Otherwise the worker could get the new session's open hook first, and apply the close hook
-// to the new session.
+// notifyClosed runs the close hook of a closed session in the background, and then calls rest (see Engine.NotifyClosed).
+// Close doesn't wait for the hook, but the next call with the same session id does, for CloseHookWait at most. Otherwise
+// the worker could get the new session's open hook first, and apply the close hook to the new session.
 func (l *Lifecycle) notifyClosed(n *CloseNotice, rest func()) {
 	l.notifyEnded(n, func() { l.runCloseHook(context.Background(), n, CloseHookWait) }, rest)
 }
 
-// notifyExpired is Engine.NotifyExpired. Usually no call waits for the hook, so it may wait long for a slot. A call that
-// needs the session's id cancels ctx.
+// notifyExpired runs the close hook of an expired session in the background, and then calls rest (see
+// Engine.NotifyExpired). Usually no call waits for the hook, so the hook may wait long for a slot. A new call with the
+// same session id cuts that wait short by cancelling ctx.
 func (l *Lifecycle) notifyExpired(ctx context.Context, n *CloseNotice, rest func()) {
 	l.notifyEnded(n, func() { l.runExpiredHook(ctx, n) }, rest)
 }
 
-// notifyEnded runs a close hook in the background, if it's due, and calls rest after it.
+// notifyEnded runs hook in the background if the notice is due, and then calls rest. If hook doesn't run, it calls rest at
+// once.
 func (l *Lifecycle) notifyEnded(n *CloseNotice, hook, rest func()) {
 	hasBegun := n.Due() && l.life.Background(func() {
 		hook()
@@ -57,7 +60,8 @@ func (l *Lifecycle) runCloseHook(ctx context.Context, n *CloseNotice, timeout ti
 	}
 }
 
-// runExpiredHook is runCloseHook that asks a busy home for a slot again, for expiredHookWait or until the host stops.
+// runExpiredHook runs the close hook of an expired session, and logs a failure. While the home is busy, it retries for up
+// to expiredHookWait, or until the host stops.
 func (l *Lifecycle) runExpiredHook(ctx context.Context, n *CloseNotice) {
 	for began := time.Now(); ; {
 		hasStarted, err := l.tellHome(ctx, n, l.expiryHooks, moveHookWait)
@@ -73,8 +77,8 @@ func (l *Lifecycle) runExpiredHook(ctx context.Context, n *CloseNotice) {
 	}
 }
 
-// tellHome runs a close hook, after waiting for one of the limited places for such hooks. timeout bounds the wait and
-// the hook together.
+// tellHome runs the close hook on the session's home. Unless a slot is already held for the hook, it first waits for the
+// semaphore among, which limits concurrent hooks. timeout bounds the waits and the hook together.
 func (l *Lifecycle) tellHome(ctx context.Context, n *CloseNotice, among places, timeout time.Duration) (hasStarted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -95,7 +99,8 @@ func (l *Lifecycle) tellHome(ctx context.Context, n *CloseNotice, among places, 
 	}
 	r := slotRequest{home: n.Home, session: n.Session, tool: hook.Name, admission: lifetime.WhileDraining, isLast: l.life.WasLeaving()}
 	for {
-		// A fenced that comes from the worker is final, because the session has a newer epoch.
+		// Retry fenced only if the hook hasn't started. If the worker itself answers fenced, the session has a newer
+		// epoch, and a retry can't succeed.
 		hasStarted, err := l.tryCloseHook(ctx, r, hook)
 		if hasStarted || errdefs.ReasonOf(err) != errdefs.Fenced || !l.keepsWorkers() || !l.life.Sleep(ctx, hookRetry) {
 			return hasStarted, err
@@ -119,13 +124,13 @@ func (l *Lifecycle) tryCloseHook(ctx context.Context, r slotRequest, hook Hook) 
 	return true, err
 }
 
-// keepsWorkers is false once a stop has begun that ends the workers.
+// keepsWorkers reports whether the workers will keep running: the host is serving, or leaves them to the next host.
 func (l *Lifecycle) keepsWorkers() bool {
 	return l.life.Phase() == lifetime.Serving || l.life.IsLeaving()
 }
 
-// logNotTold logs that a close hook or a stop hook has failed. No caller gets that error, so the line has the
-// level that is shown by default.
+// logNotTold logs that a close hook or a stop hook has failed. No caller gets the error, so it's logged at error level,
+// which is shown by default.
 func (l *Lifecycle) logNotTold(id driver.SessionID, home *pool.Member, err error) {
 	l.log.Error("the end of a session on its worker has failed", "session", id, "worker", home.ID(), "error", err)
 }

@@ -18,13 +18,13 @@ type CloseNotice struct {
 	epoch     uint64
 	local     bool
 	moved     bool
-	isTracked bool    // a session without a memory has moved, which a worker that tracks its sessions must hear
-	saved     *[]byte // what the home has just saved of a session with a memory; a pointer keeps notices comparable
-	woken     *Entry  // set if the entry holds a slot for the hook
+	isTracked bool    // the session has moved and has no memory, so a worker with capableTracking must be told
+	saved     *[]byte // the save hook's result, for a session with a memory; a pointer keeps notices comparable
+	woken     *Entry  // the session's entry, if it holds a slot for the close hook; otherwise nil
 }
 
-// Due reports whether the home is alive, and its adapter has the close hook or it tracks the session. A nil
-// notice isn't due.
+// Due reports whether the close hook must run: the home is alive, and either its adapter has that hook, or the worker
+// tracks its sessions and must hear of a move. A nil notice isn't due.
 func (n *CloseNotice) Due() bool {
 	switch {
 	case n == nil:
@@ -37,7 +37,8 @@ func (n *CloseNotice) Due() bool {
 	return n.Pool.Hooked(n.Home, driver.HookClose)
 }
 
-// TakeSlot hands over the slot that is held for the hook; nil: the hook must wait for one.
+// TakeSlot returns the slot that is held for the close hook, and the caller then owns the slot. It returns nil if no slot
+// is held.
 func (n *CloseNotice) TakeSlot() HeldSlot {
 	if n.woken == nil {
 		return nil
@@ -54,8 +55,8 @@ func (n *CloseNotice) Hook() (Hook, error) {
 	return Hook{Name: driver.HookClose, Session: n.Session, Epoch: n.epoch, Local: n.local, Payload: payload}, err
 }
 
-// closeNotice returns the notice of the session's end for its home, or nil when there's nothing to
-// tell because the session has no home here, or its home never ran the open or restore hook.
+// closeNotice returns the notice that tells the session's home that the session has ended. It returns nil if the session
+// has no home here, or its home never ran the open or restore hook.
 func (s *Entry) closeNotice() *CloseNotice {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,8 +76,8 @@ func (s *Entry) closeNoticeLocked(moved bool) *CloseNotice {
 	return n
 }
 
-// keepState keeps the state of a session that is about to end for its close hook, until drop is
-// called.
+// keepState copies the stored state of a session that is about to end, so that the close hook can still use the state. The
+// copy lasts until drop is called.
 func (t *Table) keepState(ctx context.Context, s *Entry) (drop func()) {
 	n := s.closeNotice()
 	if t.ended == nil || !n.Due() {

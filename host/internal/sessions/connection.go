@@ -13,11 +13,11 @@ import (
 // renewEvery is how often renewConnected checks which MCP clients are still connected.
 const renewEvery = time.Minute
 
-// connection is the MCP client on standard input that has used a session last. The host drops a client's relay when
-// the client's process ends in any way, and the session's time to live begins then.
+// connection identifies the MCP client on standard input that last used a session. When the client's process ends in any
+// way, the host drops the client's relay, and only then does the session's time to live start to run.
 type connection struct {
-	relay  string    // empty: no such client has used the session on this host
-	seenAt time.Time // when the relay was last found
+	relay  string    // the name of the client's relay; empty: no MCP client on standard input has used the session here
+	seenAt time.Time // when renewConnected last saw the client connected
 }
 
 // lastHeard returns the time from which a session's time to live runs.

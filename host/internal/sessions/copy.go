@@ -13,7 +13,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// CheckCopy refuses a copy that can't succeed, whichever sessions exist.
+// CheckCopy returns an error for a copy that can't succeed whichever sessions exist: an id is invalid, the ids are equal,
+// or the request comes from inside a call of the session from.
 func CheckCopy(ctx context.Context, from, to driver.SessionID) error {
 	if err := driver.ValidateSessionID(from); err != nil {
 		return err
@@ -32,9 +33,9 @@ func CheckCopy(ctx context.Context, from, to driver.SessionID) error {
 	return nil
 }
 
-// Copy opens the session to as a copy of the session from, after the calls of from that came before have ended.
-// The function write records the copy, while Copy has the turns of both ids. So no call or close of either id
-// runs meanwhile, and the copy is in the table before anything else can name it.
+// Copy opens a new session with the id to, as a copy of the session from, once the source's earlier calls have ended. Copy
+// holds the turns of both ids while it calls write to record the copy. So no call or close of either id runs meanwhile,
+// and the copy is in the table before any other request can use it.
 func (t *Table) Copy(ctx context.Context, from, to driver.SessionID, write func(ctx context.Context, source *Entry, to driver.SessionID) (driver.Session, error)) error {
 	p, err := t.findPool(ctx, from)
 	if err != nil {
@@ -54,7 +55,7 @@ func (t *Table) Copy(ctx context.Context, from, to driver.SessionID, write func(
 	if err != nil {
 		return err
 	}
-	isUnopened := source.State().dueHook() == driver.HookOpen // That hook has failed, or no call has got to it.
+	isUnopened := source.State().dueHook() == driver.HookOpen // The source's open hook has failed, or has never run.
 	target.adopt(record, nil, isUnopened, driver.Left{})
 	return nil
 }
@@ -79,7 +80,7 @@ func (t *Table) findPool(ctx context.Context, id driver.SessionID) (*pool.Pool, 
 	return p, nil
 }
 
-// takeSource waits for the turn of an open session.
+// takeSource waits for the exclusive turn of the session to be copied, and returns its entry. The session must exist.
 func (t *Table) takeSource(ctx context.Context, id driver.SessionID, p *pool.Pool) (*Entry, error) {
 	r := &driver.Request{Session: id, MustExist: true}
 	for {
@@ -87,7 +88,7 @@ func (t *Table) takeSource(ctx context.Context, id driver.SessionID, p *pool.Poo
 		if err != nil || s.boundTo() == p {
 			return s, err
 		}
-		// The look-up shares the turn of a concurrent session, so the turn is taken anew.
+		// lookUp makes the turn of a concurrent session shared, so release the turn afterwards and take it again.
 		err = (&Turn{table: t, entry: s, req: r}).lookUp(ctx, p)
 		s.PassUnused()
 		if err != nil {
@@ -96,7 +97,8 @@ func (t *Table) takeSource(ctx context.Context, id driver.SessionID, p *pool.Poo
 	}
 }
 
-// takeTarget takes the turn of an id that a call could open now. It waits for a session that is being closed.
+// takeTarget takes the exclusive turn of the copy's id, and fails if that id is in use. If a session with that id is being
+// closed, takeTarget waits for the close.
 func (t *Table) takeTarget(ctx context.Context, id driver.SessionID, p *pool.Pool) (*Entry, error) {
 	if s := t.Find(id); s != nil && t.expire(ctx, s, time.Now()) == nil && s.staysOpen() {
 		return nil, checkpoint.CopyExists(id)
@@ -112,7 +114,8 @@ func (t *Table) takeTarget(ctx context.Context, id driver.SessionID, p *pool.Poo
 	return s, nil
 }
 
-// checkUnused fails unless pool p may open the entry's id. The registry refuses the id of another node's session.
+// checkUnused returns an error unless pool p may open a new session under the entry's id. If another node's session has
+// that id, the registry refuses the write later.
 func (t *Table) checkUnused(ctx context.Context, s *Entry, p *pool.Pool) error {
 	if known, _ := s.claim(p); known != phaseNew {
 		return checkpoint.CopyExists(s.id)
@@ -124,7 +127,8 @@ func (t *Table) checkUnused(ctx context.Context, s *Entry, p *pool.Pool) error {
 	return nil
 }
 
-// takeAlone waits in line, as Enter does, for a turn that excludes all others.
+// takeAlone waits in line, as Enter does, for the exclusive turn of the request's session, and returns the session's
+// entry.
 func (t *Table) takeAlone(ctx context.Context, r *driver.Request, p *pool.Pool) (*Entry, error) {
 	tk := pool.NewTicket(p, "", driver.Request{}, nil)
 	defer tk.Close()
@@ -172,7 +176,8 @@ func (l *Lifecycle) CopyWithMemory(ctx context.Context, from, to driver.SessionI
 	return l.Copy(ctx, from, to, l.copyInTurn)
 }
 
-// copyInTurn is the part of CopyWithMemory that has the turn of s alone.
+// copyInTurn copies the session s with its memory, and returns the copy's record. The caller holds the turn of s
+// exclusively.
 func (l *Lifecycle) copyInTurn(ctx context.Context, s *Entry, to driver.SessionID) (driver.Session, error) {
 	if l.can.Memories == nil {
 		return driver.Session{}, errdefs.New(errdefs.Unimplemented, "this host's registry can't copy sessions")

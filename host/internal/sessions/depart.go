@@ -18,17 +18,17 @@ import (
 // homeSlotWait bounds a departure's wait for a slot under waitBriefly. The session's calls are blocked meanwhile.
 const homeSlotWait = time.Second
 
-// departure is the one way in which a session leaves a worker that is alive. The caller of run has the session's
-// turn. That caller is Depart, or code that has more to do in the same turn.
+// departure takes a session off a live worker. No other code does that. The caller of run must hold the session's turn.
+// The caller is Depart, or code that has more to do within the same turn.
 type departure struct {
 	lifecycle *Lifecycle
 	rules     rules
 	session   *Entry
-	home      *pool.Member // nil: the session has none
-	makeWay   func()       // called when a patient wait for a slot has lasted a while; may be nil
+	home      *pool.Member // nil: the session has no home
+	makeWay   func()       // called after 20 ms without a slot under waitPatiently; may be nil
 
 	saves bool   // the save hook is due
-	saved []byte // for the next home's restore hook; nil: nothing
+	saved []byte // the save hook's result, for the next home's restore hook; nil: nothing was saved
 }
 
 // verdict is the outcome of a departure. noSlot, noLease, calledOff and refused come with an error, and mean that the
@@ -40,16 +40,17 @@ const (
 	overtaken         // the session has ended, moved or lost its home, or can't go on at another worker
 	noSlot            // the home has granted no slot for the hooks
 	noLease           // the node has no lease now
-	calledOff         // the host or the context has ended
-	refused           // the save hook has failed, and the reason doesn't allow that
+	calledOff         // the host is stopping, or the context has ended
+	refused           // the save hook has failed, and the save rule makes the session stay
 )
 
-// Depart has a session of this node leave its worker, and reports whether it did. A session that was taken off its home
-// gets the next one at once if it has something to lose, and that may be the same worker. Depart blocks, so none of
-// the session's own calls may wait for it.
+// Depart makes a session of this node leave its worker, and reports whether the session left. If the session has saved
+// bytes or strict affinity, Depart gives it a new home at once, which may be the same worker. Depart blocks, and may wait
+// for the session's calls, so those calls must not wait for Depart.
 //
-// There's no error if the session has no live home, is too busy for the reason, or is strict and can't be restored.
-// Errors: draining; fenced; those of the waits for the turn and a slot; those of a save hook that the reason requires.
+// Depart returns false without an error if the session has no live home, is in use when the reason needs it idle, or is
+// strict and can't be restored. Errors: draining; fenced; those of the waits for the turn and a slot; those of a save hook
+// that the reason requires.
 func (l *Lifecycle) Depart(ctx context.Context, id driver.SessionID, why Reason) (hasLeft bool, err error) {
 	if !why.homeEnds {
 		if !l.enterUnlessEnding() {
@@ -76,8 +77,9 @@ func (l *Lifecycle) Depart(ctx context.Context, id driver.SessionID, why Reason)
 	return v == departed, err
 }
 
-// enterUnlessEnding keeps a stop or an upgrade waiting until Lifetime.Exit, since the next host couldn't finish
-// a departure whose hooks have run. It returns false if either has begun.
+// enterUnlessEnding registers work that a stop or an upgrade must wait for, until the caller calls Lifetime.Exit. It
+// returns false, and registers nothing, if a stop or an upgrade has begun. Departures need it because the next host
+// couldn't finish a departure whose hooks have already run.
 func (l *Lifecycle) enterUnlessEnding() bool {
 	if l.life.Enter(lifetime.WhileServing) != nil {
 		return false
@@ -92,8 +94,8 @@ func (l *Lifecycle) enterUnlessEnding() bool {
 // run performs the departure: it checks the session, gets a slot of the home, runs the save hook, and then the close
 // hook or the stop hook.
 //
-// It takes no checkpoint. A stop and a reload seal many sessions at once afterwards, under one deadline, and a move
-// seals before it writes the new owner.
+// run takes no checkpoint of the session's memory. A stop or a reload checkpoints many sessions at once afterwards, under
+// one deadline, and a move takes its checkpoint before it records the new owner.
 func (d *departure) run(ctx context.Context) (verdict, error) {
 	at, err := d.session.Await(ctx)
 	if err != nil {
@@ -101,7 +103,7 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 	}
 	v, err := d.check(ctx, at)
 	saveHook, saver, unrestored := d.session.SaveHook(at)
-	d.saved = unrestored // What an earlier home has saved is passed on as it is, also by a session without a home.
+	d.saved = unrestored // Pass on bytes that an earlier home saved and no home has restored, even if there's no home now.
 	if v != departed {
 		return v, err
 	}
@@ -132,12 +134,13 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 	return departed, nil
 }
 
-// check returns departed if the departure can begin.
+// check returns the verdict departed if the departure can begin, and otherwise the verdict that ends it.
 func (d *departure) check(ctx context.Context, at State) (verdict, error) {
 	if d.home == nil || !at.IsAt(d.home) || (d.rules.takesOff && !at.MayLeave()) {
 		return overtaken, nil
 	}
-	if err := d.lifecycle.resumed.Await(ctx, d.session.id); err != nil { // Such a call may not have joined the turn yet.
+	// A call left running by an earlier host may not hold the turn yet, so wait for such calls separately.
+	if err := d.lifecycle.resumed.Await(ctx, d.session.id); err != nil {
 		return calledOff, err
 	}
 	switch err := d.lifecycle.Owns(at.Record); {
@@ -151,9 +154,9 @@ func (d *departure) check(ctx context.Context, at State) (verdict, error) {
 	return departed, nil
 }
 
-// hasEndHook reports whether the close hook or the stop hook is to run. A session that moves to another node gets its
-// close hook after the move. It gets the stop hook now only if it has a memory, so that the checkpoint has what its
-// resources write at their end.
+// hasEndHook reports whether this departure runs the close hook or the stop hook. A session that moves to another node
+// gets its close hook only after the move. Such a session gets the stop hook now if it has a memory and no running call,
+// so that the checkpoint includes what the session's resources write as they end.
 func (d *departure) hasEndHook() bool {
 	if d.rules.takesOff {
 		return d.home.HasHook(driver.HookClose)
@@ -161,7 +164,7 @@ func (d *departure) hasEndHook() bool {
 	return isCapable(d.home, capableStop) && (d.rules.homeEnds || (d.session.UsesMemory() && !d.session.Busy()))
 }
 
-// acquire waits for a slot of the home, as the reason says.
+// acquire waits for a slot of the home, in the way that rules.wait prescribes.
 func (d *departure) acquire(ctx context.Context) (*slot, error) {
 	l, r := d.lifecycle, d.slotRequest()
 	r.listed = d.session
@@ -204,7 +207,7 @@ func (d *departure) mayQueueAgain(ctx context.Context, err error) bool {
 	return (reason == errdefs.QueueTimeout && ctx.Err() == nil) || (reason == errdefs.QueueFull && d.lifecycle.life.Sleep(ctx, moveRetry))
 }
 
-// save runs the save hook. It returns departed if the departure goes on.
+// save runs the save hook, and keeps its result in d.saved. It returns the verdict departed if the departure may continue.
 func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, error) {
 	l := d.lifecycle
 	bounded, cancel := context.WithTimeout(ctx, l.cfg.SaveTimeout)
@@ -220,7 +223,8 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 	switch {
 	case err == nil:
 		return departed, nil
-	// The end of the time calls a departure off, unless the session would then be lost with its home.
+	// The end of ctx calls the departure off, unless the worker is ending and the session would be lost with it. A
+	// cancelled hook also calls off a departure that takes the session off its home.
 	case calls.EndedBy(ctx, err) && !d.rules.homeEnds, why == errdefs.Cancelled && d.rules.takesOff:
 		return calledOff, errdefs.Wrap(why, err, "the move has ended while the session's save hook ran")
 	case why == errdefs.Fenced:
@@ -263,7 +267,7 @@ func (d *departure) refusal(cause error) error {
 	return e
 }
 
-// takeOff takes the session off its home, if the reason says so. It returns the notice for the home, or nil.
+// takeOff takes the session off its home if rules.takesOff is set. It returns the close notice for that home, or nil.
 func (d *departure) takeOff() *CloseNotice {
 	if !d.rules.takesOff {
 		return nil
@@ -280,7 +284,8 @@ func (d *departure) close(ctx context.Context, s *slot, n *CloseNotice) {
 	if !n.Due() {
 		return
 	}
-	if d.session.UsesMemory() { // The session's resources may write to the memory as they end, so a cancelled reload doesn't cancel the hook.
+	// The session's resources may write to the memory as they end, so the hook must finish even if a reload is cancelled.
+	if d.session.UsesMemory() {
 		ctx = context.WithoutCancel(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, CloseHookWait)
@@ -294,7 +299,7 @@ func (d *departure) close(ctx context.Context, s *slot, n *CloseNotice) {
 	}
 }
 
-// endResources runs the stop hook. If the session stays after all, its next call makes its resources anew.
+// endResources runs the stop hook. If the session stays after all, its next call creates the session's resources again.
 func (d *departure) endResources(ctx context.Context, s *slot, record driver.Session) {
 	var cancel context.CancelFunc
 	if d.rules.homeEnds {
@@ -318,7 +323,7 @@ func (d *departure) noteFailedEnd(err error) {
 	d.lifecycle.Memory.NoteLastHook(Durable(d.session), durability.HookMissed)
 }
 
-// runHook runs a hook. If that is cancelled, runHook also awaits its stop.
+// runHook runs a hook, and returns its result. If the hook is cancelled, runHook also waits for it to stop.
 func (d *departure) runHook(ctx context.Context, s *slot, hook Hook) (result []byte, hasBegun bool, err error) {
 	run, err := s.start(ctx, hook.Call(ctx, s.call.ID))
 	if err != nil {
@@ -330,7 +335,7 @@ func (d *departure) runHook(ctx context.Context, s *slot, hook Hook) (result []b
 	return result, true, err
 }
 
-// decodeSaved reads the result of a save hook, and fails when it has more than most bytes.
+// decodeSaved decodes the result of a save hook. It fails if the number of saved bytes exceeds the limit most.
 func decodeSaved(result []byte, most int) (saved []byte, err error) {
 	if err = msgpack.Unmarshal(result, &saved); err != nil {
 		return nil, err
@@ -341,7 +346,7 @@ func decodeSaved(result []byte, most int) (saved []byte, err error) {
 	return saved, nil
 }
 
-// logStateLost logs that a session goes on without what its home holds of it.
+// logStateLost logs that a session continues without the data that its old home held.
 func (l *Lifecycle) logStateLost(id driver.SessionID, home driver.WorkerID, why error) {
 	l.log.Error("a session moves without what its worker holds of it", "session", id, "worker", home, "error", why)
 }

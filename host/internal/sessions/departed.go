@@ -9,22 +9,22 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// departedKept is how long a host keeps what the previous host has passed on in an upgrade. A session that this node
-// doesn't own by then belongs to another node.
+// departedKept is how long a host keeps the departed sessions that the previous host passed on in an upgrade. A session
+// that this node doesn't own by then belongs to another node.
 const departedKept = 5 * time.Minute
 
 // passedSession is a session that a host took off its home, and didn't restore before an upgrade.
 type passedSession struct {
 	ID    driver.SessionID `msgpack:"id"`
 	Epoch uint64           `msgpack:"epoch"`
-	Saved []byte           `msgpack:"saved"` // nil: nothing
+	Saved []byte           `msgpack:"saved"` // the save hook's result; nil: nothing was saved
 }
 
-// departedStore keeps the last host's passed sessions until this host owns their sessions.
+// departedStore keeps the sessions that the previous host passed on in an upgrade, until this host owns them.
 type departedStore struct {
 	mu    sync.Mutex // guards all below
 	byID  map[driver.SessionID]passedSession
-	owned chan *Entry // has room for all of them
+	owned chan *Entry // gets each session once this host owns it; buffered for all of them
 }
 
 // ExportDeparted encodes, for the next host in an upgrade, the sessions that were taken off their homes and not yet
@@ -42,8 +42,8 @@ func (t *Table) ExportDeparted() []byte {
 	return data
 }
 
-// ImportDeparted takes the last host's ExportDeparted, before any session is in the table. The channel gets each
-// of these sessions that needs a home, once this node owns it.
+// ImportDeparted loads the data from the previous host's ExportDeparted. It must be called before any session is in the
+// table. The returned channel gets each imported session that needs a home, once this node owns the session.
 func (t *Table) ImportDeparted(data []byte) (homeless <-chan *Entry, err error) {
 	var all []passedSession
 	if err := msgpack.Unmarshal(data, &all); err != nil || len(all) == 0 {
@@ -69,8 +69,8 @@ func (st *departedStore) all() (all []passedSession) {
 	return all
 }
 
-// take removes and returns what the previous host has passed on of a session. It reports false if there is nothing, or
-// if the session has had another home since.
+// take removes and returns what the previous host has passed on for a session. It reports false if there is nothing, or if
+// the session has had another home since, which shows in an epoch below staysSince.
 func (st *departedStore) take(id driver.SessionID, staysSince uint64) (passedSession, bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()

@@ -8,12 +8,13 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-// SealIdleMemory takes the last checkpoints of a host that leaves its workers to a next host, which may end them.
-// It skips the sessions that run a call.
+// SealIdleMemory takes the last checkpoints before this host leaves its workers to the next host, which may end those
+// workers. It skips the sessions that are running a call.
 func (l *Lifecycle) SealIdleMemory(ctx context.Context) {
 	ctx, cancel := l.withSealTime(ctx)
 	defer cancel()
-	forHooks, endHooks := context.WithTimeout(ctx, checkpoint.SealTime(l.cfg.ShutdownTimeout)/2) // The checkpoints need the rest.
+	// The hooks get half of the time, and the checkpoints need the rest.
+	forHooks, endHooks := context.WithTimeout(ctx, checkpoint.SealTime(l.cfg.ShutdownTimeout)/2)
 	defer endHooks()
 	busy := map[driver.WorkerID]int{}
 	for _, w := range l.pools.Workers("") {
@@ -33,6 +34,6 @@ func (l *Lifecycle) endResourcesOf(ctx context.Context, id driver.SessionID, hom
 	if busy >= slotsForHooks(home) || ctx.Err() != nil {
 		return false
 	}
-	haveEnded, _ = l.Depart(ctx, id, ForStop) // Its error says why the hook got no slot.
+	haveEnded, _ = l.Depart(ctx, id, ForStop) // The ignored error only says why the hook got no slot.
 	return haveEnded
 }

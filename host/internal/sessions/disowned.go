@@ -9,8 +9,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// disowned is a session that disown has taken out of service on this node, with what is
-// left to do for it.
+// disowned describes a session that disown has taken out of service on this node, and the clean-up that remains to be
+// done.
 type disowned struct {
 	session *Entry
 	home    *pool.Member
@@ -53,9 +53,9 @@ const (
 	hasEnded = false
 )
 
-// Disown removes a session that has moved to another node (moved) or is gone, and kills the
-// workers that run its calls, which mustn't go on beside the calls at the new owner. Any
-// code path that finds an entry to be out of date calls Disown.
+// Disown removes a session that has moved to another node (moved is true) or no longer exists. It kills the workers that
+// run the session's calls, so that those calls don't run alongside calls at the new owner. Any code that finds an entry
+// out of date calls Disown.
 func (t *Table) Disown(s *Entry, moved bool) {
 	d := s.disown()
 	if d == nil {
@@ -67,8 +67,8 @@ func (t *Table) Disown(s *Entry, moved bool) {
 	t.forgetDisowned(d, moved)
 }
 
-// forgetDisowned removes the session from the table once none of its calls can go on. Its
-// home, if it's alive, is told last, since it may keep something of the session in memory.
+// forgetDisowned removes a disowned session from the table. The caller has already stopped the session's calls. As the
+// last step, forgetDisowned notifies the session's home, if alive, since that worker may still hold data of the session.
 func (t *Table) forgetDisowned(d *disowned, moved bool) {
 	d.session.pool.MoveHome(d.home, nil, d.record)
 	t.remove(d.session)

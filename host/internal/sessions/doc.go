@@ -1,17 +1,19 @@
-// Package sessions owns the life of the sessions that this node has in use: their turns, homes, hooks, moves
-// and ends. state.go has the states, and DESIGN.md the reasons. Package durability saves their memory.
+// Package sessions owns the life of the sessions that this node has in use: their turns, homes, hooks, moves and ends. A
+// session's turn is its lock, and its home is the worker that holds its data. state.go has the states, and DESIGN.md the
+// reasons. Package durability saves the sessions' memory.
 //
-// A call enters its session through [Table.Enter] and gets a [Turn], which says which worker the call prefers.
-// A driver.Registry keeps the record of a session. It's asked when a session is opened, moved or closed, and never
-// for a call of a known session.
+// A call enters its session through [Table.Enter] and gets a [Turn], which says which worker the call prefers. A
+// driver.Registry keeps the record of each session. This package asks the registry when a session is opened, moved or
+// closed, and never for a call of a known session.
 //
-// This package is internal to Snakepit. Package host/session has aliases of some types, so these get no further
-// exported methods.
+// This package is internal to Snakepit. The public package host/session has aliases of some of its types. Add no exported
+// methods to those types, because the methods would become public too.
 //
 // # Concurrency
 //
-// All types but [Turn] are safe for concurrent use, and a known session is found without a lock. The mutex of an
-// [Entry] is held for memory access only. A session's turn is taken before the lock of its memory, never after it.
+// All types but [Turn] are safe for concurrent use, and a known session is found without a lock. The mutex of an [Entry]
+// is held only to access fields, never during a wait or I/O. Code that needs both a session's turn and the lock of the
+// session's memory takes the turn first.
 //
 // # Errors
 //

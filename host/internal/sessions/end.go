@@ -8,7 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// End ends a session of this node after its calls, also those of the last host.
+// End closes a session of this node once its calls have finished, including calls that the previous host started.
 func (l *Lifecycle) End(ctx context.Context, id driver.SessionID) error {
 	if err := l.calls.AwaitJoined(ctx, id); err != nil {
 		return err
@@ -16,8 +16,8 @@ func (l *Lifecycle) End(ctx context.Context, id driver.SessionID) error {
 	return l.Close(ctx, id)
 }
 
-// EndWithCalls ends a session of this node at once. If ctx ends first, it goes on in the background: the session
-// refuses its calls until it has ended.
+// EndWithCalls ends a session of this node at once, and cancels its calls. If ctx ends first, the termination continues in
+// the background, and the session refuses calls until it has ended.
 func (l *Lifecycle) EndWithCalls(ctx context.Context, id driver.SessionID) error {
 	ended := make(chan error, 1)
 	if !l.life.Background(func() { ended <- l.terminateToTheEnd(context.WithoutCancel(ctx), id) }) {

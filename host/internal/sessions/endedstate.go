@@ -10,22 +10,21 @@ import (
 
 // endedStates keeps the state of a session that has ended, for as long as its close hook runs.
 //
-// The registry forgets a session before its home is told, so that no closer waits for a worker. The
-// hook reads and changes a copy of the state instead, which is dropped after the hook.
+// The registry deletes a session before the close hook runs, so that a close never waits for a worker. The hook therefore
+// reads and changes a copy of the state, which is dropped after the hook.
 type endedStates struct {
-	states driver.StateRegistry // nil: the registry keeps none
+	states driver.StateRegistry // nil: the registry stores no session state
 	copies sync.Map             // endedKey to *sessionstate.Copy
 }
 
-// endedKey tells a session from a later session with the same id.
+// endedKey identifies an ended session. The epoch distinguishes it from a later session with the same id.
 type endedKey struct {
 	id    driver.SessionID
 	epoch uint64
 }
 
-// keep copies the state of a session that is about to end. The copy lasts until drop is called.
-// Nothing is kept if the registry has no state of the session. The hook then gets the registry's
-// own error.
+// keep copies the state of a session that is about to end. The copy lasts until drop is called. If the registry can't
+// return the state, keep stores nothing, and a close hook that asks for the state gets the registry's error.
 func (k *endedStates) keep(ctx context.Context, id driver.SessionID, epoch uint64) (drop func()) {
 	if k.states == nil {
 		return func() {}

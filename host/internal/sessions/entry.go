@@ -20,36 +20,38 @@ type Entry struct {
 	usesMemory atomic.Bool // set under mu, and never reset
 
 	mu   sync.Mutex // guards all below; held for memory access only
-	pool *pool.Pool // the record's pool; until the session is recorded, that of the call with the turn
+	pool *pool.Pool // the pool in the session's record; before there's a record, the pool of the call that holds the turn
 	state
-	holders    int     // number of calls that have the turn; several when it's shared
-	resumed    int     // how many of those are calls of an earlier host
-	shared     bool    // the turn is shared: further calls of a concurrent session may have it too
-	expiry     *expiry // the attempt to end the session, which has expired; nil: there's none now
-	counted    countedAs
-	timer      *time.Timer // calls checkOverdue; nil: the session isn't recorded, or never expires
-	queue      fairqueue.Fifo[*turnWaiter]
-	record     driver.Session
-	home       *pool.Member  // nil: no worker of this host
-	next       *pool.Member  // the worker that has replaced the last home, for a session that was taken off it; nil: there's none
-	homeLock   chan struct{} // closed when the call that binds a new home, or runs the home's hook, is done; nil: there's no such call
-	search     chan struct{} // closed when the call that asks for the session's own worker is done; nil: there's no such call
+	holders int     // number of calls that have the turn; several when it's shared
+	resumed int     // how many of the holders are calls that an earlier host started
+	shared  bool    // the turn is shared: further calls of a concurrent session may have it too
+	expiry  *expiry // the attempt under way to end the expired session; nil: there's none
+	counted countedAs
+	timer   *time.Timer // calls checkOverdue; nil: the session isn't recorded, or never expires
+	queue   fairqueue.Fifo[*turnWaiter]
+	record  driver.Session
+	home    *pool.Member // nil: the session has no home on this host
+	next    *pool.Member // the successor of the home that the session was taken off; nil: there's none
+	// held by a call that binds a new home or runs the open or restore hook; closed on release; nil: free
+	homeLock   chan struct{}
+	search     chan struct{} // set while a call gets a worker for the session (see BeginSearch), and then closed
 	lastUse    time.Time
-	isTied     bool      // the registry's record has another affinity than hint
-	calmAt     time.Time // when its moves away from busy homes are all forgotten
+	isTied     bool      // the registry's record has an affinity stricter than hint
+	calmAt     time.Time // when the count of recent moves from busy homes drops to zero
 	client     connection
-	lastEpoch  uint64       // Table.lastEpoch, when this host got the session
-	departedAt uint64       // the epoch of the record whose home an earlier host has left in order; zero: none
-	memoryAt   *pool.Member // the worker that has the current dict of the session's memory; nil: none is known to
+	lastEpoch  uint64       // the result of Table.lastEpoch at the time when this host got the session
+	departedAt uint64       // the record's epoch, if an earlier host took the session off the recorded home; otherwise zero
+	memoryAt   *pool.Member // the worker that holds the session's current memory; nil: unknown, or none
 
-	pending        chan struct{}   // closed when it's settled whether the session goes on with its last home; nil: it's settled
-	homeLockHolder *pool.Grant     // grant of the call that runs the home's hook
-	gone           chan struct{}   // closed when calls that wait leave: this node has disowned the session, or it's terminated
-	stop           chan struct{}   // closed when the session is ended with its calls
-	saved          []byte          // what the save hook gave at an earlier home, for the restore hook; nil: nothing
+	// calls wait for this while a last home is rejoined or a new home is recorded late; nil: no wait
+	pending        chan struct{}
+	homeLockHolder *pool.Grant     // the grant of the call that runs the open or restore hook
+	gone           chan struct{}   // closed when the session is disowned or terminated, so that waiting calls fail
+	stop           chan struct{}   // closed when the session is terminated, which cancels its running calls
+	saved          []byte          // the save hook's result at an earlier home, for the restore hook; nil: nothing
 	running        []*pool.Grant   // grants of the calls and hooks that are on a worker, or about to be
 	earlier        *earlierUse     // the last call under an earlier host; nil: it isn't known
-	endSlot        HeldSlot        // of the last wake, until the close hook takes it; nil: none
+	endSlot        HeldSlot        // the slot that lastWake keeps for the close hook; nil: none
 	lateRecord     *driver.Session // a record for this node that arrived while phase was phaseNew; nil: none
 }
 
@@ -81,8 +83,8 @@ func (s *Entry) checkPhase() error {
 	return errClosed
 }
 
-// claim sets the pool of a session that isn't recorded yet to p, the pool of the call with
-// the turn. A nil p changes nothing. It returns the session's phase and pool.
+// claim assigns the pool p to a session that isn't recorded yet. p is the pool of the call that holds the turn, and a nil
+// p changes nothing. claim returns the session's phase and pool.
 func (s *Entry) claim(p *pool.Pool) (phase, *pool.Pool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -98,18 +100,19 @@ const (
 	recordedNow     = true
 )
 
-// adopt takes over the registry's record of the session, unless a newer epoch is known. home is the worker that the
-// record names; nil: it isn't on this host. fresh says that the caller has just recorded home as the session's home.
+// adopt copies the registry's record of the session into the entry, unless the entry already has a newer epoch. home is
+// the worker that the record names, or nil if that worker isn't on this host. fresh says that the caller has just recorded
+// home as the session's home.
 //
-// When the session has no home, but left names the last one, its calls wait until settled
-// is called, since it may go on there. settled is nil when no call waits.
+// If the session has no home but left names its last home, the session may return to that worker. Its calls then wait
+// until settled is called. If no call has to wait, settled is nil.
 func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left driver.Left) (settled func()) {
 	memory := s.table.memoryOf(s)
 	fresh = s.table.takeUnseenOpen(record) || fresh
 	isOld := !fresh && home != nil && home.Reattached() && !isYetToWake(record, memory, home)
 	s.mu.Lock()
-	// Only a home that has survived an earlier host skips the hook. Any other home gets it, even if it may have run already:
-	// a second restore is harmless, and a missed restore loses data.
+	// Only a home that has survived an earlier host skips the open or restore hook. Any other home gets the hook, even if
+	// the hook may have run there already: a second restore is harmless, and a missed restore loses data.
 	e := eventNewHome
 	switch {
 	case isOld && memory.Worker == record.Home:
@@ -152,7 +155,7 @@ func (s *Entry) GoOn(record driver.Session, home *pool.Member) {
 	s.adopt(record, home, recordedEarlier, driver.Left{})
 }
 
-// end marks the session as closed and uncounts its home.
+// end marks the session as closed, and removes it from the pool's count of sessions at its home.
 func (s *Entry) end() {
 	s.mu.Lock()
 	old, p, record := s.home, s.pool, s.record
@@ -186,7 +189,7 @@ func (s *Entry) State() State {
 	}
 }
 
-// Renew replaces the record of an open session by one that differs in its epoch alone.
+// Renew replaces the record of an open session. The new record must differ only in its epoch.
 func (s *Entry) Renew(record driver.Session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -199,8 +202,7 @@ func (s *Entry) Renew(record driver.Session) {
 // (nil: no hook). That call gets done, which it calls at the end. Other calls get a nil
 // done, and wait, which is closed then.
 //
-// lockHome doesn't wait for the running calls to end, because one of them may be the ancestor of
-// the call that takes the lock.
+// lockHome doesn't wait for the session's running calls to end, because the caller may be nested in one of them.
 func (s *Entry) lockHome(g *pool.Grant) (done func(), wait <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -217,15 +219,14 @@ func (s *Entry) lockHome(g *pool.Grant) (done func(), wait <-chan struct{}) {
 	}, nil
 }
 
-// homeLockedWithin reports whether a call with this lineage is nested in the hook that runs
-// now.
+// homeLockedWithin reports whether a call with this lineage is nested in the hook that holds the home lock.
 func (s *Entry) homeLockedWithin(line *pool.Lineage) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return line.Holds(s.homeLockHolder)
 }
 
-// boundTo is the pool of an open session, and nil for any other.
+// boundTo returns the session's pool, or nil if the session isn't open.
 func (s *Entry) boundTo() *pool.Pool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

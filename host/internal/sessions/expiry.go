@@ -10,19 +10,18 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// CloseHookWait is how long the next call under the id of a session that has ended waits for
-// the session's close hook.
+// CloseHookWait is how long a call that reuses the id of an ended session waits for that session's close hook.
 const CloseHookWait = 2 * time.Second
 
 // expiry is an attempt to end a session whose time to live has passed.
 type expiry struct {
 	answered chan struct{} // closed when the registry has answered
 	err      error         // why the session hasn't ended; set before answered is closed
-	over     chan struct{} // closed when the entry is out of use too, after its close hook
+	over     chan struct{} // closed when the attempt has failed, or the close hook has run and the entry is removed
 	giveUp   func()        // ends the wait for the close hook; set before answered is closed
-	wakes    bool          // the session is restored first, and stays open with its turn taken until then
+	wakes    bool          // lastWake runs first; until it returns, the session stays open and the expiry holds its turn
 
-	hurried chan struct{} // closed when a call has waited CloseHookWait; the last wake then waits for no worker
+	hurried chan struct{} // closed when a call has waited CloseHookWait; lastWake then stops waiting for a worker
 	hurry   func()        // closes hurried, once
 }
 
@@ -32,9 +31,9 @@ func newExpiry() *expiry {
 	return x
 }
 
-// beginExpiry marks an unused session whose time to live has passed as expired, if own says
-// that this node owns it. It returns the attempt to end it, and nil for a session that hasn't
-// expired. first says that the caller makes the attempt.
+// beginExpiry starts the expiry of an unused session whose time to live has passed, if own confirms that this node owns
+// the session. It returns the attempt to end the session, or nil if the session hasn't expired. first is true if the
+// attempt is new, and the caller must then carry it out.
 func (s *Entry) beginExpiry(now time.Time, own func(driver.Session) error) (x *expiry, first bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,13 +69,12 @@ func (s *Entry) endExpiry(x *expiry, err error) {
 	close(x.over)
 }
 
-// expire ends s if it has been unused for longer than its time to live. Each use of a
-// session checks that first; Sweep only tidies up. The entry is marked as expired before
-// the registry is told, so that no call uses it meanwhile. When the registry can't be told,
-// the entry stays expired.
+// expire ends s if it has been unused for longer than its time to live. Every use of a session calls expire first, so
+// Sweep only has to end the sessions that get no more calls. expire marks the entry as expired before it tells the
+// registry, so that no call uses the entry meanwhile. If the registry write fails, the entry stays expired.
 //
-// It returns the attempt, the caller's or another's, and nil for a session that goes on. It
-// doesn't wait for the session's home, which is told in the background.
+// expire returns the attempt to end s, which another caller may have started, or nil if s hasn't expired. It doesn't wait
+// for the close hook, which runs in the background.
 func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
 	t.renewForJob(ctx, s, now)
 	x, first := s.beginExpiry(now, t.mayExpire)
@@ -89,7 +87,7 @@ func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
 	return x
 }
 
-// renewForJob gives a session that would expire a new time to live, if a stored job waits to run in it.
+// renewForJob restarts the time to live of a session that is about to expire, if a stored job waits to run in the session.
 func (t *Table) renewForJob(ctx context.Context, s *Entry, now time.Time) {
 	s.mu.Lock()
 	wouldExpire := s.expiry == nil && s.isIdleTooLong(now)
@@ -124,9 +122,8 @@ func (t *Table) endExpired(ctx context.Context, s *Entry, x *expiry) {
 	s.endExpiry(x, err)
 }
 
-// tellExpired tells the registry that a session has expired. Among several nodes it does so
-// under the epoch that this node knows, because a session with a later epoch belongs to
-// another owner, and may be in use there.
+// tellExpired tells the registry that a session has expired. In a cluster, the write is conditional on the epoch that this
+// node knows: a session with a later epoch belongs to another owner, and may be in use there.
 func (t *Table) tellExpired(ctx context.Context, s *Entry) error {
 	if t.can.Expiry != nil && t.owners != nil {
 		return t.can.Expiry.ExpireSession(ctx, s.id, s.State().Record.Epoch)
@@ -134,9 +131,9 @@ func (t *Table) tellExpired(ctx context.Context, s *Entry) error {
 	return t.registry.CloseSession(ctx, s.id, asExpired)
 }
 
-// await waits until the id of an expired session may be looked up again: its home has run
-// the close hook, or had CloseHookWait for it. A call that may not open a new session doesn't
-// wait for that. The wait counts against the pool's queue_size and queue_timeout.
+// await blocks a call until the id of an expired session may be looked up again: the close hook has finished, or has had
+// CloseHookWait to do so. A call that may not open a new session gets session_expired without waiting for the hook. The
+// wait counts against the pool's queue_size and queue_timeout.
 func (x *expiry) await(ctx context.Context, r *driver.Request, p *pool.Pool, tk *pool.Ticket) error {
 	hurryWake := time.AfterFunc(CloseHookWait, x.hurry)
 	defer hurryWake.Stop()
@@ -144,7 +141,8 @@ func (x *expiry) await(ctx context.Context, r *driver.Request, p *pool.Pool, tk 
 		return err
 	}
 	switch {
-	case errdefs.ReasonOf(x.err) == errdefs.Conflict, errdefs.FromContext(x.err): // another node has it, or another call has given up
+	// Another node owns the session, or the call that made the attempt has ended: look the id up again.
+	case errdefs.ReasonOf(x.err) == errdefs.Conflict, errdefs.FromContext(x.err):
 		return nil
 	case r.MustExist, p.Config().RefuseExpired:
 		return driver.SessionExpired(r.Session)
@@ -173,7 +171,8 @@ func (x *expiry) awaitStep(ctx context.Context, done <-chan struct{}, tk *pool.T
 	}
 }
 
-// failure is why an attempt has failed; nil: it hasn't, or not yet.
+// failure returns the error of a failed attempt. It returns nil while the attempt is under way, after a success, and after
+// a conflict.
 func (x *expiry) failure() error {
 	if !pool.IsDone(x.answered) || errdefs.ReasonOf(x.err) == errdefs.Conflict {
 		return nil

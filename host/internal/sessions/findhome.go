@@ -28,7 +28,8 @@ func (l *Lifecycle) newRestoreCall(s *Entry) *restoreCall {
 	return c
 }
 
-// restoreIn binds the session of a turn to a home, and restores it there. After an error its caller looks at IsKeptByHook.
+// restoreIn binds the session of the slot's turn to a home, and restores the session there. After an error, the caller
+// checks IsKeptByHook before it releases the grant.
 func (s *slot) restoreIn(ctx context.Context) error {
 	turn := s.turn
 	atHome, err := turn.EnsureHome(ctx, s.grant)
@@ -41,8 +42,8 @@ func (s *slot) restoreIn(ctx context.Context) error {
 	return err
 }
 
-// findHome gives a new home to a session that has none, and runs the restore hook there, as its next call would.
-// It waits for the session's turn and a worker as a call does. If it fails, the session's next call finds the home.
+// findHome gives a new home to a session that has none, and runs the restore hook there, as the session's next call would.
+// It waits for the session's turn and a worker as a call does. If findHome fails, the session's next call finds a home.
 func (l *Lifecycle) findHome(ctx context.Context, s *Entry) {
 	if l.life.Enter(lifetime.WhileDraining) != nil {
 		return
@@ -78,7 +79,7 @@ func (l *Lifecycle) restoreInTurn(ctx context.Context, s *Entry) error {
 	return err
 }
 
-// findHomesLater is findHome in the background, for one session after the other.
+// findHomesLater calls findHome in the background, one session at a time, for each of the sessions that needs a home.
 func (l *Lifecycle) findHomesLater(ctx context.Context, all []*Entry) {
 	l.life.Background(func() {
 		for _, s := range all {
@@ -89,7 +90,8 @@ func (l *Lifecycle) findHomesLater(ctx context.Context, all []*Entry) {
 	})
 }
 
-// restoreForEnd is Engine.Restore. It waits for a worker as a call does.
+// restoreForEnd restores a session on a worker so that its close hook can run, and returns the slot for that hook (see
+// Engine.Restore). It waits for a worker as a call does.
 func (l *Lifecycle) restoreForEnd(ctx context.Context, turn *Turn, hurried <-chan struct{}) (HeldSlot, error) {
 	if err := l.life.Enter(lifetime.WhileServing); err != nil {
 		return nil, err

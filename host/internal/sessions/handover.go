@@ -19,14 +19,16 @@ import (
 )
 
 const (
-	handOverBatch = 256 // sessions for which Place is asked at once
+	handOverBatch = 256 // how many sessions one call of Place finds nodes for
 	// MovesAtOnce bounds the sessions that one command moves at the same time.
 	MovesAtOnce = 16
-	// handOverRounds is how often HandOverAll looks for sessions that have come meanwhile.
+	// handOverRounds is how many times HandOverAll lists the node's sessions, to catch sessions that arrive during the
+	// hand-over.
 	handOverRounds = 3
 )
 
-// HandOverAll is host.Host.HandOver.
+// HandOverAll moves all of this node's sessions, except local ones, to other nodes. It returns how many moved and how many
+// are left. host.Host.HandOver has the details.
 func (l *Lifecycle) HandOverAll(ctx context.Context) (moved, left int, err error) {
 	tried := map[driver.SessionID]bool{}
 	for range handOverRounds {
@@ -44,14 +46,14 @@ func (l *Lifecycle) HandOverAll(ctx context.Context) (moved, left int, err error
 	return moved, left, nil
 }
 
-// HandOverOf moves the sessions of pools to other nodes, as far as those have the pools.
+// HandOverOf moves the sessions of the given pools to other nodes that have those pools. It logs how many sessions stay.
 func (l *Lifecycle) HandOverOf(ctx context.Context, pools []*pool.Pool) {
 	if l.owners == nil || len(pools) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.ShutdownTimeout)
 	defer cancel()
-	owned, _ := l.sessionsToHandOver(ctx, map[driver.SessionID]bool{}) // without a majority no session can move
+	owned, _ := l.sessionsToHandOver(ctx, map[driver.SessionID]bool{}) // after an error, such as no quorum, no session can move
 	leaving := map[string][]driver.SessionID{}
 	for _, p := range pools {
 		leaving[p.Name()] = owned[p.Name()]
@@ -128,7 +130,8 @@ func (l *Lifecycle) handOverPool(ctx context.Context, pool string, ids []driver.
 	return int(moved.Load()), err
 }
 
-// awaitFreePlace returns when a batch has ended, or none of its sessions waits for a place in slots.
+// awaitFreePlace returns when the batch has ended, or when the semaphore slots has a free place, so that the next batch
+// can start.
 func awaitFreePlace(ended <-chan struct{}, slots places) {
 	const lookEvery = 100 * time.Millisecond
 	for {
@@ -170,8 +173,8 @@ func (l *Lifecycle) handOverBatch(ctx context.Context, pool string, ids []driver
 	return int(moved.Load()), err
 }
 
-// handOverAnywhere tries the other nodes that have the pool, if the first one doesn't take a session. If no node
-// has room for the session's memory, the session moves all the same, as it would after this node's end.
+// handOverAnywhere moves a session to the node first, or if that fails, to any other node that has the pool. If no node
+// has room for the session's memory, the session moves to a full node anyway, as it would after this node has stopped.
 func (l *Lifecycle) handOverAnywhere(ctx context.Context, pool string, id driver.SessionID, first driver.Owner, slots places) error {
 	err := l.handOver(ctx, id, destination{first, durability.AskForRoom}, slots)
 	isSettled := func() bool {

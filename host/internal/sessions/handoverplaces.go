@@ -7,8 +7,8 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-// preferCheckpointHolders reorders places, of which ids[i] gets places[i], so that sessions go to nodes that
-// have their checkpoints. Each node gets as many sessions as before, because the leader has reserved that room.
+// preferCheckpointHolders reorders places so that sessions go to nodes that already hold their checkpoints. The session
+// ids[i] goes to places[i]. Each node gets as many sessions as before, because the leader has reserved that much room.
 func preferCheckpointHolders(records checkpoint.Registry, ids []driver.SessionID, places []driver.Owner) {
 	if records == nil {
 		return

@@ -13,14 +13,14 @@ import (
 
 // Hook is one run of an adapter's session hook on the session's home.
 type Hook struct {
-	Name    string // driver.HookOpen, HookRestore, HookSave or HookClose, the stop hook, or the load of a memory
+	Name    string // driver.HookOpen, HookRestore, HookSave or HookClose, or stopHook or loadHook
 	Session driver.SessionID
 	Epoch   uint64
 	Local   bool   // the session never leaves its node, so the hook may run without a lease
 	Payload []byte // a msgpack map
 }
 
-// Call is the invocation that runs the hook, under the id of a call.
+// Call returns the invocation that runs the hook, with the given call id and the deadline of ctx.
 func (h Hook) Call(ctx context.Context, id string) driver.Invocation {
 	inv := driver.Invocation{ID: id, Tool: h.Name, Payload: h.Payload, Session: h.Session, Epoch: h.Epoch, Local: h.Local, Identity: identity.Host}
 	inv.Deadline, _ = ctx.Deadline()
@@ -33,14 +33,12 @@ func (t *Turn) HookDue() bool { return t != nil && t.dueHook != "" }
 // HasOpened reports whether the adapter's open hook has succeeded in this turn.
 func (t *Turn) HasOpened() bool { return t != nil && t.hasOpened }
 
-// RunHook runs the hook that is due before the first call on a session's home, by calling
-// run, and returns once the call may start. The hook has the slot and the id of that call,
-// so that state tools find the session by the same grant. Its error is the call's error:
-// the call itself hasn't run.
+// RunHook calls run for the open or restore hook, if one is due before the call, and returns once the call may start. The
+// hook uses the call's slot and id, so that state tools find the session through the same grant. If the hook fails, its
+// error becomes the call's error, and the call itself hasn't run.
 //
-// In a concurrent session, one call runs the hook and the others wait for it. When
-// run returns an error while the hook still runs, it reports running, and calls over once
-// the hook has ended.
+// In a concurrent session, one call runs the hook and the others wait for it. If run returns an error while the hook is
+// still running, run must set running, and call over once the hook has ended.
 func (t *Turn) RunHook(ctx context.Context, g *pool.Grant, run func(h Hook, over func()) (running bool, err error)) error {
 	for t.dueHook != "" {
 		done, wait := t.entry.lockHome(g)
@@ -83,9 +81,9 @@ func (t *Turn) runDue(ctx context.Context, g *pool.Grant, done func(), run func(
 	return false, nil
 }
 
-// SaveHook is the hook that the session's home runs before a planned move. home is nil when
-// no hook is to run. Then kept is what goes to the next node: bytes that an earlier home
-// saved and that weren't restored here yet; nil: nothing.
+// SaveHook returns the save hook to run before a planned move, and the home to run it on. home is nil if no hook is to
+// run. In that case kept has the bytes to pass on instead: those that an earlier home saved and no home has restored yet,
+// or nil.
 func (s *Entry) SaveHook(at State) (h Hook, home *pool.Member, kept []byte) {
 	switch {
 	case at.dueHook() != "":
@@ -104,7 +102,8 @@ func (s *Entry) SaveHook(at State) (h Hook, home *pool.Member, kept []byte) {
 	return Hook{Name: driver.HookSave, Session: s.id, Epoch: at.Record.Epoch, Payload: payload}, at.home, nil
 }
 
-// awaitHook waits for the call that runs the hook.
+// awaitHook waits until another call of the session has run the open or restore hook. It fails at once if this call is
+// nested in that hook.
 func (t *Turn) awaitHook(ctx context.Context, g *pool.Grant, wait <-chan struct{}) error {
 	if t.entry.homeLockedWithin(g.Lineage()) {
 		return pool.OwnAncestor()
@@ -155,7 +154,7 @@ func (t *Turn) hookPayload(ctx context.Context) ([]byte, error) {
 	return msgpack.Marshal(in)
 }
 
-// hookDone records that the session's home has had its hook.
+// hookDone records that no open or restore hook is due at the session's home any more, and drops the saved bytes.
 func (t *Turn) hookDone() {
 	s := t.entry
 	s.mu.Lock()
@@ -165,17 +164,17 @@ func (t *Turn) hookDone() {
 	t.dueHook = ""
 }
 
-// setSaved keeps what the save hook gave at an earlier home, for the restore hook. Nil
-// changes nothing. It returns false, and keeps nothing, when all sessions together would keep
-// more than maxSavedBytes. The limit is needed because a session may be unused for long.
+// setSaved keeps the result of an earlier home's save hook for the restore hook. A nil result changes nothing. setSaved
+// returns false, and keeps nothing, if the saved bytes of all sessions would exceed maxSavedBytes. The limit is needed
+// because an unused session may keep its bytes for a long time.
 func (s *Entry) setSaved(saved []byte) (kept bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.setSavedLocked(saved)
 }
 
-// setSavedLocked is setSaved for a caller that holds the session's mutex. An entry that is out
-// of use keeps nothing, because the bytes would never be dropped.
+// setSavedLocked is setSaved for a caller that holds the session's mutex. A closed or moved entry keeps nothing, because
+// the bytes would never be dropped.
 func (s *Entry) setSavedLocked(saved []byte) (kept bool) {
 	if saved == nil || s.phase == phaseClosed || s.phase == phaseMoved {
 		return true
@@ -195,14 +194,16 @@ func (s *Entry) dropSaved() {
 	s.saved = nil
 }
 
-// ForgetSaved forgets the saved bytes, once a checkpoint of the session's memory has them.
+// ForgetSaved drops the save hook's result. The caller calls it once a checkpoint of the session's memory includes that
+// result.
 func (s *Entry) ForgetSaved() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dropSaved()
 }
 
-// Saved is what the save hook gave at an earlier home, until the restore hook has run; nil: nothing.
+// Saved returns the result of an earlier home's save hook. It returns nil if nothing was saved, or once the restore hook
+// has run.
 func (s *Entry) Saved() []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()

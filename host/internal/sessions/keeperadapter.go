@@ -7,8 +7,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/durability"
 )
 
-// Durable returns a session as the [durability.Keeper] sees it. It doesn't allocate. It's no method, because the alias
-// in host/session would make that a promise.
+// Durable returns a session as the [durability.Keeper] sees it, without allocating. It isn't a method of Entry, because
+// the alias in host/session would make such a method public API.
 func Durable(s *Entry) durability.Session { return durableSession{s} }
 
 // durableSession implements [durability.Session].

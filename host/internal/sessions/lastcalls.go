@@ -13,8 +13,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// lastCall is when a session was last used under an earlier host. It's ignored if the session's record has changed
-// since.
+// lastCall records when a session was last used under an earlier host. It's ignored if the session's record has changed
+// since then.
 type lastCall struct {
 	ID       driver.SessionID `msgpack:"id"`
 	Epoch    uint64           `msgpack:"epoch"`
@@ -28,15 +28,15 @@ func (c *lastCall) isOf(r driver.Session) bool {
 	return c != nil && c.Epoch == r.Epoch && c.OpenedAt.Equal(r.OpenedAt)
 }
 
-// lastCalls are the times of the sessions' last calls under the previous host, in the order of their expiry. A restart
-// gives each session a full time to live, so these times matter only when there's no room for a new session.
-// host/embed/lastcalls.go ties their file to the next Raft term, so only the very next start uses them.
+// lastCalls holds the time of each session's last call under the previous host. A restart gives each session a full time
+// to live again, so these times matter only when MakeRoom needs room for a new session. host/embed/lastcalls.go ties the
+// file with these times to the next Raft term, so that only the very next start uses the file.
 type lastCalls struct {
 	unowned sync.Map // SessionID to *lastCall, until Own finds the session's pool
 
-	mu        sync.Mutex  // guards all below; only refused calls take it, and wait there for the room that another makes
-	byDue     []*lastCall // those that MakeRoom hasn't looked at, the earliest first
-	expiredAt time.Time   // when MakeRoom last had something to do
+	mu        sync.Mutex  // guards all below; only MakeRoom takes it, so a refused call waits here while another makes room
+	byDue     []*lastCall // the entries that MakeRoom hasn't checked yet, sorted by due
+	expiredAt time.Time   // when MakeRoom last processed an entry of byDue
 }
 
 func (l *lastCalls) unownedOf(r driver.Session) *lastCall {
@@ -47,15 +47,15 @@ func (l *lastCalls) unownedOf(r driver.Session) *lastCall {
 	return nil
 }
 
-// earlierUse is when an entry's session was last used under an earlier host. It's valid until this host uses the
-// session, that is while lastUse equals ownedAt.
+// earlierUse records when an entry's session was last used under an earlier host. It's valid only while Entry.lastUse
+// equals ownedAt, which means that this host hasn't used the session yet.
 type earlierUse struct{ at, ownedAt time.Time }
 
-// inheritUse gives an entry its last call under the previous host; c may be nil. It's called before the entry is in the
-// table.
+// inheritUse stores in the entry when the session was last called under the previous host. A nil c changes nothing.
+// inheritUse is called before the entry is added to the table.
 func (s *Entry) inheritUse(c *lastCall) {
 	if c != nil {
-		s.lastUse = s.lastUse.Add(-time.Nanosecond) // A call changes it then, even before the clock's next tick.
+		s.lastUse = s.lastUse.Add(-time.Nanosecond) // So any call changes lastUse, even within the same clock tick.
 		s.earlier = &earlierUse{at: c.At, ownedAt: s.lastUse}
 	}
 }
@@ -73,7 +73,8 @@ func (s *Entry) lastCallAt(now time.Time) time.Time {
 	return s.client.lastHeard(s.lastUse)
 }
 
-// backdate lets the time to live run from the last call under an earlier host, unless there was a call since.
+// backdate makes the session's time to live count from its last call under an earlier host, unless this host has used the
+// session.
 func (s *Entry) backdate() {
 	s.mu.Lock()
 	isUnused := s.earlier != nil && s.earlier.ownedAt.Equal(s.lastUse)
@@ -87,7 +88,8 @@ func (s *Entry) backdate() {
 	}
 }
 
-// ExportLastCalls encodes when each session was used last, once the calls have ended. It returns nil without sessions.
+// ExportLastCalls encodes when each session was last used, for the next host. It's called after all calls have ended. It
+// returns nil if there are no sessions.
 func (l *Lifecycle) ExportLastCalls(ctx context.Context) ([]byte, error) {
 	records, err := l.registry.Sessions(ctx)
 	if err != nil || len(records) == 0 {
@@ -107,7 +109,8 @@ func (l *Lifecycle) ExportLastCalls(ctx context.Context) ([]byte, error) {
 	return msgpack.Marshal(all)
 }
 
-// ImportLastCalls takes the last host's ExportLastCalls, before any session is in the table.
+// ImportLastCalls loads the data from the previous host's ExportLastCalls. It must be called before any session is in the
+// table.
 func (l *Lifecycle) ImportLastCalls(ctx context.Context, data []byte) error {
 	var all []lastCall
 	if err := msgpack.Unmarshal(data, &all); err != nil {
@@ -117,7 +120,7 @@ func (l *Lifecycle) ImportLastCalls(ctx context.Context, data []byte) error {
 	for _, c := range all {
 		if r, err := l.registry.Session(ctx, c.ID); err == nil && c.isOf(r) && r.TTL > 0 {
 			c.At = onClockOf(now, c.At)
-			c.due = c.At.Add(r.TTL + l.cfg.ResumeWait) // A call may have gone on without a host for so long.
+			c.due = c.At.Add(r.TTL + l.cfg.ResumeWait) // A call may have kept running for up to ResumeWait after its host ended.
 			l.lastCalls.unowned.Store(c.ID, &c)
 			l.lastCalls.byDue = append(l.lastCalls.byDue, &c)
 		}
@@ -126,12 +129,13 @@ func (l *Lifecycle) ImportLastCalls(ctx context.Context, data []byte) error {
 	return nil
 }
 
-// onClockOf returns a past time as now minus its age. So the wall clock measures only the time between two hosts,
-// and if it's set back meanwhile, a session seems less idle.
+// onClockOf rebases a stored wall-clock time on now's monotonic clock, so later clock changes don't alter its age. A
+// future time becomes now. If the wall clock was set back between two hosts, a session seems less idle than it is.
 func onClockOf(now, past time.Time) time.Time { return now.Add(-max(now.Sub(past), 0)) }
 
-// MakeRoom handles a refusal with session_quota. It expires the sessions that have been unused for their time to live,
-// counting the time before restarts too. It reports whether a request that began at the given time should try again.
+// MakeRoom tries to free room after a request was refused with session_quota. It expires the sessions that have been
+// unused for their time to live, including idle time before restarts. It reports whether the request, which started at
+// began, should be retried.
 func (l *Lifecycle) MakeRoom(ctx context.Context, refusal error, began time.Time) bool {
 	if errdefs.ReasonOf(refusal) != errdefs.SessionQuota || errdefs.MayHaveRun(refusal) {
 		return false
@@ -154,6 +158,6 @@ func (t *Table) expireIfUnused(ctx context.Context, id driver.SessionID) {
 		return
 	}
 	if r, err := t.registry.Session(ctx, id); err == nil && t.lastCalls.unownedOf(r) != nil {
-		t.addAsExpired(ctx, id) // If that fails, the session's own timer is left.
+		t.addAsExpired(ctx, id) // If this fails, the session still expires by its own timer.
 	}
 }

@@ -11,11 +11,12 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// errEndedOtherwise ends an expiry whose session has moved or ended during its last wake. Waiters look the id up again.
+// errEndedOtherwise ends an expiry if the session has moved or ended during lastWake. Calls that wait for the expiry then
+// look the session's id up again.
 var errEndedOtherwise error = errdefs.New(errdefs.Conflict, "the session has moved or ended meanwhile")
 
-// A HeldSlot is the slot in which a session was restored for its end. It's kept for the close hook, so that
-// neither another call nor the replacement of the worker comes in between.
+// A HeldSlot is the slot in which a session was restored just before its end. The slot is kept for the close hook, so that
+// no other call, and no replacement of the worker, comes between the restore and that hook.
 type HeldSlot interface {
 	// Run runs a hook, and frees the slot.
 	Run(ctx context.Context, h Hook) error
@@ -23,7 +24,7 @@ type HeldSlot interface {
 	Release()
 }
 
-// takeEndSlot hands the slot of the last wake over; nil: there is none.
+// takeEndSlot removes and returns the slot that lastWake has kept for the close hook, or nil if there is none.
 func (s *Entry) takeEndSlot() HeldSlot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -39,9 +40,10 @@ func (s *Entry) releaseEndSlot() {
 }
 
 // needsLastWake reports whether the session must be restored on a worker before it ends, so that its close hook can run.
-// That holds if it has no home, but has a memory (it sleeps) or saved bytes (it's moving).
+// That is the case if no live home has the session ready, but the session has a memory (it's asleep) or saved bytes (it's
+// moving).
 //
-// With a session_ttl above sleep_after, every session that expires is asleep, so the hook would otherwise never run.
+// If session_ttl exceeds sleep_after, every session is asleep when it expires. Without the wake, the hook would never run.
 func (s *Entry) needsLastWake() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,9 +60,10 @@ func (s *Entry) needsLastWakeLocked() bool {
 	return s.dueHook() != "" || s.homeIs == homeAwaitsLoad || !s.pool.Alive(s.home)
 }
 
-// lastWake restores a session that needs that before its end. The caller has the turn alone, and keeps it.
-// After an error the session must stay open, since a later wake may succeed. A failure of the checkpoint or
-// of the pool is only logged, because closing is the way out of it. hurried is as for Engine.Restore.
+// lastWake restores a session that is about to end, if needsLastWake says so. The caller holds the turn exclusively, and
+// keeps it. If lastWake returns an error, the session must stay open, since a later wake may succeed. lastWake only logs a
+// failure of the checkpoint or the pool, so that a broken session can still be closed. Closing hurried ends the wait for a
+// worker.
 func (t *Table) lastWake(ctx context.Context, s *Entry, hurried <-chan struct{}) error {
 	if !s.needsLastWake() {
 		return nil
@@ -75,12 +78,12 @@ func (t *Table) lastWake(ctx context.Context, s *Entry, hurried <-chan struct{})
 	case calls.EndedBy(ctx, err):
 		return errdefs.New(errdefs.Deadline, "the deadline was near %s", doing)
 	}
-	switch errdefs.ReasonOf(err) { //nolint:exhaustive // these say that this node can't wake any session now
+	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the listed reasons mean that this node can't wake any session now
 	case errdefs.Draining, errdefs.Fenced, errdefs.NoQuorum, errdefs.NotLeader:
 		return err
 	}
 	if at := s.State(); at.homeIs == homeAwaitsLoad && errdefs.ReasonOf(err) == errdefs.QueueTimeout {
-		return nil // Its home is only busy, and gets the hook later.
+		return nil // The home is merely busy, and gets the close hook later.
 	}
 	t.log.Error("a session ends without on_session_close, because it can't be restored", "session", s.id, "error", err)
 	return nil
@@ -114,7 +117,7 @@ func (t *Table) restoreUnlessGone(ctx context.Context, s *Entry, hurried <-chan 
 // taken the session's turn.
 func (t *Table) expireAfterWake(ctx context.Context, s *Entry, x *expiry) {
 	const writeWait = 30 * time.Second
-	ctx = context.WithoutCancel(ctx) // The call that has found the session expired may leave.
+	ctx = context.WithoutCancel(ctx) // The expiry continues even if the call that triggered it ends.
 	giveUp := func(err error) {
 		s.PassUnused()
 		s.endExpiry(x, err)

@@ -12,8 +12,8 @@ import (
 // begins when a call finds that the node has a lease again.
 type leaseTerm struct {
 	over  chan struct{} // closed by end
-	end   func()        // may be called again
-	ended time.Time     // valid after over
+	end   func()        // ends the term; safe to call more than once
+	ended time.Time     // when the term ended; valid once over is closed
 }
 
 func newLeaseTerm() *leaseTerm {
@@ -25,10 +25,10 @@ func newLeaseTerm() *leaseTerm {
 	return t
 }
 
-// LeaseEnded handles the news that this node's lease ended so long ago that other nodes may
-// own its sessions. Their calls fail with fenced. Waiting calls haven't run, and running calls
-// may have. The workers stay with what they hold in memory, since the node may get its lease
-// back. LeaseEnded doesn't block, and does nothing while the node has a lease.
+// LeaseEnded handles the news that this node's lease ended so long ago that other nodes may own its sessions. The
+// sessions' calls then fail with fenced: a waiting call hasn't run, but a running call may have had effects. The workers
+// keep running and keep their data, since the node may get its lease back. LeaseEnded doesn't block, and does nothing
+// while the node has a lease.
 func (t *Table) LeaseEnded() {
 	if t.LeaseLost() {
 		t.lease.Load().end()
@@ -62,8 +62,8 @@ func (t *Table) WithoutLease() time.Duration {
 	return time.Since(term.ended)
 }
 
-// LeaseOver is closed when other nodes may own the session of a call that runs. A nil Turn
-// returns a nil channel.
+// LeaseOver returns a channel that is closed when this node's lease has ended, so that another node may own the call's
+// session. A nil Turn returns a nil channel.
 func (t *Turn) LeaseOver() <-chan struct{} {
 	if t == nil {
 		return nil
@@ -71,8 +71,8 @@ func (t *Turn) LeaseOver() <-chan struct{} {
 	return t.leaseOver
 }
 
-// LostLease reports whether the node is still without a lease after LeaseOver was closed. If
-// it has one again, the call goes on, and LeaseOver is that of the new lease.
+// LostLease reports whether the node still has no lease, after the LeaseOver channel was closed. If the node has a lease
+// again, the call may continue, and LeaseOver returns a new channel for the new lease.
 func (t *Turn) LostLease() bool {
 	if t.table.LeaseLost() {
 		return true

@@ -19,24 +19,24 @@ func (t *Table) AtHome(m *pool.Member) (all []*Entry) {
 // IsAt reports whether the session is open and its home is m.
 func (s State) IsAt(m *pool.Member) bool { return s.phase == phaseOpen && s.home == m }
 
-// MayLeave reports whether the session can go on at another worker when its home ends in
-// order. Every session can, except a strict session that its adapter can't restore.
+// MayLeave reports whether the session can continue on another worker if its home is stopped gracefully. Every session
+// can, except a strict session that has data to lose and whose adapter has no restore hook.
 func (s State) MayLeave() bool {
 	return s.hasNothingToLose() || s.Record.Affinity.Strict() == "" || s.home.HasHook(driver.HookRestore)
 }
 
-// LeaveHome takes the session off its home, which ends in order. The caller has the turn
-// alone. The next call binds the session to another worker, whatever its affinity, and runs
-// the restore hook there with saved, which is what the old home has saved; nil: nothing.
+// LeaveHome takes the session off its home, in a planned departure. The caller holds the turn exclusively. saved is the
+// result of the old home's save hook, or nil. The session's next call binds it to a new home, whatever its affinity, and
+// passes saved to the restore hook there.
 //
-// It returns the notice for the old home; nil: there's nothing to tell. kept is false when
-// saved was dropped, because too much is kept of other sessions already.
+// LeaveHome returns the close notice for the old home, or nil if that home needs none. kept is false if saved was dropped
+// because the saved bytes of all sessions would exceed maxSavedBytes.
 //
-// A session that was closed or disowned meanwhile, for which nobody needs the turn, has left
-// its home already. LeaveHome does nothing then. Nor does it if the turn is shared, as ForBusyHome
-// allows, and a call runs.
+// LeaveHome does nothing if the session was closed or disowned meanwhile, which can happen while the caller holds the
+// turn. It also does nothing if a call is running under a shared turn, which is possible with ForBusyHome.
 //
-// The registry isn't told. If the host ends before that call, except by an upgrade, the session has lost its home.
+// LeaveHome doesn't tell the registry. If the host ends before the session has a new home, other than by an upgrade, the
+// next host treats the session's home as lost.
 func (s *Entry) LeaveHome(saved []byte) (n *CloseNotice, kept bool) {
 	s.mu.Lock()
 	old, record := s.home, s.record
@@ -57,8 +57,8 @@ func (s *Entry) LeaveHome(saved []byte) (n *CloseNotice, kept bool) {
 	return n, kept
 }
 
-// NeedsHome reports whether the session was taken off its home, and would lose something if
-// the host ended before its next call: what the home has saved, or a strict session as a whole.
+// NeedsHome reports whether the session awaits a new worker, and a host's exit now would lose its saved data or, with
+// strict affinity, the session.
 func (s *Entry) NeedsHome() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,7 +66,7 @@ func (s *Entry) NeedsHome() bool {
 	return leftHome && (s.saved != nil || s.record.Affinity.Strict() != "")
 }
 
-// PassUnused is [Turn.Pass] for a turn that was no use of the session.
+// PassUnused releases the turn like [Turn.Pass], but doesn't restart the session's time to live.
 func (t *Turn) PassUnused() {
 	if t.holding != givenAway {
 		t.entry.passUnused(t.grant)

@@ -30,9 +30,10 @@ type Config struct {
 	Reattacher  driver.Reattacher   // nil: no worker outlives its host
 	Adopt       func(ctx context.Context, from driver.Owner) []driver.Survivor
 	Retires     func(driver.WorkerID) bool
-	Offers      func(hostTool string) bool // on this node
+	Offers      func(hostTool string) bool // reports whether this node offers a host tool
 	LacksMemory func() bool                // may be nil
-	// HasDueJob reports whether a stored job waits to run in a session, which then doesn't expire. It may be nil.
+	// HasDueJob reports whether a stored job waits to run in a session. Such a session doesn't expire. HasDueJob may be
+	// nil.
 	HasDueJob func(ctx context.Context, id driver.SessionID) bool
 
 	IDsInMemory, MoveWithoutSave bool
@@ -41,8 +42,8 @@ type Config struct {
 	SaveTimeout, CallTimeout, ShutdownTimeout, ResumeWait time.Duration
 }
 
-// Calls is what this package needs of package callids. That package knows the calls from an earlier host or another node
-// that haven't joined their sessions' queues yet. callids.Table explains the methods.
+// Calls is the part of callids.Table that this package uses; the methods are documented there. callids.Table tracks the
+// calls from an earlier host or another node that haven't joined their sessions' queues yet.
 type Calls interface {
 	AwaitArrivals(ctx context.Context, r *driver.Request) error
 	AwaitJoined(ctx context.Context, id driver.SessionID) error
@@ -61,20 +62,21 @@ type Lifecycle struct {
 	calls Calls
 
 	closeHooks   places
-	expiryHooks  places // as closeHooks, so that a backlog of expired sessions holds up no other hook
+	expiryHooks  places // limits the close hooks of expired sessions separately, so that their backlog delays no other hook
 	stateReaders stateReaders
 	stateWrites  stateWrites
 	adoptions    adoptions
 	shares       *shares
-	announcer    abilities.SessionAnnouncer // nil: no session is spread
+	announcer    abilities.SessionAnnouncer // tells another node that a session is coming; nil: Spread moves no session
 
-	homeless <-chan *Entry // the sessions of TakeDeparted; nil: there are none
+	homeless <-chan *Entry // the sessions from TakeDeparted that need a home; nil: there are none
 	stuck    stuckCalls
-	emptying sync.Once     // of EmptyEndingWorkers
-	emptied  chan struct{} // closed when that has ended
+	emptying sync.Once     // makes EmptyEndingWorkers run only once
+	emptied  chan struct{} // closed when EmptyEndingWorkers has finished
 }
 
-// NewLifecycle starts nothing. Its caller makes the pools and the calls, which need it, and then calls Connect.
+// NewLifecycle returns a Lifecycle, and starts nothing. The caller then creates the pools and the Calls, which both need
+// the Lifecycle, and passes them to Connect.
 func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 	l := &Lifecycle{
 		cfg: cfg, life: life, closeHooks: make(places, maxCloseHooks), expiryHooks: make(places, maxCloseHooks),
@@ -98,10 +100,11 @@ func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 	return l
 }
 
-// Connect completes NewLifecycle.
+// Connect gives the Lifecycle its pools and Calls, which can only be created after NewLifecycle.
 func (l *Lifecycle) Connect(pools *poolset.Set, calls Calls) { l.pools, l.calls = pools, calls }
 
-// Start expires sessions, takes their checkpoints, and restores those of TakeDeparted, until ctx ends. It doesn't block.
+// Start starts the goroutines that expire sessions, take checkpoints, and restore the sessions from TakeDeparted. They run
+// until ctx ends. Start doesn't block.
 func (l *Lifecycle) Start(ctx context.Context) {
 	l.life.Go(func() { l.Sweep(ctx, 0) })
 	l.life.Go(func() { l.renewConnected(ctx) })
@@ -116,10 +119,11 @@ func (l *Lifecycle) KillFor(m *pool.Member, why string) {
 	}
 }
 
-// GiveUp gives up all sessions except local ones, as host.Host.Disown says.
+// GiveUp disowns all sessions except local ones, because the node's lease is gone for good. It implements
+// host.Host.Disown.
 //
-// The order matters: the sessions are taken out of service first, then the workers are killed, and only then are
-// the homes unpinned. A frozen worker that was unpinned before its end could be thawed and go on.
+// The order matters: GiveUp first takes the sessions out of service, then kills the workers, and only then unpins the
+// homes. A frozen worker that was unpinned before the kill could be thawed and keep running.
 func (l *Lifecycle) GiveUp() {
 	l.ForgetLastHomes()
 	l.abandonAdoptions()
@@ -155,7 +159,7 @@ func (l *Lifecycle) WithCallTimeout(ctx context.Context) (context.Context, conte
 	return context.WithTimeoutCause(ctx, l.cfg.CallTimeout, errdefs.New(errdefs.Deadline, "call_timeout, %s, passed", l.cfg.CallTimeout))
 }
 
-// At adds the node and a session to an error, unless that is nil.
+// At adds this node and the session's id to err. It returns nil for a nil err.
 func (l *Lifecycle) At(err error, id driver.SessionID) error {
 	if err == nil {
 		return nil
@@ -166,7 +170,7 @@ func (l *Lifecycle) At(err error, id driver.SessionID) error {
 // places is a semaphore.
 type places chan struct{}
 
-// enter waits for a place, and reports whether it got one before ctx ended.
+// enter waits for a free place in the semaphore, and reports whether it got the place before ctx ended.
 func (p places) enter(ctx context.Context) bool {
 	if ctx.Err() != nil {
 		return false

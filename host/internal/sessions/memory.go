@@ -11,10 +11,10 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-// SetMemoryAt records that the session uses its memory, and that m has the current dict. A call on any
-// other worker must have the memory loaded first. With a nil m, every call must.
+// SetMemoryAt records that the session uses its memory, and that the worker m holds the current contents. Before a call
+// runs on any other worker, that worker must load the memory. If m is nil, every worker must.
 //
-// From now on the session has AffinityHome: its calls wait for their home, and a new home restores it.
+// From now on the session has AffinityHome: its calls wait for their home, and a new home restores the session.
 func (s *Entry) SetMemoryAt(m *pool.Member) {
 	s.mu.Lock()
 	before, home := s.record, s.home
@@ -37,8 +37,8 @@ func (s *Entry) withMemoryAffinity(record driver.Session) driver.Session {
 	return record
 }
 
-// isYetToWake reports whether the session has a memory that its recorded home must still load. With the affinity hint,
-// the memory may instead be live on another worker of the pool, and then the result is false.
+// isYetToWake reports whether the session has a memory that its recorded home must still load. It returns false if the
+// affinity is hint and the memory is live on another worker of the pool.
 func isYetToWake(record driver.Session, memory checkpoint.Record, home *pool.Member) bool {
 	if !memory.Exists() || home == nil || memory.Worker == record.Home {
 		return false
@@ -46,7 +46,7 @@ func isYetToWake(record driver.Session, memory checkpoint.Record, home *pool.Mem
 	return record.Affinity != driver.AffinityHint || home.Pool().Member(memory.Worker) == nil
 }
 
-// memoryOf is the record of a session's memory.
+// memoryOf returns the checkpoint record of a session's memory, or the zero record if Engine.Memory is nil.
 func (t *Table) memoryOf(s *Entry) checkpoint.Record {
 	if t.engine.Memory == nil {
 		return checkpoint.Record{}
@@ -82,17 +82,17 @@ func (t *Turn) Entry() *Entry {
 // MemoryDue reports whether the call's worker must load the session's memory before the call.
 func (t *Turn) MemoryDue() bool { return t != nil && t.memoryDue }
 
-// LoadHook is the hook of that name by which the call's worker loads the session's memory.
+// LoadHook returns the hook, with the given name, that makes the call's worker load the session's memory.
 func (t *Turn) LoadHook(name string) Hook {
 	payload := flag("restores", t.dueHook == driver.HookRestore)
 	return Hook{Name: name, Session: t.entry.id, Epoch: t.epoch, Local: t.local, Payload: payload}
 }
 
-// NoteLoaded records the result of a LoadHook on m. It makes the restore hook due if the worker reports that an earlier
-// host didn't run it.
+// NoteLoaded records the result of a LoadHook on m. If the worker reports that an earlier host didn't run the restore
+// hook, that hook becomes due.
 func (s *Entry) NoteLoaded(m *pool.Member, result []byte) {
 	var awaitsRestore bool
-	_ = msgpack.Unmarshal(result, &awaitsRestore) // Only a hint; an SDK may give nothing.
+	_ = msgpack.Unmarshal(result, &awaitsRestore) // The result is optional: an SDK may return nothing.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -104,7 +104,8 @@ func (s *Entry) NoteLoaded(m *pool.Member, result []byte) {
 	}
 }
 
-// NoteLoaded is [Entry.NoteLoaded] for the call that has waited for the load.
+// NoteLoaded calls [Entry.NoteLoaded] for the call that has waited for the load, and updates which hook is due before that
+// call.
 func (t *Turn) NoteLoaded(g *pool.Grant, result []byte) {
 	t.entry.NoteLoaded(g.Member(), result)
 	if at := t.entry.State(); at.home == g.Member() {
@@ -112,10 +113,10 @@ func (t *Turn) NoteLoaded(g *pool.Grant, result []byte) {
 	}
 }
 
-// MoveHome makes m the session's home in the place of a live one that holds nothing of the session.
+// MoveHome makes m the session's home. The current home may be alive, but must hold no data of the session.
 func (t *Turn) MoveHome(ctx context.Context, m *pool.Member) error {
 	done, _ := t.entry.lockHome(nil)
-	if done == nil { // Another call changes the home.
+	if done == nil { // Another call is already changing the home.
 		return nil
 	}
 	at := t.entry.State()

@@ -11,8 +11,7 @@ import (
 )
 
 const (
-	// moveWait bounds each registry write of a move. The write goes on although the caller
-	// has left.
+	// moveWait bounds each registry write of a move. The write continues even if the caller's context ends.
 	moveWait = 5 * time.Second
 	// moveRetry is the pause before the registry is asked again whether a move was made.
 	moveRetry = 250 * time.Millisecond
@@ -25,34 +24,34 @@ type destination struct {
 	roomCheck durability.RoomCheck
 }
 
-// move is a planned move of a session. The move holds the session's turn alone.
+// move is a planned move of a session to another node. The move holds the session's turn exclusively.
 type move struct {
 	lifecycle *Lifecycle
 	session   *Entry
 	reason    moveReason
 	to        destination
-	places    places // bounds the moves of a hand-over that work at once
+	places    places // limits how many moves of one hand-over run at once
 	hasPlace  atomic.Bool
 	from      driver.Session // the record before the move
 	savedSent bool           // the other node has, or may have, the saved bytes
-	wouldLose bool           // the session stays for what its save hook gives
+	wouldLose bool           // the move was refused, because it would lose the save hook's result
 }
 
-// Move hands one session over to another node, as host.Host.HandOverSession says.
+// Move hands one session over to another node. host.Host.HandOverSession lists the errors.
 func (l *Lifecycle) Move(ctx context.Context, id driver.SessionID, to driver.Owner) error {
 	l.announce(ctx, id, to.Node)
 	return l.handOver(ctx, id, destination{to, durability.SendCheckpoint}, make(places, 1))
 }
 
-// handOver takes the session's turn, ahead of all waiting calls, and moves the session once
-// it has one of the slots.
+// handOver moves one session to another node. It takes the session's turn ahead of all waiting calls, and then waits for a
+// place in slots, which limits concurrent moves.
 func (l *Lifecycle) handOver(ctx context.Context, id driver.SessionID, to destination, slots places) error {
 	why := reasonOfMove(ctx)
 	s, err := l.ownSession(ctx, id)
 	if err == nil && s.State().Record.Local() {
 		err = driver.SessionNeverMoves()
 	}
-	if err == nil { // Jobs that still come from the last owner would overtake those that leave.
+	if err == nil { // Wait for jobs still arriving from the previous owner, which would overtake the jobs forwarded from here.
 		err = l.calls.AwaitArrivals(ctx, &driver.Request{Session: id})
 	}
 	if err == nil {
@@ -104,15 +103,16 @@ func (m *move) makeWay() {
 	}
 }
 
-// run moves the session, and passes its turn on. The order is: the home saves the session,
-// the other node keeps the saved bytes, and only then the registry records the new owner.
-// The session's waiting jobs follow it before run returns.
+// run moves the session, and releases its turn. First the home saves the session, then the other node stores the saved
+// bytes, and only then the registry records the new owner. run sends the session's waiting jobs to the new owner before it
+// returns.
 //
-// When the registry's answer is missing, it isn't known which node owns the session. Then
-// no call of it runs here until that is settled by resumeHere, which run doesn't wait for.
-// A pause is better than running the session's calls on two nodes at once.
+// If the registry doesn't answer, it isn't known which node owns the session. No call of the session then runs here until
+// resumeHere has found out, in the background. A pause is better than running the session's calls on two nodes at once.
 func (m *move) run(ctx context.Context) error {
-	state, err := m.session.Await(ctx) // its last home may be in the middle of a call, and must not go on beside the new owner
+	// The session's last home may be in the middle of a call, and must not keep running once another node owns the
+	// session.
+	state, err := m.session.Await(ctx)
 	if err != nil {
 		m.session.Pass()
 		return err
@@ -135,14 +135,15 @@ func (m *move) run(ctx context.Context) error {
 	case err == nil, errdefs.ReasonOf(err) == errdefs.Conflict:
 		m.done(err == nil)
 		finishJobs(ctx, err)
-	case !m.lifecycle.life.Background(func() { m.settle(finishJobs) }): //nolint:contextcheck // it outlasts the caller
+	case !m.lifecycle.life.Background(func() { m.settle(finishJobs) }): //nolint:contextcheck // settle outlasts the caller
 		m.done(perhapsNotMade) // the host ends, and starts no further call of the session
 		finishJobs(ctx, err)
 	}
 	return explainFenced(err)
 }
 
-// explainFenced gives a hint to the registry's refusal of a move's target.
+// explainFenced adds a hint to the fenced error with which the registry refuses a move's target node. Other errors pass
+// unchanged.
 func explainFenced(err error) error {
 	if errdefs.ReasonOf(err) != errdefs.Fenced || errdefs.Of(err).Hint != "" {
 		return err
@@ -165,7 +166,7 @@ func (m *move) prepare(ctx context.Context, s State) error {
 		return err
 	}
 	saved := d.saved
-	m.takePlace(ctx) // It may have made way while it waited for its worker.
+	m.takePlace(ctx) // The move may have released its place while it waited for a slot of the home.
 	if m.session.Busy() {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}
@@ -203,7 +204,7 @@ func (m *move) depart(ctx context.Context, d *departure) error {
 		m.lifecycle.logStateLost(m.from.ID, d.home.ID(), err)
 		return nil
 	}
-	// The mover may be a node that stops, and reports to nobody.
+	// Log the error too: a node that moves its sessions because it stops has no caller to report to.
 	m.lifecycle.log.Error("a session isn't moved, because its worker has no free slot for its hooks", "session", m.from.ID, "worker", d.home.ID(), "error", err)
 	return errdefs.Wrap(errdefs.ReasonOf(err), err, "the session stays, since its worker has had no free slot for its hooks")
 }
@@ -211,9 +212,9 @@ func (m *move) depart(ctx context.Context, d *departure) error {
 // perhapsNotMade is a value for the parameter made of done.
 const perhapsNotMade = false
 
-// done disowns the session here. Unless the move was certainly made, the session may belong
-// to a third node or be gone, which the next call finds out. The saved bytes are withdrawn
-// then, because restoring a session without state is better than restoring outdated state.
+// done disowns the session on this node, and releases its turn. If made is false, the session may belong to a third node
+// or be gone, which the next call finds out. In that case done withdraws the saved bytes, because restoring a session
+// without state is better than restoring outdated state.
 func (m *move) done(made bool) {
 	if !made {
 		m.withdrawSaved()
@@ -223,7 +224,7 @@ func (m *move) done(made bool) {
 	m.session.Pass()
 }
 
-// settle finds out what has become of a move, and lets the session's jobs follow if it has left.
+// settle finds out whether a move with an unknown outcome was made. If the session has left, its waiting jobs follow it.
 func (m *move) settle(finishJobs func(context.Context, error)) {
 	var notMade error
 	if m.resumeHere() {
@@ -232,10 +233,10 @@ func (m *move) settle(finishJobs func(context.Context, error)) {
 	finishJobs(context.Background(), notMade)
 }
 
-// resumeHere settles a move whose outcome isn't known. It raises the session's epoch, since
-// the move could only be made from the old epoch. If that succeeds the move can't be made any
-// more, and the session's calls go on here. If it fails with conflict, the move was made, or
-// another node has taken the session over.
+// resumeHere settles a move whose outcome isn't known, and reports whether the session has stayed. It tries to raise the
+// session's epoch, because the move can succeed only from the old epoch. If the epoch rises, the move can't happen any
+// more, and the session's calls continue here. A conflict means that the move was made, or that another node has taken the
+// session over.
 func (m *move) resumeHere() (hasStayed bool) {
 	for {
 		record, err := m.renew()
@@ -258,16 +259,16 @@ func isGone(err error) bool {
 	return r == errdefs.SessionNotFound || r == errdefs.SessionExpired
 }
 
-// renew binds the session to the home that it has, which raises its epoch.
+// renew raises the session's epoch by binding the session to its current home again.
 func (m *move) renew() (driver.Session, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), moveWait)
 	defer cancel()
 	return m.lifecycle.registry.BindSession(ctx, m.from.ID, m.from.Home, m.from.Epoch)
 }
 
-// withdrawSaved removes the saved bytes from the other node after a move that wasn't made:
-// they would be out of date when the session does move there. If the node can't be told, it
-// forgets them after SavedKept; until then the session's calls wait.
+// withdrawSaved removes the saved bytes from the other node after a move that wasn't made, since the bytes would be
+// outdated by a later move there. It retries until that node answers, or until SavedKept has passed and the node has
+// dropped the bytes itself. The session's calls wait meanwhile.
 func (m *move) withdrawSaved() {
 	if !m.savedSent {
 		return

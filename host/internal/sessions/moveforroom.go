@@ -12,7 +12,7 @@ import (
 )
 
 // mayMoveByItself reports whether a session may move to another node without an operator's command. A local session may
-// not, and neither may any session while call ids are kept only in this node's memory.
+// not. No session may while call ids are kept only in this node's memory.
 func (l *Lifecycle) mayMoveByItself(s *Entry) bool {
 	return l.owners != nil && !l.cfg.IDsInMemory && !s.State().Record.Local()
 }
@@ -41,7 +41,8 @@ func (l *Lifecycle) moveToRoom(ctx context.Context, s *Entry, why moveReason) (e
 	return err
 }
 
-// chooseRoom picks the next owner, and prefers the nodes that have the session's checkpoint. The caller then calls shares.finish.
+// chooseRoom picks a node with room for the session's checkpoint, and prefers nodes that already hold that checkpoint. If
+// it returns a node, the caller must call shares.finish.
 func (l *Lifecycle) chooseRoom(id driver.SessionID) (driver.Owner, bool) {
 	row, _ := l.can.Memories.Row(id)
 	roomy := slices.DeleteFunc(l.ownersWithPool(row.Pool, ""), func(o driver.Owner) bool { return l.HasFullStore(o.Node) })
@@ -52,8 +53,8 @@ func (l *Lifecycle) chooseRoom(id driver.SessionID) (driver.Owner, bool) {
 	return l.shares.choose(wake{row: row, nodes: roomy, mustLeave: true, at: time.Now()})
 }
 
-// takeTurnForRoom takes the session's turn for a move. It gives up after half of queue_timeout, so that the calls behind
-// it don't time out while a long call of a concurrent session runs.
+// takeTurnForRoom takes the session's turn for a move. It gives up after half of queue_timeout, so that the calls queued
+// behind the move don't time out while the move waits for a long call of a concurrent session.
 func (l *Lifecycle) takeTurnForRoom(ctx context.Context, s *Entry, why moveReason) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Pool().Config().QueueTimeout/2)
 	defer cancel()

@@ -4,13 +4,13 @@ import "context"
 
 type reasonKey struct{}
 
-// ByHand marks the context of moves that an operator has asked for. Their reason is forMoveByHand. The mark
-// is in the context because the released methods of the host have no parameter for it.
+// ByHand returns a context that marks moves as requested by an operator, so that their reason is forMoveByHand. The mark
+// travels in the context because the host's public methods have no parameter for it.
 func ByHand(ctx context.Context) context.Context {
 	return context.WithValue(ctx, reasonKey{}, forMoveByHand)
 }
 
-// ByDrain is ByHand for the moves of a drain.
+// ByDrain returns a context that marks moves as part of a node's drain, so that their reason is forDrain.
 func ByDrain(ctx context.Context) context.Context {
 	return context.WithValue(ctx, reasonKey{}, forDrain)
 }

@@ -10,26 +10,26 @@ import (
 	"github.com/snakepit-go/snakepit/internal/overdue"
 )
 
-// The shortest and the longest pause before a session that couldn't be ended is looked at again.
+// The shortest and the longest pause before the next check of an overdue session that couldn't be ended.
 const (
 	recheckLeast = time.Second
 	recheckMost  = time.Minute
 )
 
-// overdueSessions are the entries whose time to live has passed, and that haven't left the table yet. They don't
-// count against its limit. Each entry finds that out by a timer of its own, so nothing scans the table.
+// overdueSessions tracks the entries whose time to live has passed, but which are still in the table. They don't count
+// against the table's limit. Each entry has its own timer to detect that it's overdue, so nothing scans the table.
 type overdueSessions struct {
 	count    atomic.Int64
 	isOver   atomic.Bool // Sweep has ended, so no timer is set any more
 	entries  *inbox[*Entry]
-	poolless *inbox[driver.SessionID] // have no entry yet
+	poolless *inbox[driver.SessionID] // overdue sessions whose pool this host lacks, and which have no entry yet
 }
 
 // inbox is an unbounded queue from the sessions' timers to Sweep. Adding to it never blocks.
 type inbox[T any] struct {
-	arrived chan struct{} // capacity 1: take has something
+	arrived chan struct{} // capacity 1; signals that found has new items
 
-	mu    sync.Mutex // guards found; no call takes it
+	mu    sync.Mutex // guards found; not on the path of a tool call
 	found []T
 }
 
@@ -62,7 +62,7 @@ const (
 	asRemoved
 )
 
-// countAs moves the entry to another count. The session's mutex is held.
+// countAs moves the entry from its current counter in the table to the counter next. The session's mutex is held.
 func (s *Entry) countAs(next countedAs) {
 	if s.counted == next || s.counted == asRemoved {
 		return
@@ -82,8 +82,8 @@ func (t *Table) addTo(count countedAs, n int64) {
 	}
 }
 
-// limit is how many live sessions the table accepts. The first max overdue sessions don't count against it, but further
-// ones do. That bounds the table when close hooks are slower than new sessions arrive.
+// limit returns how many live sessions the table accepts. Up to t.max overdue sessions are free, and each further overdue
+// session lowers the limit by one. That bounds the table when sessions arrive faster than close hooks finish.
 func (t *Table) limit() int64 { return t.max - max(t.overdue.count.Load()-t.max, 0) }
 
 // withOverdue returns the context for a write that opens a session. It carries the number of overdue sessions, by which
@@ -98,8 +98,9 @@ func (s *Entry) isIdleTooLong(now time.Time) bool {
 	return unused && s.record.TTL > 0 && now.Sub(s.client.lastHeard(s.lastUse)) > s.record.TTL
 }
 
-// setTimer has checkOverdue called when the session expires, unless it's used before. A use leaves the timer as it is.
-// If that time has passed, the session is in use or couldn't be ended, and the pauses double. The session's mutex is held.
+// setTimer schedules checkOverdue for the time when the session expires if it stays unused. Calls don't reset the timer.
+// If that time has already passed, the session is in use or couldn't be ended, and setTimer schedules a recheck with
+// doubling pauses. The session's mutex is held.
 func (s *Entry) setTimer() {
 	if s.record.TTL <= 0 || s.counted == asRemoved || s.table.overdue.isOver.Load() {
 		return

@@ -12,20 +12,20 @@ import (
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
-// stuckPoll is how often the stuck calls are checked. The wait polls, since it's rare and its condition spans the entry,
-// the pool and the host's phase.
+// stuckPoll is how often the waits in this file check for stuck calls. They poll because they are rare, and their
+// conditions depend on the entry, the pool and the host's phase.
 const stuckPoll = 50 * time.Millisecond
 
 // OverdueCall is a cancelled call that still runs on its worker.
 type OverdueCall struct {
 	Run     driver.Running
 	Grant   *pool.Grant
-	Session *Entry        // nil: it has none
-	Grace   time.Duration // after which it counts as stuck
+	Session *Entry        // nil: the call has no session
+	Grace   time.Duration // how long the call may keep running before it counts as stuck
 }
 
-// stuckCalls are the calls that ignore their cancel during an upgrade, so that their workers must be killed. The kill is
-// put off until the workers' sessions are saved.
+// stuckCalls lists the calls that ignore their cancellation during an upgrade, so that their workers must be killed. Each
+// kill is postponed until the worker's sessions are saved.
 type stuckCalls struct {
 	mu  sync.Mutex // guards all
 	all []*OverdueCall
@@ -48,8 +48,9 @@ func (s *stuckCalls) list() []*OverdueCall {
 	return slices.Clone(s.all)
 }
 
-// cutOverdueCalls lets the calls of the pools that the next host replaces run until they are overdue, and then
-// cancels them. They would end with their workers, and hold the turns and the slots that hooks and checkpoints need.
+// cutOverdueCalls cancels the calls in the pools that the next host replaces, if they are still running when the upgrade's
+// wait ends. Those calls would end with their workers anyway, and they hold turns and slots that hooks and checkpoints
+// need.
 func (l *Lifecycle) cutOverdueCalls(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -79,7 +80,8 @@ func (l *Lifecycle) awaitStopped(ctx context.Context, p *pool.Pool) {
 	}
 }
 
-// AwaitLastSaves puts off the kill for a cancelled call in an upgrade, until its worker has been emptied.
+// AwaitLastSaves delays killing the worker of a cancelled call during an upgrade. It blocks until EmptyEndingWorkers has
+// saved the sessions, the call has ended, or the upgrade is called off.
 func (l *Lifecycle) AwaitLastSaves(c OverdueCall) {
 	if !l.life.IsLeaving() || !l.life.IsOutdated(c.Grant.Pool().Name()) || l.life.UntilOverdue() > 0 {
 		return
@@ -89,7 +91,7 @@ func (l *Lifecycle) AwaitLastSaves(c OverdueCall) {
 	defer look.Stop()
 	remove := func() {}
 	defer func() { remove() }()
-	for l.life.IsLeaving() { // A stop takes the upgrade back.
+	for l.life.IsLeaving() { // A stop calls the upgrade off.
 		select {
 		case <-c.Run.Done():
 			return
@@ -102,7 +104,8 @@ func (l *Lifecycle) AwaitLastSaves(c OverdueCall) {
 	}
 }
 
-// AwaitCallsUnlessStuck is Lifetime.AwaitEmptyFor, but doesn't wait for stuck calls alone.
+// AwaitCallsUnlessStuck waits up to timeout for all calls to end, and reports whether they have. During an upgrade, it
+// returns early if only stuck calls remain.
 func (l *Lifecycle) AwaitCallsUnlessStuck(ctx context.Context, timeout time.Duration) (areOver bool) {
 	if !l.life.IsLeaving() {
 		return l.life.AwaitEmptyFor(ctx, timeout)
@@ -117,7 +120,8 @@ func (l *Lifecycle) AwaitCallsUnlessStuck(ctx context.Context, timeout time.Dura
 	return true
 }
 
-// awaitOnlyStuck returns when ctx ends, or when stuck calls keep a home from handing over any further session.
+// awaitOnlyStuck returns when ctx ends, or when m has stuck calls and can hand over no more sessions: the stuck calls fill
+// all its slots, or every session that could leave has left.
 func (l *Lifecycle) awaitOnlyStuck(ctx context.Context, m *pool.Member) {
 	for sleep.For(ctx, stuckPoll) {
 		stuck := slices.DeleteFunc(l.stuck.list(), func(c *OverdueCall) bool { return c.Grant.Member() != m })

@@ -9,9 +9,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// OwnerChanged handles the news that this node has begun to own a session, or has ceased
-// to. When it has ceased to, the session is disowned: calls that wait for their turn fail
-// with session_moved, and the workers that run its calls are killed. It doesn't block.
+// OwnerChanged handles the news that this node has gained or lost a session. A lost session is disowned: calls that wait
+// for their turn fail with session_moved, and the workers that run its calls are killed. OwnerChanged doesn't block.
 func (t *Table) OwnerChanged(c driver.OwnerChange) {
 	switch {
 	case c.Mine:
@@ -35,9 +34,8 @@ func (s *Entry) isOlderThan(c driver.OwnerChange) bool {
 	return s.record.Epoch < c.Session.Epoch
 }
 
-// Own puts a session into the table, so that it expires when no call uses it. Its time to
-// live begins anew. It goes on with the worker that was its home, if that worker is on this
-// host or is adopted by it.
+// Own puts a session into the table, so that the session expires if no call uses it. The session's time to live restarts.
+// The session keeps its previous home, if that worker is on this host or this host adopts it.
 func (t *Table) Own(record driver.Session) {
 	p := t.engine.Pool(record.Pool)
 	if p == nil {
@@ -55,9 +53,9 @@ func (t *Table) Own(record driver.Session) {
 	t.restore(record, p, p.Member(record.Home))
 }
 
-// replacesEntry reports whether a record replaces the entry s, and disowns s then. A record
-// with a home doesn't. This node wrote it, and the call that had it written takes it over
-// by itself. For a session that isn't recorded yet, the record is kept for ownLate.
+// replacesEntry reports whether record makes the entry s outdated, and disowns s if so. Only a newer record without a home
+// does. A record with a home was written by a call on this node, and that call updates the entry itself. If s isn't
+// recorded yet, replacesEntry keeps the record for ownLate.
 func (t *Table) replacesEntry(s *Entry, record driver.Session) bool {
 	s.mu.Lock()
 	known, epoch := s.phase, s.record.Epoch
@@ -72,7 +70,7 @@ func (t *Table) replacesEntry(s *Entry, record driver.Session) bool {
 	return true
 }
 
-// restore adds an entry for a recorded session, unless there is one.
+// restore adds an entry for a recorded session, unless the table already has an entry for that session.
 func (t *Table) restore(record driver.Session, p *pool.Pool, home *pool.Member) {
 	s := newEntry(t, record.ID, p)
 	s.inheritUse(t.lastCalls.unownedOf(record))
@@ -86,8 +84,8 @@ func (t *Table) restore(record driver.Session, p *pool.Pool, home *pool.Member) 
 	t.departed.noteOwned(s)
 }
 
-// inherit gives an entry what another node or the last host has saved of its session. It returns the home
-// that the session goes on with, and the last home to which it may return.
+// inherit gives an entry the bytes that another node or the previous host has saved for its session. It returns the
+// session's current home, and the last home to which the session may return. Either may be empty.
 func (t *Table) inherit(s *Entry, record driver.Session, home *pool.Member) (*pool.Member, driver.Left) {
 	lastEpoch := t.lastEpoch(record)
 	d, hasDeparted := t.departed.take(record.ID, lastEpoch)
@@ -110,8 +108,9 @@ func (t *Table) LastStay(record driver.Session) (home driver.WorkerID, epoch uin
 	return cmp.Or(record.Home, t.lastHome(record).Home), t.lastEpoch(record)
 }
 
-// lastEpoch returns an epoch since which the session has had no home other than its last. That is the record's own
-// epoch, unless the session has lost its owner and has had no home since.
+// lastEpoch returns an epoch since which the session has had no home other than its most recent home. That is the record's
+// epoch, unless the session has lost its owner and has had no home since. Then the registry's LeftEpoch supplies the
+// epoch.
 func (t *Table) lastEpoch(record driver.Session) uint64 {
 	if t.can.LastEpochs != nil && record.Home == "" {
 		return cmp.Or(t.can.LastEpochs.LeftEpoch(record.ID), record.Epoch)
@@ -119,8 +118,8 @@ func (t *Table) lastEpoch(record driver.Session) uint64 {
 	return record.Epoch
 }
 
-// ownLate adopts a session whose OpenSession succeeded although its caller saw an error. s
-// is the entry of that call, which has ended.
+// ownLate adds a session to the table if its OpenSession succeeded although the opening call saw an error. s is the entry
+// that the failed call has abandoned.
 func (t *Table) ownLate(s *Entry) {
 	s.mu.Lock()
 	record := s.lateRecord
@@ -130,8 +129,8 @@ func (t *Table) ownLate(s *Entry) {
 	}
 }
 
-// Owns fails for a session that this node doesn't own, or owns without a lease. A local
-// session needs no lease, and belongs to its node across restarts.
+// Owns returns nil if this node owns the session and has a lease, and an error otherwise. A local session needs no lease,
+// and belongs to its node across restarts.
 func (t *Table) Owns(record driver.Session) error {
 	if t.owners == nil {
 		return nil
@@ -146,15 +145,15 @@ func (t *Table) Owns(record driver.Session) error {
 	return ownership.Refuse(record.ID, record.Owner)
 }
 
-// awaitsOwner reports whether the leader is about to give a session its first owner, under a new epoch. A call
-// that ran before that would be killed, and might run beside one on another node. Without its pool a session
-// runs no call and may never get an owner, so it's left to any node to end it.
+// awaitsOwner reports whether the leader is about to give a session its first owner, under a new epoch. A call started
+// before then would be killed, and might overlap with a call on another node. awaitsOwner is false if this node lacks the
+// session's pool: such a session runs no call here and may never get an owner, so any node may end it.
 func (t *Table) awaitsOwner(record driver.Session) bool {
 	return t.owners.isNobody(record.Owner) && t.engine.Pool(record.Pool) != nil
 }
 
-// mayExpire fails unless this node may end a session that no call uses. Ending it is a
-// write to the registry, so a local session needs a lease for that too.
+// mayExpire returns an error unless this node may expire the session. Expiring is a write to the registry, so it needs a
+// lease even for a local session.
 func (t *Table) mayExpire(record driver.Session) error {
 	if record.Local() && t.owners.leaseLost() {
 		return LeaseExpired.Refuse(record.ID, record.Owner)
@@ -162,20 +161,20 @@ func (t *Table) mayExpire(record driver.Session) error {
 	return t.Owns(record)
 }
 
-// OwnsElsewhere reports whether an owner is another node, or an earlier start of this one.
+// OwnsElsewhere reports whether o is another node, or an earlier start of this node.
 func (t *Table) OwnsElsewhere(o driver.Owner) bool { return t.owners.ownedElsewhere(o) }
 
-// LeaseLost reports whether this node is one of several and has no lease.
+// LeaseLost reports whether this node is in a cluster and has no lease.
 func (t *Table) LeaseLost() bool { return t.owners.leaseLost() }
 
-// Admits fails unless this node may run a session's call that another node has forwarded.
-// epoch is the session's, as that node knows it; zero: it knows no such session.
+// Admits returns an error unless this node may run a session's call that another node has forwarded. epoch is the
+// session's epoch as the sending node knows it, or zero if that node doesn't know the session.
 func (t *Table) Admits(ctx context.Context, id driver.SessionID, epoch uint64) error {
 	return t.owners.admits(ctx, id, epoch)
 }
 
-// lastHome is the last home of a session that was moved here without one. The zero value
-// says that the session can't go on there.
+// lastHome returns the previous home of a session that came to this node without a home. It returns the zero value if the
+// session can't return to that worker.
 func (t *Table) lastHome(record driver.Session) driver.Left {
 	if t.can.LastHomes == nil || record.Home != "" || t.lastHomesForgotten.Load() {
 		return driver.Left{}
@@ -183,15 +182,15 @@ func (t *Table) lastHome(record driver.Session) driver.Left {
 	return t.can.LastHomes.Left(record.ID)
 }
 
-// ForgetLastHomes makes sure that no session goes on with its last home from now on. This
-// node gives its sessions up, and the workers drop what they hold of them.
+// ForgetLastHomes stops all sessions from returning to their last homes from now on. It's called when this node gives up
+// its sessions, since the workers then drop their data of those sessions.
 func (t *Table) ForgetLastHomes() { t.lastHomesForgotten.Store(true) }
 
-// MayGoOn reports whether sessions may still go on with their last homes.
+// MayGoOn reports whether sessions may still return to their last homes. It's false after ForgetLastHomes.
 func (t *Table) MayGoOn() bool { return !t.lastHomesForgotten.Load() }
 
-// rejoin has the engine bind a session to its last home. Its calls wait until settled is
-// called. If settled is nil, rejoin does nothing.
+// rejoin has the engine bind a session to its last home. The session's calls wait until settled is called. If settled is
+// nil, rejoin does nothing.
 func (t *Table) rejoin(s *Entry, record driver.Session, left driver.Left, settled func()) {
 	if settled != nil {
 		t.engine.Rejoin(s, record, left, settled)
@@ -211,8 +210,8 @@ func (s *Entry) holdCalls() (settled func()) {
 	}
 }
 
-// Await waits until it's settled whether the session goes on with its last home, or until
-// the session has been disowned, and returns the session's state.
+// Await returns the session's state. If holdCalls is in effect because the session's home is still being decided, Await
+// first waits until the home is settled or the session is disowned.
 func (s *Entry) Await(ctx context.Context) (State, error) {
 	for {
 		at := s.State()

@@ -19,12 +19,12 @@ func (o *Owners) isNobody(owner driver.Owner) bool {
 	return self != owner || !holdsLease
 }
 
-// IsNobody reports whether a session with this owner waits for its first node.
+// IsNobody reports whether a session with this owner still waits for the leader to assign it to a node.
 func (l *Lifecycle) IsNobody(owner driver.Owner) bool { return l.owners.isNobody(owner) }
 
-// RefuseOwnerless fails with session_moved for a session that is about to get its first owner, so that a request
-// waits for that node. A session whose pool no node has would wait in vain, so its requests are handled here.
-// The table refuses such a session too, since a request can reach it without being routed.
+// RefuseOwnerless returns session_moved for a session that is about to get its first owner, so that the request waits for
+// that owner. If no node has the session's pool, no owner will come, so it returns nil and this node handles the request.
+// Table.Owns also refuses a session that awaits its owner, since a request can reach the table without being routed.
 func (l *Lifecycle) RefuseOwnerless(ctx context.Context, id driver.SessionID, owner driver.Owner) error {
 	if !l.IsNobody(owner) {
 		return nil
@@ -35,7 +35,7 @@ func (l *Lifecycle) RefuseOwnerless(ctx context.Context, id driver.SessionID, ow
 	return nil
 }
 
-// isOffered reports whether any node has a pool.
+// isOffered reports whether any node has the named pool.
 func (l *Lifecycle) isOffered(pool string) bool {
 	return l.pools.Named(pool) != nil || slices.ContainsFunc(l.cfg.Catalog.All(), func(t driver.NodeTool) bool { return t.Pool == pool })
 }

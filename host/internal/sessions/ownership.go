@@ -21,15 +21,15 @@ const (
 	OwnedElsewhere                  // another node owns it
 )
 
-// Owners tells which node owns which session, as far as this node knows. A nil Owners is
-// that of the only node, which owns all sessions.
+// Owners tells which node owns which session, as far as this node knows. A nil Owners stands for a single node, which owns
+// all sessions.
 type Owners struct {
 	driver.OwnerRegistry
 
 	registry driver.Registry
 }
 
-// NewOwners returns nil for the registry of a single node.
+// NewOwners returns the Owners of a cluster's registry, or nil if the registry serves a single node.
 func NewOwners(r driver.Registry) *Owners {
 	several, ok := r.(driver.OwnerRegistry)
 	if !ok {
@@ -38,9 +38,9 @@ func NewOwners(r driver.Registry) *Owners {
 	return &Owners{several, r}
 }
 
-// Of is this node's relation to a session with this owner. It reads memory alone. The zero
-// Owner is that of a session from a backup, or from before the node had others beside it. It counts
-// as owned here, but [Table.Owns] lets none of its calls run.
+// Of returns this node's relation to a session with this owner, without any I/O. A session from a backup, or from before
+// the node joined a cluster, has the zero Owner. Such a session counts as owned here, but [Table.Owns] lets none of its
+// calls run.
 func (o *Owners) Of(owner driver.Owner) Ownership {
 	self, holds := o.Self()
 	switch {
@@ -54,9 +54,8 @@ func (o *Owners) Of(owner driver.Owner) Ownership {
 	return OwnedElsewhere
 }
 
-// Find returns the owner and the epoch of a session. On a node that has found no majority
-// since it started it fails with fenced, as on a node without a lease, so that calls of
-// sessions wait.
+// Find returns the owner and the epoch of a session. If this node hasn't reached a quorum since it started, Find fails
+// with fenced, so that calls of sessions wait as they do on a node without a lease.
 func (o *Owners) Find(ctx context.Context, id driver.SessionID) (owner driver.Owner, epoch uint64, err error) {
 	owner, epoch, err = o.Owner(ctx, id)
 	if errdefs.ReasonOf(err) == errdefs.NoQuorum {
@@ -65,7 +64,7 @@ func (o *Owners) Find(ctx context.Context, id driver.SessionID) (owner driver.Ow
 	return owner, epoch, err
 }
 
-// Refuse is the error of a call that this node can't run; nil: it can.
+// Refuse returns the error for a call that this node can't run with this ownership, or nil if the node can run the call.
 func (o Ownership) Refuse(id driver.SessionID, owner driver.Owner) error {
 	var e *errdefs.Error
 	switch o {
@@ -82,12 +81,11 @@ func (o Ownership) Refuse(id driver.SessionID, owner driver.Owner) error {
 	return e
 }
 
-// wasOwnedHere reports whether this node owned the session and may not own it any more.
+// wasOwnedHere reports whether the recorded owner is this node, but with an expired lease or from an earlier start.
 func (o Ownership) wasOwnedHere() bool { return o == LeaseExpired || o == PreviousStart }
 
-// OfSession is Of, except that a local session of this node is owned here without a lease.
-// Only when Of finds that the lease doesn't hold is the session's record read for that, so
-// that other calls pay nothing.
+// OfSession returns the same as Of, except that a local session of this node counts as owned here even without a lease. It
+// reads the session's record only if Of finds no valid lease, so other calls pay nothing for the check.
 func (o *Owners) OfSession(ctx context.Context, id driver.SessionID, owner driver.Owner) Ownership {
 	ownership := o.Of(owner)
 	if !ownership.wasOwnedHere() {
@@ -100,14 +98,13 @@ func (o *Owners) OfSession(ctx context.Context, id driver.SessionID, owner drive
 }
 
 const (
-	// catchUpWait is how long a forwarded call waits for this node to learn the epoch that
-	// the sending node knows already. Without the wait a node that lags would refuse a
-	// session of its own with session_moved.
+	// catchUpWait is how long a forwarded call waits for this node to learn the epoch that the sending node already knows.
+	// Without the wait, a lagging node would refuse its own session with session_moved.
 	catchUpWait  = 500 * time.Millisecond
 	catchUpEvery = 10 * time.Millisecond
 )
 
-// admits is [Table.Admits].
+// admits implements [Table.Admits]. If this node's epoch of the session is behind, it waits up to catchUpWait to catch up.
 func (o *Owners) admits(ctx context.Context, id driver.SessionID, epoch uint64) error {
 	if o == nil || id == "" {
 		return nil
@@ -133,7 +130,7 @@ func (o *Owners) admits(ctx context.Context, id driver.SessionID, epoch uint64) 
 	}
 }
 
-// leaseLost is [Table.LeaseLost].
+// leaseLost reports whether this node is in a cluster and has no lease.
 func (o *Owners) leaseLost() bool {
 	if o == nil {
 		return false
@@ -142,7 +139,7 @@ func (o *Owners) leaseLost() bool {
 	return !holds
 }
 
-// ownedElsewhere is [Table.OwnsElsewhere].
+// ownedElsewhere reports whether owner is another node, or an earlier start of this node.
 func (o *Owners) ownedElsewhere(owner driver.Owner) bool {
 	if o == nil {
 		return false
@@ -151,8 +148,8 @@ func (o *Owners) ownedElsewhere(owner driver.Owner) bool {
 	return ownership == PreviousStart || ownership == OwnedElsewhere
 }
 
-// isOwnedHere reports whether this node owns a session, with a lease or without, by what
-// the registry knows now. An OwnerChange may be older than that.
+// isOwnedHere reports whether the registry names this node as a session's owner now, with or without a lease. Callers
+// check this because an OwnerChange may be out of date when it arrives.
 func (o *Owners) isOwnedHere(id driver.SessionID) bool {
 	if o == nil {
 		return false
@@ -162,9 +159,9 @@ func (o *Owners) isOwnedHere(id driver.SessionID) bool {
 	return err == nil && (ownership == OwnedHere || ownership == LeaseExpired)
 }
 
-// AwaitCurrentRegistry waits until this node knows every write that was acknowledged on any
-// node. An operator may name a session that was opened elsewhere just before, and such
-// requests are too rare for the wait to matter.
+// AwaitCurrentRegistry waits until this node's registry has every write that any node has acknowledged. Operators'
+// requests need that, since they may name a session that another node has just opened. Such requests are too rare for the
+// wait to matter.
 func (l *Lifecycle) AwaitCurrentRegistry(ctx context.Context) error {
 	const catchUpWait = 2 * time.Second
 	r := l.can.Current

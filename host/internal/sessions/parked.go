@@ -10,8 +10,8 @@ import (
 	"github.com/snakepit-go/snakepit/internal/calls"
 )
 
-// parkTime is how long a turn is kept for the next attempt of its call. The call may make none, or go
-// to another node, and must not hold up its session then.
+// parkTime is how long a turn is kept for a call's retry. The limit keeps the session from being blocked if the call isn't
+// retried, or is retried on another node.
 const parkTime = 2 * time.Second
 
 // PassAfter releases the turn after a run has ended. If the worker never began the run, the turn is kept for Reenter
@@ -34,7 +34,8 @@ func neverBegan(run driver.Running) bool {
 	return err != nil && (errors.Is(err, driver.ErrRevoked) || calls.NeverReached(err))
 }
 
-// Reenter is Enter, unless the turn of the call's last attempt is still kept. last may be nil.
+// Reenter returns the turn for a call's retry. It reuses last, the turn of the previous attempt, if PassAfter still keeps
+// that turn, and otherwise calls Enter. last may be nil.
 func (t *Table) Reenter(ctx context.Context, last *Turn, r *driver.Request, p *pool.Pool, tk *pool.Ticket) (*Turn, error) {
 	if last == nil || !last.unpark() {
 		return t.Enter(ctx, r, p, tk)
@@ -42,7 +43,8 @@ func (t *Table) Reenter(ctx context.Context, last *Turn, r *driver.Request, p *p
 	return t.beginTurn(ctx, last.entry, r, p, tk)
 }
 
-// unpark reports whether the turn was still kept. The caller is responsible for it then.
+// unpark stops the timer of PassAfter, and reports whether the turn was still kept. If so, the caller must release the
+// turn.
 func (t *Turn) unpark() bool {
 	timer := t.parked.Load()
 	return timer != nil && timer.Stop()

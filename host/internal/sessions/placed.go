@@ -4,8 +4,8 @@ import "context"
 
 type placedKey struct{}
 
-// WhenPlaced returns a context for the start of a job. note is called, perhaps several times, when the job has its
-// session's turn or a place in the queue for that turn. Later calls of the session can't overtake the job then.
+// WhenPlaced returns a context for starting a job. The table calls note, perhaps several times, once the job holds its
+// session's turn or is queued for that turn. From then on, later calls of the session can't overtake the job.
 func WhenPlaced(ctx context.Context, note func()) context.Context {
 	return context.WithValue(ctx, placedKey{}, note)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// notePoolless begins the time to live of a session whose pool this host lacks. Such a session has no
-// entry, since no call can use it.
+// notePoolless starts the expiry timer of a session whose pool this host lacks. Such a session has no entry, since no call
+// can use it.
 func (t *Table) notePoolless(record driver.Session) {
 	if record.TTL > 0 {
 		t.expirePoollessAfter(record.ID, record.TTL)
@@ -27,7 +27,8 @@ func (t *Table) forgetPoolless(id driver.SessionID) {
 
 // expirePoollessAfter passes a session whose pool this host lacks to Sweep after the given time.
 func (t *Table) expirePoollessAfter(id driver.SessionID, wait time.Duration) {
-	timer := time.AfterFunc(math.MaxInt64, func() { t.overdue.poolless.add(id) }) // It's stored before it may fire.
+	// The timer is armed only after it's stored, so that it can't fire first.
+	timer := time.AfterFunc(math.MaxInt64, func() { t.overdue.poolless.add(id) })
 	if _, isNoted := t.poolless.LoadOrStore(id, timer); isNoted || t.overdue.isOver.Load() {
 		timer.Stop()
 		return
@@ -43,8 +44,8 @@ func (t *Table) expirePoolless(ctx context.Context, id driver.SessionID) {
 	}
 }
 
-// addAsExpired gives a session that still lacks its pool an expired entry, so that calls under its id
-// wait for its end. It reports false if that has to be tried again.
+// addAsExpired adds an expired entry for a session whose pool this host still lacks, so that calls with the session's id
+// wait until the session has ended. It returns false if the caller must try again later.
 func (t *Table) addAsExpired(ctx context.Context, id driver.SessionID) bool {
 	record, err := t.registry.Session(ctx, id)
 	switch {
@@ -56,9 +57,11 @@ func (t *Table) addAsExpired(ctx context.Context, id driver.SessionID) bool {
 	case t.mayExpire(record) != nil:
 		return false
 	}
-	s := newEntry(t, id, pool.New(pool.Config{Name: record.Pool}, pool.Env{Log: t.log})) // That pool never runs.
+	// The pool is a placeholder, and never runs.
+	s := newEntry(t, id, pool.New(pool.Config{Name: record.Pool}, pool.Env{Log: t.log}))
 	s.record = record
-	s.lastUse = time.Now().Add(-record.TTL) // Otherwise a failed end would be tried again only after a further time to live.
+	// Backdate the entry, or a failed expiry would be retried only after another full time to live.
+	s.lastUse = time.Now().Add(-record.TTL)
 	s.note(eventExpired)
 	if _, loaded := t.byID.LoadOrStore(id, s); !loaded {
 		t.live.Add(1)

@@ -8,8 +8,9 @@ import (
 
 // A Reason is why a session leaves its worker and stays on this node. [Lifecycle.Depart] takes any Reason.
 //
-// Unless the save hook is skipped, the session is taken off its home, and gets its close hook there. With saveSkipped
-// it keeps its home, and the stop hook ends its resources. Adapters rely on that: a stop saves nothing.
+// Unless the save rule is saveSkipped, the session is taken off its home, which then runs the close hook. With
+// saveSkipped, the session keeps its home, and the stop hook ends its resources. The close hook doesn't run then, because
+// adapters expect a save before it.
 type Reason struct {
 	turn     turnRule
 	wait     slotWait
@@ -17,45 +18,51 @@ type Reason struct {
 	homeEnds bool // the worker ends, whatever becomes of the session
 }
 
-// A new Reason is a row here, and a call of [Lifecycle.Depart] where it arises.
+// To add a Reason, add a row here, and call [Lifecycle.Depart] where the reason arises.
 //
 //nolint:gochecknoglobals // a table that never changes
 var (
-	// ForReplacement is a reload, recycling, a smaller pool, an old sandbox or an upgrade.
+	// ForReplacement applies when the worker is replaced or retired: by a reload, recycling, a shrinking pool, an outdated
+	// sandbox or an upgrade.
 	ForReplacement = Reason{turn: turnNext, wait: waitBriefly, save: saveMayFail, homeEnds: true}
-	// ForSleep frees a worker of an unused session's memory.
+	// ForSleep applies when an unused session's memory is unloaded from its worker.
 	ForSleep = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired}
-	// ForBusyHome moves a session whose call has waited for its home while another worker is free. A Follower departs
-	// in the turn of that call, and only from an adapter without hooks, so it needs no slot of the busy home.
+	// ForBusyHome applies when a call has waited for its session's busy home while another worker is free. A Follower runs
+	// the departure within that call's turn. It does so only for adapters without session hooks, so it needs no slot of
+	// the busy home.
 	ForBusyHome = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired}
-	// ForStop is the end of the host, or of the pool.
+	// ForStop applies when the host or the pool stops.
 	ForStop = Reason{turn: turnUnlessInCall, wait: waitAsACall, save: saveSkipped, homeEnds: true}
 )
 
-// A moveReason is why a session leaves this node. Only a move takes one, since the saved bytes must go to the next
-// owner. The session keeps its home until the registry has that owner, and gets its close hook afterwards.
+// A moveReason is why a session leaves this node. Only a move accepts a moveReason, and Depart doesn't, since the saved
+// bytes must go to the next owner. The session keeps its home until the registry has recorded that owner, and gets its
+// close hook afterwards.
 type moveReason struct {
 	turn         turnRule
 	wait         slotWait
 	save         saveRule
-	needsAllKeys bool // the session stays if its checkpoint lacks keys that can't be pickled
+	needsAllKeys bool // the move is refused if the checkpoint omits keys whose values can't be pickled
 }
 
-// A new moveReason is a row here, and a move.run where it arises.
+// To add a moveReason, add a row here, and call move.run where the reason arises.
 //
 //nolint:gochecknoglobals // a table that never changes
 var (
-	// forMoveByHand is an operator's move, which can be called off.
+	// forMoveByHand applies to a move that an operator has requested. Such a move can be called off.
 	forMoveByHand = moveReason{turn: turnNext, wait: waitPatiently, save: saveWithinLimits}
-	// forDrain is a move by hand after which the status says that nothing was lost.
+	// forDrain applies to the moves of a drain. It's forMoveByHand with needsAllKeys, because a finished drain reports
+	// that nothing was lost.
 	forDrain = moveReason{turn: turnNext, wait: waitPatiently, save: saveWithinLimits, needsAllKeys: true}
-	// forNodeStop is a move because the node stops, or loses the pool.
+	// forNodeStop applies when this node stops, or no longer has the session's pool.
 	forNodeStop = moveReason{turn: turnNext, wait: waitPatiently, save: saveMayFail}
-	// forSpreading is the move of a sleeping session that a call is about to wake. It has no home, so no hook runs.
+	// forSpreading applies when Spread moves a sleeping session before a call wakes it. The session has no home, so no
+	// hook runs.
 	forSpreading = moveReason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired}
-	// forRoom is the move of a session whose checkpoint this node has no room for.
+	// forRoom applies when this node has no room for the session's checkpoint.
 	forRoom = moveReason{turn: turnNext, wait: waitBriefly, save: saveRequired, needsAllKeys: true}
-	// forRoomAtEnd is forRoom from a worker that is about to end. It accepts losses, since staying would lose as much.
+	// forRoomAtEnd applies instead of forRoom when the worker is about to end. It accepts losses, since staying would lose
+	// as much.
 	forRoomAtEnd = moveReason{turn: turnIfIdle, wait: waitBriefly, save: saveMayFail}
 )
 
@@ -77,21 +84,22 @@ func (r moveReason) rules() rules { return rules{wait: r.wait, save: r.save} }
 type turnRule int
 
 const (
-	turnNext         turnRule = iota // after the running calls, ahead of those that wait
-	turnUnlessInCall                 // after a checkpoint; a session that runs a call stays
-	turnIfIdle                       // at once, or the session stays
+	turnNext         turnRule = iota // wait for the running calls, but go ahead of the waiting calls
+	turnUnlessInCall                 // wait only for a checkpoint; if a call is running, the session stays
+	turnIfIdle                       // take the turn only if it's free; otherwise the session stays
 )
 
-// errTooBusy says that a turnRule leaves a session alone.
+// errTooBusy says that the session is in use, and the turnRule doesn't allow waiting for it.
 var errTooBusy = errors.New("the session is in use")
 
-// takeTurn takes a session's turn alone. Errors: errTooBusy, or for turnNext those of Entry.TakeFirst.
+// takeTurn takes a session's turn exclusively, following rule. Errors: errTooBusy, or for turnNext those of
+// Entry.TakeFirst.
 func (l *Lifecycle) takeTurn(ctx context.Context, s *Entry, rule turnRule) error {
 	const checkpointWait = 2 * time.Second
 	if rule == turnNext {
 		return s.TakeFirst(ctx)
 	}
-	// A call of an earlier host may not have joined the turn yet.
+	// Also ask l.resumed: a call left running by an earlier host may not hold the turn yet.
 	isInCall := func() bool { return s.Busy() || l.resumed.Has(s.id) }
 	isTaken := s.TakeIfFree()
 	if !isTaken && rule == turnUnlessInCall && s.UsesMemory() && !isInCall() {
@@ -113,18 +121,18 @@ func (l *Lifecycle) takeTurn(ctx context.Context, s *Entry, rule turnRule) error
 type slotWait int
 
 const (
-	waitBriefly   slotWait = iota // ahead of waiting calls, for homeSlotWait
-	waitPatiently                 // ahead of waiting calls, for as long as the context lasts
-	waitAsACall                   // in line, for queue_timeout at most
+	waitBriefly   slotWait = iota // wait ahead of queued calls, for homeSlotWait at most
+	waitPatiently                 // wait ahead of queued calls, for as long as the context lasts
+	waitAsACall                   // wait in line with the calls, for queue_timeout at most
 )
 
-// saveRule says whether the save hook runs, and what its failure means. Under each rule, a hook that doesn't
-// stop after save_timeout costs its worker.
+// saveRule says whether the save hook runs, and what happens if the hook fails. Under every rule, the worker is killed if
+// the hook doesn't stop after save_timeout.
 type saveRule int
 
 const (
 	saveSkipped      saveRule = iota
-	saveMayFail               // the session goes on without what was to be saved
-	saveWithinLimits          // the same, but the session stays if the cause is save_timeout or max_saved
-	saveRequired              // the session stays
+	saveMayFail               // after a failure, the session leaves without the hook's data
+	saveWithinLimits          // like saveMayFail, but the session stays if the hook exceeds save_timeout or max_saved
+	saveRequired              // after a failure, the session stays
 )

@@ -10,28 +10,30 @@ import (
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
-// leavingHome is a worker that is about to be stopped in order, and hands its sessions over
-// to the other workers of its pool.
+// leavingHome is a worker that is about to be stopped gracefully, and hands its sessions over to the other workers of its
+// pool.
 type leavingHome struct {
 	lifecycle *Lifecycle
 	member    *pool.Member
 	all       sync.WaitGroup
 
-	// isSwapped says that the worker's successor starts only after its end, so no session can wait for a new home until then.
+	// isSwapped says that the worker's successor starts only after this worker has ended. The hand-over then must not wait
+	// for the sessions to get new homes.
 	isSwapped bool
 
-	// Each semaphore bounds the sessions that are in one step at once. They are separate, since
-	// awaiting and restoring may take as long as another session's call.
-	saving    places // with the session's turn: run the hooks at the home
-	awaiting  places // without it: wait until the home has a free slot
-	restoring places // without it: find another home
+	// Each semaphore limits how many sessions are in one step of the hand-over at once. The steps have separate limits,
+	// since awaiting and restoring may take as long as another session's call.
+	saving    places // running the hooks at the home, while holding the session's turn
+	awaiting  places // waiting for a free slot at the home, without the turn
+	restoring places // finding a new home, after releasing the turn
 }
 
-// EmptyHome takes all sessions off their home m, with what m saves of them. A session with saved state gets a new
-// home at once, and any other session with its next call. EmptyHome blocks until that's done or ctx ends. Sessions
-// that are left then lose their home as if it had died.
+// EmptyHome takes all sessions off their home m, and keeps what m's save hook returns for each. A session with saved bytes
+// or strict affinity gets a new home at once, and any other session with its next call. EmptyHome blocks until that's done
+// or ctx ends. Sessions that are still at m then lose their home as if it had died.
 //
-// A session that runs a call departs when that has ended, ahead of the calls that wait. It holds up no other session.
+// A session that is running a call departs when that call has ended, ahead of its waiting calls. Other sessions don't wait
+// for it.
 func (l *Lifecycle) EmptyHome(ctx context.Context, m *pool.Member) {
 	n := min(max(m.Pool().Slots(m), 1), MovesAtOnce)
 	h := &leavingHome{lifecycle: l, member: m, saving: make(places, n), awaiting: make(places, n), restoring: make(places, n)}
@@ -70,8 +72,9 @@ func (h *leavingHome) beginAll(ctx context.Context, all []*Entry) {
 	}
 }
 
-// take takes the session's turn alone, and a place in h.saving. It returns false when the session has ended or
-// moved, or ctx has ended. While there's no place, the session's own calls go on: none waits longer than homeSlotWait.
+// take takes the session's turn exclusively, and a place in h.saving. It returns false if the session has ended or moved,
+// or ctx has ended. If no place is free within homeSlotWait, take releases the turn so that the session's calls can run,
+// and tries again.
 func (h *leavingHome) take(ctx context.Context, s *Entry) bool {
 	for ctx.Err() == nil && h.lifecycle.takeTurn(ctx, s, ForReplacement.turn) == nil {
 		bounded, cancel := context.WithTimeout(ctx, homeSlotWait)
@@ -85,7 +88,9 @@ func (h *leavingHome) take(ctx context.Context, s *Entry) bool {
 	return false
 }
 
-// handOver hands over a session that was taken. While long calls have all slots of the home, the session's own calls go on.
+// handOver takes a session off the leaving worker, and finds it a new home if it needs one. The caller holds the session's
+// turn and a place in h.saving. While long calls occupy all slots of the worker, handOver releases the turn between
+// attempts.
 func (h *leavingHome) handOver(ctx context.Context, s *Entry) {
 	l := h.lifecycle
 	d := &departure{lifecycle: l, rules: ForReplacement.rules(), session: s, home: h.member}
@@ -94,14 +99,16 @@ func (h *leavingHome) handOver(ctx context.Context, s *Entry) {
 			return
 		}
 	}
-	restoresLater := h.isSwapped || l.life.IsOutdated(h.member.Pool().Name()) // The successor or the next host does that.
+	// The successor or the next host restores the session.
+	restoresLater := h.isSwapped || l.life.IsOutdated(h.member.Pool().Name())
 	if s.NeedsHome() && !restoresLater && h.restoring.enter(ctx) {
 		defer h.restoring.leave()
 		l.findHome(ctx, s)
 	}
 }
 
-// try runs a departure, and frees its session's turn and its place in h.saving. It returns false if a later try may succeed.
+// try runs a departure once, and then releases the session's turn and the place in h.saving. It returns false if the
+// departure found no slot or no lease, and should be retried.
 func (h *leavingHome) try(ctx context.Context, d *departure) (isOver bool) {
 	defer h.saving.leave()
 	defer d.session.PassUnused()
@@ -115,12 +122,14 @@ func (h *leavingHome) try(ctx context.Context, d *departure) (isOver bool) {
 	return v != noSlot && v != noLease
 }
 
-// mayCloseLater reports whether only the close hook is due, and no call of the session has to wait for that.
+// mayCloseLater reports whether the close hook is the only hook to run, and the session may continue elsewhere before that
+// hook runs.
 func (d *departure) mayCloseLater() bool {
 	return !d.saves && !isCapable(d.home, capableWrites) && !d.session.UsesMemory()
 }
 
-// awaitSlot waits until the home has had a free slot, and reports whether ctx has lasted.
+// awaitSlot waits until the home has a free slot, but doesn't keep the slot. Without a lease or after an error, it pauses
+// for hookRetry instead. It returns false if ctx has ended.
 func (h *leavingHome) awaitSlot(ctx context.Context, r slotRequest) bool {
 	if !h.awaiting.enter(ctx) {
 		return false
@@ -135,9 +144,10 @@ func (h *leavingHome) awaitSlot(ctx context.Context, r slotRequest) bool {
 	return sleep.For(ctx, hookRetry)
 }
 
-// noteSkippedHooks notes a loss in the memory of each session that a worker still has after its hand-over has timed out.
+// noteSkippedHooks records, for each session still at m after an unfinished hand-over, that its save or close hook was
+// missed, so that its memory may lack their writes.
 func (l *Lifecycle) noteSkippedHooks(m *pool.Member) {
-	if hasOwnLeavingHook(m) { // The worker itself knows of resources that haven't ended.
+	if hasOwnLeavingHook(m) { // Resources that haven't ended need no note here: the worker tracks them itself.
 		for _, s := range l.AtHome(m) {
 			l.Memory.NoteLastHook(Durable(s), durability.HookMissed)
 		}

@@ -10,20 +10,21 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// ResumedCalls are calls of an earlier host that still run, by their sessions. Such a call joins its
-// session's turn once this host has the session. It doesn't wait for the turn, because a later call may hold that
-// already and wait for the resumed call's slot.
+// ResumedCalls tracks, by session, the calls that an earlier host started and that still run. Once this host has the
+// session, a resumed call becomes an extra holder of the session's turn. It doesn't queue for the turn, because a later
+// call may already hold the turn while waiting for the resumed call's slot.
 type ResumedCalls struct {
-	count atomic.Int64 // lets all other calls skip the mutex
+	count atomic.Int64 // the number of resumed calls; while it's zero, Has skips the mutex
 
 	mu    sync.Mutex                           // guards ended
 	ended map[driver.SessionID][]chan struct{} // each is closed when its call has ended
 }
 
-// ResumedIn returns the resumed calls of a table's sessions. A method would be promised by the alias in host/session.
+// ResumedIn returns the resumed calls of a table's sessions. It isn't a method of Table, because the alias in host/session
+// would make such a method public API.
 func ResumedIn(t *Table) *ResumedCalls { return &t.resumed }
 
-// Add counts a call until the returned function is called.
+// Add registers a resumed call of a session. The caller calls remove when that call has ended.
 func (r *ResumedCalls) Add(id driver.SessionID) (remove func()) {
 	ended := make(chan struct{})
 	r.mu.Lock()
@@ -36,10 +37,10 @@ func (r *ResumedCalls) Add(id driver.SessionID) (remove func()) {
 	return func() { r.remove(id, ended) }
 }
 
-// Has reports whether a session has such a call.
+// Has reports whether a session has a resumed call that still runs.
 func (r *ResumedCalls) Has(id driver.SessionID) bool { return r.count.Load() > 0 && len(r.of(id)) > 0 }
 
-// Await waits for the calls that a session has now.
+// Await waits until the session's current resumed calls have ended.
 func (r *ResumedCalls) Await(ctx context.Context, id driver.SessionID) error {
 	for _, ended := range r.of(id) {
 		select {

@@ -7,7 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// HasFullStore reports whether a node, which may be this one, has no room for checkpoints. It reads memory alone.
+// HasFullStore reports whether a node, which may be this node, has no room for checkpoints. It does no I/O.
 func (l *Lifecycle) HasFullStore(node string) bool {
 	return l.can.Stores != nil && l.can.Stores.HasFullStore(node)
 }
@@ -17,8 +17,8 @@ func (l *Lifecycle) WithRoom(offers []driver.NodeTool) []driver.NodeTool {
 	return slices.DeleteFunc(slices.Clone(offers), func(t driver.NodeTool) bool { return l.HasFullStore(t.Node) })
 }
 
-// PreferRoom returns those of the offers that should get a call which has no session, or opens one. A new session
-// goes to a node with room for checkpoints, if there is one.
+// PreferRoom filters the offers for a call that has no session, or opens a new session. For a new session it returns the
+// offers of nodes with room for checkpoints, if there are any. Otherwise it returns all offers.
 func (l *Lifecycle) PreferRoom(r *driver.Request, offers []driver.NodeTool) []driver.NodeTool {
 	if r.Session == "" {
 		return offers
@@ -29,7 +29,7 @@ func (l *Lifecycle) PreferRoom(r *driver.Request, offers []driver.NodeTool) []dr
 	return offers
 }
 
-// UsableRoom returns the nodes' room for sessions, which is zero on a node without room for checkpoints.
+// UsableRoom returns a copy of nodes in which each node without room for checkpoints has no room for sessions either.
 func (l *Lifecycle) UsableRoom(nodes []balance.NodeRoom) []balance.NodeRoom {
 	usable := slices.Clone(nodes)
 	for i, n := range nodes {

@@ -16,11 +16,10 @@ const (
 	maxSavedBytes = 256 << 20
 )
 
-// savedStore keeps what workers of other nodes have saved of sessions that are about to be
-// moved to this node.
+// savedStore keeps the save hooks' results that other nodes send ahead, for sessions that are about to move to this node.
 type savedStore struct {
-	maxBytes int // limit for one session
-	limit    int // number of sessions
+	maxBytes int // the most bytes kept for one session
+	limit    int // the most sessions kept
 
 	mu    sync.Mutex // guards all below
 	byID  map[driver.SessionID]savedEntry
@@ -37,8 +36,8 @@ func newSavedStore(maxBytes, limit int) *savedStore {
 	return &savedStore{maxBytes: maxBytes, limit: limit, byID: map[driver.SessionID]savedEntry{}}
 }
 
-// Keep stores what another node's worker has saved of a session that is about to be moved
-// here. No bytes remove what was stored. Errors: payload_too_large; queue_full.
+// Keep stores the save hook's result that another node sends ahead, for a session that is about to move here. An empty
+// s.Saved deletes the stored result. Errors: payload_too_large; queue_full.
 func (t *Table) Keep(s driver.SavedSession) error { return t.saved.put(s, time.Now()) }
 
 func (st *savedStore) put(s driver.SavedSession, now time.Time) error {
@@ -66,9 +65,8 @@ func (st *savedStore) hasRoom(s driver.SavedSession) bool {
 	return len(st.byID) < st.limit && st.bytes+len(s.Saved) <= maxSavedBytes
 }
 
-// take removes and returns what was saved of a session. It returns nil when the move hasn't
-// been made yet (the record's epoch isn't higher than at the save), when the session has a
-// home already, and when the bytes were kept for longer than SavedKept.
+// take removes and returns a session's saved bytes. It returns nil if the move hasn't been made yet (the record's epoch is
+// no higher than at the save), if the session already has a home, or if the bytes are older than SavedKept.
 func (st *savedStore) take(record driver.Session) []byte {
 	st.mu.Lock()
 	defer st.mu.Unlock()

@@ -6,9 +6,10 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// BeginSearch is called before a checkout. In a pool with a worker for each session, each call of a concurrent session
-// without a home would have a worker started. So only the first call goes on, and the others wait here until it has
-// called EndSearch or EnsureHome. The errors are those of [pool.Ticket.AwaitSearch].
+// BeginSearch lets only one call at a time get a worker for a concurrent session without a home, in a pool with one worker
+// per session. Otherwise each of those calls would start its own worker. Every call runs BeginSearch before its checkout.
+// The first call returns at once, and the others wait here until the first has called EndSearch or EnsureHome. The errors
+// are those of [pool.Ticket.AwaitSearch].
 func (t *Turn) BeginSearch(ctx context.Context, tk *pool.Ticket) error {
 	p := tk.Pool()
 	if t == nil || t.isSearching || !p.Config().Settings.PerSession {
@@ -29,7 +30,7 @@ func (t *Turn) BeginSearch(ctx context.Context, tk *pool.Ticket) error {
 	}
 }
 
-// EndSearch lets the calls go on that wait in BeginSearch for this one, if there are any.
+// EndSearch ends this call's search for a worker, if it began one, and wakes the calls that wait in BeginSearch.
 func (t *Turn) EndSearch() {
 	if t == nil || !t.isSearching {
 		return
@@ -42,7 +43,8 @@ func (t *Turn) EndSearch() {
 	s.search = nil
 }
 
-// joinSearch returns a channel that is closed when another call's search is over; nil: the caller's own has begun.
+// joinSearch returns a channel that is closed when another call's search for a worker ends. If no call is searching, it
+// starts the caller's search and returns nil.
 func (s *Entry) joinSearch() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()

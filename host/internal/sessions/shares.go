@@ -13,18 +13,19 @@ import (
 )
 
 const (
-	// A node keeps its sessions unless another has fewer by more than minExcess, and by more than a tenth.
+	// A node passes a session on only if the target has fewer sessions by more than minExcess, and by more than
+	// 1/excessShare of this node's count.
 	minExcess   = 3
 	excessShare = 10
-	// keepFor is how long a session that was spread, or moved by hand, isn't spread again.
+	// keepFor is how long Spread leaves a session on this node after it was spread here, or moved here by an operator.
 	keepFor = time.Hour
-	// recountAfter bounds how often all sessions are read.
+	// recountAfter is the shortest interval between two recounts of all sessions.
 	recountAfter = time.Second
-	// avoidFor is how long a node that didn't take a session isn't asked again.
+	// avoidFor is how long choose skips a node after a move to that node has failed.
 	avoidFor = 5 * time.Second
 )
 
-// shares counts each node's sessions with memory, and decides where a session wakes.
+// shares counts each node's sessions that have a memory, and decides on which node a sleeping session wakes.
 type shares struct {
 	records checkpoint.Registry
 	maxKept int
@@ -32,19 +33,19 @@ type shares struct {
 	mu        sync.Mutex // guards all below; only wakes and moves take it
 	counts    map[share]int
 	countedAt time.Time
-	moving    map[driver.SessionID]string    // the next owners, for which these sessions count already
-	keptAt    map[driver.SessionID]time.Time // when sessions were announced
-	failedAt  map[string]time.Time           // by node
+	moving    map[driver.SessionID]string    // the target node of each move under way; counts has the session there already
+	keptAt    map[driver.SessionID]time.Time // when another node announced each session's move to this node
+	failedAt  map[string]time.Time           // when a move to each node last failed
 }
 
-// share names the sessions of a pool on a node.
+// share is the key of shares.counts: one pool on one node.
 type share struct{ pool, node string }
 
-// wake is a session of this node that is about to wake.
+// wake is the input of choose: a session of this node that is about to wake, or must move for lack of room.
 type wake struct {
 	row       checkpoint.Row
-	nodes     []driver.Owner // the other nodes that could take it
-	mustLeave bool           // this node has no room for its checkpoints
+	nodes     []driver.Owner // the other nodes that could take the session
+	mustLeave bool           // this node has no room for the session's checkpoints
 	at        time.Time
 }
 
@@ -55,7 +56,8 @@ func newShares(records checkpoint.Registry, maxKept int) *shares {
 	}
 }
 
-// choose returns the node with the fewest sessions, if the session should go there. The caller then calls finish.
+// choose returns the candidate node with the fewest sessions, and whether the session should move there. After true, the
+// caller must call finish.
 func (s *shares) choose(w wake) (driver.Owner, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,7 +85,8 @@ func (s *shares) choose(w wake) (driver.Owner, bool) {
 	return to, true
 }
 
-// recount reads all sessions, unless the counts are recent, and forgets what no longer matters. s.mu is held.
+// recount rebuilds the counts from all sessions' records, unless the counts are recent. It also forgets failures older
+// than avoidFor. s.mu is held.
 func (s *shares) recount(now time.Time) {
 	if now.Sub(s.countedAt) < recountAfter {
 		return

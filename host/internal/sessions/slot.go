@@ -17,23 +17,24 @@ import (
 
 // slot holds one grant of a worker, and runs a session's hooks in it one after the other. Every hook starts here.
 //
-// A hook that is cancelled may go on for a while. Until it has stopped or its worker is killed, it keeps the grant and
-// the call's turn, and a stop of the host waits for it. Its caller goes on, unless it calls awaitStop.
+// A cancelled hook may keep running for a while. Until the hook has stopped or its worker is killed, the hook keeps the
+// grant and the call's turn, and a stop of the host waits for it. The hook's caller doesn't wait, unless it calls
+// awaitStop.
 //
-// Hooks report nothing to the circuit breaker, since an open hook that succeeds would hide a tool that kills each
-// worker.
+// Hooks report nothing to the circuit breaker. Otherwise the successes of an open hook would hide a tool that crashes
+// every worker.
 type slot struct {
 	lifecycle *Lifecycle
 	grant     *pool.Grant
 	session   driver.SessionID
 	call      Call
 
-	turn    *Turn  // set if the grant is that of a call; see slotOfCall
-	listed  *Entry // set: the worker is killed when this node ceases to own that session
-	onFreed func() // may be nil
+	turn    *Turn  // the call's turn, if the slot borrows a call's grant; see slotOfCall
+	listed  *Entry // if set, the worker is killed when this node loses ownership of this session
+	onFreed func() // called after the grant is released; may be nil
 
 	sharers atomic.Int32  // how many cancelled hooks still run in the slot
-	stopped chan struct{} // closed when the last hook that went on has stopped; nil: there was none
+	stopped chan struct{} // closed when the latest hook that outlasted its caller has stopped; nil: no hook did
 }
 
 // Call identifies the call whose id a hook runs under. A host tool that the hook calls finds the session through that
@@ -47,7 +48,7 @@ type slotRequest struct {
 	tool      string // names the hooks in errors
 	priority  driver.Priority
 	admission lifetime.Admission
-	isLast    bool   // a pool that is closed grants it too
+	isLast    bool   // the request is granted even if the pool is closed
 	listed    *Entry // see slot.listed
 }
 
@@ -78,11 +79,11 @@ func (l *Lifecycle) slotOfCall(turn *Turn, g *pool.Grant, call Call) *slot {
 	return &slot{lifecycle: l, grant: g, session: turn.entry.id, call: call, turn: turn}
 }
 
-// IsKeptByHook reports whether a hook has outlasted the call that had a turn. That hook releases the call's grant,
-// and passing the turn does nothing. The call must ask for no further worker.
+// IsKeptByHook reports whether a hook that outlasted its call has taken over the call's turn t and grant. If so, the hook
+// releases both, and t.Pass does nothing. The call must not ask for another worker.
 func IsKeptByHook(t *Turn) bool { return t != nil && t.holding == givenAway }
 
-// release frees the slot, once no hook goes on in it.
+// release frees the slot. If a cancelled hook still runs in it, the slot is freed when that hook has stopped.
 func (s *slot) release() {
 	if s.sharers.Add(-1) >= 0 {
 		return
@@ -127,8 +128,8 @@ func (s *slot) finish(ctx context.Context, hook string, run driver.Running) ([]b
 	return nil, s.fail(ctx, hook, run, err)
 }
 
-// fail returns the caller's error for a hook that has failed or was cancelled. If the hook still runs, it keeps the
-// slot.
+// fail returns the caller's error for a hook that has failed or was cancelled. A hook that still runs keeps the slot until
+// it stops.
 func (s *slot) fail(ctx context.Context, hook string, run driver.Running, err error) error {
 	s.grant.NoteCrash(err)
 	err = hookFailed(hook, s.grant, err)
@@ -138,8 +139,9 @@ func (s *slot) fail(ctx context.Context, hook string, run driver.Running, err er
 	return err
 }
 
-// keep gives the slot to a hook that goes on without its caller. await runs first, in the background, and returns
-// once the hook has ended or is cancelled. The worker of a hook that doesn't stop then is killed, as for a call.
+// keep gives the slot to a hook that keeps running after its caller has returned. In the background, keep calls await,
+// which must return once the hook has ended or is cancelled. If a cancelled hook doesn't stop, its worker is killed, as
+// for a call.
 func (s *slot) keep(ctx context.Context, run driver.Running, await func()) {
 	life, stopped := s.lifecycle.life, make(chan struct{})
 	s.stopped = stopped
@@ -157,14 +159,15 @@ func (s *slot) keep(ctx context.Context, run driver.Running, await func()) {
 			s.grant.Reclaim(ctx, run, s.call.Tool, s.locate)
 		}
 		<-run.Done()
-		if ender, ok := run.(driver.Ender); ok && ender.End() != nil { // Its exception may taint the worker.
+		if ender, ok := run.(driver.Ender); ok && ender.End() != nil { // The hook's exception may taint the worker.
 			s.grant.Pool().CheckException(s.grant.Member(), errdefs.Of(ender.End()))
 		}
 	})
 }
 
-// awaitStop waits for a hook that was cancelled. It has CancelGrace. Then the other calls of its worker have
-// NeighbourGrace, and the worker is killed. A process that hangs in the kernel outlives even that.
+// awaitStop waits for a cancelled hook to stop, if there is one. The hook gets CancelGrace, then the worker's other calls
+// get NeighbourGrace, and then the worker is killed. awaitStop gives up KillWait later, since a process that hangs in the
+// kernel survives the kill.
 func (s *slot) awaitStop() {
 	if s.stopped == nil {
 		return
@@ -188,10 +191,10 @@ func (s *slot) untilCut(ctx context.Context) (context.Context, context.CancelFun
 	return ctx, func() { cancel(nil) }
 }
 
-// awaitCut returns why a hook is to be cancelled, or nil once ctx has ended.
+// awaitCut blocks until a hook must be cancelled, and returns the cause. It returns nil if ctx ends first.
 func (l *Lifecycle) awaitCut(ctx context.Context, p *pool.Pool, turn *Turn) error {
 	var poolIsRemoved <-chan struct{}
-	if !l.life.IsOutdated(p.Name()) { // An upgrade cuts calls for the sake of hooks.
+	if !l.life.IsOutdated(p.Name()) { // An upgrade cancels an outdated pool's calls so that hooks can run, so hooks ignore that.
 		poolIsRemoved = l.pools.CallsCut(p)
 	}
 	for {
@@ -218,8 +221,9 @@ func (s *slot) locate(err error) *errdefs.Error {
 	})
 }
 
-// NotStarted adds the worker to the error of a call or a hook that couldn't be started. When the error says that
-// the worker has crashed, it also has the worker killed: its lane may be gone while its process lives.
+// NotStarted adds the worker's id to the error of a call or a hook that couldn't be started. If the error says that the
+// worker has crashed, NotStarted also has the worker killed, since the process may still be alive after its lane has
+// closed.
 func NotStarted(ctx context.Context, g *pool.Grant, err error) error {
 	if errdefs.FromContext(err) {
 		return errdefs.Ended(ctx, "while the call was handed to its worker")
@@ -231,11 +235,11 @@ func NotStarted(ctx context.Context, g *pool.Grant, err error) error {
 	return e
 }
 
-// hookFailed is the error of a call whose hook has failed. The call itself hasn't run.
+// hookFailed turns a hook's error into the error of the call that needed the hook. The call itself hasn't run.
 func hookFailed(hook string, g *pool.Grant, err error) error {
 	e := *errdefs.Of(err)
 	g.Pool().CheckException(g.Member(), &e)
-	if hook != loadHook { // That is the SDK's own, and its errors say what they are about.
+	if hook != loadHook { // The load hook belongs to the SDK, and its errors need no prefix.
 		e.Message = driver.HookMethod(hook) + ": " + e.Message
 	}
 	e.MayHaveRun, e.Ran = false, false

@@ -11,19 +11,20 @@ import (
 )
 
 const (
-	// spreadWait bounds the time that a call gives to the move of its session, as does a quarter of the call's time.
+	// spreadWait is the longest time that a call waits for its session to move. The wait is also limited to 1/spreadShare
+	// of the time until the call's deadline.
 	spreadWait  = 3 * time.Second
 	spreadShare = 4
-	// minSpreadWait is the time below which no move is tried.
+	// minSpreadWait is the least time that must be available for Spread to try a move.
 	minSpreadWait = 250 * time.Millisecond
-	// maxSpreadSize is the size above which a checkpoint isn't sent while a call waits. Its session goes only to a
-	// node that has a copy.
+	// maxSpreadSize is the size of the largest checkpoint that is sent while a call waits. A session with a larger
+	// checkpoint moves only to a node that already has a copy.
 	maxSpreadSize = 64 << 20
 )
 
-// Spread moves the session of a call that would wake it, if this node has more than its share of the pool's sessions,
-// or no room for checkpoints. It reports whether the session has moved. Otherwise the call goes on here, also after a
-// move that has failed. For a session that is awake it reads two maps.
+// Spread moves a sleeping session to another node before the call r wakes it, if this node has more than its share of the
+// pool's sessions, or no room for checkpoints. It reports whether the session has moved. If not, even after a failed move,
+// the call runs here. For a session that is awake, Spread costs only two map look-ups.
 func (l *Lifecycle) Spread(ctx context.Context, r *driver.Request) (hasMoved bool) {
 	if r.Session == "" || l.announcer == nil {
 		return false
@@ -37,7 +38,7 @@ func (l *Lifecycle) Spread(ctx context.Context, r *driver.Request) (hasMoved boo
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, deadline.Sub(now)/spreadShare)
 	}
-	expires := s.ExpiresAt(now) // A move would begin the time to live anew.
+	expires := s.ExpiresAt(now) // An expired session must not move, since a move restarts its time to live.
 	if wait < minSpreadWait || (!expires.IsZero() && now.After(expires)) || !l.enterUnlessEnding() {
 		return false
 	}
@@ -47,7 +48,8 @@ func (l *Lifecycle) Spread(ctx context.Context, r *driver.Request) (hasMoved boo
 	return l.spreadAnywhere(ctx, s, r)
 }
 
-// spreadAnywhere tries one node after the other, since a node that has failed isn't chosen again for a while.
+// spreadAnywhere tries to move the session to one node after another, and reports whether it has moved. Each try goes to a
+// different node, since chooseNode skips nodes that have just failed.
 func (l *Lifecycle) spreadAnywhere(ctx context.Context, s *Entry, r *driver.Request) (hasMoved bool) {
 	for ctx.Err() == nil {
 		to, isChosen := l.chooseNode(r, time.Now())
@@ -64,7 +66,8 @@ func (l *Lifecycle) spreadAnywhere(ctx context.Context, s *Entry, r *driver.Requ
 	return false
 }
 
-// sleeps reports whether a session, which may be nil, has a memory, and no worker of this node has anything of it.
+// sleeps reports whether a session is asleep and could move: it's open, isn't local, has a memory, and no worker of this
+// node holds its data. s may be nil.
 func (l *Lifecycle) sleeps(s *Entry) bool {
 	if !s.UsesMemory() || l.Memory.IsAwake(s.id) {
 		return false
@@ -76,7 +79,8 @@ func (l *Lifecycle) sleeps(s *Entry) bool {
 // chooseNode picks the node for a session among those that could run its call.
 func (l *Lifecycle) chooseNode(r *driver.Request, now time.Time) (driver.Owner, bool) {
 	row, _ := l.can.Memories.Row(r.Session)
-	offers, _ := l.cfg.Catalog.Offers(driver.Request{Tool: r.Tool, Pool: row.Pool}) // With a pool, a tool isn't ambiguous.
+	// The error is ignored: a tool's name can't be ambiguous within one pool.
+	offers, _ := l.cfg.Catalog.Offers(driver.Request{Tool: r.Tool, Pool: row.Pool})
 	nodes := slices.DeleteFunc(l.ownersWithPool(row.Pool, ""), func(o driver.Owner) bool {
 		hasTool := slices.ContainsFunc(offers, func(t driver.NodeTool) bool { return t.Node == o.Node })
 		isTooLarge := row.Size > maxSpreadSize && !slices.Contains(row.Nodes, o.Node)
@@ -113,7 +117,8 @@ func (l *Lifecycle) announce(ctx context.Context, id driver.SessionID, node stri
 	}
 	ctx, cancel := context.WithTimeout(ctx, spreadWait)
 	defer cancel()
-	_ = l.announcer.AnnounceSession(ctx, node, id, p.Name()) // An older node spreads nothing, and the move finds other faults.
+	// The error is ignored: an older node never spreads sessions, and the move itself reports any other fault.
+	_ = l.announcer.AnnounceSession(ctx, node, id, p.Name())
 }
 
 // Expect notes that another node is about to move a session here. Spread then leaves that session on this node for a

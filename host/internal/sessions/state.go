@@ -24,8 +24,8 @@ type state struct {
 	phase  phase
 	homeIs homeState
 
-	wasOpened    bool // a home has had the open hook or the restore hook, so the next home restores the session
-	isTerminated bool // the session is being ended with its calls, and refuses further ones
+	wasOpened    bool // a home has run the open or restore hook, so the next home runs the restore hook
+	isTerminated bool // Terminate is ending the session, so the session refuses new calls
 	isClosing    bool // this host is taking the session out of the registry
 }
 
@@ -40,52 +40,56 @@ const (
 	phaseMoved                // owned by another node
 )
 
-// homeState says what a session's home holds of the session. Only the pool knows whether that worker is alive, so a
-// home's death is no state: the next call finds the home dead, and records another.
+// homeState says what a session's home holds of the session. There is no state for a dead home, since only the pool knows
+// whether a worker is alive: the next call finds the home dead, and records a new home.
 type homeState int
 
 const (
-	homeNone    homeState = iota // the session isn't recorded, or is out of use here
-	homeAwaited                  // it has no home, and has lost nothing: it's a copy, has moved here, or has left its home in order
+	homeNone    homeState = iota // the session isn't recorded yet, or has been closed or moved
+	homeAwaited                  // no home yet, and nothing lost: the session is a copy, has moved here, or has departed
 	homeLost                     // the record names a worker that this host doesn't have
 
 	homeNeedsHook // the home is recorded, and its open hook or restore hook is due
-	homeReady     // the hook has run; no call has come yet, so nothing is lost with the home
+	homeReady     // the open or restore hook has run, but no call yet, so the home's death would lose nothing
 	homeLive      // calls have reached the home
 
-	homeInherited  // the home is an earlier host's, which may have died in a move; a restore hook asks the worker
-	homeAwaitsLoad // the same for a session whose memory is there; its load asks the worker
-	homeLacksHook  // the home holds something of the session, and its hook is still due
+	// The home is a worker of an earlier host, which may have died during a move. The restore hook asks the worker whether
+	// it still holds the session.
+	homeInherited
+	// The home is a worker of an earlier host, and holds the session's memory. The load hook asks the worker whether the
+	// restore hook has run.
+	homeAwaitsLoad
+	homeLacksHook // the home holds data of the session, but the open or restore hook is still due
 )
 
 // event is what changes a state.
 type event int
 
 const (
-	// The entry takes a record of the registry over, which has
-	eventNewHome       event = iota // a worker that has nothing of the session
-	eventOldHome                    // a worker of an earlier host
-	eventOldMemoryHome              // such a worker, with the session's memory
-	eventMissingHome                // a worker that isn't here
-	eventNoHome                     // no worker, or one that the session has left in order
-	eventFoundOpened                // and another host or an earlier call has made that record
+	// Entry.adopt applies the events of this group when it takes over a record from the registry.
+	eventNewHome       event = iota // the record names a worker that holds no data of the session yet
+	eventOldHome                    // the record names a worker of an earlier host
+	eventOldMemoryHome              // the record names an earlier host's worker that still holds the session's memory
+	eventMissingHome                // the record names a worker that this host doesn't have
+	eventNoHome                     // the record names no worker, or a worker that the session has departed from
+	eventFoundOpened                // another host or an earlier call made the record, so the session was opened before
 
 	eventHookRan             // the open hook or the restore hook has succeeded, or the adapter has none
 	eventCallStarted         // a call has reached the home
 	eventLoadFoundRestored   // the worker says that an earlier host has run the restore hook
-	eventLoadFoundUnrestored // it says that no host has
-	eventDeparted            // the session has left its home in order; see depart.go
+	eventLoadFoundUnrestored // the worker says that no host has run the restore hook
+	eventDeparted            // the session was taken off its home in a planned departure; see depart.go
 
 	eventTerminated
 	eventExpired
 	eventCloseBegun
-	eventCloseOver // the registry has answered; after a failure the session goes on
+	eventCloseOver // the attempt to remove the session from the registry has finished or failed
 	eventClosed
 	eventDisowned
 )
 
-// after returns the state that follows an event. isLegal is false for an event that can't happen in this state,
-// or that another has overtaken.
+// after returns the state that follows an event. isLegal is false if the event can't happen in this state, as when another
+// event came first.
 func (s state) after(e event) (next state, isLegal bool) {
 	was, isInUse := s, s.phase != phaseClosed && s.phase != phaseMoved
 	takesRecord := s.phase == phaseNew || s.phase == phaseOpen
@@ -158,7 +162,8 @@ func (s state) hasHome() bool {
 	return s.homeIs != homeNone && s.homeIs != homeAwaited && s.homeIs != homeLost
 }
 
-// hasNothingToLose reports whether no worker holds anything of the session, and none has died with something.
+// hasNothingToLose reports whether the session can change workers without loss: no call has reached its current home, and
+// no lost home took data with it.
 func (s state) hasNothingToLose() bool {
 	return s.homeIs == homeAwaited || s.homeIs == homeNeedsHook || s.homeIs == homeReady
 }

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// maxCarriedState is the size of the largest state that goes along with a call, in bytes.
+	// maxCarriedState is the size, in bytes, of the largest session state that the host sends along with a call.
 	maxCarriedState = 8 << 10
-	// callsPerRead is how many calls carry their session's state after a tool has asked for it. The host
-	// doesn't learn whether a carried state is read, so the tool has to ask again after these.
+	// callsPerRead is how many calls carry their session's state after a tool has asked for the state. The host can't tell
+	// whether a tool reads a carried state, so it stops after this many calls, until a tool asks again.
 	callsPerRead = 256
 )
 
-// stateReaders guesses which sessions' tools read their state. Sessions may share a counter, since a wrong
-// guess costs only time. The zero value knows no reader.
+// stateReaders guesses which sessions' tools read their state. Sessions are hashed to counters and may share a counter,
+// which is fine since a wrong guess costs only time. The zero value expects no reads.
 type stateReaders struct {
 	callsLeft [4096]atomic.Int32
 }
@@ -37,9 +37,10 @@ func (r *stateReaders) expectsRead(id driver.SessionID) bool {
 	return left.Load() > 0 && left.Add(-1) >= 0
 }
 
-// CarriedState returns the answer to driver.StateGet for a call that is about to start, or nil if the tool
-// has to ask. The call holds its session's turn until its tool has stopped, so no other call writes
-// meanwhile, unless the session is concurrent or an earlier call has left a write under way.
+// CarriedState returns the session's encoded state to send along with a call that is about to start, which saves the tool
+// a call of driver.StateGet. It returns nil if the tool has to ask. The state stays current because the call holds the
+// session's turn until its tool has stopped. That isn't so for a concurrent session, or while an earlier call's write is
+// under way, so those cases return nil.
 func (l *Lifecycle) CarriedState(ctx context.Context, id driver.SessionID, epoch uint64) []byte {
 	if epoch == 0 || l.can.States == nil || !l.stateReaders.expectsRead(id) || l.Concurrent(id) || len(l.stateWrites.of(id)) > 0 {
 		return nil
@@ -54,7 +55,7 @@ func (l *Lifecycle) CarriedState(ctx context.Context, id driver.SessionID, epoch
 
 // sizeOfState is an upper bound for the length of what sessionstate.Encode makes.
 func sizeOfState(state map[string]driver.StateValue) int {
-	const overhead = 20 // of an entry, and of the whole
+	const overhead = 20 // encoding bytes for each entry, and once more for the map
 	size := overhead
 	for key, v := range state {
 		size += len(key) + len(v.Bytes) + overhead

@@ -11,17 +11,16 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// stateAccess is the session whose state a tool may reach, and its epoch. Both are those of
-// the call that the tool runs for, as the engine knows them. A session or epoch that the
-// worker names doesn't count.
+// stateAccess names the session whose state a tool may read and write, and the session's epoch. Both come from the
+// engine's own record of the tool's call. A session or epoch that the worker names is ignored.
 type stateAccess struct {
 	registry driver.StateRegistry
 	session  driver.SessionID
 	epoch    uint64
-	ended    bool // registry is the copy that the close hook of an ended session works on
+	ended    bool // the session has ended, and registry is the copy of its state for the close hook
 }
 
-// stateAccess returns the access of the tool that makes the call.
+// stateAccess returns the session and epoch of the tool that is calling GetState or SetState.
 func (l *Lifecycle) stateAccess(ctx context.Context) (stateAccess, error) {
 	r := l.can.States
 	if r == nil {
@@ -38,7 +37,7 @@ func (l *Lifecycle) stateAccess(ctx context.Context) (stateAccess, error) {
 	return stateAccess{}, e
 }
 
-// GetState is the function of driver.StateGet.
+// GetState implements the host tool driver.StateGet. It returns the encoded state of the calling tool's session.
 func (l *Lifecycle) GetState(ctx context.Context, _ []byte) ([]byte, error) {
 	a, err := l.stateAccess(ctx)
 	if err != nil {
@@ -68,7 +67,8 @@ func (l *Lifecycle) readState(ctx context.Context, a stateAccess) (map[string]dr
 	return a.registry.State(ctx, a.session)
 }
 
-// SetState is the function of driver.StateSet.
+// SetState implements the host tool driver.StateSet. It applies the changes in args to the state of the calling tool's
+// session, and returns the new version.
 func (l *Lifecycle) SetState(ctx context.Context, args []byte) ([]byte, error) {
 	a, err := l.stateAccess(ctx)
 	if err != nil {

@@ -13,12 +13,12 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// settleWait is how long a write of state goes on after its call has ended.
+// settleWait is how long a write of session state may continue after its call has ended.
 const settleWait = time.Second
 
-// stateWrites knows the writes of state that are under way. A cancel can't take back a write that is on its way
-// through Raft. So such a write goes on, and the session's next call reads the state only after it. The zero
-// value has no writes.
+// stateWrites tracks the writes of session state that are under way. Cancelling a call can't take back a write that is on
+// its way through Raft. So the write continues, and the session's next call waits for it before reading the state. The
+// zero value is ready to use.
 type stateWrites struct {
 	shards [64]stateWriteShard
 }
@@ -30,7 +30,7 @@ type stateWriteShard struct {
 
 type stateWrite struct {
 	session driver.SessionID
-	givenUp <-chan struct{} // closed when its call has ended
+	givenUp <-chan struct{} // closed when the call that started the write has ended
 	settled chan struct{}
 }
 
@@ -38,7 +38,8 @@ func (s *stateWrites) shardOf(id driver.SessionID) *stateWriteShard {
 	return &s.shards[xxhash.Sum64String(string(id))%uint64(len(s.shards))]
 }
 
-// run calls write with a context that ends settleWait after ctx, unless ctx has ended already.
+// run registers a write as under way, and calls write with a context that ends settleWait after ctx does. If ctx has
+// already ended, run fails without calling write.
 func (s *stateWrites) run(ctx context.Context, id driver.SessionID, write func(context.Context) (uint64, error)) (version uint64, _ error) {
 	w := &stateWrite{session: id, givenUp: ctx.Done(), settled: make(chan struct{})}
 	shard := s.shardOf(id)
@@ -85,8 +86,8 @@ func (s *stateWrites) of(id driver.SessionID) (writes []*stateWrite) {
 	return writes
 }
 
-// awaitEarlierWrites blocks until the writes of a session's earlier calls have ended. The calls of a concurrent
-// session don't wait for the writes of calls that still run.
+// awaitEarlierWrites blocks until the state writes of a session's earlier calls have ended. In a concurrent session, it
+// waits only for the writes of calls that have ended.
 func (l *Lifecycle) awaitEarlierWrites(ctx context.Context, id driver.SessionID) error {
 	for _, w := range l.stateWrites.of(id) {
 		if l.Concurrent(id) && !pool.IsDone(w.givenUp) {

@@ -13,10 +13,11 @@ import (
 // oldHomePause is how often a waiting call checks whether its session has left a worker with an outdated sandbox.
 const oldHomePause = 10 * time.Millisecond
 
-// LeaveOldHome waits while a call's session is bound to a worker with an outdated sandbox, in which a path was replaced
-// after the worker's start. The pool replaces that worker, so the session departs ForReplacement.
+// LeaveOldHome waits until a call's session has left a worker with an outdated sandbox. A sandbox is outdated if one of
+// its paths was replaced after the worker started. The pool replaces such a worker, which makes the session depart with
+// ForReplacement.
 //
-// It returns the turn that the call has afterwards. After an error the call has no turn.
+// LeaveOldHome returns the turn that the call holds afterwards. After an error the call holds no turn.
 func LeaveOldHome(ctx context.Context, turn *Turn, t *pool.Ticket) (*Turn, error) {
 	p := t.Pool()
 	if turn == nil || p.Config().Settings.Sandbox == "" {
@@ -40,8 +41,9 @@ func LeaveOldHome(ctx context.Context, turn *Turn, t *pool.Ticket) (*Turn, error
 	return turn, nil
 }
 
-// StepBack gives up a call's turn for a hand-over or a move that waits for it, and returns the call's next turn. The call
-// stays ahead of the session's other calls. The errors are those of Enter, and the call has no turn then.
+// StepBack lets a waiting hand-over or move go first: it releases the call's turn, waits for the turn again, and returns
+// the new Turn. The call stays ahead of the session's other calls. After an error, which is one of Enter's, the call holds
+// no turn.
 func (t *Turn) StepBack(ctx context.Context, tk *pool.Ticket) (*Turn, error) {
 	s := t.entry
 	w := s.queueBehindReserved()
@@ -57,7 +59,8 @@ func (t *Turn) StepBack(ctx context.Context, tk *pool.Ticket) (*Turn, error) {
 	return t.table.beginTurn(ctx, s, t.req, tk.Pool(), tk)
 }
 
-// queueBehindReserved queues a call before all waiters but one that has reserved the turn.
+// queueBehindReserved puts a call at the front of the session's queue, or second if the first waiter has reserved the
+// turn.
 func (s *Entry) queueBehindReserved() *turnWaiter {
 	s.mu.Lock()
 	defer s.mu.Unlock()

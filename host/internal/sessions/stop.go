@@ -31,13 +31,14 @@ func (l *Lifecycle) EndResources(ctx context.Context, workers []pool.WorkerStatu
 func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
 	all := l.AtHome(m)
 	for _, s := range all {
-		if !s.Busy() && !poolset.WorkerHasEnded(m) { // The hook of one session may end the worker before the others have had theirs.
+		// One session's hook may crash the worker before the other sessions' hooks have run, so mark all sessions first.
+		if !s.Busy() && !poolset.WorkerHasEnded(m) {
 			l.Memory.NoteLastHook(Durable(s), durability.HookExpected)
 		}
 	}
 	for _, s := range all {
 		at := s.State()
-		if !at.IsAt(m) || l.Owns(at.Record) != nil { // The session has left meanwhile, or can't be written here.
+		if !at.IsAt(m) || l.Owns(at.Record) != nil { // The session has left m meanwhile, or this node may no longer write to it.
 			continue
 		}
 		if _, err := l.Depart(ctx, s.id, ForStop); err != nil {
@@ -49,8 +50,9 @@ func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
 	}
 }
 
-// noteSkippedStop reports a stop hook that couldn't begin on a worker that is about to end. If that worker is alive, its
-// last checkpoint says which resources haven't ended.
+// noteSkippedStop logs a stop hook that couldn't start on a worker that is about to end. If the worker is dead, it also
+// records the hook as missed. A live worker needs no such record, since its last checkpoint says which resources haven't
+// ended.
 func (l *Lifecycle) noteSkippedStop(s *Entry, home *pool.Member, err error) {
 	l.logNotTold(s.id, home, err)
 	if errdefs.ReasonOf(err) == errdefs.WorkerCrashed || poolset.WorkerHasEnded(home) {
@@ -58,7 +60,8 @@ func (l *Lifecycle) noteSkippedStop(s *Entry, home *pool.Member, err error) {
 	}
 }
 
-// EmptyPool lets the calls of a pool that has ceased to serve finish, and takes the sessions' memory out of its workers.
+// EmptyPool waits for the calls of a removed pool to finish, and cancels those that exceed ShutdownTimeout. It runs the
+// sessions' stop hooks, and takes the sessions' memory out of the pool's workers.
 func (l *Lifecycle) EmptyPool(ctx context.Context, p *pool.Pool) {
 	isIdle := poolset.AwaitIdle(ctx, p, l.cfg.ShutdownTimeout)
 	l.EndResources(ctx, p.Workers(), l.cfg.ShutdownTimeout)
@@ -68,8 +71,8 @@ func (l *Lifecycle) EmptyPool(ctx context.Context, p *pool.Pool) {
 	l.Evacuate(ctx, p.Workers())
 }
 
-// cutCalls cancels the calls of a removed pool, since a session gets no checkpoint while its call runs. A tool
-// that doesn't stop takes its worker with it, so the other sessions of that worker are saved first.
+// cutCalls cancels the calls of a removed pool, since a session gets no checkpoint while its call runs. If a cancelled
+// tool doesn't stop, its worker is killed, so cutCalls saves the other sessions of each worker first.
 func (l *Lifecycle) cutCalls(ctx context.Context, p *pool.Pool) {
 	p.CloseWith(func() *errdefs.Error { return poolset.Removed(p) })
 	saving, cancel := l.withSealTime(ctx)
@@ -101,7 +104,7 @@ func (l *Lifecycle) SealMemory(ctx context.Context) {
 	l.Memory.SealAll(ctx, workers)
 }
 
-// withSealTime bounds one round of last checkpoints.
+// withSealTime returns a context with the time limit for one round of last checkpoints.
 func (l *Lifecycle) withSealTime(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, checkpoint.SealTime(l.cfg.ShutdownTimeout))
 }

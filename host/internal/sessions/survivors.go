@@ -9,9 +9,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// SeatSurvivors gives the workers of an earlier host seats in their pools, as starting,
-// so that sessions keep their homes. A worker for which its pool has no seat finishes its calls, hands its
-// sessions over, and ends.
+// SeatSurvivors gives the workers of an earlier host seats in their pools, in the state starting, so that sessions keep
+// their homes. If a pool has no free seat for a worker, that worker finishes its calls, hands its sessions over, and ends.
 // SeatSurvivors returns the ids of the seated workers.
 func (l *Lifecycle) SeatSurvivors(ctx context.Context, survivors []driver.Survivor) (seated []driver.WorkerID) {
 	var retiring, surplus []driver.Survivor
@@ -24,9 +23,10 @@ func (l *Lifecycle) SeatSurvivors(ctx context.Context, survivors []driver.Surviv
 		switch p := l.pools.Named(s.Pool); {
 		case p != nil && p.SeatReattached(s.Worker):
 			seated = append(seated, s.Worker)
-		case p != nil && (homes[s.Worker] != 0 || l.cfg.Retires != nil): // A node retires all that aren't homes.
+		// With Config.Retires set, any worker that wasn't retired above is a home.
+		case p != nil && (homes[s.Worker] != 0 || l.cfg.Retires != nil):
 			surplus = append(surplus, s)
-		case p != nil && l.cfg.ResumeWait != 0: // It may run calls.
+		case p != nil && l.cfg.ResumeWait != 0: // The worker may still be running calls.
 			retiring = append(retiring, s)
 		default:
 			l.log.Info("a worker of the last host has no seat any more", "worker", s.Worker, "pool", s.Pool)
@@ -44,9 +44,10 @@ func (l *Lifecycle) SeatSurvivors(ctx context.Context, survivors []driver.Surviv
 	return seated
 }
 
-// putHomesFirst orders the survivors by their claim to a seat, if a pool may have too many. That happens when it's
-// smaller now, or the last host died while it replaced a worker. The home that has got a session last comes first,
-// since a worker that is replaced gets none. homes has the highest epoch of each home's sessions.
+// putHomesFirst sorts the survivors so that sessions' homes get seats first, if some pool has more survivors than seats.
+// That happens if the pool has shrunk, or the previous host died while replacing a worker. The home that most recently got
+// a session comes first, since a worker that is being replaced gets no new sessions. homes maps each home to the highest
+// epoch of its sessions.
 func (l *Lifecycle) putHomesFirst(ctx context.Context, survivors []driver.Survivor) (homes map[driver.WorkerID]uint64) {
 	counts := map[string]int{}
 	for _, s := range survivors {
@@ -69,8 +70,8 @@ func (l *Lifecycle) putHomesFirst(ctx context.Context, survivors []driver.Surviv
 	return homes
 }
 
-// OwnRecorded puts this node's sessions of one pool, or with an empty name of all pools, into the table: without
-// an entry, an unused session would never expire. Their time to live begins anew.
+// OwnRecorded puts this node's sessions of the named pool into the table, or those of all pools if the name is empty.
+// Without an entry, an unused session would never expire. Each session's time to live restarts.
 func (l *Lifecycle) OwnRecorded(ctx context.Context, pool string) error {
 	records, err := l.registry.Sessions(ctx)
 	if err != nil {

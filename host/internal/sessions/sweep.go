@@ -10,11 +10,12 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// maxPlainEnds is how many sessions that need no worker end at once. Their writes fill one entry of a Raft log.
+// maxPlainEnds is how many sessions may be ended at once if their end needs no worker. That many registry writes fill one
+// entry of the Raft log.
 const maxPlainEnds = 256
 
-// Sweep ends unused sessions as soon as their time to live has passed, until ctx ends.
-// It ignores the duration, which stays because package host/session has released this signature.
+// Sweep ends unused sessions as soon as their time to live has passed, until ctx ends. The duration is ignored, and
+// remains only because the signature is public through package host/session.
 func (t *Table) Sweep(ctx context.Context, _ time.Duration) {
 	w := &sweep{table: t, lines: map[bottleneck]*line{}, warning: rate.Sometimes{Interval: recheckMost}}
 	defer w.enders.Wait()
@@ -39,28 +40,28 @@ func (t *Table) Sweep(ctx context.Context, _ time.Duration) {
 	}
 }
 
-// sweep ends overdue sessions. They wait in one line for each bottleneck: the registry, a home with a close hook, or a
-// pool that must wake them. So a busy worker or pool holds up no other, and only a few hooks stand in a pool's queue
-// however many sessions expire. A session stays recorded until it's first in its line, so a reload or a stop loses no
-// hook that waits.
+// sweep ends overdue sessions. The sessions wait in one line for each bottleneck: the registry, a home that must run the
+// close hook, or a pool that must wake them. So a busy worker or pool delays only its own line, and a pool's queue holds
+// only a few hooks however many sessions expire. A session stays in the registry until it's first in its line, so a reload
+// or a stop loses no waiting hook.
 type sweep struct {
 	table   *Table
 	enders  sync.WaitGroup
 	warning rate.Sometimes
 
-	mu    sync.Mutex // guards lines and their fields; no call takes it
+	mu    sync.Mutex // guards lines and their fields; not on the path of a tool call
 	lines map[bottleneck]*line
 }
 
 // bottleneck is what the end of a session waits for. The zero value is the registry.
 type bottleneck struct {
-	home  *pool.Member // runs the close hook
-	wakes *pool.Pool   // restores the session for that hook
+	home  *pool.Member // the worker that must run the close hook
+	wakes *pool.Pool   // the pool that must restore the session before the close hook
 }
 
 type line struct {
 	waiting []*Entry
-	enders  int // the goroutines that work on it
+	enders  int // the number of goroutines that are ending this line's sessions
 }
 
 func bottleneckOf(s *Entry) bottleneck {
@@ -78,14 +79,14 @@ func (b bottleneck) width() int {
 	switch {
 	case b.wakes != nil: // A large memory takes long to load, so half of the workers are left to calls.
 		return min(max(b.wakes.Config().Size/2, 1), maxCloseHooks)
-	case b.home != nil: // One session is taken out of the registry while the hook of another runs.
+	case b.home != nil: // Two per slot, so that one session leaves the registry while another's hook runs.
 		return min(2*slotsForHooks(b.home), maxCloseHooks)
 	}
 	return maxPlainEnds
 }
 
-// slotsForHooks returns how many slots of a worker can run a hook. The extra slots in which calls gather for a batch
-// can't.
+// slotsForHooks returns how many slots of a worker can run a hook. That excludes the extra slots in which calls gather for
+// a batch.
 func slotsForHooks(m *pool.Member) int {
 	w := m.Worker()
 	if w == nil {
@@ -111,7 +112,8 @@ func (w *sweep) add(ctx context.Context, s *Entry) {
 	}
 }
 
-// work ends sessions until their line is empty. A stop waits for hooks, so none is begun once the host stops.
+// work ends the sessions in the line of b until the line is empty. Once the host is stopping, work skips the remaining
+// sessions, because the stop would have to wait for their hooks.
 func (w *sweep) work(ctx context.Context, b bottleneck) {
 	for s := w.next(b); s != nil; s = w.next(b) {
 		if ctx.Err() == nil && w.table.isServing() && !w.end(ctx, s) {
@@ -137,14 +139,14 @@ func (w *sweep) next(b bottleneck) *Entry {
 	return nil
 }
 
-// end blocks until the next session of the line may begin, and reports whether s has ended.
+// end expires s, and reports whether s has ended. It blocks until the next session in the line may be ended.
 func (w *sweep) end(ctx context.Context, s *Entry) bool {
 	x := w.table.expire(ctx, s, time.Now())
 	if x == nil {
 		return false
 	}
 	done := x.over
-	if x.wakes { // Its hook has a slot already.
+	if x.wakes { // A woken session's close hook has its slot already, so don't wait for that hook.
 		done = x.answered
 	}
 	select {

@@ -22,13 +22,12 @@ import (
 // looks the id up again.
 var errClosed = errors.New("session was closed meanwhile")
 
-// Table holds the sessions that this host has in use. A call of a known session reads it
-// without a lock.
+// Table holds the sessions that this host has in use. A call finds a known session in the table without taking a lock.
 type Table struct {
 	engine   Engine
 	registry driver.Registry
 	can      abilities.Registry
-	ended    *endedStates // nil: a close hook finds no state
+	ended    *endedStates // the state of ended sessions, for their close hooks; nil: no state is kept
 	saved    *savedStore
 	departed departedStore
 	max      int64
@@ -40,7 +39,7 @@ type Table struct {
 	hasDueJob func(context.Context, driver.SessionID) bool // may be nil
 
 	byID    sync.Map     // SessionID to *Entry
-	live    atomic.Int64 // the entries that aren't overdue
+	live    atomic.Int64 // the number of entries that aren't overdue
 	overdue overdueSessions
 
 	poolless sync.Map // SessionID to the *time.Timer of its expiry; see notePoolless
@@ -48,14 +47,15 @@ type Table struct {
 
 	lastCalls lastCalls
 
-	keptBytes atomic.Int64 // size of what all entries keep for restore hooks
+	keptBytes atomic.Int64 // total size of the saved bytes that entries keep for restore hooks
 
 	lastHomesForgotten atomic.Bool // set by ForgetLastHomes, never reset
 
 	lease atomic.Pointer[leaseTerm]
 }
 
-// Engine is what the table needs of its [Lifecycle]. It has functions, because host/session has released it so.
+// Engine is what the table needs of its [Lifecycle]. It's a struct of functions, not an interface, because that form is
+// public through package host/session.
 type Engine struct {
 	// Pool finds a pool by its name; nil: there is none.
 	Pool func(name string) *pool.Pool
@@ -74,19 +74,19 @@ type Engine struct {
 	// Rejoin binds a session that was moved here to its last home, in the background, if it
 	// can. It calls settled once that is done, or known to be impossible.
 	Rejoin func(s *Entry, record driver.Session, left driver.Left, settled func())
-	// Restore gives the turn's session a live home, with its memory and the restore hook. It passes the turn, and
-	// keeps the slot unless it fails.
-	// It stops waiting for a worker once hurried is closed; nil: never. A wake that has begun goes on.
+	// Restore gives the turn's session a live home, loads its memory there, and runs the restore hook. It calls Pass on
+	// the turn, and on success returns the slot, still held. Closing hurried, which may be nil, ends the wait for a
+	// worker, but not a restore that has begun.
 	Restore func(ctx context.Context, turn *Turn, hurried <-chan struct{}) (HeldSlot, error)
 	// Background runs a function in a goroutine that the host waits for. It returns false, and runs nothing,
 	// once the host takes no more work.
 	Background func(func()) bool
-	// Memory returns the record of a session's memory when an entry takes the session over. It doesn't block. May be nil.
+	// Memory returns the checkpoint record of a session's memory. Entry.adopt calls it. It doesn't block, and may be nil.
 	Memory func(s *Entry) checkpoint.Record
 }
 
-// New returns an empty table for at most limit sessions. For each, another node may leave
-// at most saved bytes here before a move.
+// New returns an empty table for at most limit sessions. saved is the most bytes that another node may send ahead for one
+// session that moves here.
 func New(e Engine, r driver.Registry, o *Owners, limit, saved int, log hclog.Logger) *Table {
 	return newTable(e, Config{Registry: r, RegistryCan: abilities.OfRegistry(r), Owners: o, MaxSessions: limit, MaxSaved: saved, Log: log})
 }
@@ -102,10 +102,10 @@ func newTable(e Engine, cfg Config) *Table {
 	return t
 }
 
-// Len is the number of sessions in use, with those that have expired and are being ended.
+// Len returns the number of sessions in use, including those that have expired and are being ended.
 func (t *Table) Len() int { return int(t.live.Load() + t.overdue.count.Load()) }
 
-// Room is the number of further sessions that the table takes.
+// Room returns how many more sessions the table accepts.
 func (t *Table) Room() int64 { return max(t.limit()-t.live.Load(), 0) }
 
 // PoolOf is the pool of a session that is open in this table, or nil.
@@ -166,8 +166,8 @@ func (t *Table) Concurrent(id driver.SessionID) bool {
 	return s != nil && s.concurrent()
 }
 
-// findOrAdd returns the entry of a session, a new one if need be. It fails with
-// session_quota when the table is full.
+// findOrAdd returns the entry of a session, and adds an entry if there is none. It fails with session_quota when the table
+// is full.
 func (t *Table) findOrAdd(id driver.SessionID, p *pool.Pool) (*Entry, error) {
 	if s := t.findIn(id, p); s != nil {
 		return s, nil
@@ -184,8 +184,8 @@ func (t *Table) findOrAdd(id driver.SessionID, p *pool.Pool) (*Entry, error) {
 	return s, nil
 }
 
-// findIn is Find for a user of pool p. An entry of a removed pool, whose place p has taken, is
-// dropped: the session goes on in p, from its record.
+// findIn returns the entry of a session for use in pool p, or nil. If the entry belongs to a removed pool that p has
+// replaced, findIn drops the entry and returns nil, so that the session is rebuilt in p from its record.
 func (t *Table) findIn(id driver.SessionID, p *pool.Pool) *Entry {
 	s := t.Find(id)
 	if s == nil {
@@ -204,7 +204,7 @@ func (t *Table) remove(s *Entry) {
 	}
 }
 
-// otherPool refuses a call that names another pool than its session's.
+// otherPool returns the error for a call that asks for a pool other than its session's pool.
 func otherPool(id driver.SessionID, has, asked string) error {
 	return errdefs.New(errdefs.InvalidArguments, "session %q belongs to pool %s, not %s", names.Cut(string(id)), has, asked)
 }

@@ -5,10 +5,10 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// takenOverAt returns a non-zero epoch if it's unknown whether the home still holds the session, because an earlier host
-// may have died in the middle of a move: after the close hook, or before the restore hook. It's the epoch since which
-// the session is at that home. It's zero for a session with a memory, whose load finds that out. The session's mutex is
-// held.
+// takenOverAt returns the epoch since which the session has been at its home, if it's unknown whether that home still
+// holds the session. That is unknown for an inherited home, because the earlier host may have died in the middle of a
+// move: after the close hook, or before the restore hook. Otherwise takenOverAt returns zero. It also returns zero for a
+// session with a memory, since the load hook settles the question. The session's mutex is held.
 func (s *Entry) takenOverAt() uint64 {
 	if s.homeIs != homeInherited || s.UsesMemory() {
 		return 0
@@ -24,8 +24,8 @@ func (t *Turn) readDueHook() {
 	}
 }
 
-// takesDueHook reports whether the hook that is due is sent to m. A worker that doesn't track its sessions
-// would restore a session that it has.
+// takesDueHook reports whether m gets the hook that is due. The worker's adapter must have the hook. An inherited home
+// must also track its sessions, or it would restore a session that it already holds.
 func (t *Turn) takesDueHook(m *pool.Member) bool {
 	return m.HasHook(t.dueHook) && (t.takenOverAt == 0 || tracksSessions(m))
 }

@@ -12,43 +12,43 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// Turn is a call's turn in its session. A nil Turn is that of a call without a session.
+// Turn is a call's hold on its session's turn, the lock that orders the session's calls. A call without a session has a
+// nil Turn.
 type Turn struct {
 	table       *Table
 	entry       *Entry
 	req         *driver.Request
-	affinity    driver.Affinity // the session's, or the call's own if that is stricter
-	homeUnused  bool            // the home had no call before this one
+	affinity    driver.Affinity // the session's affinity, or the call's own if that is stricter
+	homeUnused  bool            // no earlier call of the session has reached the home
 	grant       *pool.Grant     // set by startOnWorker, as are the fields below; nil: the call is on no worker
 	epoch       uint64          // the session's epoch under which the call runs
 	local       bool            // the session never leaves its node, so the call may run without a lease
 	dueHook     string          // the hook that must run on the worker before the call; empty: none
-	takenOverAt uint64          // not zero: the worker skips that hook if it has the session
-	memoryDue   bool            // the worker must load the session's memory before the hook
+	takenOverAt uint64          // if not zero, the worker skips dueHook if it already holds the session
+	memoryDue   bool            // the worker must load the session's memory before dueHook and the call
 	hasOpened   bool            // the open hook has run for this call
 	leaseOver   <-chan struct{} // closed when other nodes may own the session; nil: they never do
-	isSearching bool            // it has begun the entry's search
+	isSearching bool            // this call is getting a worker for the session; see BeginSearch
 	holding     holding
 
-	parked atomic.Pointer[time.Timer] // passes on a turn that PassAfter has kept
+	parked atomic.Pointer[time.Timer] // the timer that releases a turn which PassAfter has kept for a retry
 }
 
-// holding is how a Turn has its entry's turn.
+// holding says in which way a Turn holds its session's turn, and so what Pass must do.
 type holding int
 
 const (
 	owned     holding = iota
-	joined            // it's from JoinTurn
-	borrowed          // the entry's turn stays with its holder when this one is passed
-	givenAway         // a hook that has outlasted the call has it now
+	joined            // a call of an earlier host got the turn through JoinTurn
+	borrowed          // other code holds the session's turn, and Pass doesn't release it
+	givenAway         // a hook that has outlasted the call holds the turn now
 )
 
-// ErrHomeChanged says that a call which takes its session's home alone was granted another
-// worker, because the home has changed meanwhile. The caller tries again.
+// ErrHomeChanged says that a call must run on its session's home, but the home has changed since the call was granted a
+// worker. The caller tries again.
 var ErrHomeChanged error = errdefs.New(errdefs.SessionMoved, "the session's home has changed meanwhile")
 
-// prepare makes sure that the session may be used as the request asks, and sets the
-// affinity of the call.
+// prepare checks that the request may use the session, and sets the call's affinity.
 func (t *Turn) prepare(ctx context.Context, p *pool.Pool) error {
 	if err := t.lookUp(ctx, p); err != nil {
 		return err
@@ -70,13 +70,14 @@ func (t *Turn) prepare(ctx context.Context, p *pool.Pool) error {
 		own = p.Affinity()
 	}
 	t.affinity, err = own.Asked(t.req.Affinity)
-	if t.affinity.Strict() == "" && p.Config().Settings.PerSession { // No other worker has anything of the session.
+	if t.affinity.Strict() == "" && p.Config().Settings.PerSession { // Only the session's own worker has its data.
 		t.affinity = driver.AffinityHome
 	}
 	return err
 }
 
-// lookUp asks the registry about a session that this host doesn't know.
+// lookUp checks that the session belongs to pool p. If the entry is new, it loads the session's record from the registry,
+// or checks that the call may open the session.
 func (t *Turn) lookUp(ctx context.Context, p *pool.Pool) error {
 	s := t.entry
 	known, bound := s.claim(p)
@@ -100,8 +101,8 @@ func (t *Turn) lookUp(ctx context.Context, p *pool.Pool) error {
 	return err
 }
 
-// MayOpen reports whether a call may open its session, when err says why a registry hasn't
-// found it. An id whose session has expired may be used again, unless its pool refuses that.
+// MayOpen reports whether a call may open a new session, given the error err of the registry's look-up. The id of an
+// expired session may be reused, unless the pool refuses that, which the caller checks.
 func MayOpen(r *driver.Request, err error) bool {
 	reason := errdefs.ReasonOf(err)
 	return !r.MustExist && (reason == errdefs.SessionNotFound || reason == errdefs.SessionExpired)
@@ -127,7 +128,7 @@ func (t *Turn) takeOver(record driver.Session, home *pool.Member, fresh bool) er
 	return nil
 }
 
-// Placement is the worker that the call prefers, or that it takes alone.
+// Placement returns the worker that the call prefers or requires, for the pool's Checkout.
 func (t *Turn) Placement() pool.Placement {
 	if t == nil {
 		return pool.Placement{}
@@ -146,8 +147,8 @@ func (t *Turn) Placement() pool.Placement {
 	return x
 }
 
-// mayMove reports whether the session may get a new home when its own is gone. A strict
-// session may only as long as no call has reached the home, because then nothing is lost.
+// mayMove reports whether the session may get a new home when its current home is gone. A strict session may only if no
+// call has reached that home, because then nothing is lost.
 func (t *Turn) mayMove(s State) bool {
 	if t.affinity.Strict() == "" {
 		return true
@@ -208,9 +209,8 @@ func (t *Turn) findHome(ctx context.Context, g *pool.Grant) (atHome bool, err er
 	}
 }
 
-// unsettled reports whether a session still needs a home after a call has opened or rebound it.
-// The session may go on with its last home, or the registry had a newer record without a home, from a
-// backup.
+// unsettled reports whether a session still lacks a home after a call has opened or rebound it. That happens while the
+// session may return to its last home, or if the registry had a newer record without a home, restored from a backup.
 func (s State) unsettled() bool {
 	if s.pending != nil {
 		return true
@@ -218,8 +218,8 @@ func (s State) unsettled() bool {
 	return s.Open() && s.Record.Home == ""
 }
 
-// open records a new session whose home is m. If another call or node has recorded it
-// before, that record counts.
+// open records a new session whose home is m. If another call or node has already recorded the session, open uses the
+// existing record.
 func (t *Turn) open(ctx context.Context, m *pool.Member) error {
 	record, err := t.table.registry.OpenSession(t.table.withOverdue(ctx), driver.Session{
 		ID: t.entry.id, Pool: m.Pool().Name(), Home: m.ID(), TTL: m.Pool().Config().SessionTTL, OpenedAt: time.Now(),
@@ -238,9 +238,9 @@ func (t *Turn) open(ctx context.Context, m *pool.Member) error {
 	return t.takeOver(record, t.homeOf(record, m), fresh)
 }
 
-// rebind gives a session whose home is gone a new one. If another of the session's calls is
-// doing that already, rebind waits for it, and again tells the caller to look at the
-// session once more. If the registry has a newer record, rebind takes that over.
+// rebind makes m the new home of a session whose home is gone. If another call of the session is already finding a home,
+// rebind waits for that call and returns again as true, so that the caller checks the session once more. If the registry
+// has a newer record, rebind adopts that record.
 func (t *Turn) rebind(ctx context.Context, m *pool.Member) (again bool, err error) {
 	done, wait := t.entry.lockHome(nil)
 	if done == nil {
@@ -266,7 +266,8 @@ func (t *Turn) rebind(ctx context.Context, m *pool.Member) (again bool, err erro
 	return false, err
 }
 
-// homeOf is the worker that a record names, most likely m; nil: it isn't on this host.
+// homeOf returns the worker that a record names as home, which is usually m. It returns nil if that worker isn't on this
+// host.
 func (t *Turn) homeOf(record driver.Session, m *pool.Member) *pool.Member {
 	if record.Home == m.ID() {
 		return m
@@ -274,19 +275,19 @@ func (t *Turn) homeOf(record driver.Session, m *pool.Member) *pool.Member {
 	return m.Pool().Member(record.Home)
 }
 
-// MarkReached records that the call has started on its worker. If that is the session's
-// home, it may keep something in memory from now on.
+// MarkReached records that the call has started on its worker. If the worker is the session's home, it may hold data of
+// the session from now on.
 func (t *Turn) MarkReached(atHome bool) {
 	if t != nil && atHome && t.homeUnused {
 		t.entry.note(eventCallStarted)
 	}
 }
 
-// Terms are the session's epoch under which the call runs, and whether the call may go on
-// without a lease.
+// Terms returns the session's epoch under which the call runs, and whether the session is local, so that the call needs no
+// lease.
 func (t *Turn) Terms() (epoch uint64, local bool) { return t.epoch, t.local }
 
-// CurrentEpoch is the session's epoch now, which may be higher than that of Terms.
+// CurrentEpoch returns the session's epoch now, which may be higher than the epoch that Terms returns.
 func (t *Turn) CurrentEpoch() uint64 { return t.entry.State().Record.Epoch }
 
 // Pass ends the turn and hands it to the next call in the queue.
@@ -302,7 +303,8 @@ func (t *Turn) Pass() {
 	}
 }
 
-// giveAway returns a Turn that has all that t had. Passing t does nothing from now on.
+// giveAway moves the session's turn and the grant from t to a new Turn, and returns the new Turn. Afterwards t.Pass does
+// nothing.
 func (t *Turn) giveAway() *Turn {
 	next := &Turn{table: t.table, entry: t.entry, grant: t.grant, leaseOver: t.leaseOver, holding: t.holding}
 	t.grant, t.holding = nil, givenAway

@@ -16,10 +16,10 @@ type turnWaiter struct {
 	place  fairqueue.Link[*turnWaiter]
 	turn   chan struct{} // closed when the turn has come
 	alone  bool          // asks for a turn that excludes all others, even in a concurrent session
-	shared bool          // set with the turn: other calls have theirs at the same time
+	shared bool          // set when the turn is granted: other calls may hold the turn at the same time
 	after  *turnWaiter   // the next waiter for tellTurns
 
-	hasReserved bool            // it has passed all other waiters
+	hasReserved bool            // the waiter was queued ahead of all others by reserve
 	leaseOver   <-chan struct{} // closed when other nodes may own the session; nil: they never do
 }
 
@@ -43,7 +43,8 @@ func (s *Entry) take(ctx context.Context, t *pool.Ticket, alone bool) error {
 	return s.awaitTurn(ctx, t, w)
 }
 
-// awaitTurn is the rest of take for a waiter in the queue.
+// awaitTurn blocks until the queued waiter w gets the turn. If the wait fails, it removes w from the queue. take lists the
+// errors.
 func (s *Entry) awaitTurn(ctx context.Context, t *pool.Ticket, w *turnWaiter) (err error) {
 	for err == nil {
 		select {
@@ -77,9 +78,9 @@ func (s *Entry) waitedTooLong(t *pool.Ticket) error {
 	return e
 }
 
-// takeOrQueue takes the turn and returns nil, or adds a waiter to the queue and returns
-// that. In a concurrent session a call nested in one of the session's own calls passes the
-// queue, because the waiters there may be waiting for the end of its ancestor.
+// takeOrQueue takes the turn and returns nil, or queues a new waiter and returns the waiter. In a concurrent session, a
+// call nested in one of the session's own calls skips the queue, because the waiters may be waiting for its parent call to
+// end.
 func (s *Entry) takeOrQueue(t *pool.Ticket, alone bool) (*turnWaiter, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,8 +105,8 @@ func (s *Entry) takeOrQueue(t *pool.Ticket, alone bool) (*turnWaiter, error) {
 	return w, nil
 }
 
-// check fails unless a call, or whatever takes its turn alone, may use the session. The
-// session's mutex is held.
+// check returns an error if the session can't be used. With alone set, as for a close or a move, it accepts a session that
+// is being terminated. The session's mutex is held.
 func (s *Entry) check(alone bool) error {
 	if alone {
 		return s.checkPhase()
@@ -135,7 +136,8 @@ func (s *Entry) sharesTurn() bool { return s.phase == phaseOpen && s.record.Conc
 // exclusively is a value for the parameter shared of turnIsFree and holdTurn.
 const exclusively = false
 
-// turnIsFree reports whether a call, which would share the turn or not, can have it now.
+// turnIsFree reports whether the turn can be taken now. shared says whether the taker would share the turn with other
+// calls.
 func (s *Entry) turnIsFree(shared bool) bool {
 	mayJoin := shared && (s.shared || s.holders == s.resumed)
 	return s.holders == 0 || mayJoin
@@ -183,8 +185,8 @@ const (
 	forACall  = false
 )
 
-// checkTurn fails, and gives the turn back, when the session can't be used any more. alone
-// says that the turn isn't a call's.
+// checkTurn returns an error, and releases the turn, if the session can't be used any more. alone is true if the holder is
+// a close, a move or the like, and false for a call.
 func (s *Entry) checkTurn(alone bool) error {
 	s.mu.Lock()
 	err := s.check(alone)
@@ -222,8 +224,8 @@ func (s *Entry) TakeIfFree() bool {
 	return true
 }
 
-// JoinTurn gives the turn to a call that an earlier host has started, whoever else has it. It returns nil unless
-// the session is open.
+// JoinTurn makes a call that an earlier host has started an extra holder of the turn, even if others hold the turn
+// already. It returns nil unless the session is open.
 func (s *Entry) JoinTurn() *Turn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -235,7 +237,7 @@ func (s *Entry) JoinTurn() *Turn {
 	return &Turn{table: s.table, entry: s, holding: joined}
 }
 
-// passResumed is Pass for a turn of JoinTurn.
+// passResumed releases a turn that JoinTurn has given.
 func (s *Entry) passResumed() {
 	s.mu.Lock()
 	s.resumed--
@@ -248,12 +250,11 @@ func (s *Entry) passResumed() {
 // session_expired; session_moved; those of ctx.
 func (s *Entry) TakeFirst(ctx context.Context) error { return s.ReserveTurn()(ctx) }
 
-// takeBefore is TakeFirst, except that it fails with errClosed for a session that was
-// closed.
+// takeBefore waits for the exclusive turn like TakeFirst, but fails with errClosed if the session was closed.
 func (s *Entry) takeBefore(ctx context.Context) error { return s.reserve()(ctx) }
 
-// ReserveTurn is the first half of TakeFirst, and doesn't block: no call gets the turn from now on. The caller
-// must call await, which is the second half.
+// ReserveTurn takes the exclusive turn, or queues for it ahead of all waiters, without blocking. No waiting call gets the
+// turn from now on. The caller must call await, which blocks until the turn is free. TakeFirst does both steps.
 func (s *Entry) ReserveTurn() (await func(context.Context) error) {
 	take := s.reserve()
 	return func(ctx context.Context) error {
@@ -265,7 +266,7 @@ func (s *Entry) ReserveTurn() (await func(context.Context) error) {
 	}
 }
 
-// reserve takes the turn alone, or queues for it ahead of all waiters.
+// reserve takes the turn exclusively, or queues for it ahead of all waiters. await blocks until the caller has the turn.
 func (s *Entry) reserve() (await func(context.Context) error) {
 	w := &turnWaiter{turn: make(chan struct{}), alone: true, hasReserved: true}
 	w.place.Value = w
@@ -294,9 +295,9 @@ func (s *Entry) awaitAlone(ctx context.Context, w *turnWaiter) error {
 	}
 }
 
-// dismiss gives some of the waiters their turns although they can't use the session any
-// more. checkTurn then tells them why. The session's mutex is held; the caller passes the
-// result to tellTurns after unlocking it.
+// dismiss gives the turn to the waiters that who selects, although they can't use the session any more, so that they wake
+// and get their error from checkTurn. The session's mutex is held; the caller passes the result to tellTurns after
+// unlocking it.
 func (s *Entry) dismiss(who func(*turnWaiter) bool) (first *turnWaiter) {
 	for l := s.queue.Head; l != nil; {
 		w := l.Value
@@ -328,7 +329,7 @@ func (s *Entry) shareTurn() {
 // is closed, and removed from the table.
 func (s *Entry) Pass() { s.passFrom(nil, time.Now()) }
 
-// PassUnused is Pass for a turn that was no use of the session, so its time to live goes on.
+// PassUnused releases the turn like Pass, but doesn't restart the session's time to live.
 func (s *Entry) PassUnused() { s.passUnused(nil) }
 
 func (s *Entry) passUnused(g *pool.Grant) {
@@ -338,8 +339,8 @@ func (s *Entry) passUnused(g *pool.Grant) {
 	s.passFrom(g, last)
 }
 
-// passFrom is Pass for a call whose grant is listed as running; a nil g isn't listed. lastUse
-// is when the session was used last.
+// passFrom releases the turn as Pass does, removes g (which may be nil) from the running grants, and records lastUse as
+// the time of the session's last use.
 func (s *Entry) passFrom(g *pool.Grant, lastUse time.Time) {
 	s.mu.Lock()
 	s.removeRunning(g)

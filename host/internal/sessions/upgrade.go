@@ -13,14 +13,16 @@ import (
 // minLastSaves is the least time that the hooks of an upgrade get, even if calls have used up the upgrade's time.
 const minLastSaves = 10 * time.Second
 
-// EndingWorkers are the workers that won't go on under the next host.
+// EndingWorkers lists the workers that the next host won't keep: draining workers, and those of the pools that it
+// replaces.
 func (l *Lifecycle) EndingWorkers() []pool.WorkerStatus {
 	goesOn := func(w pool.WorkerStatus) bool { return w.State != pool.WorkerDraining && !l.life.IsOutdated(w.Pool) }
 	return slices.DeleteFunc(l.pools.Workers(""), goesOn)
 }
 
-// EmptyEndingWorkers takes the sessions and their memory out of the EndingWorkers, once. It first closes the pools
-// that the next host replaces, so that no call changes a session after its save hook.
+// EmptyEndingWorkers takes the sessions and their memory out of the EndingWorkers. Only its first call does that work. It
+// begins by closing the pools that the next host replaces, so that no call changes a session after the session's save
+// hook.
 func (l *Lifecycle) EmptyEndingWorkers(ctx context.Context) {
 	l.emptying.Do(func() {
 		defer close(l.emptied)
@@ -41,7 +43,7 @@ func (l *Lifecycle) HasWorkersToEmpty() bool {
 	return !pool.IsDone(l.emptied) && len(l.EndingWorkers()) > 0
 }
 
-// emptyHomes takes the sessions off the workers, and logs how many are left after timeout.
+// emptyHomes takes the sessions off the given workers, and logs how many sessions remain on each worker after timeout.
 func (l *Lifecycle) emptyHomes(ctx context.Context, workers []pool.WorkerStatus, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -61,7 +63,8 @@ func (l *Lifecycle) emptyHomes(ctx context.Context, workers []pool.WorkerStatus,
 	}
 }
 
-// reportUnsaved logs the sessions that a worker still has when it's about to end, and notes a loss in their memories.
+// reportUnsaved logs how many sessions are still on a worker that is about to end, and records that their hooks were
+// missed.
 func (l *Lifecycle) reportUnsaved(m *pool.Member) {
 	left := l.AtHome(m)
 	if len(left) == 0 {
@@ -72,7 +75,7 @@ func (l *Lifecycle) reportUnsaved(m *pool.Member) {
 	l.noteSkippedHooks(m)
 }
 
-// TakeDeparted takes the last host's ExportDeparted. It's called before Start.
+// TakeDeparted loads the data from the previous host's ExportDeparted. It must be called before Start.
 func (l *Lifecycle) TakeDeparted(data []byte) {
 	if len(data) == 0 {
 		return
@@ -84,8 +87,8 @@ func (l *Lifecycle) TakeDeparted(data []byte) {
 	}
 }
 
-// restoreDeparted gives the last host's departed sessions their homes, so that a crash of this host doesn't lose
-// what they have saved. It blocks until ctx ends.
+// restoreDeparted finds homes for the sessions that the previous host took off their workers, so that a crash of this host
+// doesn't lose their saved bytes. It runs until ctx ends.
 func (l *Lifecycle) restoreDeparted(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()

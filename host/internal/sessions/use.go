@@ -6,8 +6,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// ExpiresAt is when the session expires unless it's used before. The zero time: never, or
-// the Entry is nil.
+// ExpiresAt returns when the session expires if it stays unused. It returns the zero time if the session never expires, or
+// s is nil.
 func (s *Entry) ExpiresAt(now time.Time) time.Time {
 	if s == nil {
 		return time.Time{}
@@ -15,7 +15,8 @@ func (s *Entry) ExpiresAt(now time.Time) time.Time {
 	return s.Use(now).ExpiresAt
 }
 
-// Use is how the session is used. A call under way counts as a use.
+// Use returns when the session was last used, when it expires, and how many of its calls run or wait. A call under way
+// counts as a use at now.
 func (s *Entry) Use(now time.Time) driver.SessionUse {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -26,7 +27,7 @@ func (s *Entry) Use(now time.Time) driver.SessionUse {
 	if s.record.TTL > 0 {
 		use.ExpiresAt = s.client.lastHeard(use.UsedAt).Add(s.record.TTL)
 	}
-	// a call that has its turn still waits until it's on a worker
+	// A call that holds the turn counts as waiting until it's on a worker.
 	use.Waiting = s.queue.Len() + max(s.holders-len(s.running), 0)
 	return use
 }
