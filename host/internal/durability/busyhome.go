@@ -2,10 +2,10 @@ package durability
 
 import "context"
 
-// An Obstacle is a reason in a session's memory against a move to another worker.
+// An Obstacle is a problem with a session's memory that keeps the session from moving to another worker.
 type Obstacle int
 
-// The obstacles.
+// The values of Obstacle.
 const (
 	NoObstacle      Obstacle = iota
 	LoadHasFailed            // another worker couldn't load the checkpoint in an earlier move
@@ -13,17 +13,17 @@ const (
 	CheckpointsFail          // the last checkpoint has failed
 )
 
-// A Transfer moves the dict that a session has now from its busy home to another worker of this host. The
-// session may have no dict, and then there's nothing to save.
+// A Transfer moves a session's dict from the session's home worker, which is busy, to another worker of this host. If the
+// session has no dict, there's nothing to save.
 type Transfer struct {
 	keeper *Keeper
-	dict   *dict // nil: no worker here has one
+	dict   *dict // nil if no worker of this host has a dict for the session
 }
 
 // Transfer returns the Transfer of a session's dict. It starts nothing, and doesn't allocate.
 func (k *Keeper) Transfer(s Session) Transfer { return Transfer{k, k.dictOfSession(s)} }
 
-// Obstacle says why the dict can't leave its worker now.
+// Obstacle returns the reason why the dict can't leave its worker now, or NoObstacle.
 func (t Transfer) Obstacle() Obstacle {
 	switch d := t.dict; {
 	case d == nil:
@@ -37,11 +37,11 @@ func (t Transfer) Obstacle() Obstacle {
 	return NoObstacle
 }
 
-// IsUnsaved reports whether the dict has changes that no checkpoint has.
+// IsUnsaved reports whether the dict has changed since its last checkpoint.
 func (t Transfer) IsUnsaved() bool { return t.dict != nil && !t.dict.isClean() }
 
-// Seal records a checkpoint that has all of the dict. The dict stays in its worker until another worker has loaded
-// that checkpoint. Calls that get a slot meanwhile wait for the session's lock.
+// Seal makes sure that the recorded checkpoint includes all of the dict's changes. The dict stays in its worker until
+// another worker has loaded that checkpoint. Calls that get a slot while Seal runs wait for the session's lock.
 func (t Transfer) Seal(ctx context.Context) error {
 	if t.dict == nil {
 		return nil
@@ -49,13 +49,13 @@ func (t Transfer) Seal(ctx context.Context) error {
 	return t.keeper.sealForMove(ctx, t.dict)
 }
 
-// SealInBackground starts Seal, and returns a channel that is closed at its end. The checkpoint outlasts the
-// call that has asked for it, since a cancel would count as a failed checkpoint.
+// SealInBackground runs Seal in a goroutine, and returns a channel that is closed when Seal has ended. Seal goes on even
+// if the call that wants the move is cancelled, since cancelling Seal would count as a failed checkpoint.
 func (t Transfer) SealInBackground() <-chan struct{} {
 	sealed := make(chan struct{})
 	seal := func() {
 		defer close(sealed)
-		_ = t.Seal(t.keeper.life) // Obstacle and IsUnsaved show the outcome.
+		_ = t.Seal(t.keeper.life) // The caller learns the outcome from Obstacle and IsUnsaved.
 	}
 	if !t.keeper.lifetime.Background(seal) {
 		close(sealed)
@@ -63,7 +63,7 @@ func (t Transfer) SealInBackground() <-chan struct{} {
 	return sealed
 }
 
-// Done counts the move in [MemoryStats].
+// Done adds the finished move to the count MemoryStats.Moves.
 func (t Transfer) Done() { t.keeper.count.movesFromBusyHomes.Add(1) }
 
 func (k *Keeper) sealForMove(ctx context.Context, d *dict) error {

@@ -18,7 +18,8 @@ type Pending struct {
 	err  error // set before done is closed
 }
 
-// Wait blocks until the checkpoint is stored. An error says that the tool has run. A nil Pending returns at once.
+// Wait blocks until the checkpoint is stored, has failed, or ctx ends. Any error that Wait returns tells the caller that
+// the tool has run nevertheless. On a nil Pending, Wait returns nil at once.
 func (p *Pending) Wait(ctx context.Context) error {
 	if p == nil {
 		return nil
@@ -31,9 +32,9 @@ func (p *Pending) Wait(ctx context.Context) error {
 	}
 }
 
-// Unanswered is called when a caller gets an error of the host although the worker may have sent a result. It tells a
-// worker that serves only this session, since the lost result may have carried a notice for the caller. It returns once
-// the message is sent.
+// Unanswered tells a session's worker that a call's caller got an error from the host instead of the worker's result. The
+// worker needs to know, since the undelivered result may have carried a notice for the caller. Only a worker that serves
+// this session alone is told. Unanswered returns once the message is sent.
 func (k *Keeper) Unanswered(id driver.SessionID, call string) {
 	d := k.dictOf(id)
 	if d == nil || !d.hasOwnWorker() {
@@ -53,9 +54,10 @@ func (k *Keeper) Unanswered(id driver.SessionID, call string) {
 	}
 }
 
-// FirstHookEnded is called after the open hook or the restore hook has succeeded, since the call after it may never run.
-// The open hook counts as a change of the memory. The restore hook counts only if there is no checkpoint yet; otherwise
-// the next home simply runs it again on that checkpoint.
+// FirstHookEnded records that a session's open hook or restore hook has succeeded. It can't leave this to Ended, since the
+// call that follows the hook may never run. The open hook counts as a change of the memory. The restore hook counts as a
+// change only if there is no checkpoint yet; otherwise the session's next worker simply runs the hook again on the
+// existing checkpoint.
 func (k *Keeper) FirstHookEnded(id driver.SessionID, isOpenHook bool) {
 	d := k.dictOf(id)
 	if d == nil {
@@ -81,7 +83,8 @@ type EndedCall struct {
 // session's turn, so the checkpoint comes before the next call. Ended doesn't block. It returns the checkpoint that the
 // answer must wait for, or nil.
 //
-// Every call counts, since a resource may hold an object of the dict and change it without touching ctx.session.memory.
+// Every call counts as a change, even if it never touches ctx.session.memory: one of the session's resources may refer to
+// an object in the dict, and change that object directly.
 func (k *Keeper) Ended(s Session, c EndedCall) *Pending {
 	d, g := k.dictOf(s.ID()), c.Grant
 	if d == nil || d.member != g.Member() {
@@ -92,7 +95,8 @@ func (k *Keeper) Ended(s Session, c EndedCall) *Pending {
 	}
 	now, settings := time.Now(), d.settings()
 	made := d.noteChange(1, now)
-	// A call that is nested in one of its own session can't wait for a gap between calls. The outer call does.
+	// A call that is nested in another call of the same session can't wait for a checkpoint, because the checkpoint needs
+	// the outer call to end first. The outer call waits for the checkpoint instead.
 	if (settings.Sync || d.holdsAnswers()) && !g.Lineage().Has(s.ID()) {
 		return k.saveForAnswer(s, d, made, c.Deadline)
 	}
@@ -102,8 +106,8 @@ func (k *Keeper) Ended(s Session, c EndedCall) *Pending {
 	return nil
 }
 
-// mayHaveChanged reports whether a run may have changed a dict that still exists: its tool has begun, and its worker
-// hasn't died.
+// mayHaveChanged reports whether a call may have changed a dict that still exists: the call's tool has begun, and its
+// worker hasn't died.
 func mayHaveChanged(run driver.Running) bool {
 	ender, ok := run.(driver.Ender)
 	if !ok {
@@ -114,12 +118,13 @@ func mayHaveChanged(run driver.Running) bool {
 	case err == nil:
 		return true
 	case reason == errdefs.WorkerCrashed, reason == errdefs.WorkerHung:
-		return errdefs.Of(err).Ran // A tool may pass on the error of another worker.
+		return errdefs.Of(err).Ran // If the tool has run, it has only passed on another worker's error.
 	}
 	return !errors.Is(err, driver.ErrRevoked) && !calls.NeverReached(err) && !errdefs.Of(err).NotBegun
 }
 
-// saveForAnswer starts a checkpoint that includes the changes up to made, for a call whose answer waits for it.
+// saveForAnswer starts a checkpoint that includes all changes counted in made. It returns the Pending that the call's
+// answer waits for.
 func (k *Keeper) saveForAnswer(s Session, d *dict, made progress, deadline time.Time) *Pending {
 	p := &Pending{done: make(chan struct{})}
 	await := s.ReserveTurn()
@@ -147,8 +152,8 @@ func (t turnWait) take(ctx context.Context) error {
 	return t.await(ctx)
 }
 
-// saveUntil takes checkpoints until one includes the changes up to made, or it gives up. It returns the error for the
-// waiting caller.
+// saveUntil tries up to maxTries times to store a checkpoint that includes all changes counted in made. It returns the
+// error for the call that waits for this checkpoint, or nil.
 func (k *Keeper) saveUntil(ctx context.Context, s Session, d *dict, made progress, turn turnWait) error {
 	for try := 1; ; try++ {
 		err := turn.take(ctx)
@@ -167,7 +172,8 @@ func (k *Keeper) saveUntil(ctx context.Context, s Session, d *dict, made progres
 	}
 }
 
-// saveOrPostpone is saveInTurn for a background job. After a failure it delays the dict's next job.
+// saveOrPostpone runs saveInTurn for a background job. If the checkpoint fails, saveOrPostpone delays the dict's next job,
+// unless the error is worker_busy or another node may still accept the checkpoint.
 func (k *Keeper) saveOrPostpone(ctx context.Context, s Session, d *dict) {
 	d.gap = gapSearch{}
 	if err := k.saveInTurn(ctx, s, d); err != nil && errdefs.ReasonOf(err) != errdefs.WorkerBusy && !d.mayRelay(err) {
@@ -175,7 +181,7 @@ func (k *Keeper) saveOrPostpone(ctx context.Context, s Session, d *dict) {
 	}
 }
 
-// notStored is the error of a call whose tool has run, and whose checkpoint has failed.
+// notStored returns the error for a call whose tool has run, but whose checkpoint has failed.
 func notStored(cause error) error {
 	e := *errdefs.Of(cause)
 	e.Message = "the tool has run, but the session's memory isn't stored: " + e.Message
@@ -190,7 +196,8 @@ func notStored(cause error) error {
 	return &e
 }
 
-// refuseLeftOut fails a sync call whose checkpoint lacks keys.
+// refuseLeftOut returns an error if the pool has sync durability and the dict's last checkpoint lacks keys that couldn't
+// be pickled. Otherwise it returns nil.
 func refuseLeftOut(d *dict) error {
 	leftOut := d.keysLeftOut()
 	if len(leftOut) == 0 || !d.settings().Sync {

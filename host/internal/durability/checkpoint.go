@@ -16,11 +16,12 @@ import (
 const (
 	// takeWait bounds how long a session's calls are blocked while its worker pickles the memory.
 	takeWait = 2 * time.Minute
-	// writeWait bounds a whole checkpoint.
+	// writeWait is the timeout for one checkpoint, from the request to the worker until the write to the registry.
 	writeWait = 30 * time.Minute
-	// secondCopyWait is how long an async checkpoint is retried while no second node takes a copy.
+	// secondCopyWait is how long an async checkpoint is retried because it can't be copied to a second node. After that
+	// time, a checkpoint that is stored on only one node is accepted.
 	secondCopyWait = 30 * time.Second
-	// maxTries bounds the immediate retries of a checkpoint; see mayTryAgain.
+	// maxTries is the most attempts at a checkpoint in a row, without a pause; see mayTryAgain.
 	maxTries = 3
 )
 
@@ -32,7 +33,7 @@ const (
 	leavesWorker
 )
 
-// of returns r, without its worker if the dict is dropped.
+// of returns the record r as it must be stored after the checkpoint: with leavesWorker, Worker and Stay are cleared.
 func (f fate) of(r checkpoint.Record) checkpoint.Record {
 	if f == leavesWorker {
 		r.Worker, r.Stay = "", 0
@@ -40,9 +41,9 @@ func (f fate) of(r checkpoint.Record) checkpoint.Record {
 	return r
 }
 
-// saveInTurn takes a checkpoint. The caller has the session's turn alone, and saveInTurn releases the turn as soon as
-// calls can't change the checkpoint any more. If this node's store has refused the last checkpoint, the turn is held to
-// the end, so that the worker can send the same data to another node.
+// saveInTurn takes a checkpoint if the dict has unsaved changes. The caller holds the session's turn exclusively, and
+// saveInTurn releases the turn as soon as calls can't change the checkpoint any more. If this node's store has refused the
+// last checkpoint, the turn is held to the end, so that the worker can send the same data to another node.
 func (k *Keeper) saveInTurn(ctx context.Context, s Session, d *dict) error {
 	pass := sync.OnceFunc(s.PassUnused)
 	defer pass()
@@ -70,18 +71,19 @@ func (m *memory) saveAtRest(ctx context.Context, d *dict, f fate) error {
 	return err
 }
 
-// mayTryAgain reports whether an immediate retry of a checkpoint may succeed. After worker_busy the worker pickles in
-// another way. After fenced the session has a new epoch, which the retry reads.
+// mayTryAgain reports whether an immediate retry of a failed checkpoint may succeed. That is true for two errors. After
+// worker_busy, the worker uses another way of pickling on the retry. After fenced, the session has a new epoch, which the
+// retry reads.
 func mayTryAgain(err error) bool {
 	r := errdefs.ReasonOf(err)
 	return r == errdefs.WorkerBusy || r == errdefs.Fenced
 }
 
-// save takes a checkpoint and records it. The caller blocks the session's calls until save calls taken, or with a nil
-// taken until save returns.
+// save takes a checkpoint and records it in the registry. The caller must block the session's calls until save calls the
+// function taken. If taken is nil, the caller must block them until save returns.
 //
-// A checkpoint takes no slot of the worker. With one slot, another session's long call would delay it without bound, and
-// a move between two workers would wait for a slot on each.
+// A checkpoint doesn't occupy one of the worker's call slots. If it did, another session's long call on a single-slot
+// worker could delay it indefinitely, and a move between two workers would have to wait for a slot on each.
 func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error {
 	ctx, cancel := context.WithTimeout(ctx, writeWait)
 	defer cancel()
@@ -112,11 +114,11 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	return nil
 }
 
-// recordFailure marks the record as Failing, so that every node can show the failed checkpoint. It also clears Sync, so
-// that the session is told of a loss if this host ends before the next checkpoint. It writes nothing if err comes from
-// the registry or from a dead worker.
+// recordFailure marks the session's record as Failing, so that every node can show the failed checkpoint. It also clears
+// the record's Sync flag, so that the session is told of a loss if this host ends before the next checkpoint. It writes
+// nothing if err comes from the registry or from a dead worker.
 func (m *memory) recordFailure(ctx context.Context, d *dict, err error) {
-	const wait = 2 * time.Second // The call's error waits for this, also without a majority.
+	const wait = 2 * time.Second // How long the write may delay the call's error, as when the cluster has no majority.
 	if mayTryAgain(err) || errdefs.ReasonOf(err) == errdefs.WorkerCrashed || d.failedWrite != nil || d.isLost() {
 		return
 	}
@@ -151,7 +153,8 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 		m.keeper.warnOfAsync(d.member.Pool().Name(), m.id)
 	}
 	next := u.fate.of(row.Record)
-	next.Lost, next.LostUnknown = 0, false // The worker knows of the loss, and stores it in the checkpoint.
+	// Clear any earlier loss from the record: the worker was told of it, and stores the notice in the checkpoint.
+	next.Lost, next.LostUnknown = 0, false
 	next.Sync, next.Failing = u.isSync, false
 	next.Asleep = d.is(dictSealed)
 	next.StateDigest, err = m.keeper.stateDigest(ctx, m.id)
@@ -187,9 +190,10 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	return stored.LeftOut, nil
 }
 
-// settledRow returns the session's row. If the last write has failed, the registry may still apply it, so settledRow
-// first supersedes it with another write. The store can then remove that write's checkpoint; otherwise each retry would
-// leave one more checkpoint behind until the store is full.
+// settledRow returns the session's row, after making sure that no failed write to it can still take effect. The registry
+// may apply a write that has returned an error, so settledRow supersedes a failed write with a new one. The store can then
+// remove the failed write's checkpoint; otherwise each retry would leave one more checkpoint behind until the store is
+// full.
 func (m *memory) settledRow(ctx context.Context, d *dict) (checkpoint.Row, error) {
 	row, err := m.row(d)
 	if err != nil || d.failedWrite == nil {
@@ -227,14 +231,15 @@ func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkp
 	if cause := context.Cause(ctx); err != nil && errdefs.ReasonOf(cause) == errdefs.WorkerHung {
 		err = cause
 	}
-	return stored, mayBeOfStore(err) && err != ofWorker, err //nolint:errorlint // errors.Is would also match another error with that reason
+	return stored, mayBeOfStore(err) && err != ofWorker, err //nolint:errorlint // errors.Is would match any error with the same reason
 }
 
-// replicate copies a new checkpoint to other nodes. If that fails, so does a sync checkpoint.
+// replicate copies a new checkpoint to other nodes, and returns the nodes that have it. If copying fails for a sync
+// checkpoint, replicate discards the checkpoint and returns the error.
 //
-// An async checkpoint fails too while the previous one is on two nodes, since the loss of this machine would otherwise
-// take the whole memory. After secondCopyWait, or if the dict may be dropped, a checkpoint on one node is accepted, and
-// the store copies it later.
+// An async checkpoint that can't be copied is discarded too if the previous checkpoint is on two or more nodes: replacing
+// that checkpoint would put the whole memory on this machine alone. But once the checkpoint is secondCopyWait overdue, or
+// if the dict may be dropped, replicate accepts a checkpoint on one node, and the store copies it later.
 func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, next checkpoint.Record, storedAt string) ([]string, error) {
 	nodes, err := m.makeCopies(ctx, next.Manifest, row, storedAt)
 	keepsLast := len(row.Nodes) > 1 && !next.Asleep && d.unsavedFor() < d.settings().Interval+secondCopyWait
@@ -248,7 +253,7 @@ func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, nex
 	return nodes, nil
 }
 
-// makeCopies copies a checkpoint from the node storedAt; empty: from this node.
+// makeCopies copies a checkpoint to other nodes. The source is the node storedAt, or this node if storedAt is empty.
 func (m *memory) makeCopies(ctx context.Context, manifest checkpoint.Hash, of checkpoint.Row, storedAt string) (nodes []string, err error) {
 	if storedAt != "" {
 		return m.keeper.store.ReplicateFrom(ctx, storedAt, manifest, of)
@@ -256,8 +261,8 @@ func (m *memory) makeCopies(ctx context.Context, manifest checkpoint.Hash, of ch
 	return m.keeper.store.Replicate(ctx, manifest, of)
 }
 
-// reportFailure counts and logs a failed checkpoint. It skips transient errors, ended sessions, and lost dicts, which
-// recordLoss logs.
+// reportFailure counts and logs a failed checkpoint. It ignores transient errors and sessions that have ended. It also
+// ignores lost dicts, because recordLoss logs those.
 func (m *memory) reportFailure(ctx context.Context, d *dict, err error) {
 	reason := errdefs.ReasonOf(err)
 	isOver := reason == errdefs.SessionNotFound || reason == errdefs.SessionExpired || !d.session().State().IsOpen

@@ -6,19 +6,22 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// Copy records the session to with the state and the memory of s. It copies no chunk. The caller has the turn of s
-// alone, and has read at in that turn. The registry must keep memories.
-// Errors: exists; session_quota; those of a checkpoint, and of a write.
+// Copy creates a new session, whose id is the argument to, with the state and the memory of s. Both sessions share the
+// stored checkpoint, so no chunk is copied. The caller holds the turn of s exclusively, and passes as at the State that it
+// has read during that turn. The registry must support session memory. Errors: exists, session_quota, and those of taking
+// a checkpoint or writing to the registry.
 //
-// The copy begins asleep, and its restore hook gets no saved bytes. A loss that s hasn't been told of yet is
-// told to both sessions, and keys that can't be pickled are a loss of the copy.
+// The new session begins asleep, and its restore hook gets no bytes from a save hook. If s has lost calls and hasn't been
+// told yet, both sessions are told. Keys that can't be pickled are missing from the new session, which is told of that
+// loss.
 func (k *Keeper) Copy(ctx context.Context, s Session, at State, to driver.SessionID) (driver.Session, error) {
 	var err error
 	if d := k.dictOf(s.ID()); d != nil {
 		err = k.awaitInherited(ctx, d)
 	}
 	if err == nil {
-		err = k.sessions.AwaitResumedCalls(ctx, s.ID()) // Such a call may write the state of a session without memory too.
+		// A call that an earlier host has started may still write the session's state, even if the session has no memory.
+		err = k.sessions.AwaitResumedCalls(ctx, s.ID())
 	}
 	switch {
 	case err != nil:
@@ -37,11 +40,11 @@ func (k *Keeper) Copy(ctx context.Context, s Session, at State, to driver.Sessio
 	return k.records.CopySession(ctx, s.ID(), at.Record.Epoch, to)
 }
 
-// prepareCopy brings the record up to date before it's copied: afterwards it names a checkpoint with every call, or
-// reports the loss.
+// prepareCopy brings the session's record up to date before Copy copies it. Afterwards the record either names a
+// checkpoint that includes every call, or says that calls were lost.
 func (m *memory) prepareCopy(ctx context.Context, s Session, epoch uint64) error {
 	if d := m.dict.Load(); d != nil && d.session() == s {
-		d.countRestore() // The copy's own restore hook gets no saved bytes.
+		d.countRestore() // The copy can't redo the restore hook's writes, since its hook gets no saved bytes.
 		if d.isClean() && !d.isLost() && !d.hasOwnWorker() {
 			return nil
 		}

@@ -9,8 +9,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// SealIdle takes the last checkpoints of a host that leaves its workers to a next host. It skips the sessions that
-// run a call. It first calls endResources for each session, which reports whether the session's resources have ended.
+// SealIdle takes the last checkpoints of idle sessions when this host exits and leaves its workers running for the next
+// host. It skips the sessions that are running a call. Before each checkpoint it calls endResources, which ends the
+// session's resources and reports whether they have ended.
 func (k *Keeper) SealIdle(ctx context.Context, endResources func(driver.SessionID, *pool.Member) (haveEnded bool)) {
 	isInCall := func(d *dict) bool { return d.session().Use(time.Now()).Running > 0 || k.sessions.HasResumedCall(d.id) }
 	idle := slices.DeleteFunc(k.openDicts(), isInCall)
@@ -20,8 +21,9 @@ func (k *Keeper) SealIdle(ctx context.Context, endResources func(driver.SessionI
 	}
 }
 
-// sealOrSave seals a dict if isComplete says that the session's resources have ended. Otherwise they may still write, so
-// it only takes a checkpoint. The session is then told of a loss if the next host ends the worker.
+// sealOrSave seals a dict if isComplete says that the session's resources have ended. Otherwise the resources may still
+// change the dict, so sealOrSave takes a checkpoint without sealing. An unsealed session is told of a loss if the next
+// host ends its worker.
 func (k *Keeper) sealOrSave(ctx context.Context, d *dict, isComplete bool) error {
 	s := d.session()
 	turn := turnWait{s.ReserveTurn(), time.Now().Add(restWait)}

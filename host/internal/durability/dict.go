@@ -12,8 +12,9 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// dict is what the host knows of a session's live dict in a worker. A random number, the stay, names the dict. The
-// session's epoch can't do that, since it also changes while a dict stays valid, as when another node adopts the worker.
+// dict is the host's record of a session's live memory in one worker. The dict's id is a random number, called its stay.
+// The session's epoch can't serve as the id, since the epoch may change while the dict remains valid, as when another node
+// adopts the worker.
 type dict struct {
 	id       driver.SessionID
 	member   *pool.Member
@@ -22,50 +23,50 @@ type dict struct {
 	hasJob   atomic.Bool
 	isEnding atomic.Bool // the worker is about to be stopped, and runs no further hook
 
-	isPartial atomic.Bool // the worker has said that its last checkpoint lacks a variable
-	isEvicted atomic.Bool // evictLingering is putting it to sleep
+	isPartial atomic.Bool // the last checkpoint lacks a variable of an interpreter session, as the worker has said
+	isEvicted atomic.Bool // evictLingering is putting the session to sleep
 
-	isHandedOn     atomic.Bool // it's sealed for a move, and no call has used it since
-	failsElsewhere atomic.Bool // another worker couldn't load its checkpoint during a move
+	isHandedOn     atomic.Bool // the dict is sealed for a move to another worker, and no call has used it since
+	failsElsewhere atomic.Bool // another worker couldn't load the dict's checkpoint during a move
 
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
-	parked   sync.Map                   // the *pool.Grant of the calls in awaitMove
+	parked   sync.Map                   // a set of *pool.Grant: the calls that are blocked in awaitMove
 
-	// The session's lock guards these.
-	failedWrite  *failedWrite // nil: the last checkpoint was recorded
-	savedForMove []byte       // what the save hook has given for a move, until calls use the dict again
+	// The session's lock guards the next four fields.
+	failedWrite  *failedWrite // the last checkpoint, if writing it to the registry has failed; otherwise nil
+	savedForMove []byte       // the save hook's result for a move; cleared when calls use the dict again
 	saves        uint64       // counts the checkpoints that this host has asked for
-	reported     string       // the last trouble that was logged
+	reported     string       // the problem that was logged last, so that it isn't logged again
 
 	awaySince time.Time // when lookAt first found the session gone from this node; only lookAt uses it
-	checkedAt time.Time // when lookAt last read whether the record has lost its nodes; only lookAt uses it
-	gap       gapSearch // only the holder of hasJob uses it
+	checkedAt time.Time // when checkForLoss last read the session's record; only lookAt uses it
+	gap       gapSearch // only the goroutine that has set hasJob uses it
 
 	mu           sync.Mutex // guards the fields below
 	state        dictState
 	firstHook    firstHook
 	made         progress
-	saved        progress      // what the last checkpoint has
-	changedAt    time.Time     // the time of the oldest change that no finished or running checkpoint includes; zero: there's none
-	unsavedSince time.Time     // the time of the oldest change that no recorded checkpoint includes; only Stats reads it
-	notBefore    time.Time     // when a failed job is tried again
+	saved        progress      // the value of made that the last recorded checkpoint includes
+	changedAt    time.Time     // when the oldest change outside any finished or running checkpoint was made; zero if none
+	unsavedSince time.Time     // when the oldest change outside any recorded checkpoint was made; see unsavedFor
+	notBefore    time.Time     // the earliest time at which a failed job is tried again
 	pause        time.Duration // the backoff after the last failed job
 	isInherited  bool          // an earlier host may have run calls since the last checkpoint
 	promisesSync bool          // the record may have Sync set, so answers must wait for checkpoints
 	last         checkpointResult
 	storage      storage
 	search       roomSearch
-	isKeptAwake  bool // see keepAwake
+	isKeptAwake  bool // the save hook has failed, so the session mustn't sleep before its next call
 	leftOut      []checkpoint.LeftOut
 }
 
-// progress counts what has happened to a dict.
+// progress counts the calls and hooks that may have changed a dict. Comparing two counts shows what a checkpoint lacks.
 type progress struct {
 	calls       uint64 // the calls that have ended
-	changes     uint64 // these calls, and whatever else may have changed the dict
-	lastHooks   uint64 // the hooks of departures that have begun, and may write to it
-	missedHooks uint64 // such hooks that were cut short or skipped
-	expectsHook bool   // such a hook is due, and hasn't begun
+	changes     uint64 // the ended calls, plus all other events that may have changed the dict
+	lastHooks   uint64 // the save, close and stop hooks that have begun; they may write to the dict
+	missedHooks uint64 // the save, close and stop hooks that were cut short or skipped
+	expectsHook bool   // a save, close or stop hook is due, and hasn't begun
 }
 
 // firstHook says whether the open hook or the restore hook has run on a dict, and whether its writes are counted as a
@@ -107,10 +108,10 @@ func (d *dict) session() Session { return *d.latest.Load() }
 
 func (d *dict) setSession(s Session) { d.latest.Store(&s) }
 
-// settings are the knobs of the session's pool, as they are now.
+// settings returns the current memory settings of the session's pool.
 func (d *dict) settings() checkpoint.Settings { return d.member.Pool().Config().Memory.WithDefaults() }
 
-// markInherited records that the dict may have changes which no host has counted. Its checkpoint is due at once.
+// markInherited records that the dict may have changes which no host has counted, and makes a checkpoint due at once.
 func (d *dict) markInherited() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -120,8 +121,7 @@ func (d *dict) markInherited() {
 	d.changedAt = time.Now().Add(-d.settings().Interval)
 }
 
-// noteChange counts one change of the dict, made by the given number of calls. It returns the progress that includes the
-// change.
+// noteChange counts one change of the dict, and adds calls to the number of ended calls. It returns the new counts.
 func (d *dict) noteChange(calls uint64, now time.Time) progress {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -137,8 +137,8 @@ func (d *dict) noteChange(calls uint64, now time.Time) progress {
 	return d.made
 }
 
-// countRestore counts the restore hook's writes as a change, once. It's called before the checkpoint on which that hook
-// has run is replaced or copied.
+// countRestore counts the restore hook's writes as a change of the dict, unless they're counted already. It must be called
+// before the checkpoint that the hook started from is replaced or copied, since the hook can't be run on it again then.
 func (d *dict) countRestore() {
 	d.mu.Lock()
 	isUncounted := d.firstHook == hookUncounted
@@ -159,15 +159,15 @@ func (d *dict) noteFirstHook(h firstHook) {
 	d.firstHook = max(d.firstHook, h)
 }
 
-// isSaved reports whether a recorded checkpoint includes the changes up to p.
+// isSaved reports whether a recorded checkpoint includes all changes counted in p.
 func (d *dict) isSaved(p progress) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.saved.changes >= p.changes
 }
 
-// unsaved returns the progress since the last checkpoint. isExact is false if an earlier host may have run further
-// calls.
+// unsaved returns the counts of the calls, changes and hooks since the last checkpoint. isExact is false if an earlier
+// host may have run further calls.
 func (d *dict) unsaved() (p progress, isExact bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -177,7 +177,7 @@ func (d *dict) unsaved() (p progress, isExact bool) {
 	}, !d.isInherited
 }
 
-// hasUnsavedCalls reports whether the last checkpoint lacks calls, or may lack those of an earlier host.
+// hasUnsavedCalls reports whether calls have run since the last checkpoint, or may have run under an earlier host.
 func (d *dict) hasUnsavedCalls() bool {
 	p, isExact := d.unsaved()
 	return p.calls > 0 || (p.changes > 0 && !isExact)
@@ -204,7 +204,8 @@ func (d *dict) isDue(now time.Time, interval time.Duration) bool {
 	return now.Sub(d.changedAt) >= interval-lookEvery
 }
 
-// makeDue makes the checkpoint of the dict's unsaved changes due now, and returns the progress that includes them.
+// makeDue makes a checkpoint due now if the dict has unsaved changes. It returns the counts of all changes so far, which
+// the caller can pass to isSaved.
 func (d *dict) makeDue() progress {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -214,17 +215,17 @@ func (d *dict) makeDue() progress {
 	return d.made
 }
 
-// holdsAnswers reports whether answers must wait for their checkpoint even in an async pool. They must while the record
-// may say Sync. They also wait after a checkpoint has exceeded max_session_memory, since otherwise only the log would
-// show that the session isn't saved any more.
+// holdsAnswers reports whether a call's answer must wait for its checkpoint even in a pool with async durability. Answers
+// wait while the session's record may still have Sync set. They also wait after a checkpoint has exceeded
+// max_session_memory, since otherwise only the log would show that the session isn't saved any more.
 func (d *dict) holdsAnswers() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.promisesSync || d.last == checkpointTooLarge
 }
 
-// beginCheckpoint returns the progress that a checkpoint starting now will include. isSync says that its record will
-// have Sync set.
+// beginCheckpoint notes that a checkpoint starts now, and returns the counts of the changes that it will include. isSync
+// says that the checkpoint's record will have Sync set.
 func (d *dict) beginCheckpoint(isSync bool) progress {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -246,8 +247,8 @@ func (d *dict) endCheckpoint(has progress, isSync bool, leftOut []checkpoint.Lef
 	d.notBefore, d.pause = time.Time{}, 0
 }
 
-// noteRecord checks whether the registry has applied the last failed write after all, and if so counts its changes as
-// saved. The caller has the session's lock.
+// noteRecord checks whether the record r comes from d.failedWrite, which means that the registry has applied that write
+// despite its error. If so, the write's changes count as saved. The caller holds the session's lock.
 func (d *dict) noteRecord(r checkpoint.Record) {
 	if d.failedWrite == nil || d.failedWrite.number != r.Number {
 		return
@@ -257,7 +258,7 @@ func (d *dict) noteRecord(r checkpoint.Record) {
 	d.saved = d.failedWrite.has
 }
 
-// failCheckpoint makes a checkpoint due again.
+// failCheckpoint notes that a checkpoint has failed with err, and makes a new checkpoint due.
 func (d *dict) failCheckpoint(err error) {
 	result := checkpointFailed
 	if errdefs.ReasonOf(err) == errdefs.PayloadTooLarge {
@@ -269,15 +270,15 @@ func (d *dict) failCheckpoint(err error) {
 	d.last = max(d.last, result)
 }
 
-// setPromisesSync records whether the record may say Sync.
+// setPromisesSync notes whether the session's record in the registry may have Sync set.
 func (d *dict) setPromisesSync(on bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.promisesSync = on
 }
 
-// postpone delays the dict's next job, with a backoff that doubles, since each attempt may pickle the whole memory. A
-// checkpoint that is due is delayed only if the last checkpoint has failed.
+// postpone delays the dict's next background job. The delay doubles each time, since each attempt may pickle the whole
+// memory. The delay applies to a due checkpoint only if the previous checkpoint has failed.
 func (d *dict) postpone() {
 	const shortest, longest = time.Second, time.Minute
 	d.mu.Lock()
@@ -300,15 +301,15 @@ func (d *dict) isPostponed(now time.Time) bool {
 	return now.Before(d.notBefore)
 }
 
-// keysLeftOut lists the keys that the last checkpoint lacks.
+// keysLeftOut lists the keys that are missing from the last checkpoint because they couldn't be pickled.
 func (d *dict) keysLeftOut() []checkpoint.LeftOut {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.leftOut
 }
 
-// maySleep is false if the session would lose something: keys that can't be pickled, or the result of a save
-// hook that has failed.
+// maySleep reports whether the session can be put to sleep without losing data. It's false if the dict has keys that can't
+// be pickled, or if the session's save hook has failed since the last call.
 func (d *dict) maySleep() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -322,7 +323,7 @@ func (d *dict) keepAwake() {
 	d.isKeptAwake = true
 }
 
-// isLost reports whether the dict is gone, mostly with its worker.
+// isLost reports whether the dict is gone: its worker has ended, or has said that it doesn't have the dict.
 func (d *dict) isLost() bool { return d.is(dictMissing) || poolset.WorkerHasEnded(d.member) }
 
 // hasHooks reports whether the adapter has hooks, which may change the dict outside of calls.
@@ -336,11 +337,12 @@ func (d *dict) awaitsLoad() bool { return d.isHandedOn.Load() && d.isClean() && 
 // dict and the session's folder between calls.
 func (d *dict) hasOwnWorker() bool { return d.member.Pool().Config().Settings.PerSession }
 
-// changesBetweenCalls reports whether a dict may differ from a checkpoint that has all its calls.
+// changesBetweenCalls reports whether the dict can change while no call runs: through hooks, or through the threads of a
+// worker that serves only this session.
 func (d *dict) changesBetweenCalls() bool { return d.hasHooks() || d.hasOwnWorker() }
 
-// dictState is the state of a session's memory in a worker. Only dict.transition changes it. A memory without a dict
-// is unused or asleep: memory.wake makes a dict, and memory.unload and memory.recordLoss end it.
+// dictState is the state of a session's memory in a worker. Only dict.transition changes the state. A session has no dict
+// while its memory is unused or asleep. memory.wake creates the dict, and memory.unload or memory.recordLoss removes it.
 //
 //	no dict ──load──▶ awake ◀──call── sealed ──unload──▶ no dict
 //	                    └─────seal─────▶┘
@@ -348,12 +350,12 @@ func (d *dict) changesBetweenCalls() bool { return d.hasHooks() || d.hasOwnWorke
 type dictState int
 
 const (
-	dictAwake   dictState = iota // calls may use it
-	dictSealed                   // the record may say Asleep, so no call may use it before the next write
-	dictMissing                  // the worker has said that it doesn't have it; that is final
+	dictAwake   dictState = iota // calls may use the dict
+	dictSealed                   // the record may say Asleep, so no call may use the dict until a write clears that flag
+	dictMissing                  // the worker has said that it doesn't have the dict; this state is final
 )
 
-// transition changes the state of a dict, unless it's missing. The caller has the session's lock.
+// transition sets the dict's state, except that dictMissing never changes. The caller holds the session's lock.
 func (d *dict) transition(to dictState) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -5,15 +5,15 @@
 //
 // # Words
 //
-// A dict is the live memory of a session in one worker, and its stay is a random number that names it. A dict is clean
-// if the last checkpoint has all its changes, and at rest while no call uses it. To seal a dict is to record that
-// the last checkpoint is complete, and that no call will change the dict before the next write of the record.
+// A dict is the live memory of a session in one worker. A dict's stay is its id, a random number. A dict is clean if the
+// last checkpoint includes all its changes, and at rest while no call uses it. To seal a dict is to mark the session's
+// record as Asleep: the last checkpoint is complete, and no call will change the dict before the record is written again.
 // A session's turn is the lock that its calls take in order of arrival.
 //
 // # Concurrency
 //
-// All types are safe for concurrent use. The order of locks is: a session's turn, the session's lock (lock.go), and
-// the mutex of its dict. Only that mutex is held for memory access alone.
+// All types are safe for concurrent use. Locks are taken in this order: a session's turn, the session's lock (lock.go),
+// and the mutex of its dict. The first two may be held during I/O, but the mutex never is.
 //
 // # Errors
 //

@@ -14,16 +14,17 @@ import (
 )
 
 const (
-	// restWait is how long a stop or an evacuation waits for the calls that use a dict.
+	// restWait is how long the Keeper waits for the calls that use a dict, when the host or the dict's worker is stopping.
 	restWait = 2 * time.Second
-	// sealsAtOnce bounds how many dicts forEach works on at once, as in a stop or under memory pressure.
+	// sealsAtOnce bounds how many dicts forEach works on in parallel, such as during a shutdown or under memory pressure.
 	sealsAtOnce = 16
-	// timeHint is the hint for checkpoints that a stop couldn't finish. Its 30s comes from checkpoint.SealTime.
+	// timeHint is the advice that is logged when a shutdown couldn't finish all checkpoints. The 30s in its text comes
+	// from checkpoint.SealTime.
 	timeHint = "they keep their earlier checkpoints; if the time was too short, raise shutdown_timeout above 30s"
 )
 
-// SealAll seals the memory of all sessions, for a host that stops. It blocks until that's done or ctx ends.
-// With WorkerEnds, no later host takes the workers over.
+// SealAll seals the memory of all sessions when the host stops. It blocks until that's done or ctx ends. The caller passes
+// WorkerEnds if the workers stop too, instead of being taken over by a later host.
 func (k *Keeper) SealAll(ctx context.Context, workers WorkerFate) {
 	err := forEach(unsavedFirst(k.openDicts()), func(d *dict) error {
 		d.isEnding.Store(workers == WorkerEnds)
@@ -40,7 +41,7 @@ func (k *Keeper) SealAll(ctx context.Context, workers WorkerFate) {
 	}
 }
 
-// Evacuate takes the sessions' memory out of a worker that gets no more calls, and is about to be stopped.
+// Evacuate saves and unloads the memory of all sessions in a worker that gets no more calls and is about to be stopped.
 func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
 	k.moveBeforeEnd(ctx, member)
 	if err := k.evacuate(ctx, func(d *dict) bool { return d.member == member }); err != nil {
@@ -48,18 +49,20 @@ func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
 	}
 }
 
-// EvacuateAll is Evacuate for workers that share the time of a stop.
+// EvacuateAll saves and unloads the memory of all sessions in several workers that are about to be stopped. The workers
+// share the deadline of ctx.
 func (k *Keeper) EvacuateAll(ctx context.Context, members map[*pool.Member]bool) {
 	if err := k.evacuate(ctx, func(d *dict) bool { return members[d.member] }); err != nil {
 		k.log.Error("workers are stopped without the last checkpoints of sessions", "error", err, "hint", timeHint)
 	}
 }
 
-// EvacuateNeighbours saves and unloads the sessions that share a worker, before the calls on those workers are
-// cancelled: a call that doesn't stop gets its worker killed. A session that is in a call is left to EvacuateAll.
+// EvacuateNeighbours saves and unloads the sessions on those of the given workers that can serve several sessions. It runs
+// before the calls on those workers are cancelled, because a call that ignores the cancellation gets its worker killed,
+// with all dicts in it. A session whose call keeps running is left for EvacuateAll.
 func (k *Keeper) EvacuateNeighbours(ctx context.Context, members map[*pool.Member]bool) {
 	sharesWorker := func(d *dict) bool { return members[d.member] && !d.hasOwnWorker() }
-	_ = k.evacuate(ctx, sharesWorker) // EvacuateAll tries again, and reports
+	_ = k.evacuate(ctx, sharesWorker) // EvacuateAll retries the failed sessions, and logs the errors.
 }
 
 func (k *Keeper) evacuate(ctx context.Context, leaves func(*dict) bool) error {
@@ -81,7 +84,7 @@ func (k *Keeper) openDicts() []*dict {
 	return slices.DeleteFunc(k.dicts(), func(d *dict) bool { return !d.session().State().IsOpen })
 }
 
-// unsavedFirst puts the dicts with calls that no checkpoint has before the others, in case the time is too short for all.
+// unsavedFirst returns the dicts with those that have unsaved calls at the front, in case there isn't time to save all.
 func unsavedFirst(dicts []*dict) []*dict {
 	var unsaved, others []*dict
 	for _, d := range dicts {
@@ -94,7 +97,8 @@ func unsavedFirst(dicts []*dict) []*dict {
 	return append(unsaved, others...)
 }
 
-// forEach runs work for several dicts at once. Its error counts the failures, and has the first.
+// forEach runs work on each dict, up to sealsAtOnce in parallel. If any work fails, forEach returns an error that gives
+// the number of failures and wraps the first of them.
 func forEach(dicts []*dict, work func(*dict) error) error {
 	var failures atomic.Int64
 	var group errgroup.Group

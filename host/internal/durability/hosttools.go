@@ -18,23 +18,24 @@ import (
 )
 
 const (
-	// maxRequest is above the size of the arguments of OpenTool and HoldTool.
+	// maxRequest is the size limit, in bytes, for the arguments of OpenTool and HoldTool. Valid arguments are smaller.
 	maxRequest = 1 << 10
 	// holdGrace is how long Hold's write to the registry may go on after its call has ended.
 	holdGrace = 2 * time.Second
 )
 
-// opening is a worker's request for a session's memory: the arguments of OpenTool or HoldTool. The session, epoch and
-// worker come from the engine's record of the calling call, never from the worker.
+// opening is a worker's request for a session's memory: the arguments of OpenTool or HoldTool. The host never trusts the
+// worker for the session, the epoch or the worker's identity. It takes those from its own record of the call that makes
+// the request.
 type opening struct {
 	Stay     uint64 `msgpack:"stay"`
-	Manifest []byte `msgpack:"manifest"` // as basisOf has made it
+	Manifest []byte `msgpack:"manifest"` // the version id from basisOf that Open has returned to the worker
 
 	id      driver.SessionID
 	epoch   uint64
 	grant   *pool.Grant
 	lineage *pool.Lineage
-	session Session // nil: a close hook asks, and the session has ended or left its home
+	session Session // nil if the request comes from a close hook, after the session has ended or left its worker
 }
 
 // opened is the result of OpenTool.
@@ -55,7 +56,7 @@ type loss struct {
 	CheckpointAt *float64 `msgpack:"checkpoint_at"`
 }
 
-// Open serves OpenTool. It tells a worker that its dict is current, or else where to read the checkpoint.
+// Open serves OpenTool. It tells a worker either that the worker's dict is up to date, or where to read the checkpoint.
 func (k *Keeper) Open(ctx context.Context, args []byte) ([]byte, error) {
 	o, err := k.readOpening(ctx, args)
 	if err != nil {
@@ -95,8 +96,8 @@ func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 			return nil, err
 		}
 		defer m.unlock()
-		// If a cancelled write succeeded all the same, the record would name a dict that the worker then drops, which looks like
-		// a loss.
+		// Let the write finish even if the call is cancelled. A cancelled write may still be applied, and the record would
+		// then name a dict that the worker has dropped, which looks like a loss.
 		ctx, cancel := outlasting(ctx, holdGrace)
 		defer cancel()
 		if err := m.hold(ctx, o); err != nil {
@@ -110,7 +111,7 @@ func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 	return msgpack.Marshal(nil)
 }
 
-// outlasting returns a context that ends grace after ctx.
+// outlasting returns a context that is cancelled only when the duration grace has passed since the end of ctx.
 func outlasting(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
@@ -141,8 +142,9 @@ func (k *Keeper) readOpening(ctx context.Context, args []byte) (o opening, err e
 	return o, nil
 }
 
-// stayForCloseHook returns the stay for Open's answer to a close hook. The hook may use its worker's dict, unless that
-// dict belongs to an earlier session with the same id. Then the result is zero.
+// stayForCloseHook returns the stay (dict id) with which Open answers a close hook. It returns the stay that the worker
+// has sent, which lets the hook use that dict. It returns zero if the host doesn't track that dict, or if the dict belongs
+// to an earlier session with the same id.
 func (k *Keeper) stayForCloseHook(o opening) uint64 {
 	if d := k.dictOf(o.id); d != nil && d.stay == o.Stay && d.session().State().Record.Epoch >= o.epoch {
 		return o.Stay
@@ -150,8 +152,8 @@ func (k *Keeper) stayForCloseHook(o opening) uint64 {
 	return 0
 }
 
-// rowFor reads the session's record for a worker's request, and makes m.dict agree with it: it drops a dict that the
-// record doesn't name, and inherits a dict that an earlier host has left.
+// rowFor reads the session's record for a worker's request, and brings m.dict in line with the record. It drops m.dict if
+// the record doesn't name that dict. It starts to track the record's dict if a worker of an earlier host still holds it.
 func (m *memory) rowFor(o opening) (checkpoint.Row, error) {
 	row, ok := m.keeper.records.Row(m.id)
 	at := o.session.State()
@@ -192,7 +194,7 @@ func (m *memory) open(ctx context.Context, o opening) (opened, error) {
 			return opened{}, err
 		}
 	}
-	result := opened{Stay: 1 + rand.Uint64N(math.MaxInt64), Manifest: basisOf(row)} //nolint:gosec // tells dicts apart, protects nothing
+	result := opened{Stay: 1 + rand.Uint64N(math.MaxInt64), Manifest: basisOf(row)} //nolint:gosec // an id, not a secret
 	result.Loss, err = m.lossOf(ctx, row)
 	if err != nil || row.Manifest.IsZero() {
 		return result, err
@@ -208,8 +210,8 @@ func basisOf(row checkpoint.Row) []byte {
 	return binary.BigEndian.AppendUint64(row.Manifest[:], row.Stay)
 }
 
-// lossOf returns the loss to report to a worker that loads the row's checkpoint, or nil if nothing is missing. The
-// record has a hash of the session's state at the checkpoint, which shows whether the state is newer.
+// lossOf returns the loss to report to a worker that loads the row's checkpoint, or nil if nothing is missing. To find out
+// whether the session's state is newer than the checkpoint, lossOf compares the state's hash with the hash in the record.
 func (m *memory) lossOf(ctx context.Context, row checkpoint.Row) (*loss, error) {
 	if !row.Exists() {
 		return nil, nil
@@ -225,8 +227,8 @@ func (m *memory) lossOf(ctx context.Context, row checkpoint.Row) (*loss, error) 
 	return &l, nil
 }
 
-// hasUncountedCalls reports whether, with the record's dict gone, answered calls may be lost that Record.Lost doesn't
-// count. Asleep and Sync each prove that the checkpoint has all answered calls.
+// hasUncountedCalls reports whether the session may have lost more answered calls than r.Lost says, assuming that the dict
+// named in r is gone. If r.Asleep or r.Sync is set, the checkpoint includes all answered calls of that dict.
 func hasUncountedCalls(r checkpoint.Record) bool {
 	return r.LostUnknown || (r.Exists() && !r.Asleep && !r.Sync)
 }
@@ -275,7 +277,7 @@ func (m *memory) unseal(ctx context.Context, d *dict, row checkpoint.Row) error 
 	return nil
 }
 
-// wake records a dict that a worker has just made of the row's checkpoint.
+// wake records in the registry that a worker has just loaded the row's checkpoint, and starts to track the new dict.
 func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error {
 	lost, err := m.lossOf(ctx, row)
 	if err != nil {
@@ -283,7 +285,8 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	}
 	next := row.Record
 	if !row.Exists() {
-		next.StateDigest = digestOf(nil) // The call may have written the state before it has asked for the memory.
+		// Record the hash of an empty state, since the call may have written the state before it asked for the memory.
+		next.StateDigest = digestOf(nil)
 	}
 	member := o.grant.Member()
 	next.LostUnknown = hasUncountedCalls(row.Record)
@@ -301,10 +304,12 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	}
 	d := newDict(o.session, member, next)
 	if lost != nil {
-		d.noteChange(0, time.Now()) // The next checkpoint must store the loss, until a tool has read it.
+		// Force a checkpoint, so that the notice of the loss is stored until a tool has read it.
+		d.noteChange(0, time.Now())
 	}
 	if !row.Exists() && m.keeper.hasState(ctx, m.id) {
-		d.noteChange(0, time.Now()) // Without a checkpoint the state counts as newer than the memory, so take one even if no call follows.
+		// Force a checkpoint even if no call follows. Without one, the session's state counts as newer than its memory.
+		d.noteChange(0, time.Now())
 	}
 	if lost != nil && !lost.IsExact {
 		m.keeper.count.uncountedLosses.Add(1)
@@ -314,7 +319,8 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	return nil
 }
 
-// warnOfAsync logs, once for each pool, that a session's answers have stopped being durable.
+// warnOfAsync logs, once for each pool, that a session has gone from sync to async durability, so that it can now lose
+// answered calls.
 func (k *Keeper) warnOfAsync(pool string, id driver.SessionID) {
 	if _, hasWarned := k.asyncPools.LoadOrStore(pool, struct{}{}); !hasWarned {
 		k.log.Error("a session that had session_durability sync goes on with async; unless that is meant, give the pool the same value on all nodes", "pool", pool, "session", id)

@@ -10,28 +10,30 @@ import (
 )
 
 const (
-	// maxJobs bounds the jobs for the idle sessions of one worker that run at once.
+	// maxJobs bounds how many background jobs run at once for the idle sessions of one worker.
 	maxJobs = 16
-	// maxHookedSleeps bounds how many sessions of one worker run their hooks for a sleep at once. Each such session takes a
-	// place in the pool's queue.
+	// maxHookedSleeps bounds how many sessions of one worker run their save and close hooks at once in order to go to
+	// sleep. Each of these sessions takes a place in the pool's queue.
 	maxHookedSleeps = 2
-	// A worker forks to take a checkpoint of more than largeSize bytes, and has at most four such children. A fifth
-	// checkpoint would block its session's calls until a child ends. So background jobs use only maxLarge children, and one
-	// is left for sync calls.
+	// largeSize is the size in bytes above which a worker forks a child process to take a checkpoint.
 	largeSize = 8 << 20
-	maxLarge  = 3
+	// maxLarge bounds how many checkpoints above largeSize background jobs take at once on one worker. A worker forks at
+	// most four children, and a fifth checkpoint would block its session's calls until a child ends. The limit of three
+	// leaves one child for calls with sync durability.
+	maxLarge = 3
 )
 
 // A job is background work on a dict, such as an async checkpoint or putting its session to sleep.
 type job func(context.Context, *dict)
 
-// workerJobs bounds the jobs of one worker. Each worker has its own, so that a stuck worker holds up no other.
+// workerJobs limits the concurrent jobs of one worker. Each worker has separate limits, so that a stuck worker doesn't
+// delay the jobs of other workers.
 type workerJobs struct {
-	running     *semaphore.Weighted // held once by each running job
-	hooked      *semaphore.Weighted // held once by each session that goes to sleep with hooks
-	large       atomic.Int32        // the large checkpoints under way
-	isLooking   atomic.Bool         // a goroutine begins the jobs that are due
-	isRelieving atomic.Bool         // a goroutine puts sessions to sleep for max_memory
+	running     *semaphore.Weighted // each running job holds one unit
+	hooked      *semaphore.Weighted // each session that runs hooks in order to sleep holds one unit
+	large       atomic.Int32        // the number of running checkpoints above largeSize
+	isLooking   atomic.Bool         // a goroutine is running lookAt to start the worker's due jobs
+	isRelieving atomic.Bool         // a goroutine is putting sessions to sleep, since the worker is near max_memory
 }
 
 func (k *Keeper) jobsOf(m *pool.Member) *workerJobs {
@@ -43,7 +45,8 @@ func (k *Keeper) jobsOf(m *pool.Member) *workerJobs {
 	return jobs
 }
 
-// runJob runs a job in the background. It blocks while maxJobs of that worker run.
+// runJob starts a job on d in the background, unless d has a running job. It blocks while d's worker already has maxJobs
+// running jobs.
 func (k *Keeper) runJob(ctx context.Context, d *dict, work job) {
 	if d.hasJob.Load() {
 		return

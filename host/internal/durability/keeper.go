@@ -29,7 +29,7 @@ type Config struct {
 	Member        func(driver.WorkerID) *pool.Member // finds a worker of this host; nil: there is none
 	LacksMemory   func() bool                        // reports whether the machine is short of memory; may be nil
 	CloseHookWait time.Duration                      // how long the dict of an ended session is kept for its close hook
-	MaxSessions   int                                // bounds the checkpoints that CheckRoom waits for
+	MaxSessions   int                                // the most pending checkpoints that CheckRoom waits for
 }
 
 // Keeper looks after the sessions whose memory is in a worker of this host. It decides when a checkpoint is
@@ -37,7 +37,7 @@ type Config struct {
 type Keeper struct {
 	sessions Sessions
 	can      abilities.Registry
-	records  checkpoint.Registry // nil: the host's registry can't keep them
+	records  checkpoint.Registry // nil if the host's registry can't store records of session memory
 	lifetime *lifetime.Lifetime
 	log      hclog.Logger
 
@@ -46,25 +46,27 @@ type Keeper struct {
 	closeHookWait time.Duration
 	maxSessions   int
 
-	store    checkpoint.Store // nil: there is none; set before Run
+	store    checkpoint.Store // nil if the host has no checkpoint store; set before Run
 	memories sync.Map         // SessionID to *memory
-	woken    chan struct{}    // capacity 1; see wake
+	woken    chan struct{}    // capacity 1; wake sends on it to make Run resume its checks
 	workers  sync.Map         // *pool.Member to *workerJobs
-	offers   sync.Map         // the set of open offers
-	doubts   sync.Map         // doubtKey to each *Doubt that isn't settled
+	offers   sync.Map         // a set of offer: the dicts that workers were told to load, and haven't confirmed
+	doubts   sync.Map         // doubtKey to *Doubt, for the Doubts that aren't settled
 	count    counters
 
 	loadCrashes  sync.Map // Session to *loadCrashes
-	asyncPools   sync.Map // the set of the pools that warnOfAsync has named
-	replacements sync.Map // the set of each *Replacement that hasn't ended
+	asyncPools   sync.Map // the set of the names of the pools that warnOfAsync has warned about
+	replacements sync.Map // a set of *Replacement: those on which End hasn't been called yet
 
-	isHurried atomic.Bool // so many nodes stop that the cluster will lose its majority, so each idle session goes to sleep at once
+	// isHurried is set while so many nodes are stopping that the cluster will lose its majority. Each idle session then
+	// goes to sleep at once.
+	isHurried atomic.Bool
 
-	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run
+	life context.Context //nolint:containedctx // the context of the checkpoints that calls start; ends with Run
 	end  context.CancelFunc
 }
 
-// New makes a Keeper. It refuses all use of memory until it has a store.
+// New returns a Keeper. The Keeper refuses all requests for session memory until UseStore has given it a store.
 func New(cfg Config) *Keeper {
 	k := &Keeper{
 		sessions: cfg.Sessions, can: cfg.Registry, records: cfg.Registry.Memories, lifetime: cfg.Lifetime, log: cfg.Log,
@@ -78,8 +80,8 @@ func New(cfg Config) *Keeper {
 // UseStore gives the Keeper its store. It's called before Run.
 func (k *Keeper) UseStore(s checkpoint.Store) { k.store = s }
 
-// Run takes the checkpoints of idle sessions, puts sessions to sleep, and drops the dicts of those that
-// have ended, until ctx ends. It uses no time while no session is awake.
+// Run does the Keeper's background work until ctx ends: it takes checkpoints of idle sessions, puts sessions to sleep, and
+// drops the dicts of sessions that have ended. It doesn't poll while no session is awake.
 func (k *Keeper) Run(ctx context.Context) {
 	defer k.end()
 	for {
@@ -107,8 +109,8 @@ func (k *Keeper) wake() {
 	}
 }
 
-// Adopt is called when this node takes a recorded session into use, and returns the record of its memory. If a worker of
-// an earlier host still has the session's dict, the Keeper tracks that dict from now on. Adopt doesn't block.
+// Adopt returns the memory record of a session from the registry that this node starts to serve. If a worker of an earlier
+// host still has the session's dict, the Keeper tracks that dict from now on. Adopt doesn't block.
 func (k *Keeper) Adopt(s Session) checkpoint.Record {
 	if k.records == nil {
 		return checkpoint.Record{}

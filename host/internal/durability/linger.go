@@ -8,19 +8,19 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// lingers reports whether a dict stays in its worker beyond sleep_after, because its checkpoint lacks a variable that a
-// sleep would lose.
+// lingers reports whether a dict should stay in its worker even after its session has been idle for sleep_after. A dict
+// lingers if its checkpoint lacks a variable, which the session would lose by going to sleep.
 func (k *Keeper) lingers(d *dict) bool {
 	return d.isPartial.Load() && d.settings().KeepPartial && !k.isHurried.Load()
 }
 
-// evictLingering puts lingering sessions to sleep when their workers or their RAM are needed, the longest idle first. It
-// evicts the sessions that leave their pool no free seat, and one session at a time while the machine is short of
-// memory. It doesn't block.
+// evictLingering puts lingering sessions (see lingers) to sleep when their workers or their RAM are needed, the longest
+// idle first. It evicts as many sessions as each pool needs to have room for a new session's worker. While the machine is
+// short of memory, it also evicts one session at a time. It doesn't block.
 func (k *Keeper) evictLingering(ctx context.Context, awake []*dict) {
 	overdue := k.overdue(awake, time.Now())
 	byPool := map[*pool.Pool][]*pool.Member{}
-	for _, d := range awake { // A pool must also learn that none of its sessions lingers any more.
+	for _, d := range awake { // Include pools without lingering sessions, so that Linger clears their earlier list.
 		if d.hasOwnWorker() {
 			byPool[d.member.Pool()] = nil
 		}
@@ -46,8 +46,8 @@ func (k *Keeper) evictLingering(ctx context.Context, awake []*dict) {
 	}
 }
 
-// overdue lists the dicts that would be asleep if they didn't linger. Those that are going to sleep come first, and
-// then the longest idle.
+// overdue lists the dicts that have been idle for sleep_after and are only awake because they linger. The dicts that are
+// already being evicted come first, followed by the others with the longest idle first.
 func (k *Keeper) overdue(awake []*dict, now time.Time) (found []*dict) {
 	usedAt := map[*dict]time.Time{}
 	for _, d := range awake {

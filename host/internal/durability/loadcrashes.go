@@ -18,15 +18,15 @@ const (
 
 // loadCrashes counts the workers in a row that have died while loading one session's memory. It's immutable.
 type loadCrashes struct {
-	codeVersion uint64 // of the session's pool; new code may be able to load the checkpoint
+	codeVersion uint64 // the pool's code version at these deaths; newer code may be able to load the checkpoint
 	count       int
 	last        string
-	pause       time.Duration // zero after the first death, which may have had another cause
+	pause       time.Duration // how long loads are refused; zero after the first death, which may have had another cause
 	until       time.Time
 }
 
-// AdmitLoad is called before the load hook of a session runs in the slot g. It fails while the session's checkpoint
-// kills workers, and blocks while the dict on that worker is being moved to another.
+// AdmitLoad decides whether a session's load hook may run in the slot g. It returns an error if workers have recently died
+// while loading the session's checkpoint. It blocks while the session's dict is being moved from g's worker to another.
 func (k *Keeper) AdmitLoad(ctx context.Context, s Session, g *pool.Grant) error {
 	if err := k.checkLoad(s, g.Member()); err != nil {
 		return err
@@ -34,8 +34,9 @@ func (k *Keeper) AdmitLoad(ctx context.Context, s Session, g *pool.Grant) error 
 	return k.awaitMove(ctx, s, g)
 }
 
-// checkLoad refuses a load while the session's checkpoint has recently killed workers, since other sessions share those
-// workers. It allows the worker that still has the session's dict, which reads no checkpoint.
+// checkLoad returns an error if workers have recently died while loading the session's checkpoint, since another death
+// would hurt the other sessions on the worker. A worker that still has the session's dict is always allowed, because it
+// doesn't read the checkpoint.
 func (k *Keeper) checkLoad(s Session, at *pool.Member) error {
 	if d := k.dictOf(s.ID()); d != nil && d.member == at && !d.isLost() {
 		return nil

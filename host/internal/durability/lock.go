@@ -10,16 +10,16 @@ import (
 )
 
 // memory holds a session's lock, and the session's dict on this host. Only the holder of the lock writes the session's
-// record. The Keeper forgets a memory that has no dict when it's unlocked.
+// record. If the session has no dict when the lock is released, unlock removes the memory value from the Keeper.
 type memory struct {
 	keeper *Keeper
 	id     driver.SessionID
 	locked chan struct{}        // capacity 1; full while the lock is held
-	dict   atomic.Pointer[dict] // nil: no worker here has one; set under the lock
+	dict   atomic.Pointer[dict] // nil if no worker of this host has a dict for the session; set under the lock
 
-	// The lock guards these.
+	// The session's lock guards the fields below.
 	isRemoved bool
-	number    uint64 // the highest Record.Number that was tried
+	number    uint64 // the highest Record.Number of any attempted write
 	nextOwner string // the node to which the session is about to move; empty: none
 }
 
@@ -29,7 +29,7 @@ func (k *Keeper) memoryOf(id driver.SessionID) *memory {
 	return m
 }
 
-// lock waits for a session's lock.
+// lock takes a session's lock, and returns the session's locked memory. It fails if ctx ends while it waits.
 func (k *Keeper) lock(ctx context.Context, id driver.SessionID) (*memory, error) {
 	for {
 		m := k.memoryOf(id)
@@ -45,7 +45,7 @@ func (k *Keeper) lock(ctx context.Context, id driver.SessionID) (*memory, error)
 	}
 }
 
-// tryLock is lock that returns nil instead of waiting.
+// tryLock takes a session's lock without waiting. It returns nil if the lock is already held.
 func (k *Keeper) tryLock(id driver.SessionID) *memory {
 	m := k.memoryOf(id)
 	select {
@@ -60,8 +60,8 @@ func (k *Keeper) tryLock(id driver.SessionID) *memory {
 	return m
 }
 
-// lockDict takes the lock of d's session. If d isn't the session's dict any more, it returns nil, without an error or
-// the lock.
+// lockDict takes the lock of d's session. If d isn't the session's dict any more, lockDict releases the lock again and
+// returns nil, nil.
 func (k *Keeper) lockDict(ctx context.Context, d *dict) (*memory, error) {
 	m, err := k.lock(ctx, d.id)
 	if err == nil && m.dict.Load() != d {
@@ -85,8 +85,8 @@ func (m *memory) setDict(d *dict) {
 	m.keeper.wake()
 }
 
-// row reads the session's record for work on d. It fails unless the record names d, and this node may
-// write it.
+// row reads the session's record from the registry. It fails unless the record still names the dict d, and this node may
+// write the record.
 func (m *memory) row(d *dict) (checkpoint.Row, error) {
 	row, ok := m.keeper.records.Row(m.id)
 	at := d.session().State()
@@ -97,7 +97,7 @@ func (m *memory) row(d *dict) (checkpoint.Row, error) {
 		return row, driver.SessionMoved(m.id)
 	}
 	d.noteRecord(row.Record)
-	row.Epoch = at.Record.Epoch // The row's own may be that of a later owner.
+	row.Epoch = at.Record.Epoch // Use this node's epoch, since the registry's may belong to a later owner.
 	return row, m.keeper.sessions.Owns(at.Record)
 }
 
@@ -108,7 +108,7 @@ func (m *memory) nextNumber(row checkpoint.Row) uint64 {
 	return m.number
 }
 
-// write replaces the record of row.
+// write stores next in the registry as the session's record, in place of the record in row.
 func (m *memory) write(ctx context.Context, row checkpoint.Row, next checkpoint.Record) error {
 	next.Number = m.nextNumber(row)
 	return m.keeper.records.SetMemory(ctx, m.id, row.Epoch, row.Manifest, next)

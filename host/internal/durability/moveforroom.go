@@ -20,7 +20,8 @@ type roomSearch struct {
 	isOver    bool // the last attempt failed with ErrWouldLose; each further attempt would run the save hook in vain
 }
 
-// shouldMoveForRoom reports whether a session should follow its checkpoints to another node, and loses nothing by that.
+// shouldMoveForRoom reports whether a session should move to another node now. That is the case if its last checkpoint had
+// to be stored on another node, and the move would lose none of the session's data.
 func (k *Keeper) shouldMoveForRoom(d *dict, now time.Time) bool {
 	d.mu.Lock()
 	isDue := d.storage == storedElsewhere && len(d.leftOut) == 0 && !d.search.isOver && !now.Before(d.search.notBefore)
@@ -44,12 +45,13 @@ func (k *Keeper) moveForRoom(ctx context.Context, d *dict) {
 	d.search.isOver = errors.Is(err, ErrWouldLose)
 }
 
-// moveBeforeEnd moves the idle sessions for which this node has no room away from a worker that is about to end.
+// moveBeforeEnd moves sessions from a worker that is about to end to other nodes. It moves only the idle sessions whose
+// last checkpoint this node's store has refused.
 func (k *Keeper) moveBeforeEnd(ctx context.Context, member *pool.Member) {
 	leaving := slices.DeleteFunc(k.openDicts(), func(d *dict) bool {
 		return d.member != member || !d.isRefused() || !k.sessions.MayMove(d.session())
 	})
-	_ = forEach(leaving, func(d *dict) error { // A session that stays gets its last checkpoint next.
+	_ = forEach(leaving, func(d *dict) error { // If a move fails, Evacuate still tries to take a last checkpoint.
 		d.isEnding.Store(true)
 		return k.sessions.MoveToRoom(ctx, d.session(), WorkerEnds)
 	})

@@ -10,9 +10,9 @@ import (
 
 // NodeMove describes the move of a session to another node.
 type NodeMove struct {
-	To           string // the id of the next owner
+	To           string // the id of the node that the session moves to
 	Saved        []byte // what the save hook has just returned; nil: nothing
-	NeedsAllKeys bool   // the session stays if its checkpoint lacks keys that can't be pickled
+	NeedsAllKeys bool   // call the move off if the checkpoint lacks keys that couldn't be pickled
 	RoomCheck    RoomCheck
 }
 
@@ -20,16 +20,17 @@ type NodeMove struct {
 // session would get no further checkpoint.
 type RoomCheck int
 
-// The checks.
+// The values of RoomCheck.
 const (
-	SendCheckpoint    RoomCheck = iota // send the checkpoint before the move, so that later moves can't count on the same room
-	RequireCheckpoint                  // send it, and call the move off unless it has arrived
-	AskForRoom                         // only ask, since a node that stops has little time
+	SendCheckpoint    RoomCheck = iota // send the checkpoint first, so that it takes up its room before later moves check
+	RequireCheckpoint                  // send the checkpoint first, and call the move off unless it has arrived
+	AskForRoom                         // only ask whether there's room, since a node that is stopping has little time
 	IgnoreRoom
 )
 
-// SealForNode records a checkpoint that has all of a session's memory, and checks that the next owner has room for it.
-// The caller has the session's turn alone. After an error the session must stay, and its next call goes on with the dict.
+// SealForNode records a checkpoint with all of a session's memory, and checks that the node m.To has room for it. The
+// caller holds the session's turn exclusively. After an error the session must stay on this node, where its next call
+// continues with the existing dict.
 func (k *Keeper) SealForNode(ctx context.Context, s Session, m NodeMove) error {
 	if err := k.seal(ctx, s, m.Saved, m.To); err != nil {
 		return err
@@ -42,8 +43,9 @@ func (k *Keeper) SealForNode(ctx context.Context, s Session, m NodeMove) error {
 	return k.checkRoom(ctx, s.ID(), m.To, m.RoomCheck)
 }
 
-// checkRoom fails with disk_full if node has no room for the checkpoint of a sealed session, and fails when ctx ends.
-// Other failures count only with RequireCheckpoint, since the next owner fetches what it lacks when the session wakes.
+// checkRoom returns disk_full if node has no room for the checkpoint of a sealed session, and an error if ctx ends. It
+// returns other failures of the check only with RequireCheckpoint. Otherwise it just logs them, since node fetches any
+// missing data when the session wakes there.
 func (k *Keeper) checkRoom(ctx context.Context, id driver.SessionID, node string, how RoomCheck) error {
 	if k.records == nil || k.store == nil || how == IgnoreRoom {
 		return nil

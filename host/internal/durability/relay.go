@@ -15,9 +15,9 @@ type storage int
 
 const (
 	storedHere      storage = iota
-	relayDue                // this node's store has refused it; the next attempt will also try other nodes
-	storedElsewhere         // this node's store has refused it, and another node's has taken it
-	storedNowhere           // all have refused it
+	relayDue                // this node's store has refused the checkpoint; the next attempt also tries other nodes
+	storedElsewhere         // this node's store has refused the checkpoint, and another node's has accepted it
+	storedNowhere           // every node that was tried has refused the checkpoint
 )
 
 func (d *dict) lastStorage() storage {
@@ -35,12 +35,13 @@ func (d *dict) noteStorage(s storage) {
 // isRefused reports whether this node's store has refused the dict's last checkpoint.
 func (d *dict) isRefused() bool { return d.lastStorage() != storedHere }
 
-// mayRelay reports whether a checkpoint that has failed with err may succeed at once, on another node.
+// mayRelay reports whether err is a refusal by this node's store, and an immediate retry can send the checkpoint to
+// another node instead.
 func (d *dict) mayRelay(err error) bool { return mayBeOfStore(err) && d.lastStorage() == relayDue }
 
-// receiveAnywhere receives a checkpoint into this node's store. If the store refuses it, the worker sends it again to
-// another node with room, and that node's id is returned. The second try needs a dict that no call changes meanwhile, so
-// it's made only if u.Taken is nil.
+// receiveAnywhere has the worker send a checkpoint to this node's store. If the store refuses it, the worker sends it
+// again to another node with room, and receiveAnywhere also returns that node's id. No call may change the dict between
+// the attempts, so other nodes are tried only if u.Taken is nil, which means that the session's calls are still blocked.
 func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, row checkpoint.Row, u checkpoint.Upload) (checkpoint.Stored, string, error) {
 	stored, isRefusal, refusal := m.receive(ctx, d, w, u)
 	if refusal == nil {
@@ -60,7 +61,7 @@ func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, 
 			d.noteStorage(storedElsewhere)
 			return stored, u.To, nil
 		}
-		if u.To == m.nextOwner { // The move needs that node's own error.
+		if u.To == m.nextOwner { // The session is moving to u.To, so the move needs the error from u.To.
 			return stored, "", err
 		}
 		if !isRefusal && errdefs.ReasonOf(err) != errdefs.HostUnreachable {
@@ -71,8 +72,8 @@ func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, 
 	return stored, "", refusal
 }
 
-// relayTargets lists the nodes that may take a checkpoint in this node's place. Those with the session's last
-// checkpoint come first, since they have most chunks already.
+// relayTargets lists the other nodes to which a checkpoint may be sent if this node's store refuses it. The nodes that
+// have the session's last checkpoint come first, since they have most chunks already.
 func (m *memory) relayTargets(row checkpoint.Row) []string {
 	can := m.keeper.can
 	if m.nextOwner != "" {
@@ -95,7 +96,7 @@ func (m *memory) relayTargets(row checkpoint.Row) []string {
 	return append(holders, others...)
 }
 
-// mayBeOfStore reports whether a checkpoint may have failed because a disk is full, or refuses to write.
+// mayBeOfStore reports whether err is a kind of error that the store returns when its disk is full or can't be written.
 func mayBeOfStore(err error) bool {
 	reason := errdefs.ReasonOf(err)
 	return err != nil && (reason == errdefs.DiskFull || reason == errdefs.Internal)

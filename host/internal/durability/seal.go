@@ -8,10 +8,11 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// seal records a checkpoint that has all of a session's memory, so that the session can leave this node. The
-// caller has the session's turn alone. If the session stays after all, its next call goes on with the dict.
-// saved is what the save hook has just given, for that checkpoint; nil: nothing. If this node's store refuses the
-// checkpoint, it goes straight to nextOwner; empty: to any node with room.
+// seal records a checkpoint with all of a session's memory, so that the session can leave this node. The caller holds the
+// session's turn exclusively. If the session stays after all, its next call continues with the existing dict.
+//
+// saved is the save hook's result, to be stored with the checkpoint, or nil. If this node's store refuses the checkpoint,
+// the worker sends it to the node nextOwner, or to any node with room if nextOwner is empty.
 func (k *Keeper) seal(ctx context.Context, s Session, saved []byte, nextOwner string) error {
 	d := k.dictOfSession(s)
 	if d == nil {
@@ -30,7 +31,7 @@ func (k *Keeper) seal(ctx context.Context, s Session, saved []byte, nextOwner st
 	return m.seal(ctx, d, staysInWorker)
 }
 
-// checkKeys fails if the worker of a sealed session has keys that the checkpoint lacks.
+// checkKeys returns an error if the checkpoint of a sealed session lacks keys that couldn't be pickled.
 func (k *Keeper) checkKeys(s Session) error {
 	d := k.dictOfSession(s)
 	if d == nil || len(d.keysLeftOut()) == 0 {
@@ -40,7 +41,7 @@ func (k *Keeper) checkKeys(s Session) error {
 	return errdefs.New(errdefs.InvalidResult, text, s.ID(), describeLeftOut(d.keysLeftOut()))
 }
 
-// dictOfSession is dictOf, but returns nil if the dict belongs to an earlier session with the same id.
+// dictOfSession returns the dict of s, or nil. Unlike dictOf, it ignores a dict of an earlier session with the same id.
 func (k *Keeper) dictOfSession(s Session) *dict {
 	d := k.dictOf(s.ID())
 	if d == nil || d.session() != s {
@@ -53,15 +54,15 @@ func (k *Keeper) dictOfSession(s Session) *dict {
 // session's memory.
 type LastHook int
 
-// The stages of such a hook.
+// The stages of a save, close or stop hook. They decide when the session is told of a loss of unknown size.
 const (
-	HookExpected LastHook = iota // the hook is due; if the worker dies now, the session is told of a loss of unknown size
-	HookBegun                    // the hook has begun; such a loss is reported until a checkpoint has its changes
-	HookMissed                   // the hook has failed or was skipped, which is reported as such a loss
+	HookExpected LastHook = iota // the hook is due; if the worker dies now, the session is told of a loss
+	HookBegun                    // the hook has begun; a loss is reported if the worker dies before the next checkpoint
+	HookMissed                   // the hook has failed or was skipped; the session is told of a loss
 )
 
-// NoteLastHook records the progress of such a hook in the session's dict. After HookBegun or HookMissed a checkpoint
-// follows, even if the session stays in its worker.
+// NoteLastHook records in the session's dict which stage a save, close or stop hook has reached. After HookBegun or
+// HookMissed a checkpoint follows, even if the session stays in its worker.
 func (k *Keeper) NoteLastHook(s Session, h LastHook) {
 	d := k.dictOfSession(s)
 	if d == nil {
@@ -83,8 +84,8 @@ func (k *Keeper) NoteLastHook(s Session, h LastHook) {
 	}
 }
 
-// isRebound reports whether a write under epoch was fenced only because a call is giving the session another home. A
-// retry succeeds once the Session has the new epoch.
+// isRebound reports whether the registry has refused a write with epoch (err is fenced) only because a call is assigning
+// the session to another worker, which raises the epoch. A retry succeeds once the Session has the new epoch.
 func (m *memory) isRebound(d *dict, epoch uint64, err error) bool {
 	if errdefs.ReasonOf(err) != errdefs.Fenced {
 		return false
@@ -93,7 +94,7 @@ func (m *memory) isRebound(d *dict, epoch uint64, err error) bool {
 	return ok && row.Epoch != epoch && d.session().State().IsOpen
 }
 
-// unload seals a dict that is at rest, and has its worker drop it.
+// unload seals a dict, and then has its worker drop it. No call may be using the dict.
 func (m *memory) unload(ctx context.Context, d *dict) error {
 	if err := m.seal(ctx, d, leavesWorker); err != nil {
 		return err
@@ -106,9 +107,9 @@ func (m *memory) unload(ctx context.Context, d *dict) error {
 // seal takes a checkpoint if the dict has unsaved changes, and marks the record as Asleep. No call may be using the
 // dict. If the dict is lost, seal records the loss instead.
 //
-// Every way out of a worker ends here. The dict is dropped after a sleep, and when its worker is replaced. It stays
-// after a move, for the close hook or in case the move fails, and when the host stops, for a next host that reattaches
-// the worker.
+// seal runs whenever a session leaves its worker. The dict is dropped if the session goes to sleep, or if the worker is
+// replaced. After a move the dict stays, because the close hook may need it and the move may fail. It also stays when the
+// host stops, because the next host may reattach the worker.
 func (m *memory) seal(ctx context.Context, d *dict, f fate) error {
 	d.session().SetMemoryAt(nil)
 	var err error
@@ -152,8 +153,8 @@ func (k *Keeper) noteMissingFiles(d *dict) {
 	}
 }
 
-// sealClean marks the record of a clean dict as Asleep, without a checkpoint. The dict stays in its worker. What the
-// restore hook has changed needn't be saved, since the next home runs that hook again.
+// sealClean marks the session's record as Asleep without taking a checkpoint, for a dict without unsaved changes. The dict
+// stays in its worker. The restore hook's changes needn't be saved, since the session's next worker runs that hook again.
 func (m *memory) sealClean(ctx context.Context, d *dict) error {
 	row, err := m.row(d)
 	if err != nil {
@@ -170,7 +171,7 @@ func (m *memory) recordAsleep(ctx context.Context, row checkpoint.Row, f fate) e
 	return m.write(ctx, row, next)
 }
 
-// recordLoss writes into the record how many calls are lost with a dict, and forgets the dict.
+// recordLoss writes into the session's record how many unsaved calls were lost with the dict, and stops tracking the dict.
 func (m *memory) recordLoss(ctx context.Context, d *dict) error {
 	row, err := m.row(d)
 	if err != nil {

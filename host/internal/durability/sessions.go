@@ -8,25 +8,26 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// Sessions is the engine as the Keeper sees it: it finds the sessions of this node, and has them leave their
-// workers. Package sessions implements it.
+// Sessions is what the Keeper needs from the engine: finding this node's sessions, and making them leave their workers.
+// Package sessions implements it.
 type Sessions interface {
-	// Find returns a session that this node has in use, or nil. It doesn't block.
+	// Find returns the session with this id if this node is serving it, or else nil. It doesn't block.
 	Find(id driver.SessionID) Session
 	// Owns fails unless this node owns the session and may write its record now.
 	Owns(record driver.Session) error
 
-	// HasResumedCall reports whether a call that an earlier host has started still runs in the session. Such a call
-	// may join a turn that is taken.
+	// HasResumedCall reports whether the session has a resumed call: a call that an earlier host has started, and that
+	// still runs. A resumed call may run even while the session's turn is held by someone else.
 	HasResumedCall(id driver.SessionID) bool
-	// AwaitResumedCalls blocks until those calls have ended.
+	// AwaitResumedCalls blocks until the calls that an earlier host has started in the session have ended.
 	AwaitResumedCalls(ctx context.Context, id driver.SessionID) error
-	// TakeIfIdle is Session.TakeIfFree, but also fails while a resumed call runs.
+	// TakeIfIdle takes the session's turn exclusively, and reports whether it could. It returns false if the turn is held,
+	// or if a call that an earlier host has started still runs.
 	TakeIfIdle(ctx context.Context, s Session) bool
 
-	// DepartToSleep runs the save hook and the close hook of a session, and then calls unload. The caller has the
-	// session's turn alone. unload reports whether a checkpoint has what the save hook has returned.
-	// isRefused says that the save hook has failed with err, so the session stays in its worker.
+	// DepartToSleep runs the save hook and the close hook of a session, and then calls unload. The caller holds the
+	// session's turn exclusively. unload reports whether the save hook's result is stored in a checkpoint. If isRefused is
+	// true, the save hook has failed with err, and the session stays in its worker.
 	DepartToSleep(ctx context.Context, s Session, unload func() (hasCheckpoint bool, err error)) (isRefused bool, err error)
 	// MayMove reports whether a session may move to another node without an operator's command.
 	MayMove(s Session) bool
@@ -35,8 +36,8 @@ type Sessions interface {
 	MoveToRoom(ctx context.Context, s Session, worker WorkerFate) error
 }
 
-// Session is one session on this node. Two values are equal if they stand for the same session. A later session with
-// the same id is another value, and so is a session that has left this node and come back. No method blocks.
+// Session is one session on this node. Two Session values are equal if they stand for the same session. A later session
+// with the same id gets a different value, and so does a session that has left this node and come back. No method blocks.
 type Session interface {
 	ID() driver.SessionID
 	Pool() *pool.Pool
@@ -45,24 +46,27 @@ type Session interface {
 	Use(now time.Time) driver.SessionUse
 	// Grants lists the slots of the session's calls and hooks that are on a worker, or about to be.
 	Grants() []*pool.Grant
-	// Saved is what the save hook returned at an earlier home, until the restore hook has run.
+	// Saved returns the result of the save hook on the session's previous worker. The result is kept until the restore
+	// hook has run.
 	Saved() []byte
-	// SetMemoryAt names the worker on which calls may start without the load hook; nil: none.
+	// SetMemoryAt says that the worker m has the session's memory, so that calls on m skip the load hook. With a nil m, no
+	// call skips the hook.
 	SetMemoryAt(m *pool.Member)
 
-	// ReserveTurn queues for the turn ahead of all calls. The caller must call await, and has the turn alone if that succeeds.
+	// ReserveTurn queues for the session's turn, ahead of all waiting calls. The caller must call await, and holds the
+	// turn exclusively if await returns nil.
 	ReserveTurn() (await func(context.Context) error)
-	// TakeIfFree takes the turn alone, and reports false if the turn is taken.
+	// TakeIfFree takes the session's turn exclusively, without waiting. It returns false if the turn is already held.
 	TakeIfFree() bool
-	// PassUnused releases the turn. The session's time to live isn't renewed.
+	// PassUnused releases the session's turn without renewing the session's time to live.
 	PassUnused()
 }
 
 // State is a snapshot of a Session.
 type State struct {
 	Record driver.Session
-	IsOpen bool         // the session is recorded, and has neither ended nor moved
-	Home   *pool.Member // nil: no worker of this host
+	IsOpen bool         // the session is in the registry, and has neither ended nor moved to another node
+	Home   *pool.Member // the worker that holds the session's data; nil if no worker of this host does
 }
 
 func (s State) isAt(m *pool.Member) bool { return s.IsOpen && s.Home == m }
@@ -70,7 +74,7 @@ func (s State) isAt(m *pool.Member) bool { return s.IsOpen && s.Home == m }
 // WorkerFate says whether a session's worker is about to be stopped.
 type WorkerFate int
 
-// The fates.
+// The values of WorkerFate.
 const (
 	WorkerStays WorkerFate = iota
 	WorkerEnds

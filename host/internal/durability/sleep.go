@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	// When a worker uses more than nearLimit of max_memory, its idle sessions go to sleep until it uses less than wellBelow
-	// of it.
+	// nearLimit and wellBelow are fractions of max_memory. When a worker uses more than nearLimit, its idle sessions go to
+	// sleep until it uses less than wellBelow.
 	nearLimit, wellBelow = 0.8, 0.7
-	// minIdle keeps a session that is in use from going to sleep between two of its calls.
+	// minIdle is how long a session must be idle before memory pressure may put it to sleep. It keeps a busy session from
+	// going to sleep between two of its calls.
 	minIdle = time.Second
 )
 
-// sleep takes a session out of its worker, unless it's in use.
+// sleep saves a session's dict and unloads it from its worker, unless the session is in use or would lose data.
 func (k *Keeper) sleep(ctx context.Context, d *dict) { k.sleepIf(ctx, d, d.maySleep) }
 
-// sleepUnlessLingering is the job for a session that has been idle for sleep_after. It leaves a dict that lingers in its
-// worker.
+// sleepUnlessLingering puts a session to sleep that has been idle for sleep_after, unless its dict lingers (see lingers).
 func (k *Keeper) sleepUnlessLingering(ctx context.Context, d *dict) {
 	k.sleepIf(ctx, d, func() bool { return d.maySleep() && !k.lingers(d) })
 }
@@ -29,8 +29,8 @@ func (k *Keeper) sleepUnlessLingering(ctx context.Context, d *dict) {
 // sleepIf takes a checkpoint of an idle session, and then puts the session to sleep if maySleep returns true. The order
 // matters, since only the checkpoint shows whether keys can't be pickled.
 //
-// A sleep runs the adapter's save and close hooks, as the replacement of a worker does. What they and the session's
-// resources hold would otherwise refer to the objects of a dropped dict.
+// Going to sleep runs the adapter's save and close hooks, just as replacing a worker does. Otherwise the adapter and the
+// session's resources would keep references to the objects of a dropped dict.
 func (k *Keeper) sleepIf(ctx context.Context, d *dict, maySleep func() bool) {
 	s := d.session()
 	usedAt := s.Use(time.Now()).UsedAt
@@ -48,10 +48,12 @@ func (k *Keeper) sleepIf(ctx context.Context, d *dict, maySleep func() bool) {
 		return
 	}
 	defer s.PassUnused()
-	if k.dictOf(d.id) != d { // The session has slept while this job waited, and may have a new dict by now.
+	// While this job waited, the session may have gone to sleep, and may even have woken with a new dict.
+	if k.dictOf(d.id) != d {
 		return
 	}
-	if k.saveWithTurnKept(ctx, d) != nil { // This comes first, because the hooks can't be taken back if it fails.
+	// Take the checkpoint before running the hooks, which couldn't be undone if the checkpoint failed.
+	if k.saveWithTurnKept(ctx, d) != nil {
 		d.postpone()
 		return
 	}
@@ -75,7 +77,8 @@ func (k *Keeper) departToSleep(ctx context.Context, s Session, d *dict) {
 	}
 }
 
-// saveWithTurnKept takes a checkpoint of what is unsaved, for a caller that has the session's turn alone.
+// saveWithTurnKept takes a checkpoint if the last checkpoint may be incomplete. The caller holds the session's turn
+// exclusively, and unlike saveInTurn, saveWithTurnKept doesn't release the turn.
 func (k *Keeper) saveWithTurnKept(ctx context.Context, d *dict) error {
 	m, err := k.lockDict(ctx, d)
 	if m == nil {
@@ -83,14 +86,15 @@ func (k *Keeper) saveWithTurnKept(ctx context.Context, d *dict) error {
 	}
 	defer m.unlock()
 	k.noteMissingFiles(d)
-	mayBePartial := d.saves == 0 && d.settings().KeepPartial // Only an earlier host knows whether the last checkpoint was partial.
+	// Until this host has taken a checkpoint of the dict, it can't know whether the checkpoint lacks a variable.
+	mayBePartial := d.saves == 0 && d.settings().KeepPartial
 	if d.isClean() && !mayBePartial {
 		return nil
 	}
 	return m.saveAtRest(ctx, d, staysInWorker)
 }
 
-// relieve puts sessions of a worker that nears max_memory to sleep. It doesn't block.
+// relieve puts a worker's longest idle sessions to sleep if the worker's RSS is near max_memory. It doesn't block.
 func (k *Keeper) relieve(ctx context.Context, member *pool.Member, dicts []*dict) {
 	limit := float64(member.Pool().Config().Recycle.MaxMemory)
 	if limit <= 0 {
@@ -118,8 +122,8 @@ func (k *Keeper) relieve(ctx context.Context, member *pool.Member, dicts []*dict
 	})
 }
 
-// longestIdle picks the sessions that have been idle for longest, until their checkpoints add up to bytes. The size of a
-// session without a checkpoint is taken to be guess.
+// longestIdle picks the dicts whose sessions have been idle longest, until the sizes of their checkpoints add up to the
+// argument bytes. For a session without a checkpoint, it uses the argument guess as the size.
 func (k *Keeper) longestIdle(dicts []*dict, bytes, guess float64) (picked []*dict) {
 	now := time.Now()
 	usedAt := map[*dict]time.Time{}

@@ -22,8 +22,8 @@ func (k *Keeper) hasState(ctx context.Context, id driver.SessionID) bool {
 	return err != nil || len(state) > 0
 }
 
-// digestOf is a hash of the keys and values of a session's state. It leaves out their versions, which
-// a copy or a backup changes.
+// digestOf returns a hash of the keys and values of a session's state. It leaves out the values' version numbers, because
+// copying a session or restoring it from a backup changes them.
 func digestOf(state map[string]driver.StateValue) uint64 {
 	var all []byte
 	for _, key := range slices.Sorted(maps.Keys(state)) {

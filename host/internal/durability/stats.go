@@ -12,24 +12,25 @@ type counters struct {
 	checkpoints, failedCheckpoints, writtenBytes, wakes, movesFromBusyHomes, lostCalls, uncountedLosses atomic.Uint64
 }
 
-// MemoryStats are the figures of this node's sessions that use their memory.
+// MemoryStats has statistics about the sessions of this node that use session memory.
 type MemoryStats struct {
 	Awake, Asleep int
-	Bytes         int64         // the sum of their checkpoints' sizes; a shared chunk counts each time
+	Bytes         int64         // the total size of the sessions' checkpoints; a shared chunk counts for each
 	LackingKeys   int           // sessions whose checkpoint lacks keys that can't be pickled
 	Unloadable    int           // sessions whose checkpoint could not be loaded at the last attempt
 	OldestUnsaved time.Duration // the age of the oldest change that no checkpoint has; zero: there's none
 
 	Checkpoints       uint64
-	FailedCheckpoints uint64 // without those that are tried again at once, or whose worker is lost
-	WrittenBytes      uint64 // of new chunks
+	FailedCheckpoints uint64 // excludes failures that are retried at once, and those of a lost worker
+	WrittenBytes      uint64 // the total size of the new chunks that checkpoints have written
 	Wakes             uint64 // loads of a session's memory into a worker, apart from its first use
-	Moves             uint64 // of sessions from a busy home to a free worker
+	Moves             uint64 // moves of sessions from their busy home worker to a free worker
 	LostCalls         uint64
-	UncountedLosses   uint64 // wakes that may lack calls which no host has counted
+	UncountedLosses   uint64 // loads of a checkpoint that may lack an unknown number of calls
 }
 
-// Stats reads the record of each session that uses its memory. It waits for no checkpoint.
+// Stats returns the current MemoryStats. It reads the record of each session that uses its memory, and doesn't wait for
+// running checkpoints.
 func (k *Keeper) Stats() MemoryStats {
 	s := MemoryStats{
 		Checkpoints: k.count.checkpoints.Load(), FailedCheckpoints: k.count.failedCheckpoints.Load(), WrittenBytes: k.count.writtenBytes.Load(),
@@ -40,7 +41,7 @@ func (k *Keeper) Stats() MemoryStats {
 		return s
 	}
 	for _, row := range k.records.Rows() {
-		if k.sessions.Find(row.Session) == nil { // Another node has it.
+		if k.sessions.Find(row.Session) == nil { // The session is on another node.
 			continue
 		}
 		s.Bytes += row.Size
@@ -60,7 +61,7 @@ func (k *Keeper) Stats() MemoryStats {
 	return s
 }
 
-// unsavedFor is the age of the oldest change that no recorded checkpoint has; zero: there's none.
+// unsavedFor returns the age of the oldest change that isn't in a recorded checkpoint, or zero if all changes are saved.
 func (d *dict) unsavedFor() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -107,7 +108,7 @@ func (k *Keeper) Status(s driver.Session, isOwnedElsewhere bool) (MemoryStatus, 
 	return status, true
 }
 
-// SizeOf is the size of a session's last checkpoint; zero: it has none.
+// SizeOf returns the size in bytes of a session's last checkpoint, or zero if the session has no checkpoint.
 func (k *Keeper) SizeOf(id driver.SessionID) int64 {
 	if k.records == nil {
 		return 0

@@ -27,18 +27,19 @@ const (
 	trialStay = 1
 )
 
-// Trial tests whether new code can load existing checkpoints. The workers that load them, one at a time, belong to no
-// pool, and the Trial is their ToolServer. It saves nothing: a migration hook works on a copy of its session's state.
+// Trial tests whether new code can load existing checkpoints. It has a worker outside any pool load them one at a time,
+// and acts as that worker's ToolServer. A Trial saves nothing: a migration hook that writes the session's state changes
+// only a copy.
 type Trial struct {
 	Sessions []driver.SessionID // the sessions to load: those with the pool's newest checkpoints, on any node
 
-	endsMarks bool // see ChooseUnloadable
+	endsMarks bool // a successful Load clears the session's mark as unloadable; see ChooseUnloadable
 	keeper    *Keeper
 	others    driver.ToolServer // serves the host tools that need no session
 	loading   atomic.Pointer[trialLoad]
 }
 
-// trialLoad is the load that a Trial runs now. The worker can reach only this session.
+// trialLoad is the load of one session's checkpoint that a Trial is running. The worker can reach no other session.
 type trialLoad struct {
 	session driver.SessionID
 	state   *sessionstate.Copy
@@ -56,22 +57,24 @@ func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolSe
 	slices.SortFunc(rows, func(a, b checkpoint.Row) int {
 		return cmp.Or(b.TakenAt.Compare(a.TakenAt), cmp.Compare(a.Session, b.Session))
 	})
-	rows = slices.CompactFunc(rows, func(a, b checkpoint.Row) bool { return a.Manifest == b.Manifest }) // copies of a session
+	// Copies of a session share one checkpoint, which needs to be loaded only once.
+	rows = slices.CompactFunc(rows, func(a, b checkpoint.Row) bool { return a.Manifest == b.Manifest })
 	for _, row := range rows[:min(len(rows), trialCheckpoints)] {
 		t.Sessions = append(t.Sessions, row.Session)
 	}
 	return t
 }
 
-// awaitRecentChanges makes up to most of a pool's pending checkpoints due now, and waits for them. With async
-// durability, objects of classes that only the running code has may be in no checkpoint yet.
+// awaitRecentChanges takes checkpoints of a pool's dicts with unsaved changes now, and waits for them. The argument most
+// limits their number. A Trial needs this because, with async durability, the dicts may hold objects that are in no
+// checkpoint yet, and whose classes the new code lacks.
 func (k *Keeper) awaitRecentChanges(ctx context.Context, pool string, most int) {
 	changed := slices.DeleteFunc(k.dicts(), func(d *dict) bool { return d.member.Pool().Name() != pool || d.isClean() })
 	awaitCheckpoints(ctx, changed[:min(len(changed), most)])
 }
 
-// awaitCheckpoints makes the pending checkpoints of dicts due. It blocks until each is stored or refused by all
-// nodes, for up to trialSaveWait.
+// awaitCheckpoints makes a checkpoint due now for each dict with unsaved changes. It blocks until each checkpoint is
+// stored or refused by all nodes, but no longer than trialSaveWait.
 func awaitCheckpoints(ctx context.Context, dicts []*dict) {
 	ctx, cancel := context.WithTimeout(ctx, trialSaveWait)
 	defer cancel()
@@ -90,8 +93,9 @@ func awaitCheckpoints(ctx context.Context, dicts []*dict) {
 	}
 }
 
-// Load has a worker load a session's checkpoint, and drop it again. It returns nil if the session has ended meanwhile.
-// isOfCode reports whether the worker's code is at fault. It's false if the store couldn't read the checkpoint.
+// Load has a worker load a session's checkpoint, and drop it again. It returns no error if the session has ended
+// meanwhile. After an error, isOfCode is true if the worker's code is at fault, and false if the store couldn't read the
+// checkpoint.
 func (t *Trial) Load(ctx context.Context, w driver.Worker, id driver.SessionID) (isOfCode bool, err error) {
 	l := &trialLoad{session: id}
 	err = t.load(ctx, w, l)
@@ -139,7 +143,7 @@ func (t *Trial) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.
 	case inv.Tool == HoldTool:
 		return msgpack.Marshal(nil)
 	case inv.Tool == driver.StateGet:
-		state, _ := l.state.State(ctx, l.session) // A copy can't fail.
+		state, _ := l.state.State(ctx, l.session) // Reading the in-memory copy can't fail.
 		return sessionstate.Encode(state)
 	case inv.Tool == driver.StateSet:
 		return l.setState(ctx, inv.Payload)

@@ -16,8 +16,8 @@ type offer struct {
 	stay   uint64
 }
 
-// dropUnclaimed has workers drop the dicts that they have loaded but never confirmed through Hold, as after a cancelled
-// call. It reports whether it has found any offer.
+// dropUnclaimed has workers drop the dicts that they have loaded but never confirmed through Hold, which happens when a
+// call is cancelled. It reports whether there was any unconfirmed dict, including those that may still be confirmed.
 func (k *Keeper) dropUnclaimed(ctx context.Context) (areLeft bool) {
 	k.offers.Range(func(key, _ any) bool {
 		areLeft = true
@@ -57,15 +57,16 @@ func (k *Keeper) noteOffer(o offer) {
 	k.wake()
 }
 
-// Reattached has a worker that has survived an earlier host drop the dicts that no session of this node uses. It doesn't
-// block.
+// Reattached cleans up a worker that has survived an earlier host: it has the worker drop the dicts that no session of
+// this node uses. It doesn't block.
 func (k *Keeper) Reattached(w driver.Worker) {
 	if k.records == nil || len(k.records.Rows()) == 0 {
 		return
 	}
 	k.lifetime.Go(func() {
 		stays, err := list(k.life, w)
-		// A dict that is being loaded isn't recorded yet, and a session may still come to this node.
+		// Wait before dropping anything: a dict that is being loaded isn't in the registry yet, and a dict's session may
+		// still move to this node.
 		if err != nil || len(stays) == 0 || !sleep.For(k.life, awayWait) || k.records.Consistent(k.life) != nil {
 			return
 		}

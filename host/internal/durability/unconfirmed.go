@@ -12,22 +12,23 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// doubtWait is how long Doubt.Await waits if this node isn't about to take a checkpoint of the dict.
+// doubtWait is how long Doubt.Await waits before it gives up, unless this node is about to take a checkpoint of the dict.
 const doubtWait = 5 * time.Second
 
 // A Doubt holds back the results that a worker has kept from an earlier host, until a checkpoint confirms them. That
 // host may have died between a tool's end and its checkpoint, and with sync durability no call may be answered before
 // its changes are stored. All such results of one dict share a Doubt.
 //
-// The worker names the dict that a call has changed, unless a host has confirmed a later checkpoint to it. Until the
-// Doubt is settled, the result goes to no caller, other node or next host.
+// With each kept result, the worker reports which dict the call has changed. It reports no dict if a host has confirmed a
+// checkpoint after the call; that result needs no Doubt. Until a Doubt is settled, its results go to no caller, other node
+// or next host.
 type Doubt struct {
 	keeper *Keeper
 	key    doubtKey
 
 	settling sync.Once
 	settled  chan struct{}
-	err      error // set before settled is closed; nil: a checkpoint has the calls
+	err      error // set before settled is closed; nil if a checkpoint includes the calls' changes
 }
 
 type doubtKey struct {
@@ -35,8 +36,8 @@ type doubtKey struct {
 	stay uint64
 }
 
-// Doubt returns the Doubt for the result of a call that a reattached worker has kept, or nil if the result needs no
-// checkpoint. It's called before that worker is ready, and doesn't block.
+// Doubt returns the Doubt for a call result that a reattached worker has kept from an earlier host, or nil if the result
+// needn't wait for a checkpoint. The engine calls Doubt before the worker is ready. It doesn't block.
 func (k *Keeper) Doubt(kept pool.Kept, call driver.KeptCall) *Doubt {
 	if call.Stay == 0 || k.records == nil || !k.isSync(kept.ID, call.Session) {
 		return nil
@@ -56,15 +57,16 @@ func (k *Keeper) isSync(w driver.WorkerID, id driver.SessionID) bool {
 	return row.Sync || (member != nil && member.Pool().Config().Memory.Sync)
 }
 
-// Settled is closed once it's known whether a checkpoint has the calls.
+// Settled returns a channel that is closed once it's known whether a checkpoint includes the changes of the held-back
+// calls.
 func (d *Doubt) Settled() <-chan struct{} { return d.settled }
 
-// Err returns nil if a checkpoint has the calls, and otherwise the error for their callers. It's valid once Settled is
-// closed.
+// Err returns nil if a checkpoint includes the changes of the held-back calls, and otherwise the error for their callers.
+// The result is valid only after the channel from Settled is closed.
 func (d *Doubt) Err() error { return d.err }
 
-// Await blocks until the Doubt is settled, and returns Err. After doubtWait it fails with outcome_unknown, unless this
-// node has the dict and its checkpoints work.
+// Await blocks until the Doubt is settled, and returns Err. After doubtWait it gives up with outcome_unknown. But it keeps
+// waiting for as long as this node has the dict and the dict's last checkpoint hasn't failed.
 func (d *Doubt) Await(ctx context.Context) error {
 	for giveUp := time.Now().Add(doubtWait); !pool.IsDone(d.settled); {
 		if time.Now().After(giveUp) && !d.isBeingSaved() {
@@ -85,10 +87,11 @@ func (d *Doubt) isBeingSaved() bool {
 	return live != nil && live.stay == d.key.stay && !live.isFailing()
 }
 
-// watch polls the session's record until that settles the Doubt, or a checkpoint does so through settleDoubt.
+// watch polls the session's record, and settles the Doubt once the record shows that the calls' changes are saved or lost.
+// It also returns if settleDoubt settles the Doubt first.
 func (d *Doubt) watch(ctx context.Context, w driver.Worker) {
 	k := d.keeper
-	for k.records.Consistent(ctx) != nil { // A node that has just started may have an older record.
+	for k.records.Consistent(ctx) != nil { // A node that has just started may have an outdated record.
 		if !sleep.For(ctx, lookEvery) {
 			return
 		}
@@ -99,7 +102,7 @@ func (d *Doubt) watch(ctx context.Context, w driver.Worker) {
 		case !row.Exists(), row.Stay == d.key.stay && row.Asleep && row.LeftOut == 0:
 			d.settle(nil)
 		case row.Stay != d.key.stay, pool.IsDone(w.Done()):
-			m, err := k.lock(ctx, d.key.id) // A last checkpoint may be about to call settleDoubt.
+			m, err := k.lock(ctx, d.key.id) // Wait for a running checkpoint, which may still call settleDoubt.
 			if err != nil {
 				return
 			}
@@ -119,8 +122,8 @@ func (d *Doubt) settle(err error) {
 	})
 }
 
-// settleDoubt settles a dict's Doubt, if it has one, after a successful checkpoint. err is the error for the kept
-// results, or nil.
+// settleDoubt settles a dict's Doubt, if it has one, after a successful checkpoint. If err isn't nil, the callers of the
+// held-back calls get err instead of their results.
 func (k *Keeper) settleDoubt(d *dict, err error) {
 	found, _ := k.doubts.Load(doubtKey{d.id, d.stay})
 	if doubt, ok := found.(*Doubt); ok {

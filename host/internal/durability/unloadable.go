@@ -12,7 +12,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// unloadableWait bounds the write of noteUnloadable. The call's error waits for it, also without a majority.
+// unloadableWait is the timeout for noteUnloadable's write to the registry. The failed call gets its error only after that
+// write, which can't succeed while the cluster has no majority.
 const unloadableWait = 2 * time.Second
 
 // isOfCheckpoint reports whether a load has failed because of the checkpoint or the adapter's code. Other errors mean
@@ -22,8 +23,8 @@ func isOfCheckpoint(err error) bool {
 	return errors.Is(err, errdefs.ErrToolFailed) || slices.Contains(reasons, errdefs.ReasonOf(err))
 }
 
-// noteUnloadable logs that a session's checkpoint can't be loaded, and records it, so that each node can show it. It
-// does both once, until the session has woken.
+// noteUnloadable logs that a session's checkpoint can't be loaded, and marks the session's record, so that every node can
+// show the problem. It does nothing if the record is already marked. The mark stays until a load succeeds.
 func (k *Keeper) noteUnloadable(s Session, cause error) {
 	ctx, cancel := context.WithTimeout(k.life, unloadableWait)
 	defer cancel()
@@ -44,8 +45,8 @@ func (k *Keeper) noteUnloadable(s Session, cause error) {
 	}
 }
 
-// awaitsNode reports whether all nodes that have a row's checkpoint are down. Such a session isn't marked as unloadable:
-// the store counts it, and it recovers when one of the nodes returns.
+// awaitsNode reports whether all nodes that have a row's checkpoint are down. The session isn't marked as unloadable then:
+// the store's own statistics count this case, and the session recovers when one of the nodes returns.
 func (k *Keeper) awaitsNode(row checkpoint.Row) bool {
 	nodes := k.can.Nodes
 	return row.Owner != "" && nodes != nil && len(row.Nodes) > 0 && !slices.ContainsFunc(row.Nodes, nodes.Serves)
@@ -62,9 +63,9 @@ func (s MemoryStats) UnloadableWarning() (text, hint string) {
 	return text, "see TROUBLE in `snakepit sessions`, and the cause in the host's log; a session counts until a call or new code loads it, or it's closed"
 }
 
-// ChooseUnloadable sets t.Sessions to the rows in marked that belong to pool. marked are this node's sessions that count
-// as unloadable. Each successful Load then clears its session's mark, so the worker must run the code that is in
-// service.
+// ChooseUnloadable makes the Trial retry a pool's unloadable checkpoints. The argument marked lists this node's sessions
+// that are marked as unloadable, and t.Sessions becomes those in pool. Each successful Load then clears its session's
+// mark, so the Trial's worker must run the same code as the pool's current workers.
 func (t *Trial) ChooseUnloadable(marked []checkpoint.Row, pool string) {
 	t.Sessions, t.endsMarks = nil, true
 	for _, row := range marked {

@@ -17,8 +17,8 @@ import (
 // warning.
 const maxNamesText = 200
 
-// CheckRoom takes the checkpoints that are pending in a pool. Its error names the sessions for whose checkpoints no node
-// has room, and which would therefore lose calls with their workers.
+// CheckRoom takes a pool's pending checkpoints, and returns an error if no node has room for some of them. The error names
+// those sessions, which would lose calls if their workers ended.
 func (k *Keeper) CheckRoom(ctx context.Context, pool string) error {
 	k.awaitRecentChanges(ctx, pool, k.maxSessions)
 	refused := slices.DeleteFunc(k.openDicts(), func(d *dict) bool { return d.member.Pool().Name() != pool || !d.isRefused() })
@@ -42,7 +42,7 @@ func (k *Keeper) CheckRoom(ctx context.Context, pool string) error {
 	return fmt.Errorf("no node has room for the checkpoints of sessions in pool %s, which would lose calls with their workers: %s", pool, listSessions(ids))
 }
 
-// lacksRoom reports whether a dict has calls for whose checkpoint no node had room.
+// lacksRoom reports whether a dict has unsaved calls, and no node had room for its last checkpoint.
 func (d *dict) lacksRoom() bool { return d.lastStorage() == storedNowhere && d.hasUnsavedCalls() }
 
 // A Replacement collects the sessions that lose calls while workers of their pool are replaced or stopped, for a warning
@@ -55,14 +55,15 @@ type Replacement struct {
 	lost []driver.SessionID
 }
 
-// BeginReplacement is called before a pool's reload. Its caller then calls End.
+// BeginReplacement returns a Replacement that collects the pool's sessions that lose calls from now on. The caller calls
+// it before reloading the pool, and must call End afterwards.
 func (k *Keeper) BeginReplacement(p *pool.Pool) *Replacement {
 	r := &Replacement{keeper: k, pool: p}
 	k.replacements.Store(r, struct{}{})
 	return r
 }
 
-// noteUnsaved tells the replacements of a pool that a dict's worker ends without its last calls in a checkpoint.
+// noteUnsaved adds d's session to each running Replacement of its pool, because d's worker is ending with unsaved calls.
 func (k *Keeper) noteUnsaved(d *dict) {
 	k.replacements.Range(func(key, _ any) bool {
 		if r, _ := key.(*Replacement); r.pool == d.member.Pool() {
@@ -78,8 +79,9 @@ func (r *Replacement) add(id driver.SessionID) {
 	r.lost = append(r.lost, id)
 }
 
-// Include adds workers that may be stopped only after End has been called. It takes their pending checkpoints now, and
-// notes the sessions for which no node has room. It blocks for up to trialSaveWait.
+// Include makes the warning also cover workers that may still be running when End is called, and are stopped later. It
+// takes their pending checkpoints now, and notes the sessions for which no node has room. It blocks for up to
+// trialSaveWait.
 func (r *Replacement) Include(ctx context.Context, workers []*pool.Member) {
 	ending := slices.DeleteFunc(r.keeper.openDicts(), func(d *dict) bool { return !slices.Contains(workers, d.member) })
 	awaitCheckpoints(ctx, ending)
@@ -90,7 +92,7 @@ func (r *Replacement) Include(ctx context.Context, workers []*pool.Member) {
 	}
 }
 
-// End returns a warning that names the sessions which lose calls; empty: none does.
+// End stops collecting, and returns a warning that names the sessions which lose calls, or "" if there are none.
 func (r *Replacement) End() (warning string) {
 	r.keeper.replacements.Delete(r)
 	r.mu.Lock()
@@ -101,7 +103,7 @@ func (r *Replacement) End() (warning string) {
 	return fmt.Sprintf("sessions of pool %s lose their last calls, since their checkpoints couldn't be stored: %s", r.pool.Name(), listSessions(r.lost))
 }
 
-// listSessions names as many sessions as fit into maxNamesText, and at least one.
+// listSessions returns the quoted session ids for a message: as many as fit into maxNamesText bytes, and at least one.
 func listSessions(ids []driver.SessionID) string {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	var quoted []string

@@ -14,8 +14,9 @@ const (
 	// awayWait is how long a worker keeps the dict of a session that has left this node. The session's close hook may need
 	// the dict for 30 s, and a session that left because this node lost its lease may come back.
 	awayWait = 35 * time.Second
-	// sealAfter is how long a session is idle before its record is marked as Asleep. If the host is lost after that, the
-	// session is told of no loss. The price is one write before its next call.
+	// sealAfter is how long a session is idle before its record is marked as Asleep. The mark proves that the checkpoint
+	// is complete, so no loss is reported to the session if the host dies later. The price is one write to the registry
+	// before the session's next call.
 	sealAfter = 30 * time.Second
 	// checkEvery is how often checkForLoss reads a dict's record.
 	checkEvery = 10 * time.Second
@@ -71,7 +72,8 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	isIdle := use.Running+use.Waiting == 0
 	isLost := isDead || d.is(dictMissing)
 	idleBeforeSeal := sealAfter
-	if settings.Sync { // Unsaved changes can only date from before the pool became sync, so save them now.
+	// In a sync pool, unsaved changes can only date from before the pool became sync, so save them now.
+	if settings.Sync {
 		settings.Interval = 0
 	}
 	if k.isHurried.Load() {
@@ -85,7 +87,8 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	case d.isPostponed(now):
 	case isLost:
 		return k.noteLoss
-	case at.Record.Local(): // A local session never sleeps, since its next call must not need the registry.
+	// A session with local availability never sleeps, since its next call must work without the registry.
+	case at.Record.Local():
 	case isIdle && settings.SleepAfter > 0 && now.Sub(use.UsedAt) >= settings.SleepAfter && d.maySleep() && !k.lingers(d):
 		return k.sleepUnlessLingering
 	case isIdle && now.Sub(use.UsedAt) >= idleBeforeSeal && !d.is(dictSealed) && !settings.Sync:
@@ -105,7 +108,7 @@ func (k *Keeper) checkForLoss(d *dict, now time.Time) {
 	}
 }
 
-// saveIdle takes the checkpoint of a session that runs no call. Ended starts the checkpoints of busy sessions.
+// saveIdle takes a checkpoint of a session that runs no call. For busy sessions, Keeper.Ended starts the checkpoints.
 func (k *Keeper) saveIdle(ctx context.Context, d *dict) {
 	done, ok := k.admitCheckpoint(d)
 	if !ok {
@@ -134,16 +137,16 @@ func (k *Keeper) sealIdle(ctx context.Context, d *dict) {
 	}
 }
 
-// noteLoss records what is lost with a dict, so that any later host can tell the session.
+// noteLoss records in the registry how many calls were lost with a dict, so that any later host can tell the session.
 func (k *Keeper) noteLoss(ctx context.Context, d *dict) {
 	if k.unloadAtRest(ctx, d) != nil {
 		d.postpone()
 	}
 }
 
-// isAbandoned reports whether nothing needs the dict of a session that has ended or left this node.
+// isAbandoned reports whether the dict of a session that has ended or left this node can be dropped now.
 func (k *Keeper) isAbandoned(d *dict, s Session, now time.Time) bool {
-	if k.sessions.Find(d.id) == s { // Its close hook still runs.
+	if k.sessions.Find(d.id) == s { // The session's close hook is still running.
 		return false
 	}
 	if d.awaySince.IsZero() {

@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// The tools that proto/MEMORY.md specifies.
+// The names of the tools through which host and worker exchange a session's memory. proto/MEMORY.md specifies them.
 const (
 	OpenTool = checkpoint.ToolPrefix + "open"
 	HoldTool = checkpoint.ToolPrefix + "hold"
@@ -26,7 +26,7 @@ const (
 	listTool     = checkpoint.ToolPrefix + "list"
 )
 
-// dropWait bounds the wait for a worker to drop a dict. A tool that holds the interpreter's lock delays that.
+// dropWait bounds the wait for a worker to drop a dict. A tool that holds Python's GIL can delay the worker's answer.
 const dropWait = 2 * time.Second
 
 // dictRequest is the argument of saveTool, confirmTool, withheldTool and dropTool.
@@ -52,7 +52,7 @@ type saveResult struct {
 	Chunk     []byte `msgpack:"chunk"`
 }
 
-// worker waits until the dict's worker takes requests.
+// worker returns the dict's worker. If the worker is still being reattached, the method first waits until it's ready.
 func (d *dict) worker(ctx context.Context) (driver.Worker, error) {
 	w := d.member.Worker()
 	if w == nil && d.member.Pool().AwaitStart(ctx, d.member) {
@@ -83,7 +83,7 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 	answer, err := ask(ctx, w, saveTool, r)
 	if err == nil {
 		var result saveResult
-		_ = msgpack.Unmarshal(answer, &result) // A whole checkpoint on the socket has no result.
+		_ = msgpack.Unmarshal(answer, &result) // The answer is empty if a complete checkpoint went over the socket.
 		d.isPartial.Store(result.IsPartial)
 		if result.Chunk != nil && t.TakeSmall != nil {
 			t.TakeSmall(result.Layout, result.Chunk)
@@ -95,13 +95,13 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 	return err
 }
 
-// confirm tells the worker that the dict's last checkpoint is recorded, and doesn't wait for an answer. A failure is
-// harmless: a later host then waits for a checkpoint that it wouldn't need; see Doubt.
+// confirm tells the worker that the dict's last checkpoint is recorded, and doesn't wait for an answer. A lost message is
+// harmless: it only makes a later host wait for an unnecessary checkpoint; see Doubt.
 func (k *Keeper) confirm(ctx context.Context, d *dict, w driver.Worker) {
 	k.tell(ctx, w, confirmTool, dictRequest{Session: d.id, Stay: d.stay, Number: d.saves})
 }
 
-// tellWithheld tells the worker that a call's result reaches no caller.
+// tellWithheld tells the worker that a call's result won't be delivered to the caller.
 func (k *Keeper) tellWithheld(ctx context.Context, d *dict, w driver.Worker, call string) {
 	const wait = 250 * time.Millisecond // The caller's error is delayed this long if the worker doesn't read its lane.
 	ctx, cancel := context.WithTimeout(ctx, wait)
@@ -117,7 +117,7 @@ func (k *Keeper) tell(ctx context.Context, w driver.Worker, tool string, r dictR
 	}
 }
 
-// awaitEnd waits a moment for the end of a worker whose lane has broken.
+// awaitEnd waits up to pool.KillWait for the dict's worker to exit, after the connection to the worker has broken.
 func (d *dict) awaitEnd(ctx context.Context) {
 	if w := d.member.Worker(); w != nil {
 		select {
@@ -128,15 +128,15 @@ func (d *dict) awaitEnd(ctx context.Context) {
 	}
 }
 
-// drop has the dict's worker forget it.
+// drop tells the dict's worker to discard the dict, unless the dict is already lost.
 func (d *dict) drop(ctx context.Context) {
 	if w := d.member.Worker(); w != nil && !d.isLost() {
 		drop(ctx, w, d.id, d.stay)
 	}
 }
 
-// drop has a worker forget a dict. A failure only costs that worker memory: no record names the dict, so no
-// call gets it. The request isn't cancelled, so that a worker which is slow still gets it.
+// drop tells a worker to discard a dict. A failure only wastes the worker's RAM: no record names the dict, so no call can
+// use it. The request isn't cancelled with ctx, so that a slow worker still gets it.
 func drop(ctx context.Context, w driver.Worker, id driver.SessionID, stay uint64) {
 	run, err := start(context.WithoutCancel(ctx), w, dropTool, dictRequest{Session: id, Stay: stay})
 	if err != nil {
@@ -147,7 +147,7 @@ func drop(ctx context.Context, w driver.Worker, id driver.SessionID, stay uint64
 	_, _ = calls.ReadResult(ctx, run, nil)
 }
 
-// list returns the stays of a worker's dicts.
+// list asks a worker which dicts it has, and returns their stays (dict ids) by session.
 func list(ctx context.Context, w driver.Worker) (stays map[driver.SessionID]uint64, err error) {
 	result, err := ask(ctx, w, listTool, struct{}{})
 	if err == nil {
@@ -156,8 +156,9 @@ func list(ctx context.Context, w driver.Worker) (stays map[driver.SessionID]uint
 	return stays, err
 }
 
-// start sends a request that takes no slot. It's marked as a stream, because the compact frames of plain calls would
-// queue behind the worker's calls.
+// start sends a worker a request that doesn't occupy a call slot, and doesn't wait for the result. The request is marked
+// as a stream, because otherwise it would be sent in the compact frame of a plain call, which queues behind the worker's
+// other calls.
 func start(ctx context.Context, w driver.Worker, tool string, args any) (driver.Running, error) {
 	payload, err := msgpack.Marshal(args)
 	if err != nil {
