@@ -1,11 +1,11 @@
-// Package defaults has each knob's default that code outside host/config needs too, such as the engine for a field
-// that is zero. The table in host/config reads it from here, and has all other defaults itself. A constant has the name of
-// its knob. Sizes are in bytes.
+// Package defaults has the default values of those knobs (settings) that code outside host/config also needs; the engine,
+// for example, uses them for config fields that are zero. The table of knobs in host/config takes these values from here,
+// and defines all other defaults itself. Each constant is named after its knob. Sizes are in bytes.
 package defaults
 
 import "time"
 
-// The host.
+// Defaults for the host as a whole.
 const (
 	Node             = "local"
 	CallTimeout      = 30 * time.Second
@@ -27,7 +27,7 @@ const (
 	JWTAudienceClaim = "aud"
 )
 
-// A pool and its workers.
+// Defaults for a pool and its workers.
 const (
 	PoolSize                  = 2
 	QueueSize                 = 1000
@@ -46,7 +46,7 @@ const (
 	MemoryGrace               = 30 * time.Second
 )
 
-// A pool's failures.
+// Defaults for how a pool detects and handles failures: retries, the circuit breaker and heartbeats.
 const (
 	RetryMaxAttempts    = 3
 	RetryBackoff        = 20 * time.Millisecond
@@ -61,15 +61,15 @@ const (
 	HeartbeatMaxMissed  = 3
 )
 
-// The memory of sessions.
+// Defaults for session memory.
 const (
 	CheckpointInterval = 5 * time.Second
 	SleepAfter         = 10 * time.Minute
 	MaxSessionMemory   = 4 << 30
 )
 
-// QuorumWait is how long a session's call waits on a node without a lease, with the knob timing at its default: an
-// election takes one second then.
+// QuorumWait is how long a session's call waits while its node has no lease, as during a leader election. The value is for
+// the default of the knob "timing", with which an election takes one second.
 const QuorumWait = 2 * time.Second
 
 // CrashBarrierExitCodes returns the exit codes of SIGSEGV, SIGABRT and SIGKILL, in a new slice.

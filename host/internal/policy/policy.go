@@ -1,5 +1,6 @@
-// Package policy tells how hosts and clients treat each operation of the API: who may ask, what is audited, what may be
-// repeated, and which node answers. The policies are options on the methods in proto/snakepit/v1, and policy.proto explains them.
+// Package policy tells how hosts and clients treat each operation of the API: who may call it, whether it's audited,
+// whether it may be repeated, and which node answers. The policies are options on the methods in proto/snakepit/v1, and
+// policy.proto explains them.
 //
 // The table is built at its first use. Callers mustn't change a policy.
 package policy
@@ -18,10 +19,10 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// Policy is one operation's policy. Its getters work on nil, and allow nothing then.
+// Policy is the policy of one operation. Its getters are safe to call on a nil Policy, which allows nothing.
 type Policy = snakepitv1.OperationPolicy
 
-// table has the complete policies.
+// table indexes the policies by method and by HTTP route. It leaves out policies that lack a required field.
 type table struct {
 	byMethod       map[string]*Policy // by "/service/method"
 	methodsByRoute map[string]string
@@ -29,10 +30,12 @@ type table struct {
 
 var loaded = sync.OnceValue(load) //nolint:gochecknoglobals // the result of a pure function
 
-// Of returns the policy of a method, named as "/service/method". It returns nil if the method has none, or an incomplete one.
+// Of returns the policy of a method, named as "/service/method". It returns nil if the method has no policy, or if the
+// policy lacks a required field.
 func Of(method string) *Policy { return loaded().byMethod[method] }
 
-// OfRoute returns the policy of the method that answers an HTTP route, or nil. A route is the method's own, or "POST /service/method".
+// OfRoute returns the policy of the method that answers an HTTP route, or nil. pattern is either the route that a policy
+// declares, such as "GET /v1/status", or the generic form "POST /service/method".
 func OfRoute(pattern string) *Policy {
 	t := loaded()
 	if method, isOwn := t.methodsByRoute[pattern]; isOwn {
@@ -41,7 +44,7 @@ func OfRoute(pattern string) *Policy {
 	return t.byMethod[strings.TrimPrefix(pattern, "POST ")]
 }
 
-// Routes yields each route that a policy names, with its method.
+// Routes yields each HTTP route that a policy declares, with the name of the method that answers it.
 func Routes() iter.Seq2[string, string] { return maps.All(loaded().methodsByRoute) }
 
 func load() table {
@@ -56,7 +59,8 @@ func load() table {
 	return t
 }
 
-// add leaves out an incomplete policy, so that the host refuses its method.
+// add puts a method's policy into the table. It skips a policy that lacks a required field, so that the host refuses the
+// method.
 func (t table) add(method string, p *Policy) {
 	if p.GetRole() == 0 || p.GetAudit() == 0 || p.GetRepeat() == 0 || p.GetAnswerer() == 0 {
 		return
@@ -69,7 +73,8 @@ func (t table) add(method string, p *Policy) {
 
 // methods yields the methods of all services of snakepit.v1.
 func methods() iter.Seq[protoreflect.MethodDescriptor] {
-	// The registry is locked during its loop, and the first look at a method reads the registry again.
+	// Collect the services first, and read their methods later. The protobuf registry is locked during
+	// RangeFilesByPackage, and the first access to a method reads the registry again.
 	var services []protoreflect.ServiceDescriptor
 	protoregistry.GlobalFiles.RangeFilesByPackage("snakepit.v1", func(file protoreflect.FileDescriptor) bool {
 		for i := range file.Services().Len() {

@@ -2,12 +2,13 @@ package policy
 
 import snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 
-// health isn't taken from grpc_health_v1. That package registers health.proto, and a client program with its own
-// generated copy of that file would panic.
+// health is the prefix of the methods of gRPC's health service. It's spelled out because importing grpc_health_v1 would
+// register health.proto, and a client program with its own generated copy of that file would then panic.
 const health = "/grpc.health.v1.Health/"
 
-// withoutOption has the policies of the methods whose files can't have the option. The health service is gRPC's. Each
-// worker loads debug.proto when it starts, and would have to load policy.proto with it.
+// withoutOption returns the policies of the methods whose .proto files can't declare the policy option. The health
+// service's file belongs to gRPC. And if debug.proto used the option, each worker would have to load policy.proto too when
+// it starts.
 func withoutOption() map[string]*Policy {
 	check := unaudited(snakepitv1.OperationPolicy_ROLE_READ)
 	check.ForCallers = true
@@ -23,8 +24,8 @@ func withoutOption() map[string]*Policy {
 	}
 }
 
-// OfForeignMethod is for a method that [Of] doesn't know, of a service that isn't Snakepit's. A program may be built with a later gRPC,
-// whose own services have more methods.
+// OfForeignMethod returns the policy for unknown methods of services that aren't Snakepit's, such as those that a later
+// gRPC version adds: admin only, and always audited.
 func OfForeignMethod() *Policy {
 	p := unaudited(snakepitv1.OperationPolicy_ROLE_ADMIN)
 	p.Audit = snakepitv1.OperationPolicy_AUDIT_ALWAYS

@@ -1,9 +1,9 @@
-// Package policytest has the record of how the released operations are treated, for the tests of the packages that
-// act on a policy.
+// Package policytest reads released.txt, a table of how each released API operation is treated: who may call it, whether
+// it's audited, and so on. The tests of packages that act on a policy compare their behaviour with this table.
 package policytest
 
 import (
-	_ "embed" // for the record
+	_ "embed" // for released.txt
 	"regexp"
 	"strings"
 	"testing"
@@ -12,13 +12,13 @@ import (
 //go:embed released.txt
 var released string
 
-// None is the cell for "no" and for "nothing".
+// None is the text of a cell in released.txt that means "no" or "nothing".
 const None = "-"
 
-// Row is one operation's cells, by the names of their columns.
+// Row is one operation's line in released.txt. It maps each column's name to the text of the cell.
 type Row map[string]string
 
-// Rows returns the record's rows.
+// Rows parses released.txt, and returns one Row for each operation.
 func Rows() (rows []Row) {
 	gap := regexp.MustCompile(` {2,}`)
 	var columns []string
@@ -38,7 +38,8 @@ func Rows() (rows []Row) {
 	return rows
 }
 
-// Check fails the test for each operation whose cell in a column isn't what got returns for its method.
+// Check calls got with the method of each operation in released.txt. It fails the test if the result differs from the
+// operation's cell in the given column.
 func Check(t *testing.T, column string, got func(method string) string) {
 	t.Helper()
 	rows := Rows()
@@ -52,7 +53,7 @@ func Check(t *testing.T, column string, got func(method string) string) {
 	}
 }
 
-// CheckFlag is Check for a column of yes and no.
+// CheckFlag works like Check for a yes-or-no column: it expects the cell "yes" if got returns true, and None otherwise.
 func CheckFlag(t *testing.T, column string, got func(method string) bool) {
 	t.Helper()
 	Check(t, column, func(method string) string {
