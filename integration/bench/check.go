@@ -18,21 +18,22 @@ import (
 
 const (
 	checkRounds = 20
-	// checkTurn is short, so that both sides meet the machine at the same speed.
+	// checkTurn is how long one side (the working tree or the release) is measured before the other side's turn. It's
+	// short, so that the machine's speed changes little between the two.
 	checkTurn   = 50 * time.Millisecond
 	checkWarmUp = 100 * time.Millisecond
-	checkPairs  = 6 // of turns, for a figure in a round
-	startPairs  = 2 // the same for a start, which outlasts a turn
+	checkPairs  = 6 // how many pairs of turns measure one figure in one round
+	startPairs  = 2 // replaces checkPairs for start-up times, since one start takes longer than checkTurn
 )
 
-// comparison is a figure of `make bench-check`.
+// comparison is one figure that `make bench-check` compares between the working tree and the last release.
 type comparison struct {
 	name, system, workload string
-	ratios                 []float64 // for each round, today's cost divided by the release's
+	ratios                 []float64 // for each round, the working tree's cost divided by the release's
 }
 
-// comparisons that follow each other on one system share its hosts within a round. Those that leave work in
-// the background come last.
+// comparisons returns all figures of the check, in the order in which they're measured. Consecutive entries with the same
+// system share their hosts within a round. Among those, the workloads that leave background work behind come last.
 func comparisons() []*comparison {
 	return []*comparison{
 		{name: "a small call, embedded", system: embedded, workload: small},
@@ -73,7 +74,8 @@ func check(ctx context.Context, o options) error {
 	return judge(os.Stdout, all)
 }
 
-// measureUntilClear gives all figures their rounds, and then as many again to those that are too noisy.
+// measureUntilClear measures every figure for the given number of rounds. It then measures the figures that are still too
+// noisy for a verdict for the same number of rounds again.
 func measureUntilClear(all []*comparison, rounds int, measure func(round int, open []*comparison) error) error {
 	open := slices.Clone(all)
 	for look := 0; look < looks && len(open) > 0; look++ {
@@ -87,8 +89,9 @@ func measureUntilClear(all []*comparison, rounds int, measure func(round int, op
 	return nil
 }
 
-// measureRound has new processes: two hosts of the same code differ for as long as they run, so rounds on the
-// same hosts wouldn't be independent. Only one system runs at a time.
+// measureRound measures one round of each comparison in open, running one system at a time. It starts new hosts for every
+// round: two hosts with the same code differ in speed for as long as they run, so rounds on the same hosts wouldn't be
+// independent.
 func measureRound(ctx context.Context, o options, sides [2]side, round int, open []*comparison) error {
 	for len(open) > 0 {
 		shared := 1
@@ -103,7 +106,8 @@ func measureRound(ctx context.Context, o options, sides [2]side, round int, open
 	return nil
 }
 
-// measureOnNewHosts adds a round to comparisons of one system. first is the side that starts and takes its turn first.
+// measureOnNewHosts starts one system on both sides, and measures one round of each comparison in all on it. first is the
+// index of the side that is started and measured first.
 func measureOnNewHosts(ctx context.Context, o options, sides [2]side, first int, all []*comparison) error {
 	hosts, err := newSystems(o)
 	if err != nil {
@@ -124,7 +128,8 @@ func measureOnNewHosts(ctx context.Context, o options, sides [2]side, first int,
 	return nil
 }
 
-// measure adds a round: the geometric mean of pairs of turns. Their order is ABBA, which cancels a steady drift.
+// measure appends one round's ratio to c.ratios: the geometric mean of the ratios from several pairs of turns. The sides
+// take their turns in the order ABBA, which cancels a steady drift in the machine's speed.
 func (c *comparison) measure(ctx context.Context, running [2]system, first int) error {
 	w, err := findWorkload(c.workload)
 	if err != nil {
@@ -149,8 +154,8 @@ func (c *comparison) measure(ctx context.Context, running [2]system, first int) 
 	return nil
 }
 
-// takeTurns gives each side a turn, and returns today's cost divided by the release's. One caller's cost is the
-// median time of a call, and that of many is the inverse of their rate.
+// takeTurns measures each side once, and returns the working tree's cost divided by the release's. With one caller, the
+// cost is the median time of a call. With several callers, it's the inverse of the calls per second.
 func takeTurns(ctx context.Context, running [2]system, first int, w workload, d time.Duration) (float64, error) {
 	var costs [2]float64
 	for _, i := range []int{first, 1 - first} {
@@ -166,7 +171,8 @@ func takeTurns(ctx context.Context, running [2]system, first int, w workload, d 
 	return costs[today] / costs[released], nil
 }
 
-// turnWithACall repeats a turn that has ended before its first call, as on a machine that has stalled.
+// turnWithACall runs one measurement and returns its figures. If the measurement ends before any call has begun, which
+// happens when the machine stalls, turnWithACall repeats it, for up to three tries.
 func turnWithACall(ctx context.Context, run system, w workload, d time.Duration) (figures, error) {
 	const tries = 3
 	for range tries {
@@ -177,7 +183,7 @@ func turnWithACall(ctx context.Context, run system, w workload, d time.Duration)
 	return figures{}, fmt.Errorf("no call began in %d turns of %s: the machine is too busy", tries, d)
 }
 
-// judge prints the table, and fails unless every figure has passed.
+// judge prints a table with each figure's verdict, and returns an error unless every figure has passed.
 func judge(w io.Writer, all []*comparison) error {
 	table := [][]string{{"FIGURE", "ROUNDS", "TIME, TO THE RELEASE'S", "AT LEAST", "AT MOST", "VERDICT"}}
 	names := map[verdict][]string{}

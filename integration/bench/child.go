@@ -10,13 +10,14 @@ import (
 	"time"
 )
 
-// turn asks a child for one measurement.
+// turn is the request to a child process of the benchmark for one measurement.
 type turn struct {
 	Workload string
 	Length   time.Duration
 }
 
-// startChild runs a system in another process of the benchmark, which may be a release's build.
+// startChild starts the benchmark executable bench as a child process, and returns a system that takes its measurements
+// there. bench may be built from a release's code.
 func (s *systems) startChild(ctx context.Context, bench, name string, flags ...string) (system, error) {
 	args := []string{"--child", name, "--python", s.python}
 	for _, knob := range s.set {
@@ -27,12 +28,13 @@ func (s *systems) startChild(ctx context.Context, bench, name string, flags ...s
 		return nil, err
 	}
 	return func(_ context.Context, w workload, d time.Duration) (figures, error) {
-		request, _ := json.Marshal(turn{w.Name, d}) // a text and a number always encode
+		request, _ := json.Marshal(turn{w.Name, d}) // encoding a string and a number can't fail
 		return p.measure(string(request))
 	}, nil
 }
 
-// runAsChild answers each turn on standard input with its figures, until the input ends.
+// runAsChild is the main loop of a child process. It reads requests for measurements from standard input, and writes the
+// figures of each to standard output, until the input ends.
 func runAsChild(ctx context.Context, o options) error {
 	all, err := newSystems(o)
 	if err != nil {

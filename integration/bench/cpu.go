@@ -12,8 +12,8 @@ import (
 // ticksPerSecond is the unit of times in /proc.
 const ticksPerSecond = 100
 
-// withOwnCPU counts the CPU time of this program and of these processes. The whole machine's would include the
-// background work of the system that this one is compared with.
+// withOwnCPU wraps run, so that its figures include the CPU time per call of this program and of the processes in pids.
+// The whole machine's CPU time would also include the background work of the other system in the comparison.
 func withOwnCPU(run system, pids []int) system {
 	pids = append(pids, os.Getpid())
 	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
@@ -24,18 +24,18 @@ func withOwnCPU(run system, pids []int) system {
 	}
 }
 
-// usedSeconds is the CPU time that these processes have used.
+// usedSeconds returns the total CPU time that the processes in pids have used.
 func usedSeconds(pids []int) (seconds float64) {
 	for _, pid := range pids {
-		id, _ := proc.Identify(pid) // one that is gone counts as zero
+		id, _ := proc.Identify(pid) // a process that has exited counts as zero
 		seconds += proc.CPUSeconds(id)
 	}
 	return seconds
 }
 
-// busySeconds is the CPU time that the machine has used.
+// busySeconds returns the CPU time that the whole machine has used since it booted.
 func busySeconds() float64 {
-	stat, _ := os.ReadFile("/proc/stat") // without it the column is zero
+	stat, _ := os.ReadFile("/proc/stat") // if the file can't be read, the report shows a CPU time of zero
 	var user, nice, system, idle, wait, irq, softIRQ float64
 	_, _ = fmt.Sscanf(string(stat), "cpu %f %f %f %f %f %f %f", &user, &nice, &system, &idle, &wait, &irq, &softIRQ)
 	return (user + nice + system + irq + softIRQ) / ticksPerSecond

@@ -17,7 +17,8 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
-// startEtcd starts three nodes with etcd's defaults. Each caller puts its own key, at one of the nodes.
+// startEtcd starts a three-node etcd cluster with default settings. In the returned system, each caller writes its own key
+// through one of the nodes.
 func (s *systems) startEtcd(ctx context.Context) (system, error) {
 	addresses, err := freeAddresses(ctx, 2*nodes)
 	if err != nil {
@@ -47,10 +48,11 @@ func (s *systems) startEtcd(ctx context.Context) (system, error) {
 	}, nil
 }
 
-// startEtcdNode starts the member NAME=URL, which serves clients at address.
+// startEtcdNode starts one etcd node, and returns a connection to it. member has the form NAME=PEER_URL, and address is
+// where the node serves clients.
 func (s *systems) startEtcdNode(ctx context.Context, member, address string, members []string) (*grpc.ClientConn, error) {
 	name, url, _ := strings.Cut(member, "=")
-	cmd := exec.CommandContext(ctx, s.etcd, "--name", name, "--data-dir", filepath.Join(s.dir, name), //nolint:gosec // the user's own
+	cmd := exec.CommandContext(ctx, s.etcd, "--name", name, "--data-dir", filepath.Join(s.dir, name), //nolint:gosec // the user has chosen the program
 		"--listen-client-urls", "http://"+address, "--advertise-client-urls", "http://"+address,
 		"--listen-peer-urls", url, "--initial-advertise-peer-urls", url, "--initial-cluster", strings.Join(members, ","))
 	if err := cmd.Start(); err != nil {
@@ -64,7 +66,8 @@ func (s *systems) startEtcdNode(ctx context.Context, member, address string, mem
 	return conn, err
 }
 
-// putInEtcd needs no module of etcd's, since the first two fields of its PutRequest are encoded as those of an Any.
+// putInEtcd writes a key to etcd. To avoid a dependency on etcd's Go module, it sends an anypb.Any, whose two fields are
+// encoded like the key and value of etcd's PutRequest.
 func putInEtcd(ctx context.Context, conn *grpc.ClientConn, key, value string, options ...grpc.CallOption) error {
 	return conn.Invoke(ctx, "/etcdserverpb.KV/Put", &anypb.Any{TypeUrl: key, Value: []byte(value)}, &emptypb.Empty{}, options...)
 }
@@ -75,7 +78,7 @@ func freeAddresses(ctx context.Context, n int) (all []string, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		defer func() { _ = l.Close() }() // it has accepted nothing
+		defer func() { _ = l.Close() }() // the listener has no connections, so an error doesn't matter
 		all = append(all, l.Addr().String())
 	}
 	return all, nil

@@ -19,7 +19,7 @@ func (s *systems) startHTTP(ctx context.Context, w workload) (system, error) {
 	return postsTo([]string{strings.TrimPrefix(h.URL, "http://")}, token), err
 }
 
-// startFastAPI gives each process a port of its own. At a shared port, one of them may accept
+// startFastAPI starts the FastAPI server processes, each on its own port. With a shared port, one process might accept
 // most connections and leave the other idle.
 func (s *systems) startFastAPI(ctx context.Context) (system, error) {
 	token := rand.Text()
@@ -34,13 +34,14 @@ func (s *systems) startFastAPI(ctx context.Context) (system, error) {
 	return postsTo(addresses, token), nil
 }
 
-// exchange is the one request that a connection repeats, and the body of its answer.
+// exchange is the HTTP request that one connection sends repeatedly, with the expected body of the answer.
 type exchange struct {
 	address         netip.AddrPort
 	request, answer []byte
 }
 
-// postsTo gives each caller a connection to one of the addresses.
+// postsTo returns a system that calls the tool echo_text by HTTP POST. Each caller has its own connection to one of the
+// addresses.
 func postsTo(addresses []string, token string) system {
 	const form = "POST /v1/tools/echo_text HTTP/1.1\r\nHost: %s\r\nAuthorization: Bearer %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s"
 	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {

@@ -20,24 +20,25 @@ import (
 // answerTimeout is how long the latest request may wait for the expected answer.
 const answerTimeout = 30 * time.Second
 
-// httpLoad drives all connections from one thread, as wrk does. The servers share their cores with it,
-// and a goroutine for each connection would take a sixth of those.
+// httpLoad is an HTTP load generator that drives all connections from one thread, as the tool wrk does. It shares the
+// machine's cores with the servers, and a goroutine for each connection would use a sixth of the cores.
 type httpLoad struct {
 	epoll  int
 	conns  []*httpConn
 	events []unix.EpollEvent
 }
 
-// httpConn has one request at a time.
+// httpConn is one connection of an httpLoad. It has at most one request in flight.
 type httpConn struct {
 	exchange
 
 	fd   int
 	sent time.Time
-	got  []byte // of the present answer
+	got  []byte // the bytes of the current answer that have arrived so far
 }
 
-// repeatExchanges repeats each exchange on a connection of its own, and begins none after d.
+// repeatExchanges opens a connection for each exchange, repeats the exchange's request on it for the duration d, and
+// returns the timings. It waits for the answers that are outstanding after d.
 func repeatExchanges(ctx context.Context, all []exchange, d time.Duration) (loadgen.Result, error) {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
@@ -62,7 +63,7 @@ func (l *httpLoad) connect(e exchange) error {
 	if err != nil {
 		return err
 	}
-	event := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(len(l.conns))} //nolint:gosec // a few dozen
+	event := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(len(l.conns))} //nolint:gosec // there are only a few dozen connections
 	l.conns = append(l.conns, &httpConn{exchange: e, fd: fd, got: make([]byte, 0, 4<<10)})
 	if err := unix.Connect(fd, &unix.SockaddrInet4{Addr: e.address.Addr().As4(), Port: int(e.address.Port())}); err != nil {
 		return err
@@ -73,12 +74,12 @@ func (l *httpLoad) connect(e exchange) error {
 
 func (l *httpLoad) close() {
 	for _, c := range l.conns {
-		_ = unix.Close(c.fd) // the figures stand
+		_ = unix.Close(c.fd) // an error here doesn't affect the results
 	}
 	_ = unix.Close(l.epoll)
 }
 
-// run returns the time of each request.
+// run sends requests on all connections until the time end, and returns how long each request took.
 func (l *httpLoad) run(ctx context.Context, end time.Time) (times []time.Duration, _ error) {
 	for _, c := range l.conns {
 		if err := c.send(); err != nil {
@@ -111,10 +112,11 @@ func (l *httpLoad) run(ctx context.Context, end time.Time) (times []time.Duratio
 	return times, nil
 }
 
-// wait doesn't tell Go's scheduler that it blocks, which would keep further threads busy. The runtime
-// interrupts it by a signal when it needs the thread, and it then returns no event.
+// wait returns the epoll events of the connections that have data. It blocks in a raw system call, because telling Go's
+// scheduler about the wait would keep further threads busy. If the runtime needs the thread, it interrupts the call with a
+// signal, and wait returns no events.
 func (l *httpLoad) wait() ([]unix.EpollEvent, error) {
-	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(l.epoll), uintptr(unsafe.Pointer(&l.events[0])), uintptr(len(l.events)), uintptr(time.Second.Milliseconds()), 0, 0) //nolint:gosec // as unix.EpollWait does it
+	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(l.epoll), uintptr(unsafe.Pointer(&l.events[0])), uintptr(len(l.events)), uintptr(time.Second.Milliseconds()), 0, 0) //nolint:gosec // the same use of unsafe as in unix.EpollWait
 	if errno == 0 && n > 0 {
 		return l.events[:n], nil
 	}
@@ -137,7 +139,8 @@ func (c *httpConn) send() error {
 	return err
 }
 
-// receive reports whether the expected answer is there. Any other status than 200 is an error.
+// receive reads the available bytes, and reports whether the whole expected answer has arrived. A status other than 200 is
+// an error.
 func (c *httpConn) receive() (isWhole bool, _ error) {
 	n, err := rawio.ReadNow(c.fd, c.got[len(c.got):cap(c.got)])
 	if n == 0 {

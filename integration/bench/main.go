@@ -1,6 +1,6 @@
-// Bench measures Snakepit beside other ways to call Python, for `make bench`. All have two Python
-// processes that echo. They take turns in short measurements, and a figure is the median of
-// its rounds, so that a disturbance meets all of them alike. docs/performance.md has the method.
+// Bench measures Snakepit beside other ways to call Python, for `make bench`. Each system under test has two Python
+// processes that echo their input. The systems take turns in short measurements, so that a disturbance of the machine
+// affects them all alike, and each figure is the median of several rounds. docs/performance.md describes the method.
 //
 // With --check it compares the working tree with the last release instead, for `make bench-check`.
 //
@@ -32,8 +32,8 @@ const (
 	folder  = "integration/bench/"
 	anyPort = "127.0.0.1:0"
 
-	// profiledHost as the first argument makes this program a host: the second is the file for its
-	// profile, and the others are those of snakepit.
+	// profiledHost, given as the first argument, makes this program run as the snakepit command with CPU profiling. The
+	// second argument is the file for the profile, and the remaining arguments go to the command.
 	profiledHost = "profiled-host"
 )
 
@@ -80,9 +80,10 @@ func main() {
 	}
 }
 
-// shrunk is program.Shrunk, whose package is for tests.
+// shrunk divides amount by SNAKEPIT_TEST_SHRINK, for a quick run. It duplicates program.Shrunk, whose package is only for
+// tests.
 func shrunk(amount int) int {
-	divisor, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_SHRINK")) // unset: the whole amount
+	divisor, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_SHRINK")) // if the variable is unset, amount isn't reduced
 	return max(1, amount/max(1, divisor))
 }
 
@@ -101,7 +102,8 @@ func run(ctx context.Context, o options) error {
 	if o.child != "" {
 		return runAsChild(ctx, o)
 	}
-	// The SDK is installed in place, so only an import compiles it. pip has compiled its peers.
+	// Let Python cache the SDK's bytecode, to keep the comparison fair. pip has compiled the packages that Snakepit is
+	// compared with, but the SDK is an editable install, which is only compiled when it's imported.
 	if err := os.Unsetenv("PYTHONDONTWRITEBYTECODE"); err != nil {
 		return err
 	}

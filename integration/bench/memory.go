@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// withMemory adds to a system's figures what these processes hold at the end of a turn.
+// withMemory wraps run, so that its figures include the anonymous memory of the host and of the workers after each
+// measurement. host and workers are process ids.
 func withMemory(run system, host int, workers []int) system {
 	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
 		f, err := run(ctx, w, d)
@@ -26,8 +27,8 @@ func withMemory(run system, host int, workers []int) system {
 	}
 }
 
-// memoryOf returns a field of a process's smaps_rollup, in bytes. Pss counts a page that n processes
-// share as 1/n. Anonymous leaves out the pages of files, such as the program's own.
+// memoryOf returns a field of a process's smaps_rollup, in bytes. The field "Pss" counts a page that n processes share as
+// 1/n of a page. The field "Anonymous" leaves out file-backed pages, such as those of the executable.
 func memoryOf(pid int, field string) (uint64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
 	if err != nil {
@@ -39,7 +40,8 @@ func memoryOf(pid int, field string) (uint64, error) {
 	return kib << 10, err
 }
 
-// memoryTable has a line for each pair of rows whose memory was measured.
+// memoryTable returns the table of memory use. Each line compares a small load with a large load, for the workloads whose
+// memory was measured.
 func (r *report) memoryTable() [][]string {
 	table := [][]string{{"MEMORY", "HOST", "WORKERS", "FOR EACH MORE CALLER OR SESSION"}}
 	for _, t := range ratios() {
@@ -54,7 +56,8 @@ func (r *report) memoryTable() [][]string {
 	return table
 }
 
-// memoryMetrics has the growth for a caller and for a session. Each is the larger of an embedded host's and a served host's.
+// memoryMetrics returns how many KiB of memory each further caller and each further session costs. Each value is measured
+// on an embedded host and on a served host, and the larger result counts.
 func (r *report) memoryMetrics() map[string]float64 {
 	metrics := map[string]float64{}
 	for _, t := range ratios() {

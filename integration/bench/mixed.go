@@ -14,7 +14,8 @@ import (
 	"github.com/snakepit-go/snakepit"
 )
 
-// The mixed load. Calls begin at a fixed rate, however long the earlier ones take, and one long call runs at all times.
+// The parameters of the mixed load, which runs quick calls beside long calls. Calls begin at a fixed rate, however long
+// the earlier calls take, and one long call is running at all times.
 const (
 	mixedLength = 30 * time.Second
 	mixedPace   = 50 * time.Millisecond
@@ -23,14 +24,15 @@ const (
 	longCall    = 3 * time.Second
 	longEvery   = int(longCall / mixedPace)
 	mixedCalls  = int(mixedLength / mixedPace)
-	// The first users make only the long calls, so that no quick call waits for its own session.
+	// longUsers is how many users make only long calls. The other users make only quick calls, so that a quick call never
+	// waits for a long call in its own session.
 	longUsers = mixedCalls / longEvery
 )
 
-// mixedSetUp is where the mixed load runs.
+// mixedSetUp is one configuration for the mixed load: the tool to call, and the host or cluster that runs it.
 type mixedSetUp struct {
 	name, tool string
-	workers    int // of each host
+	workers    int // the number of workers of each host
 	isCluster  bool
 }
 
@@ -42,7 +44,7 @@ func mixedSetUps() []mixedSetUp {
 	}
 }
 
-// measureMixed prints its figures in the format of `go test -bench`.
+// measureMixed runs the mixed load in each set-up, and prints the figures in the format of `go test -bench`.
 func measureMixed(ctx context.Context, o options) error {
 	failed := 0
 	for _, setUp := range mixedSetUps() {
@@ -64,7 +66,8 @@ func measureMixed(ctx context.Context, o options) error {
 	return err
 }
 
-// measure runs the load without sessions first. The sessions get their first checkpoints meanwhile.
+// measure runs the mixed load twice: without sessions, and then in sessions that use their memory. It opens the sessions
+// before both runs, so that their first checkpoints are taken during the run without sessions.
 func (m mixedSetUp) measure(ctx context.Context, o options) (plain, withMemory *mixedRun, _ error) {
 	o.set = append([]string{"pool_size=" + strconv.Itoa(m.workers), "move_after=20ms"}, o.set...)
 	all, err := newSystems(o)
@@ -109,7 +112,7 @@ type mixedRun struct {
 	inSessions bool
 
 	mu          sync.Mutex      // guards all below
-	times       []time.Duration // of the quick calls, until their answer or their failure
+	times       []time.Duration // how long each quick call took until its answer or its failure
 	failed      int
 	lastFailure error
 }
@@ -117,7 +120,7 @@ type mixedRun struct {
 func (r *mixedRun) run(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	dice := rand.New(rand.NewPCG(1, 1)) //nolint:gosec // each run has the same users
+	dice := rand.New(rand.NewPCG(1, 1)) //nolint:gosec // a fixed seed, so that each run picks the same users
 	began := time.Now()
 	for n := range max(longEvery, shrunk(mixedCalls)) {
 		select {
@@ -156,7 +159,7 @@ func (r *mixedRun) call(ctx context.Context, user int, length time.Duration) err
 	return r.sp.Call(ctx, r.tool, map[string]any{"seconds": length.Seconds()}, nil, options...)
 }
 
-// p95 is in milliseconds.
+// p95 returns the 95th percentile of the quick calls' times, in milliseconds.
 func (r *mixedRun) p95() float64 {
 	return slices.Sorted(slices.Values(r.times))[len(r.times)*95/100].Seconds() * 1000
 }

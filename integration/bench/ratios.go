@@ -23,7 +23,7 @@ func (q quantity) of(f figures) float64 {
 	return map[quantity]float64{rate: f.Rate, latency: f.P50, cpu: f.CPU}[q]
 }
 
-// ratio compares two rows' figures of one run.
+// ratio divides a quantity of the row ours by the same quantity of the row beside. Both rows come from the same run.
 type ratio struct {
 	name         string
 	quantity     quantity
@@ -58,7 +58,7 @@ func ratios() []ratio {
 	}, durableRatios())
 }
 
-// String says what is compared, and names a shared workload or system once.
+// String describes what the ratio compares. If both rows have the same workload or system, that name appears only once.
 func (t ratio) String() string {
 	switch {
 	case t.ours.workload == t.beside.workload:

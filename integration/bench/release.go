@@ -16,14 +16,14 @@ import (
 	"github.com/snakepit-go/snakepit/integration/internal/release"
 )
 
-// The indexes of the check's two sides.
+// The indexes of the two sides that --check compares: today is the working tree, and released is the last release.
 const (
 	today = iota
 	released
 )
 
-// side is the working tree or the last release. Only the benchmark's own code and its adapter are today's
-// on both sides, so both are measured in the same way.
+// side is one of the two versions that --check compares: the working tree or the last release. Both sides use the working
+// tree's benchmark code and adapter, so that they're measured in the same way.
 type side struct {
 	bench   string // the benchmark, built with this side's Go packages
 	program string
@@ -58,17 +58,19 @@ func buildRelease(ctx context.Context, baseline release.Release) (side, error) {
 	return side{bench: bench, program: program, sdk: filepath.Join(tree, "python", "src")}, err
 }
 
-// toolchain is part of the names in the cache, since both sides must come from the same compiler.
+// toolchain returns the Go version. The names of cached builds include it, since both sides must come from the same
+// compiler.
 func toolchain() string { return strings.Fields(runtime.Version())[0] }
 
-// flags are those of a child that measures this side.
+// flags returns the command-line flags for a child process that measures this side.
 func (s side) flags() []string {
 	return []string{"--program", s.program, "--set", s.sdkKnob(), fmt.Sprint("--plant=", s.plant)}
 }
 
 func (s side) sdkKnob() string { return "env=PYTHONPATH=" + s.sdk }
 
-// checkSDK fails if this side's workers import another SDK. The call also compiles the SDK for the later ones.
+// checkSDK makes one call, and fails if this side's workers import the Python SDK from anywhere but s.sdk. The call also
+// compiles the SDK's bytecode, so that the measured calls don't have to.
 func (s side) checkSDK(ctx context.Context, o options) error {
 	cmd := exec.CommandContext(ctx, s.program, "call", adapter, "sdk_file", "--set", "python="+o.python, "--set", s.sdkKnob()) //nolint:gosec // the project's own program
 	cmd.Stderr = os.Stderr
@@ -82,7 +84,8 @@ func (s side) checkSDK(ctx context.Context, o options) error {
 	return nil
 }
 
-// buildBench builds today's benchmark in a release's tree, which an overlay leaves unchanged.
+// buildBench builds the working tree's benchmark code against a release's Go packages, and returns the executable's path.
+// It uses `go build -overlay`, so the release's files stay unchanged.
 func buildBench(ctx context.Context, baseline release.Release, tree string) (string, error) {
 	replace := map[string]string{}
 	digest := sha256.New()
@@ -105,7 +108,7 @@ func buildBench(ctx context.Context, baseline release.Release, tree string) (str
 	}
 	return baseline.Cached(fmt.Sprintf("bench-%s-%.6x", toolchain(), digest.Sum(nil)), func(path string) error {
 		overlay := path + ".json"                                   // in the cache's scratch folder
-		text, _ := json.Marshal(map[string]any{"Replace": replace}) // texts always encode
+		text, _ := json.Marshal(map[string]any{"Replace": replace}) // encoding strings can't fail
 		if err := os.WriteFile(overlay, text, 0o600); err != nil {
 			return err
 		}

@@ -22,14 +22,14 @@ type report struct {
 	Telemetry *telemetryCost `json:"telemetry"`
 }
 
-// figures are those of one measurement, or the medians of several. Times are in seconds.
+// figures are the results of one measurement, or the medians of several measurements. Times are in seconds.
 type figures struct {
 	P50  float64 `json:"p50"`
 	P99  float64 `json:"p99"`
 	Rate float64 `json:"rate"`
-	CPU  float64 `json:"cpu"` // for each call: of a cluster's processes and their client, else of the whole machine
+	CPU  float64 `json:"cpu"` // CPU time per call; for a cluster, of its processes and client, otherwise of the machine
 
-	// In bytes, without the pages of files; zero unless the workload has hosts of its own.
+	// HostMemory and WorkerMemory are in bytes, without file-backed pages. They're zero unless workload.apart is set.
 	HostMemory   uint64 `json:"host_memory,omitempty"`
 	WorkerMemory uint64 `json:"worker_memory,omitempty"`
 }
@@ -61,7 +61,8 @@ func newReport(o options) (*report, error) {
 	return r, nil
 }
 
-// runs reports whether a stage may be measured.
+// runs reports whether the options allow a stage to be measured: durableStage needs --etcd, and the stages that measure
+// growth need --only.
 func (o options) runs(s stage) bool {
 	if s == durableStage {
 		return o.etcd != ""
@@ -69,7 +70,7 @@ func (o options) runs(s stage) bool {
 	return s < scaleStage || o.only != ""
 }
 
-// selects reports whether a row is measured: for itself, or as a side of a ratio.
+// selects reports whether --only selects a row, either by the row's own name or by the name of a ratio that uses the row.
 func (o options) selects(name rowName, only *regexp.Regexp) bool {
 	if !strings.HasPrefix(o.only, "ratio/") {
 		return only.MatchString(name.String()) && (name.system != ray || o.ray)
@@ -80,7 +81,7 @@ func (o options) selects(name rowName, only *regexp.Regexp) bool {
 	})
 }
 
-// measure adds a round, after a warm-up of half its length.
+// measure warms the row's system up for half a measurement, measures one more round, and updates the row's medians.
 func (r *row) measure(ctx context.Context, all *systems, d time.Duration) error {
 	s, err := all.started(ctx, r.System, r.workload)
 	if err != nil {
@@ -114,8 +115,8 @@ func median[T any](all []T, of func(T) float64) float64 {
 	return numbers[len(numbers)/2]
 }
 
-// pairedMedian compares each round with the other system's of the same time, which has met the
-// machine at the same speed.
+// pairedMedian applies the function of to each pair ours[i], theirs[i], and returns the median of the results. The two
+// rounds of a pair ran at nearly the same time, so the machine's speed was about the same for both.
 func pairedMedian(ours, theirs []figures, of func(ours, theirs figures) float64) float64 {
 	pairs := make([]float64, len(ours))
 	for i := range ours {
@@ -140,7 +141,7 @@ func (r *report) write(o options) error {
 	}
 	for _, table := range [][][]string{calls, starts, r.memoryTable(), r.ratioTable(), r.Telemetry.table()} {
 		if len(table) > 1 {
-			_, _ = fmt.Fprintln(os.Stdout) // the table meets the same error
+			_, _ = fmt.Fprintln(os.Stdout) // if this write fails, output.Table fails too and returns the error
 			if err := output.Table(os.Stdout, table); err != nil {
 				return err
 			}
@@ -181,7 +182,7 @@ func (r *report) writeMetrics() error {
 	return nil
 }
 
-// ratioTable has the ratios that were measured.
+// ratioTable returns a table of the ratios for which both rows were measured.
 func (r *report) ratioTable() [][]string {
 	table := [][]string{{"RATIO", "IS", "OF"}}
 	for _, t := range ratios() {

@@ -26,7 +26,8 @@ type servedHost struct {
 	pid                   int
 }
 
-// serve starts a host with all telemetry on. name is its name as a node, and that of its profile.
+// serve starts a `snakepit serve` process with all telemetry on. Its node name, and the file name of its CPU profile,
+// begin with name.
 func (s *systems) serve(ctx context.Context, name string, w workload, flags ...string) (*servedHost, error) {
 	name = fmt.Sprint(name, "-", len(s.closers))
 	h := &servedHost{program: s.program, data: filepath.Join(s.dir, name), socket: filepath.Join(s.dir, name+".sock")}
@@ -50,10 +51,10 @@ func (s *systems) serve(ctx context.Context, name string, w workload, flags ...s
 	return h, nil
 }
 
-// ask runs a command of the program on this host, and returns what it has printed.
+// ask runs a snakepit command against this host, and returns the command's output.
 func (h *servedHost) ask(ctx context.Context, args ...string) (string, error) {
 	var complaints strings.Builder
-	cmd := exec.CommandContext(ctx, h.program, append(args, "--data-dir", h.data, "--set", "socket="+h.socket)...) //nolint:gosec // the user's own
+	cmd := exec.CommandContext(ctx, h.program, append(args, "--data-dir", h.data, "--set", "socket="+h.socket)...) //nolint:gosec // the user has chosen the program
 	cmd.Stderr = &complaints
 	out, err := cmd.Output()
 	if err != nil {
@@ -98,7 +99,7 @@ func (h *servedHost) workerPIDs(ctx context.Context) (pids []int, _ error) {
 	return pids, errors.Join(err, sp.Close())
 }
 
-// startTCPClient calls a cluster of one node at its port.
+// startTCPClient starts a cluster of one node, and returns a system that calls the node over TCP.
 func (s *systems) startTCPClient(ctx context.Context, w workload) (system, error) {
 	h, err := s.serve(ctx, "tcp", w, "--cluster-listen", anyPort)
 	if err != nil {
@@ -108,7 +109,7 @@ func (s *systems) startTCPClient(ctx context.Context, w workload) (system, error
 	return callsOf(sp), err
 }
 
-// startCluster calls a new cluster with a client of all nodes.
+// startCluster starts a new cluster, and returns a system that calls it through a client that knows all nodes.
 func (s *systems) startCluster(ctx context.Context, w workload) (system, error) {
 	hosts, err := s.formCluster(ctx, w)
 	if err != nil {
@@ -119,7 +120,7 @@ func (s *systems) startCluster(ctx context.Context, w workload) (system, error) 
 
 // formCluster forms a cluster with join tokens.
 func (s *systems) formCluster(ctx context.Context, w workload) ([]*servedHost, error) {
-	// The nodes are stopped together. One by one, they would hand their sessions to each other.
+	// One context stops all nodes together. If they stopped one by one, they would hand their sessions to each other.
 	ctx, stop := context.WithCancel(ctx)
 	defer func() { s.closers = append(s.closers, func() error { stop(); return nil }) }()
 	founder, err := s.serve(ctx, "founder", w, "--cluster-listen", anyPort)
@@ -161,7 +162,8 @@ func (s *systems) callsOfCluster(ctx context.Context, hosts []*servedHost) (syst
 	return withOwnCPU(callsOf(sp), pids), err
 }
 
-// awaitVoters returns when all nodes vote. Until then, a write needs no second node.
+// awaitVoters blocks until all nodes are Raft voters. Before that, a write may commit without a second node, and would
+// look too fast.
 func (h *servedHost) awaitVoters(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

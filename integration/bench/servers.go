@@ -19,14 +19,14 @@ import (
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
-// server starts one of servers.py at a new Unix socket, and returns its path.
+// server starts the given kind of server from servers.py on a new Unix socket, and returns the socket's path.
 func (s *systems) server(ctx context.Context, kind string) (string, error) {
 	socket := filepath.Join(s.dir, fmt.Sprint(kind, len(s.closers)))
 	_, err := s.process(ctx, s.python, folder+"servers.py", kind, socket)
 	return socket, err
 }
 
-// grpcServer starts the server of a system, and returns its target.
+// grpcServer starts a Python gRPC server for the named system, and returns the address to dial.
 func (s *systems) grpcServer(ctx context.Context, name string) (string, error) {
 	if name != grpcOverTCP {
 		socket, err := s.server(ctx, "grpc")
@@ -39,8 +39,8 @@ func (s *systems) grpcServer(ctx context.Context, name string) (string, error) {
 	return "127.0.0.1:" + p.ready, nil
 }
 
-// pipeline shares a connection that answers in order among callers. None waits with its request
-// for the answer of another.
+// pipeline lets several callers share one connection whose answers arrive in the order of the requests. A caller sends its
+// request without waiting for the answers to earlier requests.
 type pipeline struct {
 	send    func([]byte) error
 	receive func() ([]byte, error)
@@ -81,7 +81,7 @@ func (s *systems) startFramed(ctx context.Context) (system, error) {
 	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
 		data := w.data()
 		return timed(ctx, w, d, func(_ context.Context, caller int) (int, error) {
-			request, _ := values.Encode(arguments{data}) // bytes always encode
+			request, _ := values.Encode(arguments{data}) // encoding bytes can't fail
 			answer, err := pipelines[caller%workers].call(request)
 			var got []byte
 			err = errors.Join(err, values.DecodeOwned(answer, &got))
@@ -135,7 +135,7 @@ func (s *systems) startGRPC(ctx context.Context, name string) (system, error) {
 	}, nil
 }
 
-// overStreams calls over one bidirectional stream to each server.
+// overStreams returns a system that sends its calls over one bidirectional gRPC stream to each server.
 func overStreams(conns [workers]*grpc.ClientConn) system {
 	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
 		ctx, cancel := context.WithCancel(ctx)

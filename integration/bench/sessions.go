@@ -10,14 +10,14 @@ import (
 	"github.com/snakepit-go/snakepit"
 )
 
-// sessionVisits calls the sessions of a workload. Session i belongs to caller i modulo the number of
-// callers, and each caller goes through its sessions in turn, from one measurement to the next.
+// sessionVisits spreads a workload's calls over its sessions. Session i belongs to caller i modulo the number of callers.
+// Each caller cycles through its sessions, and a new measurement continues where the previous measurement has stopped.
 type sessionVisits struct {
 	sp     snakepit.Caller
 	w      workload
 	value  any
 	ids    []string
-	counts []int // for each session, what its counter was last
+	counts []int // for each session, the last value of its counter
 	next   []int // for each caller, the session of its next call
 }
 
@@ -39,7 +39,7 @@ func newSessionVisits(sp snakepit.Caller, w workload) *sessionVisits {
 	return v
 }
 
-// openAll calls each session once, so that no measurement includes an opening.
+// openAll calls each session once, so that no measurement includes the cost of opening a session.
 func (v *sessionVisits) openAll(ctx context.Context) error {
 	var callers errgroup.Group
 	callers.SetLimit(v.w.Callers)
@@ -61,7 +61,8 @@ func (v *sessionVisits) callNext(ctx context.Context, caller int) (int, error) {
 	return v.call(ctx, session)
 }
 
-// call returns how many bytes have come back. It fails if a counter has lost or repeated a write.
+// call makes one call in a session, and returns how many bytes have come back. In a counting workload, it fails if the
+// session's counter shows a lost or repeated write.
 func (v *sessionVisits) call(ctx context.Context, session int) (int, error) {
 	in := snakepit.Session(v.ids[session])
 	if v.w.durable != "" {

@@ -20,7 +20,8 @@ type arguments struct {
 	Data any `json:"data"`
 }
 
-// knobs are those of a host for this workload. The user's come last, and so they win.
+// knobs returns the settings of a host that runs the workload w. The user's --set values come last, so they override the
+// others.
 func (o options) knobs(w workload, more ...string) []string {
 	knobs := []string{"python=" + o.python, "pool_size=" + strconv.Itoa(workers)}
 	if w.slots > 0 {
@@ -68,7 +69,7 @@ type putter interface {
 	Put(buffer any) (value any, release func(), err error)
 }
 
-// callsOf runs workloads through an embedded host or a client.
+// callsOf returns a system that runs workloads through sp, which is an embedded host or a client.
 func callsOf(sp snakepit.Caller) system {
 	visits := map[string]*sessionVisits{} // by workload
 	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {

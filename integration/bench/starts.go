@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/embed"
 )
 
-// start is what one more worker costs.
+// start is the time and the memory that one more worker costs, with one method of starting workers.
 type start struct {
 	Method  string  `json:"method"`
 	Seconds float64 `json:"seconds"`
@@ -29,7 +29,7 @@ func measureStarts(ctx context.Context, o options) (all []start, _ error) {
 	return all, nil
 }
 
-// measureStart lets a pool grow by one worker in each round.
+// measureStart grows a pool by one worker in each round. It returns the median time for that, and one worker's memory.
 func measureStart(ctx context.Context, o options, method string) (start, error) {
 	dir, err := os.MkdirTemp("", "bench")
 	if err != nil {
@@ -40,10 +40,10 @@ func measureStart(ctx context.Context, o options, method string) (start, error) 
 	if err != nil {
 		return start{}, err
 	}
-	defer func() { _ = sp.Shutdown(ctx) }() // the figures stand
+	defer func() { _ = sp.Shutdown(ctx) }() // an error here doesn't affect the results
 	var times []time.Duration
 	for size := workers + 1; size <= workers+o.rounds; size++ {
-		<-time.After(o.each) // the machine comes to rest, and a spare worker is replaced
+		<-time.After(o.each) // let the machine become idle, and let the pool replace its spare worker
 		began := time.Now()
 		if err := growPool(ctx, sp, size); err != nil {
 			return start{}, err
@@ -54,7 +54,7 @@ func measureStart(ctx context.Context, o options, method string) (start, error) 
 	return start{method, median(times, time.Duration.Seconds), memory}, err
 }
 
-// growPool returns when the pool has this many ready workers.
+// growPool sets the pool's size, and blocks until that many workers are ready.
 func growPool(ctx context.Context, sp *embed.Host, size int) error {
 	if _, err := sp.SetPoolOverrides(ctx, "default", map[string]string{"pool_size": strconv.Itoa(size)}); err != nil {
 		return err
@@ -65,7 +65,7 @@ func growPool(ctx context.Context, sp *embed.Host, size int) error {
 	return ctx.Err()
 }
 
-// startGrowingPool starts a system whose call is the start of one more worker.
+// startGrowingPool starts a host, and returns a system in which each measured "call" adds one worker to the host's pool.
 func (s *systems) startGrowingPool(ctx context.Context) (system, error) {
 	size := 1
 	sp, err := embed.Start(ctx, embed.Config{Adapter: adapter, Set: s.knobs(workload{}, "pool_size=1", "data_dir="+s.dir)})

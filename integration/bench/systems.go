@@ -18,23 +18,26 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/loadgen"
 )
 
-// system runs a workload for a time.
+// system is a system under test, such as an embedded host or a gRPC server. Calling it runs the workload w for the
+// duration d, and returns the measured figures.
 type system func(ctx context.Context, w workload, d time.Duration) (figures, error)
 
-// systems starts each system at its first use, and ends them all.
+// systems keeps the running systems under test. It starts each system at its first use, and its method close stops them
+// all.
 type systems struct {
 	options
-	self    string // this program
-	dir     string // for sockets and data
+	self    string // the path of this executable
+	dir     string // a temporary folder for sockets and data
 	running map[instance]system
 	closers []func() error
 }
 
-// instance names a running system. Workloads share one unless they need other hosts.
+// instance is the key of a running system. Workloads share a running system unless they need a different number of slots,
+// or hosts of their own.
 type instance struct {
 	system string
 	slots  int
-	only   string // the workload that has it to itself
+	only   string // the name of the only workload that uses this instance; empty if the instance is shared
 }
 
 func newSystems(o options) (*systems, error) {
@@ -98,7 +101,7 @@ func (s *systems) start(ctx context.Context, name string, w workload) (system, e
 
 func (s *systems) close() {
 	for _, end := range slices.Backward(s.closers) {
-		_ = end() // the figures stand
+		_ = end() // an error here doesn't affect the results
 	}
 	_ = os.RemoveAll(s.dir)
 }
@@ -111,10 +114,10 @@ type process struct {
 	out   *bufio.Reader
 }
 
-// process starts a program, and returns once that has printed a line.
+// process starts a program, and returns once the program has printed its first line.
 func (s *systems) process(ctx context.Context, path string, args ...string) (*process, error) {
 	ctx, stop := context.WithCancel(ctx)
-	cmd := exec.CommandContext(ctx, path, args...) //nolint:gosec // the user's own
+	cmd := exec.CommandContext(ctx, path, args...) //nolint:gosec // the user has chosen the program
 	cmd.Stderr, cmd.WaitDelay = os.Stderr, time.Minute
 	s.closers = append(s.closers, func() error { stop(); return cmd.Wait() })
 	in, err := cmd.StdinPipe()
@@ -137,7 +140,8 @@ func (s *systems) process(ctx context.Context, path string, args ...string) (*pr
 	return &process{cmd.Process.Pid, strings.TrimSpace(ready), in, lines}, nil
 }
 
-// measure sends a line to a process that measures itself, and reads the figures.
+// measure sends a one-line request to a process that takes its own measurements, and returns the figures that it answers
+// with.
 func (p *process) measure(request string) (f figures, _ error) {
 	if _, err := fmt.Fprintln(p.in, request); err != nil {
 		return f, err
@@ -150,7 +154,8 @@ func (p *process) measure(request string) (f figures, _ error) {
 	return f, err
 }
 
-// startInPython starts a system whose caller is Python too.
+// startInPython starts a system that is called from Python instead of Go, such as Ray. executors.py makes and measures the
+// calls.
 func (s *systems) startInPython(ctx context.Context, name string) (system, error) {
 	p, err := s.process(ctx, s.python, folder+"executors.py", name, s.dir)
 	return func(_ context.Context, w workload, d time.Duration) (figures, error) {
@@ -158,14 +163,15 @@ func (s *systems) startInPython(ctx context.Context, name string) (system, error
 	}, err
 }
 
-// runsOf measures a command from its start to its end.
+// runsOf returns a system in which each measured "call" is one run of a command, from its start to its exit.
 func runsOf(path string, args ...string) system {
 	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
-		return timed(ctx, w, d, func(ctx context.Context, _ int) (int, error) { return 0, exec.CommandContext(ctx, path, args...).Run() }) //nolint:gosec // the user's own
+		return timed(ctx, w, d, func(ctx context.Context, _ int) (int, error) { return 0, exec.CommandContext(ctx, path, args...).Run() }) //nolint:gosec // the user has chosen the program
 	}
 }
 
-// timed measures an echo, which returns how many bytes have come back.
+// timed has w.Callers callers call echo repeatedly for the duration d, and returns the figures. echo returns how many
+// bytes have come back, and a wrong number is an error.
 func timed(ctx context.Context, w workload, d time.Duration, echo func(ctx context.Context, caller int) (int, error)) (figures, error) {
 	want := w.Size * max(w.chunks, 1)
 	r := loadgen.Load{Callers: w.Callers, Duration: d}.Run(ctx, func(ctx context.Context, caller int) error {
@@ -181,8 +187,9 @@ func timed(ctx context.Context, w workload, d time.Duration, echo func(ctx conte
 	return figuresOf(r), r.Err
 }
 
-// plantSlowdown makes a call last a fifth longer, to show that the check sees that. It spins, since a sleep is too
-// coarse. With many callers it would only shorten the queue, so their rates get no planted slowdown.
+// plantSlowdown makes a call last a fifth longer, so that --plant can show that the check detects such a slowdown. It
+// spins, since a sleep is too coarse. It's used only with a single caller: with many callers, the delay would only shorten
+// the queue, and not lower the rate.
 func plantSlowdown(began time.Time) {
 	for end := time.Now().Add(time.Since(began) / 5); time.Now().Before(end); {
 		continue

@@ -11,18 +11,18 @@ import (
 	"time"
 )
 
-// scrapeInterval is a third of the usual one.
+// scrapeInterval is how often a host's metrics are scraped and pushed. It's a third of the usual 15 seconds.
 const scrapeInterval = 5 * time.Second
 
-// telemetryKnobs turn all telemetry on: a host can be scraped, and pushes metrics and the default
-// share of traces to a server that discards them.
+// telemetryKnobs returns the settings that turn all of a host's telemetry on. The host can then be scraped, and pushes its
+// metrics and the default share of its traces to a server, started here, that discards them.
 func (s *systems) telemetryKnobs() []string {
 	sink := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	s.closers = append(s.closers, func() error { sink.Close(); return nil })
 	return []string{"http_listen=0", "otlp_endpoint=" + sink.URL, "otlp_interval=" + scrapeInterval.String()}
 }
 
-// scrape reads the metrics of the host at this URL until the systems are closed.
+// scrape starts a goroutine that reads the metrics of the host at url every scrapeInterval, until s.close is called.
 func (s *systems) scrape(ctx context.Context, url string) {
 	var scraping sync.WaitGroup
 	ctx, stop := context.WithCancel(ctx)
@@ -45,14 +45,14 @@ func getRepeatedly(ctx context.Context, url string) {
 	}
 }
 
-// telemetryCost compares a host with all telemetry to one with none.
+// telemetryCost is how much slower a host is with all telemetry on than with telemetry off.
 type telemetryCost struct {
-	Latency    float64 `json:"latency"`    // seconds that the median call of one caller takes longer
-	Throughput float64 `json:"throughput"` // share of the calls of 64 callers that is lost
+	Latency    float64 `json:"latency"`    // the increase of the median call time with one caller, in seconds
+	Throughput float64 `json:"throughput"` // the fraction by which the call rate of 64 callers drops
 }
 
-// measureTelemetry has new hosts for each round: two processes of Python differ by more than
-// telemetry costs.
+// measureTelemetry returns the median cost of telemetry over several rounds. Each round starts new hosts, because the
+// speed of two Python processes differs by more than telemetry costs.
 func measureTelemetry(ctx context.Context, o options) (*telemetryCost, error) {
 	var rounds []telemetryCost
 	for range o.rounds + 1 {
@@ -67,8 +67,9 @@ func measureTelemetry(ctx context.Context, o options) (*telemetryCost, error) {
 	}, nil
 }
 
-// telemetryRound lasts longer than scrapeInterval. Throughput is compared by its sums, since a
-// median of turns would hide the exports.
+// telemetryRound measures the cost of telemetry once, on a new pair of hosts. A round lasts longer than scrapeInterval, so
+// it includes an export of metrics. Throughput is compared by summing the rates of all turns, since a median would hide
+// the few turns with an export.
 func telemetryRound(ctx context.Context, o options) (cost telemetryCost, err error) {
 	all, err := newSystems(o)
 	if err != nil {
@@ -91,8 +92,8 @@ func telemetryRound(ctx context.Context, o options) (cost telemetryCost, err err
 	return cost, nil
 }
 
-// alternate measures both hosts in short turns: a virtual machine's speed changes by more than
-// telemetry costs within a second.
+// alternate measures a host with telemetry and a host without, in short alternating turns, and returns the figures of each
+// turn. The turns are short because, within a second, a virtual machine's speed changes by more than telemetry costs.
 func alternate(ctx context.Context, all *systems, w workload) (with, without []figures, _ error) {
 	const pairs, turn, warmUp = 28, 30 * time.Millisecond, 200 * time.Millisecond
 	observed, plain := &row{System: embedded, workload: w}, &row{System: unobserved, workload: w}

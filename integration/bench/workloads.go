@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// The systems.
+// The names of the systems under test.
 const (
 	embedded    = "embedded"
 	unobserved  = "embedded, no telemetry"
@@ -27,7 +27,7 @@ const (
 	bareImport  = "import of grpc and msgspec"
 )
 
-// The workloads that ratios or the check name.
+// The names of the workloads that the functions ratios and comparisons refer to.
 const (
 	small         = "100 B"
 	crowded       = "100 B, 64 callers"
@@ -49,8 +49,8 @@ const (
 	oneMoreWorker = "one more worker"
 )
 
-// stage is a group of workloads that take turns. Its systems are ended before the next stage begins,
-// since even idle hosts take some of the CPU. Both sides of a ratio are in one stage.
+// stage is a group of workloads that are measured in alternating turns. A stage's systems are stopped before the next
+// stage begins, since even idle hosts use some CPU. The two rows that a ratio compares are always in the same stage.
 type stage int
 
 const (
@@ -59,7 +59,7 @@ const (
 	httpStage
 	coldStage
 	durableStage // needs etcd
-	// The stages from here on measure growth, and run only if --only selects them.
+	// The stages from here on measure how costs grow with the load, and run only if --only selects them.
 	scaleStage
 	stateScaleStage
 	idsScaleStage
@@ -67,8 +67,9 @@ const (
 	stages
 )
 
-// stretch is how many times the usual length the stage's turns have. A turn of changes of memory must span
-// a round of the store's collection and repair, whose work grows with the sessions.
+// stretch returns the factor by which the stage's measurements are longer than usual. A measurement in memoryScaleStage
+// must span a whole cycle of the checkpoint store's garbage collection and repair, whose work grows with the number of
+// sessions.
 func (s stage) stretch() int {
 	if s == memoryScaleStage {
 		return 5
@@ -76,28 +77,29 @@ func (s stage) stretch() int {
 	return 1
 }
 
-// workload is what is sent, and sent back.
+// workload describes the calls of a measurement: the payload, the number of callers, and what the tool does.
 type workload struct {
 	Name      string `json:"name"`
-	Size      int    `json:"size"` // in bytes
+	Size      int    `json:"size"` // of the payload, in bytes
 	Callers   int    `json:"callers"`
-	Array     bool   `json:"array"` // of float64, instead of bytes
-	chunks    int    // it comes back so many times, as a stream
-	sessions  int    // each caller has an equal share of them, and calls them in turn
+	Array     bool   `json:"array"` // the payload is an array of float64 instead of plain bytes
+	chunks    int    // if not zero, the tool streams the payload back this many times
+	sessions  int    // the number of sessions; each caller cycles through an equal share of them
 	async     bool   // the tool is an async def
 	counts    bool   // nothing is sent: the tool increments a counter in its session's state
 	remembers bool   // the tool keeps a new text in its session's memory
-	durable   string // the tool, which gets a new text in each call; without sessions, each call has an id
-	put       bool   // it's placed once, and only its length comes back
-	inPlace   bool   // the tool reads its arguments in place, and the caller its result
-	slots     int    // of each worker; zero: the default
-	apart     bool   // it has hosts of its own, each in a process of its own, whose memory is measured
-	planted   bool   // see plantSlowdown
+	durable   string // the tool for durable calls, which gets a new text each time; without sessions, calls have ids
+	put       bool   // the payload is put into shared memory once, and the tool returns only its length
+	inPlace   bool   // the tool reads its arguments, and the caller reads the result, in shared memory without a copy
+	slots     int    // the number of call slots of each worker; zero: the default
+	apart     bool   // the workload gets its own host processes, and their memory use is measured
+	planted   bool   // calls are slowed down on purpose; see plantSlowdown
 	stage     stage
 	systems   []string
 }
 
-// workloads are in the order of their turns. The two sides of a ratio are close to each other.
+// workloads returns all workloads in the order in which they're measured. Two rows that a ratio compares are close
+// together in this order.
 func workloads() []workload {
 	all := []string{embedded, client, framed, grpcUnary, grpcBidi, processPool, ray}
 	large := []string{embedded, client, framed, grpcUnary, processPool, ray}
@@ -124,7 +126,7 @@ func workloads() []workload {
 		{Name: fewSessions, Size: 100, Callers: 64, sessions: 1000, apart: true, stage: scaleStage, systems: ours},
 		{Name: manySessions, Size: 100, Callers: 64, sessions: 10000, apart: true, stage: scaleStage, systems: ours},
 		{Name: cold, Callers: 1, stage: coldStage, systems: []string{command, bareImport}},
-		// Only the check measures these.
+		// Only --check measures the next two workloads.
 		{Name: memoryChanges, Size: 100, Callers: 64, sessions: 64, remembers: true},
 		{Name: oneMoreWorker, Callers: 1, stage: coldStage},
 	}, durableWorkloads())

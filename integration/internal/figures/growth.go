@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// bound holds a ratio of a large load to a small one in the same run, or a count of failures. It's a rule of
-// the design and no recorded value: work that grew with the load would be five to a thousand times as much.
+// bound is a limit on a figure, which is either a count of failures, or the ratio between a large and a small load in the
+// same run. The limits come from the design, not from earlier measurements: if the work grew with the load, the ratio
+// would be between five and a thousand.
 type bound struct {
 	name    string
 	limit   float64
@@ -53,7 +54,8 @@ func (b bound) String() string {
 	return fmt.Sprint("at most ", b.limit)
 }
 
-// judge returns a line for each bound. broken isn't nil if a figure is beyond its bound, or if none was measured.
+// judge compares the measured figures with their bounds, and returns a text with one line for each bound. It returns the
+// error broken if a figure is beyond its bound, or if none of the bounded figures was measured.
 func judge(bounds []bound, measured measurements) (text string, broken error) {
 	var lines, beyond []string
 	judged := 0

@@ -2,9 +2,10 @@
 //
 //	figures [-write PAGE] [-growth] PART… <OUTPUT
 //
-// OUTPUT has the format of `go test -bench`, so a benchmark gives a figure by testing.B.ReportMetric.
-// The program prints the tables of these parts, and their bounds on growth. With -write it also puts the tables
-// into a page. No value makes it fail, except with -growth, which is for `make bench-growth`.
+// OUTPUT has the format of `go test -bench`, so a benchmark can report a figure with testing.B.ReportMetric. The program
+// prints the tables of each PART, and whether its figures are within their bounds on growth. With -write it also puts the
+// tables into the file PAGE. A figure beyond its bound makes the program fail only with -growth, which `make bench-growth`
+// passes.
 package main
 
 import (
@@ -18,7 +19,7 @@ import (
 )
 
 type options struct {
-	page         string // empty: none is written
+	page         string // the file to write the tables into; empty: the tables are only printed
 	holdsGrowth  bool
 	machine      string
 	namesOfParts []string
@@ -60,7 +61,8 @@ func run(o options, in io.Reader, out io.Writer) error {
 	return broken
 }
 
-// report prints a part's tables, and writes them into the page. A part without any figure leaves the page as it is.
+// report prints a part's tables, and writes them into o.page if that is set. If none of the part's figures was measured,
+// the page stays unchanged.
 func report(o options, p part, measured measurements, out io.Writer) error {
 	tables, hasFigures := p.render(measured, o.machine)
 	if !hasFigures {
@@ -73,10 +75,10 @@ func report(o options, p part, measured measurements, out io.Writer) error {
 	return rewrite(o.page, p.name, tables)
 }
 
-// measurements has each reported value under its name.
+// measurements maps the name of each figure that the benchmarks have reported to its value.
 type measurements map[string]float64
 
-// parse finds the fields "VALUE NAME" that follow a tab.
+// parse returns the figures in the output of benchmarks. A figure is a field of the form "VALUE NAME" after a tab.
 func parse(output string) measurements {
 	found := measurements{}
 	for line := range strings.Lines(output) {

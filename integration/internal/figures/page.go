@@ -21,7 +21,8 @@ func rewrite(path, name, tables string) error {
 	return os.WriteFile(path, []byte(before+tables+after), 0o600)
 }
 
-// cutPart splits a page around the tables of a part. The marks stay in before and after.
+// cutPart splits a page into the text before a part's tables, the tables, and the text after them. The HTML comments that
+// mark the tables' start and end stay in the results before and after.
 func cutPart(page, name string) (before, tables, after string, found bool) {
 	begin, end := "<!-- make bench PARTS="+name+" -->\n", "<!-- end -->"
 	before, rest, _ := strings.Cut(page, begin)
@@ -30,11 +31,12 @@ func cutPart(page, name string) (before, tables, after string, found bool) {
 }
 
 func machine() string {
-	cpus, _ := os.ReadFile("/proc/cpuinfo") // without it the architecture stands for the model
+	cpus, _ := os.ReadFile("/proc/cpuinfo") // if the file can't be read, processor returns the architecture
 	return fmt.Sprintf("%d cores (%s)", runtime.NumCPU(), processor(string(cpus)))
 }
 
-// processor finds the model in /proc/cpuinfo. ARM has only numbers for its maker and its design.
+// processor returns the CPU's model name from the text of /proc/cpuinfo. On ARM that file has no name, so processor
+// returns the numeric codes of the maker and the design instead.
 func processor(cpuinfo string) string {
 	field := func(name string) string {
 		if found := regexp.MustCompile(`(?m)^` + name + `\s*: (.*)`).FindStringSubmatch(cpuinfo); found != nil {

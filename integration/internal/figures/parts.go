@@ -1,6 +1,6 @@
 package main
 
-// part is what one target measure-NAME in tests.mk measures.
+// part has the tables and bounds for one group of benchmarks: those that the make target measure-NAME in tests.mk runs.
 type part struct {
 	name   string
 	tables []table
@@ -55,7 +55,8 @@ func parts() []part {
 	}
 }
 
-// callTables has the names of integration/bench/workloads.go.
+// callTables returns the tables of call times and rates. The names of their workloads and systems must match those in
+// integration/bench/workloads.go.
 func callTables() []table {
 	return []table{
 		{
@@ -117,7 +118,8 @@ func memoryTable() table {
 	)
 }
 
-// jobTables and backlogTable have the names of integration/jobbench.
+// jobTables returns the tables about jobs. The names of figures here and in backlogTable must match those that
+// integration/jobbench reports.
 func jobTables() []table {
 	return []table{
 		{"", systems("SQLite", "River on SQLite", "PostgreSQL", "River on PostgreSQL", "Celery on Redis"), []row{

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// table is a table of the manual. A cell has the value whose name is that of its row, followed by that of its column.
+// table describes one table of docs/performance.md. Each cell shows the measured figure named row.name + column.name.
 type table struct {
 	corner  string
 	columns []column
@@ -19,13 +19,13 @@ type column struct{ name, title string }
 
 type row struct{ name, title, unit string }
 
-// seconds as a row's unit shows each value in µs or ms.
+// seconds is the unit of a row whose values are measured in seconds, and shown in µs or ms.
 const seconds = "seconds"
 
-// list is a table with one value in each row.
+// list returns a table with one value in each row.
 func list(rows ...row) table { return table{"figure", []column{{"", "value"}}, rows} }
 
-// systems are columns for the values that are reported as ROW/SYSTEM.
+// systems returns a column for each system in titles, for figures whose names have the form ROW/SYSTEM.
 func systems(titles ...string) (all []column) {
 	for _, title := range titles {
 		all = append(all, column{"/" + title, title})
@@ -33,7 +33,8 @@ func systems(titles ...string) (all []column) {
 	return all
 }
 
-// workloads are rows for the values that integration/bench reports as QUANTITY/WORKLOAD/SYSTEM.
+// workloads returns a row for each workload in titles, for the figures that integration/bench reports as
+// QUANTITY/WORKLOAD/SYSTEM.
 func workloads(quantity, unit string, titles ...string) (all []row) {
 	for _, title := range titles {
 		all = append(all, row{quantity + "/" + title, title, unit})
@@ -41,7 +42,8 @@ func workloads(quantity, unit string, titles ...string) (all []row) {
 	return all
 }
 
-// render returns the part's tables, with their origin and what they leave out.
+// render returns the part's tables as Markdown, followed by a line that names the command, the machine, and the rows and
+// columns that weren't measured.
 func (p part) render(measured measurements, machine string) (text string, hasFigures bool) {
 	var tables, leftOut []string
 	for _, t := range p.tables {
@@ -62,7 +64,8 @@ func (p part) render(measured measurements, machine string) (text string, hasFig
 	return strings.Join(tables, "") + "\n" + origin + "\n\n", len(tables) > 0
 }
 
-// narrow drops the rows and columns without any value, and returns their titles.
+// narrow returns the table without the rows and columns that have no measured value, and the titles of those it has
+// dropped.
 func (t table) narrow(measured measurements) (kept table, missing []string) {
 	has := func(r row, c column) bool {
 		_, isMeasured := measured[r.name+c.name]
@@ -108,7 +111,7 @@ func (t table) render(measured measurements) string {
 
 func line(cells []string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
 
-// show formats a value. An infinite time stands for a wait that was given up.
+// show formats a value with its unit. An infinite time means that the benchmark gave up waiting.
 func show(value float64, unit string) string {
 	switch {
 	case math.IsInf(value, 1) && unit == "s":
@@ -123,9 +126,9 @@ func show(value float64, unit string) string {
 	return strings.TrimSpace(rounded(value) + " " + unit)
 }
 
-// rounded keeps two digits, since a third would be noise.
+// rounded formats a value with two significant digits, since a third digit would be noise.
 func rounded(value float64) string {
-	short, _ := strconv.ParseFloat(fmt.Sprintf("%.2g", value), 64) // it reads what was just printed
+	short, _ := strconv.ParseFloat(fmt.Sprintf("%.2g", value), 64) // parsing the output of Sprintf can't fail
 	if short >= 1000 {
 		return fmt.Sprintf("%d,%03d", int(short)/1000, int(short)%1000)
 	}
