@@ -38,7 +38,7 @@ type Estate = DeadHost
 // with worker_not_found when its shim ends meanwhile.
 func (l *Launcher) Adopt(ctx context.Context, e DeadHost, keep func(driver.WorkerID) bool) ([]driver.Survivor, error) {
 	if e.Instance == "" || e.Instance == l.cfg.Instance {
-		return nil, errdefs.New(errdefs.InvalidConfig, "instance %q isn't another host's", e.Instance)
+		return nil, errdefs.New(errdefs.InvalidConfig, "can't adopt the workers of instance %q: the name is empty, or is this host's own", e.Instance)
 	}
 	left, err := l.spawner.takeOver(ctx, e)
 	if err != nil {

@@ -50,7 +50,7 @@ func (c *connection) dial(ctx context.Context) (lane.Carrier, error) {
 	case c.address != "":
 		return c.dialLocal(ctx)
 	case c.carrier == "local":
-		return nil, errdefs.New(errdefs.InvalidConfig, "the worker has no local carrier; set lane to grpc or auto")
+		return nil, errdefs.New(errdefs.InvalidConfig, "the worker has no local carrier, which `lane: local` needs; set lane to grpc or auto")
 	}
 	return c.dialGRPC(ctx)
 }
@@ -74,7 +74,7 @@ func (c *connection) dialLocal(ctx context.Context) (lane.Carrier, error) {
 func (c *connection) verify(conn net.Conn) error {
 	uc, ok := conn.(*net.UnixConn)
 	if !ok {
-		return fmt.Errorf("a %T has no peer to verify", conn)
+		return fmt.Errorf("can't verify the process at the other end of a %T", conn)
 	}
 	return verifyListener(uc, c.pid)
 }
@@ -86,7 +86,7 @@ func verifyListener(conn *net.UnixConn, worker int) error {
 		return err
 	}
 	if peer.PID != worker {
-		return fmt.Errorf("process %d listens on the worker's socket, and the worker is %d", peer.PID, worker)
+		return fmt.Errorf("process %d listens on the worker's socket, but the worker is process %d", peer.PID, worker)
 	}
 	return nil
 }

@@ -176,8 +176,8 @@ func (f *forkserver) takeLine(line string) bool {
 }
 
 var (
-	errReplaced      = errors.New("another forkserver takes its place")
-	errNotForkserver = errors.New("its command isn't a forkserver, as only Python's SDK is; if the workers start all the same, set start to exec")
+	errReplaced      = errors.New("the forkserver is being replaced")
+	errNotForkserver = errors.New("its command isn't a forkserver (only the Python SDK can fork workers); if the workers start all the same, set start to exec")
 )
 
 // await waits until the adapter is imported. A command that ends before it says "importing"

@@ -60,13 +60,13 @@ func parseHandshake(line string) (handshake, error) {
 	case h.network != "unix" && h.network != "tcp":
 		return h, fmt.Errorf("network %q is neither unix nor tcp", h.network)
 	case h.addr == "":
-		return h, errors.New("no address")
+		return h, errors.New("no address is given")
 	case h.network == "unix" && len(h.addr) > MaxSocketPath:
 		return h, fmt.Errorf("the socket's path has %d bytes, and the limit is %d", len(h.addr), MaxSocketPath)
 	case f[4] != "grpc":
 		return h, fmt.Errorf("protocol %q, want grpc", f[4])
 	case len(f) > 5 && f[5] != "":
-		return h, errors.New("a TLS certificate that the host didn't ask for")
+		return h, errors.New("the worker sent a TLS certificate that the host didn't ask for")
 	}
 	return h, nil
 }

@@ -247,7 +247,7 @@ func (l *Launcher) prepare(spec driver.Spec) (*startup, error) {
 	if hasPrivateFolder(spec) {
 		private, err = workerdir.MakePrivate(dir)
 		if err != nil {
-			err = fmt.Errorf("the worker's own folder in TMPDIR: %w", err)
+			err = fmt.Errorf("create the worker's own folder in TMPDIR: %w", err)
 		}
 		cmd.Dir = private.Files()
 	} else {
@@ -290,7 +290,7 @@ func checkFolder(dir string) error {
 		return nil
 	}
 	if _, err := os.Stat(dir + string(filepath.Separator) + "."); err != nil {
-		e := errdefs.Wrap(errdefs.StartFailed, err, "the folder in which the tools run")
+		e := errdefs.Wrap(errdefs.StartFailed, err, "the folder in which the tools run can't be used")
 		e.Hint = "make the folder again, or set the knob directory to another one"
 		return e
 	}
@@ -343,7 +343,7 @@ func isWorkerDir(name string) bool {
 // gRPC binds over a live socket without an error.
 func (l *Launcher) workerDir() (string, error) {
 	if n := LongestSocketIn(l.cfg.Dir); n > MaxSocketPath {
-		return "", fmt.Errorf("sockets under %s would have paths of %d bytes, and the system takes %d; set XDG_RUNTIME_DIR to a shorter folder, or make /tmp writable", l.cfg.Dir, n, MaxSocketPath)
+		return "", fmt.Errorf("sockets under %s would have paths of %d bytes, but the system allows at most %d; set XDG_RUNTIME_DIR to a shorter folder, or make /tmp writable", l.cfg.Dir, n, MaxSocketPath)
 	}
 	dir := filepath.Join(l.cfg.Dir, randomHex(workerDirDigits/2))
 	return dir, os.Mkdir(dir, 0o700)

@@ -348,7 +348,7 @@ func (p *process) watchStop() {
 	}
 	bound := p.l.cfg.ProbeTimeout
 	p.hungTimer = time.AfterFunc(bound, func() {
-		p.kill(errdefs.New(errdefs.WorkerHung, "a signal stopped the worker, and it didn't go on within %s", bound))
+		p.kill(errdefs.New(errdefs.WorkerHung, "a signal stopped the worker, and it wasn't resumed within %s", bound))
 	})
 }
 

@@ -57,7 +57,7 @@ func (l *Launcher) policyOf(spec driver.Spec) (*sandbox.Policy, error) {
 	policy.Closed = slices.DeleteFunc(closed, func(path string) bool { return path == "" })
 	for _, path := range policy.Read {
 		if err := checkReadable(path, policy); err != nil {
-			return nil, fmt.Errorf("sandbox.read can't have %s: %w", path, err)
+			return nil, fmt.Errorf("sandbox.read can't include %s: %w", path, err)
 		}
 	}
 	return &policy, nil

@@ -172,7 +172,7 @@ func (s *shims) startPair() (*shim.Client, error) {
 }
 
 func (s *shims) startError(err error) error {
-	e := errdefs.Wrap(errdefs.StartFailed, err, "the process that keeps the workers")
+	e := errdefs.Wrap(errdefs.StartFailed, err, "start the shim, the process that keeps the workers")
 	if s.cfg.Isolated && os.Geteuid() != 0 { // the guard meets the refusal, and this process sees only its end
 		e.Hint = "isolation: pidns needs root or CAP_SYS_ADMIN"
 	}
@@ -232,7 +232,7 @@ func awaitGuard(guard proc.ID) error {
 	}
 	defer p.Close()
 	if !p.Exited(guardTime) {
-		return errors.New("it's still there")
+		return errors.New("the process hasn't exited in time")
 	}
 	return nil
 }

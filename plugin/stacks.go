@@ -48,7 +48,7 @@ func (w *worker) Stacks(ctx context.Context, sample time.Duration) ([]driver.Sta
 	defer cancel()
 	all = w.dumpStacks(dumping)
 	if len(all) == 0 {
-		return nil, errdefs.New(errdefs.WorkerHung, "the worker answers neither its lane nor a signal: its process is stopped, or waits in the kernel")
+		return nil, errdefs.New(errdefs.WorkerHung, "the worker answers neither a request nor a signal: its process is stopped, or waits in the kernel")
 	}
 	for i := range all {
 		all[i].Time = sample
@@ -74,7 +74,7 @@ func (w *worker) askStacks(ctx context.Context, call string, sample time.Duratio
 	}
 	var r snakepitv1.StacksResponse
 	if err := proto.Unmarshal(m.Payload, &r); err != nil {
-		return nil, errdefs.Wrap(errdefs.Protocol, err, "the worker's stacks")
+		return nil, errdefs.Wrap(errdefs.Protocol, err, "the worker's stacks can't be decoded")
 	}
 	return stacks.FromWire(&r), nil
 }

@@ -170,7 +170,7 @@ func (s *startup) handshake() (dispensed, error) {
 	}
 	d, ok := raw.(dispensed)
 	if !ok {
-		return dispensed{}, fmt.Errorf("dispense gave %T", raw)
+		return dispensed{}, fmt.Errorf("dispense: the plugin's client has the unexpected type %T", raw)
 	}
 	return d, nil
 }

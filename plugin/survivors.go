@@ -275,7 +275,7 @@ func (l *Launcher) Reattach(ctx context.Context, spec driver.Spec, serve driver.
 	}
 	sv := l.takeSurvivor(spec.Worker)
 	if sv == nil {
-		return nil, errdefs.New(errdefs.WorkerNotFound, "no such worker was left").At(where)
+		return nil, errdefs.New(errdefs.WorkerNotFound, "the previous host left no such worker to reattach").At(where)
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, reattachTimeout, fmt.Errorf("the worker didn't answer within %s", reattachTimeout))
 	defer cancel()

@@ -60,7 +60,7 @@ func (s *shims) takeOverShim(ctx context.Context, socket string, e DeadHost) (*t
 	case errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist):
 		return nil, nil //nolint:nilnil // there's no shim, and that's no error
 	case err != nil:
-		return nil, errdefs.Wrap(errdefs.WorkerNotFound, err, "the shim that keeps the workers in %s", e.Dir)
+		return nil, errdefs.Wrap(errdefs.WorkerNotFound, err, "connect to the shim that keeps the workers in %s", e.Dir)
 	}
 	p := &takeover{s: s, c: c, gone: make(chan struct{})}
 	if !p.startWatch() {

@@ -27,7 +27,7 @@ func checkArguments(v any) error {
 	for _, name := range slices.Sorted(maps.Keys(args)) {
 		switch {
 		case name == "" || !utf8.ValidString(name) || strings.ContainsAny(name, " =\x00"):
-			return fmt.Errorf("%q is no name of an argument", clip(name))
+			return fmt.Errorf("%q is no name that an argument can have", clip(name))
 		case !utf8.ValidString(args[name]):
 			return fmt.Errorf("the value of %s isn't UTF-8", clip(name))
 		}
@@ -87,7 +87,7 @@ func (r *reader) nestedMap(n *yaml.Node, depth int) (any, error) {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key := n.Content[i]
 		if _, twice := m[key.Value]; twice || key.Kind != yaml.ScalarNode {
-			return nil, fmt.Errorf("the key at line %d is no name, or stands there twice", key.Line)
+			return nil, fmt.Errorf("the key at line %d isn't a plain name, or stands there twice", key.Line)
 		}
 		v, err := r.nested(n.Content[i+1], depth+1)
 		if err != nil {

@@ -60,11 +60,11 @@ func checkInherited(v any) error {
 	for _, p := range patterns {
 		switch name := strings.TrimPrefix(p, "!"); {
 		case slices.Contains([]string{"all", "any", "true", "yes", "on"}, strings.ToLower(p)):
-			return fmt.Errorf("%q would be a variable's name; * stands for all", p)
+			return fmt.Errorf("%q would be read as a variable's name; * stands for all variables", p)
 		case slices.Contains([]string{"none", "false", "no", "off"}, strings.ToLower(p)):
-			return fmt.Errorf("%q would be a variable's name; an empty list stands for none", p)
+			return fmt.Errorf("%q would be read as a variable's name; an empty list stands for none", p)
 		case name == "" || strings.ContainsAny(name, "= \t\n\x00!"):
-			return fmt.Errorf("%q is no name of an environment variable; want names with commas between them, like AWS_*, DATABASE_URL", clip(p))
+			return fmt.Errorf("%q isn't a valid name for an environment variable; want names with commas between them, like AWS_*, DATABASE_URL", clip(p))
 		}
 	}
 	return nil
@@ -97,7 +97,7 @@ func checkErrorTypes(v any) error {
 	all, _ := v.([]string)
 	for _, t := range all {
 		if class, _, _ := strings.Cut(t, ":"); strings.TrimSpace(class) == "" {
-			return fmt.Errorf("%q names no class", clip(t))
+			return fmt.Errorf("%q names no class of exception; write CLASS or CLASS:TEXT", clip(t))
 		}
 	}
 	return nil

@@ -146,7 +146,7 @@ func (k Knob) readIn(text string, unit Unit) (any, error) {
 	}
 	v, err := parse(k.Kind, inUnit(text, unit))
 	if err != nil && k.Secret {
-		return nil, errors.New("it has quotes around it, a control character, or line ends of Windows; it isn't shown, because it's a secret")
+		return nil, errors.New("the value has quotes around it, a control character, or line ends of Windows; it isn't shown, because it's a secret")
 	}
 	if err != nil && k.isMap() {
 		return nil, fmt.Errorf("%w; use %s.NAME=VALUE for one entry with any value, or a JSON object for several", err, k.Name)

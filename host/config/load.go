@@ -161,7 +161,7 @@ func (r *reader) declare(name string, at Origin) bool {
 // put notes a knob's value. It refuses a knob of the host that stands with a pool.
 func (r *reader) put(k *Knob, pool string, value any, at Origin) {
 	if pool != "" && k.Scope == OfHost {
-		r.fault(at, k.Name, "it's the host's: set it at the top, not with a pool")
+		r.fault(at, k.Name, "it's the host's: set it at the top, not with a pool, since it applies to the whole host")
 		return
 	}
 	value, err := r.homePath(k, value, at)
@@ -242,7 +242,7 @@ func (r *reader) readPair(f Flag, pool string) {
 	name = strings.TrimSpace(name)
 	if rest, ok := strings.CutPrefix(name, "pools."); ok && pool == "" {
 		if pool, name, ok = r.poolOfFlag(rest, at); !ok {
-			r.fault(at, "", "%q names no pool that there is: want pools.NAME.knob=value", clip("pools."+rest))
+			r.fault(at, "", "%q names no pool of this configuration: want pools.NAME.knob=value", clip("pools."+rest))
 			return
 		}
 	}

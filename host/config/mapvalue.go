@@ -103,7 +103,7 @@ func isObject(text string) bool { return strings.HasPrefix(strings.TrimSpace(tex
 func parseObject(text string) (map[string]string, error) {
 	var values map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(text), &values); err != nil {
-		return nil, errors.New("it begins with { and is no JSON object") // err may show a part of a secret
+		return nil, errors.New("the value begins with {, but is no JSON object") // err may show a part of a secret
 	}
 	m := make(map[string]string, len(values))
 	for name, raw := range values {

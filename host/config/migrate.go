@@ -65,7 +65,7 @@ func (m *migrator) problem(line int, format string, args ...any) {
 func (m *migrator) prove(text string) {
 	_, err := Load(Sources{File: "migrated.yaml", YAML: []byte(text), Home: "/"})
 	for _, f := range FaultsIn(err) {
-		m.problem(0, "the result: %s", f)
+		m.problem(0, "the result isn't a valid configuration: %s", f)
 	}
 }
 
@@ -151,7 +151,7 @@ func (m *migrator) pools(v exs.Value) []*section {
 		}
 		s := &section{name: pairs[i].Value.Text, line: item.Line, set: map[string]string{}}
 		if slices.ContainsFunc(all, func(o *section) bool { return o.name == s.name }) || checkName(s.name) != nil || s.name == "" {
-			m.problem(item.Line, "a pool can't be called %q here, or there are two: it's left out", clip(s.name))
+			m.problem(item.Line, "the pool %q is left out: its name is invalid, or another pool has it too", clip(s.name))
 			continue
 		}
 		for _, p := range slices.Delete(slices.Clone(pairs), i, i+1) {
@@ -192,7 +192,7 @@ func (m *migrator) translate(s *section, p exs.Pair, prefix string) {
 		m.problem(p.Line, "%s", m.table.unknown(name))
 		s.comment(p.Line, name, "no such knob")
 	case f.knob.Scope == OfHost && s.name != "":
-		m.problem(p.Line, "%s: it's the host's here: set it at the top", name)
+		m.problem(p.Line, "%s: this knob applies to the whole host: set it at the top", name)
 	default:
 		m.knob(s, p, f)
 	}
@@ -208,7 +208,7 @@ func (m *migrator) knob(s *section, p exs.Pair, f found) {
 		return
 	}
 	if before, twice := s.set[f.knob.Name]; twice && before != text {
-		m.problem(p.Line, "%s: %s is %s already, by another name", p.Key, f.knob.Name, before)
+		m.problem(p.Line, "%s: %s is already set to %s, under another name", p.Key, f.knob.Name, before)
 		return
 	}
 	s.set[f.knob.Name] = text
@@ -241,7 +241,7 @@ func (m *migrator) adapter(s *section, p exs.Pair) {
 	}
 	s.set["adapter"] = quoted(module + class)
 	if rest := slices.Delete(slices.Clone(args), i, i+2); len(rest) > 0 {
-		m.problem(p.Line, "adapter_args: %s: there are no other arguments here; slots has what --max-workers had", clip(strings.Join(rest, " ")))
+		m.problem(p.Line, "adapter_args: %s: only --adapter can be migrated; for --max-workers, set the knob slots", clip(strings.Join(rest, " ")))
 	}
 }
 

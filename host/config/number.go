@@ -96,7 +96,7 @@ func notA(kind, text string, forms ...string) error {
 	case kind == wholeNumber:
 		return fmt.Errorf("%q is no %s", clip(text), kind)
 	case parts != nil && len(parts[2]) == 3:
-		return fmt.Errorf("%q has a comma, which may part thousands or decimals: write %s%s%s or %[2]s.%[3]s%[4]s", clip(text), parts[1], parts[2], parts[3])
+		return fmt.Errorf("%q has a comma, which could separate thousands or decimals: write %s%s%s or %[2]s.%[3]s%[4]s", clip(text), parts[1], parts[2], parts[3])
 	case parts != nil:
 		return fmt.Errorf("%q has a comma; write %s.%s%s", clip(text), parts[1], parts[2], parts[3])
 	case len(forms) > 0:

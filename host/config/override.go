@@ -104,9 +104,9 @@ func (r *reader) readOverride(pool, name, text string) (e entry, why string) {
 	case !ok:
 		return entry{}, r.table.unknown(name)
 	case f.knob.Scope == OfHost:
-		return entry{}, "it's each host's own, and no pool's"
+		return entry{}, "it's each host's own knob, not a pool's"
 	case !f.knob.CanOverride():
-		return entry{}, "it says what workers are, which each host's own configuration does: its new value takes new workers"
+		return entry{}, "it defines what workers are, so a new value needs new workers: set it in each host's own configuration"
 	}
 	v, err := f.knob.readIn(text, f.unit)
 	if err != nil {
@@ -203,7 +203,7 @@ func (t *trial) noted(own Pool, knobs, refused map[string]string, callTimeout ti
 	_, queueTimeoutRefused := refused["queue_timeout"]
 	queueTimeoutOverridden := !queueTimeoutRefused && t.pool.Origin("queue_timeout").Kind == FromOverride
 	if queueTimeoutOverridden && t.pool.Settings.QueueTimeout >= callTimeout {
-		notes["queue_timeout"] = "it never comes to its end: call_timeout, around it, is " + formatDuration(callTimeout)
+		notes["queue_timeout"] = "it never comes to its end: call_timeout, which includes it and expires first, is " + formatDuration(callTimeout)
 	}
 	for _, w := range t.warnings {
 		if w.Origin.Kind == FromOverride {

@@ -138,7 +138,7 @@ func (r *rules) inner(d *draft, key func(string) string, inside, around string) 
 		return v
 	}
 	if d.isSet(inside) && d.isSet(around) && value(inside) >= value(around) {
-		r.warn(d, key(inside), inside, formatDuration(value(inside))+" never comes to its end: "+around+", around it, is "+formatDuration(value(around)))
+		r.warn(d, key(inside), inside, formatDuration(value(inside))+" never comes to its end: "+around+", which includes it and expires first, is "+formatDuration(value(around)))
 	}
 }
 

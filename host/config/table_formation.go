@@ -44,7 +44,7 @@ func (r *rules) judgeFormation(d *draft) {
 	everywhere := host == "" || net.ParseIP(host).IsUnspecified()
 	switch {
 	case s.ClusterSecretFile == "":
-		refuse("bootstrap_expect", "it needs cluster_secret_file, by which the nodes know each other: `openssl rand -hex 32` makes a secret")
+		refuse("bootstrap_expect", "it needs cluster_secret_file, with which the nodes authenticate each other: `openssl rand -hex 32` makes a secret")
 	case s.BootstrapExpect > 1 && len(s.Join) == 0:
 		refuse("bootstrap_expect", "it needs join: the addresses of the nodes, or a DNS name that has them")
 	case s.ClusterListen == "" || (everywhere && port == "0"):

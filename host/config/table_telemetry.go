@@ -77,7 +77,7 @@ func checkPatterns(v any) error {
 	all, _ := v.([]string)
 	for _, pattern := range all {
 		if _, err := path.Match(pattern, ""); err != nil {
-			return fmt.Errorf("%q isn't a name in which * stands for any text", clip(pattern))
+			return fmt.Errorf("%q isn't a valid pattern: write a name, in which * stands for any text", clip(pattern))
 		}
 	}
 	return nil

@@ -45,7 +45,7 @@ func parse(kind Kind, text string) (any, error) {
 	case ValueMap:
 		return parseArguments(text)
 	}
-	return nil, fmt.Errorf("a knob of kind %q", kind)
+	return nil, fmt.Errorf("the knob has the unknown kind %q", kind)
 }
 
 func parseBool(text string) (bool, error) {
@@ -101,7 +101,7 @@ func inQuotes(text string) bool {
 // wrongText describes a control character in a text. It returns "" if the text has none.
 func wrongText(text string) string {
 	if strings.HasSuffix(text, "\r") {
-		return "ends with a carriage return: it's from a file with the line ends of Windows, which must be saved with those of Unix"
+		return "ends with a carriage return: it's from a file with the line ends of Windows; save that file with Unix line ends"
 	}
 	if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' }) {
 		return "has a control character"

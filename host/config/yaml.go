@@ -102,7 +102,7 @@ func (r *reader) pairs(m *yaml.Node, path string) func(func(key, value *yaml.Nod
 		for i := 0; i+1 < len(m.Content); i += 2 {
 			key, value := m.Content[i], resolve(m.Content[i+1])
 			if key.Kind != yaml.ScalarNode || key.Tag == "!!merge" {
-				r.fault(r.at(key), path, "a key must be a plain name; put the knobs that pools share at the top level")
+				r.fault(r.at(key), path, "a key must be a plain name, and YAML's merge keys (<<) aren't supported; put the knobs that pools share at the top level")
 				continue
 			}
 			if !yield(key, value) {
@@ -197,6 +197,6 @@ func (r *reader) twice(first setKey, k *Knob, name string, v any, at Origin) {
 	case first.name == name:
 		r.fault(at, name, "it's given twice; the first is at line %d", first.line)
 	case k.format(first.value) != k.format(v):
-		r.fault(at, name, "it's another name of %s, and %s at line %d says something else", k.Name, first.name, first.line)
+		r.fault(at, name, "it's another name of %s, and %s at line %d gives it a different value", k.Name, first.name, first.line)
 	}
 }

@@ -73,7 +73,7 @@ func (r *reader) readMap(k *Knob, n *yaml.Node) (any, error) {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key := n.Content[i]
 		if key.Kind != yaml.ScalarNode {
-			return nil, fmt.Errorf("the key at line %d is no name", key.Line)
+			return nil, fmt.Errorf("the key at line %d isn't a plain name", key.Line)
 		}
 		if first, twice := lines[key.Value]; twice {
 			return nil, fmt.Errorf("%s is given twice, at line %d and at line %d", clip(key.Value), first, key.Line)

@@ -28,7 +28,7 @@ func New(size int) (*Arena, *os.File, error) {
 	size = wholePages(size)
 	file, memory, err := mapNew(size)
 	if err != nil {
-		return nil, nil, fmt.Errorf("an arena of %d bytes: %w", size, err)
+		return nil, nil, fmt.Errorf("set up a shared memory arena of %d bytes: %w", size, err)
 	}
 	return newArena(memory), file, nil
 }
@@ -37,7 +37,7 @@ func New(size int) (*Arena, *os.File, error) {
 func Map(file *os.File, size int) (*Arena, error) {
 	memory, err := mapSealed(file, wholePages(size))
 	if err != nil {
-		return nil, fmt.Errorf("an arena of %d bytes: %w", size, err)
+		return nil, fmt.Errorf("set up a shared memory arena of %d bytes: %w", size, err)
 	}
 	return newArena(memory), nil
 }
@@ -94,7 +94,7 @@ func (a *Arena) View(offset, length uint64) (message []byte, done func(), err er
 	defer a.mapped.RUnlock()
 	memory, size := a.memory, uint64(len(a.memory))
 	if length == 0 || offset > size || length > size-offset {
-		return nil, nil, fmt.Errorf("%d bytes at %d aren't in an arena of %d", length, offset, size)
+		return nil, nil, fmt.Errorf("%d bytes at offset %d are outside the shared memory arena of %d bytes", length, offset, size)
 	}
 	a.users.Add(1)
 	return memory[offset : offset+length : offset+length], func() { a.release(memory) }, nil

@@ -21,7 +21,7 @@ const (
 	maxCopiers = 4
 )
 
-var errFault = errors.New("the system has no memory for a page of the arena")
+var errFault = errors.New("the system ran out of memory for the shared memory arena")
 
 // access runs a copy from or to an arena. A page that the system refuses is a SIGBUS, which
 // becomes an error here.

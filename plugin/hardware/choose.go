@@ -25,7 +25,7 @@ func (h Hardware) Select(name string) (string, error) {
 	switch kind {
 	case KindCPU, KindMPS:
 		if numbered && number != "0" {
-			return "", fmt.Errorf("%s: %w: there's one of it", name, ErrNotAvailable)
+			return "", fmt.Errorf("%s: %w: the only device of this kind is number 0", name, ErrNotAvailable)
 		}
 		if kind == KindMPS && h.MPS == nil {
 			return "", fmt.Errorf("%s: %w", name, ErrNotAvailable)
@@ -34,7 +34,7 @@ func (h Hardware) Select(name string) (string, error) {
 	case KindCUDA, KindROCm:
 		return h.find(name, kind, number, numbered)
 	}
-	return "", fmt.Errorf("%q: %w: auto, cpu, cuda, cuda:N, rocm, rocm:N or mps", name, ErrUnknown)
+	return "", fmt.Errorf("%q: %w: want auto, cpu, cuda, cuda:N, rocm, rocm:N or mps", name, ErrUnknown)
 }
 
 func (h Hardware) find(name, kind, number string, numbered bool) (string, error) {
@@ -44,7 +44,7 @@ func (h Hardware) find(name, kind, number string, numbered bool) (string, error)
 	}
 	index, err := strconv.Atoi(number)
 	if numbered && (err != nil || index < 0) {
-		return "", fmt.Errorf("%q: %w: %s:N has a number", name, ErrUnknown, kind)
+		return "", fmt.Errorf("%q: %w: the N in %s:N must be a number, 0 or more", name, ErrUnknown, kind)
 	}
 	for _, d := range devices {
 		if d.Index == index {

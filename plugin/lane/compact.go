@@ -187,7 +187,7 @@ func boolCode(b bool) byte {
 func (c *local) decodeCompact(raw []byte) (*snakepitv1.Frame, error) {
 	const numberBytes = 8
 	if len(raw) <= numberBytes {
-		return nil, broken("a compact frame without a result")
+		return nil, broken("received a compact frame without a result")
 	}
 	s := c.result
 	id := binary.BigEndian.Uint64(raw)
@@ -204,7 +204,7 @@ func (c *local) decodeCompact(raw []byte) (*snakepitv1.Frame, error) {
 	case mark == loanMark && len(rest) == 2*numberBytes:
 		s.last.Loan = &snakepitv1.Loan{Offset: binary.BigEndian.Uint64(rest), Length: binary.BigEndian.Uint64(rest[numberBytes:])}
 	default:
-		return nil, broken("a compact frame with the marks %#x and %d bytes", mark, len(rest))
+		return nil, broken("received a malformed compact frame, with flags %#x and %d bytes", mark, len(rest))
 	}
 	return &s.frame, nil
 }

@@ -45,7 +45,7 @@ func carrierError(err error) error {
 	if errors.As(err, &e) {
 		return err
 	}
-	return errdefs.Wrap(errdefs.HostUnreachable, err, "the lane's carrier failed")
+	return errdefs.Wrap(errdefs.HostUnreachable, err, "the connection between host and worker failed")
 }
 
 // contextError is what a wait returns when its ctx is done.
@@ -81,9 +81,9 @@ func reasonOf(cause error) string {
 
 func tooLarge(what string, n, most int) *errdefs.Error {
 	if n > 0 {
-		return errdefs.New(errdefs.PayloadTooLarge, "%s of %d bytes, where at most %d are taken", what, n, most)
+		return errdefs.New(errdefs.PayloadTooLarge, "%s of %d bytes, but the limit is %d", what, n, most)
 	}
-	return errdefs.New(errdefs.PayloadTooLarge, "%s of more than %d bytes", what, most)
+	return errdefs.New(errdefs.PayloadTooLarge, "%s of more than %d bytes, which is the limit", what, most)
 }
 
 const (

@@ -47,7 +47,7 @@ func nextOf(got *[]*snakepitv1.Frame, more func() ([]*snakepitv1.Frame, error)) 
 			return nil, err
 		}
 		if len(frames) == 0 {
-			return nil, errdefs.New(errdefs.Protocol, "a message without frames")
+			return nil, errdefs.New(errdefs.Protocol, "the other side sent a message without frames")
 		}
 		*got = frames
 	}

@@ -57,7 +57,7 @@ func greet(carrier Carrier, cfg Config, dialled bool, shared *sharing) (*Lane, e
 	}
 	if !dialled {
 		if len(cfg.Token) > 0 && subtle.ConstantTimeCompare(cfg.Token, theirs.GetToken()) != 1 {
-			return nil, errdefs.New(errdefs.Unauthenticated, "a hello with a wrong token")
+			return nil, errdefs.New(errdefs.Unauthenticated, "the other side's handshake has a wrong token")
 		}
 		if err := sayHello(carrier, hello); err != nil {
 			return nil, err
@@ -77,7 +77,7 @@ func greet(carrier Carrier, cfg Config, dialled bool, shared *sharing) (*Lane, e
 
 func agree(carrier Carrier, cfg Config, dialled bool, theirs *snakepitv1.Hello) (*Lane, error) {
 	if common := min(version, theirs.GetVersionMax()); common < version || common < theirs.GetVersionMin() {
-		return nil, errdefs.New(errdefs.VersionMismatch, "the other side speaks versions %d to %d of the lane, this one %d",
+		return nil, errdefs.New(errdefs.VersionMismatch, "the other side speaks versions %d to %d of the lane, this one only version %d",
 			theirs.GetVersionMin(), theirs.GetVersionMax(), version)
 	}
 	peer, err := limitsOf(theirs)
@@ -102,7 +102,7 @@ func hearHello(carrier Carrier) (*snakepitv1.Hello, error) {
 		return nil, err
 	}
 	if f.GetHello() == nil {
-		return nil, errdefs.New(errdefs.Protocol, "a first frame that is no hello")
+		return nil, errdefs.New(errdefs.Protocol, "the other side didn't begin with the protocol's handshake")
 	}
 	return f.GetHello(), nil
 }

@@ -77,7 +77,7 @@ func (in *Inbound) nextLocked() ([]byte, <-chan struct{}, error) {
 // cancelled or past its deadline.
 func (in *Inbound) Send(ctx context.Context, payload []byte) error {
 	if !in.req.Stream {
-		return errdefs.New(errdefs.Internal, "a chunk for a caller that takes none").At(in.at)
+		return errdefs.New(errdefs.Internal, "the tool sent a chunk, but the caller didn't ask for a stream").At(in.at)
 	}
 	late, err := in.send(ctx, payload, errdefs.New(errdefs.Cancelled, "the call has ended").At(in.at))
 	if late {
@@ -146,7 +146,7 @@ func (l *Lane) answer(in *Inbound, end item) effects {
 	e := effects{ready: in.ready, room: in.room}
 	e.orphans = l.childrenOf(in)
 	if e.orphans != nil {
-		e.cause = errdefs.New(errdefs.Cancelled, "the call during which this one was made has ended")
+		e.cause = errdefs.New(errdefs.Cancelled, "the parent call has ended")
 	}
 	return e
 }

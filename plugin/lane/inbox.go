@@ -58,7 +58,7 @@ func (b *inbox) add(k kind, payload []byte, more bool, maxFrame, maxPayload int)
 	b.balance -= cost
 	result := k == kindEnd && !more && (b.partKind == 0 || len(payload) == 0) // never held back, so not limited here
 	if !result && b.balance < -int64(maxFrame)-frameCost {
-		return nil, false, errdefs.New(errdefs.Protocol, "a peer that sends without credit")
+		return nil, false, errdefs.New(errdefs.Protocol, "the other side sent more than the call's flow-control window allows")
 	}
 	if b.discards {
 		b.owed += cost
@@ -68,7 +68,7 @@ func (b *inbox) add(k kind, payload []byte, more bool, maxFrame, maxPayload int)
 		b.dropPart()
 	}
 	if b.partKind != 0 && b.partKind != k {
-		return nil, false, errdefs.New(errdefs.Protocol, "a message inside of another one of its call")
+		return nil, false, errdefs.New(errdefs.Protocol, "the other side began a message before it finished the call's previous one")
 	}
 	if len(b.part)+len(payload) > maxPayload {
 		return nil, false, errTooLarge

@@ -75,10 +75,10 @@ func (l *Lane) freeLoan(c *outbound) {
 func (l *Lane) borrow(f *snakepitv1.Frame) error {
 	loan := f.GetEnd().GetLoan()
 	if l.loans == nil || f.GetMore() || len(f.GetEnd().GetPayload()) > 0 {
-		return broken("a loan out of place")
+		return broken("the other side sent a shared memory reference where none is allowed")
 	}
 	if loan.GetLength() > uint64(l.own.MaxPayload) { //nolint:gosec // positive
-		return broken("a loan of %d bytes, where at most %d are taken", loan.GetLength(), l.own.MaxPayload)
+		return broken("the other side sent %d bytes in shared memory, but the limit is %d", loan.GetLength(), l.own.MaxPayload)
 	}
 	defer signal(l.loans.used)
 	if l.viewResult(f.GetCallId(), loan) {
@@ -90,13 +90,13 @@ func (l *Lane) borrow(f *snakepitv1.Frame) error {
 func (l *Lane) copyResult(id uint64, loan *snakepitv1.Loan) error {
 	result, err := l.loans.results.Read(loan.GetOffset(), loan.GetLength())
 	if err != nil {
-		return broken("a loan that can't be read: %v", err)
+		return broken("the shared memory that the other side sent can't be read: %v", err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.calls[id]
 	if c == nil || !c.sent {
-		return broken("a loan for call %d, which isn't open", id)
+		return broken("the other side sent shared memory for call %d, which isn't open", id)
 	}
 	c.result, c.borrowed = result, true
 	l.writer.returns = append(l.writer.returns, loan.GetOffset())

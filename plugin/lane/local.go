@@ -66,7 +66,7 @@ func (c *local) Read() (*snakepitv1.Frame, error) {
 		n -= compactMark
 	}
 	if n > int64(c.longest) {
-		return nil, errdefs.New(errdefs.Protocol, "a frame of %d bytes, where at most %d are taken", n, c.longest)
+		return nil, errdefs.New(errdefs.Protocol, "the other side sent a frame of %d bytes, but the limit is %d", n, c.longest)
 	}
 	if _, err := c.in.Discard(lengthBytes); err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ func (c *local) body(n int) ([]byte, error) {
 func decode(raw []byte) (*snakepitv1.Frame, error) {
 	f := new(snakepitv1.Frame)
 	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(raw, f); err != nil {
-		return nil, errdefs.Wrap(errdefs.Protocol, err, "a frame that can't be decoded")
+		return nil, errdefs.Wrap(errdefs.Protocol, err, "the other side sent a frame that can't be decoded")
 	}
 	return f, nil
 }

@@ -63,7 +63,7 @@ func (l *Lane) admit(c *outbound) (alone bool, err error) {
 	if c.parent != 0 {
 		p := l.served[c.parent]
 		if p == nil || p.cause != nil {
-			return false, errdefs.New(errdefs.Cancelled, "the call during which this one was made has ended").At(c.at)
+			return false, errdefs.New(errdefs.Cancelled, "the parent call has ended").At(c.at)
 		}
 		p.children++
 	}

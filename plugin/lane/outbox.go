@@ -97,7 +97,7 @@ func (b *outbox) clear() {
 // refill adds credit from the peer.
 func (b *outbox) refill(n uint64) error {
 	if n > uint64(b.window-b.credit) { //nolint:gosec // credit is at most window
-		return errdefs.New(errdefs.Protocol, "a peer that gives more credit than its window")
+		return errdefs.New(errdefs.Protocol, "the other side granted more flow-control credit than its window allows")
 	}
 	b.credit += int64(n) //nolint:gosec // at most window
 	return nil

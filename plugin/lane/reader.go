@@ -93,12 +93,12 @@ func (l *Lane) dispatch(f *snakepitv1.Frame, now time.Time) (arrival, error) {
 		l.peerDrains = true
 		return arrival{}, nil
 	case *snakepitv1.Frame_Hello:
-		return arrival{}, broken("a second hello")
+		return arrival{}, broken("the other side sent a second handshake")
 	}
 	if f.GetOptional() {
 		return arrival{}, nil
 	}
-	return arrival{}, broken("a frame of an unknown kind")
+	return arrival{}, broken("the other side sent a frame of an unknown kind")
 }
 
 // onMessage counts the lane's credit, for frames that are dropped as well.
@@ -111,15 +111,15 @@ func (l *Lane) onMessage(f *snakepitv1.Frame, now time.Time) (arrival, error) {
 		k, payload = kindEnd, f.GetEnd().GetPayload()
 	}
 	if len(payload) > l.own.MaxFrame {
-		return arrival{}, broken("a frame with a payload of %d bytes, where at most %d are taken", len(payload), l.own.MaxFrame)
+		return arrival{}, broken("the other side sent a frame with a payload of %d bytes, but the limit is %d", len(payload), l.own.MaxFrame)
 	}
 	if f.GetCallId() == 0 {
-		return arrival{}, broken("a call without a number")
+		return arrival{}, broken("the other side sent a call without a number")
 	}
 	l.in.balance -= k.cost(payload)
 	l.in.owed += k.cost(payload)
 	if l.in.balance < -int64(l.own.MaxFrame)-frameCost {
-		return arrival{}, broken("a peer that sends without credit for the lane")
+		return arrival{}, broken("the other side sent more than the connection's flow-control window allows")
 	}
 	l.writer.credit += l.in.credit()
 	if k == kindCall {
@@ -136,11 +136,11 @@ func (l *Lane) isOwn(id uint64) bool { return id%2 == l.nextID%2 }
 func (l *Lane) onCall(f *snakepitv1.Frame, payload []byte, now time.Time) (arrival, error) {
 	id, c := f.GetCallId(), f.GetCall()
 	if l.isOwn(id) {
-		return arrival{}, broken("call %d has a number of the wrong side", id)
+		return arrival{}, broken("the other side opened call %d, but that number is reserved for this side", id)
 	}
 	if id <= l.lastSeen {
 		if c.GetTool() != "" {
-			return arrival{}, broken("call %d was opened before", id)
+			return arrival{}, broken("the other side opened call %d twice, or out of order", id)
 		}
 		return l.onArguments(l.served[id], f, payload, now)
 	}
@@ -165,7 +165,7 @@ func (l *Lane) onArguments(in *Inbound, f *snakepitv1.Frame, payload []byte, now
 		return arrival{}, nil
 	}
 	if !in.started.IsZero() {
-		return arrival{}, broken("call %d has arguments already", in.id)
+		return arrival{}, broken("the other side sent the arguments of call %d twice", in.id)
 	}
 	if err := l.countInbound(in, payload); err != nil {
 		return arrival{effects: l.cancelInbound(in, err)}, nil
@@ -199,7 +199,7 @@ func (l *Lane) countInbound(in *Inbound, payload []byte) error {
 		total += open.received
 	}
 	if total > l.cfg.MaxInbound {
-		return errdefs.New(errdefs.QueueFull, "the open calls of this worker may send %d bytes together", l.cfg.MaxInbound).At(in.at)
+		return errdefs.New(errdefs.QueueFull, "the open calls of this worker exceed their combined limit of %d bytes", l.cfg.MaxInbound).At(in.at)
 	}
 	in.received += len(payload)
 	return nil
@@ -211,18 +211,18 @@ func (l *Lane) refuse(r *Request) *errdefs.Error {
 	case err != nil:
 		return err
 	case l.draining:
-		return errdefs.New(errdefs.Draining, "no new calls are taken")
+		return errdefs.New(errdefs.Draining, "the side that was called is draining, so no new calls are taken")
 	case len(l.served) >= l.own.MaxCalls:
-		return errdefs.New(errdefs.QueueFull, "%d calls are open", len(l.served))
+		return errdefs.New(errdefs.QueueFull, "%d calls are open, which is the limit", len(l.served))
 	case l.cfg.Serve == nil:
-		return errdefs.New(errdefs.ToolNotFound, "there are no tools on this side")
+		return errdefs.New(errdefs.ToolNotFound, "the side that was called has no tools")
 	}
 	return nil
 }
 
 func (l *Lane) sendRefusal(id uint64, err *errdefs.Error) error {
 	if len(l.writer.refused) >= maxRefused {
-		return broken("a peer that opens calls and reads no answers")
+		return broken("the other side keeps opening calls without reading the answers")
 	}
 	l.writer.refused = append(l.writer.refused, refusal{id, fit(errdefs.ToProto(err))})
 	return nil
@@ -238,7 +238,7 @@ func (l *Lane) onData(f *snakepitv1.Frame, payload []byte) (arrival, error) {
 		}
 		s = &c.stream
 		if !c.takesChunks {
-			return arrival{}, broken("a chunk for call %d, which takes none", id)
+			return arrival{}, broken("the other side sent a chunk for call %d, which doesn't accept chunks", id)
 		}
 	} else {
 		in := l.served[id]
@@ -248,7 +248,7 @@ func (l *Lane) onData(f *snakepitv1.Frame, payload []byte) (arrival, error) {
 		s = &in.stream
 		tooEarly := in.started.IsZero() && in.cause == nil
 		if in.inputClosed || tooEarly {
-			return arrival{}, broken("a chunk for call %d, which takes none now", id)
+			return arrival{}, broken("the other side sent a chunk for call %d, which doesn't accept one now", id)
 		}
 		if err := l.countInbound(in, payload); err != nil {
 			return arrival{effects: l.cancelInbound(in, err)}, nil
@@ -283,14 +283,14 @@ func (l *Lane) endOversized(s *stream) effects {
 func (l *Lane) onHalfClose(f *snakepitv1.Frame) (arrival, error) {
 	id := f.GetCallId()
 	if l.isOwn(id) {
-		return arrival{}, broken("a half-close from the side that serves call %d", id)
+		return arrival{}, broken("the other side half-closed call %d, which only the caller may do", id)
 	}
 	in := l.served[id]
 	if in == nil || in.isCancelled() || in.answered {
 		return arrival{}, nil
 	}
 	if in.inputClosed || in.started.IsZero() || in.in.partKind != 0 {
-		return arrival{}, broken("a half-close of call %d out of order", id)
+		return arrival{}, broken("the other side half-closed call %d out of order", id)
 	}
 	in.inputClosed = true
 	return arrival{effects: effects{ready: in.ready}}, nil
@@ -299,7 +299,7 @@ func (l *Lane) onHalfClose(f *snakepitv1.Frame) (arrival, error) {
 func (l *Lane) onEnd(f *snakepitv1.Frame, payload []byte) (arrival, error) {
 	id := f.GetCallId()
 	if !l.isOwn(id) {
-		return arrival{}, broken("an end from the side that opened call %d", id)
+		return arrival{}, broken("the other side sent a result for call %d, which it opened itself", id)
 	}
 	c := l.calls[id]
 	if c == nil {
@@ -344,7 +344,7 @@ func (l *Lane) errorOf(end *snakepitv1.End) *errdefs.Error {
 
 func (l *Lane) onCancel(id uint64, c *snakepitv1.Cancel) (arrival, error) {
 	if l.isOwn(id) {
-		return arrival{}, broken("a cancel from the side that serves call %d", id)
+		return arrival{}, broken("the other side cancelled call %d, which only the caller may do", id)
 	}
 	in := l.served[id]
 	if in == nil {
@@ -356,7 +356,7 @@ func (l *Lane) onCancel(id uint64, c *snakepitv1.Cancel) (arrival, error) {
 func (l *Lane) onCredit(id uint64, c *snakepitv1.Credit) (arrival, error) {
 	if id == 0 {
 		if c.GetBytes() > uint64(int64(l.peer.LaneWindow)-l.credit) { //nolint:gosec // credit is at most the window
-			return arrival{}, broken("more credit than the lane's window")
+			return arrival{}, broken("the other side granted more flow-control credit than the connection's window allows")
 		}
 		l.credit += int64(c.GetBytes()) //nolint:gosec // at most the window
 		return arrival{}, nil
@@ -394,7 +394,7 @@ func (l *Lane) onProgress(id uint64, p *snakepitv1.Progress) (arrival, error) {
 
 func (l *Lane) onPing(p *snakepitv1.Ping) (arrival, error) {
 	if len(l.writer.pongs) >= maxPongs {
-		return arrival{}, broken("a peer that pings and reads no pongs")
+		return arrival{}, broken("the other side keeps sending pings without reading the replies")
 	}
 	l.writer.pongs = append(l.writer.pongs, p.GetNonce())
 	return arrival{}, nil

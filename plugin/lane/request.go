@@ -72,14 +72,14 @@ func (r *Request) check() *errdefs.Error {
 	}
 	switch {
 	case len(r.Session) > maxName:
-		return errdefs.New(errdefs.InvalidArguments, "a session id of %d bytes, where at most %d are allowed", len(r.Session), maxName)
+		return errdefs.New(errdefs.InvalidArguments, "the session id has %d bytes, but at most %d are allowed", len(r.Session), maxName)
 	case len(r.ID) > maxName:
-		return errdefs.New(errdefs.InvalidArguments, "a call id of %d bytes, where at most %d are allowed", len(r.ID), maxName)
+		return errdefs.New(errdefs.InvalidArguments, "the call id has %d bytes, but at most %d are allowed", len(r.ID), maxName)
 	case len(r.Identity) > identity.MaxSize:
 		return errdefs.New(errdefs.InvalidArguments, "the caller's name and claims have %d bytes, where at most %d are allowed", len(r.Identity), identity.MaxSize)
 	}
 	if !utf8.ValidString(r.Session) || !utf8.ValidString(r.ID) {
-		return errdefs.New(errdefs.InvalidArguments, "a session or call id that isn't UTF-8")
+		return errdefs.New(errdefs.InvalidArguments, "the session id or call id isn't UTF-8")
 	}
 	return names.CheckMetadata(r.Metadata)
 }

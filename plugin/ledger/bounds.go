@@ -29,7 +29,7 @@ func checkRecord(r Record) error {
 // and kill(2) takes a negative pid for a group.
 func checkIdentity(name string, p Identity) error {
 	if p.PID <= 1 || p.PID > math.MaxInt32 {
-		return outOfBounds(name+".pid", "%d is no process of ours", p.PID)
+		return outOfBounds(name+".pid", "%d isn't a valid process id for a worker", p.PID)
 	}
 	return checkText(name+".boot", p.Boot, maxName)
 }

@@ -28,7 +28,7 @@ func explain(path string, err error) error {
 func reasonOf(err error) (reason errdefs.Reason, hint string) {
 	switch {
 	case isDiskFull(err):
-		return errdefs.DiskFull, "make room on the disk of the data directory; no worker starts before"
+		return errdefs.DiskFull, "make room on the disk of the data directory; no worker can start until then"
 	case isReadOnly(err) || errors.Is(err, fs.ErrPermission):
 		return errdefs.InvalidConfig, "choose a data directory that this user can write to, with --data-dir"
 	case errors.Is(err, fs.ErrNotExist):

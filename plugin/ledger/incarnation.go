@@ -62,7 +62,7 @@ func readCounterFile(path string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(strings.TrimSpace(string(b)), 10, 63)
 	if err != nil {
-		return 0, fmt.Errorf("%s holds no incarnation, and the ledger neither: write a number into it that is greater than every one that its host had: %w", path, err)
+		return 0, fmt.Errorf("neither %s nor the ledger has a valid incarnation (the count of the host's starts): write a number into that file that is greater than any the host has used: %w", path, err)
 	}
 	return n, nil
 }

@@ -32,20 +32,20 @@ func newValue() value { return value{version, map[string]json.RawMessage{}} }
 // parseValue reads a value.
 func parseValue(b []byte) (value, error) {
 	if len(b) < headerSize || len(b) > maxValue {
-		return value{}, fmt.Errorf("it has %d bytes", len(b))
+		return value{}, fmt.Errorf("the record is damaged: it has %d bytes, but must have %d to %d", len(b), headerSize, maxValue)
 	}
 	if v := b[0]; v == 0 || v > version+1 {
-		return value{}, fmt.Errorf("version %d wrote it, and this one reads up to %d", v, version+1)
+		return value{}, fmt.Errorf("the record has format version %d, but this program reads only versions 1 to %d", v, version+1)
 	}
 	if binary.BigEndian.Uint32(b[1:]) != checksum(b[headerSize:]) {
-		return value{}, errors.New("its checksum is wrong")
+		return value{}, errors.New("the record is damaged: its checksum is wrong")
 	}
 	v := value{version: b[0]}
 	if err := json.Unmarshal(b[headerSize:], &v.fields); err != nil {
 		return value{}, err
 	}
 	if v.fields == nil {
-		return value{}, errors.New("it is null")
+		return value{}, errors.New("the record is damaged: it is null instead of a JSON object")
 	}
 	return v, nil
 }
@@ -57,7 +57,7 @@ func (v value) bytes() ([]byte, error) {
 		return nil, err
 	}
 	if len(body) > maxValue-headerSize {
-		return nil, fmt.Errorf("it would have %d bytes", len(body))
+		return nil, fmt.Errorf("the record is too large: it would have %d bytes, and the limit is %d", len(body), maxValue-headerSize)
 	}
 	b := append(make([]byte, headerSize, headerSize+len(body)), body...)
 	b[0] = max(version, v.version)

@@ -58,7 +58,7 @@ func getReattach(v value, a *Reattach) error {
 func recordOf(key, raw []byte) Record {
 	r, err := decodeRecord(raw)
 	if err == nil && string(r.Worker) != string(key) {
-		err = fmt.Errorf("it is worker %q's", r.Worker)
+		err = fmt.Errorf("the record is damaged: it belongs to worker %q", r.Worker)
 	}
 	if err != nil {
 		return Record{Worker: driver.WorkerID(key), Raw: append([]byte{}, raw...), Err: fmt.Errorf("record of worker %q: %w", key, err)}

@@ -34,7 +34,7 @@ func (l *Ledger) Identify(id driver.WorkerID, p Identity) error {
 	}
 	return l.change(id, func(r Record, v value) error {
 		if r.Process.PID != 0 && r.Process != p {
-			return errdefs.New(errdefs.Conflict, "the ledger has it as process %d, and now it would be %d", r.Process.PID, p.PID)
+			return errdefs.New(errdefs.Conflict, "the ledger has it as process %d, so it can't be recorded as process %d", r.Process.PID, p.PID)
 		}
 		putIdentity(v, p)
 		return nil
@@ -86,7 +86,7 @@ func (l *Ledger) change(id driver.WorkerID, fn func(Record, value) error) error 
 		}
 		r := recordOf([]byte(id), raw)
 		if r.Err != nil {
-			return atWorker(id, errdefs.Wrap(errdefs.Internal, r.Err, "the ledger can't change it"))
+			return atWorker(id, errdefs.Wrap(errdefs.Internal, r.Err, "its record in the ledger can't be read, so it can't be updated"))
 		}
 		v, err := parseValue(raw)
 		if err == nil {

@@ -79,7 +79,7 @@ func pidOf(fd int) (int, error) {
 			return strconv.Atoi(string(bytes.TrimSpace(value)))
 		}
 	}
-	return 0, errors.New("the descriptor is no pidfd")
+	return 0, errors.New("the file descriptor isn't a pidfd")
 }
 
 // ID returns the pid and start time of the process.

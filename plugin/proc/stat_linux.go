@@ -51,7 +51,7 @@ func fieldsAfterName(line []byte) [][]byte {
 func parseStat(pid int, b []byte) (Stat, error) {
 	fields := fieldsAfterName(b)
 	if len(fields) < 20 || len(fields[0]) != 1 {
-		return Stat{}, fmt.Errorf("process %d: a stat line of %d fields", pid, len(fields))
+		return Stat{}, fmt.Errorf("process %d: its stat file in /proc has only %d fields", pid, len(fields))
 	}
 	s := Stat{ID: ID{PID: pid}, State: fields[0][0]}
 	for at, into := range map[int]*int{1: &s.PPID, 2: &s.PGID, 3: &s.Session, 17: &s.Threads} {

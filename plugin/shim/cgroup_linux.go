@@ -31,7 +31,7 @@ func cgroupRoot() (string, error) {
 			return cgroupHome(filepath.Join(mount, path)), nil
 		}
 	}
-	return "", errors.New("no cgroup v2")
+	return "", errors.New("cgroup v2 isn't available")
 }
 
 // cgroupMount finds where cgroup v2 is mounted. That is the fifth field of the line of

@@ -75,7 +75,7 @@ func (s *shim) spawn(o *order) (*child, error) {
 func (s *shim) newChild(o *order) (*child, error) {
 	switch {
 	case o == nil || o.Worker == "" || len(o.Worker) > maxID || len(o.Args) == 0:
-		return nil, errors.New("a spawn without a worker or a command")
+		return nil, errors.New("the request to start a worker lacks the worker's id or its command")
 	case s.workers[o.Worker] != nil || s.forking[o.Worker] != nil:
 		return nil, fmt.Errorf("worker %s is there already", o.Worker)
 	}
@@ -110,7 +110,7 @@ func (s *shim) roomForFiles() error {
 	live := len(s.workers) + len(s.forking)
 	need := uint64(live+1)*filesPerWorker + filesInReserve
 	if need > limit.Cur {
-		return fmt.Errorf("%d workers live already, and with %d open files there is no room for more: %w",
+		return fmt.Errorf("%d workers are running, and the limit of %d open files leaves no room for more (raise it with ulimit -n): %w",
 			live, limit.Cur, syscall.EMFILE)
 	}
 	return nil
@@ -126,7 +126,7 @@ func (s *shim) takeSlot() (int, error) {
 		}
 	}
 	if s.slotsUsed == Slots {
-		return 0, fmt.Errorf("%d workers live already, which is the most", Slots)
+		return 0, fmt.Errorf("%d workers are running, which is the limit", Slots)
 	}
 	s.slotsUsed++
 	return s.slotsUsed - 1, nil
@@ -228,7 +228,7 @@ func (c *child) exec(r Spawn, files []uintptr) error {
 	}
 	if pidfd < 0 { // the kernel had no descriptor left, and the shim can't watch a worker without a pidfd
 		_ = unix.Kill(pid, unix.SIGKILL) // our unreaped child
-		return fmt.Errorf("exec %s: no pidfd", r.Path)
+		return fmt.Errorf("exec %s: the kernel returned no pidfd for the process", r.Path)
 	}
 	c.pid, c.pidfd = pid, newHandle(pidfd)
 	return nil

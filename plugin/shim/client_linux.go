@@ -101,9 +101,9 @@ func (c *Client) welcome() (more bool, err error) {
 	case w.Attached != 0:
 		return false, c.readRefusal(w)
 	case w.Error != "":
-		return false, fmt.Errorf("the shim refuses: %s", w.Error)
+		return false, fmt.Errorf("the shim, which is the workers' parent process, refused the connection: %s", w.Error)
 	case c.adopted && !w.Adopted:
-		return false, errors.New("the shim is too old to be adopted: it takes this host for its own")
+		return false, errors.New("the shim, which is the workers' parent process, is too old to be adopted by another host")
 	}
 	c.pid = w.PID
 	c.guard = proc.ID{PID: w.Guard, Start: w.GuardStart}
@@ -121,13 +121,13 @@ func (c *Client) welcome() (more bool, err error) {
 func (c *Client) readWelcome() (w welcome, err error) {
 	k, body, err := readFrame(c.in)
 	if err != nil {
-		return w, fmt.Errorf("the shim's welcome: %w", err)
+		return w, fmt.Errorf("read the shim's handshake: %w", err)
 	}
 	if k != kindWelcome {
-		return w, fmt.Errorf("the shim's first frame is of the kind %q", byte(k))
+		return w, fmt.Errorf("the shim didn't begin with the protocol's handshake, but with a frame of kind %q", byte(k))
 	}
 	if err := json.Unmarshal(body, &w); err != nil {
-		return w, fmt.Errorf("the shim's welcome: %w", err)
+		return w, fmt.Errorf("read the shim's handshake: %w", err)
 	}
 	return w, nil
 }
@@ -358,7 +358,7 @@ func (c *Client) ask(ctx context.Context, r request) error {
 }
 
 // errAbandoned says that the caller stopped waiting for a reply.
-var errAbandoned = errors.New("given up")
+var errAbandoned = errors.New("the caller stopped waiting for the shim's reply")
 
 // await waits for the reply, or for stop.
 func (c *Client) await(stop <-chan struct{}, p *pending) error {

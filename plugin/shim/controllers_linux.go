@@ -19,7 +19,7 @@ const (
 	controllerCPU    = "cpu"
 )
 
-var errNoController = errors.New("there's no cgroup with the controller")
+var errNoController = errors.New("there's no cgroup with the controller that this limit needs")
 
 // cgroupHome is the cgroup for the pairs' folders: this process's own, or its parent when that
 // was delegated and this process is in a leaf of it (systemd's Delegate= and

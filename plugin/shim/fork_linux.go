@@ -197,7 +197,7 @@ func (b *pendingFork) readFirst(text, control []byte, within time.Duration) (n, 
 func senderOf(control []byte) (pid int, err error) {
 	messages, err := unix.ParseSocketControlMessage(control)
 	if err != nil || len(messages) != 1 {
-		return 0, errors.Join(errors.New("the kernel doesn't say who the worker is"), err)
+		return 0, errors.Join(errors.New("the kernel didn't report the forked worker's process id"), err)
 	}
 	cred, err := unix.ParseUnixCredentials(&messages[0])
 	if err != nil {
@@ -240,7 +240,7 @@ func (s *shim) forkDone(b *pendingFork, pid int, err error) {
 // alone has the other end, so while that is open, the pid is still the worker's.
 func (b *pendingFork) verify(pid int) error {
 	if b.child.shim.byPID[pid] != nil {
-		return fmt.Errorf("process %d is another worker", pid)
+		return fmt.Errorf("process %d already belongs to another worker", pid)
 	}
 	pidfd, err := unix.PidfdOpen(pid, 0)
 	if err != nil {

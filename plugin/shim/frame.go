@@ -46,7 +46,7 @@ func newFrame(k kind, v any) ([]byte, error) {
 
 func rawFrame(k kind, body []byte) ([]byte, error) {
 	if len(body)+1 > maxFrame {
-		return nil, fmt.Errorf("a frame of %d bytes, and %d are the most: %w", len(body)+1, maxFrame, syscall.E2BIG)
+		return nil, fmt.Errorf("the frame has %d bytes, but the limit is %d: %w", len(body)+1, maxFrame, syscall.E2BIG)
 	}
 	frame := make([]byte, header, header+len(body))
 	binary.BigEndian.PutUint32(frame, uint32(len(body)+1)) //nolint:gosec // bounded above
@@ -65,7 +65,7 @@ func readFrameOf(r io.Reader, most uint32) (kind, []byte, error) {
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if n < 1 || n > most {
-		return 0, nil, fmt.Errorf("a frame of %d bytes, and 1 to %d are allowed", n, most)
+		return 0, nil, fmt.Errorf("received a frame of %d bytes, but only 1 to %d are allowed", n, most)
 	}
 	body := make([]byte, n-1)
 	if _, err := io.ReadFull(r, body); err != nil {
@@ -92,7 +92,7 @@ func outputFrame(stream byte, worker string, data []byte) ([]byte, error) {
 
 func parseOutput(body []byte) (stream byte, worker string, data []byte, err error) {
 	if len(body) < 3 || len(body) < 3+int(binary.BigEndian.Uint16(body[1:])) {
-		return 0, "", nil, fmt.Errorf("an output of %d bytes", len(body))
+		return 0, "", nil, fmt.Errorf("received a malformed frame of worker output, with %d bytes", len(body))
 	}
 	n := 3 + int(binary.BigEndian.Uint16(body[1:]))
 	return body[0], string(body[3:n]), body[n:], nil

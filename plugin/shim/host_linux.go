@@ -27,7 +27,7 @@ func (s *shim) awaitHello(g *newConn, patience time.Duration) bool {
 	sentAway := g.decided.Swap(true)
 	switch {
 	case err != nil && !sentAway:
-		_ = logError(fmt.Errorf("a connection: %w", err))
+		_ = logError(fmt.Errorf("handshake of a new connection: %w", err))
 		_ = g.conn.Close() // nothing was written
 		return false
 	case err != nil:
@@ -76,9 +76,9 @@ func (s *shim) attach(l *link, h hello) {
 	}
 	switch {
 	case h.Version < 1:
-		refuse(welcome{Error: fmt.Sprintf("protocol version %d isn't spoken here", h.Version)})
+		refuse(welcome{Error: fmt.Sprintf("protocol version %d isn't supported", h.Version)})
 	case s.instance != "" && h.Instance != s.instance:
-		refuse(welcome{Error: "the workers are those of another instance"})
+		refuse(welcome{Error: "the workers belong to another instance"})
 	case s.hasHost(h):
 		refuse(s.refusal())
 	case s.ending:
@@ -199,7 +199,7 @@ func (s *shim) readRequests(l *link) {
 		}
 		r, err := parseRequest(body)
 		if err != nil {
-			_ = logError(fmt.Errorf("a request: %w", err))
+			_ = logError(fmt.Errorf("decode a request from the host: %w", err))
 			continue
 		}
 		s.tasks <- func() { s.serve(l, r) }
@@ -314,7 +314,7 @@ func readHello(conn *net.UnixConn) (hello, error) {
 
 func parseHello(k kind, body []byte) (hello, error) {
 	if k != kindHello {
-		return hello{}, fmt.Errorf("a first frame of the kind %q", byte(k))
+		return hello{}, fmt.Errorf("the host didn't begin with the protocol's handshake, but with a frame of kind %q", byte(k))
 	}
 	var h hello
 	err := json.Unmarshal(body, &h)

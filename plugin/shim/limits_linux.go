@@ -34,7 +34,7 @@ func applyLimits(pid int, c *cgroup, l Limits) []Limit {
 	if l.Processes > 0 {
 		out = append(out, limitBy(LimitProcesses, c.limitProcesses(l.Processes), func() error {
 			if hasNoProcessLimit() {
-				return errors.New("root isn't held to a number of processes, and there's no cgroup with the controller pids")
+				return errors.New("the process limit (RLIMIT_NPROC) doesn't apply to root, and there's no cgroup with the controller pids")
 			}
 			return setRlimit(pid, unix.RLIMIT_NPROC, uint64(l.Processes)) //nolint:gosec // positive
 		}))
@@ -77,7 +77,7 @@ func setRlimit(pid, resource int, n uint64) error {
 		var own unix.Rlimit
 		if unix.Prlimit(pid, resource, nil, &own) == nil && own.Max < n {
 			own.Cur = own.Max
-			return errors.Join(fmt.Errorf("its user may have at most %d: %w", own.Max, err), unix.Prlimit(pid, resource, &own, nil))
+			return errors.Join(fmt.Errorf("the user's hard limit allows at most %d: %w", own.Max, err), unix.Prlimit(pid, resource, &own, nil))
 		}
 	}
 	return err

@@ -32,7 +32,7 @@ func (o *outbox) put(frame []byte, lease bool) error {
 		o.frames[o.lease] = frame
 		return nil
 	case len(o.frames) == maxOut:
-		return errors.New("the shim reads nothing")
+		return errors.New("the shim, which is the workers' parent process, has stopped reading requests")
 	case lease:
 		o.lease = len(o.frames)
 	}

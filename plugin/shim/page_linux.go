@@ -56,7 +56,7 @@ func openPage(fd int) (*page, error) {
 		return nil, err
 	}
 	if st.Size != pageBytes {
-		return nil, fmt.Errorf("a page of marks of %d bytes, want %d", st.Size, pageBytes)
+		return nil, fmt.Errorf("the page of memory shared with the shim has %d bytes, want %d", st.Size, pageBytes)
 	}
 	mem, err := unix.Mmap(fd, 0, pageBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 	if err != nil {

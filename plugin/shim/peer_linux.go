@@ -35,7 +35,7 @@ func peerBehind(fd int) (*peer, error) {
 		return nil, err
 	}
 	if int(cred.Uid) != os.Getuid() && cred.Uid != 0 {
-		return nil, fmt.Errorf("user %d isn't ours", cred.Uid)
+		return nil, fmt.Errorf("the other side runs as a different user (uid %d)", cred.Uid)
 	}
 	p := &peer{pid: int(cred.Pid)}
 	life, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_PEERPIDFD)

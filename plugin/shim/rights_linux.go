@@ -42,7 +42,7 @@ func (r *rightsReader) Read(p []byte) (int, error) {
 // take returns the next descriptor. The caller closes it.
 func (r *rightsReader) take() (int, error) {
 	if len(r.fds) == 0 {
-		return 0, errors.New("a frame without its descriptor")
+		return 0, errors.New("a frame arrived without its file descriptor")
 	}
 	fd := r.fds[0]
 	r.fds = r.fds[1:]

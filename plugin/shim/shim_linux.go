@@ -117,7 +117,7 @@ func newShim() (*shim, error) {
 	_ = f.Close() // l has its own descriptor
 	listener, ok := l.(*net.UnixListener)
 	if !ok {
-		return nil, fmt.Errorf("listen on a %T", l)
+		return nil, fmt.Errorf("the listener is a %T, not a Unix socket", l)
 	}
 	unix.CloseOnExec(lockFD)
 	s := &shim{
@@ -202,7 +202,7 @@ func (s *shim) takeFirstHost() error {
 	_ = f.Close() // c has its own descriptor
 	conn, ok := c.(*net.UnixConn)
 	if !ok {
-		return fmt.Errorf("the host's connection is a %T", c)
+		return fmt.Errorf("the host's connection is a %T, not a Unix socket", c)
 	}
 	s.armGrace(firstHelloTime)
 	s.goroutines.Go(func() {

@@ -84,7 +84,7 @@ func (a *Adapter) check() error {
 		seen[t.Name] = true
 	}
 	if a.Slots < 0 || a.Slots > maxSlots {
-		return errdefs.New(errdefs.InvalidConfig, "%d slots; 1 to %d are possible", a.Slots, maxSlots)
+		return errdefs.New(errdefs.InvalidConfig, "the adapter has %d slots; 1 to %d are possible", a.Slots, maxSlots)
 	}
 	if a.Affinity != "" && !slices.Contains(affinities(), a.Affinity) {
 		return errdefs.New(errdefs.InvalidConfig, "affinity %q is none of %s", names.Cut(a.Affinity), strings.Join(affinities(), ", "))

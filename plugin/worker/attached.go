@@ -37,9 +37,9 @@ func (a *attached) attach(r *snakepitv1.AttachRequest) (token []byte, replaced b
 	again := a.token != nil
 	switch {
 	case again && r.GetIncarnation() < a.incarnation:
-		return nil, false, errdefs.New(errdefs.Fenced, "incarnation %d comes after %d", r.GetIncarnation(), a.incarnation)
+		return nil, false, errdefs.New(errdefs.Fenced, "the host's incarnation %d is stale: incarnation %d has already attached to this worker", r.GetIncarnation(), a.incarnation)
 	case again && r.GetIncarnation() == a.incarnation && r.GetHost() != a.host:
-		return nil, false, errdefs.New(errdefs.Fenced, "incarnation %d is that of another host", a.incarnation)
+		return nil, false, errdefs.New(errdefs.Fenced, "another host has already attached to this worker with incarnation %d", a.incarnation)
 	}
 	replaced = again && r.GetIncarnation() > a.incarnation
 	a.host, a.incarnation = r.GetHost(), r.GetIncarnation()
@@ -58,7 +58,7 @@ func (a *attached) expects() (token []byte, limits lane.Limits, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.token == nil {
-		return nil, lane.Limits{}, errdefs.New(errdefs.Unauthenticated, "nobody has attached yet")
+		return nil, lane.Limits{}, errdefs.New(errdefs.Unauthenticated, "no host has attached to this worker yet")
 	}
 	return a.token, lane.Limits{MaxPayload: a.maxPayload}, nil
 }
@@ -69,7 +69,7 @@ func (a *attached) adopt(l *openLane, token []byte) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if subtle.ConstantTimeCompare(token, a.token) != 1 {
-		return errdefs.New(errdefs.Unauthenticated, "the lane's token isn't that of the last Attach")
+		return errdefs.New(errdefs.Unauthenticated, "the connection's token is wrong or stale: it isn't from the last Attach")
 	}
 	if a.lane != nil {
 		a.lane.close()

@@ -87,7 +87,7 @@ func (c *Call) Recv(ctx context.Context, out any) error {
 		return err
 	}
 	if err := values.Decode(payload, out); err != nil {
-		return errdefs.Wrap(errdefs.InvalidArguments, err, "a chunk")
+		return errdefs.Wrap(errdefs.InvalidArguments, err, "a chunk of the input can't be decoded")
 	}
 	return nil
 }
@@ -141,7 +141,7 @@ func (c *Call) result(value any, stream bool) ([]byte, error) {
 }
 
 func invalidResult(err error) error {
-	e := errdefs.Wrap(errdefs.InvalidResult, err, "what the tool gave can't be encoded")
+	e := errdefs.Wrap(errdefs.InvalidResult, err, "the tool's result can't be encoded")
 	var bad *values.Error
 	if errors.As(err, &bad) {
 		e.Path = bad.Path

@@ -38,8 +38,8 @@ func (f *fences) admit(r lane.Request) error {
 		return nil
 	}
 	if highest := f.raise(r.Session, r.Epoch); highest > r.Epoch {
-		e := errdefs.New(errdefs.Fenced, "the session has had epoch %d here, and this call has %d", highest, r.Epoch)
-		e.Hint = "its owner is another host by now"
+		e := errdefs.New(errdefs.Fenced, "the call is stale: the session has reached epoch %d on this worker, and the call has epoch %d", highest, r.Epoch)
+		e.Hint = "another host owns the session now"
 		return e.At(errdefs.Where{Tool: r.Tool, Session: r.Session, Call: r.ID})
 	}
 	return nil

@@ -97,7 +97,7 @@ func (d *laneListener) run(ctx context.Context) {
 func (d *laneListener) accept(ctx context.Context, conn *net.UnixConn) error {
 	peer, err := lane.PeerOf(conn)
 	if err == nil && peer.UID != os.Getuid() && peer.UID != 0 {
-		err = errdefs.New(errdefs.PermissionDenied, "user %d isn't ours", peer.UID)
+		err = errdefs.New(errdefs.PermissionDenied, "the other side runs as a different user (uid %d)", peer.UID)
 	}
 	if err != nil {
 		_ = conn.Close() // nothing was written

@@ -212,4 +212,4 @@ func version() string {
 	return "devel"
 }
 
-var errClosed = errors.New("the worker ends")
+var errClosed = errors.New("the worker is shutting down")

@@ -65,7 +65,7 @@ func (s *Session) Get(ctx context.Context, key string, out any) (bool, error) {
 		return false, nil
 	}
 	if err := values.Decode(v.bytes, out); err != nil {
-		return false, errdefs.Wrap(errdefs.InvalidResult, err, "what the session's state has as %q", key)
+		return false, errdefs.Wrap(errdefs.InvalidResult, err, "the value of %q in the session's state can't be decoded", key)
 	}
 	return true, nil
 }
@@ -134,11 +134,11 @@ func (c *Change) encode() (map[string]any, error) {
 	}
 	raw, err := values.Encode(c.Value)
 	if err != nil {
-		return nil, errdefs.Wrap(errdefs.InvalidArguments, err, "the state can't keep what %q is to be", c.Key)
+		return nil, errdefs.Wrap(errdefs.InvalidArguments, err, "the value of %q can't be encoded for the session's state", c.Key)
 	}
 	if len(raw) > maxStateValue {
-		e := errdefs.New(errdefs.PayloadTooLarge, "the value of %q has %d bytes, and a state's have %d at most", c.Key, len(raw), maxStateValue)
-		e.Hint = "keep it elsewhere and only its name here, or give it along by the hook Save"
+		e := errdefs.New(errdefs.PayloadTooLarge, "the value of %q has %d bytes, but a value in a session's state may have %d at most", c.Key, len(raw), maxStateValue)
+		e.Hint = "store the value elsewhere and keep only its name in the state, or save it with the Save hook"
 		return nil, e
 	}
 	out["value"] = raw
@@ -169,7 +169,7 @@ func (s *Session) read(ctx context.Context) error {
 	for key, pair := range got {
 		v, ok := pairOf(pair)
 		if !ok {
-			return errdefs.New(errdefs.Protocol, "the host's %s gives %v for %q", stateGet, pair, key)
+			return errdefs.New(errdefs.Protocol, "the host's %s returned the malformed answer %v for %q", stateGet, pair, key)
 		}
 		state[key] = v
 	}

@@ -99,7 +99,7 @@ func baseArguments(text string, in *Inputs) (map[string]any, error) {
 	}
 	args, ok := v.(map[string]any)
 	if !ok {
-		return nil, output.Usagef("--json: the arguments are an object with a key for each, not %s", nameOf(v))
+		return nil, output.Usagef("--json: the arguments must be a JSON object with one key per argument, not %s", nameOf(v))
 	}
 	return args, nil
 }

@@ -46,7 +46,7 @@ func (in *Inputs) Read(name string) (data []byte, err error) {
 
 func (in *Inputs) readStdin() ([]byte, error) {
 	if in.used {
-		return nil, output.Usagef("stdin is named twice")
+		return nil, output.Usagef("stdin is named twice, but only one argument can be read from it")
 	}
 	in.used = true
 	return ReadBounded(in.stdin, "stdin")

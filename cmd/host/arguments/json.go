@@ -91,7 +91,7 @@ func wrongCharacter(text []byte, at int) string {
 	case (c == ']' || c == '}') && bytes.HasSuffix(before, []byte{','}):
 		return fmt.Sprintf("there's a comma before the last %c; delete it", c)
 	case c == '`':
-		return "the line is Markdown's; delete it"
+		return "the line is a Markdown code fence; delete it"
 	case c == '/' || c == '#':
 		return "JSON has no comments"
 	case c < ' ':
@@ -99,7 +99,7 @@ func wrongCharacter(text []byte, at int) string {
 	case unicode.IsLetter(c) || c == '_':
 		return unquotedWord(string(text[at:min(len(text), at+32)]))
 	}
-	return fmt.Sprintf("%q doesn't fit there", c)
+	return fmt.Sprintf("%q isn't valid there", c)
 }
 
 // unquotedWord explains a word without quotes. It's either a Python literal such as True, or a

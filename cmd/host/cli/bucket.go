@@ -44,7 +44,7 @@ func (p *program) backupToBucket(ctx context.Context, url string, withMemory boo
 			e := errdefs.New(errdefs.NotFound, "the backup is written, but lacks %s", r.GetLacks())
 			e.Hint = "a restore takes that memory from an older backup, if one has it; back up again when the nodes or disks are back"
 			if bucket.LacksCode(r.GetLacks()) {
-				e.Hint = "a restore takes it only with --backup " + r.GetName() + "; back up again when the nodes or disks are back"
+				e.Hint = "a restore uses this backup only with --backup " + r.GetName() + "; back up again when the nodes or disks are back"
 			}
 			return e
 		}

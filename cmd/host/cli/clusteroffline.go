@@ -110,7 +110,7 @@ func (p *program) clusterRecover(yes bool) error {
 // stoppedDir returns the data directory for a command that works on a stopped host. It refuses --host.
 func (p *program) stoppedDir(command string) (string, error) {
 	if p.opts.host != "" {
-		return "", output.Usagef("--host names a running host, but %s is about the data directory of a stopped one: --data-dir DIR", command)
+		return "", output.Usagef("--host names a running host, but %s works on the data directory of a stopped one: use --data-dir DIR", command)
 	}
 	return p.dataDir()
 }

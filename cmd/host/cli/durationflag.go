@@ -26,7 +26,7 @@ func (s *seconds) String() string {
 func (s *seconds) Set(text string) error {
 	d, err := config.ParseDuration(text)
 	if err != nil || d <= 0 {
-		return errors.New("want a time above 0, like 30s, 2m or 1.5")
+		return errors.New("want a duration above 0, like 30s, 2m or 1.5")
 	}
 	*s.value = d
 	return nil

@@ -76,7 +76,7 @@ func asyncChanges() []string {
 func generate(dir string, isAsync bool) (files []string, err error) {
 	name := filepath.Base(dir)
 	if !projectName.MatchString(name) {
-		return nil, output.Usagef("%q can't be a project's name: take letters, digits, - and _, a letter first", output.Clip(name))
+		return nil, output.Usagef("%q can't be a project's name: use letters, digits, - and _, and begin with a letter", output.Clip(name))
 	}
 	if err := os.Mkdir(dir, 0o777); errors.Is(err, fs.ErrExist) { //nolint:gosec // the umask decides
 		return nil, errdefs.New(errdefs.Exists, "%s already exists: choose another name", dir)

@@ -41,6 +41,6 @@ func (p *program) refuseJoining() error {
 	if used, _ := embed.InUse(dir); !used {
 		return nil
 	}
-	e := errdefs.New(errdefs.HostUnreachable, "the node in %s, process %d, waits for its cluster, or builds the deployed version", dir, r.PID)
+	e := errdefs.New(errdefs.HostUnreachable, "the node in %s, process %d, isn't serving yet: it waits for its cluster, or builds the deployed version", dir, r.PID)
 	return withHintOf(e, "its log says what it waits for, and `snakepit stop` ends it")
 }

@@ -114,7 +114,7 @@ func section(page, words string) (string, error) {
 		for _, h := range all {
 			titles.WriteString("\n  " + h.title)
 		}
-		return "", output.Usagef("the page has no heading %q, but these:%s", output.Clip(strings.TrimSpace(words)), titles.String())
+		return "", output.Usagef("the page has no heading %q; its headings are:%s", output.Clip(strings.TrimSpace(words)), titles.String())
 	}
 	best := slices.MinFunc(matching, func(a, b heading) int { return len(letters(a.title)) - len(letters(b.title)) })
 	for _, next := range all {

@@ -62,7 +62,7 @@ func (p *program) pack(ctx context.Context, source string, f packFlags) error {
 	case isPack(source):
 		return output.Usagef("%s is a pack already: `snakepit pack show %[1]s` says what it holds", output.Clip(source))
 	case !strings.HasSuffix(out, packfile.Extension):
-		return output.Usagef("--out %s: the name must end in %s, by which a host knows a pack", output.Clip(out), packfile.Extension)
+		return output.Usagef("--out %s: the name must end in %s, so that a host recognizes the file as a pack", output.Clip(out), packfile.Extension)
 	}
 	var from hostFlags
 	if err := from.setSource(source); err != nil {

@@ -26,7 +26,7 @@ func unreachable(err error, target string) error {
 	gone := noHost("no host answers at %s: %s", target, why)
 	gone.MayHaveRun = e.MayHaveRun
 	if why == "permission denied" {
-		gone.Hint = "this user can't open the socket: the host's knobs socket, socket_group and socket_mode say who can"
+		gone.Hint = "this user can't open the socket: the host's knobs socket, socket_group and socket_mode control who can"
 	}
 	if e.MayHaveRun { // The host had the call, so it was found.
 		gone.Hint = e.Hint

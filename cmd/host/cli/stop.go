@@ -225,7 +225,7 @@ func (s *stopping) awaitRecord(ctx context.Context) error {
 		s.unclear = time.Now()
 	}
 	if time.Since(s.unclear) > unclearWait {
-		e := errdefs.New(errdefs.Conflict, "a host has %s, and no host.json there says which process it is", s.dir)
+		e := errdefs.New(errdefs.Conflict, "a host is using %s, but there is no host.json in it to identify its process", s.dir)
 		e.Hint = "if a Go program embeds the host, stop that program; if the host is still starting, try again"
 		return e
 	}

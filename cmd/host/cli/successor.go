@@ -54,7 +54,7 @@ func inheritedFiles() ([]*os.File, error) {
 	for fd := range n {
 		f := os.NewFile(uintptr(first+fd), "handed over")
 		if _, err := f.Stat(); err != nil {
-			return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "%s=%s, but descriptor %d isn't there", inheritedVariable, text, first+fd)
+			return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "%s=%s, but file descriptor %d isn't open", inheritedVariable, text, first+fd)
 		}
 		files = append(files, f)
 	}

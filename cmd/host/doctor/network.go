@@ -30,7 +30,7 @@ func (d Doctor) ports(ctx context.Context, running bool) {
 		}
 		l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 		if err != nil {
-			d.failed("ports", err, "end the program that has it, or choose another")
+			d.failed("ports", err, "stop the program that uses the port, or choose another port")
 			continue
 		}
 		_ = l.Close() // it has had no client
@@ -55,7 +55,7 @@ func (d Doctor) certificates() {
 
 func (d Doctor) clusterSecret(path string) {
 	if _, err := joining.ReadSecret(path); err != nil {
-		d.failed("certificates", err, "mend the file before the node starts")
+		d.failed("certificates", err, "fix the file before the node starts")
 		return
 	}
 	d.okf("certificates", "%s has a secret, for which the node gets its certificate", path)
@@ -88,7 +88,7 @@ func readCertificate(file string) (*x509.Certificate, error) {
 			return x509.ParseCertificate(block.Bytes)
 		}
 	}
-	return nil, errors.New("it has no certificate in PEM")
+	return nil, errors.New("the file has no certificate in PEM format")
 }
 
 func (d Doctor) peers(ctx context.Context) {

@@ -151,7 +151,7 @@ func (t tools) wheel(ctx context.Context, path string, withProgram bool) (string
 	if withProgram {
 		own, err := os.Executable()
 		if err != nil {
-			return "", errdefs.Wrap(errdefs.StartFailed, err, "find this program, which the environment has too")
+			return "", errdefs.Wrap(errdefs.StartFailed, err, "find this program's executable, to copy it into the environment")
 		}
 		args = append(args, own)
 	}

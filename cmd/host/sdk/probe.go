@@ -46,7 +46,7 @@ func (t tools) look(ctx context.Context, path string) (state, error) {
 	}
 	if err != nil || s.Version == "" {
 		if ctx.Err() != nil {
-			return s, failure(ctx, err, "look at "+path, path, nil)
+			return s, failure(ctx, err, "inspect "+path, path, nil)
 		}
 		e := errdefs.New(errdefs.InvalidConfig, "%s isn't a working Python interpreter", path)
 		if len(lines) > 0 {

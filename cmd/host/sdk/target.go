@@ -72,7 +72,7 @@ func folder(path string) (target, error) {
 		e.Hint = "its Python was removed or replaced: delete the folder, and run this again to make it anew"
 		return target{}, e
 	default:
-		e := errdefs.New(errdefs.InvalidConfig, "%s isn't a Python environment, and has other files", path)
+		e := errdefs.New(errdefs.InvalidConfig, "%s isn't a Python environment, and isn't empty", path)
 		e.Hint = "for an environment in it, run `snakepit install-sdk " + venv.Quote(inner) + "`"
 		return target{}, e
 	}

@@ -21,7 +21,7 @@ func (p *parser) value(inside bool) Value {
 		return v
 	}
 	p.pos = start
-	p.problem(line, "%q isn't read: it's no literal", p.source(line))
+	p.problem(line, "%q isn't read: only literal values can be migrated, not expressions", p.source(line))
 	p.skip(func(t, before token) bool {
 		return endsItem(t) || (!inside && p.endsStatement(t, before))
 	})

@@ -108,7 +108,7 @@ func (p *parser) statement() {
 		p.script.Skipped++
 		p.skipStatement()
 	default:
-		p.problem(t.line, "%q isn't read: only what `config :%s, …` sets in every case is", p.source(t.line), p.app)
+		p.problem(t.line, "%q isn't read: only unconditional `config :%s, …` statements can be migrated", p.source(t.line), p.app)
 		p.skipStatement()
 	}
 }
@@ -145,10 +145,10 @@ func (p *parser) config() {
 		if v := p.value(paren); v.Kind == Map {
 			p.script.Settings = append(p.script.Settings, v.Pairs...)
 		} else if v.Kind != Unread {
-			p.problem(t.line, "%q isn't read: want keys with values", p.source(t.line))
+			p.problem(t.line, "%q isn't read: the settings must be a keyword list, like `pool_size: 4`", p.source(t.line))
 		}
 	default:
-		p.problem(t.line, "%q isn't read: want keys with values", p.source(t.line))
+		p.problem(t.line, "%q isn't read: the settings must be a keyword list, like `pool_size: 4`", p.source(t.line))
 		p.skipStatement()
 		return
 	}
@@ -157,7 +157,7 @@ func (p *parser) config() {
 		p.accept(")")
 	}
 	if k := p.peek().kind; k != newline && k != end {
-		p.problem(p.peek().line, "%q isn't read", p.source(p.peek().line))
+		p.problem(p.peek().line, "%q isn't read: unexpected text follows the settings", p.source(p.peek().line))
 	}
 	p.skipStatement()
 }

@@ -221,7 +221,7 @@ def _import_file(path: Path) -> ModuleType:
         childmain.rename(name, path)
     spec = importlib.util.spec_from_file_location(name, path)
     if spec is None or spec.loader is None:
-        msg = f"{path} isn't a Python file: its name ends with .py"
+        msg = f"{path} isn't a Python file: its name must end with .py"
         raise DefinitionError(msg)
     module = importlib.util.module_from_spec(spec)
     sys.modules[name] = module

@@ -286,7 +286,7 @@ class _Worker:
         try:
             exitfunctions.run()
         except BaseException:
-            _logger.exception("the end of the adapter's child processes has failed")
+            _logger.exception("stopping the adapter's child processes has failed")
         openfiles.flush()
         self._reporter.flush()
         self._closed.set()
@@ -352,7 +352,10 @@ class _Worker:
             self._dispatcher.end_all()
             self._runner.stop()
             if not self._closed.wait(end - time.monotonic()):
-                text = "the worker ends before its tool, close or atexit functions: they had %g s"
+                text = (
+                    "the worker ends before its tool, close or atexit functions have finished: "
+                    "they had %g s"
+                )
                 _logger.warning(text, given)
         children = sys.modules.get("snakepit._api.children")
         if children is not None:

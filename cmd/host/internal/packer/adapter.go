@@ -69,7 +69,7 @@ func (s *source) locate(ofConfig string) (err error) {
 	}
 	inside, err := filepath.Rel(s.folder, file)
 	if err != nil || !filepath.IsLocal(inside) {
-		return pack.Refusef("move the adapter into the packed folder", "the pack gets the folder %s, and %s is outside it", s.folder, file)
+		return pack.Refusef("move the adapter into the packed folder", "only the folder %s is packed, and %s is outside it", s.folder, file)
 	}
 	s.adapter = inside + strings.TrimPrefix(s.adapter, named)
 	return nil

@@ -115,7 +115,7 @@ func (d *draft) movablePaths(text string) (string, error) {
 
 func errEditable(what string) error {
 	return pack.Refusef("install that package without -e, or with `editable = false` in tool.uv.sources",
-		"an editable package is found by its path on this machine: %s", what)
+		"an editable package can't be packed, since it refers to a path on this machine: %s", what)
 }
 
 // packedRecord lists those of a package's files that the pack has. It leaves out their hashes, since some files are rewritten.

@@ -628,7 +628,7 @@ def _fenced_error(request: Request, highest: int) -> errors.Error | None:
         return None
     where = errors.Where(tool=request.tool, session=request.session, call=request.id)
     text = f"the session has had epoch {highest} here, and this call has {request.epoch}"
-    return errors.FencedError(text, hint="its owner is another host by now", where=where)
+    return errors.FencedError(text, hint="another host owns the session now", where=where)
 
 
 def _bad_request(request: Request) -> errors.Error | None:

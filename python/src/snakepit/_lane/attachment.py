@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from snakepit._lane.lane import Lane
     from snakepit.v1 import lane_pb2, worker_pb2
 
-STALE = "the lane's token isn't that of the last Attach"
+STALE = "the connection's token is wrong or stale: it isn't from the last Attach"
 
 
 class Attachment:

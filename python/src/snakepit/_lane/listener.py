@@ -54,7 +54,7 @@ def bind_beside(address: str) -> socket.socket | None:
         listener.listen(8)
     except OSError as e:
         listener.close()
-        sys.stderr.write(f"snakepit: no local lane at {path}: {e}\n")
+        sys.stderr.write(f"snakepit: can't listen for the local lane at {path}: {e}\n")
         return None
     listener.setblocking(False)
     return listener
@@ -115,11 +115,11 @@ class LaneListener:
     ) -> None:
         uid = _peer(sock)
         if uid not in (None, 0, os.getuid()):
-            msg = f"user {uid} isn't ours"
+            msg = f"the other side runs as a different user (uid {uid})"
             raise LaneError(msg)
         frame = await _receive_frame(loop, sock, fds)
         if not frame.HasField("hello"):
-            raise LaneError("a first frame that is no hello")
+            raise LaneError("the other side didn't begin with the protocol's handshake")
         if not self._host.admits(frame.hello):
             raise LaneError(STALE)
         theirs, ours = limits_of(frame.hello), self._host.limits
@@ -173,7 +173,7 @@ async def _receive_spool(
     if not fds:
         return None
     if os.fstat(fds[0]).st_size != spool.SIZE:
-        raise LaneError("a spool of another size")
+        raise LaneError("the spool's shared memory file has the wrong size")
     memory = memoryview(mmap.mmap(fds[0], spool.SIZE))
     _close_all(fds)
     return memory
@@ -187,7 +187,7 @@ async def _receive_frame(
     prefix += await _receive(loop, sock, 3)
     size = int.from_bytes(prefix)
     if size > _MAX_HELLO:
-        msg = f"a hello of {size} bytes"
+        msg = f"the handshake has {size} bytes, but the limit is {_MAX_HELLO}"
         raise LaneError(msg)
     return lane_pb2.Frame.FromString(await _receive(loop, sock, size))
 
@@ -217,7 +217,7 @@ async def _receive(loop: asyncio.AbstractEventLoop, sock: socket.socket, size: i
     while len(data) < size:
         part = await loop.sock_recv(sock, size - len(data))
         if not part:
-            raise EOFError("it was closed in the middle of a hello")
+            raise EOFError("the other side closed the connection during the handshake")
         data += part
     return data
 

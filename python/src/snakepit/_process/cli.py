@@ -29,7 +29,7 @@ def run(arguments: list[str]) -> int:
     given = parser.parse_args(arguments)
     if given.describe:
         return _describe(given.target)
-    parser.error("name the adapter and nothing else")
+    parser.error("give exactly one argument: the adapter")
     return 2
 
 

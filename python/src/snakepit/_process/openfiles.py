@@ -63,7 +63,7 @@ def _write_out(file: io.IOBase) -> None:
         else:
             file.flush()
     except OSError:
-        logging.getLogger("snakepit").exception("%r can't be written at the worker's end", file)
+        logging.getLogger("snakepit").exception("%r can't be flushed as the worker exits", file)
 
 
 def _descriptors() -> set[int]:

@@ -189,7 +189,8 @@ class WorkerService:
             frames = list(request.frames)
             break
         if not frames or not frames[0].HasField("hello"):
-            await abort(context, errors.make("protocol", "a lane begins with a hello"))
+            why = "the other side didn't begin with the protocol's handshake"
+            await abort(context, errors.make("protocol", why))
         if not self.host.admits(frames[0].hello):
             await abort(context, errors.make("unauthenticated", STALE))
         try:

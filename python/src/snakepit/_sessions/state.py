@@ -399,7 +399,7 @@ def encode(key: object, value: Any) -> bytes:
         text = f"the state can't keep what {key!r} is to be: {e.message}"
         raise errors.InvalidArgumentsError(text, path=e.path, hint=e.hint) from None
     if len(data) > MAX_VALUE:
-        text = f"the value of {key!r} has {len(data)} bytes, and a state's have {MAX_VALUE} at most"
+        text = f"the value of {key!r} has {len(data)} bytes, but the limit is {MAX_VALUE}"
         hint = "keep it elsewhere and only its name here, or give it along by on_session_save"
         raise errors.PayloadTooLargeError(text, hint=hint)
     return data
