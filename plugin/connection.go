@@ -50,7 +50,7 @@ func (c *connection) dial(ctx context.Context) (lane.Carrier, error) {
 	case c.address != "":
 		return c.dialLocal(ctx)
 	case c.carrier == "local":
-		return nil, errdefs.New(errdefs.InvalidConfig, "the worker has no local carrier, which `lane: local` needs; set lane to grpc or auto")
+		return nil, errdefs.New(errdefs.InvalidConfig, "the worker offers no Unix socket for calls, which `lane: local` needs; set lane to grpc or auto")
 	}
 	return c.dialGRPC(ctx)
 }

@@ -45,7 +45,7 @@ func isNumber(s string) bool {
 func parseHandshake(line string) (handshake, error) {
 	f := strings.Split(strings.TrimSpace(line), "|")
 	if len(f) < 5 {
-		return handshake{}, fmt.Errorf("%d fields, want core|app|network|address|protocol", len(f))
+		return handshake{}, fmt.Errorf("the line has %d fields; want core|app|network|address|protocol", len(f))
 	}
 	core, err := strconv.Atoi(f[0])
 	if err != nil {
@@ -64,7 +64,7 @@ func parseHandshake(line string) (handshake, error) {
 	case h.network == "unix" && len(h.addr) > MaxSocketPath:
 		return h, fmt.Errorf("the socket's path has %d bytes, and the limit is %d", len(h.addr), MaxSocketPath)
 	case f[4] != "grpc":
-		return h, fmt.Errorf("protocol %q, want grpc", f[4])
+		return h, fmt.Errorf("the worker offers the protocol %q; want grpc", f[4])
 	case len(f) > 5 && f[5] != "":
 		return h, errors.New("the worker sent a TLS certificate that the host didn't ask for")
 	}

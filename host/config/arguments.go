@@ -27,7 +27,7 @@ func checkArguments(v any) error {
 	for _, name := range slices.Sorted(maps.Keys(args)) {
 		switch {
 		case name == "" || !utf8.ValidString(name) || strings.ContainsAny(name, " =\x00"):
-			return fmt.Errorf("%q is no name that an argument can have", clip(name))
+			return fmt.Errorf("%q is no name that an argument can have: a name is UTF-8, without spaces or =", clip(name))
 		case !utf8.ValidString(args[name]):
 			return fmt.Errorf("the value of %s isn't UTF-8", clip(name))
 		}

@@ -95,6 +95,6 @@ func (r *reader) oneForm() {
 	}
 	i := slices.IndexFunc(r.entries, func(e entry) bool { return e.pool == "" && e.knob.Name == "adapter" })
 	if i >= 0 {
-		r.fault(r.entries[i].origin, "adapter", "both an adapter and pools are given: an adapter at the top is for one pool, pools are for several")
+		r.fault(r.entries[i].origin, "adapter", "both an adapter and pools are given: keep the top-level adapter for a single pool, or move it into one of the pools")
 	}
 }

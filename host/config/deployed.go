@@ -80,7 +80,7 @@ func (r *reader) loadDeployed(d Deployed) (*Config, error) {
 	}
 	for _, name := range d.Pools {
 		if c.index(name) < 0 && len(folder.faults) == 0 {
-			folder.fault(whole, poolsKey, "with this node's variables, the file has no pool %s", name)
+			folder.fault(whole, poolsKey, "once this node's environment variables are filled in, the file has no pool %s", name)
 		}
 	}
 	if err := asError(folder.faults); err != nil {

@@ -98,7 +98,7 @@ func (r *rules) judgeSlots(d *draft, key func(string) string) {
 	s := &d.values
 	switch {
 	case s.WorkerProfile == "process" && s.Slots > 1:
-		r.fault(d, key, "slots", "a worker of the process profile has one slot; worker_profile: thread has more")
+		r.fault(d, key, "slots", "with `worker_profile: process` a worker has one slot; for more, set `worker_profile: thread`")
 	case s.WorkerProfile == "process":
 		d.derive("slots", 1, "worker_profile")
 	case s.WorkerProfile == "thread" && s.Slots == 0:
@@ -207,7 +207,7 @@ func (r *rules) judgeSocket(d *draft) {
 		unset := d.table.defaults()
 		for _, knob := range []string{"socket_group", "socket_mode"} {
 			if k := d.table.named[knob].knob; d.isSet(knob) && k.get(s) != k.get(&unset) {
-				r.reader.fault(d.origins[knob], knob, "it means nothing without socket: only the host's user can reach its own socket")
+				r.reader.fault(d.origins[knob], knob, "it means nothing without socket: set that knob too, since only the host's user can reach the default socket")
 			}
 		}
 		return

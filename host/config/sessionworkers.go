@@ -33,7 +33,7 @@ func (r *rules) judgeSessionWorkers(d *draft, key func(string) string) {
 // judgeSharedWorkers reports knobs that need worker_per_session.
 func (r *rules) judgeSharedWorkers(d *draft, key func(string) string) {
 	if d.values.Adapter == builtinInterpreter {
-		r.fault(d, key, "worker_per_session", "%s needs it: sessions that share a worker would share their variables", builtinInterpreter)
+		r.fault(d, key, "worker_per_session", "%s needs this knob to be true: sessions that share a worker would share their variables", builtinInterpreter)
 	}
 	for _, knob := range []string{"max_session_workers", "max_session_workers_per_token"} {
 		if d.isSet(knob) && d.origins[knob].Kind == FromFile && len(r.reader.pools) == 1 {

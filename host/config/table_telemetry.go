@@ -56,7 +56,7 @@ func checkEndpoint(v any) error {
 	switch u, err := url.Parse(text); {
 	case text == "" || text == "env":
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-		return errors.New("want a URL that begins with http:// or https://, also for grpc, or env")
+		return errors.New("want a URL that begins with http:// or https:// (also with the protocol grpc), or the word env")
 	case u.User != nil:
 		return errors.New("credentials don't belong in the URL: put them into the variable OTEL_EXPORTER_OTLP_HEADERS")
 	}

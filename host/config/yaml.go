@@ -44,7 +44,7 @@ func (r *reader) readFile() {
 		}
 	}
 	if pools != nil && legacy != nil {
-		r.fault(r.at(legacy), poolConfigKey, "both pools and pool_config are given: pool_config is for one pool, pools are for several")
+		r.fault(r.at(legacy), poolConfigKey, "both pools and pool_config are given: keep pool_config for a single pool, or move its knobs into pools")
 		return
 	}
 	r.readPools(pools)

@@ -44,7 +44,7 @@ func mapSealed(file *os.File, size int) ([]byte, error) {
 		return nil, os.NewSyscallError("fcntl", err)
 	}
 	if info, err := file.Stat(); err != nil || info.Size() != int64(size) || seals&fixedSize != fixedSize {
-		return nil, errors.Join(errors.New("the shared memory file isn't sealed at the expected size"), err)
+		return nil, errors.Join(errors.New("the shared memory file has the wrong size, or isn't sealed against resizing"), err)
 	}
 	memory, err := unix.Mmap(int(file.Fd()), 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 	return memory, os.NewSyscallError("mmap", err)

@@ -57,7 +57,7 @@ func (l Limits) own() Limits {
 // didn't send the limit.
 func limitsOf(h *snakepitv1.Hello) (Limits, error) {
 	if h.GetMaxFrame() == 0 || h.GetMaxPayload() == 0 || h.GetCallWindow() == 0 || h.GetLaneWindow() == 0 || h.GetMaxCalls() == 0 {
-		return Limits{}, errdefs.New(errdefs.Protocol, "the other side's handshake doesn't state its limits")
+		return Limits{}, errdefs.New(errdefs.Protocol, "the other side's handshake lacks a limit: its SDK must send max_frame, max_payload, call_window, lane_window and max_calls, each above 0")
 	}
 	d := defaults()
 	low := func(v uint64, def int) int { return int(min(v, uint64(def))) } //nolint:gosec // bounded by the min

@@ -211,11 +211,11 @@ func (l *Lane) refuse(r *Request) *errdefs.Error {
 	case err != nil:
 		return err
 	case l.draining:
-		return errdefs.New(errdefs.Draining, "the side that was called is draining, so no new calls are taken")
+		return errdefs.New(errdefs.Draining, "the called process is draining, and takes no new calls")
 	case len(l.served) >= l.own.MaxCalls:
 		return errdefs.New(errdefs.QueueFull, "%d calls are open, which is the limit", len(l.served))
 	case l.cfg.Serve == nil:
-		return errdefs.New(errdefs.ToolNotFound, "the side that was called has no tools")
+		return errdefs.New(errdefs.ToolNotFound, "the called process offers no tools")
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func (s *shim) newChild(o *order) (*child, error) {
 	case o == nil || o.Worker == "" || len(o.Worker) > maxID || len(o.Args) == 0:
 		return nil, errors.New("the request to start a worker lacks the worker's id or its command")
 	case s.workers[o.Worker] != nil || s.forking[o.Worker] != nil:
-		return nil, fmt.Errorf("worker %s is there already", o.Worker)
+		return nil, fmt.Errorf("a worker with the id %s is already running", o.Worker)
 	}
 	if err := s.roomForFiles(); err != nil {
 		return nil, err

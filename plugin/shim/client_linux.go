@@ -327,7 +327,7 @@ func (c *Client) addPending(p *pending) (id uint64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.children[p.child.worker] != nil {
-		return 0, fmt.Errorf("worker %s is there already", p.child.worker)
+		return 0, fmt.Errorf("a worker with the id %s is already running", p.child.worker)
 	}
 	c.next++
 	c.children[p.child.worker] = p.child

@@ -19,7 +19,7 @@ const (
 	controllerCPU    = "cpu"
 )
 
-var errNoController = errors.New("there's no cgroup with the controller that this limit needs")
+var errNoController = errors.New("the limit can't be set through a cgroup: its cgroup v2 controller isn't delegated to the host (with systemd, set Delegate=yes)")
 
 // cgroupHome is the cgroup for the pairs' folders: this process's own, or its parent when that
 // was delegated and this process is in a leaf of it (systemd's Delegate= and

@@ -252,7 +252,7 @@ func (b *pendingFork) verify(pid int) error {
 	case p.PPID != os.Getpid() || p.Session != pid || p.PGID != pid:
 		err = fmt.Errorf("process %d isn't a child of ours that leads a session", pid)
 	case p.Dead() || hungUp(b.conn):
-		err = errors.New("the worker ended at once")
+		err = errors.New("the forked worker died before it could start; look for an out-of-memory kill in the kernel's log, or set the knob start to exec")
 	}
 	if err != nil {
 		return errors.Join(err, unix.Close(pidfd))

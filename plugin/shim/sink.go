@@ -25,7 +25,7 @@ type DropSink interface {
 }
 
 // ErrGone says that the shim has ended, or that this host has detached from it.
-var ErrGone = errors.New("the shim has ended")
+var ErrGone = errors.New("the shim, which is the workers' parent process, has ended")
 
 // AttachedError says that the shim has a live host already.
 type AttachedError struct {

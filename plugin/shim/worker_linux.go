@@ -36,7 +36,7 @@ type Child struct {
 func (ch *Child) bind(pidfd, slot int) error {
 	if slot < 0 || slot >= Slots {
 		_ = unix.Close(pidfd) // nothing was written
-		return fmt.Errorf("the shim gave the worker slot %d, which is out of range", slot)
+		return fmt.Errorf("the shim gave the worker the index %d in its table of workers, which is out of range", slot)
 	}
 	pinned, err := proc.FromFD(pidfd)
 	if err != nil {

@@ -37,9 +37,9 @@ func (a *attached) attach(r *snakepitv1.AttachRequest) (token []byte, replaced b
 	again := a.token != nil
 	switch {
 	case again && r.GetIncarnation() < a.incarnation:
-		return nil, false, errdefs.New(errdefs.Fenced, "the host's incarnation %d is stale: incarnation %d has already attached to this worker", r.GetIncarnation(), a.incarnation)
+		return nil, false, errdefs.New(errdefs.Fenced, "the host's incarnation (the count of its starts) is %d, which is stale: incarnation %d has already attached to this worker", r.GetIncarnation(), a.incarnation)
 	case again && r.GetIncarnation() == a.incarnation && r.GetHost() != a.host:
-		return nil, false, errdefs.New(errdefs.Fenced, "another host has already attached to this worker with incarnation %d", a.incarnation)
+		return nil, false, errdefs.New(errdefs.Fenced, "another host has already attached to this worker with the same incarnation (count of starts), %d", a.incarnation)
 	}
 	replaced = again && r.GetIncarnation() > a.incarnation
 	a.host, a.incarnation = r.GetHost(), r.GetIncarnation()

@@ -206,7 +206,7 @@ def test_option_that_is_false_keeps_the_places_without_a_warning(caplog, body):
 
 
 def test_option_is_refused_where_an_argument_has_only_a_place(caplog):
-    with pytest.raises(DefinitionError, match="'project' only by its place"):
+    with pytest.raises(DefinitionError, match="'project' only by position"):
         passing(caplog, decorator("return f(*args)", "def wrapper(*args)"), by_name=True)
 
 

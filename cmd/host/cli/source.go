@@ -59,7 +59,7 @@ func oneSource(_ *cobra.Command, args []string) error {
 	case len(args) > 1:
 		return fmt.Errorf("unexpected argument %q: to serve several adapters, list them under `pools` in a configuration", output.Clip(args[1]))
 	case len(args) == 1 && args[0] == "help":
-		return errors.New("help is no adapter") // orHelp turns this error into the help
+		return errors.New("\"help\" isn't an adapter") // orHelp turns this error into the help
 	}
 	return nil
 }

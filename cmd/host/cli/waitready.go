@@ -21,7 +21,7 @@ func (p *program) waitReady(ctx context.Context, limit time.Duration) error {
 	defer cancel()
 	looks := time.NewTicker(lookEvery)
 	defer looks.Stop()
-	why := noHost("no look at it was finished")
+	why := noHost("the wait ended before the first check of the host had an answer")
 	answered := false
 	for {
 		err := p.withHost(limited, func(ctx context.Context, h backend.Host) error {

@@ -54,7 +54,7 @@ func (t tools) maker(ctx context.Context) (path string, args []string, err error
 		return "", nil, failure(ctx, nil, "look for a Python", "", nil)
 	}
 	if partial != "" {
-		e := errdefs.New(errdefs.InvalidConfig, "%s has no venv and ensurepip, which some systems package separately", partial)
+		e := errdefs.New(errdefs.InvalidConfig, "%s lacks the modules venv and ensurepip, which some systems package separately", partial)
 		e.Hint = "install it (Debian and Ubuntu: apt-get install python3-venv), or uv, and run this again"
 		return "", nil, e
 	}

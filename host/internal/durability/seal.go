@@ -107,8 +107,8 @@ func (m *memory) unload(ctx context.Context, d *dict) error {
 // seal takes a checkpoint if the dict has unsaved changes, and marks the record as Asleep. No call may be using the
 // dict. If the dict is lost, seal records the loss instead.
 //
-// seal runs whenever a session leaves its worker. The dict is dropped if the session goes to sleep, or if the worker is
-// replaced. After a move the dict stays, because the close hook may need it and the move may fail. It also stays when the
+// seal runs whenever a session leaves its worker. The caller drops the dict if the session goes to sleep, or if the
+// worker is replaced. After a move the dict stays, because the close hook may need it and the move may fail. It also stays when the
 // host stops, because the next host may reattach the worker.
 func (m *memory) seal(ctx context.Context, d *dict, f fate) error {
 	d.session().SetMemoryAt(nil)

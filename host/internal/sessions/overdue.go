@@ -99,8 +99,8 @@ func (s *Entry) isIdleTooLong(now time.Time) bool {
 }
 
 // setTimer schedules checkOverdue for the time when the session expires if it stays unused. Calls don't reset the timer.
-// If that time has already passed, the session is in use or couldn't be ended, and setTimer schedules a recheck with
-// doubling pauses. The session's mutex is held.
+// A session that is already past that time is either in use or couldn't be ended. It's rechecked after as long as it has
+// been overdue, so the pauses double. The session's mutex is held.
 func (s *Entry) setTimer() {
 	if s.record.TTL <= 0 || s.counted == asRemoved || s.table.overdue.isOver.Load() {
 		return

@@ -34,7 +34,7 @@ type slot struct {
 	onFreed func() // called after the grant is released; may be nil
 
 	sharers atomic.Int32  // how many cancelled hooks still run in the slot
-	stopped chan struct{} // closed when the latest hook that outlasted its caller has stopped; nil: no hook did
+	stopped chan struct{} // closed when the latest hook that outlasted its caller has stopped; nil: no hook has outlasted its caller
 }
 
 // Call identifies the call whose id a hook runs under. A host tool that the hook calls finds the session through that

@@ -242,7 +242,7 @@ func (w *Watchdog) checkMemory(ctx context.Context, held *holdings) error {
 
 func (w *Watchdog) checkFiles(ctx context.Context, held *holdings) error {
 	if size, _ := workerdir.Size(w.cfg.Sockets, maxSockets); size > maxSockets { // it can make no folder there
-		return errors.New("it has filled the folder of its sockets")
+		return errors.New("it has written too much into the folder that is meant for its sockets")
 	}
 	limit := w.cfg.Totals.Files
 	if limit == 0 {

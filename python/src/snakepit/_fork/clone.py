@@ -51,7 +51,7 @@ class Cloner:
             OSError: this system isn't supported; use os.fork.
         """
         if sys.platform != "linux" or platform.machine() not in _ARCHITECTURES:
-            raise OSError(errno.ENOSYS, "not on this system")
+            raise OSError(errno.ENOSYS, "this way of forking needs Linux on a supported processor")
         # PyDLL keeps the interpreter's lock, which the child must hold too.
         library = ctypes.PyDLL(None, use_errno=True)
         self._syscall = library.syscall
@@ -63,10 +63,10 @@ class Cloner:
             function.restype = None
         address = ctypes.c_void_p()
         if library.prctl(_PR_GET_TID_ADDRESS, ctypes.byref(address), 0, 0, 0) != 0:
-            raise OSError(ctypes.get_errno(), "the kernel doesn't tell")
+            raise OSError(ctypes.get_errno(), "the kernel refused prctl(PR_GET_TID_ADDRESS)")
         # glibc keeps the first thread's number there; other C libraries don't.
         if not address.value or ctypes.c_int.from_address(address.value).value != os.getpid():
-            raise OSError(errno.ENOSYS, "not with this C library")
+            raise OSError(errno.ENOSYS, "this way of forking needs glibc")
         self._tid_address = address.value
 
     def fork(self, cgroup: int | None = None) -> int:

@@ -69,7 +69,7 @@ def overwrite_token(token: bytes) -> None:
     """
     where, shown = inherited_token()
     if not where or len(shown) != len(token):
-        raise ValueError("the environment has no room for a token of that length")
+        raise ValueError("the worker's token can't replace the forkserver's: their lengths differ")
     ctypes.memmove(where, token, len(token))
 
 

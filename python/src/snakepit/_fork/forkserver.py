@@ -358,7 +358,7 @@ def read_start_request(gate: socket.socket) -> tuple[bytes, list[bytes]]:
     """Reads the worker's folder and its environment.
 
     Raises:
-        EOFError: the shim has given this worker up.
+        EOFError: the workers' parent process has cancelled this worker's start.
     """
     data = b""
     while b"\n" not in data:
@@ -376,5 +376,5 @@ def read_start_request(gate: socket.socket) -> tuple[bytes, list[bytes]]:
 def _receive(gate: socket.socket) -> bytes:
     part = gate.recv(1 << 16)
     if not part:
-        raise EOFError("the shim has given this worker up")
+        raise EOFError("the workers' parent process has cancelled this worker's start")
     return part

@@ -50,8 +50,8 @@ def passing_of(shape: Shape, signature: Signature, *, by_name: bool | None) -> P
     only_by_place = (*signature.positional, *shape.by_place)
     if by_name and only_by_place:
         msg = (
-            f"tool {signature.name!r}: by_name can't be kept, since the function or a decorator "
-            f"takes {only_by_place[0]!r} only by its place"
+            f"tool {signature.name!r}: by_name=True can't work, since the function or a decorator "
+            f"takes {only_by_place[0]!r} only by position"
         )
         raise DefinitionError(msg)
     if by_name:

@@ -315,7 +315,10 @@ def _refuse_generators(adapter: object | None) -> None:
         method = getattr(adapter, name, None)
         if inspect.isgeneratorfunction(method) or inspect.isasyncgenfunction(method):
             where = f"{type(adapter).__qualname__}.{name}"
-            msg = f"{where} yields, so it would never run: begin in setup, and end in close"
+            msg = (
+                f"{where} yields, so it would never run: remove the yield, and put the start-up "
+                "code in setup and the clean-up in close"
+            )
             raise DefinitionError(msg)
 
 

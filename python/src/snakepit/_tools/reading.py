@@ -146,7 +146,10 @@ class _Reader:
         hint = self._hints.get(p.name, Any)
         plain = unaliased(hint)
         if p.kind is p.VAR_POSITIONAL:
-            msg = f"tool {self._tool!r}: arguments have names; use a list instead of *{p.name}"
+            msg = (
+                f"tool {self._tool!r}: a tool takes its arguments by name; use a list instead of "
+                f"*{p.name}"
+            )
             raise DefinitionError(msg)
         if p.kind is p.VAR_KEYWORD:
             self._extra = self._check(p.name, hint)
@@ -163,7 +166,7 @@ class _Reader:
             msg = f"tool {self._tool!r}: two parameters are {what}: {before!r} and {p.name!r}"
             raise DefinitionError(msg)
         if p.kind is p.POSITIONAL_ONLY:
-            msg = f"tool {self._tool!r}: {p.name!r} is given by name; put it after the '/'"
+            msg = f"tool {self._tool!r}: {p.name!r} can't be positional-only; put it after the '/'"
             raise DefinitionError(msg)
         return p.name
 
@@ -181,7 +184,10 @@ class _Reader:
             node = self._reader.read(hint)
             checker = Checker(checked_again(node) if self._shape.validates else node)
         except Exception as e:  # the libraries that hints come from have many
-            msg = f"tool {self._tool!r}: arguments don't work with the hint of {parameter!r}: {e}"
+            msg = (
+                f"tool {self._tool!r}: arguments can't be checked against the type hint of "
+                f"{parameter!r}: {e}"
+            )
             raise DefinitionError(msg) from e
         for why in self._reader.take_ignored():
             self._ignore(parameter, why)

@@ -118,8 +118,9 @@ class Resources:
             lacking = {function: self._add(function, kinds) for function in left}
             if all(lacking.values()):
                 msg = (
-                    f"resource {left[0].__name__}: a parameter's type is of no other resource in "
-                    "the adapter's module that lives as long, or they need each other: "
+                    f"resource {left[0].__name__}: each parameter needs the type of another "
+                    "resource in the adapter's module that lives as long or longer, and resources "
+                    "can't need each other. That fails for: "
                     f"{', '.join(lacking[left[0]])}. Only @preload takes adapter_args"
                 )
                 raise DefinitionError(msg)
@@ -161,7 +162,10 @@ class Resources:
         if kind in (None, type(None)):
             kind = object()  # the resource only runs, and no hint matches this kind
         elif kind is Any or kind.__module__ == "builtins" or self.needed({name: kind}):
-            msg = f"resource {name}: {kind} isn't its type alone; give it a class or a NewType"
+            msg = (
+                f"resource {name}: {kind} isn't its type alone: tools find a resource by its "
+                "return type, so give it a class or a NewType of its own"
+            )
             raise DefinitionError(msg)
         self._providers.append(_Provider(function, scope, kind, needs, yields, arguments))
         return []

@@ -184,7 +184,10 @@ def _check_fit(d: Definition, s: Signature, options: frozenset[str], *, in_sessi
         msg = f"tool {d.name!r}: cache can't be used on a tool that yields; return a list instead"
         raise DefinitionError(msg)
     if d.batch and (s.positional or s.extra or not s.checkers):
-        msg = f"tool {d.name!r}: a batch needs named parameters"
+        msg = (
+            f"tool {d.name!r}: a batch needs named parameters: at least one, and neither "
+            "positional-only ones nor **kwargs"
+        )
         raise DefinitionError(msg)
     if d.batch and len(options) == len(s.checkers):
         raise batchhints.not_a_list(d.name, next(iter(s.checkers)))

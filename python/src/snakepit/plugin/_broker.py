@@ -202,7 +202,10 @@ class Broker:
         finally:
             self._waiting.pop(service_id, None)
         if info.network not in {"unix", "tcp"}:
-            msg = f"broker: the host serves id {service_id} on network {info.network!r}"
+            msg = (
+                f"broker: the host serves id {service_id} on the unsupported network "
+                f"{info.network!r}"
+            )
             raise PluginError(msg)
         credentials = self._identity.channel_credentials() if self._identity else None
         return Address(info.network, info.address).dial_target, credentials
@@ -248,7 +251,8 @@ class Broker:
         with contextlib.suppress(RuntimeError):
             if asyncio.get_running_loop() is loop:
                 work.close()
-                raise PluginError("broker: await the other form of this method on the loop")
+                msg = "broker: await the other form of this method: this one would block the loop"
+                raise PluginError(msg)
         return asyncio.run_coroutine_threadsafe(work, loop).result()
 
     def _running(self, work: Coroutine[Any, Any, T]) -> asyncio.AbstractEventLoop:
