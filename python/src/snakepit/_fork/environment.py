@@ -69,7 +69,8 @@ def overwrite_token(token: bytes) -> None:
     """
     where, shown = inherited_token()
     if not where or len(shown) != len(token):
-        raise ValueError("the worker's token can't replace the forkserver's: their lengths differ")
+        msg = "no room for the worker's token: it must be as long as the forkserver's token"
+        raise ValueError(msg)
     ctypes.memmove(where, token, len(token))
 
 

@@ -125,9 +125,7 @@ def _refuse_misspelt(kind: type) -> None:
         if word == name or word in words:
             continue
         if meant := difflib.get_close_matches(word, words, 1):
-            msg = (
-                f"{kind.__qualname__}.{name} isn't a known hook; did you mean {_PREFIX}{meant[0]}?"
-            )
+            msg = f"{kind.__qualname__}.{name} is no hook; did you mean {_PREFIX}{meant[0]}?"
             raise DefinitionError(msg)
 
 

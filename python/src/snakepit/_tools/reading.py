@@ -185,7 +185,7 @@ class _Reader:
             checker = Checker(checked_again(node) if self._shape.validates else node)
         except Exception as e:  # the libraries that hints come from have many
             msg = (
-                f"tool {self._tool!r}: arguments can't be checked against the type hint of "
+                f"tool {self._tool!r}: arguments can't be checked against the hint of "
                 f"{parameter!r}: {e}"
             )
             raise DefinitionError(msg) from e
