@@ -208,11 +208,12 @@ func TestTextWithJSONIsTakenForAListUnlessAValidatorTakesTheText(t *testing.T) {
 			t.Errorf("with the key %q: %s", key, got)
 		}
 	}
-	for _, key := range []string{"", "of a task"} {
+	// A task with a key has no second try.
+	for key, want := range map[string]string{"": greeting, "of a task": "invalid_arguments"} {
 		started := call("greet", "guests", guests, key, map[string]any{"io.modelcontextprotocol/tasks": struct{}{}})
 		id := regexp.MustCompile(`task-[\w-]+`).FindString(started)
-		eventually(t, "the task greets: "+started, func() bool {
-			return strings.Contains(ask("tasks/get", id, map[string]any{"taskId": id}, map[string]any{mcp.MetaKeyClientCapabilities: struct{}{}}), greeting)
+		eventually(t, "the task ends with "+want+": "+started, func() bool {
+			return strings.Contains(ask("tasks/get", id, map[string]any{"taskId": id}, map[string]any{mcp.MetaKeyClientCapabilities: struct{}{}}), want)
 		})
 	}
 }
