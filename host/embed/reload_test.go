@@ -26,8 +26,6 @@ class Tools(Adapter):
         return VERSION
 `
 
-// rewrite gives each version a length of its own: Python takes a file of the same length
-// and the same second for what it has compiled already.
 func rewrite(t *testing.T, cfg embed.Config, version string) {
 	t.Helper()
 	path, _, _ := strings.Cut(cfg.Adapter, ":")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import shlex
-import shutil
 import socket
 import subprocess
 import sys
@@ -38,8 +37,6 @@ class WorkerProcess:
     ) -> None:
         file = folder / "tools.py"
         file.write_text(textwrap.dedent(source))
-        # Python takes cached bytecode for current if the size and the second are the same.
-        shutil.rmtree(folder / "__pycache__", ignore_errors=True)
         self._stderr = folder / "stderr"
         self._stderr.touch()
         ours = {"PLUGIN_PROTOCOL_VERSIONS": "1", "TMPDIR": str(folder)}

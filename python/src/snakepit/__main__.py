@@ -29,9 +29,10 @@ def main() -> None:
 
         with _without_collections():
             from snakepit import _target  # noqa: PLC0415
-            from snakepit._process import activation, keptsource  # noqa: PLC0415
+            from snakepit._process import activation, freshsource, keptsource  # noqa: PLC0415
 
         keptsource.install()
+        freshsource.install()
         activation.activate()
         _target.set_argv(arguments[0])
         if listed := os.environ.get("SNAKEPIT_WORKER_IMPORTS"):
