@@ -79,7 +79,7 @@ func generate(dir string, isAsync bool) (files []string, err error) {
 		return nil, output.Usagef("%q can't be a project's name: use letters, digits, - and _, and begin with a letter", output.Clip(name))
 	}
 	if err := os.Mkdir(dir, 0o777); errors.Is(err, fs.ErrExist) { //nolint:gosec // the umask decides
-		return nil, errdefs.New(errdefs.Exists, "%s already exists: choose another name", dir)
+		return nil, errdefs.New(errdefs.Exists, "%s is there already: choose another name", dir)
 	}
 	moduleName := strings.ToLower(strings.ReplaceAll(name, "-", "_")) + "_tools"
 	changes := []string{
