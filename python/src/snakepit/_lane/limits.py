@@ -61,7 +61,11 @@ def limits_of(hello: lane_pb2.Hello) -> Limits:
     most = Limits()
     given = (hello.max_frame, hello.call_window, hello.lane_window, hello.max_calls)
     if not all(given) or not hello.max_payload:
-        raise LaneError("the other side's handshake doesn't state its limits")
+        msg = (
+            "the other side's handshake lacks a limit: it must send max_frame, max_payload, "
+            "call_window, lane_window and max_calls, each above 0"
+        )
+        raise LaneError(msg)
     return Limits(
         max_frame=min(hello.max_frame, most.max_frame),
         max_payload=hello.max_payload,
