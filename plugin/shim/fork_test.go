@@ -226,7 +226,7 @@ func TestDeadForkserverFailsItsPendingForks(t *testing.T) {
 	if err := <-failed; err == nil || errors.Is(err, shim.ErrGone) {
 		t.Errorf("Spawn = %v", err)
 	}
-	if _, err := p.Spawn(forked(), newSink()); err == nil || strings.Contains(err.Error(), "there already") {
+	if _, err := p.Spawn(forked(), newSink()); err == nil || strings.Contains(err.Error(), "already running") {
 		t.Errorf("a second Spawn = %v, want one that has the id", err)
 	}
 }
