@@ -49,8 +49,9 @@ def main() -> None:
 
         _worker.serve(arguments[0])
 
-    from snakepit._process import cli  # noqa: PLC0415
+    from snakepit._process import cli, freshsource  # noqa: PLC0415
 
+    freshsource.install()
     raise SystemExit(cli.run(arguments))
 
 

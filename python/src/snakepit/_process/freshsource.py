@@ -6,9 +6,9 @@ After a second save within that second, a reload would run the code of the first
 
 from __future__ import annotations
 
-import time
 from importlib.machinery import SourceFileLoader
 from importlib.util import MAGIC_NUMBER
+from time import time  # an adapter may replace time.time
 from typing import Any, Final
 
 # PEP 552: bytecode with these first bytes goes on with its source's time.
@@ -33,4 +33,4 @@ def _has_fresh_source(bytecode: bytes) -> bool:
     if bytecode[:8] != _CHECKED_BY_TIME:
         return False
     saved = int.from_bytes(bytecode[8:12], "little")
-    return abs(time.time() - saved) < _FRESH_SECONDS
+    return abs(time() - saved) < _FRESH_SECONDS
