@@ -113,7 +113,15 @@ func TestCallsThatWaitedInAnEvictedWorkerRunOnceOnTheNext(t *testing.T) {
 			first := p.send(ctx, c.tool, "hold")
 			p.awaitHeld()
 			same := p.send(t.Context(), c.tool, "a")
-			other := p.send(t.Context(), "plain", "b", snakepit.Session("ann"))
+			other := make(chan error, 1)
+			go func() {
+				other <- p.Call(t.Context(), "plain", map[string]string{"job": "b"}, nil, snakepit.Session("ann"))
+			}()
+			// Behind a batch that has the only slot, the call is parked in the pool.
+			awaitFact(t, "b has its worker", func() bool {
+				pool := p.Status().Pools[0]
+				return pool.Busy+pool.Queued == 3
+			})
 			giveUp()
 			<-first
 			p.wantResults(same, other)
