@@ -25,6 +25,8 @@ const (
 
 var errTooSlow = errors.New("the store is too slow, or doesn't answer")
 
+var httpScheme = regexp.MustCompile(`(?i)^https?://`)
+
 // explain makes an error that may be logged. It leaves out the store's own message, which may quote the key.
 func (s *store) explain(ctx context.Context, action string, err error) error {
 	if err == nil {
@@ -32,6 +34,11 @@ func (s *store) explain(ctx context.Context, action string, err error) error {
 	}
 	if own, ok := errors.AsType[*errdefs.Error](err); ok {
 		return own
+	}
+	if endpoint := s.client.Options().BaseEndpoint; endpoint != nil && !httpScheme.MatchString(*endpoint) {
+		e := errdefs.New(errdefs.InvalidConfig, "%s %s: the store's address doesn't begin with http:// or https://", action, s.at)
+		e.Hint = "give AWS_ENDPOINT_URL a whole URL, such as http://localhost:9000"
+		return e
 	}
 	if status := statusOf(err); status >= http.StatusMultipleChoices {
 		reason, hint := s.meaningOf(action, err)

@@ -312,3 +312,11 @@ func TestOnlyAnOutageIsWaitedFor(t *testing.T) {
 		})
 	}
 }
+
+func TestEndpointWithoutASchemeIsAFaultOfTheConfiguration(t *testing.T) {
+	for _, address := range []string{"127.0.0.1:9000", "localhost:9000", "example.com"} {
+		g := newRig(t, bucket.Options{}, accept, "AWS_ENDPOINT_URL", address)
+		wantFault(t, g.Put(t.Context(), "k", nil), "http://localhost:9000")
+		g.wantSeen(t)
+	}
+}
