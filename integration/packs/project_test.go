@@ -96,6 +96,21 @@ func TestGettingStartedWithUVSurvivesASyncAndAPack(t *testing.T) {
 		UV_NO_DEV=1 snakepit pack shop.py --no-python --out ../shop.pack; uv pip freeze | cmp - ../before; `+call, "cup 1")
 }
 
+func TestPackHasACopyOfAnotherMemberWhileHostsKeepItEditable(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p := withUV(t)
+	p.run(`export UV_PYTHON=$PYTHON; uv init --bare .; uv init --lib lib; uv init --no-package app; cd app; uv add --no-sync lib`)
+	p.write("app/tools.py", "import lib, snakepit\n@snakepit.tool\ndef about() -> str:\n    return f'{lib.WORD} {lib.__file__}'\n")
+	const pack = `snakepit pack app/tools.py --no-python --python "$PYTHON" --out app.pack`
+	p.run("! "+pack, "UV_NO_EDITABLE=1")
+	for _, word := range []string{"tea", "coffee"} {
+		p.write("lib/src/lib/__init__.py", "WORD = '"+word+"'\n")
+		p.run("UV_NO_EDITABLE=1 "+pack+`; snakepit call app.pack about --set python="$PYTHON"`, word+" /", "/site-packages/lib/")
+	}
+	p.run(`cd app; snakepit call tools.py about --set project=. --set python="$PYTHON"`, "coffee /", "/lib/src/lib/")
+}
+
 func TestMemberOfAWorkspaceRunsAlthoughSeveralMembersListTheSDK(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -4,7 +4,7 @@ import "context"
 
 type packKey struct{}
 
-// ForPack returns a context whose setups serve a pack. A host doesn't follow their choice of dependency groups.
+// ForPack returns a context whose setups serve a pack. A host doesn't follow their choice of groups, or of copies for editable packages.
 func ForPack(ctx context.Context) context.Context { return context.WithValue(ctx, packKey{}, true) }
 
 // IsForPack reports whether ctx comes from [ForPack].

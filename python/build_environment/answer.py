@@ -22,7 +22,7 @@ from .key import Key
 from .lock import Pins, moved, pins_of, update_lock
 from .passwords import anonymous, masked
 from .request import CannotBuildError, InstallError, Request
-from .variables import WITHOUT_GROUPS
+from .variables import FOR_PACK_ALONE
 from .wanted import Needs, needs_of
 
 
@@ -212,7 +212,7 @@ def last_resort(r: Request, key: Key, pins: Pins, why: Exception, warnings: list
     is_current = key.accepts(note) and not store.is_stale(record)
     fault = "is damaged" if is_current else "was built from other indexes or local files"
     if note.lock != r.lock:
-        fault = "was built for a pack, with its choice of groups"
+        fault = "was built for a pack, which may have other packages"
     warnings.append(
         f"the pool runs in {folder}, which {fault}. A new environment can't be built: "
         f"{reason_of(why)}. Run `snakepit setup`"
@@ -232,7 +232,7 @@ def remember(r: Request, needs: Needs, folder: Path, record: store.Record) -> No
     former = store.note_at(key.note(pins_of(as_host, needs)))
     # That note would lead hosts to public packages in the place of the pack's private ones.
     must_replace = former is not None and not set(note.private) <= set(former.private)
-    if r.for_pack and any(map(os.environ.get, WITHOUT_GROUPS)) and not must_replace:
+    if r.for_pack and any(map(os.environ.get, FOR_PACK_ALONE)) and not must_replace:
         of_pack = replace(note, lock=f"{r.lock}.pack")  # pruning keeps one environment for a lock
         store.write_note(key.note_of_pack(pins_of(as_host, needs)), of_pack)
         return

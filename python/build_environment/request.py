@@ -23,7 +23,7 @@ class Request:
     source: str
     """The folder of the SDK's project. If it's empty, no environment is built."""
     for_pack: bool = False
-    """The setup serves a pack, whose choice of groups doesn't hold for the pool's hosts."""
+    """The setup serves a pack, whose choices in `FOR_PACK_ALONE` don't hold for its hosts."""
 
 
 class InstallError(ValueError):

@@ -26,6 +26,8 @@ FOR_UV_SYNC: Changes = dict.fromkeys(
 WITHOUT_GROUPS: Changes = dict.fromkeys(
     ("UV_DEV", "UV_NO_DEV", "UV_NO_GROUP", "UV_NO_DEFAULT_GROUPS")
 )
+# The pool's hosts don't follow what these choose for a pack.
+FOR_PACK_ALONE = (*WITHOUT_GROUPS, "UV_NO_EDITABLE")
 # These would have pip install into another place, or nowhere.
 FOR_PIP: Changes = {"PIP_USER": "0", "PIP_DRY_RUN": "0"}
 FOR_PIP |= dict.fromkeys(("PIP_TARGET", "PIP_PREFIX", "PIP_ROOT", "PIP_PYTHON"))

@@ -114,7 +114,7 @@ func (d *draft) movablePaths(text string) (string, error) {
 }
 
 func errEditable(what string) error {
-	return pack.Refusef("install that package without -e, or with `editable = false` in tool.uv.sources",
+	return pack.Refusef("for a source or a workspace's member of uv, pack with UV_NO_EDITABLE=1; otherwise install that package without -e",
 		"an editable package can't be packed, since it refers to a path on this machine: %s", what)
 }
 
