@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -146,7 +147,10 @@ func (h *Held) Ended(within time.Duration) []time.Time {
 
 // AnyEnded waits until another process has ended, or for the time within.
 func (h *Held) AnyEnded(within time.Duration) []time.Time {
-	h.look(within)
+	before, deadline := slices.Clone(h.ends), time.Now().Add(within)
+	for more := true; more; {
+		more = h.look(max(time.Until(deadline), 0)) && slices.Equal(h.ends, before) && time.Now().Before(deadline)
+	}
 	return h.ends
 }
 
