@@ -144,6 +144,20 @@ func TestWorkerAtABreakpointGetsThePortFromAnother(t *testing.T) {
 	}, snakepit.Session(other))
 }
 
+func TestWaitingBreakpointStopsAlthoughTheEditorHidesTheSDK(t *testing.T) {
+	t.Parallel()
+	sdk, err := filepath.Abs("../../python/src")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := debugConfig(t, "env.LIBRARY_ROOTS="+sdk) // debugpy then takes the SDK for installed
+	sp := start(t, cfg)
+	stepThrough(t, sp, "stop", 20, func() *editor {
+		await(t, "the call runs", func() bool { return sp.Status().Pools[0].Busy == 1 })
+		return attach(t, cfg.Debugger, cfg.Adapter)
+	})
+}
+
 func TestTakenPortFailsNoStart(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

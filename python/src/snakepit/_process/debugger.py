@@ -8,6 +8,7 @@ import pdb
 import socket
 import sys
 import threading
+from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TextIO
 
@@ -35,7 +36,12 @@ def install(debugger: str) -> EditorPort | None:
 
 def _for_editor(editor: EditorPort) -> Callable[..., None]:
     def stop(*_args: object, **_named: object) -> None:
-        editor.await_editor().breakpoint()
+        frame = inspect.currentframe()
+        if editor.await_editor().is_client_connected() and frame is not None:
+            # debugpy.breakpoint() would stop in this frame, which editors hide as a library's.
+            import_module("pydevd").settrace(
+                stop_at_frame=frame.f_back, trace_only_current_thread=True, notify_stdin=False
+            )
 
     return stop
 
