@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/xml"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -97,6 +98,22 @@ func TestCrashIsListedAfterItsHostIsGone(t *testing.T) {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
+	}
+}
+
+func TestServeWarnsThatTheDebuggersPortIsTaken(t *testing.T) {
+	t.Parallel()
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	_, port, _ := net.SplitHostPort(l.Addr().String())
+	p := newPlace(t)
+	s := p.serve(t, p.adapter(t, "hanging.py"), "--debug="+port)
+	s.stop(t, syscall.SIGTERM)
+	if !strings.Contains(s.stderr.String(), "port is taken") {
+		t.Errorf("the log is %q", s.stderr)
 	}
 }
 

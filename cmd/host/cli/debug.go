@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
@@ -51,6 +52,9 @@ func (p *program) startDebugging(ctx context.Context, debug string, l *backend.L
 		return output.Usagef("--debug=%s: want a port, as in --debug=5678, or --debug alone", debug)
 	}
 	l.Debugger = debug
+	if l.Logger != nil && !sets(c, "log_level") {
+		l.Logger.SetLevel(hclog.Warn) // a warning says why no editor can attach
+	}
 	if l.Workers == 0 && !c.Multi {
 		l.Workers = 1 // only one worker can listen on the port
 	}
