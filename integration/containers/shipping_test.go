@@ -53,6 +53,7 @@ func TestDockerfileOfShippingWorksAsWritten(t *testing.T) {
 	args := e.run("env", "-C", shop, "sh", "-ec", `docker() { shift; echo "$@"; }; `+commands)
 	bases.build(shop, strings.Fields(args)...)
 	e.contains(e.podmanRun("--rm", "--network=none", "shop"), "1.5 <nil>")
+	e.podmanRun("--rm", "--network=none", "--entrypoint=mkdir", "shop", "state") // as a relative DataDir does
 }
 
 // newShop makes a developer's project beside a copy of the repository, and returns its folder.
