@@ -95,7 +95,6 @@ const fragmentsFile = `package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log"
 	"log/slog"
@@ -107,7 +106,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/host/snakepittest"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 
 	"shop/tools"
 )
