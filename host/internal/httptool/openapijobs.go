@@ -55,7 +55,7 @@ func listJobs() object {
 		"operationId": "snakepit.list_jobs", "tags": []string{"jobs"}, "summary": "Lists stored jobs: running, queued, and then ended ones.",
 		"parameters": []object{
 			// With a second enum of the states, generators would rename the constants of the first.
-			inQuery("state", "Only jobs in this state.", object{"type": "string", "pattern": "^(" + strings.Join(jobwire.StateNames(), "|") + ")$"}),
+			inQuery("state", "Only jobs in this state, unless it's empty.", object{"type": "string", "pattern": "^(" + strings.Join(jobwire.StateNames(), "|") + ")?$"}),
 			inQuery("session", "Only the jobs of this session.", object{"type": "string"}),
 			inQuery("caller", "Only the jobs of this token or JWT subject.", object{"type": "string"}),
 			inQuery("after", "The last page's next.", object{"type": "string"}),
