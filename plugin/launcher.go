@@ -113,7 +113,7 @@ type Launcher struct {
 	cfg         Config
 	records     *records
 	spawner     spawner
-	wg          sync.WaitGroup // every goroutine of every worker
+	wg          sync.WaitGroup // every goroutine of every worker, and each Launch
 	forkservers forkservers
 	limits      limitReport
 	undeclaring sync.Map // the pools that reportOutdatedSDK has named
@@ -125,8 +125,9 @@ type Launcher struct {
 	logLevel    *logLevel
 	step        func(string) // a hook for tests, called at each step of a start
 
-	mu        sync.Mutex // guards survivors
+	mu        sync.Mutex // guards survivors and isEnding
 	survivors map[driver.WorkerID]*survivor
+	isEnding  bool // Run waits for wg, which no further Launch may join
 }
 
 var (
@@ -170,8 +171,21 @@ func (l *Launcher) Run(ctx context.Context) error {
 	err := l.spawner.run(spawning)
 	endWatch()
 	l.forsakeForeign()
+	l.mu.Lock()
+	l.isEnding = true
+	l.mu.Unlock()
 	l.wg.Wait()
 	return err
+}
+
+// beginLaunch adds a Launch to wg, so that it may add goroutines while Run waits. It reports false if Run already does.
+func (l *Launcher) beginLaunch() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.isEnding {
+		l.wg.Add(1)
+	}
+	return !l.isEnding
 }
 
 // Leave detaches from the workers, which go on and wait for another host within the grace.
@@ -194,6 +208,10 @@ func (l *Launcher) SetLease(deadline int64) error { return l.spawner.lease(deadl
 // Launch implements driver.Launcher.
 func (l *Launcher) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	where := errdefs.Where{Pool: spec.Pool, Worker: string(spec.Worker)}
+	if !l.beginLaunch() {
+		return nil, errdefs.Wrap(errdefs.StartFailed, errStopped(), "adapter %s", spec.Command.Adapter).At(where)
+	}
+	defer l.wg.Done()
 	if spec.Timeout <= 0 {
 		spec.Timeout = defaults.StartTimeout
 	}
