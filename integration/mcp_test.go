@@ -221,7 +221,7 @@ func TestTextWithJSONIsTakenForAListUnlessAValidatorTakesTheText(t *testing.T) {
 func TestAnalystsTenStepsSucceedWithRealClientsAndChartsCostLittleText(t *testing.T) {
 	slow.System(t)
 	p := newPlace(t)
-	ofManual := []string{"--set", "edition=2", "--set", "mcp_results=unstructured"}
+	ofManual := []string{"--set", "mcp_results=unstructured"}
 	d := doors{p, observe(t, p.serve(t, interpreter.Adapter, slices.Concat(ofManual, knobs(), []string{"--workers", "1", "-o", "json"})...))}
 	f := d.foreign(t, "TOKEN="+d.token(t, "agent"), "FASTMCP_CHECK_FOR_UPDATES=off")
 	t.Log(f.exec(t, "python", "mcp_analyst.py", d.URL+"/mcp"))

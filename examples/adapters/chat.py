@@ -8,9 +8,7 @@ import random
 from collections import defaultdict
 from collections.abc import Iterator
 
-from snakepit import Session, edition, resource, tool
-
-edition(2)
+from snakepit import Session, resource, tool
 
 KEPT = 20  # messages in the session's state
 

@@ -6,9 +6,7 @@ from typing import Annotated
 from msgspec import Meta
 from PIL import Image, ImageOps
 
-from snakepit import File, edition, tool
-
-edition(2)
+from snakepit import File, tool
 
 Pixels = Annotated[int, Meta(ge=1, le=4096)]
 

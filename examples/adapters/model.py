@@ -6,9 +6,7 @@ from msgspec import Meta
 from sklearn.datasets import load_iris
 from sklearn.ensemble import RandomForestClassifier
 
-from snakepit import edition, preload, tool
-
-edition(2)
+from snakepit import preload, tool
 
 Flower = Annotated[list[float], Meta(min_length=4, max_length=4)]
 

@@ -5,9 +5,7 @@ from dataclasses import dataclass, field
 
 import pandas as pd
 
-from snakepit import File, edition, resource, tool
-
-edition(2)
+from snakepit import File, resource, tool
 
 
 @dataclass

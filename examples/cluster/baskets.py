@@ -1,8 +1,6 @@
 """Shopping baskets that outlive the worker, and the host, that they were filled on."""
 
-from snakepit import Adapter, Context, edition, tool
-
-edition(2)
+from snakepit import Adapter, Context, tool
 
 
 class Baskets(Adapter):

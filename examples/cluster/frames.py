@@ -4,9 +4,7 @@ import os
 
 import pandas as pd
 
-from snakepit import Adapter, Context, edition, tool
-
-edition(2)
+from snakepit import Adapter, Context, tool
 
 
 def basket_of(ctx: Context) -> pd.DataFrame:

@@ -17,9 +17,7 @@ from sklearn.metrics import confusion_matrix
 from sklearn.model_selection import train_test_split
 from sklearn.neural_network import MLPClassifier
 
-from snakepit import Adapter, Context, edition, tool
-
-edition(2)
+from snakepit import Adapter, Context, tool
 
 SESSIONS = 16  # models kept at once; the one longest unused goes first
 LABELS = list(range(10))

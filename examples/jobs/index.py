@@ -4,9 +4,7 @@ import json
 import time
 from pathlib import Path
 
-from snakepit import edition, tool
-
-edition(2)
+from snakepit import tool
 
 
 @tool

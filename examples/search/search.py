@@ -13,9 +13,7 @@ from numpy.typing import NDArray
 from tokenizers import Tokenizer
 from tqdm import tqdm
 
-from snakepit import edition, preload, tool
-
-edition(2)
+from snakepit import preload, tool
 
 MAX_TOKENS = 256  # as in the model's own configuration
 

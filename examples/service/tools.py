@@ -3,9 +3,7 @@
 import time
 from collections.abc import Iterator
 
-from snakepit import Context, File, edition, tool
-
-edition(2)
+from snakepit import Context, File, tool
 
 
 @tool

@@ -15,10 +15,8 @@ from sklearn.linear_model import LogisticRegression
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
-from snakepit import Adapter, edition, tool
+from snakepit import Adapter, tool
 from snakepit.errors import InvalidArgumentsError
-
-edition(2)
 
 MEASURES = ["sepal_length", "sepal_width", "petal_length", "petal_width"]
 

@@ -260,7 +260,7 @@ func callKnobs() []Knob {
 			slot: in(func(s *Settings) *int64 { return &s.MaxPayload }),
 		},
 		{
-			Name: "edition", Kind: Int, Default: "1", Min: "1", Max: "2", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Name: "edition", Kind: Int, Default: "2", Min: "1", Max: "2", Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "The edition of the Python SDK's rules by which the adapter is written. Use 2 for new code. If the knob isn't set, an adapter can choose with `snakepit.edition(2)`. If the two disagree, the pool doesn't start.",
 			slot: in(func(s *Settings) *int { return &s.Edition }),
 		},

@@ -24,9 +24,7 @@ import (
 const restartAdapter = `
 import os, time
 from collections.abc import Iterator
-from snakepit import Context, Session, edition, resource, tool
-
-edition(2)
+from snakepit import Context, Session, resource, tool
 
 def note(name):
     return os.path.join(os.environ["NOTES"], name)

@@ -25,7 +25,7 @@ const (
 
 // BenchmarkInterpreterStart compares a new session and a small cell with the same cells in a new ipykernel.
 func BenchmarkInterpreterStart(b *testing.B) {
-	h := newHost(b, "edition=2")
+	h := newHost(b)
 	var first, small []time.Duration
 	for i := range program.Shrunk(rounds) {
 		h.usageAtRest() // A worker waits for the session.
@@ -55,7 +55,7 @@ func (h *host) timesOfJupyter() (first, small []time.Duration) {
 
 // BenchmarkInterpreterRollback times a cell's death until the answer of the next cell, which reads the data.
 func BenchmarkInterpreterRollback(b *testing.B) {
-	h := newHost(b, "edition=2", "checkpoint_interval=1h")
+	h := newHost(b, "checkpoint_interval=1h")
 	size := program.Shrunk(gib)
 	program.NeedMemory(b, int64(3*size))
 	h.run("large", fmt.Sprintf("import ctypes, time, numpy as np, pandas as pd\ndf = pd.DataFrame(np.ones((%d, 8)), copy=False)", size/64))
@@ -76,7 +76,7 @@ func BenchmarkInterpreterRollback(b *testing.B) {
 
 // BenchmarkInterpreterLive measures the host with all its processes, once each session has a checkpoint.
 func BenchmarkInterpreterLive(b *testing.B) {
-	h := newHost(b, "edition=2", "max_session_workers_per_token=512")
+	h := newHost(b, "max_session_workers_per_token=512")
 	count := program.Shrunk(500)
 	version, roomOfASession := "later", 20<<20
 	if h.run("version", "import sys; sys.version_info < (3, 12)").Value == "True" {

@@ -5,9 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from snakepit import Context, edition, tool
-
-edition(2)
+from snakepit import Context, tool
 
 
 @dataclass

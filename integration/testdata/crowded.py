@@ -5,9 +5,7 @@ import threading
 import time
 from pathlib import Path
 
-from snakepit import Context, edition, tool
-
-edition(2)
+from snakepit import Context, tool
 
 HERE = Path(__file__).parent
 

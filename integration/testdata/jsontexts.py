@@ -4,9 +4,7 @@ from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import BeforeValidator
-from snakepit import edition, tool
-
-edition(2)
+from snakepit import tool
 
 
 @dataclass

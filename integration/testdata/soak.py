@@ -4,9 +4,7 @@ import os
 import time
 import uuid
 
-from snakepit import Context, edition, tool
-
-edition(2)
+from snakepit import Context, tool
 
 
 @tool

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from snakepit._tools.toolloop import ToolLoop
 
 
-def read_ahead(found: object, edition: int = editions.FIRST) -> None:
+def read_ahead(found: object, edition: int = editions.NEWEST) -> None:
     """Reads and caches the signatures of an adapter without making an instance of it.
 
     A forkserver does this once for all its workers.
@@ -74,7 +74,7 @@ def collect(
         DefinitionError: it has no tools, two tools of one name, or a function that can't be a tool;
             or the arguments don't fit.
     """
-    edition = edition or editions.stated_for(source) or editions.FIRST
+    edition = edition or editions.stated_for(source) or editions.NEWEST
     _import_guesses(edition)
     with editions.following(edition):
         return replace(_toolbox_of(source, arguments), edition=edition)
@@ -104,7 +104,7 @@ def _for_class(source: object, arguments: Mapping[str, object]) -> dict[str, obj
     return {name: value for name, value in arguments.items() if name not in taken}
 
 
-def preload(found: object, arguments: Mapping[str, object], edition: int = editions.FIRST) -> None:
+def preload(found: object, arguments: Mapping[str, object], edition: int = editions.NEWEST) -> None:
     """Runs the @preload functions in a forkserver."""
     with editions.following(edition):
         resources = Resources(found)

@@ -91,7 +91,7 @@ def toolbox_of(
     from snakepit._tools import library  # noqa: PLC0415  other workers start without it
 
     toolbox = library.toolbox_of(found.module, arguments or {})
-    return replace(toolbox, edition=edition or editions.FIRST)
+    return replace(toolbox, edition=edition or editions.NEWEST)
 
 
 def edition_of(found: object, knob: int | None) -> int:
@@ -102,7 +102,7 @@ def edition_of(found: object, knob: int | None) -> int:
     """
     stated = editions.stated_for(found)
     if knob is None:
-        return stated or editions.FIRST
+        return stated or editions.NEWEST
     if not editions.exists(knob):
         msg = f"the knob edition is {knob!r}, but this SDK's newest edition is {editions.NEWEST}"
         raise DefinitionError(msg)

@@ -165,7 +165,7 @@ def _register(service: WorkerService, server: grpc.aio.Server) -> None:
 
 def _known_edition() -> int:
     """Gives the edition that the knob or an import has stated so far, or else the default."""
-    return editions.of_pool() or max(editions.statements, default=editions.FIRST)
+    return editions.of_pool() or max(editions.statements, default=editions.NEWEST)
 
 
 def _collect(found: object, arguments: Mapping[str, object]) -> Toolbox:

@@ -4,9 +4,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from snakepit import Adapter, Context, edition, tool
-
-edition(2)  # the SDK's rules by which this adapter is written
+from snakepit import Adapter, Context, tool
 
 
 @dataclass

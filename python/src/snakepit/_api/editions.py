@@ -61,7 +61,7 @@ VARIABLE: Final = "SNAKEPIT_WORKER_EDITION"
 
 _MARK: Final = "__snakepit_edition__"
 
-current: Final = contextvars.ContextVar("edition", default=FIRST)
+current: Final = contextvars.ContextVar("edition", default=NEWEST)
 """The edition of the tool that is being read or run. Tests have adapters of both editions."""
 statements: Final[dict[int, str]] = {}
 """For each edition that the adapter's import has stated, the first module that states it."""

@@ -122,7 +122,7 @@ class Memories:
         """Reads a checkpoint by a socket and a ticket. The harness replaces it."""
         self.folder_of: Callable[[str], Path | None] = lambda _session: own_folder()
         """Gives a session's folder. The harness replaces it."""
-        self.edition = editions.FIRST
+        self.edition = editions.NEWEST
         self.keeper = adapter if isinstance(adapter, Keeper) else None
         self._kept = kept
         self._loop = loop

@@ -37,7 +37,7 @@ def import_ahead(arguments: Mapping[str, str]) -> None:
     Raises:
         ImportError: a module that the adapter's argument preload names is missing.
     """
-    with editions.following(editions.of_pool() or editions.FIRST):
+    with editions.following(editions.of_pool() or editions.NEWEST):
         _import_ahead(arguments)
 
 
@@ -79,7 +79,7 @@ def fork_supervisor() -> None:
         folder = own_folder()
         if folder is not None:
             _import_nothing_from(folder)
-            with editions.following(editions.of_pool() or editions.FIRST):
+            with editions.following(editions.of_pool() or editions.NEWEST):
                 _require_ipython()
                 _forked.append(start(folder, _policy()))
             os.chdir("/")  # no relative path of the worker may lead to what cells have written

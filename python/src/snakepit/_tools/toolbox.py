@@ -88,7 +88,7 @@ class Toolbox:
     resources: Resources = field(default_factory=Resources)
     fallback: Tool | None = None
     """Serves every other name, with the capability any_tool."""
-    edition: int = editions.FIRST
+    edition: int = editions.NEWEST
     awaits_setup: bool = False
     """No tool may run yet."""
 
