@@ -41,6 +41,9 @@ func storesOf(r release.Release) map[string]func(t *testing.T, old, today versio
 	if hasPacks(r) {
 		all["journal"], all["bucket"], all["pack"] = journalOpens, bucketOpens, packOpens
 	}
+	if hasJobs(r) {
+		all["sqlite"], all["postgres"], all["edition1"] = jobsInSQLiteOpen, jobsInPostgreSQLOpen, cellsOfEdition1().opens
+	}
 	return all
 }
 

@@ -125,7 +125,7 @@ func storeCrash(t *testing.T, old version, data string) func(version) {
 }
 
 // wantFields compares two lists of JSON objects. The later objects may have more fields.
-func wantFields(t *testing.T, what string, written, read []map[string]any) {
+func wantFields[Object ~map[string]any](t *testing.T, what string, written, read []Object) {
 	t.Helper()
 	if len(read) != len(written) {
 		t.Fatalf("%s were %v, and are %v", what, written, read)

@@ -19,6 +19,9 @@ func hasMemory(r release.Release) bool { return slices.Index(release.All(), r) >
 // hasPacks reports whether a release has packs, and with them the journal of checkpoints and backups in a bucket.
 func hasPacks(r release.Release) bool { return slices.Index(release.All(), r) >= 3 }
 
+// hasJobs reports whether a release has stored jobs.
+func hasJobs(r release.Release) bool { return slices.Index(release.All(), r) >= 4 }
+
 // keptSession is what a release keeps of one session.
 type keptSession struct {
 	serve []string   // the host's further flags
@@ -57,6 +60,27 @@ func keptSessions() map[string]keptSession {
 			holds: []string{"notes/tea.txt"},
 			goOn:  []string{"run", "code=open('notes/tea.txt').read() * brew(pot)"}, answer: strings.Repeat("green", 6),
 		},
+	}
+}
+
+// cellsOfEdition1 has what a checkpoint names only if its cells ran under edition 1, which is a release's default.
+func cellsOfEdition1() keptSession {
+	const cell = `code=from IPython.display import JSON, Pretty
+import random
+random.seed(7)
+note, tree, show = Pretty("tea"), JSON({"a": 1}), display
+def greet(name):
+    lines = !echo hello {name}
+    return lines[0]
+def timed():
+    %time pass
+    return "timed"`
+	return keptSession{
+		serve: []string{"--adapter", "builtin:interpreter", "--set", "adapter_args=preload="},
+		write: [][]string{{"run", cell}, {"put_file", "name=tea.txt", "text=green"}},
+		read:  [][]string{{"list_files"}},
+		holds: []string{"tea.txt"},
+		goOn:  []string{"run", "code=show(note, tree); ' '.join([greet('ann'), timed(), note.data, str(random.randrange(100))])"}, answer: "hello ann timed tea 41",
 	}
 }
 
