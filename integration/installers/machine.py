@@ -16,7 +16,7 @@ PYTHON = os.path.realpath(sys.executable)
 SDK_NEEDS = {"msgspec", "protobuf"}
 SDK = """[project]
 name = "snakepit-sdk"
-version = "1.1.0"
+version = "1.2.0"
 description = "A small SDK"
 license = "MIT"
 requires-python = ">=3.11"

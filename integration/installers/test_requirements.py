@@ -647,7 +647,12 @@ def sdk_of(machine, built):
 
 @pytest.mark.parametrize(
     ("pin", "version"),
-    [(">=0.1.0,<0.2.0", "0.1.0+1.1.0"), ("~=1.0.0", "1.0.0+1.1.0"), (">=1.1,<2", "1.1.0")],
+    [
+        (">=0.1.0,<0.2.0", "0.1.0+1.2.0"),
+        ("~=1.0.0", "1.0.0+1.2.0"),
+        ("~=1.1.0", "1.1.0+1.2.0"),
+        (">=1.1,<2", "1.2.0"),
+    ],
 )
 def test_a_package_may_pin_the_sdk_of_an_earlier_release(either, pin, version):
     either.publish("shop", "1.0", f"snakepit_sdk[tls]{pin}")
@@ -673,7 +678,7 @@ def test_a_project_with_sources_may_pin_the_sdk_of_an_earlier_release(with_uv):
     needs = "alpha", "shop", "snakepit-sdk<0.2"
     with_uv.write({"pyproject.toml": project("app", *needs, more=sources)})
     built = with_uv.ask(project=".")
-    assert (sdk_of(with_uv, built), built.get("warning")) == ("0.1.0+1.1.0", None)
+    assert (sdk_of(with_uv, built), built.get("warning")) == ("0.1.0+1.2.0", None)
 
 
 def test_no_locked_version_moves_for_its_pin_of_an_earlier_sdk(either):
@@ -688,7 +693,7 @@ def test_a_pin_of_the_sdk_that_no_release_meets_is_a_conflict_with_the_real_vers
     either.publish("shop", "1.0", "snakepit-sdk>=7")
     with pytest.raises(BuildError, match=r"snakepit.sdk>=7") as failure:
         either.ask(packages=["shop"])
-    assert "+1.1.0" not in str(failure.value)
+    assert "+1.2.0" not in str(failure.value)
 
 
 def test_a_lone_cr_ends_a_line(either):

@@ -11,7 +11,7 @@ from . import programs
 from .keep import named_in
 from .request import SDK, InstallError
 
-RELEASED = ("1.0.0", "0.1.0")  # the SDK's versions in the releases, the newest first
+RELEASED = ("1.1.0", "1.0.0", "0.1.0")  # the SDK's versions in the releases, the newest first
 # An installer takes an older version of a package rather than report a conflict with its pin of
 # the SDK. So this number decides what a build without a lock gets, and stays in later releases.
 OFFERED_FIRST = "1.0.0"
