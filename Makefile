@@ -23,6 +23,7 @@ GOLANGCI_LINT_VERSION := v2.12.2
 BUF_VERSION := v$(shell sed -n 's/.*"@bufbuild\/buf": "\(.*\)".*/\1/p' integration/clients/package.json)
 PROTOC_GEN_GO_VERSION := v1.36.12
 PROTOC_GEN_GO_GRPC_VERSION := v1.6.2
+APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 GOVULNCHECK_VERSION := v1.11.0
 PIP_AUDIT_VERSION := 2.10.1
 
@@ -201,8 +202,17 @@ generate-check: ## Fail when generated code is stale
 	diff <(echo "$$before") <($(GENERATED)) || { echo "generated code was stale; it's regenerated now: commit it" >&2; exit 1; }
 
 .PHONY: compat
-compat: need-go dev tools-proto ## Fail when something that programs rely on is gone: in Go, Python, the wire, commands, flags, knobs
+compat: export SNAKEPIT_TEST_PROGRAM := $(abspath bin/snakepit)
+compat: build dev tools-proto python-clients apidiff ## Fail when a name of the last release's manual is gone, or one of its examples fails
 	@go run ./integration/compat
+
+# apidiff can't say its version, so the version is in its folder's name.
+.PHONY: apidiff
+apidiff: $(BIN)/apidiff-$(APIDIFF_VERSION)/apidiff
+	@ln -sf apidiff-$(APIDIFF_VERSION)/apidiff $(BIN)/apidiff
+
+$(BIN)/apidiff-$(APIDIFF_VERSION)/apidiff:
+	@GOBIN=$(@D) .ci/step "building apidiff" go install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 
 .PHONY: audit audit-go audit-python
 audit: ## Look up known vulnerabilities of Go's and the SDK's dependencies; needs the internet

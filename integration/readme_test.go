@@ -45,11 +45,7 @@ func (p *place) venv(t *testing.T) string {
 
 func page(t *testing.T, name string) string {
 	t.Helper()
-	content, err := os.ReadFile(filepath.Join("..", filepath.FromSlash(name)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(content)
+	return program.Page(t, name)
 }
 
 func (p *place) write(t *testing.T, name, content string) {

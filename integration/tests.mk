@@ -114,7 +114,7 @@ in_turn = $(MAKE) -j1 --keep-going
 test-slow: ## The slow tests that need no set-up of their own
 	@$(in_turn) slow-go slow-lean slow-python slow-installers
 
-slow-go: need-cc build dev python-clients $(BIN)/rclone $(BIN)/minio movable-python
+slow-go: need-cc build dev python-clients apidiff $(BIN)/rclone $(BIN)/minio movable-python
 	@$(call marked,test-slow,Test) -race
 
 slow-lean: need-go dev
@@ -196,7 +196,7 @@ test-python-%: $(abspath .)/.venv-%/arrow/.ready
 	@$(call sdk_tests,$(abspath .venv-$*),test-pythons+$*,not arrow$(if $(filter $(NEWEST),$*),, and not slow))
 
 .PHONY: test-releases
-test-releases: need-go $(VENV)/.lint tools-proto python-clients $(BIN)/rclone movable-python ## The newest release's own tests, and the data that each release stored
+test-releases: need-go dev $(BIN)/rclone movable-python ## Open the data that each release stored
 	@$(TESTRUN) go $@ $(GO_FLAGS) -count=1 -tags integration ./integration/releases
 
 ## Beyond both

@@ -73,3 +73,20 @@ func TestPlantedCompressionIsFound(t *testing.T) {
 		expect(t, body, sourceFaults("a.go", []byte("package a\nfunc f() { "+body+" }\n")), want)
 	}
 }
+
+// typeName is the name of a receiver's or an embedded field's type.
+func typeName(typ ast.Expr) string {
+	switch typ := typ.(type) {
+	case *ast.Ident:
+		return typ.Name
+	case *ast.SelectorExpr:
+		return typ.Sel.Name
+	case *ast.StarExpr:
+		return typeName(typ.X)
+	case *ast.IndexExpr:
+		return typeName(typ.X)
+	case *ast.IndexListExpr:
+		return typeName(typ.X)
+	}
+	return ""
+}

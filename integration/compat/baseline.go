@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
 
 	"github.com/snakepit-go/snakepit/integration/internal/release"
@@ -15,47 +16,49 @@ import (
 
 // extractors are the sources that a baseline depends on, beside the release's own.
 //
-//go:embed baseline.go golang.go http.go program.go uses.go testdata
+//go:embed baseline.go http.go program.go testdata
 var extractors embed.FS
 
-// baseline is what a release had. The exported fields are kept in the cache.
+// baseline is what a release had.
 type baseline struct {
 	release release.Release
 	tree    string // the release's files
-
-	Uses    map[string]string // for each package, a Go program that uses all of it
-	Program description
+	manual  manual
+	program description
 }
 
-// baselines returns the baseline of each release, and makes those that the cache lacks.
-func baselines(ctx context.Context, root string) ([]baseline, error) {
-	var all []baseline
-	for _, r := range release.All() {
-		b, err := baselineOf(ctx, root, r)
+func baselineOf(ctx context.Context, root string, r release.Release) (b baseline, err error) {
+	b.release = r
+	if b.tree, err = r.Tree(ctx, root); err != nil {
+		return b, err
+	}
+	if b.manual, err = readManual(b.tree); err != nil {
+		return b, err
+	}
+	file, err := b.cached("program.json", func(path string) error {
+		program, err := describeProgram(ctx, root, b.tree, nil)
 		if err != nil {
-			return nil, fmt.Errorf("look up what release %s had: %w", r, err)
+			return err
 		}
-		all = append(all, b)
+		return write(path, program)
+	})
+	if err != nil {
+		return b, err
 	}
-	return all, nil
+	err = read(file, &b.program)
+	return b, err
 }
 
-func baselineOf(ctx context.Context, root string, r release.Release) (baseline, error) {
-	tree, err := r.Tree(ctx, root)
-	if err != nil {
-		return baseline{}, err
-	}
+// path is that of a file or a folder of the release.
+func (b baseline) path(name string) string { return filepath.Join(b.tree, name) }
+
+// cached returns the path of a file with something that was found out about the release. create writes it if it's missing.
+func (b baseline) cached(name string, create func(path string) error) (string, error) {
 	key, err := extractorsHash()
 	if err != nil {
-		return baseline{}, err
+		return "", err
 	}
-	file, err := r.Cached("compat-"+key+".json", func(path string) error { return extract(ctx, root, tree, path) })
-	if err != nil {
-		return baseline{}, err
-	}
-	b := baseline{release: r, tree: tree}
-	err = read(file, &b)
-	return b, err
+	return b.release.Cached("compat-"+key+"-"+name, create)
 }
 
 // extractorsHash changes whenever the same release might give another baseline.
@@ -71,19 +74,6 @@ func extractorsHash() (string, error) {
 		return err
 	})
 	return fmt.Sprintf("%.8x", hash.Sum(nil)), err
-}
-
-// extract builds a release's tree, and writes its baseline to a file.
-func extract(ctx context.Context, root, tree, file string) error {
-	uses, err := recordAll(ctx, tree)
-	if err != nil {
-		return err
-	}
-	program, err := describeProgram(ctx, root, tree, nil)
-	if err != nil {
-		return err
-	}
-	return write(file, baseline{Uses: uses, Program: program})
 }
 
 func write(path string, v any) error {

@@ -2,167 +2,10 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"go/types"
 	"maps"
 	"strings"
 	"testing"
-
-	"github.com/snakepit-go/snakepit/integration/internal/release"
 )
-
-// sources are packages by their path, as source.
-type sources map[string]string
-
-func (s sources) Import(path string) (*types.Package, error) {
-	source, ok := s[path]
-	if !ok {
-		return nil, errors.New("there is no such package")
-	}
-	fset := token.NewFileSet()
-	file, err := parser.ParseFile(fset, path+".go", source, parser.SkipObjectResolution)
-	if err != nil {
-		return nil, err
-	}
-	pkg, err := (&types.Config{Importer: s}).Check(path, fset, []*ast.File{file}, nil)
-	if err != nil {
-		return nil, err
-	}
-	return pkg, nil
-}
-
-// cached makes each package once: the same type is then the same wherever it's imported.
-type cached struct {
-	from types.Importer
-	made map[string]*types.Package
-}
-
-func (c cached) Import(path string) (*types.Package, error) {
-	if c.made[path] != nil {
-		return c.made[path], nil
-	}
-	pkg, err := c.from.Import(path)
-	c.made[path] = pkg
-	return pkg, err
-}
-
-func importing(s sources) types.Importer { return cached{s, map[string]*types.Package{}} }
-
-const pit = module + "/pit"
-
-// earlier is what programs were written against.
-const earlier = `package pit
-type Snake struct { Name string; Length int; scales int }
-func (Snake) Hiss(times int) error { return nil }
-func (*Snake) Eat(prey ...string) {}
-type Keeper interface { Feed(s *Snake) error }
-type Sealed interface { Open(); sealed() }
-type Kind string
-const Adder Kind = "adder"
-const Most = 5
-var Default Snake
-func New(name string, kind Kind) (*Snake, error) { return nil, nil }
-func Map[T any, U comparable](in []T, f func(T) U) []U { return nil }
-type Nest[T any] struct { Eggs []T }
-func (n *Nest[T]) Add(egg T) {}
-`
-
-func TestPlantedFaultsInGoAreFound(t *testing.T) {
-	t.Parallel()
-	program, err := record(importing(sources{pit: earlier}), pit)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, tt := range map[string]struct{ old, new, want string }{
-		"nothing":                          {"", "", ""},
-		"a name that's gone":               {"var Default Snake", "", "go pit.Default"},
-		"a type that's gone, named by all": {"Kind", "Sort", "go pit.Kind"},
-		"a function's parameter":           {"New(name string, kind Kind)", "New(name string)", "go pit.New"},
-		"a function's result":              {"(*Snake, error)", "(any, error)", "go pit.New"},
-		"a generic function's parameter":   {"in []T", "in [3]T", "go pit.Map"},
-		"a stricter constraint":            {"U comparable", "U ~int", "go pit.Map"},
-		"a method that's gone":             {"func (Snake) Hiss(times int) error { return nil }", "", "go pit.Snake.Hiss"},
-		"a method's signature":             {"Hiss(times int)", "Hiss(times int64)", "go pit.Snake.Hiss"},
-		"a method of pointers alone":       {"(Snake) Hiss", "(*Snake) Hiss", "go pit.Snake.Hiss"},
-		"a generic type's method":          {"Add(egg T)", "Add(egg *T)", "go pit.Nest.Add"},
-		"a field that's gone":              {"Length int; ", "", "go pit.Snake.Length"},
-		"a field's type":                   {"Length int", "Length int64", "go pit.Snake.Length"},
-		"a struct that can't be compared":  {"scales int", "scales []int", "go pit.Snake"},
-		"one more method to implement":     {"Feed(s *Snake) error", "Feed(s *Snake) error; Clean()", "go pit.Keeper, implemented by others"},
-		"a constant's value":               {`"adder"`, `"viper"`, "go pit.Adder"},
-		"an untyped constant's value":      {"Most = 5", "Most = 6", "go pit.Most"},
-		"a constant's type":                {"Most = 5", "Most int64 = 5", "go pit.Most"},
-		"what a type is":                   {"type Kind string", "type Kind = string", ""},
-		"one more field":                   {"scales int", "scales int; Colour string", ""},
-		"one more method":                  {"var Default Snake", "var Default Snake; func (Snake) Sleep() {}", ""},
-		"one more in a sealed interface":   {"Open();", "Open(); Close();", ""},
-		"a parameter's name":               {"New(name string", "New(called string", ""},
-	} {
-		later := earlier
-		if tt.old != "" {
-			later = strings.ReplaceAll(earlier, tt.old, tt.new)
-		}
-		expect(t, name, program, sources{pit: later}, tt.want)
-	}
-}
-
-func TestTypesMayMoveToAnotherPackageAndStayAsAliases(t *testing.T) {
-	t.Parallel()
-	program, err := record(importing(sources{pit: earlier}), pit)
-	if err != nil {
-		t.Fatal(err)
-	}
-	moved := strings.Replace(earlier, "package pit", "package reptile", 1)
-	aliases := `package pit
-import "reptile"
-type Snake = reptile.Snake
-type Keeper = reptile.Keeper
-type Sealed = reptile.Sealed
-type Kind = reptile.Kind
-const Adder = reptile.Adder
-const Most = reptile.Most
-var Default = reptile.Default
-func New(name string, kind reptile.Kind) (*reptile.Snake, error) { return reptile.New(name, kind) }
-func Map[T any, U comparable](in []T, f func(T) U) []U { return nil }
-type Nest[T any] = reptile.Nest[T]
-`
-	expect(t, "all of it", program, sources{pit: aliases, "reptile": moved}, "")
-	expect(t, "a method lost on the way", program, sources{pit: aliases, "reptile": strings.Replace(moved, "Hiss", "Rattle", 1)}, "go pit.Snake.Hiss")
-	expect(t, "an alias forgotten", program, sources{pit: strings.Replace(aliases, "type Kind =", "type Sort =", 1), "reptile": moved}, "go pit.Kind")
-}
-
-func TestInternalPackageBehindAnAliasMayMove(t *testing.T) {
-	t.Parallel()
-	const hidden = "package den\ntype Snake struct{ Name string }"
-	behind := func(path, source string) sources {
-		return sources{pit: "package pit\nimport \"" + path + "\"\ntype Snake = den.Snake", path: source}
-	}
-	program, err := record(importing(behind(pit+"/internal/den", hidden)), pit)
-	if err != nil {
-		t.Fatal(err)
-	}
-	expect(t, "it moves", program, behind(module+"/internal/den", hidden), "")
-	expect(t, "a field is lost", program, behind(pit+"/internal/den", strings.Replace(hidden, "Name", "Title", 1)), "go pit.Snake.Name")
-}
-
-// expect checks that a program finds exactly one fault, with this name, or none.
-func expect(t *testing.T, name, program string, later sources, want string) {
-	t.Helper()
-	imp := importing(later)
-	if _, err := imp.Import(pit); err != nil {
-		t.Fatalf("%s: %v", name, err)
-	}
-	faults, err := broken(program, imp)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if want == "" && len(faults) > 0 || want != "" && (len(faults) != 1 || faults[0].name != want) {
-		t.Errorf("%s: found %q, want %q", name, faults, want)
-	}
-}
 
 func TestPlantedFaultsInTheProgramAreFound(t *testing.T) {
 	t.Parallel()
@@ -248,23 +91,48 @@ func TestLostRouteOperationOrMetricIsNamedOnce(t *testing.T) {
 	}
 }
 
-func TestExceptionAllowsItsFaultForItsReleaseAlone(t *testing.T) {
+const changelog = "# Changelog\n\n## Unreleased\n\nSet `wait: 1s`.\n\n## 1234567\n\nSet `slots`.\n"
+
+func TestExceptionAllowsItsFaultAndNoOther(t *testing.T) {
 	t.Parallel()
 	found := []fault{{"knob wait", "is 2s, was 1s"}}
 	for list, want := range map[string]string{
-		"":                                "is 2s, was 1s",
-		"# befe254 knob wait # a comment": "is 2s, was 1s",
-		"e02d026 knob wait # too fast":    "is 2s, was 1s",
-		"befe254 knob wait # too fast":    "",
-		"befe254 knob wait # too fast\nbefe254 knob gone # it was wrong": "remove list:2",
+		"":                                   "is 2s, was 1s",
+		"# knob wait # Set `wait: 1s`":       "is 2s, was 1s",
+		`edit a.md "a" "b" # Set ` + "`wait": "is 2s, was 1s",
+		"knob wait # Set `wait: 1s`":         "",
+		"knob wait # Set `wait: 1s`\nknob gone # Set `wait: 1s`": "remove " + allowedFile + ":2",
 	} {
-		exceptions, err := release.ParseExceptions("list", list)
+		exceptions, err := parseExceptions(list, changelog)
 		if err != nil {
 			t.Fatal(err)
 		}
-		left := without(found, release.All()[0], exceptions)
+		left := without(found, exceptions)
 		if want == "" && len(left) > 0 || want != "" && (len(left) != 1 || !strings.Contains(left[0].text, want)) {
 			t.Errorf("%q leaves %q, want %q", list, left, want)
+		}
+	}
+}
+
+func TestExceptionNeedsAStepOfTheChangelogsNewestSection(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"knob wait", "knob wait # it was too short", "knob wait # Set `slots`"} {
+		if _, err := parseExceptions("# a comment\n"+line, changelog); err == nil || !strings.Contains(err.Error(), allowedFile+":2") {
+			t.Errorf("%q: got %v, want an error that names the line", line, err)
+		}
+	}
+}
+
+func TestEditTakesAStepInAnExample(t *testing.T) {
+	t.Parallel()
+	released := manual{"docs/a.md": "$ snakepit serve\nready\n"}
+	got, err := released.edited([]exception{{what: "knob wait"}, {what: `edit docs/a.md "serve\n" "serve --set wait=1s\n"`}})
+	if want := "$ snakepit serve --set wait=1s\nready\n"; err != nil || got["docs/a.md"] != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+	for _, edit := range []string{`edit docs/a.md "stop" "halt"`, `edit docs/b.md "serve" "run"`, "edit docs/a.md serve"} {
+		if _, err := released.edited([]exception{{what: edit, where: "list:1"}}); err == nil || !strings.Contains(err.Error(), "list:1") {
+			t.Errorf("%s: got %v, want an error that names the line", edit, err)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,9 +19,6 @@ import (
 // fault is something that a program relied on and that isn't as it was.
 type fault struct{ name, text string }
 
-// findings are the faults for each release.
-type findings map[release.Release][]fault
-
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := run(ctx, os.Stdout, os.Stderr)
@@ -29,90 +27,72 @@ func main() {
 }
 
 func run(ctx context.Context, stdout, stderr io.Writer) int {
-	found, err := check(ctx)
+	faults, err := check(ctx)
 	if err != nil {
 		_, _ = fmt.Fprintln(stderr, "compat:", err)
 		return 2
 	}
-	text, ok := report(found)
-	_, _ = io.WriteString(stdout, text)
-	if !ok {
+	_, _ = io.WriteString(stdout, report(faults))
+	if len(faults) > 0 {
 		return 1
 	}
 	return 0
 }
 
-// check compares the module in the working directory with each release, and drops what is allowed.
-func check(ctx context.Context) (findings, error) {
-	exceptions, err := release.ParseExceptions(allowedFile, allowed)
-	if err != nil {
-		return nil, err
-	}
+// check holds the module in the working directory against the last release, and drops what is allowed.
+func check(ctx context.Context) ([]fault, error) {
 	root, err := os.Getwd()
 	if err != nil {
 		return nil, err
 	}
-	olds, err := baselines(ctx, root)
+	exceptions, err := readExceptions(root)
 	if err != nil {
 		return nil, err
 	}
-	found, err := compare(ctx, root, olds)
+	old, err := baselineOf(ctx, root, release.Newest())
+	if err != nil {
+		return nil, fmt.Errorf("look up what release %s had: %w", release.Newest(), err)
+	}
+	faults, err := compareNames(ctx, root, old)
 	if err != nil {
 		return nil, err
 	}
-	for r, faults := range found {
-		found[r] = without(faults, r, exceptions)
-	}
-	return found, nil
+	examples, err := runExamples(ctx, root, old.manual, exceptions)
+	return append(without(faults, exceptions), examples...), err
 }
 
-// compare runs every comparison. Each of them reads the tree at root once, for all releases.
-func compare(ctx context.Context, root string, olds []baseline) (findings, error) {
-	var libraries, program, wire, python findings
+func compareNames(ctx context.Context, root string, old baseline) ([]fault, error) {
+	var libraries, program, wire, python []fault
 	checks, ctx := errgroup.WithContext(ctx)
 	checks.Go(func() (err error) { // one after the other: both compile the same packages
-		if libraries, err = compareLibraries(ctx, root, olds); err == nil {
-			program, err = compareProgram(ctx, root, olds)
+		if libraries, err = compareLibraries(ctx, root, old); err == nil {
+			program, err = compareProgram(ctx, root, old)
 		}
 		return err
 	})
 	checks.Go(func() (err error) {
-		wire, err = compareWire(ctx, root, olds)
+		wire, err = brokenWire(ctx, root, old.path("proto"), filepath.Join(root, "proto"))
 		return err
 	})
 	checks.Go(func() (err error) {
-		python, err = comparePython(ctx, root, root, olds)
+		python, err = comparePython(ctx, root, root, old)
 		return err
 	})
-	if err := checks.Wait(); err != nil {
-		return nil, err
-	}
-	found := findings{}
-	for _, old := range olds {
-		r := old.release
-		found[r] = slices.Concat(libraries[r], wire[r], python[r], program[r])
-	}
-	return found, nil
+	err := checks.Wait()
+	return slices.Concat(libraries, wire, python, program), err
 }
 
-// report returns what is printed, and whether no release has a fault.
-func report(found findings) (text string, ok bool) {
+func report(faults []fault) string {
+	if len(faults) == 0 {
+		return fmt.Sprintf("what the manual of release %s shows runs with this tree\n", release.Newest())
+	}
 	var b strings.Builder
-	ok = true
-	for _, r := range release.All() {
-		if len(found[r]) == 0 {
-			fmt.Fprintf(&b, "what ran with release %s runs with this tree\n", r)
-		}
-		for _, f := range found[r] {
-			ok = false
-			fmt.Fprintf(&b, "%s %s\n    %s\n", r, f.name, strings.ReplaceAll(f.text, "\n", "\n    "))
-		}
+	for _, f := range faults {
+		fmt.Fprintf(&b, "%s\n    %s\n", f.name, strings.ReplaceAll(f.text, "\n", "\n    "))
 	}
-	if !ok {
-		fmt.Fprintf(&b, `
-Programs that ran with the named release may rely on each of these. Put it back: keep a name that has moved or was
-renamed as an alias. If the release was wrong, add a line to %s: RELEASE NAME # REASON.
-`, allowedFile)
-	}
-	return b.String(), ok
+	fmt.Fprintf(&b, `
+A program that follows the manual of release %s may rely on each of these. Put it back, unless users gain by the
+change. If they do, give the step in CHANGELOG.md, and add a line to %s.
+`, release.Newest(), allowedFile)
+	return b.String()
 }

@@ -1,4 +1,4 @@
-"""Prints, as JSON, what the project in the first folder has lost of each project after it."""
+"""Prints, as JSON, what the project in the first folder has lost of the project in the second."""
 
 from __future__ import annotations
 
@@ -59,6 +59,4 @@ def changes(old: griffe.Module, new: griffe.Module) -> Iterator[tuple[str, str]]
 
 
 if __name__ == "__main__":
-    today = Project(sys.argv[1])
-    losses = {folder: sorted(set(lost(Project(folder), today))) for folder in sys.argv[2:]}
-    json.dump(losses, sys.stdout)
+    json.dump(sorted(set(lost(Project(sys.argv[2]), Project(sys.argv[1])))), sys.stdout)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,27 +16,19 @@ import (
 // description is each command, flag, knob, route and so on of the program, with what it means.
 type description map[string]string
 
-// compareProgram compares the program at root with that of each release.
-func compareProgram(ctx context.Context, root string, olds []baseline) (findings, error) {
-	earlier := description{}
-	for _, old := range olds {
-		maps.Copy(earlier, old.Program)
-	}
-	later, err := describeProgram(ctx, root, root, earlier)
+// compareProgram compares the program at root with the release's.
+func compareProgram(ctx context.Context, root string, old baseline) ([]fault, error) {
+	later, err := describeProgram(ctx, root, root, old.program)
 	if err != nil {
 		return nil, err
 	}
-	found := findings{}
-	for _, old := range olds {
-		found[old.release] = lost(old.Program, later)
-	}
-	return found, nil
+	return lost(old.program, later), nil
 }
 
 // describeProgram lets the program of a tree describe itself. The program also tries the values
 // of knobs in the earlier description.
 func describeProgram(ctx context.Context, root, tree string, earlier description) (description, error) {
-	const belowRuntimeDir = 70 // bytes of a worker's socket, for which earlier releases find no shorter folder
+	const belowRuntimeDir = 70 // bytes of a worker's socket
 	scratch, err := sockets.MkdirTemp("compat-", belowRuntimeDir)
 	if err != nil {
 		return nil, err
@@ -59,31 +50,21 @@ func describeProgram(ctx context.Context, root, tree string, earlier description
 	if err := json.Unmarshal(out, &d); err != nil {
 		return nil, fmt.Errorf("read how the program describes itself: %w", err)
 	}
-	if hasHTTP(tree) {
-		err = describeHTTP(ctx, d, hostSetup{program: program, dir: scratch, python: interpreter(root), sdk: filepath.Join(tree, "python", "src")})
-	}
-	return d, err
+	return d, describeHTTP(ctx, d, hostSetup{program: program, dir: scratch, python: interpreter(root), sdk: filepath.Join(tree, "python", "src")})
 }
 
 // buildDescriber builds the program of a tree into scratch, and returns its path. An overlay adds
 // the command describe-itself, so the tree stays as it is.
 func buildDescriber(ctx context.Context, tree, scratch string) (string, error) {
-	names, folder, clause := []string{"describe.go"}, filepath.Join(tree, "cmd", "host", "cli"), "\npackage cli\n"
-	if !isThere(folder) { // the first release has its commands in the main package
-		folder, clause = filepath.Join(tree, "cmd", "host"), "\npackage main\n"
-	}
-	if hasHTTP(tree) {
-		names = append(names, "describemore.go")
-	}
 	added := map[string]string{}
-	for _, name := range names {
+	for _, name := range []string{"describe.go", "describemore.go"} {
 		text, err := extractors.ReadFile("testdata/" + name)
 		if err != nil {
 			return "", err
 		}
 		file := filepath.Join(scratch, name)
-		added[filepath.Join(folder, name)] = file
-		if err := os.WriteFile(file, bytes.Replace(text, []byte("\npackage main\n"), []byte(clause), 1), 0o600); err != nil {
+		added[filepath.Join(tree, "cmd", "host", "cli", name)] = file
+		if err := os.WriteFile(file, text, 0o600); err != nil {
 			return "", err
 		}
 	}
@@ -94,14 +75,6 @@ func buildDescriber(ctx context.Context, tree, scratch string) (string, error) {
 	// Without symbols the link is faster.
 	_, err := output(ctx, tree, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-overlay", overlay, "-o", program, "./cmd/host")
 	return program, err
-}
-
-// hasHTTP is false for the first release, which has no HTTP listener, metrics or list of JSON outputs.
-func hasHTTP(tree string) bool { return isThere(filepath.Join(tree, "host", "httpapi")) }
-
-func isThere(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }
 
 const (

@@ -46,6 +46,33 @@ func changed(files map[string]string, was, is string) map[string]string {
 	return later
 }
 
+func TestPlantedFaultsInGoAreFound(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	files := map[string]string{
+		"go.mod": "module pit\n\ngo 1.26\n",
+		"pit.go": "package pit\ntype Snake struct{ Length int }\ntype Keeper interface{ Feed() }\nfunc New(name string) {}\n",
+	}
+	recorded := filepath.Join(t.TempDir(), "pit.export")
+	if err := recordAPI(t.Context(), repository(t), folder(t, files), "pit", recorded); err != nil {
+		t.Fatal(err)
+	}
+	for name, tt := range map[string]struct{ old, new, want string }{
+		"one more field":               {"Length int", "Length, Age int", ""},
+		"a field that's gone":          {"Length", "Size", "go pit Snake.Length"},
+		"a function's parameter":       {"name string", "name []byte", "go pit New"},
+		"one more method to implement": {"Feed()", "Feed(); Clean()", "go pit Keeper.Clean"},
+	} {
+		faults, err := brokenAPI(t.Context(), repository(t), folder(t, changed(files, tt.old, tt.new)), "pit", recorded)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if tt.want == "" && len(faults) > 0 || tt.want != "" && (len(faults) != 1 || faults[0].name != tt.want) {
+			t.Errorf("%s: found %q, want %q", name, faults, tt.want)
+		}
+	}
+}
+
 func TestPlantedFaultsInPythonAreFound(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -54,10 +81,11 @@ func TestPlantedFaultsInPythonAreFound(t *testing.T) {
 		"python/src/snakepit/__init__.py": "from snakepit._pit import Snake, feed\n__all__ = ['Snake', 'feed']\n",
 		"python/src/snakepit/_pit.py": "class Snake:\n    def hiss(self, times: int) -> None: ...\n    def _shed(self) -> None: ...\n" +
 			"def feed(snake: Snake, prey: str = 'mouse') -> None: ...\ndef clean(deep: bool) -> None: ...\n",
-		"python/src/snakepit/testing.py":         "def pretend() -> None: ...\n",
+		"python/src/snakepit/testing.py":         "def pretend() -> None: ...\ndef unlisted() -> None: ...\n",
 		"python/src/snakepit_bridge/__init__.py": "def cross() -> None: ...\n",
 	}
-	earlier := []baseline{{tree: folder(t, files)}}
+	const shown = "snakepit.Snake.hiss(times, loud), feed(prey), testing.pretend, snakepit_bridge.cross, zoo-keeper, fixtures"
+	earlier := baseline{tree: folder(t, files), manual: manual{"README.md": shown}}
 	for name, tt := range map[string]struct{ old, new, want string }{
 		"nothing":                    {"Snake", "Snake", ""},
 		"a name":                     {"feed", "fed", "python snakepit.feed"},
@@ -74,14 +102,14 @@ func TestPlantedFaultsInPythonAreFound(t *testing.T) {
 		"a public module's name":     {"pretend", "act", "python snakepit.testing.pretend"},
 		"another package":            {"snakepit_bridge", "snakepit_ford", "python snakepit_bridge"},
 		"another package's name":     {"cross", "wade", "python snakepit_bridge.cross"},
+		"a name outside the manual":  {"unlisted", "other", ""},
 		"a script":                   {"zoo-keeper", "keeper", "python script zoo-keeper"},
 		"an entry point":             {"fixtures", "helpers", "python entry point pytest11 fixtures"},
 	} {
-		found, err := comparePython(t.Context(), repository(t), folder(t, changed(files, tt.old, tt.new)), earlier)
+		faults, err := comparePython(t.Context(), repository(t), folder(t, changed(files, tt.old, tt.new)), earlier)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		faults := found[earlier[0].release]
 		if tt.want == "" && len(faults) > 0 || tt.want != "" && !slices.ContainsFunc(faults, func(f fault) bool { return f.name == tt.want }) {
 			t.Errorf("%s: found %q, want %q", name, faults, tt.want)
 		}

@@ -18,19 +18,6 @@ func buf(root string) string {
 	return "buf"
 }
 
-// compareWire compares the .proto files at root with those of each release.
-func compareWire(ctx context.Context, root string, olds []baseline) (findings, error) {
-	found := findings{}
-	for _, old := range olds {
-		faults, err := brokenWire(ctx, root, filepath.Join(old.tree, "proto"), filepath.Join(root, "proto"))
-		if err != nil {
-			return nil, err
-		}
-		found[old.release] = faults
-	}
-	return found, nil
-}
-
 // brokenWire compares the .proto files of two folders, by the rules of the later one's
 // buf.yaml.
 func brokenWire(ctx context.Context, root, earlier, later string) ([]fault, error) {

@@ -21,12 +21,6 @@ import (
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
-// releasedProgram builds e02d026, the last release without claims of call ids.
-func releasedProgram(tb testing.TB) string {
-	tb.Helper()
-	return programOf(tb, release.All()[1])
-}
-
 func programOf(tb testing.TB, r release.Release) string {
 	tb.Helper()
 	tree, err := r.Tree(tb.Context(), program.Root(tb))
@@ -54,19 +48,9 @@ func (n *node) install(program string) {
 	}
 }
 
-func TestReleasedClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
-	slow.System(t)
-	upgradeNodeByNode(t, releasedProgram(t))
-}
-
 func TestClusterOfTheLastReleaseIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 	slow.System(t)
-	upgradeNodeByNode(t, programOf(t, release.Newest()))
-}
-
-func upgradeNodeByNode(t *testing.T, old string) {
-	t.Helper()
-	s := newSite(t)
+	s, old := newSite(t), programOf(t, release.Newest())
 	for _, n := range s.nodes {
 		n.install(old)
 	}

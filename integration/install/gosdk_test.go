@@ -27,7 +27,7 @@ func TestGoPageWorksWithAClone(t *testing.T) {
 	if err := os.Mkdir(u.dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	page := content(t, filepath.Join(program.Root(t), "docs", "go-sdk.md"))
+	page := program.Page(t, "docs/go-sdk.md")
 	address := program.FreeAddress(t)
 	page = strings.ReplaceAll(page, "localhost:8080", address)
 	write(t, filepath.Join(u.dir, "tools.py"), program.Block(t, page, "python", "# tools.py"))

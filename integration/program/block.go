@@ -1,10 +1,24 @@
 package program
 
 import (
+	"cmp"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 )
+
+// Page is the text of a page of the manual, by its path in the tree. `make compat` names the last release's manual in
+// SNAKEPIT_TEST_MANUAL.
+func Page(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(cmp.Or(os.Getenv("SNAKEPIT_TEST_MANUAL"), Root(t)), name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
 
 // Block is a page's fenced block in a language that begins with start.
 func Block(t *testing.T, page, language, start string) string {

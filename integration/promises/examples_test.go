@@ -137,7 +137,7 @@ func (m *machine) replay(t *testing.T, transcript string) {
 
 func page(t *testing.T, name string) string {
 	t.Helper()
-	return read(t, filepath.Join(program.Root(t), name))
+	return program.Page(t, name)
 }
 
 // colours counts the colours of a PNG.

@@ -1,5 +1,6 @@
 """The guides' Python runs, the generated pages are current, and DESIGN.md names what exists."""
 
+import os
 import re
 import runpy
 from pathlib import Path
@@ -10,7 +11,8 @@ import api_reference
 import checkpoint_cases
 from test_layout import entry, imports
 
-DOCS = Path(__file__).parents[2] / "docs"
+# `make compat` names the last release's manual.
+DOCS = Path(os.environ.get("SNAKEPIT_TEST_MANUAL", Path(__file__).parents[2])) / "docs"
 PYTHON = Path(__file__).parents[1]
 DESIGN = (PYTHON / "DESIGN.md").read_text(encoding="utf-8")
 # A block that begins with a file's name is run by integration/guides_test.go.

@@ -1,7 +1,7 @@
 // This file is built into the program, of a release or of the working tree. With it,
 // `snakepit describe-itself FILE` prints each command, flag, knob and reason of an error with what
-// it means. FILE has the answers of the releases, which say which values to try beside its own.
-package main
+// it means. FILE has the release's answer, which says which values to try beside its own.
+package cli
 
 import (
 	"encoding/json"
@@ -45,9 +45,7 @@ func init() {
 		err := errdefs.New(r, "")
 		d["reason "+string(r)] = fmt.Sprintf("of class %s, with the gRPC code %s", errdefs.ToProto(err).GetClass(), status.Code(errdefs.ToStatus(err)))
 	}
-	if later, ok := any(d).(interface{ more() }); ok { // describemore.go
-		later.more()
-	}
+	d.more()
 	if err := json.NewEncoder(os.Stdout).Encode(d); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -57,7 +55,7 @@ func init() {
 
 // command describes a command with its flags and its own commands, under each of its names.
 func (d description) command(path string, cmd *cobra.Command) {
-	if cmd.Name() == "no-help" { // it stands for cobra's own, and does nothing
+	if cmd.Hidden { // the manual doesn't show it
 		return
 	}
 	cmd.InheritedFlags() // adds them to Flags
@@ -65,6 +63,9 @@ func (d description) command(path string, cmd *cobra.Command) {
 		path := strings.TrimSpace(path + " " + name)
 		d["command "+path] = "a command"
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			if f.Hidden {
+				return
+			}
 			text := fmt.Sprintf("%s, %q unless given", f.Value.Type(), f.DefValue)
 			if f.NoOptDefVal != "" {
 				text += fmt.Sprintf(", %q without a value", f.NoOptDefVal)

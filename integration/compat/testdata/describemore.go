@@ -1,6 +1,6 @@
-// This file goes with describe.go into the programs that have an HTTP listener. It describes
+// This file goes with describe.go into the program. It describes
 // routes, HTTP statuses, metrics, and the fields that commands print with -o json.
-package main
+package cli
 
 import (
 	"encoding"

@@ -1,5 +1,5 @@
-// Package release lists the releases that every later commit must stay compatible with, and gets
-// their files from Git. `make compat` and the tests in integration/releases share it.
+// Package release lists the releases, and gets their files from Git. `make compat` holds the tree
+// against the last one, and the tests in integration/releases open what each has stored.
 //
 // releases.txt is the list. A release's files are unpacked once, into the user's cache directory:
 // a commit never changes, and Go's build cache finds packages again only at the same path.

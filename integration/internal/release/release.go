@@ -37,7 +37,7 @@ func Newest() Release {
 	return all[len(all)-1]
 }
 
-// String is the short hash, by which messages, subtests and exceptions name the release.
+// String is the short hash, by which messages and subtests name the release.
 func (r Release) String() string { return fmt.Sprintf("%.7s", string(r)) }
 
 // Files reads the release's files from the clone at root.

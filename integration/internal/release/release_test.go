@@ -56,32 +56,3 @@ func TestCacheEntryIsMadeOnceAndNeverInPart(t *testing.T) {
 		}
 	}
 }
-
-func TestExceptionNeedsAReleaseAndAReason(t *testing.T) {
-	t.Parallel()
-	for line, want := range map[string]string{
-		"befe254 knob wait":            "list:2: an exception needs a subject and a reason",
-		"befe254 # it was wrong":       "list:2: an exception needs a subject and a reason",
-		"knob wait # it was wrong":     `list:2: "knob" is no release`,
-		"1234567 knob wait # it's new": `list:2: "1234567" is no release`,
-	} {
-		if _, err := release.ParseExceptions("list", "# a comment\n"+line); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v, want %q", line, err, want)
-		}
-	}
-}
-
-func TestExceptionAppliesToItsReleaseOrToAll(t *testing.T) {
-	t.Parallel()
-	first, second := release.All()[0], release.All()[1]
-	got, err := release.ParseExceptions("list", first.String()+" knob wait # too short\n\nall  flag -x # a typo\n")
-	if err != nil || len(got) != 2 {
-		t.Fatalf("got %v, %v", got, err)
-	}
-	if want := (release.Exception{Release: "all", What: "flag -x", Reason: "a typo", Where: "list:3"}); got[1] != want {
-		t.Errorf("got %+v, want %+v", got[1], want)
-	}
-	if !got[0].AppliesTo(first) || got[0].AppliesTo(second) || !got[1].AppliesTo(first) || !got[1].AppliesTo(second) {
-		t.Errorf("%+v apply to the wrong releases", got)
-	}
-}
