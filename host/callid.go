@@ -28,7 +28,7 @@ func (h *Host) newCallIDs() *callids.Table {
 	}
 	engine := callids.Engine{
 		Go: h.life.Go, Stopping: h.life.Stopping(), UntilStopping: h.life.UntilStopping,
-		Leaving: h.life.IsLeaving, Describe: h.describe, Yields: h.yields, IsLocal: h.isLocal, RunsElsewhere: h.runsElsewhere, Resume: h.takeResumed,
+		Leaving: h.life.IsLeaving, Describe: h.describe, Tools: h.allTools, IsLocal: h.isLocal, RunsElsewhere: h.runsElsewhere, Resume: h.takeResumed,
 		AwaitOwnSession: h.awaitOwnSession, SendJob: h.routes.sendJob, AwaitStop: h.awaitStop, Explain: h.resumables.Explain, Doubt: h.doubt,
 	}
 	return callids.New(cfg, engine, h.sessions.Table)
@@ -51,9 +51,7 @@ func (h *Host) isIdempotent(ctx context.Context, r driver.Request) bool {
 	return idempotent
 }
 
-func (h *Host) yields(tool string) bool {
-	return slices.ContainsFunc(h.Tools(""), func(t driver.OfferedTool) bool { return t.Name == tool && t.Stream })
-}
+func (h *Host) allTools() []driver.OfferedTool { return h.Tools("") }
 
 func (h *Host) isLocal(ctx context.Context, r driver.Request) bool {
 	if r.Session == "" {

@@ -157,10 +157,11 @@ func (t target) check(r driver.Request) error {
 	if r.Input && t.tool.InputStream == "" {
 		return errdefs.New(errdefs.InvalidArguments, "tool %s takes no chunks", r.Tool)
 	}
-	if r.Declared && !r.Input && t.tool.InputStream != "" { // HTTP and MCP never mean an empty stream by that
+	lacksInput := r.RequiresInput && !r.Input && t.tool.InputStream != ""
+	if lacksInput && r.Declared { // HTTP and MCP have no iterables.
 		return errdefs.New(errdefs.InvalidArguments, "tool %s reads the stream %s, and the call has none", r.Tool, t.tool.InputStream)
 	}
-	if r.RequiresInput && !r.Input && t.tool.InputStream != "" {
+	if lacksInput {
 		e := errdefs.New(errdefs.InvalidArguments, "the argument %q is the tool's input, and needs an iterable of chunks", t.tool.InputStream)
 		e.Path, e.Hint = "$."+t.tool.InputStream, "pass [chunk] for one, and [] for none"
 		return e

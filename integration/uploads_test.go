@@ -81,7 +81,7 @@ func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
 		{get + "local_mixed?choice=1", "", "200…(1,"},
 		{post + "local_picture", "Accept: image/avif,image/webp,image/*,*/*;q=0.8", "200 image/png"},
 		{post + "local_picture", "Accept: image/png", "200 image/png…\x08\x02\x00\x00\x00"}, // RGB, and not the four bands as RGBA
-		{post + "local_response", "", "500…JSONResponse…HTTPException"},
+		{post + "local_response", "", "500…invalid_result…HTTPException"},
 		{get + "who", "", "405…read_only"},
 		{get + "count?to=1", "Accept: text/event-stream", "200 text/event-stream; charset=utf-8 id: 1\ndata: 1\n\nid: end\nevent: done"},
 		{get + "count?to=2", "Accept: text/event-stream|Last-Event-ID: end", "204"},

@@ -1,8 +1,6 @@
 // Package access (not for users) says who may do what on a host's HTTP listener: roles, tokens and the limits
 // of each caller. HTTP, MCP, gRPC and the page all ask a [Principal]. golang.org/x/time/rate counts requests.
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Concurrency
 //
 // Everything is safe for concurrent use. Finding a known token takes no lock and reads no file.

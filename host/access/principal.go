@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/conceal"
 	"github.com/snakepit-go/snakepit/host/internal/quota"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -203,7 +204,7 @@ func (p *Principal) Own(id string) string {
 }
 
 // Admit refuses a call that the principal may not make. Otherwise it rewrites the request, so that it
-// names only the principal's own sessions and ids. The function tools lists a pool's tools.
+// names only the principal's own sessions and ids, and gets only declared fields. The function tools lists a pool's tools.
 func (p *Principal) Admit(r *driver.Request, tools func(pool string) []driver.OfferedTool) error {
 	return p.admit(r, "", tools)
 }
@@ -212,7 +213,7 @@ func (p *Principal) admit(r *driver.Request, address string, tools func(pool str
 	if p == nil {
 		return nil
 	}
-	r.Caller = p.Name
+	r.Caller, r.Declared = p.Name, true
 	r.Identity = p.identityAt(address)
 	r.Session = driver.SessionID(p.Own(string(r.Session)))
 	r.CallID = p.Own(r.CallID)
@@ -241,22 +242,15 @@ func (p *Principal) poolOf(tool string, tools func(pool string) []driver.Offered
 	return p.Pools[last]
 }
 
-// Redact removes from an error what only operators may read: code, and a worker's log, which may be
-// about other callers.
-func (p *Principal) Redact(err error) error {
+// Redact removes from an error what only operators may read: code, a worker's log, and the text of an
+// unexpected exception. That text goes to the [conceal.Log] of ctx.
+func (p *Principal) Redact(ctx context.Context, err error) error {
 	if err == nil || p.Has(Operate) {
 		return err
 	}
-	e := *errdefs.Of(err)
-	// Both quote what the worker has written, which may be about other callers.
-	e.Diagnosis, e.Exit = nil, nil
-	if e.Exception != nil {
-		x := *e.Exception // the original error may have other readers
-		x.Traceback, x.Causes = "", nil
-		e.Exception = &x
-	}
+	e := conceal.Of(ctx).Error(err)
 	if e.Reason == errdefs.ToolNotFound && len(p.Pools)+len(p.Tools) > 0 {
 		e.Hint = "" // it names other tools
 	}
-	return &e
+	return e
 }

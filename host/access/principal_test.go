@@ -2,6 +2,7 @@ package access_test
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -191,14 +192,14 @@ func failure() *errdefs.Error {
 	return e
 }
 
-func TestCallerReadsAnExceptionsMessageAndNoCodeOrLog(t *testing.T) {
+func TestCallerReadsAnExceptionsTypeAndNoTextCodeOrLog(t *testing.T) {
 	t.Parallel()
 	original := failure()
-	got := errdefs.Of(principal(access.Call).Redact(original))
-	if diff := cmp.Diff(&errdefs.Exception{Type: "ValueError", Message: "no good"}, got.Exception); diff != "" {
+	got := errdefs.Of(principal(access.Call).Redact(t.Context(), original))
+	if diff := cmp.Diff(&errdefs.Exception{Type: "ValueError"}, got.Exception); diff != "" {
 		t.Error(diff)
 	}
-	if got.Diagnosis != nil || got.Exit != nil || got.Reason != errdefs.PythonException || !got.MayHaveRun || got.Hint != "a hint" {
+	if got.Diagnosis != nil || got.Exit != nil || got.Reason != errdefs.PythonException || !got.MayHaveRun || strings.Contains(got.Error(), "no good") {
 		t.Errorf("got %#v", got)
 	}
 	// Callers who repeat an id share one error.
@@ -210,11 +211,11 @@ func TestCallerReadsAnExceptionsMessageAndNoCodeOrLog(t *testing.T) {
 func TestOperatorReadsTheWholeError(t *testing.T) {
 	t.Parallel()
 	for _, p := range []*access.Principal{nil, principal(access.Operate), principal(access.Admin)} {
-		if got := errdefs.Of(p.Redact(failure())); got.Diagnosis == nil || got.Exit == nil || got.Exception.Traceback == "" {
+		if got := errdefs.Of(p.Redact(t.Context(), failure())); got.Diagnosis == nil || got.Exit == nil || got.Exception.Traceback == "" {
 			t.Errorf("got %#v", got)
 		}
 	}
-	if err := principal(access.Call).Redact(nil); err != nil {
+	if err := principal(access.Call).Redact(t.Context(), nil); err != nil {
 		t.Errorf("of no error: %v", err)
 	}
 }
@@ -225,7 +226,7 @@ func TestNarrowedTokenIsNotToldOfOtherTools(t *testing.T) {
 	e.Hint = "did you mean secret?"
 	byTools := access.NewPrincipal(access.Token{Role: access.Call, Tools: []string{"a"}})
 	for p, want := range map[*access.Principal]string{principal(access.Call): e.Hint, principal(access.Call, "ml"): "", byTools: ""} {
-		if got := errdefs.Of(p.Redact(e)).Hint; got != want {
+		if got := errdefs.Of(p.Redact(t.Context(), e)).Hint; got != want {
 			t.Errorf("%+v reads %q", p.Token, got)
 		}
 	}

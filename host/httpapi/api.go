@@ -61,7 +61,7 @@ func (a API) StartingPools(ctx context.Context) []string {
 // Run makes a call for the principal of ctx, and passes each of its messages on.
 func (a API) Run(ctx context.Context, r driver.Request, each func(driver.Message) error) (err error) {
 	p := access.Of(ctx)
-	defer func() { err = p.Redact(err) }()
+	defer func() { err = p.Redact(ctx, err) }()
 	c, err := a.open(ctx, r)
 	if err != nil {
 		return err

@@ -28,7 +28,7 @@ func (a API) findTool(ctx context.Context, req *request) (*httptool.Tool, error)
 	}
 	described, err := a.Engine.FindTool(ctx, own)
 	if err != nil {
-		return nil, p.Redact(err)
+		return nil, p.Redact(ctx, err)
 	}
 	return httptool.ToolOf(described), nil
 }

@@ -29,7 +29,7 @@ func (c *toolCall) allowAnswerDuringBody() {
 // cut off, the call is cancelled, so the tool never sees the stream end.
 func (c *toolCall) runWithChunks(ctx context.Context, r driver.Request, each func(driver.Message) error) (err error) {
 	p := access.Of(ctx)
-	defer func() { err = p.Redact(err) }()
+	defer func() { err = p.Redact(ctx, err) }()
 	call, err := c.open(ctx, r)
 	if err != nil {
 		return err

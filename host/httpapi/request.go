@@ -65,7 +65,8 @@ func requestOf(r *http.Request) (_ *request, err error) {
 	req.Request = driver.Request{
 		Tool: cmp.Or(r.PathValue("tool"), snakepit.ResultTool), Pool: cmp.Or(r.PathValue("pool"), h.Get(headerPool)),
 		Session: driver.SessionID(req.option(h, headerSession, "snakepit_session")),
-		CallID:  cmp.Or(r.PathValue("id"), strings.Trim(h.Get(headerKey), `"`)), Metadata: metadataOf(h, req.wanted), Declared: true,
+		CallID:  cmp.Or(r.PathValue("id"), strings.Trim(h.Get(headerKey), `"`)), Metadata: metadataOf(h, req.wanted),
+		Declared: true, RequiresInput: true,
 		Stream: req.wanted == typeEvents || req.wanted == typeLines,
 	}
 	req.Named = req.CallID != ""

@@ -337,7 +337,7 @@ func (a *api) outcome(ctx context.Context, method string, panicked any, err erro
 	if err == nil && panicked == nil {
 		return nil
 	}
-	return errdefs.ToStatusFor(ctx, access.Of(ctx).Redact(outcome(a.cfg.Logger, method, panicked, err)))
+	return errdefs.ToStatusFor(ctx, access.Of(ctx).Redact(ctx, outcome(a.cfg.Logger, method, panicked, err)))
 }
 
 // outcome turns a handler's error or panic into an error for the client. All of them go

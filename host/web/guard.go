@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
+	"github.com/snakepit-go/snakepit/host/internal/conceal"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -136,7 +137,7 @@ func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) erro
 	} else if err := readBody(w, r, bodyLimit(route, p)); err != nil {
 		return err
 	}
-	return s.answerOrRelay(route, w, r.WithContext(access.With(r.Context(), p)))
+	return s.answerOrRelay(route, w, r.WithContext(conceal.With(access.With(r.Context(), p), s.concealed)))
 }
 
 // isOpen reports whether a request needs no token. Metrics are open only to programs on this machine,

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
+	"github.com/snakepit-go/snakepit/host/internal/conceal"
 	"github.com/snakepit-go/snakepit/host/internal/edge"
 	"github.com/snakepit-go/snakepit/host/internal/quota"
 	"github.com/snakepit-go/snakepit/internal/sockets"
@@ -53,6 +54,7 @@ func Handle(h http.Handler) func(http.ResponseWriter, *http.Request) error {
 type Server struct {
 	cfg       Config
 	log       hclog.Logger
+	concealed *conceal.Log
 	listener  net.Listener
 	tokens    *access.Store
 	logins    logins
@@ -96,6 +98,7 @@ func Listen(ctx context.Context, cfg Config, log hclog.Logger) (_ *Server, err e
 func newServer(cfg Config, log hclog.Logger) *Server {
 	s := &Server{cfg: cfg, log: log, cors: newCORS(cfg.Edge.Origins), refusals: rate.NewLimiter(maxLoggedRefusals, maxLoggedRefusals)}
 	s.tokens = access.NewStore(cfg.Tokens, func(err error) { log.Error("tokens are refused until their files are mended", "error", err) })
+	s.concealed = conceal.NewLog(log)
 	s.tickets.Own = rand.Text() + rand.Text()
 	if cfg.Edge.JWT.Issuer != "" {
 		s.jwts = edge.NewVerifier(cfg.Edge.JWT)

@@ -151,7 +151,7 @@ func AsOnlooker(resumption driver.Request) driver.Request {
 func Search(r *driver.Request, hasClaim bool) driver.Request {
 	return driver.Request{
 		Tool: driver.Result, CallID: r.CallID, Payload: []byte(payloadToRead), Named: !OpOf(r).Owns(), Job: r.Job,
-		Stream: r.Stream, Skip: r.Skip, Resumable: r.Resumable, ResumedTool: r.ResumedTool, ResumedNamed: hasClaim,
+		Stream: r.Stream, Skip: r.Skip, Resumable: r.Resumable, ResumedTool: r.ResumedTool, ResumedNamed: hasClaim, Identity: r.Identity,
 	}
 }
 

@@ -50,3 +50,12 @@ func (c Caller) Encode() string {
 	}
 	return strings.ToValidUTF8(strings.TrimSpace(text.String()), "\uFFFD")
 }
+
+// Decode is the inverse of Encode. [Local] gives the zero Caller.
+func Decode(encoded string) (c Caller) {
+	_ = json.Unmarshal([]byte(encoded), &c) // Local is empty.
+	return c
+}
+
+// HasRole reports whether the caller has come by the HTTP port, as with a token or a JWT.
+func (c Caller) HasRole() bool { return c.Role != "" }

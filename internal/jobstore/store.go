@@ -82,6 +82,8 @@ type New struct {
 	Plan   jobwire.Submission
 	Digest uint64 // is equal for equal calls
 	Call   []byte // becomes Run.Call
+	// IsDeclared says that the result will have only the fields that its tool declares.
+	IsDeclared bool
 	// SessionLeft is how long the job's session lives without a call from now, and SessionTTL from a run; zero: for ever.
 	SessionLeft, SessionTTL time.Duration
 }

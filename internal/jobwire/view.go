@@ -45,7 +45,10 @@ func (j Job) View() View {
 	v := View{
 		ID: j.ID, State: j.State, Tool: j.Tool, Pool: j.Pool, Session: j.Session, Caller: j.Caller,
 		Created: Time(j.Created).UTC(), Due: Time(j.Due).UTC(), Ended: Time(j.Ended).UTC(), Attempt: j.Attempt, Attempts: j.Attempts,
-		Every: float64(j.Every) / 1e6, Cron: j.Cron, Zone: j.Zone, IsStopping: j.IsStopping, Error: (*FailureView)(j.Error),
+		Every: float64(j.Every) / 1e6, Cron: j.Cron, Zone: j.Zone, IsStopping: j.IsStopping,
+	}
+	if f := j.Error; f != nil {
+		v.Error = &FailureView{Reason: f.Reason, Message: f.Message}
 	}
 	if p := j.Progress; p != nil {
 		v.Progress = &ProgressView{Done: tooltypes.Finite(p.Done), Total: tooltypes.Finite(p.Total), Message: p.Message}

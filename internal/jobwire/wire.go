@@ -115,6 +115,8 @@ type Job struct {
 	IsStopping bool      `json:"stopping,omitempty"` // it's cancelled, and its tool hasn't stopped yet
 	Progress   *Progress `json:"progress,omitempty"` // of a running job
 	Error      *Failure  `json:"error,omitempty"`    // of its latest attempt, or the refusal that it waits after
+
+	IsDeclared bool `json:"-" msgpack:"-"` // its submitter has asked for declared fields; no answer has it
 }
 
 // Progress is the latest report of a running job.
@@ -128,6 +130,8 @@ type Progress struct {
 type Failure struct {
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
+	// IsPublic marks a python_exception whose text is meant for callers. The store keeps it, and no answer has it.
+	IsPublic bool `json:"public,omitempty" msgpack:",omitempty"`
 }
 
 // Page is a part of the list of jobs.

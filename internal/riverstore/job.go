@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -45,6 +46,8 @@ type detail struct {
 	Nonce    string `json:"nonce"`
 	Serial   int64  `json:"serial,omitempty"`    // how many outcomes it has had
 	FormerID string `json:"former_id,omitempty"` // of a job that was replaced while it ran
+
+	IsDeclared bool `json:"declared,omitempty"` // is jobstore.New.IsDeclared
 
 	Attempt  int               `json:"attempt,omitempty"`
 	Refusals int               `json:"refusals,omitempty"` // in a row
@@ -123,7 +126,7 @@ func (j job) describe() jobwire.Job {
 	d := jobwire.Job{
 		ID: cmp.Or(j.id, j.FormerID), State: j.state, Tool: j.Tool, Pool: j.pool, Session: j.Session, Caller: j.owner, Created: j.Created,
 		Attempt: j.Attempt, Attempts: j.Plan.Attempts, Every: j.Plan.Every, Cron: j.Plan.Cron, Zone: j.Plan.Zone,
-		IsStopping: j.Stop != nil, Progress: j.Progress, Error: j.Error,
+		IsStopping: j.Stop != nil, Progress: j.Progress, Error: j.Error, IsDeclared: j.IsDeclared,
 	}
 	if j.isUnfinished() {
 		d.Due = j.at
@@ -142,7 +145,8 @@ func failureOf(err error) *jobwire.Failure {
 		return nil
 	}
 	e := errdefs.Of(err)
-	return &jobwire.Failure{Reason: string(e.Reason), Message: shorten(e.Message)}
+	isPublic := e.Reason == errdefs.PythonException && !calls.IsUnexpected(e)
+	return &jobwire.Failure{Reason: string(e.Reason), Message: shorten(e.Message), IsPublic: isPublic}
 }
 
 // shorten cuts a text that each look at a job reads.

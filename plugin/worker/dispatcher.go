@@ -149,7 +149,7 @@ func afterRun(e *errdefs.Error) *errdefs.Error {
 
 func exception(kind, message, traceback string) error {
 	e := errdefs.New(errdefs.PythonException, "%s: %s", kind, message)
-	e.Exception = &errdefs.Exception{Type: kind, Message: message, Traceback: traceback}
+	e.Exception = &errdefs.Exception{Type: kind, Bases: []string{"error"}, Message: message, Traceback: traceback}
 	return e
 }
 

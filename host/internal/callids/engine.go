@@ -21,8 +21,8 @@ type Engine struct {
 	// Describe reports whether a request means a tool of one of this host's pools, and whether its call may
 	// run twice. It may block while the pool starts.
 	Describe func(context.Context, driver.Request) (inPool, idempotent bool)
-	// Yields reports whether the tools of a name give chunks.
-	Yields func(tool string) bool
+	// Tools lists the tools of all pools and nodes.
+	Tools func() []driver.OfferedTool
 	// IsLocal reports whether a request's session never leaves its node.
 	IsLocal func(context.Context, driver.Request) bool
 	// RunsElsewhere reports whether another node has begun to run a session's calls.

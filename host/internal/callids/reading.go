@@ -3,6 +3,7 @@ package callids
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/results"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -85,7 +87,7 @@ func (l *lookup) hasCopyOf(e *results.Entry) bool {
 func (l *lookup) isSearch() bool { return l.FromPeer && l.Request.Session == "" }
 
 func describe(c results.Call) *keptresults.Result {
-	return &keptresults.Result{Tool: c.Tool, Session: sessionDigest(c.Session), Digest: c.Digest, Stream: c.Stream, Run: c.Run}
+	return &keptresults.Result{Tool: c.Tool, Session: sessionDigest(c.Session), Digest: c.Digest, Stream: c.Stream, Run: c.Run, Whole: c.IsWhole}
 }
 
 // compare refuses a request that means another call than the first with its id.
@@ -103,6 +105,9 @@ func (l *lookup) compare(first *keptresults.Result) error {
 	if l.op.GivesState() { // the state says how the result is read
 		return nil
 	}
+	if first.GetWhole() && first.GetError() == nil && identity.Decode(r.Identity).HasRole() && DeclaresFields(l.engine.Tools(), first.GetTool()) {
+		return Undeclared()
+	}
 	return l.compareReading(first)
 }
 
@@ -115,12 +120,17 @@ func (l *lookup) compareReading(first *keptresults.Result) error {
 		return err
 	}
 	asksOnlyWhether := l.op == calls.Locate && l.isSearch()
-	if r.Stream && !first.GetStream() && !asksOnlyWhether && l.engine.Yields(first.GetTool()) {
+	if r.Stream && !first.GetStream() && !asksOnlyWhether && l.yields(first.GetTool()) {
 		err := errdefs.New(errdefs.Conflict, "the call with this id has gathered its chunks into one list")
 		err.Hint = "read it as a plain call, without --stream or a header Accept for streams"
 		return err
 	}
 	return nil
+}
+
+// yields reports whether the tools of a name give chunks.
+func (l *lookup) yields(tool string) bool {
+	return slices.ContainsFunc(l.engine.Tools(), func(t driver.OfferedTool) bool { return t.Name == tool && t.Stream })
 }
 
 // differsFrom reports whether the caller's request differs from the call with this digest. A digest of zero fits

@@ -137,7 +137,7 @@ func (l *Layer) cancelAtStop(ctx context.Context, id string, stop <-chan struct{
 
 // checkCaller fails if the job's token is gone. A JWT can't be checked again.
 func (l *Layer) checkCaller(job jobwire.Job, call storedCall) error {
-	if job.Caller == "" || decodeIdentity(call.Identity).Kind == identity.JWT {
+	if job.Caller == "" || identity.Decode(call.Identity).Kind == identity.JWT {
 		return nil
 	}
 	_, err := l.cfg.Token(job.Caller)

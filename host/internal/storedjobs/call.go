@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -38,12 +39,12 @@ func decodeCall(encoded []byte) (c storedCall, err error) {
 	return c, nil
 }
 
-// request has no id.
+// request has no id. A token's job gives only declared fields, whichever host has stored it.
 func (c storedCall) request() driver.Request {
 	s := c.Call
 	return driver.Request{
 		Tool: s.Tool, Payload: s.Args, Pool: s.Pool, Session: driver.SessionID(s.Session), MustExist: s.MustExist, Metadata: s.Metadata,
 		Caller: s.Caller, Priority: driver.Priority(s.Priority), Affinity: driver.Affinity(s.Affinity), Concurrent: s.Concurrent,
-		Tables: c.Tables, Declared: c.Declared, Identity: c.Identity,
+		Tables: c.Tables, Declared: c.Declared || identity.Decode(c.Identity).HasRole(), Identity: c.Identity,
 	}
 }

@@ -2,7 +2,6 @@ package storedjobs
 
 import (
 	"context"
-	"encoding/json"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/access"
@@ -53,13 +52,8 @@ func (l *Layer) callerOfWorker(w worker, encodedIdentity string) caller {
 
 func prefixOf(p *access.Principal) string { return strings.TrimSuffix(p.Own("."), ".") }
 
-func decodeIdentity(encoded string) (who identity.Caller) {
-	_ = json.Unmarshal([]byte(encoded), &who) // identity.Local is empty.
-	return who
-}
-
 func ownerOf(encodedIdentity string) string {
-	switch who := decodeIdentity(encodedIdentity); who.Kind {
+	switch who := identity.Decode(encodedIdentity); who.Kind {
 	case identity.Token, identity.Certificate:
 		return who.Name
 	case identity.JWT:
@@ -97,8 +91,24 @@ func (c caller) session(id string) string {
 	return c.prefix + id
 }
 
-// view returns a job under the names that the caller has for it.
-func (c caller) view(j jobwire.Job) jobwire.Job {
+// view returns a job under the names that a caller has for it, and with the error that the caller may read.
+func (l *Layer) view(c caller, j jobwire.Job) jobwire.Job {
+	reader := c.identity
+	if c.worker != nil { // The tool reads the job, not the tool's caller.
+		reader = identity.Local
+	}
+	j.Error = l.failureFor(reader, j)
 	j.ID, j.Session = strings.TrimPrefix(j.ID, c.prefix), strings.TrimPrefix(j.Session, c.prefix)
 	return j
+}
+
+// failureFor returns a job's error as the caller with an encoded identity may read it.
+func (l *Layer) failureFor(reader string, j jobwire.Job) *jobwire.Failure {
+	if j.Error == nil {
+		return nil
+	}
+	if identity.Decode(reader).Role == string(access.Call) {
+		j.Error = l.concealed.Failure(j)
+	}
+	return &jobwire.Failure{Reason: j.Error.Reason, Message: j.Error.Message}
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 )
@@ -28,10 +30,17 @@ func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error)
 		return nil, err
 	}
 	if op.GivesState() {
+		job.Error = l.failureFor(r.Identity, job)
 		return func(context.Context, func(driver.Progress)) ([]byte, error) { return stateOf(job).Encode(), nil }, nil
 	}
+	isWhole := job.Caller == "" && !job.IsDeclared
+	isRefused := isWhole && identity.Decode(r.Identity).HasRole() && callids.DeclaresFields(l.cfg.Engine.Tools(""), job.Tool)
 	return func(ctx context.Context, onProgress func(driver.Progress)) ([]byte, error) {
-		return store.Await(ctx, r.CallID, func(p jobwire.Progress) { onProgress(driver.Progress(p)) })
+		result, err := store.Await(ctx, r.CallID, func(p jobwire.Progress) { onProgress(driver.Progress(p)) })
+		if err == nil && isRefused {
+			return nil, callids.Undeclared()
+		}
+		return result, err
 	}, nil
 }
 

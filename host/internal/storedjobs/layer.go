@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/internal/conceal"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -53,12 +54,13 @@ type Config struct {
 
 // Layer has the stored jobs of one host. It opens the store when that exists, or at the first submission.
 type Layer struct {
-	cfg     Config
-	lookups jobs.Lookups
-	shares  shares
-	started time.Time
-	ctx     context.Context //nolint:containedctx // It ends the goroutine that a first submission starts.
-	end     context.CancelFunc
+	cfg       Config
+	lookups   jobs.Lookups
+	shares    shares
+	concealed *conceal.Log
+	started   time.Time
+	ctx       context.Context //nolint:containedctx // It ends the goroutine that a first submission starts.
+	end       context.CancelFunc
 
 	hasUnusedFile bool // the data directory has a store that this host doesn't run
 
@@ -73,7 +75,7 @@ type Layer struct {
 
 // New makes the layer, and gives it to the engine.
 func New(cfg Config) *Layer {
-	l := &Layer{cfg: cfg, started: time.Now()}
+	l := &Layer{cfg: cfg, concealed: conceal.NewLog(cfg.Store.Log), started: time.Now()}
 	l.ctx, l.end = context.WithCancel(context.Background())
 	l.lookups = cfg.Engine.UseStoredJobs(l)
 	l.shares.read = l.lookups.Shares

@@ -107,7 +107,7 @@ func (l *Layer) onJob(ctx context.Context, r request, action jobAction) (jobwire
 		return jobwire.Job{}, errNoJobs()
 	}
 	job, err := action(store, ctx, r.id(r.ID))
-	return r.view(job), err
+	return l.view(r.caller, job), err
 }
 
 // retryFor checks the caller's rights again, since a token with that name may be a narrower one by now.
@@ -138,7 +138,7 @@ func (l *Layer) list(ctx context.Context, r request) (jobwire.Page, error) {
 	}
 	page, err := store.List(ctx, filter, r.After, min(cmp.Or(max(r.Limit, 0), defaultPage), maxPage))
 	for i, job := range page.Jobs {
-		page.Jobs[i] = r.view(job)
+		page.Jobs[i] = l.view(r.caller, job)
 	}
 	return page, err
 }

@@ -36,11 +36,11 @@ func (l *Layer) submit(ctx context.Context, r request) (any, error) {
 	}
 	if r.Op == jobwire.Prepare {
 		prepared, err := store.Prepare(ctx, job)
-		prepared.Job = r.view(prepared.Job)
+		prepared.Job = l.view(r.caller, prepared.Job)
 		return prepared, err
 	}
 	stored, err := store.Submit(ctx, job)
-	return r.view(stored), err
+	return l.view(r.caller, stored), err
 }
 
 // check refuses what a call would be refused for at once, and what can't be stored.
@@ -60,7 +60,7 @@ func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error
 	call.Call.Pool, call.Call.Idempotent = target.Pool, call.Call.Idempotent || target.Idempotent
 	n = jobstore.New{
 		ID: id, Owner: r.owner, Party: cmp.Or(call.Call.Caller, call.Call.Session, r.carrier.Caller), Plan: call.Call,
-		Digest: callids.Digest(call.request()),
+		Digest: callids.Digest(call.request()), IsDeclared: call.Declared,
 	}
 	n.Plan.Args = nil
 	if call.Call.Session != "" && target.Pool != "" {
@@ -117,7 +117,7 @@ func withTrace(own, carried map[string]string) map[string]string {
 func (l *Layer) findTarget(ctx context.Context, r request, call driver.Request) (jobs.Target, error) {
 	target, err := l.lookups.Target(ctx, call)
 	if err != nil {
-		return target, r.principal.Redact(err)
+		return target, r.principal.Redact(ctx, err)
 	}
 	if size := int64(len(call.Payload)); target.MaxPayload > 0 && size > target.MaxPayload {
 		return target, errdefs.New(errdefs.PayloadTooLarge, "%d bytes; the pool takes at most %d", size, target.MaxPayload)

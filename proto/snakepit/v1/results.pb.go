@@ -132,7 +132,9 @@ type KeptResult struct {
 	// Another node has run the call, and has sent this in case that it crashes.
 	Copy bool `protobuf:"varint,12,opt,name=copy,proto3" json:"copy,omitempty"`
 	// As in HostStreamResponse.
-	Run           uint64 `protobuf:"fixed64,13,opt,name=run,proto3" json:"run,omitempty"`
+	Run uint64 `protobuf:"fixed64,13,opt,name=run,proto3" json:"run,omitempty"`
+	// Its caller has not asked for declared fields, so no token gets its result.
+	Whole         bool `protobuf:"varint,14,opt,name=whole,proto3" json:"whole,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -258,6 +260,13 @@ func (x *KeptResult) GetRun() uint64 {
 	return 0
 }
 
+func (x *KeptResult) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
+}
+
 var File_snakepit_v1_results_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_results_proto_rawDesc = "" +
@@ -265,7 +274,7 @@ const file_snakepit_v1_results_proto_rawDesc = "" +
 	"\x19snakepit/v1/results.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\"(\n" +
 	"\x12ResultsTakeRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"\x15\n" +
-	"\x13ResultsTakeResponse\"\xd0\x02\n" +
+	"\x13ResultsTakeResponse\"\xe6\x02\n" +
 	"\n" +
 	"KeptResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x17\n" +
@@ -282,7 +291,8 @@ const file_snakepit_v1_results_proto_rawDesc = "" +
 	" \x01(\v2\x12.snakepit.v1.ErrorR\x05error\x12\x18\n" +
 	"\adropped\x18\v \x01(\bR\adropped\x12\x12\n" +
 	"\x04copy\x18\f \x01(\bR\x04copy\x12\x10\n" +
-	"\x03run\x18\r \x01(\x06R\x03run2V\n" +
+	"\x03run\x18\r \x01(\x06R\x03run\x12\x14\n" +
+	"\x05whole\x18\x0e \x01(\bR\x05whole2V\n" +
 	"\aResults\x12K\n" +
 	"\x04Take\x12\x1f.snakepit.v1.ResultsTakeRequest\x1a .snakepit.v1.ResultsTakeResponse(\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 

@@ -17,7 +17,7 @@ class ResultsTakeResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class KeptResult(_message.Message):
-    __slots__ = ("key", "keep_ms", "tool", "session", "digest", "stream", "first_chunk", "chunks", "result", "error", "dropped", "copy", "run")
+    __slots__ = ("key", "keep_ms", "tool", "session", "digest", "stream", "first_chunk", "chunks", "result", "error", "dropped", "copy", "run", "whole")
     KEY_FIELD_NUMBER: _ClassVar[int]
     KEEP_MS_FIELD_NUMBER: _ClassVar[int]
     TOOL_FIELD_NUMBER: _ClassVar[int]
@@ -31,6 +31,7 @@ class KeptResult(_message.Message):
     DROPPED_FIELD_NUMBER: _ClassVar[int]
     COPY_FIELD_NUMBER: _ClassVar[int]
     RUN_FIELD_NUMBER: _ClassVar[int]
+    WHOLE_FIELD_NUMBER: _ClassVar[int]
     key: bytes
     keep_ms: int
     tool: str
@@ -44,4 +45,5 @@ class KeptResult(_message.Message):
     dropped: bool
     copy: bool
     run: int
-    def __init__(self, key: _Optional[bytes] = ..., keep_ms: _Optional[int] = ..., tool: _Optional[str] = ..., session: _Optional[int] = ..., digest: _Optional[int] = ..., stream: bool = ..., first_chunk: _Optional[int] = ..., chunks: _Optional[_Iterable[bytes]] = ..., result: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., dropped: bool = ..., copy: bool = ..., run: _Optional[int] = ...) -> None: ...
+    whole: bool
+    def __init__(self, key: _Optional[bytes] = ..., keep_ms: _Optional[int] = ..., tool: _Optional[str] = ..., session: _Optional[int] = ..., digest: _Optional[int] = ..., stream: bool = ..., first_chunk: _Optional[int] = ..., chunks: _Optional[_Iterable[bytes]] = ..., result: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., dropped: bool = ..., copy: bool = ..., run: _Optional[int] = ..., whole: bool = ...) -> None: ...

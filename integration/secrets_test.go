@@ -1,0 +1,170 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/slow"
+)
+
+// kept is the text that private.py must keep from tokens.
+const kept = "hunter2"
+
+var errorID = regexp.MustCompile(`internal error ([0-9a-f]{12})`)
+
+// byGRPC runs a command with a token at the HTTP port, and returns all that it prints.
+func (d doors) byGRPC(t *testing.T, token string, args ...string) string {
+	t.Helper()
+	cmd := d.command(t.Context(), append(args, "--host", d.URL, "-o", "json")...)
+	cmd.Env = append(cmd.Environ(), "SNAKEPIT_TOKEN="+token)
+	text, _ := cmd.CombinedOutput()
+	return string(text)
+}
+
+func (d doors) byMCP(t *testing.T, token, tool string) string {
+	t.Helper()
+	transport := &mcp.StreamableClientTransport{Endpoint: roundRobin(t, token, d.URL)}
+	c, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(t.Context(), transport, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	result, err := c.CallTool(t.Context(), &mcp.CallToolParams{Name: tool})
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, _ := result.Content[0].MarshalJSON()
+	return string(text)
+}
+
+// byEachDoor returns what a token gets of a tool, by the name of each way to it.
+func (d doors) byEachDoor(t *testing.T, token, tool string) map[string]string {
+	t.Helper()
+	ask := func(request string, headers ...string) string { return d.ask(t.Context(), token, request, headers...) }
+	got := map[string]string{
+		"HTTP":        ask("POST /v1/tools/" + tool),
+		"HTTP stream": ask("POST /v1/tools/"+tool, "Accept: application/x-ndjson"),
+		"HTTP job":    ask("POST /v1/tools/"+tool, "Prefer: respond-async, wait=30"),
+		"MCP":         d.byMCP(t, token, tool),
+		"gRPC":        d.byGRPC(t, token, "call", tool, "--id", tool),
+		"gRPC stream": d.byGRPC(t, token, "call", tool, "--stream"),
+	}
+	got["gRPC by id"], got["HTTP by id"] = d.byGRPC(t, token, "result", tool), ask("GET /v1/results/"+tool)
+	d.byGRPC(t, token, "submit", tool, "--id", "job-"+tool)
+	got["stored job by HTTP"] = ask("GET /v1/jobs/job-"+tool, "Prefer: wait=30")
+	got["stored job by gRPC"] = d.byGRPC(t, token, "result", "job-"+tool)
+	return got
+}
+
+func serveSecrets(t *testing.T) (doors, *server) {
+	t.Helper()
+	p := newPlace(t)
+	s := p.serve(t, p.adapter(t, "private.py"), append(knobs(), "--workers", "1", "-o", "json")...)
+	return doors{p, observe(t, s)}, s
+}
+
+func TestTokenGetsOnlyDeclaredFieldsThroughEveryDoor(t *testing.T) {
+	t.Parallel()
+	d, _ := serveSecrets(t)
+	shop, ops := d.token(t, "shop"), d.token(t, "ops", "--role", "operate")
+	if whole := d.must(t, "call", "remembered"); !strings.Contains(whole, kept) {
+		t.Fatalf("the host's own user gets %s", whole)
+	}
+	for tool, token := range map[string]string{"remembered": shop, "users": shop, "me": ops} {
+		for door, got := range d.byEachDoor(t, token, tool) {
+			if !strings.Contains(got, "ann") || strings.Contains(got, kept) {
+				t.Errorf("%s by %s: %s", tool, door, got)
+			}
+		}
+	}
+	for _, tool := range []string{"me", "plain"} {
+		d.must(t, "call", tool, "--id", "shop/own-"+tool)
+		d.must(t, "submit", tool, "--id", "shop/stored-"+tool)
+	}
+	for _, address := range []string{"/v1/results/own-", "/v1/jobs/stored-"} {
+		d.want(t, shop, "GET "+address+"me", "Prefer: wait=30", "403…only declared fields…!"+kept)
+		d.want(t, shop, "GET "+address+"plain", "Prefer: wait=30", "200…ann")
+	}
+}
+
+func TestOnlyOperatorsAndTheLogGetAnUnexpectedExceptionsText(t *testing.T) {
+	t.Parallel()
+	d, s := serveSecrets(t)
+	shop, ops := d.token(t, "shop"), d.token(t, "ops", "--role", "operate")
+	var ids []string
+	wantID := func(what, got, kind string) {
+		t.Helper()
+		id := errorID.FindStringSubmatch(got)
+		if id == nil || !strings.Contains(got, kind) || strings.Contains(got, kept) {
+			t.Errorf("%s: %s", what, got)
+			return
+		}
+		ids = append(ids, id[1])
+	}
+	for tool, kind := range map[string]string{"export": "CalledProcessError", "breaks": "ExceptionGroup"} {
+		for door, got := range d.byEachDoor(t, shop, tool) {
+			wantID(tool+" by "+door, got, kind)
+		}
+	}
+	wantID("the list of jobs", d.ask(t.Context(), shop, "GET /v1/jobs"), "CalledProcessError")
+	wantID("that list by gRPC", d.byGRPC(t, shop, "jobs"), "CalledProcessError")
+	wantID("a job's state", d.ask(t.Context(), shop, "DELETE /v1/jobs/job-export"), "CalledProcessError")
+	for _, tool := range []string{"serialized", "validated", "lazy"} {
+		wantID(tool, d.ask(t.Context(), shop, "POST /v1/tools/"+tool), "")
+	}
+	for _, tool := range []string{"refuses", "fails"} {
+		for door, got := range d.byEachDoor(t, shop, tool) {
+			if !strings.Contains(got, "no such order") {
+				t.Errorf("%s by %s: %s", tool, door, got)
+			}
+		}
+	}
+	if list := d.ask(t.Context(), shop, "GET /v1/jobs"); strings.Count(list, "no such order") != 2 {
+		t.Errorf("the list of jobs: %s", list)
+	}
+	d.want(t, ops, "POST /v1/tools/export", "", "500…"+kept)
+	d.want(t, ops, "GET /v1/jobs", "", "200…"+kept)
+	s.stop(t, syscall.SIGTERM)
+	entries := strings.Split(s.stderr.String(), "[ERROR]")
+	for _, id := range ids {
+		if !containsBoth(entries, id, kept) {
+			t.Fatalf("the log lacks the text under %s:\n%s", id, s.stderr)
+		}
+	}
+}
+
+func containsBoth(texts []string, a, b string) bool {
+	for _, text := range texts {
+		if strings.Contains(text, a) && strings.Contains(text, b) {
+			return true
+		}
+	}
+	return false
+}
+
+func TestSecretsStayHiddenInCallsThatNodesForward(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p := newPlace(t)
+	first := p.memberOn(t, "n1", seat{address: program.FreeAddress(t), machine: "n1", adapter: p.adapter(t, "private.py")})
+	second := p.memberOn(t, "n2", seat{program.FreeAddress(t), "n2", p.adapter(t, "shapes.py"), []string{"--set", "http_listen=0"}}, first)
+	d := p.doorsAt(strings.TrimPrefix(decode[struct{ URL string }](t, second.ready).URL, "http://"))
+	shop := d.token(t, "shop", "--host", second.Address)
+	eventually(t, "n2 knows the tools of n1", func() bool { return strings.Contains(d.byGRPC(t, shop, "call", "me"), "ann") })
+	for tool, want := range map[string]string{"me": "ann", "export": "internal error"} {
+		for _, got := range []string{d.byGRPC(t, shop, "call", tool, "--id", tool), d.byGRPC(t, shop, "result", tool)} {
+			if !strings.Contains(got, want) || strings.Contains(got, kept) {
+				t.Errorf("%s: %s", tool, got)
+			}
+		}
+	}
+	p.must(t, "call", "me", "--id", "shop/own", "--host", first.Address)
+	d.want(t, shop, "GET /v1/results/own", "", "403…!"+kept)
+}
