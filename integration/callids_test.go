@@ -34,8 +34,8 @@ func (r *restartable) wantRefusal(t *testing.T, want errdefs.Reason, args []stri
 func TestIDOutlivesAStopOfItsHost(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for knob, want := range map[string]string{"max_call_ids=2": "unknown", "results_on_disk=true": "the first result", "call_ids=memory": "a second run"} {
-		r := newRestartable(t, "lasting.py", "pool_size=1", knob)
+	for knob, want := range map[string]string{"": "the first result", "results_on_disk=false max_call_ids=2": "unknown", "results_on_disk=false call_ids=memory": "a second run"} {
+		r := newRestartable(t, "lasting.py", strings.Fields("pool_size=1 "+knob)...)
 		first := r.must(t, r.named("work", "a")...)
 		r.host.stop(t, syscall.SIGTERM)
 		r.start(t)

@@ -185,7 +185,7 @@ func hostKnobs() []Knob {
 			slot: in(func(s *Settings) *int64 { return &s.ResultMemory }),
 		},
 		{
-			Name: "results_on_disk", Kind: Bool, Default: "false", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Name: "results_on_disk", Kind: Bool, Default: "true", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "Whether the results of calls with an id are also written to the data directory, unencrypted, so that they outlive a stop of the host. With false, a start removes what was written.",
 			slot: in(func(s *Settings) *bool { return &s.ResultsOnDisk }),
 		},

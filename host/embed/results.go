@@ -19,7 +19,7 @@ func (h *Host) openResults() {
 	if h.set.host.ResultsOnDisk {
 		h.journal = kept.OpenJournal(dir, h.set.host.ResultTTL, h.logger)
 	} else if err := keptresults.RemoveJournal(dir); err != nil {
-		h.logger.Warn("results stay on the disk, although results_on_disk isn't set", "error", err)
+		h.logger.Warn("results stay on the disk, although results_on_disk is false", "error", err)
 	}
 	if h.inherited == nil {
 		return

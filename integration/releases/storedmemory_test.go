@@ -191,7 +191,7 @@ func deployOpens(t *testing.T, old, today version) {
 	if err := os.RemoveAll(folder); err != nil {
 		t.Fatal(err)
 	}
-	h = today.serve(t, data, "--set", "results_on_disk=true")
+	h = today.serve(t, data)
 	if got := today.must(t, data, "call", "write", "word=tea", "--session", "s", "--id", "once"); got != "1" {
 		t.Errorf("the repeated id gives %s, want 1", got)
 	}

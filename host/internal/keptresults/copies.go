@@ -85,5 +85,5 @@ func (s *Store) sendCopies(ctx context.Context, dial func(context.Context) (snak
 		return err
 	}
 	const asCopies = true
-	return send(ctx, to, func(w io.Writer) error { return s.write(w, keys, asCopies) })
+	return send(ctx, to, func(w io.Writer) error { return s.write(w, keys, asCopies, 0) })
 }

@@ -3,6 +3,7 @@ package keptresults
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -19,25 +20,31 @@ const (
 	suffix = ".results"
 	// filesPerTTL is how many files are begun while one result is kept.
 	filesPerTTL = 8
+	// slack is what the files may have beyond the store's results before they are compacted.
+	slack = 1 << 20
 )
 
-// Journal appends a store's results to files, and removes a file when all its results have expired. It
+// Journal appends a store's results to files, and removes a file when all its results have expired. Results that give
+// way in the store would pile up there, so it also compacts the files when they have grown by what the store can hold. It
 // doesn't sync: a result that is lost with the machine's power only makes its call's outcome unknown.
 type Journal struct {
-	dir string
-	ttl time.Duration
-	log hclog.Logger
+	store    *Store
+	dir      string
+	ttl      time.Duration
+	log      hclog.Logger
+	hasGrown chan struct{} // tells Run to compact
 
 	mu     sync.Mutex // guards all below, and is held while the file is written
 	file   *os.File   // nil: the next result begins a file
 	wrote  time.Time  // when that file was written last
 	failed bool       // nothing is written until the next rotation
+	room   int64      // bytes until the next compaction
 }
 
 // OpenJournal adds the results in a folder to the store, and has further results written there. No
 // file is open before the first result. Call [Journal.Run] next.
 func (s *Store) OpenJournal(dir string, ttl time.Duration, log hclog.Logger) *Journal {
-	j := &Journal{dir: dir, ttl: ttl, log: log}
+	j := &Journal{store: s, dir: dir, ttl: ttl, log: log, hasGrown: make(chan struct{}, 1), room: s.bytes + slack}
 	for _, path := range filesIn(dir) {
 		if err := s.readFile(path); err != nil {
 			log.Warn("some results can't be read: calls that repeat their ids get outcome_unknown", "file", path, "error", err)
@@ -82,6 +89,8 @@ func (j *Journal) Run(ctx context.Context) {
 		j.removeExpired()
 		select {
 		case <-every.C:
+		case <-j.hasGrown:
+			j.compact()
 		case <-ctx.Done():
 		}
 		isLast := ctx.Err() != nil
@@ -95,12 +104,57 @@ func (j *Journal) Run(ctx context.Context) {
 func (j *Journal) closeFile(isLast bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	j.closeLocked(isLast)
+}
+
+func (j *Journal) closeLocked(isLast bool) {
 	if j.file != nil {
 		_ = j.file.Close() // add has reported failed writes
 		// removeExpired compares the file's time with this host's clock, and the file system may have another.
 		_ = os.Chtimes(j.file.Name(), time.Time{}, j.wrote)
 	}
 	j.file, j.failed = nil, isLast
+}
+
+// compact replaces the files by one with the store's results. Results that come meanwhile go to a new file.
+func (j *Journal) compact() {
+	j.mu.Lock()
+	if j.room >= 0 { // The last compaction has seen to it.
+		j.mu.Unlock()
+		return
+	}
+	const isLast = false
+	j.closeLocked(isLast)
+	replaced := filesIn(j.dir)
+	j.room = j.store.bytes + slack
+	j.mu.Unlock()
+
+	size, err := j.writeAll()
+	for _, path := range replaced {
+		if err == nil {
+			err = os.Remove(path)
+		}
+	}
+	if err != nil {
+		j.log.Warn("results that have given way stay on the disk until they expire", "error", err)
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.room += size // A million small results are then written again only after another million.
+}
+
+func (j *Journal) writeAll() (size int64, err error) {
+	f, err := os.CreateTemp(j.dir, "*"+suffix)
+	if err != nil {
+		return 0, err
+	}
+	now := time.Now()
+	err = j.store.exportAt(f, now.UnixMilli())
+	size, _ = f.Seek(0, io.SeekCurrent) // Without it, the next compaction only comes sooner.
+	if err = errors.Join(err, f.Close(), os.Chtimes(f.Name(), time.Time{}, now)); err != nil {
+		return 0, errors.Join(err, os.Remove(f.Name()))
+	}
+	return size, nil
 }
 
 func (j *Journal) removeExpired() {
@@ -127,7 +181,14 @@ func (j *Journal) add(key replicated.ClaimKey, data []byte, keep time.Duration) 
 	}
 	if err := j.write(frame(data, &Result{Key: key[:], KeepMs: time.Now().Add(keep).UnixMilli()})); err != nil {
 		j.failed = true
-		j.log.Warn("results are kept only in memory for a while, although results_on_disk is set", "for", j.ttl/filesPerTTL, "error", err)
+		j.log.Warn("results can't be written, so for a while they don't outlive a stop", "for", j.ttl/filesPerTTL, "error", err)
+	}
+	j.room -= int64(headerSize + len(key) + len(data))
+	if j.room < 0 {
+		select {
+		case j.hasGrown <- struct{}{}:
+		default: // Run has been told.
+		}
 	}
 }
 

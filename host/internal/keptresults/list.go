@@ -23,15 +23,18 @@ const (
 var errDamaged = errors.New("a list of results is damaged")
 
 // Export writes all results, each with the time for which it's still kept.
-func (s *Store) Export(to io.Writer) error {
+func (s *Store) Export(to io.Writer) error { return s.exportAt(to, 0) }
+
+// exportAt writes all results. nowMs is the present in the list's times.
+func (s *Store) exportAt(to io.Writer, nowMs int64) error {
 	s.mu.Lock()
 	keys := s.keys()
 	s.mu.Unlock()
 	const asTheyAre = false
-	return s.write(to, keys, asTheyAre)
+	return s.write(to, keys, asTheyAre, nowMs)
 }
 
-func (s *Store) write(to io.Writer, keys []replicated.ClaimKey, asCopies bool) error {
+func (s *Store) write(to io.Writer, keys []replicated.ClaimKey, asCopies bool, nowMs int64) error {
 	w := bufio.NewWriterSize(to, bufferSize)
 	for _, key := range keys {
 		r, isKept := s.find(key)
@@ -39,7 +42,7 @@ func (s *Store) write(to io.Writer, keys []replicated.ClaimKey, asCopies bool) e
 			continue
 		}
 		left := r.expires - time.Since(s.began)
-		if _, err := w.Write(frame(r.data, &Result{Key: key[:], KeepMs: left.Milliseconds(), Copy: asCopies})); err != nil {
+		if _, err := w.Write(frame(r.data, &Result{Key: key[:], KeepMs: nowMs + left.Milliseconds(), Copy: asCopies})); err != nil {
 			return err
 		}
 	}

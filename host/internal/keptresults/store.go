@@ -33,6 +33,7 @@ func IsMissing(r *Result) bool {
 // Store finds results by the keys of their ids.
 type Store struct {
 	began    time.Time // the zero of all times here
+	bytes    int64     // the whole room
 	room     atomic.Int64
 	copyRoom atomic.Int64 // copies from other nodes never take the room of this node's results
 	journal  atomic.Pointer[Journal]
@@ -62,7 +63,7 @@ type bucket struct {
 
 // New makes a store for so many bytes of chunks, results and errors, and as many bytes of copies.
 func New(bytes int64) *Store {
-	s := &Store{began: time.Now(), rows: map[replicated.ClaimKey]row{}, expiring: map[time.Duration]*bucket{}, backlogs: map[*backlog]bool{}}
+	s := &Store{began: time.Now(), bytes: bytes, rows: map[replicated.ClaimKey]row{}, expiring: map[time.Duration]*bucket{}, backlogs: map[*backlog]bool{}}
 	s.room.Store(bytes)
 	s.copyRoom.Store(bytes)
 	return s

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -92,6 +93,41 @@ func TestJournalIsReadByTheNextStoreAndRemovedInTime(t *testing.T) {
 	if err := keptresults.RemoveJournal(dir); err != nil || run("last").Len() != 1 {
 		t.Errorf("results are left: %v", err)
 	}
+}
+
+func TestJournalDoesNotGrowWithResultsThatHaveGivenWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const room, size, count = 1 << 20, 256 << 10, 100
+		dir, s := t.TempDir(), keptresults.New(room)
+		defer s.Stop()
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		journal := s.OpenJournal(dir, time.Hour, hclog.NewNullLogger())
+		running.Go(func() { journal.Run(ctx) })
+		for i := range count {
+			key := replicated.ClaimKeyOf(strconv.Itoa(i))
+			s.AddForJob(key, &keptresults.Result{Result: make([]byte, size)}, time.Hour)
+			s.MarkDelivered(key)
+			synctest.Wait()
+		}
+		stop()
+		running.Wait()
+		var used int64
+		entries, _ := os.ReadDir(dir)
+		for _, e := range entries {
+			info, _ := e.Info()
+			used += info.Size()
+		}
+		if used > 5*room {
+			t.Errorf("the journal has %d bytes for a store of %d", used, room)
+		}
+		next := keptresults.New(room)
+		defer next.Stop()
+		next.OpenJournal(dir, time.Hour, hclog.NewNullLogger())
+		if last := next.Find(replicated.ClaimKeyOf(strconv.Itoa(count - 1))); next.Len() != count || len(last.GetResult()) != size {
+			t.Errorf("the next store knows %d ids, and has %d bytes of the last result", next.Len(), len(last.GetResult()))
+		}
+	})
 }
 
 func TestResultOfALaterRunReplacesThatOfAnEarlierOne(t *testing.T) {
