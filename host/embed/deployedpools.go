@@ -61,7 +61,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 	abandoned := d.h.abandonedPools(next)
 	if len(abandoned) > 0 && r.ProtectsSessions {
 		e := errdefs.New(errdefs.StartFailed, "%s", strings.Join(abandoned, "; "))
-		e.Hint = "keep the pool under its name, close those sessions, or leave out --protect-sessions"
+		e.Hint = "keep the pool under its name, close those sessions, or pass --protect-sessions=false"
 		return nil, e
 	}
 	warnings = append(abandoned, next.deployWarnings()...)
@@ -101,7 +101,7 @@ func (d *deployedPools) checkRoom(ctx context.Context, r deploy.Release, next se
 	for _, p := range d.changedPools(next) {
 		if err := d.h.engine.CheckCheckpointRoom(ctx, p.Name); err != nil {
 			e := errdefs.New(errdefs.DiskFull, "%s", err)
-			e.Hint = "make room on the disk or raise max_memory_store, close those sessions, or leave out --protect-sessions"
+			e.Hint = "make room on the disk or raise max_memory_store, close those sessions, or pass --protect-sessions=false"
 			return e
 		}
 	}

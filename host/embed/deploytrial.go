@@ -144,6 +144,6 @@ func (t *poolTrial) refusal() error {
 		return nil
 	}
 	e := errdefs.New(errdefs.StartFailed, "%s", strings.Join(t.warnings(), "; "))
-	e.Hint = "convert the memory in on_memory_migrate (`snakepit manual sessions`), close those sessions, or leave out --protect-sessions"
+	e.Hint = "convert the memory in on_memory_migrate (`snakepit manual sessions`), close those sessions, or pass --protect-sessions=false"
 	return e
 }

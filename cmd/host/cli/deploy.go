@@ -27,7 +27,8 @@ type deployer struct {
 func (p *program) deployCommand() *cobra.Command {
 	d := &deployer{program: p}
 	var rollback, remove bool
-	cmd := p.command(&cobra.Command{
+	var cmd *cobra.Command
+	cmd = p.command(&cobra.Command{
 		Use:   "deploy FOLDER | --rollback [VERSION] | --remove [POOL...]",
 		Short: "Bring a folder's code and pools to all nodes",
 		Long: `Send a folder to the running host, and roll it out to all nodes of its cluster. The folder's
@@ -36,8 +37,9 @@ nodes replace their workers in turn, and no call fails. If the version doesn't s
 the former version stays on all, and the exit code is 1. The rollout goes on after Ctrl-C.
 
 Before any node switches, the new code loads each pool's five newest checkpoints, and saves nothing.
-If it can't, a warning names the cause. A warning also names the sessions that lose calls because no
-node has room for their checkpoints. With --protect-sessions the former version stays instead.
+If it can't, the former version stays. It also stays if it has a pool with memories that the new one
+lacks, or if sessions would lose calls because no node has room for their checkpoints. With
+--protect-sessions=false, and in a rollback without that flag, each of these gives only a warning.
 
 The folder replaces the folder that was deployed before. A deployed pool wins over the pool of the
 same name in a node's configuration, also after a restart, until --remove.
@@ -46,10 +48,10 @@ The bundle leaves out .git, caches, Python environments, .env, key files, and wh
 .dockerignore and .snakepitignore list. It may have 256 MiB in 20,000 files and folders, and no link
 that leaves the folder. From another machine, a deploy needs an operator's certificate or an
 admin's token.`,
-		Example: `  snakepit deploy . --protect-sessions
-  snakepit deploy app --protect-sessions --host 10.0.0.1:7070 --set tls_dir=operator
-  snakepit deploy app/production.yaml --protect-sessions
-  snakepit deploy --rollback --protect-sessions
+		Example: `  snakepit deploy .
+  snakepit deploy app --host 10.0.0.1:7070 --set tls_dir=operator
+  snakepit deploy app/production.yaml
+  snakepit deploy --rollback
   snakepit deploy --remove ml`,
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
@@ -58,6 +60,7 @@ admin's token.`,
 		case rollback && remove:
 			return output.Usagef("give either --rollback or --remove")
 		case rollback:
+			d.protectSessions = d.protectSessions && cmd.Flags().Changed("protect-sessions")
 			return d.rollBackDeploy(ctx, args)
 		case remove:
 			return d.removeDeploy(ctx, args)
@@ -66,7 +69,7 @@ admin's token.`,
 	})
 	cmd.Flags().BoolVar(&rollback, "rollback", false, "return to the version before, or to VERSION; cancel a deploy or removal under way")
 	cmd.Flags().BoolVar(&remove, "remove", false, "remove the named deployed pools, or all; each node's configuration counts again")
-	cmd.Flags().BoolVar(&d.protectSessions, "protect-sessions", false, "refuse if sessions would lose calls, or the code can't load their memory")
+	cmd.Flags().BoolVar(&d.protectSessions, "protect-sessions", true, "refuse if sessions would lose calls, or the code can't load their memory")
 	cmd.AddCommand(p.findsOnlyHost(p.deployHistoryCommand()))
 	return cmd
 }
@@ -124,7 +127,7 @@ func (p *deployer) rollBackDeploy(ctx context.Context, args []string) error {
 
 func (p *deployer) removeDeploy(ctx context.Context, pools []string) error {
 	return p.rollOut(ctx, "", func(c deploying.Client) (*bundle.Version, error) {
-		answer, err := c.RemoveDeploy(ctx, &snakepitv1.RemoveDeployRequest{Pools: pools, ProtectSessions: p.protectSessions})
+		answer, err := c.RemoveDeploy(ctx, &snakepitv1.RemoveDeployRequest{Pools: pools, ProtectSessions: p.protectSessions, StrandSessions: !p.protectSessions})
 		return answer.GetVersion(), err
 	})
 }
@@ -136,9 +139,6 @@ func (p *deployer) rollOut(ctx context.Context, file deploying.ConfigFile, begin
 	}
 	return p.withDeploys(ctx, func(c deploying.Client) error {
 		c.Config, c.ProtectSessions = file, p.protectSessions
-		if err := c.CheckProtection(ctx); err != nil {
-			return err
-		}
 		v, err := begin(c)
 		if err != nil {
 			return err

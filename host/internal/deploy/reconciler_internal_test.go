@@ -18,7 +18,6 @@ import (
 	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/internal/bundle/packing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func check(t *testing.T, err error) {
@@ -87,7 +86,7 @@ func TestRolloutFailsWhenItsBundleIsLostOrItsBuildHangs(t *testing.T) {
 		hash, archive := packed(t)
 		failsWithin := func(limit time.Duration, want string) {
 			server := Server{Reconciler: r, Who: func(context.Context) string { return "ann" }}
-			v, err := server.change(ctx, &snakepitv1.DeployRequest{}, func(s bundle.Rollout) (*bundle.Version, error) { return s.Deploy(hash, []string{"default"}) })
+			v, err := server.change(ctx, false, func(s bundle.Rollout) (*bundle.Version, error) { return s.Deploy(hash, []string{"default"}) })
 			check(t, err)
 			time.Sleep(limit + 2*time.Second)
 			if s := (bundle.Rollout{DeployState: r.State()}); s.GetRollout() != 0 || !strings.Contains(s.Version(v.GetNumber()).GetError(), want) {

@@ -42,7 +42,7 @@ func (d Server) Deploy(stream snakepitv1.Deploys_DeployServer) error {
 	if err != nil {
 		return uploadError(err)
 	}
-	v, err := d.change(stream.Context(), first, func(s bundle.Rollout) (*bundle.Version, error) { return deployOrCheck(s, hash, pools) })
+	v, err := d.change(stream.Context(), protects(first), func(s bundle.Rollout) (*bundle.Version, error) { return deployOrCheck(s, hash, pools) })
 	if err != nil {
 		return err
 	}
@@ -51,13 +51,13 @@ func (d Server) Deploy(stream snakepitv1.Deploys_DeployServer) error {
 
 // RollBackDeploy implements snakepitv1.DeploysServer.
 func (d Server) RollBackDeploy(ctx context.Context, req *snakepitv1.RollBackDeployRequest) (*snakepitv1.RollBackDeployResponse, error) {
-	v, err := d.change(ctx, req, func(s bundle.Rollout) (*bundle.Version, error) { return s.RollBack(req.GetNumber()) })
+	v, err := d.change(ctx, req.GetProtectSessions(), func(s bundle.Rollout) (*bundle.Version, error) { return s.RollBack(req.GetNumber()) })
 	return &snakepitv1.RollBackDeployResponse{Version: v}, err
 }
 
 // RemoveDeploy implements snakepitv1.DeploysServer.
 func (d Server) RemoveDeploy(ctx context.Context, req *snakepitv1.RemoveDeployRequest) (*snakepitv1.RemoveDeployResponse, error) {
-	v, err := d.change(ctx, req, func(s bundle.Rollout) (*bundle.Version, error) { return s.Remove(req.GetPools()) })
+	v, err := d.change(ctx, protects(req), func(s bundle.Rollout) (*bundle.Version, error) { return s.Remove(req.GetPools()) })
 	return &snakepitv1.RemoveDeployResponse{Version: v}, err
 }
 
@@ -83,11 +83,18 @@ func (d Server) inspect(dir string) ([]string, error) {
 	return pools, nil
 }
 
-// changeRequest is what the requests for a deploy, a rollback and a removal share.
-type changeRequest interface{ GetProtectSessions() bool }
+// changeRequest is what the requests for a deploy and a removal share.
+type changeRequest interface {
+	GetProtectSessions() bool
+	GetStrandSessions() bool
+}
+
+// protects reports whether a version fails rather than strand sessions. A rollback must ask for that, since it's the
+// way out of a bad version.
+func protects(req changeRequest) bool { return req.GetProtectSessions() || !req.GetStrandSessions() }
 
 // change records an admin's request, and returns the version that it's about.
-func (d Server) change(ctx context.Context, req changeRequest, apply func(bundle.Rollout) (*bundle.Version, error)) (v *bundle.Version, err error) {
+func (d Server) change(ctx context.Context, protectsSessions bool, apply func(bundle.Rollout) (*bundle.Version, error)) (v *bundle.Version, err error) {
 	if d.Reconciler == nil {
 		return nil, errNoDeploys()
 	}
@@ -100,10 +107,10 @@ func (d Server) change(ctx context.Context, req changeRequest, apply func(bundle
 		v, err = apply(s)
 		if err == nil && v.GetAt() == nil {
 			v.By, v.At = names.Line(d.Who(ctx), names.MaxName), timestamppb.Now()
-			v.ProtectSessions = req.GetProtectSessions()
+			v.ProtectSessions = protectsSessions
 		}
-		if req.GetProtectSessions() && v.GetOutcome() == bundle.Rolling && !v.GetProtectSessions() {
-			return errdefs.New(errdefs.Conflict, "version %d is being rolled out already, without --protect-sessions, so this request has changed nothing", v.GetNumber())
+		if protectsSessions && v.GetOutcome() == bundle.Rolling && !v.GetProtectSessions() {
+			return errdefs.New(errdefs.Conflict, "version %d is being rolled out already, and doesn't protect sessions, so this request has changed nothing", v.GetNumber())
 		}
 		return err
 	})

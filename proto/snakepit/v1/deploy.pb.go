@@ -30,10 +30,12 @@ type DeployRequest struct {
 	Bundle string `protobuf:"bytes,1,opt,name=bundle,proto3" json:"bundle,omitempty"`
 	// The next bytes of the archive.
 	Data []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	// In the first message: as in DeployVersion.
+	// In the first message: as in DeployVersion. That holds without this field too, unless strand_sessions is set.
 	ProtectSessions bool `protobuf:"varint,3,opt,name=protect_sessions,json=protectSessions,proto3" json:"protect_sessions,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// In the first message: what protect_sessions would refuse gives only a warning.
+	StrandSessions bool `protobuf:"varint,4,opt,name=strand_sessions,json=strandSessions,proto3" json:"strand_sessions,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *DeployRequest) Reset() {
@@ -83,6 +85,13 @@ func (x *DeployRequest) GetData() []byte {
 func (x *DeployRequest) GetProtectSessions() bool {
 	if x != nil {
 		return x.ProtectSessions
+	}
+	return false
+}
+
+func (x *DeployRequest) GetStrandSessions() bool {
+	if x != nil {
+		return x.StrandSessions
 	}
 	return false
 }
@@ -239,10 +248,12 @@ type RemoveDeployRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Their names; none: all.
 	Pools []string `protobuf:"bytes,1,rep,name=pools,proto3" json:"pools,omitempty"`
-	// As in DeployVersion.
+	// As in DeployRequest.
 	ProtectSessions bool `protobuf:"varint,2,opt,name=protect_sessions,json=protectSessions,proto3" json:"protect_sessions,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// As in DeployRequest.
+	StrandSessions bool `protobuf:"varint,3,opt,name=strand_sessions,json=strandSessions,proto3" json:"strand_sessions,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RemoveDeployRequest) Reset() {
@@ -285,6 +296,13 @@ func (x *RemoveDeployRequest) GetPools() []string {
 func (x *RemoveDeployRequest) GetProtectSessions() bool {
 	if x != nil {
 		return x.ProtectSessions
+	}
+	return false
+}
+
+func (x *RemoveDeployRequest) GetStrandSessions() bool {
+	if x != nil {
+		return x.StrandSessions
 	}
 	return false
 }
@@ -842,21 +860,23 @@ var File_snakepit_v1_deploy_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_deploy_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/deploy.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/policy.proto\"f\n" +
+	"\x18snakepit/v1/deploy.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/policy.proto\"\x8f\x01\n" +
 	"\rDeployRequest\x12\x16\n" +
 	"\x06bundle\x18\x01 \x01(\tR\x06bundle\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12)\n" +
-	"\x10protect_sessions\x18\x03 \x01(\bR\x0fprotectSessions\"F\n" +
+	"\x10protect_sessions\x18\x03 \x01(\bR\x0fprotectSessions\x12'\n" +
+	"\x0fstrand_sessions\x18\x04 \x01(\bR\x0estrandSessions\"F\n" +
 	"\x0eDeployResponse\x124\n" +
 	"\aversion\x18\x01 \x01(\v2\x1a.snakepit.v1.DeployVersionR\aversion\"Z\n" +
 	"\x15RollBackDeployRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12)\n" +
 	"\x10protect_sessions\x18\x02 \x01(\bR\x0fprotectSessions\"N\n" +
 	"\x16RollBackDeployResponse\x124\n" +
-	"\aversion\x18\x01 \x01(\v2\x1a.snakepit.v1.DeployVersionR\aversion\"V\n" +
+	"\aversion\x18\x01 \x01(\v2\x1a.snakepit.v1.DeployVersionR\aversion\"\x7f\n" +
 	"\x13RemoveDeployRequest\x12\x14\n" +
 	"\x05pools\x18\x01 \x03(\tR\x05pools\x12)\n" +
-	"\x10protect_sessions\x18\x02 \x01(\bR\x0fprotectSessions\"L\n" +
+	"\x10protect_sessions\x18\x02 \x01(\bR\x0fprotectSessions\x12'\n" +
+	"\x0fstrand_sessions\x18\x03 \x01(\bR\x0estrandSessions\"L\n" +
 	"\x14RemoveDeployResponse\x124\n" +
 	"\aversion\x18\x01 \x01(\v2\x1a.snakepit.v1.DeployVersionR\aversion\"4\n" +
 	"\x12ListDeploysRequest\x12\x1e\n" +

@@ -28,20 +28,6 @@ type Client struct {
 	ProtectSessions bool // a version fails if its code can't load a checkpoint
 }
 
-// CheckProtection fails if the host would ignore ProtectSessions.
-func (c Client) CheckProtection(ctx context.Context) error {
-	if !c.ProtectSessions {
-		return nil
-	}
-	answer, err := c.ListDeploys(ctx, &snakepitv1.ListDeploysRequest{})
-	if err != nil || answer.GetTriesCheckpoints() {
-		return err
-	}
-	e := errdefs.New(errdefs.VersionMismatch, "this host's program is too old for --protect-sessions, and nothing was changed")
-	e.Hint = "upgrade the nodes first, or leave the flag out"
-	return e
-}
-
 // Upload sends a folder, and returns the version that has it.
 func (c Client) Upload(ctx context.Context, source string) (*bundle.Version, error) {
 	folder, err := packing.Scan(source)
@@ -60,7 +46,7 @@ func (c Client) Upload(ctx context.Context, source string) (*bundle.Version, err
 		return nil, err
 	}
 	send := func(piece []byte) error {
-		return stream.Send(&snakepitv1.DeployRequest{Bundle: hash, Data: piece, ProtectSessions: c.ProtectSessions})
+		return stream.Send(&snakepitv1.DeployRequest{Bundle: hash, Data: piece, ProtectSessions: c.ProtectSessions, StrandSessions: !c.ProtectSessions})
 	}
 	if err := folder.Pack(bundle.Sender(send)); err != nil && !errors.Is(err, io.EOF) { // EOF: the host has refused it, and its answer says why
 		return nil, err

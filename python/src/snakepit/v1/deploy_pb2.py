@@ -16,7 +16,7 @@ from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__
 from snakepit.v1 import policy_pb2 as snakepit_dot_v1_dot_policy__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18snakepit/v1/deploy.proto\x12\x0bsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/policy.proto\"G\n\rDeployRequest\x12\x0e\n\x06\x62undle\x18\x01 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x02 \x01(\x0c\x12\x18\n\x10protect_sessions\x18\x03 \x01(\x08\"=\n\x0e\x44\x65ployResponse\x12+\n\x07version\x18\x01 \x01(\x0b\x32\x1a.snakepit.v1.DeployVersion\"A\n\x15RollBackDeployRequest\x12\x0e\n\x06number\x18\x01 \x01(\x04\x12\x18\n\x10protect_sessions\x18\x02 \x01(\x08\"E\n\x16RollBackDeployResponse\x12+\n\x07version\x18\x01 \x01(\x0b\x32\x1a.snakepit.v1.DeployVersion\">\n\x13RemoveDeployRequest\x12\r\n\x05pools\x18\x01 \x03(\t\x12\x18\n\x10protect_sessions\x18\x02 \x01(\x08\"C\n\x14RemoveDeployResponse\x12+\n\x07version\x18\x01 \x01(\x0b\x32\x1a.snakepit.v1.DeployVersion\"(\n\x12ListDeploysRequest\x12\x12\n\nconsistent\x18\x01 \x01(\x08\"Y\n\x13ListDeploysResponse\x12\'\n\x05state\x18\x01 \x01(\x0b\x32\x18.snakepit.v1.DeployState\x12\x19\n\x11tries_checkpoints\x18\x02 \x01(\x08\"\x85\x01\n\x0b\x44\x65ployState\x12,\n\x08versions\x18\x01 \x03(\x0b\x32\x1a.snakepit.v1.DeployVersion\x12\x0f\n\x07\x63urrent\x18\x02 \x01(\x04\x12\x0f\n\x07rollout\x18\x03 \x01(\x04\x12&\n\x05nodes\x18\x04 \x03(\x0b\x32\x17.snakepit.v1.DeployNode\"\xe0\x01\n\rDeployVersion\x12\x0e\n\x06number\x18\x01 \x01(\x04\x12\x0e\n\x06\x61\x63tion\x18\x02 \x01(\t\x12\x0e\n\x06\x62undle\x18\x03 \x01(\t\x12\r\n\x05pools\x18\x04 \x03(\t\x12\x10\n\x08previous\x18\x05 \x01(\x04\x12\n\n\x02\x62y\x18\x06 \x01(\t\x12&\n\x02\x61t\x18\x07 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0f\n\x07outcome\x18\x08 \x01(\t\x12\r\n\x05\x65rror\x18\t \x01(\t\x12\x10\n\x08warnings\x18\n \x03(\t\x12\x18\n\x10protect_sessions\x18\x0b \x01(\x08\"q\n\nDeployNode\x12\n\n\x02id\x18\x01 \x01(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x0c\n\x04\x64own\x18\x03 \x01(\x08\x12\x0c\n\x04runs\x18\x04 \x01(\x04\x12\x10\n\x08prepared\x18\x05 \x01(\x04\x12\x0c\n\x04step\x18\x06 \x01(\t\x12\r\n\x05\x65rror\x18\x07 \x01(\t\"$\n\x12\x46\x65tchBundleRequest\x12\x0e\n\x06\x62undle\x18\x01 \x01(\t\"#\n\x13\x46\x65tchBundleResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\x32\x90\x03\n\x07\x44\x65ploys\x12S\n\x06\x44\x65ploy\x12\x1a.snakepit.v1.DeployRequest\x1a\x1b.snakepit.v1.DeployResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x02\x18\x02 \x01(\x01\x12i\n\x0eRollBackDeploy\x12\".snakepit.v1.RollBackDeployRequest\x1a#.snakepit.v1.RollBackDeployResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x02\x18\x02 \x01\x12\x63\n\x0cRemoveDeploy\x12 .snakepit.v1.RemoveDeployRequest\x1a!.snakepit.v1.RemoveDeployResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x02\x18\x02 \x01\x12`\n\x0bListDeploys\x12\x1f.snakepit.v1.ListDeploysRequest\x1a .snakepit.v1.ListDeploysResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x02\x10\x01\x18\x02 \x01\x32]\n\x07\x42undles\x12R\n\x0b\x46\x65tchBundle\x12\x1f.snakepit.v1.FetchBundleRequest\x1a .snakepit.v1.FetchBundleResponse0\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18snakepit/v1/deploy.proto\x12\x0bsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/policy.proto\"`\n\rDeployRequest\x12\x0e\n\x06\x62undle\x18\x01 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x02 \x01(\x0c\x12\x18\n\x10protect_sessions\x18\x03 \x01(\x08\x12\x17\n\x0fstrand_sessions\x18\x04 \x01(\x08\"=\n\x0e\x44\x65ployResponse\x12+\n\x07version\x18\x01 \x01(\x0b\x32\x1a.snakepit.v1.DeployVersion\"A\n\x15RollBackDeployRequest\x12\x0e\n\x06number\x18\x01 \x01(\x04\x12\x18\n\x10protect_sessions\x18\x02 \x01(\x08\"E\n\x16RollBackDeployResponse\x12+\n\x07version\x18\x01 \x01(\x0b\x32\x1a.snakepit.v1.DeployVersion\"W\n\x13RemoveDeployRequest\x12\r\n\x05pools\x18\x01 \x03(\t\x12\x18\n\x10protect_sessions\x18\x02 \x01(\x08\x12\x17\n\x0fstrand_sessions\x18\x03 \x01(\x08\"C\n\x14RemoveDeployResponse\x12+\n\x07version\x18\x01 \x01(\x0b\x32\x1a.snakepit.v1.DeployVersion\"(\n\x12ListDeploysRequest\x12\x12\n\nconsistent\x18\x01 \x01(\x08\"Y\n\x13ListDeploysResponse\x12\'\n\x05state\x18\x01 \x01(\x0b\x32\x18.snakepit.v1.DeployState\x12\x19\n\x11tries_checkpoints\x18\x02 \x01(\x08\"\x85\x01\n\x0b\x44\x65ployState\x12,\n\x08versions\x18\x01 \x03(\x0b\x32\x1a.snakepit.v1.DeployVersion\x12\x0f\n\x07\x63urrent\x18\x02 \x01(\x04\x12\x0f\n\x07rollout\x18\x03 \x01(\x04\x12&\n\x05nodes\x18\x04 \x03(\x0b\x32\x17.snakepit.v1.DeployNode\"\xe0\x01\n\rDeployVersion\x12\x0e\n\x06number\x18\x01 \x01(\x04\x12\x0e\n\x06\x61\x63tion\x18\x02 \x01(\t\x12\x0e\n\x06\x62undle\x18\x03 \x01(\t\x12\r\n\x05pools\x18\x04 \x03(\t\x12\x10\n\x08previous\x18\x05 \x01(\x04\x12\n\n\x02\x62y\x18\x06 \x01(\t\x12&\n\x02\x61t\x18\x07 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0f\n\x07outcome\x18\x08 \x01(\t\x12\r\n\x05\x65rror\x18\t \x01(\t\x12\x10\n\x08warnings\x18\n \x03(\t\x12\x18\n\x10protect_sessions\x18\x0b \x01(\x08\"q\n\nDeployNode\x12\n\n\x02id\x18\x01 \x01(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x0c\n\x04\x64own\x18\x03 \x01(\x08\x12\x0c\n\x04runs\x18\x04 \x01(\x04\x12\x10\n\x08prepared\x18\x05 \x01(\x04\x12\x0c\n\x04step\x18\x06 \x01(\t\x12\r\n\x05\x65rror\x18\x07 \x01(\t\"$\n\x12\x46\x65tchBundleRequest\x12\x0e\n\x06\x62undle\x18\x01 \x01(\t\"#\n\x13\x46\x65tchBundleResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\x32\x90\x03\n\x07\x44\x65ploys\x12S\n\x06\x44\x65ploy\x12\x1a.snakepit.v1.DeployRequest\x1a\x1b.snakepit.v1.DeployResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x02\x18\x02 \x01(\x01\x12i\n\x0eRollBackDeploy\x12\".snakepit.v1.RollBackDeployRequest\x1a#.snakepit.v1.RollBackDeployResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x02\x18\x02 \x01\x12\x63\n\x0cRemoveDeploy\x12 .snakepit.v1.RemoveDeployRequest\x1a!.snakepit.v1.RemoveDeployResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x05\x10\x02\x18\x02 \x01\x12`\n\x0bListDeploys\x12\x1f.snakepit.v1.ListDeploysRequest\x1a .snakepit.v1.ListDeploysResponse\"\x0e\xaa\xa6\xaa\xbd\x0c\x08\x08\x02\x10\x01\x18\x02 \x01\x32]\n\x07\x42undles\x12R\n\x0b\x46\x65tchBundle\x12\x1f.snakepit.v1.FetchBundleRequest\x1a .snakepit.v1.FetchBundleResponse0\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -33,33 +33,33 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_DEPLOYS'].methods_by_name['ListDeploys']._loaded_options = None
   _globals['_DEPLOYS'].methods_by_name['ListDeploys']._serialized_options = b'\252\246\252\275\014\010\010\002\020\001\030\002 \001'
   _globals['_DEPLOYREQUEST']._serialized_start=100
-  _globals['_DEPLOYREQUEST']._serialized_end=171
-  _globals['_DEPLOYRESPONSE']._serialized_start=173
-  _globals['_DEPLOYRESPONSE']._serialized_end=234
-  _globals['_ROLLBACKDEPLOYREQUEST']._serialized_start=236
-  _globals['_ROLLBACKDEPLOYREQUEST']._serialized_end=301
-  _globals['_ROLLBACKDEPLOYRESPONSE']._serialized_start=303
-  _globals['_ROLLBACKDEPLOYRESPONSE']._serialized_end=372
-  _globals['_REMOVEDEPLOYREQUEST']._serialized_start=374
-  _globals['_REMOVEDEPLOYREQUEST']._serialized_end=436
-  _globals['_REMOVEDEPLOYRESPONSE']._serialized_start=438
-  _globals['_REMOVEDEPLOYRESPONSE']._serialized_end=505
-  _globals['_LISTDEPLOYSREQUEST']._serialized_start=507
-  _globals['_LISTDEPLOYSREQUEST']._serialized_end=547
-  _globals['_LISTDEPLOYSRESPONSE']._serialized_start=549
-  _globals['_LISTDEPLOYSRESPONSE']._serialized_end=638
-  _globals['_DEPLOYSTATE']._serialized_start=641
-  _globals['_DEPLOYSTATE']._serialized_end=774
-  _globals['_DEPLOYVERSION']._serialized_start=777
-  _globals['_DEPLOYVERSION']._serialized_end=1001
-  _globals['_DEPLOYNODE']._serialized_start=1003
-  _globals['_DEPLOYNODE']._serialized_end=1116
-  _globals['_FETCHBUNDLEREQUEST']._serialized_start=1118
-  _globals['_FETCHBUNDLEREQUEST']._serialized_end=1154
-  _globals['_FETCHBUNDLERESPONSE']._serialized_start=1156
-  _globals['_FETCHBUNDLERESPONSE']._serialized_end=1191
-  _globals['_DEPLOYS']._serialized_start=1194
-  _globals['_DEPLOYS']._serialized_end=1594
-  _globals['_BUNDLES']._serialized_start=1596
-  _globals['_BUNDLES']._serialized_end=1689
+  _globals['_DEPLOYREQUEST']._serialized_end=196
+  _globals['_DEPLOYRESPONSE']._serialized_start=198
+  _globals['_DEPLOYRESPONSE']._serialized_end=259
+  _globals['_ROLLBACKDEPLOYREQUEST']._serialized_start=261
+  _globals['_ROLLBACKDEPLOYREQUEST']._serialized_end=326
+  _globals['_ROLLBACKDEPLOYRESPONSE']._serialized_start=328
+  _globals['_ROLLBACKDEPLOYRESPONSE']._serialized_end=397
+  _globals['_REMOVEDEPLOYREQUEST']._serialized_start=399
+  _globals['_REMOVEDEPLOYREQUEST']._serialized_end=486
+  _globals['_REMOVEDEPLOYRESPONSE']._serialized_start=488
+  _globals['_REMOVEDEPLOYRESPONSE']._serialized_end=555
+  _globals['_LISTDEPLOYSREQUEST']._serialized_start=557
+  _globals['_LISTDEPLOYSREQUEST']._serialized_end=597
+  _globals['_LISTDEPLOYSRESPONSE']._serialized_start=599
+  _globals['_LISTDEPLOYSRESPONSE']._serialized_end=688
+  _globals['_DEPLOYSTATE']._serialized_start=691
+  _globals['_DEPLOYSTATE']._serialized_end=824
+  _globals['_DEPLOYVERSION']._serialized_start=827
+  _globals['_DEPLOYVERSION']._serialized_end=1051
+  _globals['_DEPLOYNODE']._serialized_start=1053
+  _globals['_DEPLOYNODE']._serialized_end=1166
+  _globals['_FETCHBUNDLEREQUEST']._serialized_start=1168
+  _globals['_FETCHBUNDLEREQUEST']._serialized_end=1204
+  _globals['_FETCHBUNDLERESPONSE']._serialized_start=1206
+  _globals['_FETCHBUNDLERESPONSE']._serialized_end=1241
+  _globals['_DEPLOYS']._serialized_start=1244
+  _globals['_DEPLOYS']._serialized_end=1644
+  _globals['_BUNDLES']._serialized_start=1646
+  _globals['_BUNDLES']._serialized_end=1739
 # @@protoc_insertion_point(module_scope)

@@ -8,14 +8,16 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class DeployRequest(_message.Message):
-    __slots__ = ("bundle", "data", "protect_sessions")
+    __slots__ = ("bundle", "data", "protect_sessions", "strand_sessions")
     BUNDLE_FIELD_NUMBER: _ClassVar[int]
     DATA_FIELD_NUMBER: _ClassVar[int]
     PROTECT_SESSIONS_FIELD_NUMBER: _ClassVar[int]
+    STRAND_SESSIONS_FIELD_NUMBER: _ClassVar[int]
     bundle: str
     data: bytes
     protect_sessions: bool
-    def __init__(self, bundle: _Optional[str] = ..., data: _Optional[bytes] = ..., protect_sessions: bool = ...) -> None: ...
+    strand_sessions: bool
+    def __init__(self, bundle: _Optional[str] = ..., data: _Optional[bytes] = ..., protect_sessions: bool = ..., strand_sessions: bool = ...) -> None: ...
 
 class DeployResponse(_message.Message):
     __slots__ = ("version",)
@@ -38,12 +40,14 @@ class RollBackDeployResponse(_message.Message):
     def __init__(self, version: _Optional[_Union[DeployVersion, _Mapping]] = ...) -> None: ...
 
 class RemoveDeployRequest(_message.Message):
-    __slots__ = ("pools", "protect_sessions")
+    __slots__ = ("pools", "protect_sessions", "strand_sessions")
     POOLS_FIELD_NUMBER: _ClassVar[int]
     PROTECT_SESSIONS_FIELD_NUMBER: _ClassVar[int]
+    STRAND_SESSIONS_FIELD_NUMBER: _ClassVar[int]
     pools: _containers.RepeatedScalarFieldContainer[str]
     protect_sessions: bool
-    def __init__(self, pools: _Optional[_Iterable[str]] = ..., protect_sessions: bool = ...) -> None: ...
+    strand_sessions: bool
+    def __init__(self, pools: _Optional[_Iterable[str]] = ..., protect_sessions: bool = ..., strand_sessions: bool = ...) -> None: ...
 
 class RemoveDeployResponse(_message.Message):
     __slots__ = ("version",)
