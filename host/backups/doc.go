@@ -1,8 +1,6 @@
 // Package backups (not for users) keeps backups of a registry in files: one by [WriteFile], or a series by a
 // [Schedule]. It knows nothing of their content.
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Concurrency
 //
 // A Schedule runs in the goroutine that calls Run. Its Err is safe for concurrent use.
@@ -10,6 +8,6 @@
 //
 // # Errors
 //
-// A backup that fails leaves no file, and removes none of the earlier ones. A partial backup has a name of
+// A backup that fails leaves no file, and removes earlier ones only to make room. A partial backup has a name of
 // its own, and never displaces the newest complete one.
 package backups

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host/members"
 )
 
 const (
@@ -23,13 +25,14 @@ const (
 	retryAfter = time.Minute
 )
 
-// Schedule writes backups to a folder, and removes the oldest. All fields must be set.
+// Schedule writes backups to a folder, and removes the oldest: beyond Keep, and before they would fill the disk. All fields must be set.
 type Schedule struct {
 	Dir      string        // it's made when it isn't there
 	Node     string        // stands in the names; files of other nodes are left alone
 	Interval time.Duration // at least a second
 	Keep     int           // at least 1
 	Write    func(ctx context.Context, w io.Writer) error
+	Disk     func(dir string) members.Disk
 	Log      hclog.Logger
 
 	mu  sync.Mutex // guards err
@@ -88,7 +91,7 @@ func (s *Schedule) backUp(ctx context.Context) error {
 		return err
 	}
 	name := s.prefix() + time.Now().UTC().Format(stampLayout) + extension
-	size, err := WriteFile(filepath.Join(s.Dir, name), func(w io.Writer) error { return s.Write(ctx, w) })
+	size, err := WriteFile(filepath.Join(s.Dir, name), func(w io.Writer) error { return s.Write(ctx, &roomyWriter{to: w, schedule: s}) })
 	if errors.Is(err, ErrPartial) {
 		name += PartialSuffix
 	} else if err != nil {

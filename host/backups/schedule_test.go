@@ -14,12 +14,15 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/backups"
+	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // hourly keeps two backups, in a folder that has these files. A bubble begins at midnight of 1 January 2000.
 func hourly(t *testing.T, files ...string) *backups.Schedule {
 	t.Helper()
 	s := &backups.Schedule{Dir: t.TempDir(), Node: "a", Interval: time.Hour, Keep: 2, Log: hclog.NewNullLogger()}
+	s.Disk = func(string) members.Disk { return members.Disk{} }
 	s.Write = func(_ context.Context, w io.Writer) error { _, err := io.WriteString(w, "all"); return err }
 	for _, name := range files {
 		if err := os.WriteFile(filepath.Join(s.Dir, name), nil, 0o600); err != nil {
@@ -96,9 +99,56 @@ func TestPartialBackupsNeverDisplaceTheNewestCompleteOne(t *testing.T) {
 		writeAll := s.Write
 		s.Write = func(context.Context, io.Writer) error { return backups.ErrPartial }
 		wantAfter(t, s, 90*time.Minute, complete, "snakepit-a-20000101T000000Z.backup.partial", "snakepit-a-20000101T010000Z.backup.partial")
-		s = &backups.Schedule{Dir: s.Dir, Node: s.Node, Interval: s.Interval, Keep: 1, Write: s.Write, Log: s.Log}
+		s = &backups.Schedule{Dir: s.Dir, Node: s.Node, Interval: s.Interval, Keep: 1, Write: s.Write, Disk: s.Disk, Log: s.Log}
 		wantAfter(t, s, time.Hour, complete, "snakepit-a-20000101T020000Z.backup.partial")
 		s.Write = writeAll
 		wantAfter(t, s, time.Hour, "snakepit-a-20000101T030000Z.backup")
+	})
+}
+
+// onDisk keeps 24 backups of so many MiB each, on a disk of 100 MiB of which other files take some.
+func onDisk(t *testing.T, each *int, others uint64) *backups.Schedule {
+	t.Helper()
+	s := hourly(t)
+	s.Keep = 24
+	s.Disk = func(dir string) members.Disk {
+		used := others << 20
+		entries, _ := os.ReadDir(dir)
+		for _, e := range entries {
+			info, _ := e.Info()
+			used += uint64(info.Size())
+		}
+		if used > 95<<20 {
+			t.Errorf("%d MiB of the disk are used", used>>20)
+		}
+		return members.Disk{Size: 100 << 20, Free: 100<<20 - used}
+	}
+	s.Write = func(_ context.Context, w io.Writer) (err error) {
+		for i := 0; i < *each && err == nil; i++ {
+			_, err = w.Write(make([]byte, 1<<20))
+		}
+		return err
+	}
+	return s
+}
+
+func TestOldestBackupsGoBeforeTheDiskIsFullButNeverTheLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		each := 8
+		s := onDisk(t, &each, 55)
+		const last = "snakepit-a-20000101T050000Z.backup"
+		wantAfter(t, s, 330*time.Minute, "snakepit-a-20000101T030000Z.backup", "snakepit-a-20000101T040000Z.backup", last)
+		each = 35
+		if wantAfter(t, s, 31*time.Minute, last); errdefs.ReasonOf(s.Err()) != errdefs.DiskFull {
+			t.Errorf("a backup that doesn't fit beside the last one: %v", s.Err())
+		}
+	})
+}
+
+func TestSmallBackupsStayOnADiskThatOtherFilesFill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		each := 1
+		wantAfter(t, onDisk(t, &each, 85), 150*time.Minute,
+			"snakepit-a-20000101T000000Z.backup", "snakepit-a-20000101T010000Z.backup", "snakepit-a-20000101T020000Z.backup")
 	})
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -122,14 +124,18 @@ func (c *Client) Rebalance(ctx context.Context, r *snakepitv1.ClusterRebalanceRe
 	return follow(stream, step)
 }
 
-// Backup writes a backup of the registry: sessions with their state, nodes and
-// processes. The backup is complete only if Backup returns no error.
+// Backup writes a backup: the sessions with their state and their memory, the nodes, the processes and the stored jobs.
+// The backup is complete only if Backup returns no error. If a checkpoint can't be read, w gets all the rest, and the
+// error is not_found.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
-	_, err := c.BackupWith(ctx, w, &snakepitv1.ClusterBackupRequest{})
-	return err
+	memory, err := c.BackupWith(ctx, w, &snakepitv1.ClusterBackupRequest{})
+	if err != nil || len(memory.GetReasons()) == 0 {
+		return err
+	}
+	return errdefs.New(errdefs.NotFound, "the backup is written, but lacks the memory of %d sessions: %s", memory.GetLacking(), strings.Join(memory.GetReasons(), "; "))
 }
 
-// BackupWith is [Client.Backup] that can include the memory of sessions, and says what the
+// BackupWith is [Client.Backup] that can leave the memory of sessions out, and says what the
 // backup has of that. The result is nil if no session has a checkpoint. A checkpoint that
 // can't be read is no error, so look at Lacking.
 func (c *Client) BackupWith(ctx context.Context, w io.Writer, r *snakepitv1.ClusterBackupRequest) (memory *snakepitv1.ClusterBackupMemory, err error) {

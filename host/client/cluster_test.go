@@ -77,12 +77,12 @@ func (n *fakeNode) Transfer(_ context.Context, node string) error {
 	return n.err
 }
 
-func (n *fakeNode) Backup(_ context.Context, w io.Writer) error {
+func (n *fakeNode) Backup(_ context.Context, w io.Writer, _ rpc.MemoryChoice) (*snakepitv1.ClusterBackupMemory, error) {
 	_, err := io.Copy(w, iotest.OneByteReader(bytes.NewReader(n.backup[:min(3, len(n.backup))])))
 	if err == nil {
 		_, err = w.Write(n.backup[min(3, len(n.backup)):])
 	}
-	return errors.Join(err, n.err)
+	return nil, errors.Join(err, n.err)
 }
 
 func (n *fakeNode) parts() rpc.Cluster { return rpc.Cluster{View: n, Admin: n, Backup: n} }

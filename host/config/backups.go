@@ -12,7 +12,6 @@ func checkBackupDir(v any) (err error) {
 }
 
 func (r *rules) judgeBackups(d *draft) {
-	const on = true
 	s := &d.values
 	if s.BackupKMSKey != "" {
 		d.derive("backup_encryption", "aws:kms", "backup_kms_key")
@@ -20,10 +19,7 @@ func (r *rules) judgeBackups(d *draft) {
 			r.reader.fault(d.origins["backup_kms_key"], "backup_kms_key", "it needs backup_encryption: aws:kms")
 		}
 	}
-	switch {
-	case files.IsBucketURL(s.BackupDir):
-		d.derive("backup_memory", on, "backup_dir")
-	case s.BackupDir != "" && s.BackupEncryption != "bucket":
+	if s.BackupDir != "" && !files.IsBucketURL(s.BackupDir) && s.BackupEncryption != "bucket" {
 		r.warn(d, "backup_encryption", "backup_encryption", "backup_dir is a folder, whose backups aren't encrypted")
 	}
 }

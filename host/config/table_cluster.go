@@ -87,12 +87,12 @@ func clusterKnobs() []Knob {
 		},
 		{
 			Name: "backup_keep", Kind: Int, Default: "24", Min: "1", Max: "10000", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How many of its own backups this host keeps in a folder, or how many the cluster keeps under a prefix in a bucket. It deletes the oldest. Partial backups count too, but the newest complete one always stays.",
+			Text: "How many of its own backups this host keeps in a folder, or how many the cluster keeps under a prefix in a bucket. It deletes the oldest, in a folder also before they would fill the disk. Partial backups count too, but the newest complete one always stays.",
 			slot: in(func(s *Settings) *int { return &s.BackupKeep }),
 		},
 		{
-			Name: "backup_memory", Kind: Bool, Default: "false", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "Whether the backups in `backup_dir` include the checkpoints of `ctx.session.memory`. Each backup in a folder is then as large as all checkpoints of the cluster. A backup in a bucket includes them unless you set this to false.",
+			Name: "backup_memory", Kind: Bool, Default: "true", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "Whether backups include the checkpoints of `ctx.session.memory`. Each backup in a folder is as large as all checkpoints of the cluster. With false, restored sessions have their state and an empty memory.",
 			slot: in(func(s *Settings) *bool { return &s.BackupMemory }),
 		},
 		{

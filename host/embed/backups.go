@@ -37,7 +37,7 @@ func (h *Host) scheduleBackups() *backups.Schedule {
 	node, _, _ := strings.Cut(h.registry.ID(), "-")
 	return &backups.Schedule{
 		Dir: dir, Node: node, Interval: h.set.host.BackupInterval, Keep: h.set.host.BackupKeep,
-		Write: h.writeScheduledBackup, Log: h.logger.Named("backups"),
+		Write: h.writeScheduledBackup, Disk: datadir.DiskOf, Log: h.logger.Named("backups"),
 	}
 }
 
@@ -81,16 +81,13 @@ type registryBackups struct{ h *Host }
 var _ rpc.ClusterRestore = registryBackups{}
 
 // Backup implements rpc.ClusterBackup.
-func (b registryBackups) Backup(ctx context.Context, w io.Writer) error {
-	const withMemory = false
-	_, err := b.h.writeBackup(ctx, w, withMemory)
-	return err
+func (b registryBackups) Backup(ctx context.Context, w io.Writer, asked rpc.MemoryChoice) (*snakepitv1.ClusterBackupMemory, error) {
+	r, err := b.h.writeBackup(ctx, w, b.includesMemory(asked))
+	return &snakepitv1.ClusterBackupMemory{Included: uint64(r.Included), Lacking: uint64(r.Lacking), Reasons: r.Reasons}, err //nolint:gosec // counts aren't negative
 }
 
-// BackupWith is Backup for a request that may ask for the memory of sessions. Package rpc finds it.
-func (b registryBackups) BackupWith(ctx context.Context, w io.Writer, request *snakepitv1.ClusterBackupRequest) (*snakepitv1.ClusterBackupMemory, error) {
-	r, err := b.h.writeBackup(ctx, w, request.GetMemory())
-	return &snakepitv1.ClusterBackupMemory{Included: uint64(r.Included), Lacking: uint64(r.Lacking), Reasons: r.Reasons}, err //nolint:gosec // counts aren't negative
+func (b registryBackups) includesMemory(asked rpc.MemoryChoice) bool {
+	return asked.GetMemory() || (b.h.set.host.BackupMemory && !asked.GetWithoutMemory())
 }
 
 // RestoreSessions implements rpc.ClusterRestore. The registry tells the nodes of a cluster of

@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
+	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/defaults"
@@ -37,7 +37,6 @@ func (h *Host) newBucketWriter() *bucket.Writer {
 	}
 	knobs := h.set.host
 	dir, _ := files.ParseBucketURL(knobs.BackupDir) // zero for a folder
-	isMemorySet := cmp.Or(h.set.loaded.Origin("backup_memory").Kind, config.FromDefault) != config.FromDefault
 	options := bucket.Options{Addressing: knobs.BackupAddressing}
 	if knobs.BackupEncryption != "bucket" {
 		options.Encryption, options.KMSKey = knobs.BackupEncryption, knobs.BackupKMSKey
@@ -45,7 +44,7 @@ func (h *Host) newBucketWriter() *bucket.Writer {
 	return bucket.NewWriter(bucket.Config{
 		Driver: h.cfg.S3, Registry: h.registry, Source: bucketSource{h.deploys, h.registry, h.memory.store}, WithJobs: h.withJobStore,
 		Node: cmp.Or(knobs.Node, defaults.Node), Log: h.logger.Named("backups"),
-		Dir: dir, Interval: knobs.BackupInterval, Keep: knobs.BackupKeep, Memory: knobs.BackupMemory || !isMemorySet, Options: options,
+		Dir: dir, Interval: knobs.BackupInterval, Keep: knobs.BackupKeep, Memory: knobs.BackupMemory, Options: options,
 	})
 }
 
@@ -67,14 +66,14 @@ func (h *Host) runBucketBackups(ctx context.Context) {
 func (h *Host) bucketWarning() string { return h.bucket.Load().Warning() }
 
 // BackupToBucket writes a backup on demand. Package rpc finds it.
-func (b registryBackups) BackupToBucket(ctx context.Context, to files.BucketURL, withMemory bool, p *bucket.Progress) (bucket.Report, error) {
+func (b registryBackups) BackupToBucket(ctx context.Context, to files.BucketURL, asked rpc.MemoryChoice, p *bucket.Progress) (bucket.Report, error) {
 	w := b.h.bucket.Load()
 	if w == nil {
 		return bucket.Report{}, errNoS3(errdefs.Conflict, "a backup to "+to.String())
 	}
 	ctx, release := b.h.untilShutdown(ctx)
 	defer release()
-	r, err := w.Write(ctx, to, withMemory, p)
+	r, err := w.Write(ctx, to, b.includesMemory(asked), p)
 	if err != nil && b.h.stopping() {
 		return r, errdefs.New(errdefs.Draining, "the host has begun to stop before the backup was whole; back up again")
 	}

@@ -18,7 +18,7 @@ const bucketProgressEvery = 250 * time.Millisecond
 
 // bucketBackup is a ClusterBackup that can write to a bucket.
 type bucketBackup interface {
-	BackupToBucket(ctx context.Context, to files.BucketURL, withMemory bool, p *report.Progress) (report.Backup, error)
+	BackupToBucket(ctx context.Context, to files.BucketURL, asked MemoryChoice, p *report.Progress) (report.Backup, error)
 }
 
 // BackupToBucket implements snakepitv1.ClusterServer. A client that doesn't read its progress holds up no backup.
@@ -44,7 +44,7 @@ func (m *clusterServer) BackupToBucket(
 			_ = stream.Send(bucketProgressToWire(&progress)) // fails only when the client is gone
 		}
 	})
-	r, err := b.BackupToBucket(ctx, to, request.GetMemory(), &progress)
+	r, err := b.BackupToBucket(ctx, to, request, &progress)
 	end()
 	telling.Wait()
 	if err != nil {

@@ -56,9 +56,15 @@ type ClusterAdmin interface {
 	Transfer(ctx context.Context, node string) error
 }
 
-// A ClusterBackup writes a backup of the registry.
+// A ClusterBackup writes a backup, and says what that has of the sessions' memory.
 type ClusterBackup interface {
-	Backup(ctx context.Context, w io.Writer) error
+	Backup(ctx context.Context, w io.Writer, asked MemoryChoice) (*snakepitv1.ClusterBackupMemory, error)
+}
+
+// MemoryChoice is what a request for a backup says of the sessions' memory. If it says nothing, the knob backup_memory decides.
+type MemoryChoice interface {
+	GetMemory() bool
+	GetWithoutMemory() bool
 }
 
 // LeaveStep is the progress of a node that leaves.
@@ -201,14 +207,7 @@ func (m *clusterServer) Backup(request *snakepitv1.ClusterBackupRequest, stream 
 	if m.cluster.Backup == nil {
 		return errNothingToBackUp()
 	}
-	b, ok := m.cluster.Backup.(memoryBackup)
-	if !ok && request.GetMemory() {
-		return errdefs.New(errdefs.Unimplemented, "this host can't include the memory of sessions in a backup")
-	}
-	if !ok {
-		return m.cluster.Backup.Backup(stream.Context(), backupWriter{stream})
-	}
-	memory, err := b.BackupWith(stream.Context(), backupWriter{stream}, request)
+	memory, err := m.cluster.Backup.Backup(stream.Context(), backupWriter{stream}, request)
 	if err != nil || memory.GetIncluded()+memory.GetLacking() == 0 {
 		return err
 	}
@@ -219,11 +218,6 @@ func errNothingToBackUp() error {
 	e := errdefs.New(errdefs.Conflict, "this host keeps its sessions in memory: there is nothing to back up")
 	e.Hint = "start it with a data directory: --data-dir DIR"
 	return e
-}
-
-// memoryBackup is a ClusterBackup that can include the memory of sessions.
-type memoryBackup interface {
-	BackupWith(ctx context.Context, w io.Writer, request *snakepitv1.ClusterBackupRequest) (*snakepitv1.ClusterBackupMemory, error)
 }
 
 // backupWriter sends what is written to it, in messages of at most maxBackupPart.

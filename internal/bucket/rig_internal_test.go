@@ -155,7 +155,7 @@ func (n *node) Delete(_ context.Context, key string) error {
 
 func (n *node) backUp(t *testing.T, want errdefs.Reason) {
 	t.Helper()
-	if _, err := n.Write(t.Context(), vault, false, &Progress{}); errdefs.ReasonOf(err) != want {
+	if _, err := n.Write(t.Context(), vault, n.cfg.Memory, &Progress{}); errdefs.ReasonOf(err) != want {
 		t.Errorf("the backup has ended with %v, want %q", err, want)
 	}
 }

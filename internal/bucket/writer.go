@@ -61,11 +61,11 @@ type Progress = report.Progress
 type Report = report.Backup
 
 // Write waits until no other backup of the cluster is under way, writes a backup, and prunes the prefix.
-// withMemory includes the memory whatever Config.Memory says.
+// withMemory takes the place of Config.Memory.
 func (w *Writer) Write(ctx context.Context, to files.BucketURL, withMemory bool, progress *Progress) (r Report, err error) {
 	_, generation := w.cfg.Source.Identity()
 	err = withLock(ctx, w.cfg.Registry, generation, func(ctx context.Context, l *lock) error {
-		r, err = w.write(ctx, l, to, withMemory || w.cfg.Memory, progress)
+		r, err = w.write(ctx, l, to, withMemory, progress)
 		if to == w.cfg.Dir {
 			_ = w.noteOutcome(ctx, r, err) // Without the note, the schedule goes on as before.
 		}

@@ -15,8 +15,8 @@ type ClusterReader interface {
 	Cluster(ctx context.Context) (members.Cluster, error)
 	// NewToken makes a token with which so many nodes may join; label is for people.
 	NewToken(ctx context.Context, uses uint32, label string) (string, error)
-	// Backup writes the registry down.
-	Backup(ctx context.Context, w io.Writer) error
+	// BackupWith writes a backup, and says what that has of the sessions' memory.
+	BackupWith(ctx context.Context, w io.Writer, r *snakepitv1.ClusterBackupRequest) (*snakepitv1.ClusterBackupMemory, error)
 }
 
 // RestoreOptions say which sessions are taken from a backup.

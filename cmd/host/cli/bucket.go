@@ -25,14 +25,15 @@ type bucketBackups interface {
 	) (*snakepitv1.ClusterBackupToBucketResponse, error)
 }
 
-func (p *program) backupToBucket(ctx context.Context, url string, withMemory bool) error {
+func (p *program) backupToBucket(ctx context.Context, url string, asked *snakepitv1.ClusterBackupRequest) error {
 	to, err := files.ParseBucketURL(url)
 	if err != nil {
 		return output.AsUsage(err)
 	}
 	return withHostAs(ctx, p, "this host can't write a backup to a bucket", func(ctx context.Context, h bucketBackups) error {
 		bar := output.NewProgressBar(p.stderr)
-		r, err := h.BackupToBucket(ctx, &snakepitv1.ClusterBackupToBucketRequest{Url: url, Memory: withMemory}, showBytes(bar))
+		request := &snakepitv1.ClusterBackupToBucketRequest{Url: url, Memory: asked.GetMemory(), WithoutMemory: asked.GetWithoutMemory()}
+		r, err := h.BackupToBucket(ctx, request, showBytes(bar))
 		bar.End()
 		if err != nil {
 			return err

@@ -159,7 +159,7 @@ func TestBackupTakesItsFilesPlaceOnlyWhenItIsWhole(t *testing.T) {
 	path := filepath.Join(dir, "b")
 	h := clusterHostFake()
 	h.backup = []byte("first")
-	if o := runOn(t, h, "cluster", "backup", path); o.code != 0 || o.stdout != "backed up file="+path+" bytes=5\n" {
+	if o := runOn(t, h, "cluster", "backup", path); o.code != 0 || o.stdout != "backed up file="+path+" bytes=5 with_memory=0\n" {
 		t.Fatalf("%d %q %q", o.code, o.stdout, o.stderr)
 	}
 	h.backup, h.err = []byte("half of the sec"), errdefs.New(errdefs.HostUnreachable, "the node is gone")

@@ -21,45 +21,46 @@ import (
 
 func (p *program) clusterBackupCommand() *cobra.Command {
 	var withMemory bool
-	cmd := p.command(&cobra.Command{
-		Use:   "backup FILE|-|s3://BUCKET/PREFIX [--memory]",
-		Short: "Save the registry to a file or a bucket",
-		Long: `Save the registry to a file or to stdout, while the host keeps running. The registry has the
-sessions with their state, the nodes and the records of processes. The backup includes every write
-that was acknowledged before it began. This also works for a host that isn't in a cluster.
-The backup also has the stored jobs, unless they are in PostgreSQL.
+	var cmd *cobra.Command
+	cmd = p.command(&cobra.Command{
+		Use:   "backup FILE|-|s3://BUCKET/PREFIX",
+		Short: "Save the sessions to a file or a bucket",
+		Long: `Save the sessions to a file or to stdout, while the host keeps running. The backup has their state,
+and the last checkpoint of each ctx.session.memory from whichever node has it. It also has the
+nodes, the records of processes, and the stored jobs unless they are in PostgreSQL. It includes every
+write that was acknowledged before it began. This also works for a host that isn't in a cluster.
 
-With --memory, the backup also has the last checkpoint of each session's ctx.session.memory, from
-whichever node has it. If a checkpoint can't be read, the backup is written without it to
-FILE.partial, and the command names the session and fails.
+If a checkpoint can't be read, the backup is written without it to FILE.partial, and the command
+names the session and fails.
 
 An existing file is replaced only once the new backup is complete and on disk. The backup contains
-the state of sessions, so protect it accordingly. With the knob backup_dir, a host writes backups on
+the data of sessions, so protect it accordingly. With the knob backup_dir, a host writes backups on
 a schedule.
 
 The host itself writes a backup to s3://BUCKET/PREFIX, with the AWS_ variables of its environment.
-That backup has the deployed code too, and the memory unless backup_memory is set to false. The host
-uploads only what the bucket lacks, and then deletes the prefix's backups beyond backup_keep.`,
+That backup has the deployed code too. The host uploads only what the bucket lacks, and then deletes
+the prefix's backups beyond backup_keep.`,
 		Example: `  snakepit cluster backup /var/backups/snakepit-$(date +%F)
-  snakepit cluster backup - --memory | ssh vault 'cat > snakepit.backup'
+  snakepit cluster backup - | ssh vault 'cat > snakepit.backup'
   snakepit cluster backup s3://backups/shop`,
 		Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, args []string) error {
+		request := &snakepitv1.ClusterBackupRequest{Memory: withMemory && cmd.Flags().Changed("memory"), WithoutMemory: !withMemory}
 		if files.IsBucketURL(args[0]) {
-			return p.backupToBucket(ctx, args[0], withMemory)
+			return p.backupToBucket(ctx, args[0], request)
 		}
 		if args[0] == "-" && output.IsTerminal(p.stdout) {
 			return output.Usagef("a backup is binary data: redirect stdout to a file, or name one")
 		}
 		return p.withNode(ctx, func(ctx context.Context, h backend.Node) error {
-			b := &backupRun{host: h, withMemory: withMemory}
+			b := &backupRun{host: h, request: request}
 			if err := p.clusterBackup(ctx, b, args[0]); err != nil {
 				return err
 			}
 			return b.reportLacking(p.stderr)
 		})
 	})
-	cmd.Flags().BoolVar(&withMemory, "memory", false, "include the checkpoints of the sessions' memory")
+	cmd.Flags().BoolVar(&withMemory, "memory", true, "include the sessions' memory; without the flag, the knob backup_memory decides")
 	return cmd
 }
 
@@ -96,25 +97,16 @@ func (p *program) clusterBackup(ctx context.Context, b *backupRun, name string) 
 	if p.json() {
 		return output.JSON(p.stdout, backupResult{Bytes: size, File: b.file, WithMemory: b.memory.GetIncluded(), WithoutMemory: b.memory.GetLacking()})
 	}
-	line := fmt.Sprintf("backed up file=%s bytes=%d", output.Cell(b.file), size)
-	if b.withMemory {
-		line += fmt.Sprintf(" with_memory=%d", b.memory.GetIncluded())
-	}
-	_, err = fmt.Fprintln(p.stdout, line)
+	_, err = fmt.Fprintf(p.stdout, "backed up file=%s bytes=%d with_memory=%d\n", output.Cell(b.file), size, b.memory.GetIncluded())
 	return err
-}
-
-// memoryBackups is a host that can include the memory of sessions in a backup. A running one can.
-type memoryBackups interface {
-	BackupWith(ctx context.Context, w io.Writer, r *snakepitv1.ClusterBackupRequest) (*snakepitv1.ClusterBackupMemory, error)
 }
 
 // backupRun is one backup of a host.
 type backupRun struct {
-	host       backend.ClusterReader
-	withMemory bool
-	memory     *snakepitv1.ClusterBackupMemory // set by write; nil: no session has a checkpoint
-	file       string                          // set by writeFile
+	host    backend.ClusterReader
+	request *snakepitv1.ClusterBackupRequest
+	memory  *snakepitv1.ClusterBackupMemory // set by write; nil: no session has a checkpoint
+	file    string                          // set by writeFile
 }
 
 // writeFile writes the backup to path, or beside path if it lacks memory that it was to include.
@@ -122,7 +114,7 @@ func (b *backupRun) writeFile(ctx context.Context, path string) (size int64, err
 	b.file = path
 	size, err = backups.WriteFile(path, func(w io.Writer) error {
 		err := b.write(ctx, w)
-		if err == nil && b.withMemory && b.memory.GetLacking() > 0 {
+		if err == nil && len(b.memory.GetReasons()) > 0 {
 			return backups.ErrPartial
 		}
 		return err
@@ -135,15 +127,8 @@ func (b *backupRun) writeFile(ctx context.Context, path string) (size int64, err
 }
 
 func (b *backupRun) write(ctx context.Context, w io.Writer) (err error) {
-	h, ok := b.host.(memoryBackups)
-	switch {
-	case ok:
-		b.memory, err = h.BackupWith(ctx, w, &snakepitv1.ClusterBackupRequest{Memory: b.withMemory})
-		return err
-	case b.withMemory:
-		return errdefs.New(errdefs.Unimplemented, "this host can't include the memory of sessions in a backup")
-	}
-	return b.host.Backup(ctx, w)
+	b.memory, err = b.host.BackupWith(ctx, w, b.request)
+	return err
 }
 
 // reportLacking tells of the checkpoints that the backup lacks. They're an error if it was to include them.
@@ -152,7 +137,7 @@ func (b *backupRun) reportLacking(stderr io.Writer) error {
 	if lacking == 0 {
 		return nil
 	}
-	if !b.withMemory {
+	if len(b.memory.GetReasons()) == 0 {
 		_, _ = fmt.Fprintf(stderr, "snakepit: sessions whose ctx.session.memory isn't in this backup: %d; --memory includes it\n", lacking)
 		return nil
 	}

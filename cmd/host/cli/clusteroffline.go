@@ -22,9 +22,9 @@ state of a backup. Other nodes then join it with empty data directories. FILE ma
 If the directory already has a registry, that is renamed and not deleted. To take sessions from a
 backup while the cluster keeps running, use snakepit sessions restore.
 
-Sessions get their ctx.session.memory back if the backup was made with --memory. Checkpoints that the
-directory already has are renamed too. So is its store of jobs, if the backup has one. After a
-restore, stored jobs are paused until snakepit jobs resume.
+Sessions get their ctx.session.memory back. Checkpoints that the directory already has are renamed
+too. So is its store of jobs, if the backup has one. After a restore, stored jobs are paused until
+snakepit jobs resume.
 
 From s3://BUCKET/PREFIX the command takes the newest backup that has its deployed code. A session
 whose checkpoint that backup lacks gets its memory from the newest backup that has it, and the command

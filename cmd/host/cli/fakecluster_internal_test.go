@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/host/members"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // fakeCluster is the part of fakeHost that makes it a node.
@@ -48,11 +49,11 @@ func (h *fakeHost) RevokeToken(_ context.Context, id string) (backend.JoinToken,
 	return backend.JoinToken{ID: "3f9c01a2b4d5", Label: "for n4", Uses: 2, Joined: []string{"id-b"}, Left: 85_000}, h.err
 }
 
-func (h *fakeHost) Backup(_ context.Context, w io.Writer) error {
+func (h *fakeHost) BackupWith(_ context.Context, w io.Writer, _ *snakepitv1.ClusterBackupRequest) (*snakepitv1.ClusterBackupMemory, error) {
 	if _, err := w.Write(h.backup); err != nil {
-		return err
+		return nil, err
 	}
-	return h.err
+	return nil, h.err
 }
 
 func (h *fakeHost) Leave(_ context.Context, force bool, step func(string, uint64)) error {

@@ -25,8 +25,8 @@ sessions stay as they are. If the backup is damaged, nothing changes. After any 
 repeat the command. From a bucket, the command reads the newest backup. A session whose checkpoint
 that backup lacks gets its memory from the newest backup that has it, and the command names it.
 
-Sessions get their ctx.session.memory back if the backup was made with --memory. Such a backup is
-code that workers run, so restore only a file that you trust.
+Sessions get their ctx.session.memory back. Its checkpoints are code that workers run, so restore only
+a file that you trust.
 
 A session that is already open stays as it is, unless you pass --replace. With that flag, it gets
 the backup's state and a new fencing token, and loses what it has in a worker's memory. A worker

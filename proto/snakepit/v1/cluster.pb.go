@@ -1399,8 +1399,10 @@ func (*ClusterTransferResponse) Descriptor() ([]byte, []int) {
 // ClusterBackupRequest asks for the registry.
 type ClusterBackupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Include the checkpoints of the sessions' memory.
-	Memory        bool `protobuf:"varint,1,opt,name=memory,proto3" json:"memory,omitempty"`
+	// Include the sessions' memory even if the knob backup_memory is false.
+	Memory bool `protobuf:"varint,1,opt,name=memory,proto3" json:"memory,omitempty"`
+	// Leave the sessions' memory out, whatever that knob says.
+	WithoutMemory bool `protobuf:"varint,2,opt,name=without_memory,json=withoutMemory,proto3" json:"without_memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1438,6 +1440,13 @@ func (*ClusterBackupRequest) Descriptor() ([]byte, []int) {
 func (x *ClusterBackupRequest) GetMemory() bool {
 	if x != nil {
 		return x.Memory
+	}
+	return false
+}
+
+func (x *ClusterBackupRequest) GetWithoutMemory() bool {
+	if x != nil {
+		return x.WithoutMemory
 	}
 	return false
 }
@@ -1504,7 +1513,7 @@ type ClusterBackupMemory struct {
 	Included uint64 `protobuf:"varint,1,opt,name=included,proto3" json:"included,omitempty"`
 	// Sessions that have a checkpoint, which isn't in the backup.
 	Lacking uint64 `protobuf:"varint,2,opt,name=lacking,proto3" json:"lacking,omitempty"`
-	// Why, for the first ten of those, if the request asked for memory.
+	// Why, for the first ten of those, if the backup was to include them.
 	Reasons       []string `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1566,8 +1575,10 @@ type ClusterBackupToBucketRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// s3://BUCKET/PREFIX
 	Url string `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
-	// Include the sessions' memory even if the knob backup_memory is set to false.
-	Memory        bool `protobuf:"varint,2,opt,name=memory,proto3" json:"memory,omitempty"`
+	// As in ClusterBackupRequest.
+	Memory bool `protobuf:"varint,2,opt,name=memory,proto3" json:"memory,omitempty"`
+	// As in ClusterBackupRequest.
+	WithoutMemory bool `protobuf:"varint,3,opt,name=without_memory,json=withoutMemory,proto3" json:"without_memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1612,6 +1623,13 @@ func (x *ClusterBackupToBucketRequest) GetUrl() string {
 func (x *ClusterBackupToBucketRequest) GetMemory() bool {
 	if x != nil {
 		return x.Memory
+	}
+	return false
+}
+
+func (x *ClusterBackupToBucketRequest) GetWithoutMemory() bool {
+	if x != nil {
+		return x.WithoutMemory
 	}
 	return false
 }
@@ -2939,19 +2957,21 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x14ClusterDrainResponse\",\n" +
 	"\x16ClusterTransferRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\"\x19\n" +
-	"\x17ClusterTransferResponse\".\n" +
+	"\x17ClusterTransferResponse\"U\n" +
 	"\x14ClusterBackupRequest\x12\x16\n" +
-	"\x06memory\x18\x01 \x01(\bR\x06memory\"e\n" +
+	"\x06memory\x18\x01 \x01(\bR\x06memory\x12%\n" +
+	"\x0ewithout_memory\x18\x02 \x01(\bR\rwithoutMemory\"e\n" +
 	"\x15ClusterBackupResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x128\n" +
 	"\x06memory\x18\x02 \x01(\v2 .snakepit.v1.ClusterBackupMemoryR\x06memory\"e\n" +
 	"\x13ClusterBackupMemory\x12\x1a\n" +
 	"\bincluded\x18\x01 \x01(\x04R\bincluded\x12\x18\n" +
 	"\alacking\x18\x02 \x01(\x04R\alacking\x12\x18\n" +
-	"\areasons\x18\x03 \x03(\tR\areasons\"H\n" +
+	"\areasons\x18\x03 \x03(\tR\areasons\"o\n" +
 	"\x1cClusterBackupToBucketRequest\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x16\n" +
-	"\x06memory\x18\x02 \x01(\bR\x06memory\"\xe5\x01\n" +
+	"\x06memory\x18\x02 \x01(\bR\x06memory\x12%\n" +
+	"\x0ewithout_memory\x18\x03 \x01(\bR\rwithoutMemory\"\xe5\x01\n" +
 	"\x1dClusterBackupToBucketResponse\x12\x14\n" +
 	"\x05total\x18\x01 \x01(\x03R\x05total\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\x03R\x04done\x12\x1a\n" +

@@ -233,10 +233,12 @@ class ClusterTransferResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class ClusterBackupRequest(_message.Message):
-    __slots__ = ("memory",)
+    __slots__ = ("memory", "without_memory")
     MEMORY_FIELD_NUMBER: _ClassVar[int]
+    WITHOUT_MEMORY_FIELD_NUMBER: _ClassVar[int]
     memory: bool
-    def __init__(self, memory: bool = ...) -> None: ...
+    without_memory: bool
+    def __init__(self, memory: bool = ..., without_memory: bool = ...) -> None: ...
 
 class ClusterBackupResponse(_message.Message):
     __slots__ = ("data", "memory")
@@ -257,12 +259,14 @@ class ClusterBackupMemory(_message.Message):
     def __init__(self, included: _Optional[int] = ..., lacking: _Optional[int] = ..., reasons: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ClusterBackupToBucketRequest(_message.Message):
-    __slots__ = ("url", "memory")
+    __slots__ = ("url", "memory", "without_memory")
     URL_FIELD_NUMBER: _ClassVar[int]
     MEMORY_FIELD_NUMBER: _ClassVar[int]
+    WITHOUT_MEMORY_FIELD_NUMBER: _ClassVar[int]
     url: str
     memory: bool
-    def __init__(self, url: _Optional[str] = ..., memory: bool = ...) -> None: ...
+    without_memory: bool
+    def __init__(self, url: _Optional[str] = ..., memory: bool = ..., without_memory: bool = ...) -> None: ...
 
 class ClusterBackupToBucketResponse(_message.Message):
     __slots__ = ("total", "done", "uploaded", "name", "memory", "lacks", "unpruned")
