@@ -130,7 +130,8 @@ func (f *file) structure(t *tooltypes.Type, place string) string {
 // structCode declares a struct. The types of its fields that need a name get one that starts with place.
 func (f *file) structCode(t *tooltypes.Type, name, place string) string {
 	var fields strings.Builder
-	names, keys := scope{}, map[string]bool{}
+	names, keys := scope{"MarshalJSON": true, "UnmarshalJSON": true}, map[string]bool{}
+	needsMethods := t.Ordered || t.Rest != nil
 	var texts []string
 	for _, field := range t.Fields {
 		texts = append(texts, cmp.Or(field.Name, field.Key))
@@ -143,13 +144,18 @@ func (f *file) structCode(t *tooltypes.Type, name, place string) string {
 		keys[field.Key] = true
 		fieldName := names.claim(stable[cmp.Or(field.Name, field.Key)])
 		goType := f.fieldType(t, field, place+fieldName)
+		needsMethods = needsMethods || isForeignToJSON(field, goType)
 		fmt.Fprintf(&fields, "%s%s %s `%s`\n", comment(field.Doc+"\n"+noteOn(field, goType)), fieldName, goType, tagOf(t, field, goType))
 	}
 	if t.Rest != nil {
 		rest := names.claim("Extra")
 		fmt.Fprintf(&fields, "// %[1]s has all other keys.\n%[1]s map[string]%s `json:\"-\" snakepit:\"rest\"`\n", rest, f.typeOf(t.Rest, place+rest))
 	}
-	return fmt.Sprintf("type %s struct {\n%s}\n", name, &fields)
+	code := fmt.Sprintf("type %s struct {\n%s}\n", name, &fields)
+	if needsMethods {
+		code += f.jsonMethods(name)
+	}
+	return code
 }
 
 // fieldType gives an optional field a type whose zero value can only mean "take the default".

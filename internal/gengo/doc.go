@@ -45,6 +45,10 @@
 // Only a struct's fields travel, not its name, so the command warns if a tool may take one class of a union for
 // another. Tools in Go have only JSON Schemas, and what those leave open is any.
 //
+// With encoding/json, a struct has the JSON of the tool's HTTP route. Where a json tag can't say that, as for a union, a
+// tuple or a timedelta, the struct has the methods MarshalJSON and UnmarshalJSON. Give such a struct a field's name
+// in a struct of your own, since embedding would pass its methods on.
+//
 // # Optional values
 //
 // A field that is nil gets its default in Python. The defaults' values aren't copied into the client.

@@ -105,7 +105,7 @@ func (f *file) tuple(t *tooltypes.Type, place string) string {
 		for i, item := range t.Of {
 			fmt.Fprintf(&fields, "V%d %s `snakepit:\"item\"`\n", i, f.typeOf(item, fmt.Sprint(name, "V", i)))
 		}
-		return comment(fmt.Sprintf("%s is a %s.", name, t)) + fmt.Sprintf("type %s struct {\n%s}\n", name, &fields)
+		return comment(fmt.Sprintf("%s is a %s.", name, t)) + fmt.Sprintf("type %s struct {\n%s}\n", name, &fields) + f.jsonMethods(name)
 	})
 }
 
@@ -168,6 +168,6 @@ func (f *file) taggedUnion(options []*tooltypes.Type, place string) string {
 		for _, option := range options {
 			fmt.Fprintf(&fields, "%[1]s *%[1]s `json:\",omitzero\" snakepit:\"option\"`\n", f.typeOf(option, name+"Option"))
 		}
-		return fmt.Sprintf("// %[1]s is a union: exactly one of its fields is set.\ntype %[1]s struct {\n%s}\n", name, &fields)
+		return fmt.Sprintf("// %[1]s is a union: exactly one of its fields is set.\ntype %[1]s struct {\n%s}\n", name, &fields) + f.jsonMethods(name)
 	})
 }

@@ -1882,6 +1882,12 @@ type Box struct {
 	Tags  []string `json:"tags,omitzero"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Box) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *Box) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+
 // Colour is the class Colour.
 //
 // A colour.
@@ -1910,6 +1916,12 @@ type User struct {
 	Initial  string      `json:"initial"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v User) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *User) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+
 // Part is the class Part.
 type Part struct {
 	UserID int `json:"user_id"`
@@ -1919,6 +1931,12 @@ type Part struct {
 type Checked struct {
 	TopK int `json:"top_k" snakepit:"alias=topK"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Checked) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *Checked) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // Stripped is the class Stripped.
 type Stripped struct {
@@ -1931,6 +1949,12 @@ type EndlessIntTuple struct {
 	V0 Endless `snakepit:"item"`
 	V1 int     `snakepit:"item"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EndlessIntTuple) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *EndlessIntTuple) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // Endless is the class Endless.
 type Endless struct {
@@ -1969,6 +1993,12 @@ type Cat struct {
 	Kind CatKind `json:"kind" snakepit:"const=cat"`
 	Name string  `json:"name"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Cat) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *Cat) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // Owner is the class Owner.
 type Owner struct {
@@ -2009,11 +2039,23 @@ type StrIntTuple struct {
 	V1 int    `snakepit:"item"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v StrIntTuple) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *StrIntTuple) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+
 // Point is the class Point.
 type Point struct {
 	XX1683 float64 `json:"x" snakepit:"ordered"`
 	XX364b float64 `json:"X" snakepit:"ordered"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Point) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *Point) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // DogKind is named after the place where the tools use it.
 type DogKind string
@@ -2039,11 +2081,23 @@ type Dog struct {
 	Name string  `json:"name"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Dog) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *Dog) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+
 // CatOrDog is a union: exactly one of its fields is set.
 type CatOrDog struct {
 	Cat *Cat `json:",omitzero" snakepit:"option"`
 	Dog *Dog `json:",omitzero" snakepit:"option"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v CatOrDog) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *CatOrDog) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // Record is the class Record.
 type Record struct {
@@ -2061,6 +2115,12 @@ type Record struct {
 	// Extra has all other keys.
 	Extra map[string]any `json:"-" snakepit:"rest"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Record) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *Record) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // Client2X1st is named after the place where the tools use it.
 type Client2X1st string
@@ -2096,11 +2156,23 @@ type Client2 struct {
 	X1st    Client2X1st `json:"1st"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Client2) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *Client2) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+
 // StrFloatTuple is a tuple[str, float].
 type StrFloatTuple struct {
 	V0 string  `snakepit:"item"`
 	V1 float64 `snakepit:"item"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v StrFloatTuple) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *StrFloatTuple) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // SparseMatrix is the class SparseMatrix.
 //
@@ -2134,6 +2206,12 @@ type Event struct {
 	Type      EventType `json:"type" snakepit:"const=Event"`
 	EventName string    `json:"eventName"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Event) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *Event) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // Tree is the class Tree.
 type Tree struct {
@@ -2189,6 +2267,12 @@ type DefaultsArgs struct {
 	// Extra has all other keys.
 	Extra map[string]int `json:"-" snakepit:"rest"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v DefaultsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *DefaultsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // EchoAddressArgs has the arguments of [Client.EchoAddress].
 type EchoAddressArgs struct {
@@ -2292,6 +2376,12 @@ type EchoCheckedArgs struct {
 type EchoComplexArgs struct {
 	V complex128 `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoComplexArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *EchoComplexArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // EchoConfiguredArgs has the arguments of [Client.EchoConfigured].
 type EchoConfiguredArgs struct {
@@ -2653,6 +2743,12 @@ type EchoTimedeltaArgs struct {
 	// seconds, or an ISO 8601 duration
 	V time.Duration `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoTimedeltaArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *EchoTimedeltaArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
 
 // EchoTimesArgs has the arguments of [Client.EchoTimes].
 type EchoTimesArgs struct {

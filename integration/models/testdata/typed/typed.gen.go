@@ -44,6 +44,12 @@ type SamplesResult struct {
 	V3 values.Arrow `snakepit:"item"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v SamplesResult) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that Python has for this type.
+func (v *SamplesResult) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+
 // AreSamplesArgs has the arguments of [Client.AreSamples].
 type AreSamplesArgs struct {
 	// torch.Tensor
