@@ -20,12 +20,12 @@ func DecodeArgs(args []byte, out any) error {
 // DecodeResult decodes a result into out, a pointer; nil discards the result. It's for
 // implementations of [Caller]. It fails with invalid_result and the path of the value
 // that doesn't fit.
-func DecodeResult(result []byte, out any) error { return decodeResult(values.Decode, result, out) }
+func DecodeResult(result []byte, out any) error { return DecodeResultBy(values.Rules{}, result, out) }
 
 // DecodeOwnedResult is like DecodeResult, for bytes that nothing else refers to. out may keep these
 // bytes instead of a copy.
 func DecodeOwnedResult(result []byte, out any) error {
-	return decodeResult(values.DecodeOwned, result, out)
+	return DecodeResultBy(values.Rules{Owned: true}, result, out)
 }
 
 func decodeResult(decode func([]byte, any) error, result []byte, out any) error {

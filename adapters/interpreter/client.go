@@ -86,10 +86,7 @@ func (c *Client) Reset(ctx context.Context, options ...snakepit.CallOption) erro
 	return c.sp.Call(ctx, "reset", nil, nil, c.with(options)...)
 }
 
+// with overrides the caller's rules for decoding, which are for its own types. A chunk has few of the fields of a [Result].
 func (c *Client) with(options []snakepit.CallOption) []snakepit.CallOption {
-	return slices.Concat(c.options, options, []snakepit.CallOption{withOwnRules})
+	return slices.Concat(c.options, options, []snakepit.CallOption{snakepit.AllowZeros()})
 }
-
-// withOwnRules undoes [snakepit.Complete] and [snakepit.Strict]. They are for a caller's own types: a chunk has few
-// of the fields of a [Result], and a cell may have no value.
-func withOwnRules(o *snakepit.CallOptions) { o.Rules = values.Rules{} }

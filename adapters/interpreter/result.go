@@ -9,7 +9,7 @@ type Result struct {
 	Stdout string `json:"stdout"`
 	Stderr string `json:"stderr"`
 	// Value is the last expression as a notebook shows it; empty: the cell has none, or it's None.
-	Value string `json:"value"`
+	Value string `json:"value" snakepit:"omitzero"`
 	// Data is that value itself if it consists of numbers, texts, lists and dicts; else nil.
 	Data   any           `json:"data"`
 	Images []values.File `json:"images"` // PNG, JPEG or GIF

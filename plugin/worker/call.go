@@ -86,7 +86,7 @@ func (c *Call) Recv(ctx context.Context, out any) error {
 	if err != nil {
 		return err
 	}
-	if err := values.Decode(payload, out); err != nil {
+	if err := (values.Rules{}).Decode(payload, out); err != nil {
 		return errdefs.Wrap(errdefs.InvalidArguments, err, "a chunk of the input can't be decoded")
 	}
 	return nil

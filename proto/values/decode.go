@@ -11,16 +11,18 @@ import (
 
 // Decode decodes data, exactly one value, into out, a pointer. proto/VALUES.md
 // says what fits where; what doesn't is an error with the path. On an error, out
-// may be partly filled in.
-func Decode(data []byte, out any) error { return Rules{}.Decode(data, out) }
+// may be partly filled in. As in encoding/json, nil and a missing field leave a variable zero; [Rules] refuses that.
+func Decode(data []byte, out any) error { return Rules{Zeros: true}.Decode(data, out) }
 
 // DecodeOwned is Decode for data that the caller gives away. Bytes that make up most of data aren't
 // copied.
-func DecodeOwned(data []byte, out any) error { return Rules{Owned: true}.Decode(data, out) }
+func DecodeOwned(data []byte, out any) error {
+	return Rules{Owned: true, Zeros: true}.Decode(data, out)
+}
 
 // DecodeStrict is Decode for arguments: a field that a struct doesn't have is an
 // error, and so is a missing field, unless it's a pointer, an interface, or marked omitempty
-// or omitzero.
+// or omitzero. nil fits as by the zero value of [Rules].
 func DecodeStrict(data []byte, out any) error { return Rules{Strict: true}.Decode(data, out) }
 
 func decodeInto(r *reader, out any, rules Rules) error {

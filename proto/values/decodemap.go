@@ -58,6 +58,9 @@ func (d decoder) field(v reflect.Value, form *typeForm, seen []bool) error {
 		return d.skip()
 	}
 	seen[i] = true
+	if k, _ := d.kind(); k == kindNil { // value reports an error
+		d = d.forNone(fields[i])
+	}
 	if fields[i].quoted {
 		return within(d.quoted(fieldAt(v, fields[i].index)), name)
 	}
@@ -72,18 +75,6 @@ func (d decoder) find(fields []field, name string) int {
 		return -1
 	}
 	return i
-}
-
-func (d decoder) missing(t reflect.Type, fields []field, seen []bool) error {
-	if !d.rules.Strict && !d.rules.Complete {
-		return nil
-	}
-	for i, f := range fields {
-		if !seen[i] && f.required(t) {
-			return within(faultf("it's missing"), f.name)
-		}
-	}
-	return nil
 }
 
 // fieldAt finds a field, and makes the embedded pointers on the way.

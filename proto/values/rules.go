@@ -8,9 +8,11 @@ import (
 	"sync"
 )
 
-// Rules say how closely a value must fit its variable. The zero value decodes as [Decode] does.
+// Rules say how closely a value must fit its variable. The zero value is the rule for results: nil and a missing field
+// fit only a pointer, an interface, a slice, a map, and a field that is marked omitempty or omitzero.
 type Rules struct {
 	Owned  bool // the caller gives the data away, as to [DecodeOwned]
+	Zeros  bool // nil and a missing field leave any variable zero, as for [Decode]; Strict and Complete go before it
 	Strict bool // an unknown or a missing field is an error, as for [DecodeStrict]
 	// Complete refuses what would leave a variable zero without a value: a missing field, and nil for
 	// a variable that is neither a pointer nor an interface. An array must have the variable's rank. A
@@ -31,17 +33,68 @@ func (r Rules) Decode(data []byte, out any) error {
 
 var spareReaders = sync.Pool{New: func() any { return new(reader) }} //nolint:gochecknoglobals // memory alone
 
+// waysToZero ends the message about a value that would leave a variable zero.
+const waysToZero = "; if it may be absent, use a pointer or omitempty in Go, or pass the option snakepit.AllowZeros"
+
 // none sets a variable to nil.
 func (d decoder) none(v reflect.Value) error {
 	setNil(v)
-	switch {
-	case !d.rules.Complete, v.Kind() == reflect.Interface, readsItself(v.Type()), v.Type().PkgPath() == "database/sql":
-	case v.Kind() != reflect.Pointer:
-		return faultf("expected %s, got None; if the value may be None, its hint needs `| None` and Go a pointer", nameOf(v.Type()))
-	case v.Type().Elem().Kind() == reflect.Pointer: // the outer pointer says that the value is there
-		v.Set(reflect.New(v.Type().Elem()))
+	switch t := v.Type(); {
+	case t.Kind() == reflect.Interface, readsItself(t), t.PkgPath() == "database/sql":
+	case t.Kind() == reflect.Pointer:
+		if d.rules.Complete && t.Elem().Kind() == reflect.Pointer { // the outer pointer says that the value is there
+			v.Set(reflect.New(t.Elem()))
+		}
+	case d.rules.Complete:
+		return faultf("expected %s, got None; if the value may be None, its hint needs `| None` and Go a pointer", nameOf(t))
+	case d.rules.Zeros, showsAbsence(t):
+	case d.rules.Strict:
+		return faultf("expected %s, got None", nameOf(t))
+	default:
+		return faultf("expected %s, got None"+waysToZero, nameOf(t))
 	}
 	return nil
+}
+
+// showsAbsence reports whether a type's zero can't be taken for a value. That of struct{} is its only value.
+func showsAbsence(t reflect.Type) bool {
+	kind := t.Kind()
+	return kind == reflect.Pointer || kind == reflect.Interface || kind == reflect.Slice || kind == reflect.Map || t.Size() == 0
+}
+
+// forNone returns the decoder for a field whose value is nil.
+func (d decoder) forNone(f field) decoder {
+	d.rules.Zeros = d.rules.Zeros || f.omitEmpty || f.omitZero
+	return d
+}
+
+// missing refuses a struct of type t that lacks a field which the rules want.
+func (d decoder) missing(t reflect.Type, fields []field, seen []bool) error {
+	isExact := d.rules.Strict || d.rules.Complete
+	if d.rules.Zeros && !isExact {
+		return nil
+	}
+	for i, f := range fields {
+		switch {
+		case seen[i] || !f.required(t):
+		case isExact:
+			return within(faultf("it's missing"), f.name)
+		case !f.mayBeAbsent(t):
+			return within(faultf("it's missing"+waysToZero), f.name)
+		}
+	}
+	return nil
+}
+
+// mayBeAbsent reports whether the field's type shows that a value is absent, or an embedded pointer on the way to it does.
+func (f field) mayBeAbsent(t reflect.Type) bool {
+	for _, i := range f.index {
+		t = t.Field(i).Type
+		if showsAbsence(t) {
+			return true
+		}
+	}
+	return false
 }
 
 // skipsGap reads a NaN, as pandas has for a gap, if the pointer's type has no such value.

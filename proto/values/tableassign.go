@@ -84,8 +84,7 @@ func (d decoder) assignAny(value any, v reflect.Value) error {
 	return decoder{newReader(data, d.depth), d.rules}.value(v)
 }
 
-// assignColumn sets a slice to the cells of a column. A missing cell becomes the zero value, as in a
-// row.
+// assignColumn sets a slice to the cells of a column. A missing cell is nil, as in a row.
 func (d decoder) assignColumn(c Column, v reflect.Value) error {
 	takesGaps := d.rules.Complete && v.Type().Elem().Kind() == reflect.Pointer
 	if a, ok := c.Values.(Array); ok && !takesGaps && !strings.Contains("mM", a.DType[1:2]) {
@@ -126,7 +125,11 @@ func (d decoder) assignRows(t Table, v reflect.Value) error {
 			if at == nil {
 				continue
 			}
-			if err := d.assignAny(at(row), fieldAt(element, fields[i].index)); err != nil {
+			cell, in := at(row), d
+			if cell == nil {
+				in = d.forNone(fields[i])
+			}
+			if err := in.assignAny(cell, fieldAt(element, fields[i].index)); err != nil {
 				return within(err, fields[i].name)
 			}
 		}
@@ -134,10 +137,10 @@ func (d decoder) assignRows(t Table, v reflect.Value) error {
 	})
 }
 
-// withLabels adds the labels, such as the keys of a groupby, as columns, by the rule Complete. A
-// struct gets those for which it has a field, and a map of any values all.
+// withLabels adds the labels, such as the keys of a groupby, as columns. A struct gets those for
+// which it has a field, unless zeros are allowed. By the rule Complete, a map of any values gets all.
 func (d decoder) withLabels(t Table, into reflect.Type) Table {
-	if !d.rules.Complete {
+	if d.rules.Zeros && !d.rules.Complete {
 		return t
 	}
 	var labels []Column
@@ -146,7 +149,7 @@ func (d decoder) withLabels(t Table, into reflect.Type) Table {
 			c.Name = "index" // as by reset_index; integers are only the places of filtered rows
 		}
 		name, _ := c.Name.(string)
-		isWanted := takesAnyCell(into) || d.find(formOf(into).fields, name) >= 0
+		isWanted := (d.rules.Complete && takesAnyCell(into)) || d.find(formOf(into).fields, name) >= 0
 		isTaken := slices.ContainsFunc(t.Columns, func(o Column) bool { return strings.EqualFold(keyText(o.Name), keyText(name)) })
 		if name != "" && isWanted && !isTaken {
 			labels = append(labels, c)
@@ -167,11 +170,8 @@ func takesAnyCell(t reflect.Type) bool {
 	return cell.Kind() == reflect.Interface
 }
 
-// missingColumn refuses a table without a column for a required field, by the rule Complete.
+// missingColumn refuses a table without a column for a required field.
 func (d decoder) missingColumn(t Table, of reflect.Type, fields []field) error {
-	if !d.rules.Complete {
-		return nil
-	}
 	seen := make([]bool, len(fields))
 	for _, c := range t.Columns {
 		name, _ := c.Name.(string)
