@@ -94,7 +94,7 @@ func restoreBesideCalls(t *testing.T, p *place, owner, asked string) {
 // the session must take writes afterwards.
 func replaceUnderLoad(t *testing.T, host string) {
 	t.Helper()
-	c, err := client.Dial(t.Context(), host)
+	c, err := client.Dial(t.Context(), host, asOperator(t, host)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -96,7 +97,7 @@ func (p *place) runWithInput(t *testing.T, stdin string, args ...string) outcome
 
 func (p *place) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, binary, args...)
-	cmd.Env, cmd.Dir = p.env, p.dir
+	cmd.Env, cmd.Dir = slices.Concat(p.env, operatorEnv(args)), p.dir
 	cmd.WaitDelay = time.Second
 	if p.prepare != nil {
 		p.prepare(cmd)

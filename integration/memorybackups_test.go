@@ -139,7 +139,7 @@ func TestClusterBacksUpAndRestoresMemoryBesideCalls(t *testing.T) {
 	for _, name := range []string{"n1", "n2", "n3"} {
 		at := seat{address: program.FreeAddress(t), machine: name, adapter: p.adapter(t, "diary.py"), more: []string{"--set", "session_durability=sync", "--set", "timing=wan"}}
 		nodes = append(nodes, p.memberOn(t, name, at, nodes[:min(1, len(nodes))]...))
-		c, err := client.Dial(t.Context(), nodes[len(nodes)-1].Address)
+		c, err := client.Dial(t.Context(), nodes[len(nodes)-1].Address, asOperator(t, nodes[len(nodes)-1].Address)...)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -41,7 +41,7 @@ func (p *place) clusterOf(t *testing.T, adapter string, knobs ...string) (nodes 
 
 func diaristOn(t *testing.T, node *member, session string) diarist {
 	t.Helper()
-	c, err := client.Dial(t.Context(), node.Address)
+	c, err := client.Dial(t.Context(), node.Address, asOperator(t, node.Address)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,7 @@ type caller struct {
 
 func (c *caller) run(t *testing.T, through string) {
 	t.Helper()
-	sp, err := client.Dial(t.Context(), through)
+	sp, err := client.Dial(t.Context(), through, asOperator(t, through)...)
 	if err != nil {
 		t.Error(err)
 		return

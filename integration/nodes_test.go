@@ -63,6 +63,7 @@ func (p *place) memberOn(t *testing.T, name string, at seat, join ...*member) *m
 	if _, err := os.Stat(filepath.Join(p.dir, name)); err != nil && len(join) > 0 { // it's new
 		args = append(args, "--join-token", strings.TrimSpace(p.must(t, "cluster", "token", "--host", join[0].Address)))
 	}
+	giveSharedAuthority(t, filepath.Join(p.dir, name))
 	m := &member{server: p.serve(t, at.adapter, args...), place: p}
 	if err := json.Unmarshal([]byte(m.ready), m); err != nil || m.ID == "" || m.Address == "" {
 		t.Fatalf("ready line %s: %v", m.ready, err)
@@ -333,7 +334,7 @@ func TestANodesUpgradeUnderLoadLosesNoCallAndNoSession(t *testing.T) {
 // rememberUntil makes a session's worker remember words, and checks that it has them all.
 func rememberUntil(t *testing.T, address, session string, stop *atomic.Bool, calls *atomic.Int64) error {
 	t.Helper()
-	c, err := client.Dial(t.Context(), address)
+	c, err := client.Dial(t.Context(), address, asOperator(t, address)...)
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func newRestartable(t *testing.T, adapter string, set ...string) *restartable {
 
 func dialed(t *testing.T, target string) *client.Client {
 	t.Helper()
-	c, err := client.Dial(t.Context(), target)
+	c, err := client.Dial(t.Context(), target, asOperator(t, target)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -96,7 +96,16 @@ func (l *Link) negotiate(ctx context.Context, raw net.Conn) (net.Conn, protocol,
 	if l.cfg.Identity == nil {
 		return detectPlain(raw)
 	}
-	conn := tls.Server(raw, l.cfg.Identity.serverConfig())
+	first := make([]byte, 1)
+	if _, err := io.ReadFull(raw, first); err != nil {
+		return nil, 0, err
+	}
+	whole := &replayConn{Conn: raw, buffered: first}
+	if protocol(first[0]) == protocolAPI {
+		refusePlainClient(whole)
+		return nil, 0, errdefs.New(errdefs.Unauthenticated, "it doesn't speak TLS")
+	}
+	conn := tls.Server(whole, l.cfg.Identity.serverConfig())
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return nil, 0, err
 	}

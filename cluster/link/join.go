@@ -104,10 +104,13 @@ func (n newcomer) joinTLS(ctx context.Context, addrs, hosts []string) ([]string,
 	return addresses(response), n.writeFiles(response, key)
 }
 
+// plainClusterHint is for a node with TLS that meets a cluster without.
+const plainClusterHint = "to join that cluster, whose port is open to all users of its machine, start this node with cluster_insecure=true and without tls_dir"
+
 // errPlainToken refuses the token of a cluster without TLS, for a node with certificates.
 func errPlainToken() error {
 	e := errdefs.New(errdefs.WrongCluster, "this token's cluster has no certificates and stays on its machine's loopback, and this node has certificates")
-	e.Hint = "leave tls_dir away to join it"
+	e.Hint = plainClusterHint
 	return e
 }
 

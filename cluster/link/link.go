@@ -102,7 +102,7 @@ func (c Config) checkAddresses(ctx context.Context) error {
 		}
 		if c.Identity == nil && !isLoopback(ctx, host) {
 			e := errdefs.New(errdefs.InvalidConfig, "the cluster's address %s can be reached from elsewhere, and there are no certificates", addr)
-			e.Hint = "make them with `snakepit cluster init-tls`, or stay on 127.0.0.1"
+			e.Hint = "cluster_insecure is only for loopback: leave it out, or stay on 127.0.0.1"
 			return e
 		}
 	}

@@ -43,8 +43,8 @@ func Probe(ctx context.Context, addr string, secure bool) error {
 	case s.NegotiatedProtocol != protocolJoin.alpn():
 		return noMember(addr, "a TLS server that is no node of snakepit")
 	case !secure:
-		e := errdefs.New(errdefs.WrongCluster, "the member at %s uses TLS, and this node has no folder for certificates", addr)
-		e.Hint = "start it with --tls-dir DIR, an empty folder, and a --join-token of `snakepit cluster token`: it gets its certificate for the token"
+		e := errdefs.New(errdefs.WrongCluster, "the member at %s uses TLS, and this node runs without", addr)
+		e.Hint = "start it without cluster_insecure, and with a --join-token of `snakepit cluster token`: it gets its certificate for the token"
 		return e
 	}
 	return checkMemberValidity(s.PeerCertificates[0])
@@ -63,8 +63,8 @@ func explainPlain(addr string, err error, secure bool) error {
 	case errors.As(err, &op) && op.Op == remoteError && strings.Contains(err.Error(), "no application protocol"):
 		return noMember(addr, "a TLS server that is no node of snakepit")
 	case errors.As(err, &op) && op.Op == remoteError && secure:
-		e := errdefs.New(errdefs.WrongCluster, "the member at %s runs without TLS, and this node has a folder for certificates", addr)
-		e.Hint = "start this one without --tls-dir, or all members with one"
+		e := errdefs.New(errdefs.WrongCluster, "the member at %s runs without TLS, and this node uses it", addr)
+		e.Hint = plainClusterHint
 		return e
 	case errors.As(err, &op) && op.Op == remoteError:
 		return nil // a node without certificates answers so

@@ -33,9 +33,9 @@ func TestNewNodeIsToldWhatIsAtTheAddress(t *testing.T) {
 		text       string
 	}{
 		{"a node with TLS", secure, true, "", ""},
-		{"a node with TLS, for one without", secure, false, errdefs.WrongCluster, "--tls-dir"},
+		{"a node with TLS, for one without", secure, false, errdefs.WrongCluster, "without cluster_insecure"},
 		{"a node without TLS", plain, false, "", ""},
-		{"a node without TLS, for one with it", plain, true, errdefs.WrongCluster, "without --tls-dir"},
+		{"a node without TLS, for one with it", plain, true, errdefs.WrongCluster, "with cluster_insecure=true"},
 		{"a web server", plainWeb.Listener.Addr().String(), true, errdefs.InvalidConfig, "an HTTP server"},
 		{"a web server, without TLS", plainWeb.Listener.Addr().String(), false, errdefs.InvalidConfig, "an HTTP server"},
 		{"a web server with TLS", secureWeb.Listener.Addr().String(), true, errdefs.InvalidConfig, "a TLS server"},

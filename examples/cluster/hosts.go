@@ -2,14 +2,17 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/client"
 )
 
@@ -44,10 +47,28 @@ func (c *cluster) begin(ctx context.Context) error {
 	for _, n := range c.nodes {
 		addresses = append(addresses, n.address)
 	}
-	if c.all, err = client.Dial(ctx, strings.Join(addresses, ",")); err != nil {
+	certificate, err := c.certify()
+	if err != nil {
+		return err
+	}
+	if c.all, err = client.Dial(ctx, strings.Join(addresses, ","), client.WithTLS(certificate)); err != nil {
 		return err
 	}
 	return c.settle(ctx)
+}
+
+// certify gets a certificate for the nodes' ports from the authority that the first node has made, as
+// `snakepit cluster init-tls --operator` does.
+func (c *cluster) certify() (*tls.Config, error) {
+	authority, err := link.OpenAuthority(filepath.Join(c.nodes[0].dir, "tls"))
+	if err != nil {
+		return nil, err
+	}
+	files, err := authority.IssueClientAs(filepath.Join(c.dir, "client"), "example", link.RoleOperator)
+	if err != nil {
+		return nil, err
+	}
+	return link.ClientTLS(files)
 }
 
 // join starts all hosts but the first, at the same time.

@@ -56,12 +56,13 @@ func (n *node) start(ctx context.Context, o options, more ...string) error {
 		PID     int    `json:"pid"`
 		ID      string `json:"node_id"`
 		Address string `json:"cluster_address"`
+		Socket  string `json:"socket"`
 	}
 	if err := json.Unmarshal(line, &ready); err != nil {
 		return err
 	}
 	n.pid, n.id, n.address = ready.PID, ready.ID, ready.Address
-	n.api, err = client.Dial(ctx, n.address)
+	n.api, err = client.Dial(ctx, ready.Socket)
 	return err
 }
 

@@ -53,6 +53,7 @@ type Settings struct {
 	Join             []string
 	JoinToken        string
 	TLSDir           string
+	ClusterInsecure  bool
 	Timing           string
 	StallAllowance   time.Duration
 	RemoveAfter      time.Duration // zero: never

@@ -32,8 +32,13 @@ func clusterKnobs() []Knob {
 		},
 		{
 			Name: "tls_dir", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "The folder with the cluster certificates of this node or client. If it's empty, connections aren't encrypted, which is allowed only on loopback. With `cluster_secret_file`, the default is `tls` in the data directory. Each node needs a folder of its own. Only their owner may read its keys, or also the group if root owns them.",
+			Text: "The folder with the cluster certificates of this node or client. A node's default is `tls` in its data directory, and a cluster's first node makes the authority there. Each node needs a folder of its own. Only their owner may read its keys, or also the group if root owns them.",
 			home: userfile.ExpandFolder, slot: in(func(s *Settings) *string { return &s.TLSDir }),
+		},
+		{
+			Name: "cluster_insecure", Kind: Bool, Default: "false", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "Whether a node without `tls_dir` and `cluster_secret_file` opens the cluster's port without TLS. Every user of the machine can then do everything there. It's allowed only on loopback. Give all nodes the same value.",
+			slot: in(func(s *Settings) *bool { return &s.ClusterInsecure }),
 		},
 		{
 			Name: "timing", Kind: Choice, Default: "lan", Choices: []string{"lan", "slow", "wan"}, Scope: OfHost, Layer: layer, Effect: ByRestart,

@@ -168,6 +168,9 @@ func (h *Host) awaitPredecessor(ctx context.Context) error {
 	if h.inherited == nil {
 		return nil
 	}
+	if err := h.refuseToCloseOpenPort(ctx); err != nil {
+		return errors.Join(err, h.inherited.Listener.Close())
+	}
 	if err := h.tryChangedPools(ctx); err != nil {
 		return errors.Join(err, h.inherited.Listener.Close())
 	}

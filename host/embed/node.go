@@ -40,12 +40,25 @@ func (h *Host) openNode(ctx context.Context) (err error) {
 func (h *Host) nodeConfig() node.Config {
 	return node.Config{
 		Knobs: h.set.host, Named: h.hasName(), Version: h.record.Version, Machine: h.machine(),
-		SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.dirs.InData("tls"), NamedByMachine: h.set.loaded.Origin("node").Kind == config.Derived,
+		SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.defaultTLSDir(), NamedByMachine: h.set.loaded.Origin("node").Kind == config.Derived,
 		Dir: h.dirs.Registry(), RunBases: h.dirs.RunBases(), Launcher: h.launcher.Launcher, Logger: h.logger,
 		OnEvent: h.telemetry.ClusterEvent, OnOverrides: h.onOverrides, Upgrading: h.upgrading.Load, StopHost: h.beginShutdown,
 		Services: h.registerPeerServices, FailingPools: h.failingPools, Reports: h.clusterReports, Evacuate: h.evacuateMemory,
 	}
 }
+
+// refuseToCloseOpenPort ends an upgrade that would cut this node off, while the predecessor still serves.
+func (h *Host) refuseToCloseOpenPort(ctx context.Context) error {
+	err := node.CheckUpgrade(ctx, node.Config{
+		Knobs: h.set.host, Dir: h.dirs.Registry(), SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.defaultTLSDir(),
+	})
+	if err != nil {
+		h.inherited.Refuse("", errdefs.Of(err))
+	}
+	return err
+}
+
+func (h *Host) defaultTLSDir() string { return h.dirs.InData("tls") }
 
 // hasName reports whether the configuration names the host. The default name is the
 // same on all hosts, so a node of a cluster can't use it.

@@ -4,7 +4,6 @@ package embed_test
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"os"
 	"path/filepath"
@@ -12,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
@@ -84,11 +82,17 @@ func startNode(t *testing.T, source string, members ...*embed.Host) *embed.Host 
 // newToken makes a token for one more node.
 func newToken(t *testing.T, member *embed.Host) string {
 	t.Helper()
-	token := link.NewToken([sha256.Size]byte{})
-	if err := member.Cluster().AddToken(t.Context(), cluster.Token{Hash: token.SecretHash(), Uses: 1}); err != nil {
+	return tokenOf(t, member, authorityOf(t, member))
+}
+
+// authorityOf opens the authority that a cluster's first node has made.
+func authorityOf(t *testing.T, first *embed.Host) *link.Authority {
+	t.Helper()
+	authority, err := link.OpenAuthority(filepath.Join(first.Record().DataDir, "tls"))
+	if err != nil {
 		t.Fatal(err)
 	}
-	return token.String()
+	return authority
 }
 
 func nodeConfig(t *testing.T, source string, knobs ...string) embed.Config {
@@ -112,10 +116,10 @@ func TestNobodyJoinsWithoutATokenOfTheCluster(t *testing.T) {
 		knobs []string
 		want  errdefs.Reason
 	}{
-		{[]string{joining}, errdefs.PermissionDenied},
-		{[]string{joining, "join_token=" + link.NewToken([sha256.Size]byte{}).String()}, errdefs.PermissionDenied},
+		{[]string{joining}, errdefs.InvalidConfig},
+		{[]string{joining, "join_token=" + link.NewToken(authorityOf(t, first).Hash()).String()}, errdefs.Unauthenticated},
 		{[]string{joining, "join_token=" + spent}, ""},
-		{[]string{joining, "join_token=" + spent}, errdefs.PermissionDenied},
+		{[]string{joining, "join_token=" + spent}, errdefs.Unauthenticated},
 	} {
 		sp, err := embed.Start(t.Context(), nodeConfig(t, source, tt.knobs...))
 		if err == nil {
@@ -151,7 +155,15 @@ func TestSessionIsServedThroughEveryNodeAndMovesWhenItsOwnerStops(t *testing.T) 
 		t.Errorf("its worker remembers %v: it isn't one worker that was called", got.Words)
 	}
 	home := got.PID
-	remote, err := client.Dial(t.Context(), first.ClusterAddress()+","+second.ClusterAddress()+","+third.ClusterAddress())
+	files, err := authorityOf(t, first).IssueClientAs(t.TempDir(), "test", link.RoleOperator)
+	if err != nil {
+		t.Fatal(err)
+	}
+	certificate, err := link.ClientTLS(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	remote, err := client.Dial(t.Context(), first.ClusterAddress()+","+second.ClusterAddress()+","+third.ClusterAddress(), client.WithTLS(certificate))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -231,7 +243,7 @@ func TestNodeNeedsADataDirectoryAndCertificatesBeyondLoopback(t *testing.T) {
 	if _, err := embed.Start(t.Context(), cfg); errdefs.ReasonOf(err) != errdefs.InvalidConfig {
 		t.Errorf("without a data directory: %v", err)
 	}
-	cfg = config(t, "cluster_listen=0.0.0.0:0")
+	cfg = config(t, "cluster_listen=0.0.0.0:0", "cluster_insecure=true")
 	cfg.DataDir = t.TempDir()
 	if _, err := embed.Start(t.Context(), cfg); errdefs.ReasonOf(err) != errdefs.InvalidConfig {
 		t.Errorf("beyond loopback: %v", err)

@@ -99,9 +99,19 @@ func (h *servedHost) workerPIDs(ctx context.Context) (pids []int, _ error) {
 	return pids, errors.Join(err, sp.Close())
 }
 
+// openPort returns the flags of a node without TLS, like the systems that it's compared with. The last release is one of
+// those, and needs no knob for it.
+func (s *systems) openPort(ctx context.Context) []string {
+	flags := []string{"--cluster-listen", anyPort}
+	if exec.CommandContext(ctx, s.program, "help", "cluster_insecure").Run() == nil { //nolint:gosec // the user has chosen the program
+		flags = append(flags, "--set", "cluster_insecure=true")
+	}
+	return flags
+}
+
 // startTCPClient starts a cluster of one node, and returns a system that calls the node over TCP.
 func (s *systems) startTCPClient(ctx context.Context, w workload) (system, error) {
-	h, err := s.serve(ctx, "tcp", w, "--cluster-listen", anyPort)
+	h, err := s.serve(ctx, "tcp", w, s.openPort(ctx)...)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +133,7 @@ func (s *systems) formCluster(ctx context.Context, w workload) ([]*servedHost, e
 	// One context stops all nodes together. If they stopped one by one, they would hand their sessions to each other.
 	ctx, stop := context.WithCancel(ctx)
 	defer func() { s.closers = append(s.closers, func() error { stop(); return nil }) }()
-	founder, err := s.serve(ctx, "founder", w, "--cluster-listen", anyPort)
+	founder, err := s.serve(ctx, "founder", w, s.openPort(ctx)...)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +143,7 @@ func (s *systems) formCluster(ctx context.Context, w workload) ([]*servedHost, e
 	}
 	hosts := []*servedHost{founder}
 	for len(hosts) < nodes {
-		h, err := s.serve(ctx, "joiner", w, "--cluster-listen", anyPort, "--join", founder.Address, "--join-token", token)
+		h, err := s.serve(ctx, "joiner", w, append(s.openPort(ctx), "--join", founder.Address, "--join-token", token)...)
 		if err != nil {
 			return nil, err
 		}

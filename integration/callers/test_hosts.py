@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import json
 import os
 import subprocess
 import sys
@@ -144,6 +145,11 @@ def test_a_cut_stream_raises(log):
         assert log.words().count("began") == 1
 
 
+def certified(first):
+    made = first.output("cluster", "init-tls", "--client", "test", "-o", "json")
+    return json.loads(made)["client_dir"]
+
+
 def three_nodes(stack, address, program=PROGRAM):
     def node(name, *flags):
         host = Host("--cluster-listen", *flags, program=program, node=name, timing="slow")
@@ -177,7 +183,7 @@ def test_a_client_of_one_node_goes_on_with_the_others(log):
     address = free_address()
     with contextlib.ExitStack() as stack:
         first, _, _ = three_nodes(stack, address)
-        client = stack.enter_context(Client(address, reconnect_wait=60))
+        client = stack.enter_context(Client(address, tls_dir=certified(first), reconnect_wait=60))
         sessions = [client.using(session=f"s{n}") for n in range(6)]
         assert [s.call("visits") for s in sessions] == [1] * 6
         for session in sessions:
@@ -257,9 +263,16 @@ def test_the_wait_for_a_job_outlives_its_host(door, event, log):
         assert log.words() == ["began", "next"]
 
 
+def test_a_client_without_a_certificate_learns_how_to_get_one():
+    address = free_address()
+    with Host("--cluster-listen", address), pytest.raises(errors.DeniedError, match="init-tls"):
+        Client(address).call("add", a=1, b=2)
+
+
 def test_jobs_by_the_port_of_a_cluster_without_a_database_name_the_knob():
     address = free_address()
-    with Host("--cluster-listen", address), Client(address) as client:
+    node = Host("--cluster-listen", address)
+    with node, Client(address, tls_dir=certified(node)) as client:
         with pytest.raises(errors.InvalidError, match="job_database"):
             client.submit("add", {"a": 1, "b": 2})
         with pytest.raises(errors.InvalidError, match="job_database"):

@@ -3,6 +3,7 @@
 package deploys_test
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -26,6 +27,7 @@ import (
 type load struct {
 	*node
 
+	operator          *tls.Config
 	lives             atomic.Int64 // odd from the node's kill until it's back
 	answered, excused atomic.Int64
 }
@@ -125,8 +127,9 @@ func (l *load) revive() {
 func startLoad(nodes []*node) (loads []*load, stop func()) {
 	var callers sync.WaitGroup
 	var stopped atomic.Bool
+	operator := program.OperatorTLS(nodes[0].T, filepath.Join(nodes[0].dir, nodes[0].name, "tls"))
 	for _, n := range nodes {
-		l := &load{node: n}
+		l := &load{node: n, operator: operator}
 		loads = append(loads, l)
 		token := n.output("token", "create", n.name)
 		for _, caller := range []func(life int64){
@@ -150,7 +153,7 @@ func startLoad(nodes []*node) (loads []*load, stop func()) {
 }
 
 func (l *load) byGRPC(life int64, stopped *atomic.Bool, options ...snakepit.CallOption) {
-	c, err := client.Dial(l.Context(), l.address)
+	c, err := client.Dial(l.Context(), l.address, client.WithTLS(l.operator))
 	if err != nil {
 		l.judge(life, "", err)
 		return

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/census"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -24,7 +25,10 @@ func TestFailoverLosesNoAcknowledgedWriteAndLeavesNoProcess(t *testing.T) {
 	leader, ann := nodes[0], snakepit.Session("ann")
 	call[[]int](t, leader, "record", args{"number": 0}, ann)
 	leader.takeSession(t)
-	sp := dial(t, nodes[0].ready.Address+","+nodes[1].ready.Address+","+nodes[2].ready.Address)
+	status, err := leader.Status(t.Context())
+	must(t, err)
+	asOperator := client.WithTLS(program.OperatorTLS(t, filepath.Join(status.GetDataDir(), "tls")))
+	sp := dial(t, nodes[0].ready.Address+","+nodes[1].ready.Address+","+nodes[2].ready.Address, asOperator)
 	const writes = 10
 	var beforeKill, afterKill atomic.Int32
 	var isKilled atomic.Bool

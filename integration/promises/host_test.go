@@ -107,9 +107,9 @@ func (h *host) awaitReady(t *testing.T) {
 	h.Client = dial(t, h.ready.Socket)
 }
 
-func dial(t *testing.T, target string) *client.Client {
+func dial(t *testing.T, target string, options ...client.Option) *client.Client {
 	t.Helper()
-	c, err := client.Dial(t.Context(), target)
+	c, err := client.Dial(t.Context(), target, options...)
 	must(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c

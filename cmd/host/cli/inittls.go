@@ -19,8 +19,8 @@ func (p *program) clusterInitTLSCommand() *cobra.Command {
 	cmd := p.command(&cobra.Command{
 		Use:   "init-tls [--dir DIR] [--client NAME|--operator NAME]",
 		Short: "Create the cluster's certificate authority, or a client's certificate",
-		Long: `Create the certificate authority that signs the certificates of a cluster. Do this once, on one
-machine. An existing authority is never overwritten. snakepit manual cluster is the guide.
+		Long: `Create the certificate authority that signs the certificates of a cluster. A cluster's first node
+does that by itself. An existing authority is never overwritten. snakepit manual cluster is the guide.
 
 A node gets its certificate when it starts. If it has the authority's key, it signs the certificate
 itself. Otherwise it shows its join token to another node, which signs it. Nodes renew their
@@ -178,7 +178,7 @@ Next: copy that folder to the client over a secure channel, and set it there as 
 	fmt.Fprintf(&b, `Next:
   on this machine        snakepit serve … --cluster-listen THIS-HOST:7070 --tls-dir %[1]s
   for each other node    snakepit cluster token
-  on its machine         snakepit serve … --cluster-listen ITS-HOST:7070 --tls-dir DIR --join THIS-HOST:7070 --join-token TOKEN
+  on its machine         snakepit serve … --cluster-listen ITS-HOST:7070 --join THIS-HOST:7070 --join-token TOKEN
   for a program          snakepit cluster init-tls --dir %[1]s --client NAME
   for an operator        snakepit cluster init-tls --dir %[1]s --operator NAME
 

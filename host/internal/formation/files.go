@@ -22,6 +22,7 @@ import (
 
 const (
 	promiseFile      = "founding.json" // in the registry's folder, so that it's lost only with the node's id
+	draftFolder      = "authority.next"
 	authorityFile    = "ca.pem"
 	authorityKeyFile = "ca-key.pem"
 )
@@ -79,7 +80,7 @@ func readAuthority(dir string) (authority, error) {
 // makeAuthority gives the cluster a new authority. It's made in another folder first, so that a crash
 // leaves no key without its certificate.
 func (n *Node) makeAuthority() error {
-	draft := filepath.Join(n.cfg.Dir, "authority.next")
+	draft := filepath.Join(n.cfg.Dir, draftFolder)
 	if _, err := link.OpenAuthority(draft); err != nil {
 		if err := os.RemoveAll(draft); err != nil {
 			return err
@@ -96,6 +97,18 @@ func (n *Node) makeAuthority() error {
 		return err
 	}
 	return os.RemoveAll(draft)
+}
+
+// MakeAuthority gives a first node without a secret its authority, unless tlsDir has the certificate of another one.
+// dir is the registry's folder.
+func MakeAuthority(dir, tlsDir string) error {
+	_, ofAuthority := os.Stat(filepath.Join(tlsDir, authorityFile))
+	_, ofDraft := os.Stat(filepath.Join(dir, draftFolder))
+	if ofAuthority == nil && ofDraft != nil {
+		return nil
+	}
+	founder := &Node{cfg: Config{Dir: dir, TLSDir: tlsDir}}
+	return founder.makeAuthority()
 }
 
 // adopt stores the cluster's authority. The key comes last, since it marks the folder as complete.

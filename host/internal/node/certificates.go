@@ -15,7 +15,7 @@ import (
 )
 
 // loadIdentity obtains this node's certificate if it has none, and reads it. It returns
-// nil where no folder for certificates is configured: the link is in plain text then. The
+// nil for cluster_insecure without a folder for certificates: the link is in plain text then. The
 // node keeps the folder locked.
 func (n *Node) loadIdentity(ctx context.Context, id string) (_ *link.Identity, err error) {
 	dir := n.cfg.Knobs.TLSDir

@@ -16,6 +16,9 @@ func (n *Node) prepareJoin(ctx context.Context, id string) error {
 	if n.cfg.SecretFile != "" {
 		return n.form(ctx, id)
 	}
+	if err := n.ensureAuthority(); err != nil {
+		return err
+	}
 	if len(n.cfg.Knobs.Join) == 0 {
 		return nil
 	}
@@ -68,7 +71,7 @@ func checkJoinToken(token, tlsDir string) error {
 	if err != nil || !t.Secure() || tlsDir != "" {
 		return nil //nolint:nilerr // the members decide, and some have a token of another form
 	}
-	e := errdefs.New(errdefs.WrongCluster, "this token's cluster uses TLS, and this node has no folder for certificates")
-	e.Hint = "start it with --tls-dir DIR, an empty folder: it gets its certificate for the token"
+	e := errdefs.New(errdefs.WrongCluster, "this token's cluster uses TLS, and this node runs without")
+	e.Hint = "start it without cluster_insecure: it gets its certificate for the token"
 	return e
 }

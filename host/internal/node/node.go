@@ -36,7 +36,7 @@ type Config struct {
 	Logger   hclog.Logger
 
 	SecretFile     string // the path of cluster_secret_file; empty: the node joins with a token
-	DefaultTLSDir  string // serves a node with a secret and without tls_dir
+	DefaultTLSDir  string // serves a node without tls_dir
 	NamedByMachine bool   // the knob node was derived from the machine's name
 
 	OnEvent      func(members.Event)                // gets each event of the cluster
