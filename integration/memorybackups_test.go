@@ -58,8 +58,8 @@ func TestBackupBringsMemoryBackIntoARunningOrStoppedHost(t *testing.T) {
 	ann, bob := h.session(t, "ann"), h.session(t, "bob")
 	ann.do("add_with_state", map[string]any{"entry": 1})
 	bob.add(2)
-	wantOutcome(t, p.run(t, "cluster", "backup", data, file, "--memory"), 0, "with_memory=2")
-	wantOutcome(t, p.run(t, "cluster", "backup", data, plain), 0, "isn't in this backup: 2")
+	wantOutcome(t, p.run(t, "cluster", "backup", data, file), 0, "with_memory=2")
+	wantOutcome(t, p.run(t, "cluster", "backup", data, plain, "--memory=false"), 0, "isn't in this backup: 2")
 	ann.do("add_with_state", map[string]any{"entry": 3})
 	p.must(t, "sessions", "close", data, "bob")
 
@@ -91,7 +91,7 @@ func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
 	p := newPlace(t)
 	dir := filepath.Join(p.dir, "backups")
 	h := &diaryHost{place: p}
-	set := knobs("pool_size=1", "checkpoint_interval=1h", "backup_dir="+dir, "backup_interval=1s", "backup_memory=true")
+	set := knobs("pool_size=1", "checkpoint_interval=1h", "backup_dir="+dir, "backup_interval=1s")
 	h.server = p.serve(t, p.adapter(t, "diary.py"), append(set, "--data-dir", h.dataDir(), "-o", "json")...)
 	o := observe(t, h.server)
 	h.client = o.Client
@@ -104,7 +104,7 @@ func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
 	}
 	h.session(t, "awake").add(3)
 	good := filepath.Join(p.dir, "backup")
-	p.must(t, "cluster", "backup", data, good, "--memory")
+	p.must(t, "cluster", "backup", data, good)
 	for _, file := range storedFiles(h.dataDir()) {
 		if st, err := os.Stat(file); err == nil && st.Size() == 300_000 {
 			if err := os.WriteFile(file, make([]byte, st.Size()), 0o600); err != nil {
@@ -112,7 +112,7 @@ func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
 			}
 		}
 	}
-	wantOutcome(t, p.run(t, "cluster", "backup", data, good, "--memory"), 1, `backup.partial, but lacks the memory of 1 of 3 sessions: session "damaged"`)
+	wantOutcome(t, p.run(t, "cluster", "backup", data, good), 1, `backup.partial, but lacks the memory of 1 of 3 sessions: session "damaged"`)
 	eventually(t, "the status doesn't name the session", func() bool { return strings.Contains(p.must(t, "status", data), `session "damaged"`) })
 	if _, page := fetch(o.URL + "/metrics"); !strings.Contains(page, "\nsnakepit_backup_failing 1") {
 		t.Error("the metrics don't say that the backup has failed")

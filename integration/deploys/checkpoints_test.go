@@ -62,14 +62,14 @@ func TestDeployNamesTheMissingClassAndTheHostCountsStrandedSessions(t *testing.T
 	t.Parallel()
 	s := newSite(t)
 	n := s.host("n1", "--set=await_deploy=true", "--set=checkpoint_interval=10m")
-	n.want("deploy --protect-sessions "+s.shop("one", "Line", ""), "exit 0…!warning")
+	n.want("deploy "+s.shop("one", "Line", ""), "exit 0…!warning")
 	n.want("call add --session ann", "1 of Line")
 	n.want("call add --session bob", "1 of Line")
-	n.want("deploy --protect-sessions "+s.shop("two", "Item", ""), "exit 1…Line…2 of the 2 newest…version 1 stays…!switching")
+	n.want("deploy "+s.shop("two", "Item", ""), "exit 1…Line…2 of the 2 newest…version 1 stays…!switching")
 	n.want("call add --session ann", "2 of Line")
 	n.wantUnloadable(0)
 
-	n.want("deploy two", "exit 0…warning…Line…deployed version=3")
+	n.want("deploy --protect-sessions=false two", "exit 0…warning…Line…deployed version=3")
 	n.want("status", "deploy --rollback 1`")
 	for _, id := range []string{"ann", "ann", "bob"} {
 		n.want("call add --session "+id, "exit 1…Line")
@@ -127,9 +127,10 @@ func TestDeployThatRenamesAPoolTellsOfItsSessions(t *testing.T) {
 	n.want("deploy "+s.shop("one", "Line", ""), "exit 0")
 	n.want("call add --session ann", "1 of Line")
 	s.write(s.shop("two", "Line", "")+"/snakepit.yaml", "pools: {shop: {adapter: 'shop.py:Shop'}}\n")
-	n.want("deploy --protect-sessions two", "exit 1…lacks pool default…1 with a memory…version 1 stays")
+	n.want("deploy two", "exit 1…lacks pool default…1 with a memory…version 1 stays")
+	n.want("deploy --remove", "exit 1…lacks pool default…--protect-sessions=false")
 	n.want("call add --session ann", "2 of Line")
-	n.want("deploy two", "exit 0…warning…lacks pool default")
+	n.want("deploy --protect-sessions=false two", "exit 0…warning…lacks pool default")
 }
 
 func TestTrialMigratesAndSavesNothing(t *testing.T) {
@@ -142,16 +143,17 @@ func TestTrialMigratesAndSavesNothing(t *testing.T) {
 		n.want(fmt.Sprint("call add --session s", i), "1 of Line")
 	}
 	crashing := s.shop("crashing", "Item", fmt.Sprintf(migration, `session.id in ("s0", "s5") and os._exit(3)`))
-	n.want("deploy --protect-sessions "+crashing, `exit 1…1 of the 5 newest…"s5"…!"s0"`)
+	n.want("deploy "+crashing, `exit 1…1 of the 5 newest…"s5"…!"s0"`)
 	n.want("call add --session s6", "2 of Line, migrated 0")
 
 	closeHook := fmt.Sprintf("\n    def on_session_close(self, session, moved):\n        open(%q, 'w')\n", filepath.Join(s.dir, "closed"))
-	n.want("deploy --protect-sessions "+s.shop("two", "Item", fmt.Sprintf(migration, "")+closeHook), "exit 0…!warning")
+	n.want("deploy "+s.shop("two", "Item", fmt.Sprintf(migration, "")+closeHook), "exit 0…!warning")
 	if len(s.glob("closed")) > 0 {
 		t.Error("the trial has run the close hook of an open session")
 	}
 	n.want("call add --session s6", "3 of Item, migrated 1")
 	n.want("deploy --rollback --protect-sessions", "exit 1…Item…1 of the 5 newest")
+	n.want("deploy --rollback", "exit 0…warning…Item")
 }
 
 func TestEachCheckpointIsTriedInAConfinedWorkerOfItsOwn(t *testing.T) {
@@ -164,9 +166,9 @@ func TestEachCheckpointIsTriedInAConfinedWorkerOfItsOwn(t *testing.T) {
 	n.want("call add --session bob", "1 of Line")
 	s.write("outside", "")
 	reading := s.shop("reading", "Item", fmt.Sprintf(migration, fmt.Sprintf("open(%q)", filepath.Join(s.dir, "outside"))))
-	n.want("deploy --protect-sessions "+reading, "exit 1…outside…2 of the 2 newest")
+	n.want("deploy "+reading, "exit 1…outside…2 of the 2 newest")
 	alone := s.shop("alone", "Item", fmt.Sprintf(migration, "self.seen.append(session.id); assert len(self.seen) == 1"))
-	n.want("deploy --protect-sessions "+alone, "exit 0…!warning")
+	n.want("deploy "+alone, "exit 0…!warning")
 	n.want("call add --session ann", "2 of Item, migrated 1")
 }
 
@@ -178,8 +180,8 @@ func TestClusterTriesCheckpointsAndTellsOfStrandedSessionsOnEachNode(t *testing.
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	n1.want("deploy "+s.shop("one", "Line", ""), "exit 0")
 	n2.want("call add --session ann", "1 of Line")
-	n3.want("deploy --protect-sessions "+s.shop("two", "Item", ""), "exit 1…Line…version 1 stays…!switching")
-	n3.want("deploy two", "exit 0…warning…Line…nodes=3/3…!weren't tried")
+	n3.want("deploy "+s.shop("two", "Item", ""), "exit 1…Line…version 1 stays…!switching")
+	n3.want("deploy --protect-sessions=false two", "exit 0…warning…Line…nodes=3/3…!weren't tried")
 	n1.want("cluster status -o json", `"degraded"…memory_stranded`)
 	n1.want("call add --session ann", "exit 1…Line")
 	n1.want("sessions move ann n3", "exit 0")
@@ -205,7 +207,7 @@ func TestDamagedCheckpointIsCountedAndHoldsUpNoDeploy(t *testing.T) {
 		s.check(os.WriteFile(chunk, []byte("damaged"), 0o600))
 	}
 	n.start()
-	n.want("deploy --protect-sessions "+s.shop("two", "Line", "# changed"), "exit 0…weren't tried")
+	n.want("deploy "+s.shop("two", "Line", "# changed"), "exit 0…weren't tried")
 	n.want("call add --session ann", "!exit 0…can't be read")
 	n.wantUnloadable(1)
 }

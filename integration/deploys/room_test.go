@@ -90,7 +90,7 @@ func TestSessionsLeaveANodeWithoutRoomUnlessTheyWouldLoseSomething(t *testing.T)
 	full.wantCarts(3, all...)
 	full.want("reload", "exit 0…!warning")
 	full.wantCarts(4, all...)
-	full.want("deploy --protect-sessions "+s.shop("two", "Line", hoarding+"# changed"), "exit 0…!warning")
+	full.want("deploy "+s.shop("two", "Line", hoarding+"# changed"), "exit 0…!warning")
 	full.wantCarts(5, all...)
 	if !full.owns("local") {
 		t.Error("a local session has moved")
@@ -111,7 +111,7 @@ func TestSessionLeavesANodeWithoutRoomOnlyWhenItsOwnWorkerEnds(t *testing.T) {
 	if !full.owns("ann") {
 		t.Error("the session has left its own worker")
 	}
-	full.want("deploy --protect-sessions "+s.shop("two", "Line", "# changed"), "exit 0…!warning")
+	full.want("deploy "+s.shop("two", "Line", "# changed"), "exit 0…!warning")
 	full.eventually("the session leaves", func() bool { return !full.owns("ann") })
 	full.wantCarts(4, "ann")
 }
@@ -126,18 +126,18 @@ func TestWithoutRoomAProtectedDeployIsRefusedAndOthersNameTheSessions(t *testing
 			n := s.host("n1", "--set=await_deploy=true", "--set=checkpoint_interval=10m", fmt.Sprint("--set=worker_per_session=", ownWorkers))
 			n.want("deploy "+s.shop("one", "Line", ""), "exit 0")
 			n.wantCarts(1, "ann", "bob")
-			n.want("deploy --protect-sessions "+s.shop("two", "Line", "# two"), "exit 0…!warning")
+			n.want("deploy "+s.shop("two", "Line", "# two"), "exit 0…!warning")
 			n.wantCarts(2, "ann", "bob")
-			n.want("deploy --protect-sessions one", "exit 0…!warning")
+			n.want("deploy one", "exit 0…!warning")
 			n.wantCarts(3, "ann")
 			mend := n.failWrites()
-			n.want("deploy --protect-sessions two", `exit 1…no node has room…"ann"…!"bob"`)
+			n.want("deploy two", `exit 1…no node has room…"ann"…!"bob"`)
 			n.wantCarts(4, "ann")
 			mend()
-			n.want("deploy --protect-sessions two", "exit 0…!warning")
+			n.want("deploy two", "exit 0…!warning")
 			n.wantCarts(5, "ann")
 			n.failWrites()
-			n.want("deploy one", `exit 0…warning…lose their last calls…"ann"…!"bob"`)
+			n.want("deploy --protect-sessions=false one", `exit 0…warning…lose their last calls…"ann"…!"bob"`)
 		})
 	}
 }
