@@ -38,6 +38,8 @@ type Record struct {
 	OwnProcess bool `json:"own_process,omitempty"`
 	// Stopping says that the host ends after its running calls. Another SIGTERM would cut them off.
 	Stopping bool `json:"stopping,omitempty"`
+	// Awaits is a sentence about the stored jobs that the stop waits for; empty: it waits for none.
+	Awaits string `json:"awaits,omitempty"`
 }
 
 // ReadRecord reads a data directory's host.json. The file exists while a host has the

@@ -49,12 +49,12 @@ func (h *Host) listen() error {
 
 // recordStopping says in host.json that the host stops. A second `snakepit stop` then sends no
 // signal, and only waits.
-func (h *Host) recordStopping() {
+func (h *Host) recordStopping(awaits string) {
 	if h.listener == nil || h.dirs.Data() == "" || h.Heir() != 0 {
 		return // There is no host.json, or the successor is about to write its own.
 	}
 	r := h.record
-	r.Stopping = true
+	r.Stopping, r.Awaits = true, awaits
 	if err := h.dirs.WriteRecord(r); err != nil {
 		h.logger.Warn("the host's stop can't be recorded in host.json", "error", err)
 	}

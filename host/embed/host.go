@@ -279,7 +279,8 @@ func (h *Host) Wait(ctx context.Context) error {
 	}
 }
 
-// Shutdown lets running calls finish for up to shutdown_timeout, stops the workers, and
+// Shutdown lets running calls finish for up to shutdown_timeout. Unless that knob is set, it first waits for running
+// stored jobs that have no further attempt, for up to stream_timeout, and serves meanwhile. Then it stops the workers, and
 // returns when all goroutines and processes of the host have ended. If ctx ends first,
 // the workers are killed at once. It may be called again, and at any time.
 func (h *Host) Shutdown(ctx context.Context) error {

@@ -1,8 +1,10 @@
 package embed
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
@@ -44,6 +46,33 @@ func (h *Host) mayStartJobs() bool {
 		return false
 	}
 	return h.node == nil || (!h.node.HasDrain() && h.registry.LeaseLeft() > 0 && !h.registry.Behind())
+}
+
+// awaitRunningJobs holds a stop back, while the host serves, until no job runs that the stop would fail.
+func (h *Host) awaitRunningJobs(ctx context.Context) {
+	h.jobs.BeginStop()
+	notice := h.stopNotice()
+	if notice == "" {
+		return
+	}
+	h.logger.Error(notice) // Only the level Error is logged by default.
+	h.recordStopping(notice)
+	ctx, cancel := context.WithTimeout(ctx, h.set.loaded.JobWait())
+	defer cancel()
+	awaitFact(ctx, func() bool { return h.jobs.Awaited() == "" })
+}
+
+// stopNotice says which jobs a stop waits for; empty: none.
+func (h *Host) stopNotice() string {
+	if !h.stopping() || h.isDetaching() || h.Heir() != 0 {
+		return ""
+	}
+	awaited := h.jobs.Awaited()
+	if awaited == "" {
+		return ""
+	}
+	longest := cmp.Or(h.set.loaded.JobWait(), h.set.host.ShutdownTimeout)
+	return fmt.Sprintf("the host stops when its running jobs have ended, or after %s: %s; a second signal or `snakepit stop --force` cuts them off", longest, awaited)
 }
 
 // leaveRunningJobs does for stored jobs in an upgrade what the API does for its clients' calls. Otherwise the engine would wait

@@ -93,14 +93,17 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	var err error
 	select {
 	case <-h.quit:
-		h.recordStopping()
+		h.recordStopping("")
 		if h.Heir() == 0 {
 			h.jobs.AwaitRescues(forced)
 		}
 		if h.isDetaching() {
 			h.beginDetach(forced)
-		} else if h.node != nil && h.Heir() == 0 {
-			h.node.HandOverSessions(forced)
+		} else if h.Heir() == 0 {
+			h.awaitRunningJobs(forced)
+			if h.node != nil {
+				h.node.HandOverSessions(forced)
+			}
 		}
 	case <-forced.Done():
 	case err = <-h.lostPort():

@@ -16,6 +16,9 @@ import (
 // environment that a reload or an upgrade waits for. It reads no file.
 func (h *Host) Warnings() []string {
 	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.memoryWarnings(), h.jobs.Warnings())
+	if notice := h.stopNotice(); notice != "" {
+		all = append(all, notice)
+	}
 	if err := h.backups.Err(); err != nil {
 		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
 	}

@@ -27,6 +27,8 @@ func (p *program) stopCommand() *cobra.Command {
 		Short: "Stop the running host",
 		Long: `Stop the running host of the data directory, as Ctrl-C in its terminal would, and wait until its
 process has ended. Running calls may finish first, for up to the time of the knob shutdown_timeout.
+Unless that knob is set, the host first waits for running stored jobs that aren't idempotent, for up
+to stream_timeout. It serves meanwhile, and starts no further job.
 
 If no host is running, the exit code is still 0. The command doesn't stop a host that is embedded in
 another program, because that would end the whole program.`,
@@ -246,6 +248,7 @@ func (s *stopping) end(ctx context.Context, r embed.Record, process *hostProcess
 	ask := s.force || !r.Stopping
 	view := s.watchCalls(ctx, r)
 	defer view.end()
+	hasNamedJobs := s.force || s.json()
 	for {
 		if ask {
 			if err := process.terminate(); err != nil && !errors.Is(err, proc.ErrGone) {
@@ -260,6 +263,7 @@ func (s *stopping) end(ctx context.Context, r embed.Record, process *hostProcess
 		if ctx.Err() != nil {
 			return s.gaveUp(ctx, r.PID)
 		}
+		hasNamedJobs = hasNamedJobs || s.nameAwaitedJobs(view)
 		view.show(ctx)
 		ask = s.force // signals that come together count as one
 	}

@@ -16,6 +16,19 @@ type callView struct {
 	done func()
 }
 
+// nameAwaitedJobs says which jobs the host waits for, and reports whether it has said so.
+func (s *stopping) nameAwaitedJobs(view *callView) bool {
+	r, err := embed.ReadRecord(s.dir)
+	if err != nil || r.Awaits == "" {
+		return false
+	}
+	if view.bar != nil {
+		view.bar.End()
+	}
+	_ = printLines(s.stderr, "note: "+output.Clean(r.Awaits)+"\n") // a failed write can't be reported
+	return true
+}
+
 // watchCalls connects to the host before it stops. Where that fails the view is empty.
 func (s *stopping) watchCalls(ctx context.Context, r embed.Record) *callView {
 	if !output.IsTerminal(s.stderr) || s.json() {

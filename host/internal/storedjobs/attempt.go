@@ -33,7 +33,7 @@ func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome 
 	if err != nil {
 		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
 	}
-	end := l.shares.hold(run.Job.Pool, jobs.RunID(run.Attempt), run.Job.Session != "")
+	end := l.shares.hold(run.Job, jobs.RunID(run.Attempt))
 	var o jobstore.Outcome
 	if run.Lost.IsZero() {
 		o = l.start(ctx, run, call)

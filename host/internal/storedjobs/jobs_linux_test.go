@@ -192,6 +192,51 @@ func TestJobThatAStopCutsShortRunsAgainOnlyIfItIsIdempotent(t *testing.T) {
 	}
 }
 
+func TestStopServesUntilTheJobsHaveEndedThatItWouldFail(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=4").start()
+	r.work("once")
+	r.work("again", snakepit.Idempotent())
+	r.awaitRun("once")
+	r.awaitRun("again")
+	r.work("waiting")
+	closed := make(chan error)
+	go func() { closed <- r.Close() }()
+	r.until("the status names the job", func() bool { return strings.Contains(strings.Join(r.Warnings(), "\n"), `after 15m0s: "once";`) })
+	r.finish("again")
+	r.must(snakepit.Result(t.Context(), r, "again", nil))
+	r.must(r.Call(t.Context(), "who", nil, nil))
+	r.work("late")
+	r.finish("once")
+	r.must(<-closed)
+	if got := r.runsOf("waiting") + r.runsOf("late"); got != 0 {
+		t.Errorf("the stopping host has begun %d jobs", got)
+	}
+
+	r.start().finish("waiting", "late")
+	for _, id := range []string{"once", "waiting", "late"} {
+		if err := snakepit.Result(t.Context(), r, id, nil); err != nil || r.runsOf(id) != 1 {
+			t.Errorf("%s has run %d times, and gives %v", id, r.runsOf(id), err)
+		}
+	}
+}
+
+func TestWaitOfAStopForAJobEndsWithItsContext(t *testing.T) {
+	t.Parallel()
+	r := newRig(t).start()
+	r.work("once")
+	r.awaitRun("once")
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error)
+	go func() { ended <- r.Shutdown(ctx) }()
+	r.until("the stop waits", func() bool { return len(r.Warnings()) > 0 })
+	cancel()
+	<-ended
+	if err := snakepit.Result(t.Context(), r.start(), "once", nil); err == nil || !errdefs.Of(err).MayHaveRun || r.runsOf("once") != 1 {
+		t.Errorf("the job has run %d times, and gives %v", r.runsOf("once"), err)
+	}
+}
+
 func TestLostJobDoesNotRunAgainAfterItsIDIsForgotten(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -64,9 +64,10 @@ type Layer struct {
 
 	hasUnusedFile bool // the data directory has a store that this host doesn't run
 
-	isUsed  atomic.Bool // the store is open, or is being opened
-	store   atomic.Pointer[jobstore.Store]
-	openErr atomic.Pointer[error] // of the latest try
+	isStopping atomic.Bool
+	isUsed     atomic.Bool // the store is open, or is being opened
+	store      atomic.Pointer[jobstore.Store]
+	openErr    atomic.Pointer[error] // of the latest try
 
 	mu      sync.Mutex    // guards tried, and the start of running
 	tried   chan struct{} // closed after the first try to open the store; nil: nothing has asked for that

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -36,13 +37,19 @@ type shares struct {
 
 type share struct {
 	size             int
-	held             map[string]time.Time // by call id: the runs that this node holds; for a session's, since when
-	slots            map[string]int       // by call id: the calls with a slot, whichever node holds their runs
+	held             map[string]heldRun // by call id: the runs that this node holds
+	slots            map[string]int     // by call id: the calls with a slot, whichever node holds their runs
 	waiting          []*waiter
 	ended, lastEnded int // in this window, and in the one before
 
 	ownCalls, otherCalls int64 // that the pool has received of jobs, and of others
 	hasCallers           bool  // otherCalls has grown in the last window
+}
+
+type heldRun struct {
+	job           string
+	isLastAttempt bool
+	since         time.Time // zero for a job without a session
 }
 
 type waiter struct {
@@ -66,10 +73,10 @@ func (s *shares) limits() map[string]int {
 
 func (p *share) limit() int {
 	away, ofOthers := 0, len(p.slots)
-	for id, since := range p.held {
+	for id, run := range p.held {
 		if p.slots[id] > 0 {
 			ofOthers--
-		} else if !since.IsZero() && time.Since(since) > window {
+		} else if !run.since.IsZero() && time.Since(run.since) > window {
 			away++
 		}
 	}
@@ -108,7 +115,7 @@ func (s *shares) of(pool string) *share {
 		s.byPool = map[string]*share{}
 	}
 	if s.byPool[pool] == nil {
-		s.byPool[pool] = &share{held: map[string]time.Time{}, slots: map[string]int{}}
+		s.byPool[pool] = &share{held: map[string]heldRun{}, slots: map[string]int{}}
 	}
 	return s.byPool[pool]
 }
@@ -122,12 +129,12 @@ func (s *shares) change(pool string, f func(*share)) {
 }
 
 // hold notes a run of this node until end. hasRun counts it for the jobs that are taken ahead.
-func (s *shares) hold(pool, id string, hasSession bool) (end func(hasRun bool)) {
-	var since time.Time
-	if hasSession {
-		since = time.Now()
+func (s *shares) hold(job jobwire.Job, id string) (end func(hasRun bool)) {
+	pool, run := job.Pool, heldRun{job: job.ID, isLastAttempt: job.Attempt+1 >= job.Attempts}
+	if job.Session != "" {
+		run.since = time.Now()
 	}
-	s.change(pool, func(p *share) { p.held[id] = since })
+	s.change(pool, func(p *share) { p.held[id] = run })
 	return func(hasRun bool) {
 		s.change(pool, func(p *share) {
 			delete(p.held, id)
@@ -189,6 +196,10 @@ func (l *Layer) TakeSlot(ctx context.Context, pool, id string, hasTurn bool) (fr
 	})
 	if err != nil {
 		return nil, err
+	}
+	if l.isStopping.Load() { // After the grant, so that Awaited sees each job that gets past this.
+		s.free(pool, id)
+		return nil, errdefs.New(errdefs.WorkerBusy, "the host stops, and starts no further job")
 	}
 	return func() { s.free(pool, id) }, nil
 }
