@@ -129,6 +129,6 @@ func TestPageInABrowser(t *testing.T) {
 	second := p.memberOn(t, "n2", at, first)
 	token := strings.TrimSpace(p.must(t, "token", "create", "--data-dir", filepath.Join(p.dir, "n1")))
 	f := p.foreign(t, "TOKEN="+token, "OTHER="+second.Address, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS"))
-	f.exec(t, "node", "browser.mjs", chromium, decode[struct{ Page string }](t, first.ready).Page)
+	f.exec(t, "node", "browser.mjs", chromium, p.signInLink(t, "--data-dir", filepath.Join(p.dir, "n1")))
 	p.must(t, "cluster", "leave", "--data-dir", filepath.Join(p.dir, "n2"))
 }

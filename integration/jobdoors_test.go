@@ -180,7 +180,7 @@ func TestPageShowsCancelsAndRetriesJobs(t *testing.T) {
 	eventually(t, "the job runs", func() bool { return strings.Contains(d.must(t, "jobs", "show", "shop/w"), "pages") })
 	d.must(t, "jobs", "pause")
 	environment := []string{"TOKEN=" + token, "READER=" + d.token(t, "reader", "--role", "read"), "SNAKEPIT_TEST_SCREENSHOTS=" + os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")}
-	d.foreign(t, environment...).exec(t, "node", "browser_jobs.mjs", chromium, decode[struct{ Page string }](t, d.ready).Page)
+	d.foreign(t, environment...).exec(t, "node", "browser_jobs.mjs", chromium, d.signInLink(t))
 	d.must(t, "jobs", "resume")
 	d.wantOutput(t, "result shop/<b>é/1</b>", "found")
 }

@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"bufio"
 	"fmt"
 	"net"
 	"net/http"
@@ -12,8 +13,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -29,7 +32,7 @@ func TestPageFormsAndListsUnderASubPath(t *testing.T) {
 	target, _ := url.Parse(d.URL)
 	proxy := httptest.NewServer(http.StripPrefix("/api", httputil.NewSingleHostReverseProxy(target)))
 	defer proxy.Close()
-	address := strings.Replace(decode[struct{ Page string }](t, d.ready).Page, d.URL, proxy.URL+"/api", 1)
+	address := strings.Replace(p.signInLink(t), d.URL, proxy.URL+"/api", 1)
 	p.foreign(t, "TOKEN="+token, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")).exec(t, "node", "browser_forms.mjs", chromium, address)
 }
 
@@ -41,8 +44,8 @@ func TestPageShowsOutputsInOrderAndRunsNoneOfThem(t *testing.T) {
 	elsewhere.Start()
 	defer elsewhere.Close()
 	p := newPlace(t)
-	s := p.serve(t, p.adapter(t, "outputs.py"), append(knobs("env.ELSEWHERE="+elsewhere.URL), "--workers", "1", "-o", "json")...)
-	address := decode[struct{ Page string }](t, s.ready).Page
+	p.serve(t, p.adapter(t, "outputs.py"), append(knobs("env.ELSEWHERE="+elsewhere.URL), "--workers", "1", "-o", "json")...)
+	address := p.signInLink(t)
 	p.foreign(t, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")).exec(t, "node", "browser_outputs.mjs", chromium, address)
 }
 
@@ -51,8 +54,8 @@ func TestPageShowsAFailedCellAsFailedAndTheBoxForCodeInSight(t *testing.T) {
 	chromium := chromiumPath(t)
 	for _, edition := range []string{"1", "2"} {
 		p := newPlace(t)
-		s := p.serve(t, "builtin:interpreter", append(knobs("edition="+edition, "adapter_args.preload=json"), "--workers", "1", "-o", "json")...)
-		address := decode[struct{ Page string }](t, s.ready).Page
+		p.serve(t, "builtin:interpreter", append(knobs("edition="+edition, "adapter_args.preload=json"), "--workers", "1", "-o", "json")...)
+		address := p.signInLink(t)
 		p.foreign(t, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")).exec(t, "node", "browser_cells.mjs", chromium, address)
 	}
 }
@@ -111,4 +114,56 @@ func TestActivityCoversAllNodesWithinATokensPools(t *testing.T) {
 	}
 	second.killWhole(t)
 	here.want(t, own, "GET /v1/activity/workers", "", `200…{"node":"`+second.Address+`","why":"doesn't answer"}…`+first.ID)
+}
+
+func (p *place) signInLink(t *testing.T, args ...string) string {
+	t.Helper()
+	return strings.TrimSpace(p.must(t, append([]string{"page"}, args...)...))
+}
+
+func TestSignInLinkGoesToNoLogAndACommandMakesOne(t *testing.T) {
+	t.Parallel()
+	for _, format := range [][]string{nil, {"-o", "json"}} {
+		p := newPlace(t)
+		s := p.serve(t, p.adapter(t, "shapes.py"), append(knobs("log_level=debug"), append(format, "--workers", "1")...)...)
+		address, code, _ := strings.Cut(p.signInLink(t), "/#code=")
+		d := p.doorsAt(strings.TrimPrefix(address, "http://"))
+		d.want(t, "", "POST /login "+code, "", "200")
+		d.want(t, "", "POST /login "+code, "", "401")
+		for role, want := range map[string]string{"operate": "permission_denied", "admin": "#code="} {
+			if got := d.byGRPC(t, d.token(t, role, "--role", role), "page"); !strings.Contains(got, want) {
+				t.Errorf("the role %s gets %s", role, got)
+			}
+		}
+		s.stop(t, syscall.SIGTERM)
+		if all := s.ready + s.stderr.String(); !strings.Contains(s.ready, address) || strings.Contains(all, "code=") || strings.Contains(all, code) {
+			t.Errorf("the output: %s", all)
+		}
+	}
+}
+
+func TestReadyLineOnATerminalHasTheSignInLink(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	cmd := p.command(t.Context(), append([]string{"serve", p.adapter(t, "shapes.py"), "--workers", "1", "--set", "python=" + program.Python(t)}, knobs()...)...)
+	const onTerminal = "import pty, sys; pty.spawn(sys.argv[1:])"
+	cmd.Path, cmd.Args = program.Python(t), append([]string{program.Python(t), "-c", onTerminal}, cmd.Args...)
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := bufio.NewScanner(out)
+	for lines.Scan() && !strings.HasPrefix(lines.Text(), "ready ") {
+		t.Log(lines.Text())
+	}
+	if !strings.Contains(lines.Text(), " page=http://") || !strings.Contains(lines.Text(), "#code=") {
+		t.Errorf("the ready line: %s", lines.Text())
+	}
+	p.must(t, "stop")
+	if err := cmd.Wait(); err != nil {
+		t.Error(err)
+	}
 }

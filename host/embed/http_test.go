@@ -46,7 +46,7 @@ var leastRoles = map[access.Role][]string{
 		"Host/Serve", "Host/Upgrade", "Host/ReloadConfig", "Host/UnsetPoolOverrides", "Host/ListPoolOverrides", "Health/List", "Cluster/NewToken", "Cluster/Leave",
 		"Cluster/Remove", "Cluster/Forget", "Cluster/Transfer", "Cluster/Backup", "Cluster/Restore", "Cluster/ListTokens", "Cluster/RevokeToken",
 		"Cluster/BackupToBucket", "Cluster/Drain",
-		"Access/CreateAccessToken", "Access/RevokeAccessToken", "Access/ImportAccessTokens", "Access/ListAccessTokens",
+		"Access/CreateAccessToken", "Access/RevokeAccessToken", "Access/ImportAccessTokens", "Access/ListAccessTokens", "Access/CreateSignInLink",
 		"Deploys/Deploy", "Deploys/RollBackDeploy", "Deploys/RemoveDeploy",
 	},
 }

@@ -54,7 +54,7 @@ func (h *Host) accessServer() snakepitv1.AccessServer {
 	if h.tokens.set == nil {
 		return nil
 	}
-	return tokens.Server{Admin: h.tokens.set}
+	return tokens.Server{Admin: h.tokens.set, PageURL: h.PageURL}
 }
 
 func (h *Host) tokenWarnings() []string {

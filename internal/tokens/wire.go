@@ -18,6 +18,19 @@ type Server struct {
 	snakepitv1.UnimplementedAccessServer
 
 	Admin Admin
+	// PageURL makes a link that signs a browser in. It returns "" for a host without an HTTP port.
+	PageURL func() string
+}
+
+// CreateSignInLink implements snakepitv1.AccessServer.
+func (s Server) CreateSignInLink(context.Context, *snakepitv1.CreateSignInLinkRequest) (*snakepitv1.CreateSignInLinkResponse, error) {
+	link := s.PageURL()
+	if link == "" {
+		e := errdefs.New(errdefs.InvalidConfig, "this host has no web page")
+		e.Hint = "start it with the knob http_listen"
+		return nil, e
+	}
+	return &snakepitv1.CreateSignInLinkResponse{Url: link}, nil
 }
 
 // CreateAccessToken implements snakepitv1.AccessServer.

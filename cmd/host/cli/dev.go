@@ -88,7 +88,7 @@ func (p *program) openPage(h backend.LocalHost) {
 	case p.getenv("DISPLAY") != "" || p.getenv("WAYLAND_DISPLAY") != "":
 		opener = "xdg-open"
 	}
-	_, page := urlsOf(h)
+	page := pageOf(h)
 	st, err := h.Status(context.Background())
 	if opener == "" || page == "" || err != nil {
 		return

@@ -50,7 +50,7 @@ func TestHelpOfEveryCommandIsAsRecorded(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{
 		"", "call", "submit", "jobs", "jobs show", "jobs cancel", "jobs retry", "jobs pause", "jobs resume", "result", "bench", "serve", "stop", "status", "pools", "pools set", "pools unset", "pools overrides", "workers", "sessions", "sessions show", "sessions close", "sessions copy", "sessions move", "sessions restore", "top", "logs", "events", "tools", "stack", "profile", "crashes", "mcp", "setup", "pack", "pack show", "doctor", "gen", "gen adapter", "gen go", "dev", "token", "token create", "token list", "token revoke", "deploy", "deploy history", "reload", "drain", "kill",
-		"upgrade", "cluster", "cluster status", "cluster events", "cluster token", "cluster drain", "cluster leave", "cluster remove", "cluster transfer", "cluster rebalance", "cluster forget", "cluster backup", "cluster restore", "cluster recover", "cluster init-tls",
+		"upgrade", "page", "cluster", "cluster status", "cluster events", "cluster token", "cluster drain", "cluster leave", "cluster remove", "cluster transfer", "cluster rebalance", "cluster forget", "cluster backup", "cluster restore", "cluster recover", "cluster init-tls",
 		"config", "config check", "config show", "config schema", "config defaults", "config migrate", "cleanup", "hardware", "install-sdk", "version", "completion", "help", "manual",
 	} {
 		name := strings.TrimSpace("snakepit " + command)

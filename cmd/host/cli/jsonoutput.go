@@ -59,6 +59,7 @@ func jsonOutputs() map[string][]jsonOutput {
 		"stack":            one([]driver.Stack{}),
 		"profile":          one(profileResult{}),
 		"crashes":          one([]crashes.Report{}),
+		"page":             one(signInLink{}),
 		"token create":     one(createdToken{}),
 		"token list":       one([]tokens.Listed{}),
 		"token import":     one(importedTokens{}),

@@ -161,7 +161,7 @@ failed, and 2 if the command line is wrong.`,
 		finds(p.jobsCommand()), finds(p.eventsCommand()), p.logsCommand())
 	addGroup(root, "Debug", p.doctorCommand(), finds(p.stackCommand()), finds(p.profileCommand()), p.crashesCommand(), p.hardwareCommand())
 	addGroup(root, "Change",
-		p.configCommand(), p.reloadCommand(), p.upgradeCommand(), p.drainCommand(), p.killCommand(), p.accessTokenCommand(), p.cleanupCommand())
+		p.configCommand(), p.reloadCommand(), p.upgradeCommand(), p.drainCommand(), p.killCommand(), p.accessTokenCommand(), p.pageCommand(), p.cleanupCommand())
 	addGroup(root, "Cluster", p.clusterCommand(), p.deployCommand())
 	addGroup(root, "Look up", help, p.manualCommand(), p.versionCommand(), p.completionCommand())
 	return root

@@ -32,8 +32,8 @@ every worker can take calls, the host prints one line on stdout:
 
 A node of a cluster adds node_id and cluster_address. If it has found no majority, it adds
 quorum=no, and serves only calls without a session until there is one. With the knob http_listen,
-the line ends with url, the address of the HTTP port, and page, a link that signs one browser in to
-the web page.
+the line ends with url, the address of the HTTP port. On a terminal it adds page, a link that signs
+one browser in to the web page; snakepit page prints a new one.
 
 A node of a cluster may start without any pool, and get its code from snakepit deploy. A host by
 itself needs --set await_deploy=true for that.
@@ -296,7 +296,7 @@ type readyLine struct {
 	Quorum         *bool   `json:"quorum,omitempty" doc:"false: a majority of the nodes is missing, and only calls without a session run; only for a node of a cluster"`
 	Socket         string  `json:"socket" doc:"path of the socket for clients on this machine"`
 	URL            string  `json:"url,omitempty" doc:"URL of the HTTP port; only with the knob http_listen"`
-	Page           string  `json:"page,omitempty" doc:"a link that signs one browser in to the web page; it's valid for 15 minutes"`
+	Page           string  `json:"page,omitempty" doc:"a link that signs one browser in to the web page; only on a terminal, so scripts get one from snakepit page"`
 	Workers        int     `json:"workers" doc:"workers that can take calls"`
 }
 
@@ -306,7 +306,10 @@ func printReady(w io.Writer, h backend.LocalHost, st backend.Status, asJSON bool
 		workers += pool.Ready
 	}
 	id, address := h.Membership()
-	url, page := urlsOf(h)
+	url, page := urlOf(h), ""
+	if output.IsTerminal(w) { // Any other output is a log, and its readers would become operators.
+		page = pageOf(h)
+	}
 	if asJSON {
 		line := readyLine{DataDir: st.DataDir, Event: "ready", Node: st.Node, PID: st.PID, Socket: h.Socket(), URL: url, Page: page, Workers: workers}
 		if id != "" {
@@ -325,7 +328,10 @@ func printReady(w io.Writer, h backend.LocalHost, st backend.Status, asJSON bool
 		_, err = fmt.Fprint(w, " quorum=no")
 	}
 	if err == nil && url != "" {
-		_, err = fmt.Fprint(w, " url=", url, " page=", page)
+		_, err = fmt.Fprint(w, " url=", url)
+	}
+	if err == nil && page != "" {
+		_, err = fmt.Fprint(w, " page=", page)
 	}
 	if err == nil {
 		_, err = fmt.Fprintln(w)
@@ -342,9 +348,17 @@ type embeddedHost interface {
 
 var _ embeddedHost = (*embed.Host)(nil)
 
-func urlsOf(h backend.LocalHost) (url, page string) {
+func urlOf(h backend.LocalHost) string {
 	if listening, ok := h.(embeddedHost); ok {
-		return listening.URL(), listening.PageURL()
+		return listening.URL()
 	}
-	return "", ""
+	return ""
+}
+
+// pageOf makes a link that signs a browser in.
+func pageOf(h backend.LocalHost) string {
+	if listening, ok := h.(embeddedHost); ok {
+		return listening.PageURL()
+	}
+	return ""
 }

@@ -54,7 +54,7 @@ async function route() {
   const [wanted, argument, next = ""] = address();
   if (wanted === "code") {
     history.replaceState(null, "", `#${next}`);
-    return signIn(argument).then(route, () => signInForm("This address works once, for 15 minutes, on the node that printed it. Sign in with a token."));
+    return signIn(argument).then(route, () => signInForm("This address works once, for 15 minutes, on the node that printed it. Get a new one from `snakepit page`, or sign in with a token."));
   }
   try {
     await follow(wanted, argument, signal);
@@ -132,7 +132,7 @@ function tokenForm() {
     signIn(token.value).then(route, (e) => show(refusal, e.details?.detail ?? e.message));
   };
   return h("form", { class: "card narrow", onsubmit }, h("h1", {}, "Sign in"),
-    h("p", {}, "On the host's machine, this makes a token: ", h("code", {}, "snakepit token create --role operate")),
+    h("p", {}, "On the host's machine, ", h("code", {}, "snakepit page"), " prints a link that signs you in, and this makes a token: ", h("code", {}, "snakepit token create --role operate")),
     h("label", {}, "Token", token), refusal, h("button", { class: "primary" }, "Sign in"));
 }
 

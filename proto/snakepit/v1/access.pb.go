@@ -543,6 +543,89 @@ func (x *ListAccessTokensResponse) GetFault() string {
 	return ""
 }
 
+// CreateSignInLinkRequest has no fields.
+type CreateSignInLinkRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateSignInLinkRequest) Reset() {
+	*x = CreateSignInLinkRequest{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateSignInLinkRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateSignInLinkRequest) ProtoMessage() {}
+
+func (x *CreateSignInLinkRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateSignInLinkRequest.ProtoReflect.Descriptor instead.
+func (*CreateSignInLinkRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{9}
+}
+
+// CreateSignInLinkResponse has the link.
+type CreateSignInLinkResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The page's address, with a secret in its fragment.
+	Url           string `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateSignInLinkResponse) Reset() {
+	*x = CreateSignInLinkResponse{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateSignInLinkResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateSignInLinkResponse) ProtoMessage() {}
+
+func (x *CreateSignInLinkResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateSignInLinkResponse.ProtoReflect.Descriptor instead.
+func (*CreateSignInLinkResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *CreateSignInLinkResponse) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
 var File_snakepit_v1_access_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_access_proto_rawDesc = "" +
@@ -578,12 +661,16 @@ const file_snakepit_v1_access_proto_rawDesc = "" +
 	"\x17ListAccessTokensRequest\"b\n" +
 	"\x18ListAccessTokensResponse\x120\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x18.snakepit.v1.AccessTokenR\x06tokens\x12\x14\n" +
-	"\x05fault\x18\x02 \x01(\tR\x05fault2\xd8\x03\n" +
+	"\x05fault\x18\x02 \x01(\tR\x05fault\"\x19\n" +
+	"\x17CreateSignInLinkRequest\",\n" +
+	"\x18CreateSignInLinkResponse\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url2\xc9\x04\n" +
 	"\x06Access\x12r\n" +
 	"\x11CreateAccessToken\x12%.snakepit.v1.CreateAccessTokenRequest\x1a&.snakepit.v1.CreateAccessTokenResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12r\n" +
 	"\x11RevokeAccessToken\x12%.snakepit.v1.RevokeAccessTokenRequest\x1a&.snakepit.v1.RevokeAccessTokenResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12u\n" +
 	"\x12ImportAccessTokens\x12&.snakepit.v1.ImportAccessTokensRequest\x1a'.snakepit.v1.ImportAccessTokensResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12o\n" +
-	"\x10ListAccessTokens\x12$.snakepit.v1.ListAccessTokensRequest\x1a%.snakepit.v1.ListAccessTokensResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x01\x18\x02 \x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"\x10ListAccessTokens\x12$.snakepit.v1.ListAccessTokensRequest\x1a%.snakepit.v1.ListAccessTokensResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x01\x18\x02 \x01\x12o\n" +
+	"\x10CreateSignInLink\x12$.snakepit.v1.CreateSignInLinkRequest\x1a%.snakepit.v1.CreateSignInLinkResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_access_proto_rawDescOnce sync.Once
@@ -597,7 +684,7 @@ func file_snakepit_v1_access_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_access_proto_rawDescData
 }
 
-var file_snakepit_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_snakepit_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_snakepit_v1_access_proto_goTypes = []any{
 	(*AccessToken)(nil),                // 0: snakepit.v1.AccessToken
 	(*CreateAccessTokenRequest)(nil),   // 1: snakepit.v1.CreateAccessTokenRequest
@@ -608,23 +695,27 @@ var file_snakepit_v1_access_proto_goTypes = []any{
 	(*ImportAccessTokensResponse)(nil), // 6: snakepit.v1.ImportAccessTokensResponse
 	(*ListAccessTokensRequest)(nil),    // 7: snakepit.v1.ListAccessTokensRequest
 	(*ListAccessTokensResponse)(nil),   // 8: snakepit.v1.ListAccessTokensResponse
+	(*CreateSignInLinkRequest)(nil),    // 9: snakepit.v1.CreateSignInLinkRequest
+	(*CreateSignInLinkResponse)(nil),   // 10: snakepit.v1.CreateSignInLinkResponse
 }
 var file_snakepit_v1_access_proto_depIdxs = []int32{
-	0, // 0: snakepit.v1.CreateAccessTokenRequest.token:type_name -> snakepit.v1.AccessToken
-	0, // 1: snakepit.v1.ListAccessTokensResponse.tokens:type_name -> snakepit.v1.AccessToken
-	1, // 2: snakepit.v1.Access.CreateAccessToken:input_type -> snakepit.v1.CreateAccessTokenRequest
-	3, // 3: snakepit.v1.Access.RevokeAccessToken:input_type -> snakepit.v1.RevokeAccessTokenRequest
-	5, // 4: snakepit.v1.Access.ImportAccessTokens:input_type -> snakepit.v1.ImportAccessTokensRequest
-	7, // 5: snakepit.v1.Access.ListAccessTokens:input_type -> snakepit.v1.ListAccessTokensRequest
-	2, // 6: snakepit.v1.Access.CreateAccessToken:output_type -> snakepit.v1.CreateAccessTokenResponse
-	4, // 7: snakepit.v1.Access.RevokeAccessToken:output_type -> snakepit.v1.RevokeAccessTokenResponse
-	6, // 8: snakepit.v1.Access.ImportAccessTokens:output_type -> snakepit.v1.ImportAccessTokensResponse
-	8, // 9: snakepit.v1.Access.ListAccessTokens:output_type -> snakepit.v1.ListAccessTokensResponse
-	6, // [6:10] is the sub-list for method output_type
-	2, // [2:6] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	0,  // 0: snakepit.v1.CreateAccessTokenRequest.token:type_name -> snakepit.v1.AccessToken
+	0,  // 1: snakepit.v1.ListAccessTokensResponse.tokens:type_name -> snakepit.v1.AccessToken
+	1,  // 2: snakepit.v1.Access.CreateAccessToken:input_type -> snakepit.v1.CreateAccessTokenRequest
+	3,  // 3: snakepit.v1.Access.RevokeAccessToken:input_type -> snakepit.v1.RevokeAccessTokenRequest
+	5,  // 4: snakepit.v1.Access.ImportAccessTokens:input_type -> snakepit.v1.ImportAccessTokensRequest
+	7,  // 5: snakepit.v1.Access.ListAccessTokens:input_type -> snakepit.v1.ListAccessTokensRequest
+	9,  // 6: snakepit.v1.Access.CreateSignInLink:input_type -> snakepit.v1.CreateSignInLinkRequest
+	2,  // 7: snakepit.v1.Access.CreateAccessToken:output_type -> snakepit.v1.CreateAccessTokenResponse
+	4,  // 8: snakepit.v1.Access.RevokeAccessToken:output_type -> snakepit.v1.RevokeAccessTokenResponse
+	6,  // 9: snakepit.v1.Access.ImportAccessTokens:output_type -> snakepit.v1.ImportAccessTokensResponse
+	8,  // 10: snakepit.v1.Access.ListAccessTokens:output_type -> snakepit.v1.ListAccessTokensResponse
+	10, // 11: snakepit.v1.Access.CreateSignInLink:output_type -> snakepit.v1.CreateSignInLinkResponse
+	7,  // [7:12] is the sub-list for method output_type
+	2,  // [2:7] is the sub-list for method input_type
+	2,  // [2:2] is the sub-list for extension type_name
+	2,  // [2:2] is the sub-list for extension extendee
+	0,  // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_access_proto_init() }
@@ -639,7 +730,7 @@ func file_snakepit_v1_access_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_access_proto_rawDesc), len(file_snakepit_v1_access_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

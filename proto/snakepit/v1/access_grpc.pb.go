@@ -23,6 +23,7 @@ const (
 	Access_RevokeAccessToken_FullMethodName  = "/snakepit.v1.Access/RevokeAccessToken"
 	Access_ImportAccessTokens_FullMethodName = "/snakepit.v1.Access/ImportAccessTokens"
 	Access_ListAccessTokens_FullMethodName   = "/snakepit.v1.Access/ListAccessTokens"
+	Access_CreateSignInLink_FullMethodName   = "/snakepit.v1.Access/CreateSignInLink"
 )
 
 // AccessClient is the client API for Access service.
@@ -41,6 +42,9 @@ type AccessClient interface {
 	ImportAccessTokens(ctx context.Context, in *ImportAccessTokensRequest, opts ...grpc.CallOption) (*ImportAccessTokensResponse, error)
 	// ListAccessTokens lists the tokens that this node accepts, and those that have expired.
 	ListAccessTokens(ctx context.Context, in *ListAccessTokensRequest, opts ...grpc.CallOption) (*ListAccessTokensResponse, error)
+	// CreateSignInLink makes an address of this node's web page that signs one browser in as an
+	// operator, within 15 minutes. Errors: invalid_config for a host without http_listen.
+	CreateSignInLink(ctx context.Context, in *CreateSignInLinkRequest, opts ...grpc.CallOption) (*CreateSignInLinkResponse, error)
 }
 
 type accessClient struct {
@@ -91,6 +95,16 @@ func (c *accessClient) ListAccessTokens(ctx context.Context, in *ListAccessToken
 	return out, nil
 }
 
+func (c *accessClient) CreateSignInLink(ctx context.Context, in *CreateSignInLinkRequest, opts ...grpc.CallOption) (*CreateSignInLinkResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CreateSignInLinkResponse)
+	err := c.cc.Invoke(ctx, Access_CreateSignInLink_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AccessServer is the server API for Access service.
 // All implementations must embed UnimplementedAccessServer
 // for forward compatibility.
@@ -107,6 +121,9 @@ type AccessServer interface {
 	ImportAccessTokens(context.Context, *ImportAccessTokensRequest) (*ImportAccessTokensResponse, error)
 	// ListAccessTokens lists the tokens that this node accepts, and those that have expired.
 	ListAccessTokens(context.Context, *ListAccessTokensRequest) (*ListAccessTokensResponse, error)
+	// CreateSignInLink makes an address of this node's web page that signs one browser in as an
+	// operator, within 15 minutes. Errors: invalid_config for a host without http_listen.
+	CreateSignInLink(context.Context, *CreateSignInLinkRequest) (*CreateSignInLinkResponse, error)
 	mustEmbedUnimplementedAccessServer()
 }
 
@@ -128,6 +145,9 @@ func (UnimplementedAccessServer) ImportAccessTokens(context.Context, *ImportAcce
 }
 func (UnimplementedAccessServer) ListAccessTokens(context.Context, *ListAccessTokensRequest) (*ListAccessTokensResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListAccessTokens not implemented")
+}
+func (UnimplementedAccessServer) CreateSignInLink(context.Context, *CreateSignInLinkRequest) (*CreateSignInLinkResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CreateSignInLink not implemented")
 }
 func (UnimplementedAccessServer) mustEmbedUnimplementedAccessServer() {}
 func (UnimplementedAccessServer) testEmbeddedByValue()                {}
@@ -222,6 +242,24 @@ func _Access_ListAccessTokens_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Access_CreateSignInLink_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CreateSignInLinkRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServer).CreateSignInLink(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Access_CreateSignInLink_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServer).CreateSignInLink(ctx, req.(*CreateSignInLinkRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Access_ServiceDesc is the grpc.ServiceDesc for Access service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -244,6 +282,10 @@ var Access_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListAccessTokens",
 			Handler:    _Access_ListAccessTokens_Handler,
+		},
+		{
+			MethodName: "CreateSignInLink",
+			Handler:    _Access_CreateSignInLink_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

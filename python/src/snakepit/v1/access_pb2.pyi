@@ -83,3 +83,13 @@ class ListAccessTokensResponse(_message.Message):
     tokens: _containers.RepeatedCompositeFieldContainer[AccessToken]
     fault: str
     def __init__(self, tokens: _Optional[_Iterable[_Union[AccessToken, _Mapping]]] = ..., fault: _Optional[str] = ...) -> None: ...
+
+class CreateSignInLinkRequest(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class CreateSignInLinkResponse(_message.Message):
+    __slots__ = ("url",)
+    URL_FIELD_NUMBER: _ClassVar[int]
+    url: str
+    def __init__(self, url: _Optional[str] = ...) -> None: ...

@@ -60,6 +60,11 @@ class AccessStub(object):
                 request_serializer=snakepit_dot_v1_dot_access__pb2.ListAccessTokensRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_access__pb2.ListAccessTokensResponse.FromString,
                 _registered_method=True)
+        self.CreateSignInLink = channel.unary_unary(
+                '/snakepit.v1.Access/CreateSignInLink',
+                request_serializer=snakepit_dot_v1_dot_access__pb2.CreateSignInLinkRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_access__pb2.CreateSignInLinkResponse.FromString,
+                _registered_method=True)
 
 
 class AccessServicer(object):
@@ -96,6 +101,14 @@ class AccessServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def CreateSignInLink(self, request, context):
+        """CreateSignInLink makes an address of this node's web page that signs one browser in as an
+        operator, within 15 minutes. Errors: invalid_config for a host without http_listen.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_AccessServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -118,6 +131,11 @@ def add_AccessServicer_to_server(servicer, server):
                     servicer.ListAccessTokens,
                     request_deserializer=snakepit_dot_v1_dot_access__pb2.ListAccessTokensRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_access__pb2.ListAccessTokensResponse.SerializeToString,
+            ),
+            'CreateSignInLink': grpc.unary_unary_rpc_method_handler(
+                    servicer.CreateSignInLink,
+                    request_deserializer=snakepit_dot_v1_dot_access__pb2.CreateSignInLinkRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_access__pb2.CreateSignInLinkResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -229,6 +247,33 @@ class Access(object):
             '/snakepit.v1.Access/ListAccessTokens',
             snakepit_dot_v1_dot_access__pb2.ListAccessTokensRequest.SerializeToString,
             snakepit_dot_v1_dot_access__pb2.ListAccessTokensResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CreateSignInLink(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Access/CreateSignInLink',
+            snakepit_dot_v1_dot_access__pb2.CreateSignInLinkRequest.SerializeToString,
+            snakepit_dot_v1_dot_access__pb2.CreateSignInLinkResponse.FromString,
             options,
             channel_credentials,
             insecure,
