@@ -143,7 +143,7 @@ func twoPools(t *testing.T) (d doors, visit func(token, pool, session, key strin
 		if err != nil {
 			return err.Error()
 		}
-		text, _ := result.Content[0].(*mcp.TextContent)
+		text, _ := result.Content[len(result.Content)-1].(*mcp.TextContent)
 		return text.Text
 	}
 }
@@ -152,10 +152,12 @@ func TestOneMCPSessionNameServesSeveralPoolsUntilItIsClosed(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	d, visit := twoPools(t)
-	ann, bob := d.token(t, "ann"), d.token(t, "bob")
+	ann, bob, cleo := d.token(t, "ann"), d.token(t, "bob"), d.token(t, "cleo")
+	newName := func() string { return regexp.MustCompile(`mcp-\w+`).FindString(visit(cleo, "a", "new", "")) }
+	me, fresh := newName(), newName() // A name means another session for each token.
 	want := func(token, pool, key, count string) {
 		t.Helper()
-		if got := visit(token, pool, "me", key); got != count {
+		if got := visit(token, pool, me, key); got != count {
 			t.Errorf("pool %s with the key %q gives %s, want %s", pool, key, got, count)
 		}
 	}
@@ -165,9 +167,9 @@ func TestOneMCPSessionNameServesSeveralPoolsUntilItIsClosed(t *testing.T) {
 	want(ann, "b", "", "2")
 	want(bob, "b", "", "1")
 	want(bob, "a", "", "1")
-	d.want(t, ann, "POST /v1/pools/a/tools/visit", "Snakepit-Session: me", "200 application/json 2")
-	d.want(t, ann, "DELETE /v1/sessions/me", "", "20")
-	if listed := d.must(t, "sessions"); strings.Contains(listed, "ann/") || !strings.Contains(listed, "bob/me@mcp:a") {
+	d.want(t, ann, "POST /v1/pools/a/tools/visit", "Snakepit-Session: "+me, "200 application/json 2")
+	d.want(t, ann, "DELETE /v1/sessions/"+me, "", "20")
+	if listed := d.must(t, "sessions"); strings.Contains(listed, "ann/") || !strings.Contains(listed, "bob/"+me+"@mcp:a") {
 		t.Errorf("after ann's close there are:\n%s", listed)
 	}
 	want(ann, "b", "", "1")
@@ -175,7 +177,7 @@ func TestOneMCPSessionNameServesSeveralPoolsUntilItIsClosed(t *testing.T) {
 	var atOnce sync.WaitGroup
 	for _, pool := range []string{"a", "b"} {
 		atOnce.Go(func() {
-			if got := visit(ann, pool, "new", "") + visit(ann, pool, "new", ""); got != "12" {
+			if got := visit(ann, pool, fresh, "") + visit(ann, pool, fresh, ""); got != "12" {
 				t.Errorf("pool %s counts %s", pool, got)
 			}
 		})
@@ -221,11 +223,10 @@ func TestTextWithJSONIsTakenForAListUnlessAValidatorTakesTheText(t *testing.T) {
 func TestAnalystsTenStepsSucceedWithRealClientsAndChartsCostLittleText(t *testing.T) {
 	slow.System(t)
 	p := newPlace(t)
-	ofManual := []string{"--set", "mcp_results=unstructured"}
-	d := doors{p, observe(t, p.serve(t, interpreter.Adapter, slices.Concat(ofManual, knobs(), []string{"--workers", "1", "-o", "json"})...))}
+	d := doors{p, observe(t, p.serve(t, interpreter.Adapter, append(knobs(), "--workers", "1", "-o", "json")...))}
 	f := d.foreign(t, "TOKEN="+d.token(t, "agent"), "FASTMCP_CHECK_FOR_UPDATES=off")
 	t.Log(f.exec(t, "python", "mcp_analyst.py", d.URL+"/mcp"))
-	command := d.command(t.Context(), append([]string{"mcp", interpreter.Adapter, "--set", "python=" + program.Python(t)}, ofManual...)...)
+	command := d.command(t.Context(), "mcp", interpreter.Adapter, "--set", "python="+program.Python(t))
 	t.Log(f.exec(t, "python", append([]string{"mcp_analyst.py"}, command.Args...)...))
 }
 

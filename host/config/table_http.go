@@ -80,8 +80,8 @@ func httpKnobs() []Knob {
 			slot: in(func(s *Settings) *string { return &s.MCPLog }),
 		},
 		{
-			Name: "mcp_results", Kind: Choice, Choices: []string{"structured", "unstructured"}, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "structured",
-			Text: "Whether MCP results also have structured content, which programs read. Choose `unstructured` for models, because some clients give them that content, with its pictures in base64.",
+			Name: "mcp_results", Kind: Choice, Choices: []string{"compact", "structured", "unstructured"}, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "compact",
+			Text: "What an MCP result has as structured content, which some clients give to their model. With `compact`, that is the same as the text, and a tool that declares pictures, files or a cell's outputs has none. With `structured`, it's the whole result with all files in base64, for programs. With `unstructured`, no result has any.",
 			slot: in(func(s *Settings) *string { return &s.MCPResults }),
 		},
 	}

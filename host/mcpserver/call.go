@@ -2,6 +2,7 @@ package mcpserver
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -20,6 +21,8 @@ type invocation struct {
 	tool        driver.OfferedTool
 	arguments   json.RawMessage
 	session     driver.SessionID // empty: the client's own
+	seed        string           // is random, and the id of the job unless the call is a task
+	newSession  driver.SessionID // the name of the session that the call begins; empty: it hasn't asked for one
 	key         string           // the idempotency key; may be empty
 	asksNothing bool             // the request's method has no way to ask a question
 
@@ -58,7 +61,7 @@ func (s *server) callTool(ctx context.Context, t driver.OfferedTool, r *mcp.Call
 	if err := missingCapability(c, out.End); err != nil {
 		return nil, err
 	}
-	return s.toolResult(t, out.End), nil
+	return withSessionName(s.toolResult(t, out.End), in.newSession), nil
 }
 
 // isJobID reports whether rand.Text may have made a text. A later Go may make longer ones.
@@ -71,11 +74,7 @@ func (n *node) toolResult(t driver.OfferedTool, end *mcptool.End) *mcp.CallToolR
 	if end.Reason != "" {
 		return &mcp.CallToolResult{IsError: true, Content: []mcp.Content{&mcp.TextContent{Text: end.Failure}}}
 	}
-	present := mcptool.Result
-	if !n.isStructured() {
-		present = mcptool.UnstructuredResult
-	}
-	result, err := present(t.Tool, end.Payload)
+	result, err := n.resultForm().result(t.Tool, end.Payload)
 	if err != nil {
 		return n.toolResult(t, mcptool.Failed(err))
 	}
@@ -83,20 +82,40 @@ func (n *node) toolResult(t driver.OfferedTool, end *mcptool.End) *mcp.CallToolR
 }
 
 func (s *server) invocationOf(ctx context.Context, t driver.OfferedTool, p *mcp.CallToolParamsRaw) (in invocation, err error) {
-	in = invocation{tool: t, arguments: p.Arguments, state: p.RequestState, answers: p.InputResponses}
-	var named map[string]json.RawMessage
-	if json.Unmarshal(p.Arguments, &named) == nil && named[sessionArgument] != nil {
-		if json.Unmarshal(named[sessionArgument], &in.session) != nil {
-			return in, errdefs.New(errdefs.InvalidArguments, "%s must be text", sessionArgument)
-		}
-		if !declaresSession(t.Tool) {
-			delete(named, sessionArgument)
-			in.arguments = encode(named)
-		}
+	in = invocation{tool: t, arguments: p.Arguments, seed: rand.Text(), state: p.RequestState, answers: p.InputResponses}
+	if in.state != "" && clientOf(ctx).stateless {
+		in.seed = in.state
+	}
+	if err := in.takeSession(); err != nil {
+		return in, err
 	}
 	in.session = s.sessionIn(ctx, t.Pool, in.session)
 	in.key, err = clientOf(ctx).idempotencyKey()
 	return in, err
+}
+
+// takeSession reads sessionArgument. It stays among the arguments only for a tool that declares it.
+func (in *invocation) takeSession() error {
+	var named map[string]json.RawMessage
+	_ = json.Unmarshal(in.arguments, &named) // The call refuses arguments that are no object.
+	if named[sessionArgument] == nil {
+		return nil
+	}
+	if json.Unmarshal(named[sessionArgument], &in.session) != nil {
+		return errdefs.New(errdefs.InvalidArguments, "%s must be text", sessionArgument)
+	}
+	if in.session == askForSession {
+		in.newSession = sessionNameOf(in.seed)
+		in.session, named[sessionArgument] = in.newSession, encode(in.newSession)
+	}
+	if !declaresSession(in.tool.Tool) {
+		delete(named, sessionArgument)
+	}
+	in.arguments = encode(named)
+	if in.session == "" {
+		return nil
+	}
+	return checkSessionName(in.session)
 }
 
 // declaresSession reports whether a tool has a parameter of its own with the name of sessionArgument.

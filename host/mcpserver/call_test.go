@@ -110,7 +110,8 @@ func TestNamedSessionAndTraceReachTheHostApartFromTheArguments(t *testing.T) {
 	t.Parallel()
 	inEachWay(t, func(w way) {
 		t, h := w.t, w.host
-		params := &mcp.CallToolParams{Name: "echo", Meta: mcp.Meta{"traceparent": "the parent"}, Arguments: map[string]any{"snakepit_session": "cart", "value": 1<<53 + 1}}
+		name := w.connect().newSession("echo")
+		params := &mcp.CallToolParams{Name: "echo", Meta: mcp.Meta{"traceparent": "the parent"}, Arguments: map[string]any{"snakepit_session": name, "value": 1<<53 + 1}}
 		if _, err := w.connect().CallTool(t.Context(), params); err != nil {
 			t.Fatal(err)
 		}
@@ -119,7 +120,7 @@ func TestNamedSessionAndTraceReachTheHostApartFromTheArguments(t *testing.T) {
 		if err != nil || string(arguments) != `{"value":9007199254740993}` {
 			t.Errorf("the arguments are %s, %v", arguments, err)
 		}
-		if strings.TrimPrefix(string(r.Session), "agent/") != "cart" || r.Concurrent || r.Metadata["traceparent"] != "the parent" {
+		if strings.TrimPrefix(string(r.Session), "agent/") != name || r.Concurrent || r.Metadata["traceparent"] != "the parent" {
 			t.Errorf("got %+v", r)
 		}
 	})

@@ -1,8 +1,6 @@
 // Package mcpserver (not for users) offers a host's tools by the Model Context Protocol, on standard input and
 // output or over HTTP. github.com/modelcontextprotocol/go-sdk, the official SDK, speaks the protocol.
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Schemas
 //
 // Every array has items, and every enum has a type. An input schema has $ref only if a type is recursive, or if
@@ -21,7 +19,8 @@
 //
 // A call with an idempotency key runs to its end if its client is lost, and over HTTP even after a cancel.
 // `snakepit mcp` waits for that end before it exits, and cancels its tasks. A repeat must be in the same
-// session, so a client that may connect anew passes snakepit_session.
+// session, so a client that may connect anew passes a name as snakepit_session. Each call with "new"
+// has another session, so its repeat fails with conflict.
 //
 // A call that has logged to its client, or asked it a question, counts in an upgrade as having called a host
 // tool. A call that began before the upgrade can't reach its client's log or user afterwards.

@@ -87,7 +87,7 @@ func TestOnlyAClientWithoutASessionIsToldToNameOne(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := newEndpoint(t, newHost())
-		isTold := func(c client) bool { return strings.Contains(asJSON(t, c.tools()[0]), "make up a name") }
+		isTold := func(c client) bool { return strings.Contains(asJSON(t, c.tools()[0]), "Without this") }
 		if !isTold(e.connect(caller("agent"), stateless)) || isTold(e.connect(caller("agent"), withSessions)) || isTold(overStdio(t, e.Config, stateless)) {
 			t.Error("a client gets another one's description")
 		}
@@ -138,17 +138,20 @@ func TestTextWithJSONIsParsedOnlyAfterARefusal(t *testing.T) {
 func TestNameMeansItsOwnSessionUnlessAnotherPoolHasItOrItsCompanionLives(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		pools := map[string]string{"here": "ml", "here@mcp:ml": "ml", "there": "shop", "expired@mcp:ml": "ml"}
+		pools, overtaken := map[string]string{}, ""
 		h := pickyHost{fakeHost: newHost(), pools: pools, refuse: func(r driver.Request, _ string) error {
-			if r.Session == "overtaken" {
-				return errdefs.New(errdefs.InvalidArguments, `session "overtaken" belongs to pool shop, not ml`)
+			if string(r.Session) == overtaken {
+				return errdefs.New(errdefs.InvalidArguments, `session %q belongs to pool shop, not ml`, overtaken)
 			}
 			return nil
 		}}
 		h.offer(offered("ml", "echo"), offered("shop", "buy"))
 		c := overStdio(t, mcpserver.Config{Host: h}, stateless)
-		for name, suffix := range map[string]string{"new": "", "here": "", "there": "@mcp:ml", "expired": "@mcp:ml", "overtaken": "@mcp:ml"} {
-			got := c.call("echo", `{"snakepit_session": "`+name+`"}`)
+		unknown, here, there, expired := c.newSession("echo"), c.newSession("echo"), c.newSession("echo"), c.newSession("echo")
+		overtaken = c.newSession("echo")
+		pools[here], pools[here+"@mcp:ml"], pools[there], pools[expired+"@mcp:ml"] = "ml", "ml", "shop", "ml"
+		for name, suffix := range map[string]string{unknown: "", here: "", there: "@mcp:ml", expired: "@mcp:ml", overtaken: "@mcp:ml"} {
+			got := c.call("echo", inSession(name))
 			if session := string(h.lastRequest().Session); got.IsError || session != name+suffix {
 				t.Errorf("%s runs in %s: %s", name, session, textOf(got))
 			}

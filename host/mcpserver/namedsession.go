@@ -19,9 +19,9 @@ const sessionArgument = "snakepit_session"
 
 // The descriptions of sessionArgument, for clients with and without a session of their own.
 const (
-	mayNameSession  = "Optional. Calls with the same name here share their state."
+	mayNameSession  = `Optional. Pass "new" to begin a separate session, and then the name that the result gives.`
 	mustNameSession = "Without this, no variables, files or other state are kept between calls. " +
-		"To keep them, make up a name, and pass the same one in each call of any tool."
+		`To keep them, pass "new" once, and then the name that its result gives in each call of any tool.`
 )
 
 // sessionIn returns the session that a name means in a pool. A companion that exists stays in use after

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcptool"
+	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
@@ -65,8 +66,21 @@ func newNode(cfg Config) *node {
 	return &node{Config: cfg, handedOver: make(chan struct{})}
 }
 
-// isStructured applies the knob mcp_results.
-func (n *node) isStructured() bool { return n.Knobs == nil || n.Knobs.MCPResults != "unstructured" }
+// resultForm is a value of the knob mcp_results.
+type resultForm struct {
+	schema func(driver.Tool) jsontool.Schema // returns nil for a tool without an output schema
+	result func(t driver.Tool, payload []byte) (*mcp.CallToolResult, error)
+}
+
+func (n *node) resultForm() resultForm {
+	switch n.Knobs.MCPResults {
+	case "structured":
+		return resultForm{mcptool.OutputSchema, mcptool.Result}
+	case "unstructured":
+		return resultForm{func(driver.Tool) jsontool.Schema { return nil }, mcptool.UnstructuredResult}
+	}
+	return resultForm{mcptool.CompactOutputSchema, mcptool.CompactResult}
+}
 
 // server has the tools, resources and prompts of all principals that are narrowed alike.
 type server struct {

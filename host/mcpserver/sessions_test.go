@@ -44,7 +44,7 @@ func TestClientWhoseOwnSessionIsRefusedAsExpiredGetsANewOne(t *testing.T) {
 		h.offer(offered("a", "one"), offered("a", "expire"), offered("a", "pass_on"))
 		c := overStdio(t, mcpserver.Config{Host: h}, withSessions)
 		own := c.sessionOf(h, "one")
-		c.call("expire", `{"snakepit_session": "named"}`)
+		c.call("expire", inSession("new"))
 		c.call("pass_on", "{}")
 		if got := c.sessionOf(h, "one"); got != own {
 			t.Errorf("another session's expiry has changed its own from %q to %q", own, got)

@@ -98,8 +98,8 @@ func TestToolWithItsOwnSessionParameterGetsItsValue(t *testing.T) {
 	t.Parallel()
 	inEachWay(t, func(w way) {
 		w.host.offer(driver.OfferedTool{Pool: "ml", Tool: driver.Tool{Name: "echo", InputSchema: `{"type":"object","properties":{"snakepit_session":{"type":"string"}}}`}})
-		w.connect().call("echo", `{"snakepit_session": "ann"}`)
-		if r := w.host.lastRequest(); !strings.HasSuffix(string(r.Session), "ann") || !strings.Contains(string(r.Payload), "ann") {
+		name := w.connect().newSession("echo")
+		if r := w.host.lastRequest(); name == "" || !strings.HasSuffix(string(r.Session), name) || !strings.Contains(string(r.Payload), name) {
 			w.t.Errorf("the host got %+v", r)
 		}
 	})

@@ -34,6 +34,8 @@ type taskID struct {
 	Digest  uint64 `json:"d,omitempty"` // of that call
 	Tool    string `json:"t"`           // as the client names it
 	Created int64  `json:"c"`           // in Unix milliseconds
+
+	NewSession driver.SessionID `json:"s,omitempty"` // is invocation.newSession
 }
 
 func (id taskID) String() string {
@@ -67,7 +69,7 @@ func (s *server) startTask(ctx context.Context, t driver.OfferedTool, p *mcp.Cal
 	if err != nil {
 		return task{}, err
 	}
-	id := taskID{Nonce: rand.Text(), Key: in.key, Tool: p.Name, Created: time.Now().UnixMilli()}
+	id := taskID{Nonce: rand.Text(), Key: in.key, Tool: p.Name, Created: time.Now().UnixMilli(), NewSession: in.newSession}
 	if err := names.CheckID("call", id.callID()); err != nil {
 		return task{}, err
 	}
@@ -222,7 +224,7 @@ func (t task) result(ctx context.Context, end *mcptool.End) *mcp.CallToolResult 
 	if end.Reason == "" && t.node.stdio == nil {
 		jobs.Door(t.node.Host.Run).MarkDelivered(ctx, t.id.callID())
 	}
-	return t.node.toolResult(t.tool, end)
+	return withSessionName(t.node.toolResult(t.tool, end), t.id.NewSession)
 }
 
 // await blocks until the task has ended, and asks the client the task's questions meanwhile.

@@ -21,7 +21,7 @@ func (hostWithLostNode) Run(context.Context, driver.Request, func(driver.Message
 }
 
 func TestLostTaskDoesNotAdviseToRepeatAnID(t *testing.T) {
-	n := &node{}
+	n := newNode(Config{})
 	n.Host = hostWithLostNode{}
 	lostTask := task{visitor: &visitor{node: n}}
 	news, err := lostTask.lookAtCall(t.Context(), mcptool.Visit{})
@@ -51,7 +51,7 @@ func (h hostWithCall) Run(_ context.Context, r driver.Request, each func(driver.
 
 func TestEndedTaskNeverGivesTheResultOfALaterCallWithItsKey(t *testing.T) {
 	for state, isOwn := range map[jobs.State]bool{{Tool: "echo", Digest: 2}: true, {Tool: "echo", Digest: 4}: false, {Tool: "other", Digest: 2}: false} {
-		n := &node{}
+		n := newNode(Config{})
 		n.Host = hostWithCall{state: state}
 		ended := task{&visitor{node: n, tool: driver.OfferedTool{Tool: driver.Tool{Name: "echo"}}}, taskID{Key: "k", Digest: 2}}
 		if got := ended.result(t.Context(), &mcptool.End{}); got.IsError == isOwn {

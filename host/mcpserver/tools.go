@@ -123,8 +123,8 @@ func (s *server) describeTool(name string, t driver.Tool) *mcp.Tool {
 		input, _ := tool.InputSchema.(jsontool.Schema)
 		addSessionArgument(input, mustNameSession)
 	}
-	if !s.isStructured() {
-		tool.OutputSchema = nil
+	if output := s.resultForm().schema(t); output != nil {
+		tool.OutputSchema = output
 	}
 	return tool
 }
@@ -139,13 +139,9 @@ func describe(name string, t driver.Tool) *mcp.Tool {
 	if !declaresSession(t) {
 		addSessionArgument(input, mayNameSession)
 	}
-	tool := &mcp.Tool{Name: name, Title: hints.Title, Description: t.Description, InputSchema: input, Annotations: &mcp.ToolAnnotations{
+	return &mcp.Tool{Name: name, Title: hints.Title, Description: t.Description, InputSchema: input, Annotations: &mcp.ToolAnnotations{
 		Title: hints.Title, IdempotentHint: t.Idempotent, ReadOnlyHint: hints.ReadOnly, DestructiveHint: hints.Destructive, OpenWorldHint: hints.OpenWorld,
 	}}
-	if output := mcptool.OutputSchema(t); output != nil {
-		tool.OutputSchema = output
-	}
-	return tool
 }
 
 // byName gives the tools names without dots, because some models refuse dots. Tools whose names

@@ -7,6 +7,7 @@ measured in bytes, or in the tokens of the model in TOKENIZER, which needs token
 import asyncio
 import json
 import os
+import re
 import sys
 from typing import NamedTuple
 
@@ -63,10 +64,12 @@ def size_of(text):
     return len(text.encode())
 
 
-def arguments_of(step, schema, session):
-    """Names a session only if the description says that it must, as a model would."""
-    advice = schema["properties"]["snakepit_session"]["description"]
-    return step.arguments | ({"snakepit_session": session} if "make up a name" in advice else {})
+def arguments_of(step, schema, seen):
+    """Asks for a session only if the description says that it must, as a model would."""
+    if "Without this" not in schema["properties"]["snakepit_session"]["description"]:
+        return step.arguments
+    name = re.search(r"mcp-\w+", seen[0][0])[0] if seen else "new"
+    return step.arguments | {"snakepit_session": name}
 
 
 def judge(client, seen):
@@ -85,7 +88,7 @@ async def by_official_client(*target):
     async with Client(transport(*target)) as client:
         schemas = {tool.name: tool.input_schema for tool in (await client.list_tools()).tools}
         for step in STEPS:
-            arguments = arguments_of(step, schemas[step.tool], "official")
+            arguments = arguments_of(step, schemas[step.tool], seen)
             result = await client.call_tool(step.tool, arguments)
             assert not result.is_error, result
             texts = [block.text for block in result.content if block.type == "text"]
@@ -108,7 +111,7 @@ async def by_pydantic_ai(target, *args):
             return ModelResponse([TextPart("done")])
         step = STEPS[len(seen)]
         schemas = {tool.name: tool.parameters_json_schema for tool in info.function_tools}
-        arguments = arguments_of(step, schemas[step.tool], "framework")
+        arguments = arguments_of(step, schemas[step.tool], seen)
         return ModelResponse([ToolCallPart(step.tool, arguments)])
 
     if args:

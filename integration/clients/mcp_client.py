@@ -37,7 +37,9 @@ async def main():
         assert (await result("grow", tree={"name": "a"}))["children"][0]["name"] == "a"
         assert await result("odd", value=await result("odd")) == await result("odd")
         assert len(await result("count", n=3)) == 3
-        assert [await result("visit", snakepit_session="s") for _ in "ab"] == [1, 2]
+        first = (await client.call_tool("visit", {"snakepit_session": "new"})).structured_content
+        assert first["result"] == 1
+        assert await result("visit", snakepit_session=first["snakepit_session"]) == 2
         assert (await client.call_tool("picture", {"size": 4})).content[0].mime_type == "image/png"
         assert "$.a" in (await client.call_tool("add", {"a": "x"})).content[0].text
         path = Path.cwd() / "waits"

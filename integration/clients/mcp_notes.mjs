@@ -43,7 +43,7 @@ async function startTask(name, given, key) {
   return created.task.taskId;
 }
 
-assert.equal((await result("report")).pages.cover[1].$file, "image.png");
+assert.equal(JSON.parse((await client.callTool({ name: "report" })).content[0].text).pages.cover[1].$file, "image.png");
 assert.equal((await client.callTool({ name: "table" })).content[1].resource.text, "hi");
 for (const n of [1, 2, 3, 4]) assert.equal(await result("visit"), n);
 assert.equal(await result("order"), "2 SMALL: accept");

@@ -24,7 +24,7 @@ async def pictures(client):
     report = await client.call_tool("report")
     text, image, table = report.content
     assert len(text.text) < 300, report
-    assert "iVBOR" in json.dumps(report.structured_content), report
+    assert report.structured_content is None, report
     assert image.mime_type == "image/png"
     assert (table.resource.mime_type, table.resource.text) == ("text/csv", "a,b\n")
     assert str(table.resource.uri).endswith("/a%20b.csv")

@@ -36,9 +36,12 @@ import (
 
 const traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"
 
+// sessionOfMCP has the checksum of a name that the host has made, so that every door takes it.
+const sessionOfMCP = "mcp-aaaaaaaaaaaaaaaaaaaa3denzg"
+
 // full has a value in each field. Each door sends as much of it as it can.
 var full = driver.Request{
-	Tool: "far", Payload: []byte{0x80}, Pool: "ml", Session: "s", MustExist: true, Idempotent: true, Stream: true, Input: true,
+	Tool: "far", Payload: []byte{0x80}, Pool: "ml", Session: sessionOfMCP, MustExist: true, Idempotent: true, Stream: true, Input: true,
 	Metadata: map[string]string{"traceparent": traceparent}, Caller: "me", Priority: driver.PriorityHigh,
 	Affinity: driver.AffinityStrictQueue, Concurrent: true, Availability: driver.AvailabilityLocal, Tables: true, Declared: true, OtherNodes: true,
 	Awaited: true, InPlace: true, CallID: "id", Named: true, Resumable: true, Skip: 3, ResumedTool: "near", ResumedNamed: true, RequiresInput: true,
@@ -66,9 +69,9 @@ var doors = []door{
 	{"client, with chunks", streamBy(dial), byGo + "Stream Input"},
 	{"gRPC, unary", sendUnary, byWire + "Awaited"},
 	{"gRPC, stream", sendStream, byWire + "Stream"},
-	{"HTTP", postAccepting("application/json"), byAllDoors + "Priority CallID Named Awaited"},
-	{"HTTP, events", postAccepting("text/event-stream"), byAllDoors + "Priority CallID Named Stream"},
-	{"MCP", sendMCP, byAllDoors},
+	{"HTTP", postAccepting("application/json"), byAllDoors + "Priority CallID Named Awaited RequiresInput"},
+	{"HTTP, events", postAccepting("text/event-stream"), byAllDoors + "Priority CallID Named Stream RequiresInput"},
+	{"MCP", sendMCP, byAllDoors + "RequiresInput"},
 }
 
 func TestEachFieldOfARequestArrivesThroughItsDoors(t *testing.T) {

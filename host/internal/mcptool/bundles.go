@@ -2,6 +2,7 @@ package mcptool
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,6 +20,9 @@ const unseenAdvice = ". You aren't sent that, and the user sees it only if the c
 // maxProse is how many bytes of a cell's Markdown and LaTeX a model gets.
 const maxProse = 64 << 10
 
+// dataURI finds a picture that is embedded in Markdown.
+var dataURI = regexp.MustCompile(`(;base64,)[A-Za-z0-9+/=]+`)
+
 // withoutBundles returns the result of a cell as a model reads it: with a sentence in place of outputs, and without data,
 // which repeats value, and the empty fields. It returns any result without outputs as it is.
 func withoutBundles(t driver.Tool, payload []byte) []byte {
@@ -34,7 +38,7 @@ func withoutBundles(t driver.Tool, payload []byte) []byte {
 	var prose []string
 	room := maxProse
 	for _, output := range *cell.Outputs {
-		if text := media.Prose(output.Bundle); text != "" && len(text) <= room {
+		if text := dataURI.ReplaceAllString(media.Prose(output.Bundle), "${1}…"); text != "" && len(text) <= room {
 			prose, room = append(prose, text), room-len(text)
 		} else {
 			bundles = append(bundles, output.Bundle)

@@ -179,6 +179,7 @@ type builder struct {
 	tool   string
 	blocks []mcp.Content
 	files  int
+	data   int // how many values have had their encoded data attached
 }
 
 // add adds the blocks of a value. A list with a file among its items gives blocks in the order of its items.
@@ -212,11 +213,11 @@ func isAttachedFile(value msgpack.RawMessage) bool {
 func (b *builder) addText(value []byte) error {
 	block := &mcp.TextContent{}
 	b.blocks = append(b.blocks, block)
-	value, err := replaceFiles(value, b.attach)
+	encoded, err := b.jsonOf(value)
 	if err != nil {
 		return err
 	}
-	block.Text, _, err = textOf(value)
+	block.Text, _, err = unquoted(encoded)
 	return err
 }
 
@@ -238,8 +239,15 @@ func uriOf(place string, f file) string {
 // textOf returns a string without its quotes, and any other value as JSON.
 func textOf(value []byte) (text, mediaType string, err error) {
 	encoded, err := jsontool.Result(value)
-	if err != nil || encoded[0] != '"' {
-		return string(encoded), typeJSON, err
+	if err != nil {
+		return "", typeJSON, err
+	}
+	return unquoted(encoded)
+}
+
+func unquoted(encoded []byte) (text, mediaType string, err error) {
+	if encoded[0] != '"' {
+		return string(encoded), typeJSON, nil
 	}
 	err = json.Unmarshal(encoded, &text)
 	return text, "text/plain", err

@@ -13,12 +13,12 @@
 //
 // # Results
 //
-// [Result] turns the result of a tool into MCP's content. Files at any depth become blocks of their own, so
+// [CompactResult] turns the result of a tool into MCP's content. Files at any depth become blocks of their own, so
 // that a model sees a picture and doesn't read its bytes.
 //
 // PNG, JPEG, GIF, WebP and audio are blocks of their kind. Other images and empty files are resources, since
 // providers refuse them. In a result's JSON, a URI such as snakepit://result/swatch/1/image.png stands for the
-// bytes of a file.
+// bytes of a file. Only [Result] has those bytes a second time, in its structured content.
 //
 // # Concurrency
 //

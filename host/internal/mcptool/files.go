@@ -17,10 +17,8 @@ import (
 const (
 	// maxText is the size up to which a file of text is sent as text, which a model reads.
 	maxText = 256 << 10
-	// maxInline is the size up to which bytes inside a result stay in its text, as a hash should.
-	maxInline = 1 << 10
-	// maxDigest is the size of the longest common hash. Its first bytes may be those of an image by chance.
-	maxDigest = 64
+	// maxInline is the size up to which bytes inside a result stay in its text. It's that of the longest common hash.
+	maxInline = 64
 
 	// These are from proto/VALUES.md.
 	extTuple, extSet, extFrozenSet, extByteArray, extMap, extTable = 8, 9, 10, 13, 20, 21
@@ -79,7 +77,7 @@ func (f file) isPicture() bool {
 
 // isAttached reports whether a file inside a larger value gets a block of its own.
 func (f file) isAttached() bool {
-	return f.Name != "" || len(f.Content) > maxInline || (f.isMedia() && len(f.Content) > maxDigest)
+	return f.Name != "" || len(f.Content) > maxInline
 }
 
 func (f file) block(uri string) mcp.Content {

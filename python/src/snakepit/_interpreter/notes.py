@@ -45,8 +45,8 @@ NAME_A_SESSION: Final = (
     'header Snakepit-Session, snakepit.Session("NAME") in Go, or --session NAME in a command.'
 )
 NAME_AN_MCP_SESSION: Final = (
-    "To keep variables and files, make up a name, and pass it as the argument snakepit_session "
-    "in each call of any tool. Then run the earlier calls again."
+    'To keep variables and files, pass "new" as the argument snakepit_session once, and then the '
+    "name that its result gives in each call of any tool. Run the earlier calls again."
 )
 _NO_VARIABLES: Final = "This call names no session, so it had no variables of earlier calls."
 NO_SESSION: Final = f"{_NO_VARIABLES} {NAME_A_SESSION}"
