@@ -4,6 +4,8 @@ package integration_test
 
 import (
 	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"os"
 	"path/filepath"
 	"slices"
@@ -150,5 +152,31 @@ func TestOpenClusterNeedsItsKnobAndIsNeverCutOffWithoutIt(t *testing.T) {
 	wantStep("call", "visit", "--host="+first)
 	if visits := p.must(t, "call", "visit", "--session", "ann", on("n2")); strings.TrimSpace(visits) != "3" {
 		t.Errorf("the session counts %s", visits)
+	}
+}
+
+func TestOneFileTrustsTheHTTPPortsOfAllNodesWithOneSecret(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p, first := newPlace(t), program.FreeAddress(t)
+	if err := os.WriteFile(filepath.Join(p.dir, "secret"), []byte(rand.Text()+rand.Text()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	shared := append(knobs("cluster_secret_file=secret", "http_tls_auto=true"), "-o", "json")
+	nodes := []*server{p.loopbackNode(t, "n1", first, shared...), p.loopbackNode(t, "n2", program.FreeAddress(t), append(shared, "--join", first)...)}
+	p.loopbackNode(t, "stranger", program.FreeAddress(t), shared...)
+	for node, isTrusted := range map[string]bool{"n1": true, "n2": true, "stranger": false} {
+		certificate, _ := os.ReadFile(filepath.Join(p.dir, node, "http-ca.crt"))
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM(certificate)
+		for _, s := range nodes {
+			conn, err := tls.Dial("tcp", strings.TrimPrefix(decode[struct{ URL string }](t, s.ready).URL, "https://"), &tls.Config{RootCAs: roots})
+			if (err == nil) != isTrusted {
+				t.Errorf("with the file of %s: %v", node, err)
+			}
+			if err == nil {
+				_ = conn.Close()
+			}
+		}
 	}
 }

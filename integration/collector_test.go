@@ -92,8 +92,13 @@ func background(t *testing.T, program string, args ...string) {
 }
 
 // fetch returns the status 0 when there is no answer.
-func fetch(url string) (status int, body string) {
-	r, err := http.Get(url)
+func fetch(url string, authorization ...string) (status int, body string) {
+	request, err := http.NewRequest(http.MethodGet, url, nil)
+	if err != nil {
+		return 0, err.Error()
+	}
+	request.Header["Authorization"] = authorization
+	r, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return 0, err.Error()
 	}

@@ -4,8 +4,11 @@ package integration_test
 
 import (
 	"context"
+	"crypto/rand"
 	"net/http"
+	"os/exec"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -21,11 +24,38 @@ import (
 )
 
 // awaitPage waits until a path has a status and a text, and logs how long that took.
+// readTokens has a token with the role read for each host that a test has scraped, by the host's socket.
+var readTokens sync.Map
+
+func (o observed) readToken(t *testing.T) string {
+	t.Helper()
+	known, _ := readTokens.Load(o.Socket)
+	if token, ok := known.(string); ok {
+		return token
+	}
+	out, err := exec.CommandContext(t.Context(), binary, "token", "create", "scraper-"+strings.ToLower(rand.Text()), "--role", "read", "--host", o.Socket).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	token := strings.TrimSpace(string(out))
+	readTokens.Store(o.Socket, token)
+	return token
+}
+
+// get fetches a page of the HTTP port. Only the metrics get a token.
+func (o observed) get(t *testing.T, path string) (status int, body string) {
+	t.Helper()
+	if path != "/metrics" {
+		return fetch(o.URL + path)
+	}
+	return fetch(o.URL+path, "Bearer "+o.readToken(t))
+}
+
 func (o observed) awaitPage(t *testing.T, path string, want int, text string) {
 	t.Helper()
 	began := time.Now()
 	eventually(t, path+" says "+text, func() bool {
-		status, body := fetch(o.URL + path)
+		status, body := o.get(t, path)
 		return status == want && strings.Contains(body, text)
 	})
 	t.Logf("%s says %s after %s", path, text, time.Since(began).Round(time.Millisecond))

@@ -37,7 +37,7 @@ func (d doors) wantNoStore(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(d.dataDir(), "stored-jobs")); err == nil {
 		t.Error("a host without jobs has made a store")
 	}
-	if _, page := fetch(d.URL + "/metrics"); strings.Contains(page, "snakepit_jobs") {
+	if _, page := d.get(t, "/metrics"); strings.Contains(page, "snakepit_jobs") {
 		t.Error("a host without jobs has their metrics")
 	}
 }

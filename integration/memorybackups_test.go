@@ -114,7 +114,7 @@ func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
 	}
 	wantOutcome(t, p.run(t, "cluster", "backup", data, good), 1, `backup.partial, but lacks the memory of 1 of 3 sessions: session "damaged"`)
 	eventually(t, "the status doesn't name the session", func() bool { return strings.Contains(p.must(t, "status", data), `session "damaged"`) })
-	if _, page := fetch(o.URL + "/metrics"); !strings.Contains(page, "\nsnakepit_backup_failing 1") {
+	if _, page := o.get(t, "/metrics"); !strings.Contains(page, "\nsnakepit_backup_failing 1") {
 		t.Error("the metrics don't say that the backup has failed")
 	}
 	files := func() []string { all, _ := filepath.Glob(filepath.Join(dir, "*.backup.partial")); return all }

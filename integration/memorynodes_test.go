@@ -173,7 +173,7 @@ func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T)
 	})
 	d.do("fill", map[string]any{"size": 4 << 20})
 	eventually(t, "no checkpoint fails", func() bool {
-		_, page := fetch(decode[observed](t, nodes[0].ready).URL + "/metrics")
+		_, page := decode[observed](t, nodes[0].ready).get(t, "/metrics")
 		return regexp.MustCompile(`\nsnakepit_memory_failed_checkpoints_total [1-9]`).MatchString(page)
 	})
 	nodes[0].stop(t, syscall.SIGKILL)

@@ -14,7 +14,7 @@ import (
 // wantMemoryMetrics fails the test unless each metric snakepit_memory_NAME is within its two bounds.
 func (o observed) wantMemoryMetrics(t *testing.T, want map[string][2]float64) {
 	t.Helper()
-	_, page := fetch(o.URL + "/metrics")
+	_, page := o.get(t, "/metrics")
 	for name, bounds := range want {
 		_, rest, _ := strings.Cut(page, "\nsnakepit_memory_"+name+" ")
 		text, _, _ := strings.Cut(rest, "\n")

@@ -63,7 +63,7 @@ func scrape(t *testing.T, host observed) prometheus {
 	for name, text := range map[string][]byte{
 		"alerts.yml": regexp.MustCompile(`for: \w+`).ReplaceAll(rules, []byte("for: 0s")),
 		"config.yml": fmt.Appendf(nil, `{global: {scrape_interval: 1s, evaluation_interval: 500ms}, rule_files: [alerts.yml],
- scrape_configs: [{job_name: snakepit, static_configs: [{targets: [%q]}]}]}`, strings.TrimPrefix(host.URL, "http://")),
+ scrape_configs: [{job_name: snakepit, authorization: {credentials: %q}, static_configs: [{targets: [%q]}]}]}`, host.readToken(t), strings.TrimPrefix(host.URL, "http://")),
 	} {
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, name), text, 0o600)
@@ -187,7 +187,7 @@ func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
 		}
 	}
 	prom.await(t, `snakepit_adapter_tokens_total{model="small"} == 23 and on () snakepit_adapter_models == 9`)
-	_, page := fetch(sp.URL + "/metrics")
+	_, page := sp.get(t, "/metrics")
 	promtool(t, page, "check", "metrics")
 
 	prom.wantAlert(t, "QueueFull", func() {
@@ -225,7 +225,7 @@ func TestPrometheusSeesStoredJobs(t *testing.T) {
 		prom.await(t, "snakepit_jobs"+condition)
 	}
 	prom.wantDashboard(t, isOfJobs)
-	_, page := fetch(d.URL + "/metrics")
+	_, page := d.get(t, "/metrics")
 	promtool(t, page, "check", "metrics")
 	d.must(t, "jobs", "pause")
 	d.must(t, "submit", "user")
@@ -288,7 +288,7 @@ func TestAnAdapterWithEverNewNamesAndLabelsGrowsNothing(t *testing.T) {
 	}
 	var page string
 	eventually(t, "every token is counted", func() bool {
-		_, page = fetch(sp.URL + "/metrics")
+		_, page = sp.get(t, "/metrics")
 		return strings.Contains(page, fmt.Sprintf(`tokens_total{overflow="true",pool="default"} %g`, float64(n-200)))
 	})
 	series := strings.Count(page, "\nsnakepit_adapter_")

@@ -3,6 +3,8 @@
 package integration_test
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
@@ -167,4 +169,25 @@ func TestSecretsStayHiddenInCallsThatNodesForward(t *testing.T) {
 	}
 	p.must(t, "call", "me", "--id", "shop/own", "--host", first.Address)
 	d.want(t, shop, "GET /v1/results/own", "", "403…!"+kept)
+}
+
+func TestModuleBehindAnHTTPPortNeedsAllow(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	wantStep := func(args ...string) {
+		t.Helper()
+		if o := p.run(t, args...); o.code == 0 || !strings.Contains(o.stderr, `allow: "*"`) {
+			t.Errorf("%s: %+v", args, o)
+		}
+	}
+	wantStep(append([]string{"serve", "module:statistics"}, knobs()...)...)
+	d := doors{p, observe(t, p.serve(t, "module:statistics", append(knobs("adapter_args.allow=mean", "await_deploy=true"), "--workers", "1", "-o", "json")...))}
+	shop := d.token(t, "shop")
+	d.want(t, shop, `POST /v1/tools/mean {"data": [1, 3]}`, "", "200 application/json 2")
+	d.want(t, shop, `POST /v1/tools/median {"data": [1, 3]}`, "", "404")
+	folder := t.TempDir()
+	if err := os.WriteFile(filepath.Join(folder, "snakepit.yaml"), []byte(`pools: {files: {adapter: "module:shutil"}}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wantStep("deploy", folder)
 }

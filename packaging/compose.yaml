@@ -19,7 +19,8 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   restart: unless-stopped
-  stop_grace_period: 1m
+  # A stop waits for running jobs, for stream_timeout at most.
+  stop_grace_period: 16m
   healthcheck:
     # The image has no curl, and urllib would obey HTTP_PROXY.
     # It's one command for the shell, since podman 4.3 splits the items of a list at their spaces.

@@ -76,6 +76,7 @@ func (r *reader) assemble() *Config {
 	for _, p := range r.pools {
 		d := r.newDraft(p.name)
 		rules.judge(d, p, c.Multi)
+		rules.judgeModule(d, p.key("adapter_args", c.Multi))
 		c.Pools = append(c.Pools, Pool{Name: p.name, Settings: d.values, origins: d.origins})
 	}
 	if len(c.Pools) == 0 {

@@ -31,12 +31,12 @@ func httpKnobs() []Knob {
 		},
 		{
 			Name: "http_tls_auto", Kind: Bool, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "false",
-			Text: "Whether the host creates its own TLS certificate for `http_listen`. Clients must then trust the file http-ca.crt from the data directory.",
+			Text: "Whether the host creates its own TLS certificate for `http_listen`. Clients must then trust the file http-ca.crt from the data directory. Nodes with one `cluster_secret_file` make the same authority, so the file of any of them will do.",
 			slot: in(func(s *Settings) *bool { return &s.HTTPTLSAuto }),
 		},
 		{
 			Name: "http_plain", Kind: Bool, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "false",
-			Text: "Whether `http_listen` may be beyond loopback without TLS, because an ingress or a mesh ends TLS in front of the host. Requests still need a token, also those for metrics and health checks. Any name in the header Host is accepted then. For gRPC, the proxy must speak HTTP/2 without TLS.",
+			Text: "Whether `http_listen` may be beyond loopback without TLS, because an ingress or a mesh ends TLS in front of the host. Requests still need a token, also those for health checks. Any name in the header Host is accepted then. For gRPC, the proxy must speak HTTP/2 without TLS.",
 			slot: in(func(s *Settings) *bool { return &s.HTTPPlain }),
 		},
 		{
@@ -132,4 +132,14 @@ func (r *rules) judgeHealth(d *draft) {
 	if s.HealthMetrics && address == "" {
 		r.warn(d, "health_metrics", "health_metrics", "it means nothing without health_listen")
 	}
+}
+
+// judgeModule refuses to offer a whole module to the holders of tokens. key names the pool's adapter_args.
+func (r *rules) judgeModule(d *draft, key string) {
+	s := &d.values
+	if _, hasAllow := s.AdapterArgs["allow"]; hasAllow || s.HTTPListen == "" || !strings.HasPrefix(s.Adapter, "module:") {
+		return
+	}
+	r.reader.fault(d.origins["adapter"], key, "with http_listen, every token could call all of %s: list the names that callers may use, "+
+		`as in adapter_args: {allow: "mean median"}; allow: "*" offers all`, s.Adapter)
 }

@@ -38,9 +38,18 @@ func (h *Host) openHTTP(ctx context.Context) (err error) {
 	}
 	cfg := h.set.webConfig()
 	cfg.Dir, cfg.Tokens, cfg.MaxConnections = h.dirs.Data(), h.dirs.InData(access.Folder), h.httpConnections()
-	cfg.Edge = h.edgeConfig()
+	cfg.Edge, cfg.AwaitsSeed = h.edgeConfig(), h.set.host.ClusterListen != ""
 	h.web, err = web.Listen(ctx, cfg, h.logger.Named("http"))
 	return err
+}
+
+// openHTTPAuthority gives the nodes that have the key of their cluster's authority one authority for http_tls_auto. Clients
+// reach them all at one address.
+func (h *Host) openHTTPAuthority() error {
+	if h.web == nil || h.node == nil {
+		return nil
+	}
+	return h.web.OpenAuthority(h.node.SharedSeed())
 }
 
 // serveHTTP answers until ctx ends, or until the last connection has ended after an upgrade.

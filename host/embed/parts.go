@@ -44,6 +44,9 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 	if err := h.openRegistry(ctx); err != nil {
 		return err
 	}
+	if err := h.openHTTPAuthority(); err != nil {
+		return err
+	}
 	h.keepMemoryOfLostLog()
 	h.openMemory()
 	h.openTokens()

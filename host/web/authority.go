@@ -3,7 +3,9 @@ package web
 import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
+	"crypto/hkdf"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -19,6 +21,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/files"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const (
@@ -34,13 +37,14 @@ type authority struct {
 	current atomic.Pointer[tls.Certificate]
 }
 
-func openAuthority(cfg Config) (*authority, error) {
+// openAuthority reads the authority, and first makes it if the data directory has none. seed is nil, or is that of [Server.OpenAuthority].
+func openAuthority(cfg Config, seed []byte) (*authority, error) {
 	if cfg.Dir == "" {
 		return nil, errors.New("it needs a data directory")
 	}
 	cert, key := filepath.Join(cfg.Dir, "http-ca.crt"), filepath.Join(cfg.Dir, "http-ca.key")
 	if _, err := os.Stat(cert); errors.Is(err, fs.ErrNotExist) {
-		if err := createAuthority(cert, key); err != nil {
+		if err := createAuthority(cert, key, seed); err != nil {
 			return nil, err
 		}
 	}
@@ -52,9 +56,39 @@ func openAuthority(cfg Config) (*authority, error) {
 	return &authority{pair: pair, hosts: hosts}, nil
 }
 
-func createAuthority(certFile, keyFile string) error {
-	pair, err := sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: "Snakepit HTTP " + rand.Text()[:8]}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+// OpenAuthority lets a server with Config.AwaitsSeed make its certificate. It must precede Serve. Servers that make their
+// authorities from one secret seed have the same key and name, so a client that trusts one trusts all. A nil seed is a random one.
+func (s *Server) OpenAuthority(seed []byte) (err error) {
+	if !s.cfg.OwnAuthority {
+		return nil
+	}
+	if s.authority, err = openAuthority(s.cfg, seed); err != nil {
+		return errdefs.Wrap(errdefs.InvalidConfig, err, "http_tls_auto")
+	}
+	return nil
+}
+
+// keyOf derives an authority's key and name from a seed.
+func keyOf(seed []byte) (_ *ecdsa.PrivateKey, name string, err error) {
+	const keySize, nameSize = 32, 4
+	if seed == nil {
+		seed = []byte(rand.Text() + rand.Text())
+	}
+	derived, err := hkdf.Key(sha256.New, seed, nil, "snakepit http authority", keySize+nameSize)
+	if err != nil {
+		return nil, "", err
+	}
+	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), derived[:keySize])
+	return key, fmt.Sprintf("Snakepit HTTP %X", derived[keySize:]), err
+}
+
+func createAuthority(certFile, keyFile string, seed []byte) error {
+	own, name, err := keyOf(seed)
+	if err != nil {
+		return err
+	}
+	pair, err := signKey(own, &x509.Certificate{
+		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}, authorityLife, nil)
 	if err != nil {
 		return err
@@ -108,6 +142,10 @@ func sign(c *x509.Certificate, life time.Duration, by *tls.Certificate) (*tls.Ce
 	if err != nil {
 		return nil, err
 	}
+	return signKey(key, c, life, by)
+}
+
+func signKey(key *ecdsa.PrivateKey, c *x509.Certificate, life time.Duration, by *tls.Certificate) (*tls.Certificate, error) {
 	c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(life)
 	if by == nil {
 		by = &tls.Certificate{Leaf: c, PrivateKey: key}

@@ -18,6 +18,7 @@ type Config struct {
 	Address        string   // HOST:PORT
 	Cert, Key      string   // PEM files; empty: no TLS, unless OwnAuthority
 	OwnAuthority   bool     // the certificate is signed by an authority in Dir
+	AwaitsSeed     bool     // that authority comes from [Server.OpenAuthority]
 	Plain          bool     // a proxy ends TLS, so the address may be beyond loopback without it
 	ClientCA       string   // PEM file; empty: no client is asked for a certificate
 	Hosts          []string // the server's names, beside the names of the machine

@@ -95,10 +95,10 @@ func TestATicketsQueryMayHaveASemicolon(t *testing.T) {
 	s.want(401, "", "GET /v1/whoami?a=b;d&"+ticket)
 }
 
-func TestAForwardedRequestNeedsATokenForMetricsButNotForHealth(t *testing.T) {
+func TestRequestOnLoopbackNeedsATokenForMetricsButNotForHealth(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, edge.Config{Origins: []string{"*"}})
-	s.want(200, "", "GET /metrics")
+	s.want(401, "--role read", "GET /metrics")
 	for _, header := range []string{"Forwarded: for=x", "X-Forwarded-For: ", "X-Forwarded-Port: 1", "X-Real-IP: 192.0.2.1", "Origin: https://a.example"} {
 		s.want(401, "", "GET /metrics", header)
 		s.want(200, "ok", "GET /readyz", header)

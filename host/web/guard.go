@@ -125,7 +125,7 @@ func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) erro
 		if s.jwts != nil {
 			w = challenger{ResponseWriter: w, request: r, scopes: s.cfg.Edge.JWT.Scopes}
 		}
-		s.turnAway(w, r, err)
+		s.turnAway(w, r, explainScrape(route, err))
 		return nil
 	}
 	defer p.Leave()
@@ -140,18 +140,16 @@ func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) erro
 	return s.answerOrRelay(route, w, r.WithContext(conceal.With(access.With(r.Context(), p), s.concealed)))
 }
 
-// isOpen reports whether a request needs no token. Metrics are open only to programs on this machine,
-// and health checks also to the clients of a proxy on this machine.
+// isOpen reports whether a request needs no token. Health checks are open to programs on this machine, and to the clients
+// of a proxy on this machine.
 func (s *Server) isOpen(route Route, r *http.Request) bool {
 	switch {
 	case route.Role == Public:
 		return true
 	case !route.OpenOnLoopback || !s.cfg.isLocal():
 		return false
-	case arrival.IsForwarded(r) || isCrossOrigin(r):
-		return route.Pattern != metricsPattern
 	}
-	return isLoopback(r.Host)
+	return arrival.IsForwarded(r) || isCrossOrigin(r) || isLoopback(r.Host)
 }
 
 // bodyLimit is for the routes that get their body in memory. Of these, only MCP and a job's submission carry a tool's

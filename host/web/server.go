@@ -56,6 +56,7 @@ type Server struct {
 	log       hclog.Logger
 	concealed *conceal.Log
 	listener  net.Listener
+	authority *authority // nil without Config.OwnAuthority
 	tokens    *access.Store
 	logins    logins
 	tickets   edge.TicketSealer
@@ -74,10 +75,10 @@ func Listen(ctx context.Context, cfg Config, log hclog.Logger) (_ *Server, err e
 	if err := cfg.Check(); err != nil {
 		return nil, err
 	}
-	var own *authority
-	if cfg.OwnAuthority {
-		if own, err = openAuthority(cfg); err != nil {
-			return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "http_tls_auto")
+	s := newServer(cfg, log)
+	if !cfg.AwaitsSeed {
+		if err := s.OpenAuthority(nil); err != nil {
+			return nil, err
 		}
 	}
 	l, err := cfg.Edge.Port.Listen(ctx, cfg.Address)
@@ -88,9 +89,8 @@ func Listen(ctx context.Context, cfg Config, log hclog.Logger) (_ *Server, err e
 	}
 	l = callerloss.Listener{Listener: sockets.RawTCPListener{Listener: l}}
 	if cfg.hasTLS() {
-		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return cfg.tls(own) }})
+		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return cfg.tls(s.authority) }})
 	}
-	s := newServer(cfg, log)
 	s.listener = l
 	return s, nil
 }

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -29,7 +30,7 @@ func serving(t *testing.T, cfg Config) *Server {
 	cfg.Address, cfg.MaxConnections = "127.0.0.1:0", 16
 	s, ended := must(Listen(t.Context(), cfg, hclog.NewNullLogger())), make(chan error)
 	go func() {
-		ended <- s.Serve(t.Context(), Monitoring(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), nil))
+		ended <- s.Serve(t.Context(), Monitoring(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), func(context.Context, string) error { return nil }))
 	}()
 	t.Cleanup(func() {
 		if err := <-ended; err != nil {
@@ -58,7 +59,7 @@ func TestOnLoopbackOnlyKnownNamesAreAnswered(t *testing.T) {
 	t.Parallel()
 	s := serving(t, Config{Hosts: []string{"Proxy.example"}})
 	for host, want := range map[string]int{"LocalHost:1": 200, "localhost.example": 403, "proxy.example": 401} {
-		if got := statusAt(http.DefaultClient, s.URL()+"/metrics", "Host", host); got != want {
+		if got := statusAt(http.DefaultClient, s.URL()+"/livez", "Host", host); got != want {
 			t.Errorf("%s: %d", host, got)
 		}
 	}
@@ -85,7 +86,7 @@ func TestALoginNeedsItsCookieAndItsKey(t *testing.T) {
 func TestClientCertificatesCountByTheirPresentAuthority(t *testing.T) {
 	t.Parallel()
 	dir, first, second := t.TempDir(), t.TempDir(), t.TempDir()
-	ours, other := must(openAuthority(Config{Dir: first})), must(openAuthority(Config{Dir: second}))
+	ours, other := must(openAuthority(Config{Dir: first}, nil)), must(openAuthority(Config{Dir: second}, nil))
 	s, roots := serving(t, Config{OwnAuthority: true, Dir: dir, Tokens: dir, ClientCA: first + "/http-ca.crt"}), x509.NewCertPool()
 	roots.AppendCertsFromPEM(must(os.ReadFile(dir + "/http-ca.crt")))
 	must(access.Create(dir, access.Token{Name: "scraper", Role: access.Read, Certificate: true}))
@@ -106,7 +107,7 @@ func TestClientCertificatesCountByTheirPresentAuthority(t *testing.T) {
 func TestLoneCREndsALineOfACertificate(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must(openAuthority(Config{Dir: dir}))
+	must(openAuthority(Config{Dir: dir}, nil))
 	cfg := Config{Cert: dir + "/http-ca.crt", Key: dir + "/http-ca.key", ClientCA: dir + "/http-ca.crt"}
 	for _, path := range []string{cfg.Cert, cfg.Key} {
 		must(0, os.WriteFile(path, []byte(strings.ReplaceAll(string(must(os.ReadFile(path))), "\n", "\r")), 0o600))
@@ -123,17 +124,17 @@ func TestADamagedAuthorityIsNamed(t *testing.T) {
 	if err := os.Mkdir(cert+".new", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openAuthority(cfg); err == nil || !strings.Contains(err.Error(), cert) {
+	if _, err := openAuthority(cfg, nil); err == nil || !strings.Contains(err.Error(), cert) {
 		t.Errorf("a write that fails gives %v", err)
 	}
 	if err := os.Remove(cert + ".new"); err != nil {
 		t.Fatal(err)
 	}
-	must(openAuthority(cfg)) // that write has left no part of a certificate
+	must(openAuthority(cfg, nil)) // that write has left no part of a certificate
 	if err := os.Truncate(cert, 0); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openAuthority(cfg); err == nil || !strings.Contains(err.Error(), cert) {
+	if _, err := openAuthority(cfg, nil); err == nil || !strings.Contains(err.Error(), cert) {
 		t.Errorf("an empty certificate gives %v", err)
 	}
 }
@@ -141,7 +142,7 @@ func TestADamagedAuthorityIsNamed(t *testing.T) {
 func TestAWrongConfigurationIsRefused(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must(openAuthority(Config{Dir: dir}))
+	must(openAuthority(Config{Dir: dir}, nil))
 	cert, key := dir+"/http-ca.crt", dir+"/http-ca.key"
 	if err := (Config{Address: "0.0.0.0:1", Cert: cert, Key: key}).Check(); err != nil {
 		t.Error(err)

@@ -47,7 +47,11 @@ func (s *systems) serve(ctx context.Context, name string, w workload, flags ...s
 	if err := json.Unmarshal([]byte(p.ready), h); err != nil {
 		return nil, err
 	}
-	s.scrape(ctx, h.URL)
+	token, err := h.ask(ctx, "token", "create", name, "--role", "read")
+	if err != nil {
+		return nil, err
+	}
+	s.scrape(ctx, h.URL, token)
 	return h, nil
 }
 

@@ -36,7 +36,7 @@ func (o options) knobs(w workload, more ...string) []string {
 func (s *systems) startEmbedded(ctx context.Context, name string, w workload) (system, error) {
 	var telemetry []string
 	if name != unobserved {
-		telemetry = s.telemetryKnobs()
+		telemetry = append(s.telemetryKnobs(), "health_listen=0", "health_metrics=true") // It has no data directory for tokens.
 	}
 	sp, err := embed.Start(ctx, embed.Config{Adapter: adapter, Set: s.knobs(w, telemetry...)})
 	if err != nil {
@@ -44,7 +44,7 @@ func (s *systems) startEmbedded(ctx context.Context, name string, w workload) (s
 	}
 	s.closers = append(s.closers, sp.Close)
 	if name != unobserved {
-		s.scrape(ctx, sp.URL())
+		s.scrape(ctx, sp.HealthURL(), "")
 	}
 	if !w.apart {
 		return callsOf(sp), nil

@@ -23,16 +23,18 @@ func (s *systems) telemetryKnobs() []string {
 }
 
 // scrape starts a goroutine that reads the metrics of the host at url every scrapeInterval, until s.close is called.
-func (s *systems) scrape(ctx context.Context, url string) {
+// The token is empty for the port of health_listen.
+func (s *systems) scrape(ctx context.Context, url, token string) {
 	var scraping sync.WaitGroup
 	ctx, stop := context.WithCancel(ctx)
-	scraping.Go(func() { getRepeatedly(ctx, url+"/metrics") })
+	scraping.Go(func() { getRepeatedly(ctx, url+"/metrics", token) })
 	s.closers = append(s.closers, func() error { stop(); scraping.Wait(); return nil })
 }
 
-func getRepeatedly(ctx context.Context, url string) {
+func getRepeatedly(ctx context.Context, url, token string) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	for err == nil {
+		request.Header.Set("Authorization", "Bearer "+token)
 		select {
 		case <-time.After(scrapeInterval):
 		case <-ctx.Done():

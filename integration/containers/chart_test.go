@@ -6,14 +6,18 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // release is the installed chart, with one session that counts through all that happens to it.
 type release struct {
 	*kubelet
 
-	token string
-	calls int
+	token     string
+	authority string // the file with the first pod's http-ca.crt, which must hold for all later pods
+	calls     int
 }
 
 func testChart(e *engine) {
@@ -34,7 +38,7 @@ func (c *release) count() {
 			continue
 		}
 		c.calls++
-		if got := c.call(p.url("http"), c.token, "count"); got != strconv.Itoa(c.calls) {
+		if got := c.call(strings.Replace(p.url("http"), "http:", "https:", 1), c.token, "count", "--cacert", c.authority); got != strconv.Itoa(c.calls) {
 			c.Fatalf("the session counts %s, want %d", got, c.calls)
 		}
 		return
@@ -66,6 +70,7 @@ func (c *release) install() {
 	}
 	c.settle(3)
 	c.token = c.running["snakepit-0"].container.snakepit("token", "create", "shop")
+	c.authority = c.write(c.TempDir(), "http-ca.crt", c.run(c.running["snakepit-0"].container.exec("cat", "/var/lib/snakepit/data/http-ca.crt")...))
 	c.eventually("the service has all pods", func() bool { return len(c.endpoints("snakepit")) == 3 })
 }
 
@@ -157,5 +162,18 @@ func testValues(e *engine) {
 	shown := e.podmanRun(show...)
 	for _, want := range []string{"bootstrap_expect: 7", "queue_size: 1000000", "auto_prefetch: false", "B_*", "a, b", "pool_size: 7"} {
 		r.contains(shown, want)
+	}
+}
+
+func TestUpgradeOfAPlainReleaseNeedsAChoice(t *testing.T) {
+	slow.System(t)
+	useTools(t)
+	t.Setenv("HOME", t.TempDir())
+	k := rig{t}.newNetwork().newKubernetes()
+	k.helm("--set=image=tools:1,knobs.http_plain=true")
+	k.refused("knobs.http_plain=true", k.in("helm", "upgrade", "snakepit", "packaging/chart", "--reset-values", "--set=image=tools:2")...)
+	for _, values := range []string{"knobs.http_tls_auto=true", "replicas=3"} {
+		k.contains(k.run(k.in("helm", "upgrade", "snakepit", "packaging/chart", "--reset-values", "--set=image=tools:2,"+values)...), "http-ca.crt")
+		k.contains(k.get("statefulset/snakepit", "{.spec.template.spec.containers[0].args}"), "--set=http_tls_auto=true")
 	}
 }

@@ -37,7 +37,7 @@ func (n *network) curl(args ...string) []string {
 }
 
 // call calls a tool by HTTP, always in the same session.
-func (n *network) call(url, token, tool string) string {
+func (n *network) call(url, token, tool string, flags ...string) string {
 	n.Helper()
-	return n.run(n.curl(url+"/v1/tools/"+tool, "-H", "Authorization: Bearer "+token, "-H", "Snakepit-Session: ann", "--json", "{}")...)
+	return n.run(n.curl(append(flags, url+"/v1/tools/"+tool, "-H", "Authorization: Bearer "+token, "-H", "Snakepit-Session: ann", "--json", "{}")...)...)
 }

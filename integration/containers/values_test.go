@@ -25,6 +25,7 @@ func TestChartRendersItsValues(t *testing.T) {
 	useTools(t)
 	t.Setenv("HOME", t.TempDir())
 	t.Run("knobs", func(t *testing.T) { testKnobs(rig{t}) })
+	t.Run("tls", func(t *testing.T) { testTLS(rig{t}) })
 	t.Run("grace", func(t *testing.T) { testGracePeriod(rig{t}) })
 	t.Run("usual", func(t *testing.T) { testUsualValues(rig{t}) })
 	t.Run("aliases", func(t *testing.T) { testAliases(rig{t}) })
@@ -127,17 +128,37 @@ func testKnobs(r rig) {
 	r.wantSame("the only pool", r.load(sample, "pools: {default: {slots: 2}}"), r.load(sample+"slots: 2", ""))
 	const pools = "pools: [{name: a, adapter: a.py, retry: {max_attempts: 5}}, {name: b, adapter: b.py, env: {A: b}}]"
 	r.wantSame(pools, r.load("pools: {a: {adapter: a.py}}", pools), r.load(pools, ""))
-	for knobs, isPlain := range map[string]bool{"": true, "http_tls_auto: true": false, "http_tls_cert: c, http_tls_key: k": false, "http_plain: false": false} {
-		if r.load(sample, knobs).HTTPPlain != isPlain {
-			r.Errorf("with {%s}, http_plain isn't %t", knobs, isPlain)
+}
+
+func testTLS(r rig) {
+	for knobs, want := range map[string]string{
+		"": "auto", "http_tls_auto: true": "auto", "http_plain: true": "plain", "http_tls_auto: false": "plain",
+		"http_tls_cert: c, http_tls_key: k": "", "http_plain: false": "",
+	} {
+		c := r.load("adapter: tools.py", knobs)
+		if c.HTTPTLSAuto != (want == "auto") || c.HTTPPlain != (want == "plain") {
+			r.Errorf("with {%s}, http_tls_auto is %t and http_plain %t", knobs, c.HTTPTLSAuto, c.HTTPPlain)
 		}
 	}
+	r.contains(fmt.Sprint(r.load("adapter: tools.py", "http_hosts: [a, b]").HTTPHosts), "[a b snakepit snakepit.default snakepit.default.svc ")
+	const ingress = "{image: a, ingress: {enabled: true, annotations: {a: b}, hosts: [{host: tools.example.com}]}, knobs: {%s}}"
+	encrypted, plain := r.render("packaging/chart", fmt.Sprintf(ingress, "")), r.render("packaging/chart", fmt.Sprintf(ingress, "http_plain: true"))
+	r.contains(fmt.Sprint(encrypted.at(containerPath+"args")), ",tools.example.com")
+	r.wantFields(encrypted, map[string]string{
+		"Service/snakepit spec ports 0 appProtocol": "https", "Ingress/snakepit metadata annotations": "map[a:b nginx.ingress.kubernetes.io/backend-protocol:HTTPS]",
+	})
+	r.wantFields(plain, map[string]string{"Service/snakepit spec ports 0 appProtocol": "<nil>", "Ingress/snakepit metadata annotations": "map[a:b]"})
 }
 
 func testGracePeriod(r rig) {
-	for timeout, want := range map[string]string{"null": "60", "500ms": "60", "10s": "60", "60s": "190", "90": "280", "1m30s": "280", "2 minutes": "370", "0.5h": "5410"} {
+	for timeout, want := range map[string]string{"null": "960", "500ms": "60", "10s": "60", "60s": "190", "90": "280", "1m30s": "280", "2 minutes": "370", "0.5h": "5410"} {
 		o := r.render("packaging/chart", "{image: a, knobs: {shutdown_timeout: "+timeout+"}}")
 		r.wantFields(o, map[string]string{podPath + "terminationGracePeriodSeconds": want})
+	}
+	for knobs, want := range map[string]string{
+		"stream_timeout: 1h": "3660", "stream_timeout: never": "2592060", "call_timeout: 1h": "3660", "stream_timeout: 1h, shutdown_timeout: 10s": "60",
+	} {
+		r.wantFields(r.render("packaging/chart", "{image: a, knobs: {"+knobs+"}}"), map[string]string{podPath + "terminationGracePeriodSeconds": want})
 	}
 }
 

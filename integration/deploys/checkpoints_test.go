@@ -3,9 +3,8 @@
 package deploys_test
 
 import (
+	"crypto/rand"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,14 +46,8 @@ const migration = `
 
 func (n *node) wantUnloadable(sessions int) {
 	n.Helper()
-	request, err := http.NewRequestWithContext(n.Context(), http.MethodGet, n.url+"/metrics", nil)
-	n.check(err)
-	answer, err := http.DefaultClient.Do(request)
-	n.check(err)
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	n.check(err)
-	n.has(string(text), fmt.Sprintf("snakepit_memory_unloadable_sessions %d\n", sessions))
+	token := n.output("token", "create", "scraper-"+strings.ToLower(rand.Text()), "--role", "read")
+	n.has(n.http(token, "GET /metrics"), "200…"+fmt.Sprintf("snakepit_memory_unloadable_sessions %d\n", sessions))
 }
 
 func TestDeployNamesTheMissingClassAndTheHostCountsStrandedSessions(t *testing.T) {

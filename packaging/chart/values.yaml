@@ -17,6 +17,7 @@ replicas: 3
 
 # Knobs as in snakepit.yaml, but a variable of the container is $(NAME) and not ${NAME}.
 # They override the image's snakepit.yaml, but not that of a deployed folder.
+# Port 8080 has TLS by http_tls_auto, unless you set http_tls_cert or http_plain here.
 knobs:
   log_level: info
 
@@ -34,7 +35,8 @@ storage:
   size: 10Gi
   className: ""
 
-# The chart raises it to what a stop can take with knobs.shutdown_timeout. It doesn't see the image's snakepit.yaml.
+# The chart raises it to what a stop can take: 16 minutes, or what follows from knobs.stream_timeout or knobs.shutdown_timeout.
+# It doesn't see the image's snakepit.yaml. A pod without a running job stops in seconds.
 terminationGracePeriodSeconds: 60
 
 # With /readyz, a pool that fails on all pods takes the other pools off the Service too.

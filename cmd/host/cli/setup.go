@@ -110,6 +110,7 @@ func (p *program) project(args []string) (embed.Config, error) {
 	l.BesideAdapter = true
 	if len(c.Pools) == 0 {
 		l.Adapter = noAdapter
+		l.Set = append(l.Set, "adapter_args.allow=*") // The stand-in is never served, also with http_listen.
 		for knob, file := range map[string]string{"project": "pyproject.toml", "requirements": "requirements.txt"} {
 			if fileExists(file) && !sets(c, knob) {
 				l.Set = append(l.Set, knob+"="+file)

@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"encoding/pem"
 	"os"
+	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/link"
@@ -27,6 +29,19 @@ func CheckUpgrade(ctx context.Context, cfg Config) error {
 	}
 	if hasOthers || errdefs.ReasonOf(link.Probe(ctx, config.WithPort(k.ClusterListen), true)) == errdefs.WrongCluster {
 		return errOpenCluster(cfg.DefaultTLSDir)
+	}
+	return nil
+}
+
+// SharedSeed returns a secret that is the same on all nodes with the key of the cluster's authority, and nil on any other node.
+func (n *Node) SharedSeed() []byte {
+	dir := n.cfg.Knobs.TLSDir
+	if dir == "" || !link.HasAuthority(dir) {
+		return nil
+	}
+	key, _ := os.ReadFile(filepath.Join(dir, "ca-key.pem")) // The node has read it to make its own certificate.
+	if block, _ := pem.Decode(key); block != nil {
+		return block.Bytes
 	}
 	return nil
 }

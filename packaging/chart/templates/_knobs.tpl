@@ -13,7 +13,14 @@
 {{- end }}
 {{- if and .Values.zoneFrom (hasKey $knobs "zone") }}{{ fail "remove knobs.zone: with zoneFrom, each pod has its own" }}{{ end }}
 {{- $defaults := dict }}
+{{- if not (or $knobs.http_tls_cert (hasKey $knobs "http_tls_auto") (hasKey $knobs "http_plain")) }}
+{{- if contains "--set=http_plain=true" (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "snakepit.name" .) | toJson) }}
+{{- fail "the callers of this release use plain HTTP: keep that with --set knobs.http_plain=true, or encrypt the port with --set knobs.http_tls_auto=true" }}
+{{- end }}
+{{- $_ := set $knobs "http_tls_auto" "true" }}
+{{- end }}
 {{- if eq (include "snakepit.scheme" .) "http" }}{{ $_ := set $defaults "http_plain" true }}{{ end }}
+{{- if eq (toString $knobs.http_tls_auto) "true" }}{{ $_ := set $knobs "http_hosts" (include "snakepit.hosts" .) }}{{ end }}
 {{- if (.Values.serviceMonitor).enabled }}{{ $_ := set $defaults "health_metrics" true }}{{ end }}
 {{- range $name, $value := mergeOverwrite $defaults $knobs $fixed }}
 - {{ printf "--set=%s=%v" $name $value | quote }}
@@ -22,7 +29,17 @@
 
 {{- define "snakepit.scheme" }}
 {{- $knobs := include "snakepit.knobs" . | fromJson }}
-{{- if or $knobs.http_tls_cert (eq (toString $knobs.http_tls_auto) "true") (eq (toString $knobs.http_plain) "false") }}https{{ else }}http{{ end }}
+{{- $declines := and (eq (toString $knobs.http_tls_auto) "false") (not $knobs.http_tls_cert) (not (hasKey $knobs "http_plain")) }}
+{{- if or (eq (toString $knobs.http_plain) "true") $declines }}http{{ else }}https{{ end }}
+{{- end }}
+
+{{/* The names in the certificate of http_tls_auto: the user's, the Service's and the ingress's. */}}
+{{- define "snakepit.hosts" }}
+{{- $name := include "snakepit.name" . }}
+{{- $inCluster := printf "%s.%s" $name .Release.Namespace }}
+{{- $all := list (include "snakepit.knobs" . | fromJson).http_hosts $name $inCluster (print $inCluster ".svc") (print $inCluster ".svc.cluster.local") }}
+{{- range (.Values.ingress).hosts }}{{ $all = append $all .host }}{{ end }}
+{{- compact $all | join "," }}
 {{- end }}
 
 {{/* The value knobs, which has the form of snakepit.yaml, as a JSON object of the names and texts that --set takes. */}}
@@ -70,14 +87,18 @@
 {{- end }}
 
 {{/*
-A stop gives shutdown_timeout to the moves, to the running calls, and to the last checkpoints, which get 30 s at least.
-Ten more seconds cover the preStop hook and the end of the workers.
+Unless shutdown_timeout is set, a stop first waits for running jobs, for stream_timeout at most. It gives shutdown_timeout to the moves,
+to the running calls, and to the last checkpoints, which get 30 s at least. Ten more seconds cover the preStop hook and the end of the workers.
 */}}
 {{- define "snakepit.gracePeriod" }}
-{{- $needed := 0 }}
-{{- with (include "snakepit.knobs" . | fromJson).shutdown_timeout }}
-{{- $timeout := include "snakepit.seconds" . | int }}
-{{- $needed = add 10 $timeout $timeout (max $timeout 30) }}
+{{- $knobs := include "snakepit.knobs" . | fromJson }}
+{{- $timeout := include "snakepit.seconds" ($knobs.shutdown_timeout | default "10s") | int }}
+{{- $needed := add 10 $timeout $timeout (max $timeout 30) }}
+{{- if not $knobs.shutdown_timeout }}
+{{- /* A call_timeout raises stream_timeout, and a word such as never stands for the host's longest wait. */}}
+{{- $jobs := include "snakepit.seconds" ($knobs.stream_timeout | default "15m") | int | default 2592000 }}
+{{- if and $knobs.call_timeout (not $knobs.stream_timeout) }}{{ $jobs = max $jobs (include "snakepit.seconds" $knobs.call_timeout | int | default 2592000) }}{{ end }}
+{{- $needed = add $needed $jobs }}
 {{- end }}
 {{- max $needed .Values.terminationGracePeriodSeconds }}
 {{- end }}

@@ -3,7 +3,11 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: {{ include "snakepit.name" . }}
-  {{- include "snakepit.metadata" (list . .Values.ingress) | nindent 2 }}
+  {{- $own := deepCopy .Values.ingress }}
+  {{- if eq (include "snakepit.scheme" .) "https" }}
+  {{- $own = merge $own (dict "annotations" (dict "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS")) }}
+  {{- end }}
+  {{- include "snakepit.metadata" (list . $own) | nindent 2 }}
 spec:
   {{- with .Values.ingress.className }}
   ingressClassName: {{ quote . }}

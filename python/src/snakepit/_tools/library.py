@@ -2,7 +2,7 @@
 
 Each tool's schema comes from the function's signature, or from a ``.pyi`` stub, and isn't checked.
 For a parameter ``*args``, pass a list. Without ``allow``, callers may use every name that doesn't
-begin with ``_``.
+begin with ``_``, so a host with ``http_listen`` needs it.
 
 Numbers, text, lists, maps, arrays and data frames come back as values, unless the call has the
 argument ``_keep=true``. Any other object comes back as a reference,
