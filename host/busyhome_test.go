@@ -75,9 +75,7 @@ func TestSessionFollowsItsCallToAFreeWorker(t *testing.T) {
 		{name: "with a checkpoint", moveAfter: soon, rest: 6 * time.Second, want: soon},
 		{name: "sealed", moveAfter: soon, rest: time.Minute, want: soon},
 		{name: "sync", moveAfter: soon, isSync: true, want: soon},
-		{name: "by default", want: 5 * time.Second},
-		{name: "by default, with a checkpoint", rest: 6 * time.Second, want: 5 * time.Second},
-		{name: "beyond queue_timeout", moveAfter: time.Hour, want: 5 * time.Second},
+		{name: "by default", want: soon},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			k := &keeping{hasNoHooks: true}
@@ -103,9 +101,9 @@ func TestSessionFollowsItsCallToAFreeWorker(t *testing.T) {
 	}
 }
 
-func TestSessionBesideABatchToolMovesOnlyWithMoveAfter(t *testing.T) {
+func TestSessionBesideABatchToolMovesUnlessMoveAfterIsInfinity(t *testing.T) {
 	t.Parallel()
-	for moveAfter, want := range map[time.Duration]time.Duration{soon: soon, 0: 10 * time.Second} {
+	for moveAfter, want := range map[time.Duration]time.Duration{0: soon, -1: 10 * time.Second} {
 		inBubbleNow(t, twoHomes(&keeping{hasNoHooks: true, hasBatchTool: true}, moveAfter), func(r *rig) {
 			r.remembers("s", "a", "a", 0)
 			r.occupyHomeOf("s")
@@ -114,8 +112,8 @@ func TestSessionBesideABatchToolMovesOnlyWithMoveAfter(t *testing.T) {
 	}
 }
 
-func TestByDefaultACallThatGetsItsHomeInTimeStaysThere(t *testing.T) {
-	inBubble(t, twoHomes(&keeping{hasNoHooks: true}, 0), func(r *rig) {
+func TestCallThatGetsItsHomeWithinMoveAfterStaysThere(t *testing.T) {
+	inBubble(t, twoHomes(&keeping{hasNoHooks: true}, time.Minute), func(r *rig) {
 		r.remembers("s", "a", "a", 0)
 		first := r.homeOf("s")
 		r.occupyHomeOf("s")
@@ -288,13 +286,13 @@ func TestSessionMovesAgainAfterItsNextHomeHasDiedInTheLoad(t *testing.T) {
 }
 
 func TestCallWhoseDeadlinePassesAtABusyHomeIsToldOfMoveAfter(t *testing.T) {
-	inBubble(t, twoHomes(&keeping{hasNoHooks: true}, 0), func(r *rig) {
+	inBubble(t, twoHomes(&keeping{hasNoHooks: true}, -1), func(r *rig) {
 		r.remembers("s", "a", "a", 0)
 		r.occupyHomeOf("s")
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
 		_, err := r.do(ctx, host.Request{Tool: "say_to_memory", Session: "s"})
-		if hint := r.wantReason(err, errdefs.Deadline).Hint; !strings.Contains(hint, "move_after isn't set") {
+		if hint := r.wantReason(err, errdefs.Deadline).Hint; !strings.Contains(hint, "move_after is infinity") {
 			r.Errorf("the hint is %q", hint)
 		}
 	})

@@ -403,7 +403,7 @@ func (a *attempt) release() { a.released.Do(a.free) }
 func (a *attempt) free() {
 	if a.grant != nil {
 		if s := a.session(); s.UsesMemory() {
-			a.checkpoint = a.call.host.sessions.Memory.Ended(sessions.Durable(s), durability.EndedCall{Grant: a.grant, Run: a.run, Deadline: a.call.ctx.deadline, HasOpened: a.turn.HasOpened()})
+			a.checkpoint = a.call.host.sessions.Memory.Ended(sessions.Durable(s), durability.EndedCall{Grant: a.grant, Run: a.run, Tool: a.call.req.Tool, Deadline: a.call.ctx.deadline, HasOpened: a.turn.HasOpened()})
 		}
 		a.grant.CheckOutcome(a.run, a.call.probe.Swap(0))
 		a.countRun()

@@ -239,6 +239,9 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 		turn.Pass()
 		return nil, err
 	}
+	if turn.Entry().UsesMemory() {
+		h.sessions.Memory.LetCheckpointPass(ctx, c.req.Session, c.req.Tool)
+	}
 	if h.stored != nil && jobs.IsRunID(c.id) {
 		return c.placeJob(ctx, turn, t)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/plugin/invocation"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -19,8 +20,9 @@ type running struct {
 }
 
 var (
-	_ driver.Running = (*running)(nil)
-	_ driver.Ender   = (*running)(nil)
+	_ driver.Running   = (*running)(nil)
+	_ driver.Ender     = (*running)(nil)
+	_ checkpoint.Asker = (*running)(nil)
 )
 
 // Recv implements driver.Running.
@@ -72,6 +74,9 @@ func (r *running) End() error {
 	}
 	return err
 }
+
+// MayHaveAskedForMemory implements checkpoint.Asker.
+func (r *running) MayHaveAskedForMemory() bool { return r.call.MayHaveAskedForMemory() }
 
 // Done implements driver.Running.
 func (r *running) Done() <-chan struct{} { return r.call.Done() }

@@ -10,13 +10,13 @@ func memoryKnobs() []Knob {
 	const layer = "session"
 	return []Knob{
 		{
-			Name: "session_durability", Kind: Choice, Default: "async", Choices: []string{"async", "sync"}, Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "When a call that uses ctx.session.memory is answered. With async, it's answered at once, and a failure loses the calls since the last checkpoint. With sync, it's answered when its checkpoint is on this node's disk, and in a cluster also on those of other nodes, as `memory_copies` says.",
+			Name: "session_durability", Kind: Choice, Default: "sync", Choices: []string{"async", "sync"}, Scope: OfPool, Layer: layer, Effect: Live,
+			Text: "When a call that has asked for ctx.session.memory is answered. With sync, it's answered when its checkpoint is on this node's disk, and in a cluster also on those of other nodes, as `memory_copies` says. With async, it's answered at once, and a failure loses the calls since the last checkpoint. Unless you set it, a local session has async, so that it goes on when its node is cut off.",
 			slot: in(func(s *Settings) *string { return &s.SessionDurability }),
 		},
 		{
 			Name: "checkpoint_interval", Kind: Duration, Default: written(defaults.CheckpointInterval), Min: "1ms", Max: "24h", Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "How long a change of a session's memory waits for its checkpoint, if `session_durability` is async.",
+			Text: "How long a change of a session's memory waits for its checkpoint, if no answer waits for it, as with `session_durability` async.",
 			slot: in(func(s *Settings) *time.Duration { return &s.CheckpointInterval }),
 		},
 		{
@@ -25,8 +25,8 @@ func memoryKnobs() []Knob {
 			slot: in(func(s *Settings) *time.Duration { return &s.SleepAfter }),
 		},
 		{
-			Name: "move_after", Kind: Duration, Default: "auto", Min: "1ms", Max: "24h", Words: append([]Word{{"auto", time.Duration(0)}}, forever()...), Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "When a call of a session with a memory has waited this long for its busy home, the session moves to a free worker. With auto, it moves only when the call would otherwise fail with queue_timeout, and with infinity it stays. For a service with many users, 20ms is a good value. With auto, the call gets about a second more for the move. While workers are seldom free, a session that has moved often waits longer each time. A pool with a `max_size` grows for calls that have waited this long.",
+			Name: "move_after", Kind: Duration, Default: written(defaults.MoveAfter), Min: "1ms", Max: "24h", Words: append(forever(), Word{"auto", time.Duration(0)}), Scope: OfPool, Layer: layer, Effect: Live,
+			Text: "When a call of a session with a memory has waited this long for its busy home, the session moves to a free worker. With infinity it stays, and auto stands for the default. While workers are seldom free, a session that has moved often waits longer each time. A pool with a `max_size` grows for calls that have waited this long.",
 			slot: in(func(s *Settings) *time.Duration { return &s.MoveAfter }),
 		},
 		{

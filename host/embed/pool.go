@@ -41,7 +41,7 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 		Breaker:   host.Breaker{Threshold: k.BreakerThreshold, Reset: k.BreakerReset, Probes: k.BreakerProbes},
 		Heartbeat: heartbeat(k),
 		Memory: checkpoint.Settings{
-			Sync: k.SessionDurability == "sync", Interval: k.CheckpointInterval,
+			Sync: k.SessionDurability == "sync", LocalAsync: p.Origin("session_durability") == (config.Origin{}), Interval: k.CheckpointInterval,
 			SleepAfter: unbounded(k.SleepAfter, config.Forever, -1), MoveAfter: unbounded(k.MoveAfter, config.Forever, -1), Limit: k.MaxSessionMemory,
 			KeepPartial: isInterpreter && p.Origin("sleep_after") == (config.Origin{}),
 		},

@@ -57,7 +57,7 @@ func (p *Pool) mustPark(m *Member, t *Ticket) bool {
 
 // countSent counts a call that goes to its worker. A tool whose runs have all been short for a while holds up
 // no call, so further calls may follow it into the worker, as with autoPrefetch. They can't be taken back, so
-// that doesn't hold where sessions are to move after a short wait.
+// that doesn't hold in a pool whose sessions leave busy homes.
 func (g *Grant) countSent() {
 	m := g.member
 	if m.uses == nil {
@@ -72,7 +72,7 @@ func (g *Grant) countSent() {
 		g.countedIn = &m.unbatched
 	case use.isBatch:
 		g.countedIn = &m.batched
-	case use.streak >= callsPerPlace && m.pool.Config().AutoPrefetch && m.pool.Config().Memory.MoveAfter <= 0:
+	case use.streak >= callsPerPlace && m.pool.Config().AutoPrefetch && !m.pool.movesSessions():
 		return
 	default:
 		g.countedIn = &m.unbatched

@@ -5,25 +5,25 @@ import (
 	"time"
 )
 
-// lastChance is how long a call goes on waiting after QueueTimeout, at most, for a worker to which its session can move.
-const lastChance = time.Second
-
 // A MoveRule says whether a call that waits for home may take another worker, to which its session then moves.
-// The call waits for at least after, unless it would fail by that. takes is about how long the move takes.
-// isCrowded says that workers are seldom free. The pool's mutex isn't held.
-type MoveRule func(home *Member, isCrowded bool) (after, takes time.Duration, mayMove bool)
+// The call waits for at least after. isCrowded says that workers are seldom free. The pool's mutex isn't held.
+type MoveRule func(home *Member, isCrowded bool) (after time.Duration, mayMove bool)
 
 // move is what a ticket knows of the move of its call's session.
 type move struct {
-	rule   MoveRule
-	since  time.Time   // when the call began to wait for a home
-	timer  *time.Timer // delivers when the rule is to be asked; nil: the call has had none
-	isLast bool        // QueueTimeout has passed, and the call has its last chance
+	rule  MoveRule
+	since time.Time   // when the call began to wait for a home
+	timer *time.Timer // delivers when the rule is to be asked; nil: the call has had none
 }
 
 // AllowMoving lets Checkout grant a call with AffinityHome another worker than its busy home, if that worker has
 // no other call to run. MovesFrom tells the caller of that.
-func (t *Ticket) AllowMoving(rule MoveRule) { t.move = &move{rule: rule} }
+func (t *Ticket) AllowMoving(rule MoveRule) {
+	t.move = &move{rule: rule}
+	if !t.pool.hasHadMovers.Load() {
+		t.pool.hasHadMovers.Store(true)
+	}
+}
 
 // MovesFrom is the home for which the call has waited, if its latest grant is of another worker. Otherwise it's nil.
 func (t *Ticket) MovesFrom() *Member { return t.movesFrom }
@@ -49,24 +49,19 @@ func (w *waiter) mayMove() bool {
 	return w.follows && w.ticket.move != nil && w.ticket.pool.Config().Memory.MoveAfter >= 0
 }
 
-// mayMoveEarly reports whether the session may do so before its call would fail.
-func (w *waiter) mayMoveEarly() bool {
-	return w.mayMove() && w.ticket.pool.Config().Memory.MoveAfter > 0
-}
+// movesSessions reports whether the pool has had a call whose session may leave a busy home.
+func (p *Pool) movesSessions() bool { return p.hasHadMovers.Load() && p.Config().Memory.MoveAfter >= 0 }
 
-// startMoveTimer returns a channel that delivers when a call has waited for MoveAfter; nil: only QueueTimeout counts.
+// startMoveTimer returns a channel that delivers when a call has waited for MoveAfter; nil: its session stays.
 func (w *waiter) startMoveTimer() <-chan time.Time {
 	m := w.ticket.move
-	if !w.mayMove() || (!w.mayMoveEarly() && !m.isLast) {
+	if !w.mayMove() {
 		return nil
 	}
 	if m.since.IsZero() {
 		m.since = time.Now()
 	}
-	left := w.ticket.pool.Config().Memory.MoveAfter - time.Since(m.since)
-	if m.isLast {
-		left = 0
-	}
+	left := w.ticket.pool.Config().Memory.WithDefaults().MoveAfter - time.Since(m.since)
 	if m.timer == nil {
 		m.timer = time.NewTimer(left)
 	} else {
@@ -78,13 +73,12 @@ func (w *waiter) startMoveTimer() <-chan time.Time {
 // considerMove asks the rule of a call whose move timer has delivered.
 func (p *Pool) considerMove(w *waiter) {
 	m := w.ticket.move
-	after, _, mayMove := m.rule(w.home, p.isCrowdedFor(w))
+	after, mayMove := m.rule(w.home, p.isCrowdedFor(w))
 	waited := time.Since(m.since)
 	switch {
-	case !mayMove && m.isLast:
 	case !mayMove:
 		m.timer.Reset(waited) // The cause may pass.
-	case waited < after && !m.isLast:
+	case waited < after:
 		m.timer.Reset(min(after-waited, waited)) // The pool may be less crowded by then.
 	default:
 		p.offerToFreeWorkers(w)
@@ -98,37 +92,6 @@ func (p *Pool) isCrowdedFor(w *waiter) bool {
 	before := w.sawFree
 	w.sawFree = p.workerForMove() != nil
 	return !before || !w.sawFree
-}
-
-// renewForMove gives a call whose time has run out its last chance, and reports whether it has. A call gets that only
-// if another worker was free during its wait, so the calls of an overloaded pool fail in time.
-func (p *Pool) renewForMove(w *waiter) bool {
-	t := w.ticket
-	if !w.mayMove() || t.move.isLast {
-		return false
-	}
-	p.mu.Lock()
-	wasFree := p.timesFree != w.timesFree
-	p.mu.Unlock()
-	if !wasFree {
-		return false
-	}
-	_, takes, mayMove := t.move.rule(w.home, p.isCrowdedFor(w))
-	if !mayMove {
-		return false
-	}
-	t.move.isLast = true
-	t.timer.Reset(min(lastChance, t.Timeout()) + takes)
-	p.offerToFreeWorkers(w)
-	return true
-}
-
-// noteFreeWorkers begins the count by which renewForMove learns of free workers. The pool's mutex is held.
-func (p *Pool) noteFreeWorkers(w *waiter) {
-	w.timesFree, w.sawFree = p.timesFree, p.workerForMove() != nil
-	if w.sawFree {
-		p.timesFree++
-	}
 }
 
 // offerToFreeWorkers lets any worker without another call take a waiter, which keeps its place at its home too.

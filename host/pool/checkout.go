@@ -53,11 +53,10 @@ type waiter struct {
 
 	wasParked bool
 
-	isQueued  bool
-	isMover   bool                    // its session may move, so any free worker may take it
-	mover     fairqueue.Link[*waiter] // in Pool.movers, while a mover is queued or parked
-	sawFree   bool                    // a worker was free at its last look
-	timesFree uint64                  // Pool.timesFree when it began to wait
+	isQueued bool
+	isMover  bool                    // its session may move, so any free worker may take it
+	mover    fairqueue.Link[*waiter] // in Pool.movers, while a mover is queued or parked
+	sawFree  bool                    // a worker was free at its last look
 
 	shortWaitOver <-chan struct{}
 
@@ -129,7 +128,7 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 			if w.home == nil && t.renewForStart() {
 				continue
 			}
-			if w.home != nil && (t.renewForHome(w.home) || p.renewForMove(w)) {
+			if w.home != nil && t.renewForHome(w.home) {
 				continue
 			}
 			if left, given := p.abandon(w); !left {
@@ -309,7 +308,7 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 	q.Push(&w.entry)
 	t.hasQueued, w.isQueued = true, true
 	if t.move != nil {
-		p.noteFreeWorkers(w)
+		w.sawFree = p.workerForMove() != nil
 	}
 	w.shortWaitOver = p.nextShortWaitEnd()
 	p.noteArrival(w)

@@ -272,10 +272,8 @@ func (p *Pool) list(m *Member) {
 	switch {
 	case m.state != WorkerReady, m.frozen, !m.takesStrangers():
 	case m.busy == 0:
-		p.timesFree++
 		p.idle.PushFront(&m.free)
 	case m.hasFreeSlot():
-		p.timesFree++
 		p.partly.Push(&m.free)
 	case m.busy < m.slots:
 		p.occupied.Push(&m.free)

@@ -46,6 +46,7 @@ type Pool struct {
 	breaker       *breaker.Breaker
 	created       time.Time
 	queueFullTold atomic.Int64 // when EventQueueFull was last emitted, in nanoseconds since created; 0: never
+	hasHadMovers  atomic.Bool  // a call has used Ticket.AllowMoving
 
 	spareWaiters sync.Pool // of waiters
 
@@ -77,7 +78,6 @@ type Pool struct {
 	parkedForAny  fairqueue.Fifo[*waiter] // parked calls that take any worker, the oldest first
 	everParked    uint64                  // counts the calls that were parked
 	movers        fairqueue.Fifo[*waiter] // calls that wait for their home, and whose sessions may move to a free worker
-	timesFree     uint64                  // grows whenever a worker is found free
 	shortWaitOver chan struct{}           // closed within shortWait of its making; nil: no call has waited yet
 }
 

@@ -17,7 +17,7 @@ type cancellable interface{ CallerDone() <-chan struct{} }
 func (p *Pool) waitShortly(ctx context.Context, w *waiter) (_ *Grant, answered bool) {
 	t := w.ticket
 	caller, ok := ctx.(cancellable)
-	if !ok || t.timer != nil || t.Timeout() <= shortWait || w.mayMoveEarly() {
+	if !ok || t.timer != nil || t.Timeout() <= shortWait || w.mayMove() {
 		return nil, false
 	}
 	t.since = time.Now()

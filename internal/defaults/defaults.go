@@ -65,6 +65,7 @@ const (
 const (
 	CheckpointInterval = 5 * time.Second
 	SleepAfter         = 10 * time.Minute
+	MoveAfter          = 20 * time.Millisecond
 	MaxSessionMemory   = 4 << 30
 )
 

@@ -21,6 +21,9 @@ type Call struct {
 	sendsChunks         bool      // Request.Input
 
 	read atomic.Bool // Recv gave the result, so nothing changes any more; set under Lane.mu
+	// skippedMemory says that the call's end has come, uncancelled and without End.asked_for_memory.
+	skippedMemory atomic.Bool
+
 	// record may become nil along with read, unless sendsChunks. So only Recv, and Send of such a call, use it
 	// without Lane.mu.
 	record *outbound
@@ -226,3 +229,7 @@ func (c *Call) End() error {
 	}
 	return cmp.Or(c.record.cause, c.record.err)
 }
+
+// MayHaveAskedForMemory is false if the call has ended, and the other side hasn't said that it asked for its session's
+// memory. It's true for a cancelled call, whose end may be cut short.
+func (c *Call) MayHaveAskedForMemory() bool { return !c.skippedMemory.Load() }

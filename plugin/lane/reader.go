@@ -323,6 +323,9 @@ func (l *Lane) onEnd(f *snakepitv1.Frame, payload []byte) (arrival, error) {
 	if c.isCancelled() {
 		return arrival{effects: effects{done: l.finish(c)}}, nil
 	}
+	if c.call.session != "" && !f.GetEnd().GetAskedForMemory() {
+		c.call.skippedMemory.Store(true)
+	}
 	switch end := f.GetEnd(); {
 	case end.GetRevoked() && c.revocable:
 		c.result, c.err = nil, l.whyRevoked(c)

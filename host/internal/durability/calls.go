@@ -75,6 +75,7 @@ func (k *Keeper) FirstHookEnded(id driver.SessionID, isOpenHook bool) {
 type EndedCall struct {
 	Grant     *pool.Grant
 	Run       driver.Running
+	Tool      string
 	Deadline  time.Time
 	HasOpened bool // the open hook has run for the call, so the memory may have changed even if the tool hasn't begun
 }
@@ -83,24 +84,29 @@ type EndedCall struct {
 // session's turn, so the checkpoint comes before the next call. Ended doesn't block. It returns the checkpoint that the
 // answer must wait for, or nil.
 //
-// Every call counts as a change, even if it never touches ctx.session.memory: one of the session's resources may refer to
-// an object in the dict, and change that object directly.
+// A call that hasn't asked for the memory waits for no checkpoint. It still counts as a change, since it may have reached
+// an object of the dict through a reference that an earlier call has kept.
 func (k *Keeper) Ended(s Session, c EndedCall) *Pending {
 	d, g := k.dictOf(s.ID()), c.Grant
 	if d == nil || d.member != g.Member() {
 		return nil
 	}
+	hasAsked := d.askers.noteEnd(c)
 	if !mayHaveChanged(c.Run) && (!c.HasOpened || poolset.WorkerHasEnded(d.member)) {
 		return nil
 	}
 	now, settings := time.Now(), d.settings()
+	if !hasAsked {
+		d.noteChange(0, now)
+		return nil
+	}
 	made := d.noteChange(1, now)
 	// A call that is nested in another call of the same session can't wait for a checkpoint, because the checkpoint needs
 	// the outer call to end first. The outer call waits for the checkpoint instead.
 	if (settings.Sync || d.holdsAnswers()) && !g.Lineage().Has(s.ID()) {
 		return k.saveForAnswer(s, d, made, c.Deadline)
 	}
-	if d.isDue(now, settings.Interval) && !d.hasJob.Swap(true) {
+	if !d.askers.areTracked.Load() && d.isDue(now, settings.Interval) && !d.hasJob.Swap(true) {
 		k.saveInGap(s, d, g)
 	}
 	return nil
@@ -127,10 +133,20 @@ func mayHaveChanged(run driver.Running) bool {
 // answer waits for.
 func (k *Keeper) saveForAnswer(s Session, d *dict, made progress, deadline time.Time) *Pending {
 	p := &Pending{done: make(chan struct{})}
-	await := s.ReserveTurn()
+	var save func(context.Context) error
+	if d.askers.areTracked.Load() && s.State().Record.Concurrent {
+		pass := s.ShareTurn()
+		save = func(ctx context.Context) error {
+			defer pass()
+			return k.saveAfterAskers(ctx, d, made, deadline)
+		}
+	} else {
+		turn := turnWait{s.ReserveTurn(), deadline}
+		save = func(ctx context.Context) error { return k.saveUntil(ctx, s, d, made, turn) }
+	}
 	finish := func(ctx context.Context) {
 		defer close(p.done)
-		p.err = k.saveUntil(ctx, s, d, made, turnWait{await, deadline})
+		p.err = save(ctx)
 	}
 	if !k.lifetime.Background(func() { finish(k.life) }) {
 		ended, cancel := context.WithCancelCause(k.life)
@@ -160,23 +176,37 @@ func (k *Keeper) saveUntil(ctx context.Context, s Session, d *dict, made progres
 		if err == nil {
 			err = k.saveInTurn(ctx, s, d)
 		}
-		switch {
-		case d.isSaved(made):
-			return refuseLeftOut(d)
-		case err == nil:
-			return notStored(errdefs.New(errdefs.WorkerCrashed, "worker %s has ended", d.member.ID()))
-		case try == maxTries || (!mayTryAgain(err) && !d.mayRelay(err)):
-			return notStored(err)
+		if isOver, err := d.outcome(made, try, err); isOver {
+			return err
 		}
 		turn.await = s.ReserveTurn()
 	}
 }
 
-// saveOrPostpone runs saveInTurn for a background job. If the checkpoint fails, saveOrPostpone delays the dict's next job,
-// unless the error is worker_busy or another node may still accept the checkpoint.
+// outcome reports whether a call stops waiting after an attempt at a checkpoint has ended with err, and returns the
+// call's error if so.
+func (d *dict) outcome(made progress, try int, err error) (isOver bool, _ error) {
+	switch {
+	case d.isSaved(made):
+		return true, refuseLeftOut(d)
+	case err == nil:
+		return true, notStored(errdefs.New(errdefs.WorkerCrashed, "worker %s has ended", d.member.ID()))
+	case try == maxTries || (!mayTryAgain(err) && !d.mayRelay(err)):
+		return true, notStored(err)
+	}
+	return false, nil
+}
+
+// saveOrPostpone runs saveInTurn for a background job.
 func (k *Keeper) saveOrPostpone(ctx context.Context, s Session, d *dict) {
 	d.gap = gapSearch{}
-	if err := k.saveInTurn(ctx, s, d); err != nil && errdefs.ReasonOf(err) != errdefs.WorkerBusy && !d.mayRelay(err) {
+	d.postponeAfter(k.saveInTurn(ctx, s, d))
+}
+
+// postponeAfter delays the dict's next job if a background checkpoint has failed with err, unless the worker was only
+// busy, or another node may still accept the checkpoint.
+func (d *dict) postponeAfter(err error) {
+	if err != nil && !errors.Is(err, errInUse) && errdefs.ReasonOf(err) != errdefs.WorkerBusy && !d.mayRelay(err) {
 		d.postpone()
 	}
 }
@@ -204,7 +234,7 @@ func refuseLeftOut(d *dict) error {
 		return nil
 	}
 	e := errdefs.New(errdefs.InvalidResult, "the tool has run, but these keys of the session's memory can't be pickled: %s", describeLeftOut(leftOut))
-	e.Hint = "the other keys are stored; delete these, and keep such objects in a resource of the session"
+	e.Hint = "the last complete checkpoint is kept, and no later change is stored until a call has removed these values; keep such objects in a resource of the session"
 	e.MayHaveRun, e.Ran = true, true
 	return e
 }

@@ -2,6 +2,7 @@ package durability
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -96,6 +97,10 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	has := d.beginCheckpoint(isSync)
 	d.saves++
 	leftOut, err := m.receiveAndRecord(ctx, d, w, upload{has: has, fate: f, isSync: isSync, taken: taken})
+	if errors.Is(err, errInUse) {
+		d.callOffCheckpoint()
+		return err
+	}
 	if err != nil {
 		d.failCheckpoint(err)
 		if !d.mayRelay(err) {
@@ -172,10 +177,16 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	m.keeper.count.writtenBytes.Add(uint64(max(stored.Written, 0)))
 	next.Manifest, next.Size = stored.Manifest, stored.Size
 	next.LeftOut = uint32(len(stored.LeftOut)) //nolint:gosec // at most 32
+	if next.LeftOut > 0 && u.isSync && (row.Sync || row.Failing) {
+		next = m.keepLast(row.Record, next)
+	}
 	if reflect.DeepEqual(next, row.Record) {
 		return stored.LeftOut, nil
 	}
-	next.Number, next.TakenAt = origin.Number, takenAt
+	next.Number = origin.Number
+	if next.Manifest == stored.Manifest {
+		next.TakenAt = takenAt
+	}
 	if next.Manifest != row.Manifest {
 		next.Nodes, err = m.replicate(ctx, d, row, next, storedAt)
 		if err != nil {
@@ -188,6 +199,18 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	}
 	d.failedWrite = nil
 	return stored.LeftOut, nil
+}
+
+// keepLast discards a sync checkpoint that lacks keys, and returns the record that names the last checkpoint instead.
+// The calls since then have failed, while a key that was left out may hold what answered calls have written.
+func (m *memory) keepLast(last, lacking checkpoint.Record) checkpoint.Record {
+	if lacking.Manifest != last.Manifest {
+		m.keeper.store.Discard(lacking.Manifest)
+	}
+	next := lacking
+	next.Manifest, next.Size, next.StateDigest = last.Manifest, last.Size, last.StateDigest
+	next.Lost, next.LostUnknown = last.Lost, true // Hooks, and calls that haven't asked for the memory, may have changed it.
+	return next
 }
 
 // settledRow returns the session's row, after making sure that no failed write to it can still take effect. The registry

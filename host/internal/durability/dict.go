@@ -19,6 +19,7 @@ type dict struct {
 	id       driver.SessionID
 	member   *pool.Member
 	stay     uint64
+	isLocal  bool                    // the session never leaves its node
 	latest   atomic.Pointer[Session] // the session, as Sessions.Find has last returned it
 	hasJob   atomic.Bool
 	isEnding atomic.Bool // the worker is about to be stopped, and runs no further hook
@@ -31,6 +32,8 @@ type dict struct {
 
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
 	parked   sync.Map                   // a set of *pool.Grant: the calls that are blocked in awaitMove
+
+	askers askers
 
 	// The session's lock guards the next four fields.
 	failedWrite  *failedWrite // the last checkpoint, if writing it to the registry has failed; otherwise nil
@@ -96,7 +99,7 @@ type failedWrite struct {
 }
 
 func newDict(s Session, m *pool.Member, r checkpoint.Record) *dict {
-	d := &dict{id: s.ID(), member: m, stay: r.Stay, promisesSync: r.Sync}
+	d := &dict{id: s.ID(), member: m, stay: r.Stay, isLocal: s.State().Record.Local(), promisesSync: r.Sync}
 	d.setSession(s)
 	if r.Asleep {
 		d.transition(dictSealed)
@@ -108,8 +111,10 @@ func (d *dict) session() Session { return *d.latest.Load() }
 
 func (d *dict) setSession(s Session) { d.latest.Store(&s) }
 
-// settings returns the current memory settings of the session's pool.
-func (d *dict) settings() checkpoint.Settings { return d.member.Pool().Config().Memory.WithDefaults() }
+// settings returns the current memory settings of the session.
+func (d *dict) settings() checkpoint.Settings {
+	return d.member.Pool().Config().Memory.For(d.isLocal)
+}
 
 // markInherited records that the dict may have changes which no host has counted, and makes a checkpoint due at once.
 func (d *dict) markInherited() {
@@ -157,6 +162,13 @@ func (d *dict) noteFirstHook(h firstHook) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.firstHook = max(d.firstHook, h)
+}
+
+// counted returns the counts of all changes so far.
+func (d *dict) counted() progress {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.made
 }
 
 // isSaved reports whether a recorded checkpoint includes all changes counted in p.
@@ -232,6 +244,13 @@ func (d *dict) beginCheckpoint(isSync bool) progress {
 	d.changedAt = time.Time{}
 	d.promisesSync = d.promisesSync || isSync
 	return d.made
+}
+
+// callOffCheckpoint undoes beginCheckpoint for a checkpoint that the worker hasn't begun. The checkpoint stays due.
+func (d *dict) callOffCheckpoint() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.changedAt = time.Now().Add(-d.settings().Interval)
 }
 
 // endCheckpoint notes that a checkpoint is recorded in the registry.

@@ -194,6 +194,8 @@ func (s *session) TakeIfFree() bool {
 }
 
 func (s *session) Find(driver.SessionID) durability.Session                { return s }
+func (*session) IsLocal(context.Context, driver.SessionID) bool            { return false }
+func (*session) ShareTurn() func()                                         { return func() {} }
 func (*session) Owns(driver.Session) error                                 { return nil }
 func (*session) HasResumedCall(driver.SessionID) bool                      { return false }
 func (*session) AwaitResumedCalls(context.Context, driver.SessionID) error { return nil }

@@ -30,6 +30,8 @@ const (
 type opening struct {
 	Stay     uint64 `msgpack:"stay"`
 	Manifest []byte `msgpack:"manifest"` // the version id from basisOf that Open has returned to the worker
+	// TracksAskers says that the worker tells which calls have asked for this dict; see askers.
+	TracksAskers bool `msgpack:"tracks_askers"`
 
 	id      driver.SessionID
 	epoch   uint64
@@ -79,7 +81,7 @@ func (k *Keeper) Open(ctx context.Context, args []byte) ([]byte, error) {
 	if result.Stay != o.Stay {
 		k.noteOffer(offer{id: o.id, member: o.grant.Member(), stay: result.Stay})
 	}
-	result.IsSync = o.grant.Pool().Config().Memory.Sync
+	result.IsSync = o.grant.Pool().Config().Memory.For(o.session.State().Record.Local()).Sync
 	return msgpack.Marshal(result)
 }
 
@@ -104,7 +106,9 @@ func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 			return nil, err
 		}
 		k.offers.Delete(offer{id: o.id, member: o.grant.Member(), stay: o.Stay})
-		if !m.dict.Load().isWanted() {
+		d := m.dict.Load()
+		d.askers.areTracked.Store(o.TracksAskers && !d.changesBetweenCalls())
+		if !d.isWanted() {
 			o.session.SetMemoryAt(o.grant.Member())
 		}
 	}
@@ -292,7 +296,7 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	next.LostUnknown = hasUncountedCalls(row.Record)
 	next.Worker, next.Stay = member.ID(), o.Stay
 	next.Asleep, next.Failing = false, false
-	next.Sync = member.Pool().Config().Memory.Sync
+	next.Sync = member.Pool().Config().Memory.For(o.session.State().Record.Local()).Sync
 	if err := m.write(ctx, row, next); err != nil {
 		return err
 	}

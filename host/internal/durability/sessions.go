@@ -13,6 +13,8 @@ import (
 type Sessions interface {
 	// Find returns the session with this id if this node is serving it, or else nil. It doesn't block.
 	Find(id driver.SessionID) Session
+	// IsLocal reports whether the registry has the session as one that never leaves its node. It doesn't block.
+	IsLocal(ctx context.Context, id driver.SessionID) bool
 	// Owns fails unless this node owns the session and may write its record now.
 	Owns(record driver.Session) error
 
@@ -56,6 +58,9 @@ type Session interface {
 	// ReserveTurn queues for the session's turn, ahead of all waiting calls. The caller must call await, and holds the
 	// turn exclusively if await returns nil.
 	ReserveTurn() (await func(context.Context) error)
+	// ShareTurn adds a holder to the turn, which a call of a concurrent session has. Further calls go on, but a close or
+	// a move waits until the holder has called pass.
+	ShareTurn() (pass func())
 	// TakeIfFree takes the session's turn exclusively, without waiting. It returns false if the turn is already held.
 	TakeIfFree() bool
 	// PassUnused releases the session's turn without renewing the session's time to live.

@@ -54,7 +54,8 @@ func (k *Keeper) Doubt(kept pool.Kept, call driver.KeptCall) *Doubt {
 func (k *Keeper) isSync(w driver.WorkerID, id driver.SessionID) bool {
 	row, _ := k.records.Row(id)
 	member := k.member(w)
-	return row.Sync || (member != nil && member.Pool().Config().Memory.Sync)
+	isLocal := k.sessions.IsLocal(k.life, id)
+	return row.Sync || (member != nil && member.Pool().Config().Memory.For(isLocal).Sync)
 }
 
 // Settled returns a channel that is closed once it's known whether a checkpoint includes the changes of the held-back

@@ -72,15 +72,16 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	isIdle := use.Running+use.Waiting == 0
 	isLost := isDead || d.is(dictMissing)
 	idleBeforeSeal := sealAfter
-	// In a sync pool, unsaved changes can only date from before the pool became sync, so save them now.
-	if settings.Sync {
+	// In a sync pool, only the changes of calls that haven't asked for the memory wait for the interval.
+	isTracked := d.askers.areTracked.Load()
+	if settings.Sync && (!isTracked || d.hasUnsavedCalls()) {
 		settings.Interval = 0
 	}
 	if k.isHurried.Load() {
 		settings.Interval, settings.SleepAfter, idleBeforeSeal = 0, time.Nanosecond, 0
 	}
 	switch {
-	case !isLost && isIdle && d.isDue(now, settings.Interval):
+	case !isLost && (isIdle || isTracked) && d.isDue(now, settings.Interval) && !d.askers.areRunning():
 		return k.saveIdle
 	case !isLost && k.shouldMoveForRoom(d, now):
 		return k.moveForRoom
@@ -108,14 +109,16 @@ func (k *Keeper) checkForLoss(d *dict, now time.Time) {
 	}
 }
 
-// saveIdle takes a checkpoint of a session that runs no call. For busy sessions, Keeper.Ended starts the checkpoints.
+// saveIdle takes a checkpoint of a dict that no call uses. For busy sessions, Keeper.Ended starts the checkpoints.
 func (k *Keeper) saveIdle(ctx context.Context, d *dict) {
 	done, ok := k.admitCheckpoint(d)
 	if !ok {
 		return
 	}
 	defer done()
-	if s := d.session(); s.TakeIfFree() {
+	if d.askers.areTracked.Load() {
+		d.postponeAfter(k.saveBesideCalls(ctx, d, d.counted()))
+	} else if s := d.session(); s.TakeIfFree() {
 		k.saveOrPostpone(ctx, s, d)
 	}
 }

@@ -48,6 +48,7 @@ type dictRequest struct {
 // saveResult is the result of saveTool.
 type saveResult struct {
 	IsPartial bool   `msgpack:"is_partial"`
+	IsInUse   bool   `msgpack:"is_in_use"` // a call that has asked for the dict is running, so no checkpoint was taken
 	Layout    []byte `msgpack:"layout"`
 	Chunk     []byte `msgpack:"chunk"`
 }
@@ -84,6 +85,9 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 	if err == nil {
 		var result saveResult
 		_ = msgpack.Unmarshal(answer, &result) // The answer is empty if a complete checkpoint went over the socket.
+		if result.IsInUse {
+			return errInUse
+		}
 		d.isPartial.Store(result.IsPartial)
 		if result.Chunk != nil && t.TakeSmall != nil {
 			t.TakeSmall(result.Layout, result.Chunk)

@@ -28,7 +28,6 @@ const (
 	staysForHooks     = "its adapter has session hooks or session resources"
 	staysForAffinity  = "its affinity asks for that"
 	staysForKnob      = "move_after is infinity"
-	staysByDefault    = "move_after isn't set"
 	staysForNode      = "it's a local session, whose calls must not need the registry"
 	staysForOwnCall   = "a call of its own runs there"
 	staysForKeys      = "its memory has a value that can't be pickled"
@@ -72,19 +71,18 @@ func (l *Lifecycle) Follow(turn *Turn, t *pool.Ticket) *Follower {
 	return f
 }
 
-// rule is the call's pool.MoveRule: it returns how long the call waits for its home first, how long a move takes, and
+// rule is the call's pool.MoveRule: it returns how long the call waits for its home first, and
 // whether the session may move. In a crowded pool a free worker is soon busy again, so each recent move lengthens the
 // wait.
-func (f *Follower) rule(home *pool.Member, isCrowded bool) (after, takes time.Duration, mayMove bool) {
+func (f *Follower) rule(home *pool.Member, isCrowded bool) (after time.Duration, mayMove bool) {
 	if !f.session.State().IsAt(home) { // Another call has already moved this concurrent session.
-		return 0, 0, true
+		return 0, true
 	}
-	takes = f.moveTakes()
-	after = f.ticket.Pool().Config().Memory.MoveAfter
+	after = f.ticket.Pool().Config().Memory.WithDefaults().MoveAfter
 	if isCrowded {
 		after <<= 2 * f.session.recentMoves(time.Now())
 	}
-	return max(after, takes), takes, f.whyStays(home) == ""
+	return max(after, f.moveTakes()), f.whyStays(home) == ""
 }
 
 func (f *Follower) moveTakes() time.Duration {
@@ -181,8 +179,6 @@ func (f *Follower) ExplainStay(turn *Turn, err error) error {
 		why = staysForHooks
 	case f == nil:
 		why = staysForAffinity
-	case reason == errdefs.Deadline && at.Home.Pool().Config().Memory.MoveAfter == 0:
-		why = cmp.Or(f.whyStays(at.Home), staysByDefault)
 	default:
 		why = cmp.Or(f.whyStays(at.Home), staysForBusyPool)
 	}

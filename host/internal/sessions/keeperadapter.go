@@ -16,6 +16,8 @@ type durableSession struct{ *Entry }
 
 func (s durableSession) State() durability.State { return s.Entry.State().durable() }
 
+func (s durableSession) ShareTurn() (pass func()) { return s.JoinTurn().Pass }
+
 func (s State) durable() durability.State {
 	return durability.State{Record: s.Record, IsOpen: s.Open(), Home: s.home}
 }
@@ -34,6 +36,11 @@ func (d durableSessions) Find(id driver.SessionID) durability.Session {
 		return Durable(s)
 	}
 	return nil
+}
+
+func (d durableSessions) IsLocal(ctx context.Context, id driver.SessionID) bool {
+	record, err := d.lifecycle.registry.Session(ctx, id)
+	return err == nil && record.Local()
 }
 
 func (d durableSessions) Owns(record driver.Session) error { return d.lifecycle.Owns(record) }

@@ -70,7 +70,7 @@ func (s *Entry) waitedTooLong(t *pool.Ticket) error {
 		e.Hint = "an earlier call or a checkpoint of the session waits for a busy worker; " + busyHomeCure
 	}
 	if s.UsesMemory() && s.concurrent() {
-		e.Hint = "a checkpoint of the session's memory holds new calls back until the running ones have ended, with session_durability sync after each call; run long calls in another session"
+		e.Hint = "a checkpoint of the session's memory holds new calls back until the running ones have ended, if the adapter has session hooks, session resources or a worker for each session; run long calls in another session"
 	}
 	if s.awaitsLoad() {
 		e.Hint = "a worker may still be loading the session's memory, for start_timeout at most; call again"

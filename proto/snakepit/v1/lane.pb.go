@@ -947,9 +947,11 @@ type End struct {
 	// The result is in the worker's arena, and payload is empty.
 	Loan *Loan `protobuf:"bytes,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	// The worker couldn't claim the call, and hasn't begun it.
-	Revoked       bool `protobuf:"varint,4,opt,name=revoked,proto3" json:"revoked,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Revoked bool `protobuf:"varint,4,opt,name=revoked,proto3" json:"revoked,omitempty"`
+	// The call has asked for its session's memory, and the worker tracks that (proto/MEMORY.md).
+	AskedForMemory bool `protobuf:"varint,5,opt,name=asked_for_memory,json=askedForMemory,proto3" json:"asked_for_memory,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *End) Reset() {
@@ -1006,6 +1008,13 @@ func (x *End) GetLoan() *Loan {
 func (x *End) GetRevoked() bool {
 	if x != nil {
 		return x.Revoked
+	}
+	return false
+}
+
+func (x *End) GetAskedForMemory() bool {
+	if x != nil {
+		return x.AskedForMemory
 	}
 	return false
 }
@@ -1430,12 +1439,13 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x04idle\x18\x02 \x01(\bR\x04idle\" \n" +
 	"\x04Data\x12\x18\n" +
 	"\apayload\x18\x01 \x01(\fR\apayload\"\v\n" +
-	"\tHalfClose\"\x8a\x01\n" +
+	"\tHalfClose\"\xb4\x01\n" +
 	"\x03End\x12\x18\n" +
 	"\apayload\x18\x01 \x01(\fR\apayload\x12(\n" +
 	"\x05error\x18\x02 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\x12%\n" +
 	"\x04loan\x18\x03 \x01(\v2\x11.snakepit.v1.LoanR\x04loan\x12\x18\n" +
-	"\arevoked\x18\x04 \x01(\bR\arevoked\" \n" +
+	"\arevoked\x18\x04 \x01(\bR\arevoked\x12(\n" +
+	"\x10asked_for_memory\x18\x05 \x01(\bR\x0easkedForMemory\" \n" +
 	"\x06Cancel\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\"\x1e\n" +
 	"\x06Credit\x12\x14\n" +
