@@ -19,7 +19,7 @@ type Config struct {
 	// makes sure that no other process uses it.
 	Dir         string
 	Node        string       // the host's name in logs and errors; empty: "local"
-	MaxSessions int          // open at once; zero: 10,000; at most 1,000,000
+	MaxSessions int          // open at once; zero: 100,000; at most 1,000,000
 	Logger      hclog.Logger // nil: nothing is logged
 
 	// Transport lets other nodes join. If it's nil, this node is the only node, and listens nowhere.

@@ -20,3 +20,6 @@ func (n *Node) SessionPage(ctx context.Context, q replicated.SessionQuery) ([]dr
 	}
 	return page, counts, nil
 }
+
+// SessionIDs returns the ids of all sessions, which is quicker than Sessions.
+func (n *Node) SessionIDs() map[driver.SessionID]struct{} { return n.machine.SessionIDs() }

@@ -41,8 +41,8 @@ type Config struct {
 	StreamTimeout   time.Duration    // the same for calls whose caller takes chunks; zero: CallTimeout
 	ShutdownTimeout time.Duration    // how long Run lets running calls finish; zero: 10 s; negative: no time
 	LeaveWait       time.Duration    // the same when the workers outlive the host (Host.Leave); zero: 30 s
-	SessionTTL      time.Duration    // how long an unused session lives; zero: 1 h; negative: for ever
-	MaxSessions     int              // open at once; zero: 10,000
+	SessionTTL      time.Duration    // how long an unused session lives; zero: 1 h, and for ever with data; negative: for ever
+	MaxSessions     int              // open at once; zero: 100,000
 	SaveTimeout     time.Duration    // how long a worker may take to save a session before its move; zero: 5 s
 	MaxSaved        int              // bytes that a worker may save of one session; zero: 1 MiB; negative: none
 	QuorumWait      time.Duration    // how long a session's call waits on a node without a lease before it fails with no_quorum; zero: 2 s
@@ -51,7 +51,9 @@ type Config struct {
 	ResumeWait      time.Duration    // how long resumable calls wait for the next host; zero: calls end with their host
 	ResultTTL       time.Duration    // how long the result of a named call is kept; zero: 10 min
 	ResultMemory    int64            // bytes of such results; zero: 64 MiB
-	// MoveWithoutSave lets a move by hand go on without what a save hook gives, if that exceeds SaveTimeout or MaxSaved.
+	// SessionSharePerToken is the part of MaxSessions, and of the store of checkpoints, that one Request.Caller may use; zero: half.
+	SessionSharePerToken float64
+	// MoveWithoutSave lets a reload or a move by hand go on without what a save hook gives, if the hook fails.
 	MoveWithoutSave bool
 	// OnCall is called at the end of each call, which waits for it; may be nil.
 	OnCall func(where errdefs.Where, took time.Duration, err error)
@@ -74,7 +76,7 @@ func (c Config) withDefaults() Config {
 	c.StreamTimeout = cmp.Or(c.StreamTimeout, c.CallTimeout)
 	c.ShutdownTimeout = cmp.Or(c.ShutdownTimeout, defaults.ShutdownTimeout)
 	c.LeaveWait = cmp.Or(c.LeaveWait, defaults.UpgradeWait)
-	c.SessionTTL = cmp.Or(c.SessionTTL, defaults.SessionTTL)
+	c.SessionSharePerToken = cmp.Or(c.SessionSharePerToken, defaults.SessionSharePerToken)
 	c.QuorumWait = cmp.Or(c.QuorumWait, defaults.QuorumWait)
 	c.MaxSessions = cmp.Or(c.MaxSessions, defaults.MaxSessions)
 	c.SaveTimeout = cmp.Or(c.SaveTimeout, defaults.SaveTimeout)
@@ -105,6 +107,7 @@ func (c Config) validate() error {
 	check(c.CallTimeout > 0, "CallTimeout is negative")
 	check(c.StreamTimeout > 0, "StreamTimeout is negative")
 	check(c.MaxSessions > 0, "MaxSessions is negative")
+	check(c.SessionSharePerToken > 0 && c.SessionSharePerToken <= 1, "SessionSharePerToken isn't above 0 and at most 1")
 	check(c.SaveTimeout > 0, "SaveTimeout is negative")
 	check(c.LaunchLimit > 0, "LaunchLimit is negative")
 	check(c.HostToolLimit > 0, "HostToolLimit is negative")

@@ -21,7 +21,7 @@ func (r *rig) connectMCP(name string) (disconnect func()) {
 }
 
 func TestSessionOfAnMCPClientExpiresOnlyAfterItsConnection(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].KeepConnected = true }, func(r *rig) {
+	inBubble(t, nil, func(r *rig) {
 		r.connectMCP("stays")
 		r.connectMCP("http.shared")
 		kill := r.connectMCP("killed")
@@ -39,7 +39,7 @@ func TestSessionOfAnMCPClientExpiresOnlyAfterItsConnection(t *testing.T) {
 }
 
 func TestChosenTimeToLiveHoldsForAConnectedMCPClient(t *testing.T) {
-	inBubble(t, nil, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Hour }, func(r *rig) {
 		r.connectMCP("stays")
 		time.Sleep(61 * time.Minute)
 		r.fails(host.Request{Tool: "echo", Session: "stays", MustExist: true}, errdefs.SessionExpired)

@@ -22,11 +22,16 @@ func (h *Host) CopySession(ctx context.Context, from, to driver.SessionID) error
 	}
 	ctx, cancel := h.sessions.WithCallTimeout(ctx)
 	defer cancel()
+	done, err := h.sessions.ReserveCopy(ctx, to)
+	if err != nil {
+		return h.sessions.At(err, from)
+	}
+	defer done()
 	if h.routes != nil {
 		return h.sessions.At(h.routes.copySession(ctx, from, to), from)
 	}
 	began := time.Now()
-	err := h.sessions.CopyWithMemory(ctx, from, to)
+	err = h.sessions.CopyWithMemory(ctx, from, to)
 	if h.sessions.MakeRoom(ctx, err, began) {
 		err = h.sessions.CopyWithMemory(ctx, from, to)
 	}

@@ -112,7 +112,7 @@ func TestDepartTakesEveryReason(t *testing.T) {
 		{sessions.ForReplacement, "w1 save@0 close@0 restore@0"},
 		{sessions.ForSleep, "w1 save@0 close@0 restore@0"},
 		{sessions.ForBusyHome, "w1 save@0 close@0 restore@0"},
-		{sessions.ForStop, "w1 stop@0"},
+		{sessions.ForStop, "w1 save@0 stop@0"},
 	} {
 		way := departure{bring: func(d *departureRun) error {
 			_, err := d.Depart(d.Context(), "s", c.why)

@@ -100,7 +100,7 @@ func New(cfg Config) (*Host, error) {
 		Reattacher: h.launcherCan.Reattacher, Adopt: cfg.Adopt, Retires: cfg.Retires, MaxSessions: cfg.MaxSessions, MaxSaved: cfg.MaxSaved,
 		SaveTimeout: cfg.SaveTimeout, CallTimeout: cfg.CallTimeout, ShutdownTimeout: cfg.ShutdownTimeout, ResumeWait: cfg.ResumeWait,
 		Offers: h.tools.Exposes, LacksMemory: cfg.LacksMemory, IDsInMemory: cfg.IDsInMemory, MoveWithoutSave: cfg.MoveWithoutSave,
-		HasDueJob: h.hasDueJob,
+		HasDueJob: h.hasDueJob, MayHaveJob: h.mayHaveJob, SharePerToken: cfg.SessionSharePerToken,
 	}, h.life)
 	h.callIDs = h.newCallIDs()
 	h.offerSessionTools()

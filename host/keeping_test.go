@@ -340,6 +340,7 @@ func (*checkpointStore) CheckRoom(context.Context, checkpoint.Row, string) error
 func (*checkpointStore) Send(context.Context, checkpoint.Row, string) error      { return nil }
 func (*checkpointStore) Has(checkpoint.Hash) bool                                { return true }
 func (*checkpointStore) IsMajorityEnding() bool                                  { return false }
+func (*checkpointStore) Room() (used, limit int64)                               { return 0, 0 }
 func (*checkpointStore) Prepare()                                                {}
 func (*checkpointStore) Discard(checkpoint.Hash)                                 {}
 

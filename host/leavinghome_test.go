@@ -490,7 +490,7 @@ func TestSaveHookThatTookTooLongLeavesItsSlotToOtherCalls(t *testing.T) {
 	m, d := &remembering{}, &diary{}
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 		alone(m.adapter)(c, l)
-		c.SaveTimeout = time.Second
+		c.SaveTimeout, c.MoveWithoutSave = time.Second, true
 		l.Hooks["session_save"] = takes(time.Hour)
 		l.Hooks["session_close"] = d.hook("close")
 	}, func(r *rig) {

@@ -48,11 +48,18 @@ func (h *Host) Reconfigure(ctx context.Context, pools []pool.Config) ([]pool.Cha
 
 func (h *Host) reconfigurePool(ctx context.Context, p *pool.Pool, cfg *pool.Config) (pool.Change, error) {
 	replacement := h.sessions.Memory.BeginReplacement(p)
+	was := p.Config()
 	c, err := p.Reconfigure(ctx, h.life.Stopped(), cfg)
+	if was.SessionTTL != cfg.SessionTTL || was.KeepsData != cfg.KeepsData {
+		h.sessions.Retime(p)
+	}
 	if len(c.Changed) > 0 && err == nil {
 		replacement.Include(ctx, p.Unseated(ctx, h.life.Stopped()))
 	}
 	c.Warning = replacement.End()
+	if _, stays := p.Staying(); stays != nil && c.Reload { // It's no error, since the new workers serve all other calls.
+		c.Warning = strings.TrimPrefix(c.Warning+"; "+errdefs.Of(stays).Message, "; ")
+	}
 	return c, err
 }
 

@@ -19,7 +19,8 @@ type ReloadOptions struct {
 // needs the old one's GPUs, the old one ends first, and calls wait. Reload blocks
 // until the last old worker is gone. When a new worker can't start, the reload ends there
 // with its error, and the remaining workers go on. A session whose home is replaced gets a
-// new one, as after a crash.
+// new one. If its save hook fails, the old worker stays for that session, and Reload ends with conflict
+// once it has replaced the other workers.
 //
 // When ctx ends, no further worker is replaced. A reload waits for an earlier reload. Errors:
 // pool_not_found, start_failed and the other errors of a start, draining, and those of ctx.
@@ -44,6 +45,7 @@ func (h *Host) reloadPool(ctx context.Context, p *pool.Pool, tell func(pool.Relo
 	}
 	last := pool.ReloadProgress{Pool: p.Name()}
 	replacement := h.sessions.Memory.BeginReplacement(p)
+	h.sessions.RetryStaying(ctx, p)
 	err := p.Reload(ctx, h.life.Stopped(), func(step pool.ReloadProgress) {
 		last = step
 		tell(step)
@@ -51,6 +53,9 @@ func (h *Host) reloadPool(ctx context.Context, p *pool.Pool, tell func(pool.Relo
 	last.Worker, last.Warning = "", replacement.End()
 	if last.Warning != "" {
 		tell(last)
+	}
+	if err == nil {
+		_, err = p.Staying()
 	}
 	return err
 }

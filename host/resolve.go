@@ -81,6 +81,7 @@ func (t target) describe() jobs.Target {
 	if t.pool != nil {
 		conf := t.pool.Config()
 		described.Pool, described.SessionTTL, described.MaxPayload = conf.Name, conf.SessionTTL, conf.Settings.MaxPayload
+		described.KeepsData, described.IsHere = conf.KeepsData, true
 	}
 	return described
 }

@@ -102,7 +102,7 @@ func TestSessionIsOpenedByItsFirstCallAndThenCostsNothing(t *testing.T) {
 		}
 		r.wantAsked(s, map[string]int{})
 		list, err := r.Sessions(r.Context())
-		if err != nil || len(list) != 1 || list[0].Home != first.Worker() || list[0].TTL != time.Hour || list[0].Pool != "ml" {
+		if err != nil || len(list) != 1 || list[0].Home != first.Worker() || list[0].TTL != 0 || list[0].Pool != "ml" {
 			r.Errorf("sessions %+v, %v", list, err)
 		}
 	})

@@ -27,7 +27,7 @@ func (h *Host) SessionDetails(ctx context.Context, id driver.SessionID) (Session
 	if err != nil {
 		return SessionDetails{}, err
 	}
-	d := SessionDetails{SessionStatus: h.sessionStatus(record, time.Now())}
+	d := SessionDetails{SessionStatus: h.sessionStatus(ctx, record, time.Now())}
 	if r := h.registryCan.States; r != nil {
 		if d.State, err = r.State(ctx, id); err != nil {
 			return SessionDetails{}, err
@@ -40,13 +40,16 @@ func (h *Host) SessionDetails(ctx context.Context, id driver.SessionID) (Session
 	}
 	d.Use = &use
 	d.ExpiresAt = use.ExpiresAt
+	if use.ExpiresAt.IsZero() {
+		d.TTL = 0
+	}
 	return d, nil
 }
 
 // useOf asks the node that owns a session how it's used.
 func (h *Host) useOf(ctx context.Context, s SessionStatus) (driver.SessionUse, error) {
 	if !s.Away {
-		return h.SessionUse(s.ID)
+		return h.sessions.UseOf(ctx, s.ID)
 	}
 	peers := h.routes.peersCan.Observer
 	if peers == nil {
@@ -57,12 +60,8 @@ func (h *Host) useOf(ctx context.Context, s SessionStatus) (driver.SessionUse, e
 	return peers.SessionUse(ctx, s.Node, s.ID)
 }
 
-// SessionUse says how a session of this node is used. It doesn't block. Errors:
+// SessionUse says how a session of this node is used. It may have to ask the store of jobs. Errors:
 // session_not_found.
 func (h *Host) SessionUse(id driver.SessionID) (driver.SessionUse, error) {
-	s := h.sessions.Find(id)
-	if s == nil {
-		return driver.SessionUse{}, driver.SessionNotFound(id)
-	}
-	return s.Use(time.Now()), nil
+	return h.sessions.UseOf(context.Background(), id)
 }

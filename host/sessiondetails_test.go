@@ -69,7 +69,7 @@ func TestAnyNodeShowsASessionAndItsStateWithoutItsOwnerToo(t *testing.T) {
 		for _, c := range []struct{ reachable, known bool }{{true, true}, {false, false}} {
 			n.members["n1"].SetReachable(c.reachable)
 			d, err := n.rigs["n2"].SessionDetails(n.Context(), "s")
-			if err != nil || d.Node != "n1" || !d.Away || string(d.State["k"].Bytes) != "v" || (d.Use != nil) != c.known || d.ExpiresAt.IsZero() == c.known {
+			if err != nil || d.Node != "n1" || !d.Away || string(d.State["k"].Bytes) != "v" || (d.Use != nil) != c.known || !d.ExpiresAt.IsZero() {
 				n.Errorf("reachable %v: %+v, %v", c.reachable, d, err)
 			}
 		}

@@ -8,8 +8,10 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/durability"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/replicated"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // SessionStatus is the state of a session.
@@ -52,7 +54,7 @@ func (h *Host) SessionPage(ctx context.Context, q replicated.SessionQuery) ([]Se
 	list := make([]SessionStatus, len(records))
 	now := time.Now()
 	for i, r := range records {
-		list[i] = h.sessionStatus(r, now)
+		list[i] = h.sessionStatus(ctx, r, now)
 	}
 	return list, counts, nil
 }
@@ -66,12 +68,13 @@ func (h *Host) findSessions(ctx context.Context, q replicated.SessionQuery) ([]d
 	return page, counts, err
 }
 
-func (h *Host) sessionStatus(r driver.Session, now time.Time) SessionStatus {
+func (h *Host) sessionStatus(ctx context.Context, r driver.Session, now time.Time) SessionStatus {
 	s := SessionStatus{Session: r, Node: cmp.Or(r.Owner.Node, h.cfg.Node), Away: h.sessions.OwnsElsewhere(r.Owner)}
 	if h.sessions.IsNobody(r.Owner) {
 		s.Node = ""
 	}
-	if !s.Away {
+	s.TTL = h.sessions.TTLOf(ctx, r)
+	if !s.Away && s.TTL > 0 {
 		s.ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
 	}
 	if memory, ok := h.sessions.Memory.Status(r, h.sessions.OwnsElsewhere(r.Owner)); ok {
@@ -93,3 +96,23 @@ func (h *Host) isUnavailable(node string) bool {
 
 // MemoryStats has the figures of this node's sessions that use their memory. It's for the metrics of this module.
 func (h *Host) MemoryStats() durability.MemoryStats { return h.sessions.Memory.Stats() }
+
+// SessionFullness says how near the sessions are to max_sessions, and their checkpoints to the store's limit. It's for
+// the status and the metrics of this module.
+func (h *Host) SessionFullness(ctx context.Context) (count, store sessions.Fullness) {
+	return h.sessions.CountFullness(ctx), h.sessions.StoreFullness(ctx)
+}
+
+// SessionWarnings says which limits of sessions are near, and which replaced workers stay for their sessions. It's for
+// the status of this module.
+func (h *Host) SessionWarnings(ctx context.Context) []string {
+	count, store := h.SessionFullness(ctx)
+	all := []string{count.Warning, store.Warning}
+	for _, p := range h.pools.Serving() {
+		if _, err := p.Staying(); err != nil {
+			e := errdefs.Of(err)
+			all = append(all, e.Message+": "+e.Hint)
+		}
+	}
+	return slices.DeleteFunc(all, func(text string) bool { return text == "" })
+}

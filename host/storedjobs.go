@@ -175,6 +175,11 @@ func (h *Host) hasDueJob(ctx context.Context, id driver.SessionID) bool {
 	return h.stored != nil && h.stored.HasDueJob(ctx, id)
 }
 
+// mayHaveJob is sessions.Config.MayHaveJob.
+func (h *Host) mayHaveJob(ctx context.Context, id driver.SessionID) bool {
+	return h.stored != nil && h.stored.MayHaveJob(ctx, id)
+}
+
 // countJobs counts the jobs of both kinds that need this node.
 func (h *Host) countJobs() int {
 	if h.stored == nil {

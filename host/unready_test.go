@@ -21,6 +21,7 @@ func blindly(t *testing.T) func(id string, c *host.Config, l *hosttest.Launcher)
 		if _, err := m.OpenSession(t.Context(), host.Session{ID: "old", Pool: "ml", TTL: time.Minute}); err != nil {
 			t.Error(err)
 		}
+		c.SessionTTL = time.Minute
 		m.SetReady(false)
 	}
 }

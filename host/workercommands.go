@@ -14,7 +14,7 @@ import (
 // calls, finishes its running calls, and is stopped. It blocks until the worker is gone.
 // When ctx ends first, the replacement goes on. Errors: worker_not_found; conflict when the
 // worker is being replaced or has never been ready, or when as many workers as the pool
-// should have are draining already; start_failed when the new worker can't start, in which
+// should have are draining already, or when the worker stays since a save hook has failed; start_failed when the new worker can't start, in which
 // case the old worker goes on; draining.
 func (h *Host) DrainWorker(ctx context.Context, id driver.WorkerID) error {
 	m := h.pools.Member(id)
@@ -22,6 +22,9 @@ func (h *Host) DrainWorker(ctx context.Context, id driver.WorkerID) error {
 		return workerNotFound(id)
 	}
 	if err := m.Pool().Replace(ctx, h.life.Stopped(), m); err != nil {
+		return h.atWorker(err, m)
+	}
+	if err := m.Pool().WhyStays(m); err != nil {
 		return h.atWorker(err, m)
 	}
 	return nil

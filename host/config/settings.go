@@ -9,43 +9,44 @@ import (
 // Forever and Unlimited stand for what has no bound.
 type Settings struct {
 	// Of the host.
-	Node            string
-	DataDir         string
-	Instance        string
-	Socket          string
-	SocketGroup     string
-	SocketMode      string
-	MachineID       string
-	Zone            string
-	LogLevel        string
-	TimeoutProfile  string
-	CallTimeout     time.Duration
-	StreamTimeout   time.Duration
-	MaxSessions     int
-	LaunchLimit     int // zero: one a CPU, at least 2
-	HostToolLimit   int
-	MaxWorkers      int
-	ProbeTimeout    time.Duration
-	OrphanGrace     time.Duration
-	ResumeCalls     bool
-	ResultTTL       time.Duration
-	JobDatabase     string
-	JobTTL          time.Duration
-	MaxJobs         int
-	MaxJobBytes     int64
-	ResultMemory    int64
-	ResultsOnDisk   bool
-	CallIDs         string
-	MaxCallIDs      int
-	StopAfter       time.Duration
-	UpgradeWait     time.Duration
-	ShutdownTimeout time.Duration
-	Isolation       string
-	AwaitDeploy     bool
-	ReloadPools     bool
-	Cgroups         string
-	MaxMemoryStore  int64
-	MemoryCopies    int
+	Node                 string
+	DataDir              string
+	Instance             string
+	Socket               string
+	SocketGroup          string
+	SocketMode           string
+	MachineID            string
+	Zone                 string
+	LogLevel             string
+	TimeoutProfile       string
+	CallTimeout          time.Duration
+	StreamTimeout        time.Duration
+	MaxSessions          int
+	SessionSharePerToken float64
+	LaunchLimit          int // zero: one a CPU, at least 2
+	HostToolLimit        int
+	MaxWorkers           int
+	ProbeTimeout         time.Duration
+	OrphanGrace          time.Duration
+	ResumeCalls          bool
+	ResultTTL            time.Duration
+	JobDatabase          string
+	JobTTL               time.Duration
+	MaxJobs              int
+	MaxJobBytes          int64
+	ResultMemory         int64
+	ResultsOnDisk        bool
+	CallIDs              string
+	MaxCallIDs           int
+	StopAfter            time.Duration
+	UpgradeWait          time.Duration
+	ShutdownTimeout      time.Duration
+	Isolation            string
+	AwaitDeploy          bool
+	ReloadPools          bool
+	Cgroups              string
+	MaxMemoryStore       int64
+	MemoryCopies         int
 
 	// Of the host: its cluster.
 	ClusterListen    string // empty: the host isn't a node of a cluster

@@ -297,7 +297,7 @@ func sessionKnobs() []Knob {
 	return []Knob{
 		{
 			Name: "session_ttl", Aliases: []Alias{{"session_default_ttl", Own}}, Kind: Duration, Default: written(defaults.SessionTTL), Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "A session expires when it has had no call for this long. It keeps the value that it was opened with.",
+			Text: "A session ends, and its data is deleted, when it has had no call for this long. A new value also holds for the sessions that exist. Unless you set it, only sessions without data end, and those that the host has named for MCP. A session with a memory, state, saved bytes or a waiting job then gives up its worker, and keeps what is stored.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SessionTTL }),
 		},
 		{
@@ -307,8 +307,13 @@ func sessionKnobs() []Knob {
 		},
 		{
 			Name: "max_sessions", Aliases: []Alias{{"session_max_sessions", Own}}, Kind: Int, Default: written(defaults.MaxSessions), Min: "1", Max: "1000000", Words: []Word{{"unlimited", 1_000_000}, {"infinity", 1_000_000}}, Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How many sessions may be open, not counting expired ones. A call that would open another fails with session_quota.",
+			Text: "How many sessions may be open, in a cluster on all nodes together. Sleeping sessions count, and expired ones don't. A call that would open another fails with session_quota. The status warns from four fifths on.",
 			slot: in(func(s *Settings) *int { return &s.MaxSessions }),
+		},
+		{
+			Name: "session_share_per_token", Kind: Number, Default: written(defaults.SessionSharePerToken), Min: "0.000001", Max: "1", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "The part of `max_sessions`, and of `max_memory_store`, that the sessions of one token or JWT subject may take. Beyond it, a call that would open a session or enlarge a checkpoint fails with session_quota. A token that operates all pools has no such limit.",
+			slot: in(func(s *Settings) *float64 { return &s.SessionSharePerToken }),
 		},
 	}
 }

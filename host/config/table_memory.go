@@ -10,7 +10,7 @@ func memoryKnobs() []Knob {
 	const layer = "session"
 	return []Knob{
 		{
-			Name: "session_durability", Kind: Choice, Default: "sync", Choices: []string{"async", "sync"}, Scope: OfPool, Layer: layer, Effect: Live,
+			Name: "session_durability", Kind: Choice, Default: "sync", Choices: []string{"sync", "async"}, Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "When a call that has asked for ctx.session.memory is answered. With sync, it's answered when its checkpoint is on this node's disk, and in a cluster also on those of other nodes, as `memory_copies` says. With async, it's answered at once, and a failure loses the calls since the last checkpoint. Unless you set it, a local session has async, so that it goes on when its node is cut off.",
 			slot: in(func(s *Settings) *string { return &s.SessionDurability }),
 		},

@@ -31,7 +31,7 @@ type MemoryRegistry struct {
 	expired   *ExpiredSessions
 }
 
-// NewMemoryRegistry returns an empty registry for at most limit sessions (zero: 10,000). It
+// NewMemoryRegistry returns an empty registry for at most limit sessions (zero: 100,000). It
 // remembers as many expired ones.
 func NewMemoryRegistry(limit int) *MemoryRegistry {
 	limit = cmp.Or(max(limit, 0), defaults.MaxSessions)

@@ -30,8 +30,7 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 		Affinity: affinity(k), Weights: k.Weights, Prefetch: k.Prefetch, AutoPrefetch: k.AutoPrefetch, Spill: k.Spill,
 		StartBatch: unbounded(k.StartBatchSize, config.Unlimited, 0), StartDelay: k.StartBatchDelay, StartTimeout: k.StartTimeout,
 		CancelGrace: k.CancelGrace, NeighbourGrace: orNone(k.NeighbourGrace),
-		SessionTTL: unbounded(k.SessionTTL, config.Forever, -1), RefuseExpired: k.ExpiredSessions == "refuse", JobShare: k.JobShare,
-		KeepConnected: p.Origin("session_ttl") == (config.Origin{}),
+		SessionTTL: sessionTTL(p), RefuseExpired: k.ExpiredSessions == "refuse", JobShare: k.JobShare,
 		Recycle: host.Recycle{
 			MaxAge: unbounded(k.MaxAge, config.Forever, 0), Jitter: orNone(k.MaxAgeJitter), MaxCalls: unbounded(k.MaxCalls, config.Unlimited, 0),
 			MaxMemory: unbounded(k.MaxMemory, config.Unlimited, 0), MemoryGrace: k.MemoryGrace,
@@ -48,6 +47,14 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 		SessionWorkers: sessionWorkers(p), HostTools: hostTools(k),
 		Interpreter: isInterpreter, DefaultCPUTime: isInterpreter && p.Origin("sandbox_cpu_time") == (config.Origin{}),
 	}
+}
+
+// sessionTTL is zero unless the user has set the knob, since only then does it delete data.
+func sessionTTL(p config.Pool) time.Duration {
+	if p.Origin("session_ttl") == (config.Origin{}) {
+		return 0
+	}
+	return unbounded(p.Settings.SessionTTL, config.Forever, -1)
 }
 
 func sessionWorkers(p config.Pool) pool.SessionWorkers {

@@ -215,8 +215,8 @@ func (h *Host) engineConfig(l host.Launcher) host.Config {
 	cfg := host.Config{
 		Node: k.Node, Pools: h.set.pools, Launcher: l, Logger: h.logger, Events: h.telemetry.PoolEvent, Tracer: h.telemetry.Tracer(),
 		CallTimeout: k.CallTimeout, StreamTimeout: k.StreamTimeout, ShutdownTimeout: k.ShutdownTimeout, LeaveWait: k.UpgradeWait,
-		QuorumWait: cluster.Patience(k.Timing, defaults.QuorumWait),
-		SessionTTL: unbounded(k.SessionTTL, config.Forever, -1), MaxSessions: k.MaxSessions,
+		QuorumWait:  cluster.Patience(k.Timing, defaults.QuorumWait),
+		MaxSessions: k.MaxSessions, SessionSharePerToken: k.SessionSharePerToken,
 		ResumeWait: h.resumeWait(), ResultTTL: k.ResultTTL, ResultMemory: k.ResultMemory, OnCall: h.cfg.OnCall,
 		MaxCallIDs: k.MaxCallIDs, IDsInMemory: k.CallIDs == "memory",
 		LaunchLimit: k.LaunchLimit, HostToolLimit: k.HostToolLimit,

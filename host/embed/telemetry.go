@@ -62,6 +62,8 @@ func (h *Host) snapshot(ctx context.Context) telemetry.Snapshot {
 		MaxSessions: h.set.host.MaxSessions, Shims: h.launcher.Shims(), BackupFailed: h.hasBackupFailed(),
 		Memory: h.engine.MemoryStats(), MemoryStore: h.memoryUsage(),
 	}
+	count, store := h.engine.SessionFullness(ctx)
+	s.SessionsUsed, s.StoreUsed = count.Ratio, store.Ratio
 	for _, w := range s.Workers {
 		s.CPUSeconds[w.ID] = proc.CPUSeconds(proc.ID{PID: w.Process.PID, Start: w.Process.StartTime})
 	}

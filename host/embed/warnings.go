@@ -1,6 +1,7 @@
 package embed
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -12,10 +13,11 @@ import (
 
 // Warnings lists what an operator should see to, one sentence each: a data disk that is full or
 // almost full, or refuses to write, tokens that may differ from the cluster's, checkpoints with too few copies,
+// limits of sessions that are near, replaced workers that stay for their sessions,
 // stored jobs that wait or are paused, backups that fail, pools that can't fork, have too old an SDK or refuse calls, nodes that can't run the deployed version, and the build of an
 // environment that a reload or an upgrade waits for. It reads no file.
 func (h *Host) Warnings() []string {
-	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.memoryWarnings(), h.jobs.Warnings())
+	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.engine.SessionWarnings(context.Background()), h.memoryWarnings(), h.jobs.Warnings())
 	if notice := h.stopNotice(); notice != "" {
 		all = append(all, notice)
 	}

@@ -71,9 +71,13 @@ func (rec *reconciler) endClaimed(now time.Time, next *alarm) {
 		return
 	}
 	for _, s := range slices.Clone(rec.claimed) {
-		if p.isOutdated(s.member) {
-			rec.endSeat(s, drainBound)
+		if !p.isOutdated(s.member) {
+			continue
 		}
+		if s.member.conf.Load().Settings.Sandbox == p.Config().Settings.Sandbox { // Otherwise it may isolate less than the pool promises.
+			p.allowStay(s)
+		}
+		rec.endSeat(s, drainBound)
 	}
 }
 
@@ -144,6 +148,7 @@ func (rec *reconciler) replaceClaimed(m *Member, over chan<- error) bool {
 		return false
 	}
 	s := rec.claimed[i]
+	rec.pool.allowStay(s)
 	rec.endSeat(s, drainBound)
 	rec.replacements = append(rec.replacements, &replacement{old: s, fresh: s, tookOver: true, onEnd: func(err error) { over <- err }})
 	return true

@@ -15,6 +15,9 @@ func (p *Pool) retireWorker(hostCtx context.Context, m *Member, worker driver.Wo
 	began := time.Now()
 	if hostCtx.Err() == nil && p.beginHandOver(m) {
 		p.handOver(hostCtx, m, worker, began.Add(grace))
+		if p.stayForSessions(hostCtx, m, worker, grace) {
+			began = time.Now()
+		}
 		p.endHandOver(m)
 	}
 	return p.drainAndStop(hostCtx, m, worker, began, grace)

@@ -111,9 +111,10 @@ type Member struct {
 	isDrained       bool          // drained is closed
 	servesPinned    bool          // while it drains, it still serves pins
 	handsOver       bool          // while it drains, it still serves the sessions whose home it is
-	successor       *Member       // the worker that replaces it; nil: none does
-	isSwapped       bool          // it starts after the end of the worker that it replaces
-	probe           *sharedProbe  // the latest probe on behalf of cancelled calls; nil: there has been none
+	stay            stay
+	successor       *Member      // the worker that replaces it; nil: none does
+	isSwapped       bool         // it starts after the end of the worker that it replaces
+	probe           *sharedProbe // the latest probe on behalf of cancelled calls; nil: there has been none
 
 	abilities atomic.Pointer[abilities.Worker] // see can
 

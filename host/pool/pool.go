@@ -97,6 +97,9 @@ type Env struct {
 	// HandOver takes the sessions whose home is m off it, since m is to be stopped in order.
 	// It blocks until that's done or ctx ends. May be nil.
 	HandOver func(ctx context.Context, m *Member)
+	// TrySaves fails if a session of m would lose what its worker holds, were m to end now. It's asked before a swap,
+	// which no worker can outlast. May be nil.
+	TrySaves func(ctx context.Context, m *Member) error
 	// Evacuate saves what a worker that gets no more calls has of sessions' memory, before the worker is stopped.
 	// It blocks until that's done or ctx ends. May be nil.
 	Evacuate func(ctx context.Context, m *Member)

@@ -37,9 +37,11 @@ type Config struct {
 	// still take to end; zero: 2 s; negative: not at all.
 	NeighbourGrace time.Duration
 	SessionTTL     time.Duration // zero: SessionTTL of the host; negative: for ever
-	KeepConnected  bool          // SessionTTL doesn't run while a session's MCP client is connected on standard input
-	RefuseExpired  bool          // a call under an expired session's id fails with session_expired, and opens no new session
-	JobShare       float64       // the part of the slots that stored jobs may take; they get at least one
+	// KeepsData says that nobody has set SessionTTL. A session with data then only gives up its worker after that time,
+	// and the time doesn't run while a session's MCP client is connected on standard input. WithDefaults sets it.
+	KeepsData      bool
+	RefuseExpired  bool    // a call under an expired session's id fails with session_expired, and opens no new session
+	JobShare       float64 // the part of the slots that stored jobs may take; they get at least one
 	Recycle        Recycle
 	Retry          Retry
 	Barrier        Barrier
@@ -115,7 +117,7 @@ type Heartbeat struct {
 	BusyTimeout time.Duration
 }
 
-// WithDefaults fills in what is zero; ttl is what sessions get that have no time to live.
+// WithDefaults fills in what is zero; ttl is the host's SessionTTL.
 func (p Config) WithDefaults(ttl time.Duration) Config {
 	p.Name = cmp.Or(p.Name, "default")
 	p.Size = cmp.Or(p.Size, defaults.PoolSize)
@@ -124,7 +126,8 @@ func (p Config) WithDefaults(ttl time.Duration) Config {
 	p.StartTimeout = cmp.Or(p.StartTimeout, defaults.StartTimeout)
 	p.CancelGrace = cmp.Or(p.CancelGrace, defaults.CancelGrace)
 	p.NeighbourGrace = cmp.Or(p.NeighbourGrace, defaults.NeighbourGrace)
-	p.SessionTTL = max(cmp.Or(p.SessionTTL, ttl), 0)
+	p.KeepsData = p.SessionTTL == 0 && ttl == 0
+	p.SessionTTL = max(cmp.Or(p.SessionTTL, ttl, defaults.SessionTTL), 0)
 	if p.Settings.PerSession {
 		p.Scale, p.Prefetch, p.AutoPrefetch = Scale{}, 0, false
 		p.SessionWorkers.Max = cmp.Or(p.SessionWorkers.Max, defaults.MaxSessionWorkers)

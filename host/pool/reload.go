@@ -144,7 +144,7 @@ func (rec *reconciler) replaceOutdated(ctx context.Context, r *reload, s *seat) 
 		old = m.id
 	}
 	rec.replace(ctx, &replacement{
-		old: s, grace: drainBound,
+		old: s, grace: drainBound, mayStay: true,
 		onTakeover: func() {
 			rec.pool.recycled.Add(RecycleReload)
 			r.progress.Replaced++

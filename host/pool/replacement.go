@@ -13,6 +13,7 @@ import (
 type replacement struct {
 	old, fresh *seat
 	grace      time.Duration // how long the old worker's calls may go on
+	mayStay    bool          // the old worker may go on for its sessions; see stay
 	tookOver   bool          // the fresh worker is ready, and the old seat is retired
 	isSwap     bool          // the old seat was retired before the fresh worker's start
 	abandoned  bool          // its reload has ended early, and the old worker still drains
@@ -29,7 +30,7 @@ func (r *replacement) finish(err error) {
 
 // replace begins a replacement.
 func (rec *reconciler) replace(ctx context.Context, r *replacement) {
-	r.fresh = &seat{replaces: r.old, oldIsGone: make(chan struct{})}
+	r.fresh = &seat{replaces: r.old, isOptional: r.mayStay, oldIsGone: make(chan struct{})}
 	rec.open(ctx, r.fresh)
 	rec.replacements = append(rec.replacements, r)
 }
@@ -53,7 +54,7 @@ func (rec *reconciler) updateReplacement(r *replacement) (over bool, err error) 
 	fresh := r.fresh.member
 	arrived := fresh != nil && (fresh.state == WorkerReady || fresh.claim != nil)
 	wantsSwap := fresh != nil && fresh.isSwapped
-	staysWithSession := r.old.isClaimed && !r.old.retired
+	staysWithSession := (r.old.isClaimed && !r.old.retired) || (r.old.member != nil && r.old.member.stay.hasBegun)
 	fault, gone := r.fresh.fault, r.old.vacant || staysWithSession
 	p.mu.Unlock()
 	switch {
@@ -62,6 +63,9 @@ func (rec *reconciler) updateReplacement(r *replacement) (over bool, err error) 
 	case arrived:
 		r.tookOver = true
 		rec.nameSuccessor(r)
+		if r.mayStay && !r.isSwap {
+			p.allowStay(r.old)
+		}
 		rec.retireSeat(r.old, r.grace)
 		if r.onTakeover != nil {
 			r.onTakeover()

@@ -79,7 +79,7 @@ func (rec *reconciler) replaceWorker(ctx context.Context, m *Member, over chan<-
 			over <- errdefs.New(errdefs.Conflict, "the pool's workers are all being replaced, and the old ones' calls haven't ended")
 			return
 		}
-		rec.replace(ctx, &replacement{old: s, grace: drainBound, onEnd: func(err error) { over <- err }})
+		rec.replace(ctx, &replacement{old: s, grace: drainBound, mayStay: true, onEnd: func(err error) { over <- err }})
 		return
 	}
 	over <- errdefs.New(errdefs.Conflict, "the worker is being replaced or stopped already, or isn't ready yet")

@@ -41,6 +41,7 @@ type seat struct {
 	since      time.Time          // when an adopted worker was seated
 	isClaimed  bool               // it's in reconciler.claimed, or was; only the reconciler uses this field
 	replaces   *seat              // its first worker replaces that seat's; nil once that worker is launched
+	isOptional bool               // nothing requires the end of the worker that it replaces
 	oldIsGone  chan struct{}      // closed in a swap, when the replaced worker has ended
 
 	// The pool's mutex guards these. The reconciler alone sets the first two, before it

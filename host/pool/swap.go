@@ -25,6 +25,9 @@ func (p *Pool) launchAfter(ctx context.Context, old, s *seat, m *Member, rt *Run
 	if err := p.tryCode(ctx, m, rt); err != nil {
 		return nil, err
 	}
+	if err := p.trySaves(ctx, old, s); err != nil {
+		return nil, err
+	}
 	p.mu.Lock()
 	m.isSwapped = true
 	p.mu.Unlock()
@@ -61,6 +64,17 @@ func (p *Pool) tryCode(ctx context.Context, m *Member, rt *Runtime) error {
 		p.log.Info("a worker on trial hasn't started without GPUs", "error", err)
 	}
 	return ctx.Err()
+}
+
+// trySaves asks Env.TrySaves about the worker of the seat old, unless that worker has to end anyway.
+func (p *Pool) trySaves(ctx context.Context, old, fresh *seat) error {
+	p.mu.Lock()
+	m := old.member
+	p.mu.Unlock()
+	if !fresh.isOptional || p.env.TrySaves == nil {
+		return nil
+	}
+	return p.env.TrySaves(ctx, m)
 }
 
 // updateSwap retires the old seat of a swap, and lets the fresh worker start once the old worker is gone.

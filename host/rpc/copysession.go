@@ -6,6 +6,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -17,6 +18,9 @@ func (a *api) CopySession(ctx context.Context, req *snakepitv1.CopySessionReques
 	from, to := host.SessionID(p.Own(req.GetSession())), host.SessionID(p.Own(req.GetTo()))
 	if err := a.checkPoolOfSession(ctx, p, from); err != nil {
 		return nil, err
+	}
+	if p != nil && string(to) != req.GetTo() {
+		ctx = sessions.ByCaller(ctx, p.Name)
 	}
 	if err := a.engine.CopySession(a.nesting.within(ctx, req.GetParent()), from, to); err != nil {
 		return nil, err

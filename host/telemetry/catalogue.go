@@ -161,6 +161,11 @@ func hostMetrics() []Metric {
 			read: ofHost(func(s *Snapshot) int { return s.MaxSessions }),
 		},
 		{
+			Name: "snakepit_sessions_used_ratio", Type: Gauge, Unit: "1",
+			Help: "The part of max_sessions that is used in the whole cluster, or the part of its share that one token uses, if that is more.",
+			read: ofHost(func(s *Snapshot) float64 { return s.SessionsUsed }),
+		},
+		{
 			Name: "snakepit_shims", Type: Gauge, Unit: "{process}",
 			Help: "Parent processes of workers: 1 on Linux, more while a neighbour's workers are adopted.",
 			read: ofHost(func(s *Snapshot) int { return s.Shims }),

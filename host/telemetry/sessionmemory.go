@@ -55,6 +55,11 @@ func sessionMemoryGauges() []Metric {
 			read: ofHost(func(s *Snapshot) int64 { return s.MemoryStore.Limit }),
 		},
 		{
+			Name: "snakepit_memory_store_used_ratio", Type: Gauge, Unit: "1",
+			Help: "The part of max_memory_store that is used, or the part of its share that one token uses, if that is more.",
+			read: ofHost(func(s *Snapshot) float64 { return s.StoreUsed }),
+		},
+		{
 			Name: "snakepit_memory_store_checkpoints", Type: Gauge, Unit: "{checkpoint}",
 			Help: "Checkpoints on this host, with the copies for other nodes.",
 			read: ofHost(func(s *Snapshot) int { return s.MemoryStore.Checkpoints }),

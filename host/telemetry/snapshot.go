@@ -14,20 +14,22 @@ import (
 type Snapshot struct {
 	host.Status
 
-	Workers      []host.WorkerStatus
-	CPUSeconds   map[driver.WorkerID]float64
-	Tools        map[string]map[string]stats.ToolTotals // by pool and tool
-	Healthy      map[string]bool                        // by pool
-	MaxSessions  int
-	Shims        int
-	Disk         members.Disk // zero: there's no data directory
-	DiskFailing  bool
-	BackupFailed bool
-	Cluster      *members.Cluster // nil: the host is no node
-	Memory       durability.MemoryStats
-	MemoryStore  memorystore.Usage
-	StoredJobs   *jobwire.Summary // nil: no store of jobs is open
-	EndedJobs    map[jobwire.State]uint64
+	Workers     []host.WorkerStatus
+	CPUSeconds  map[driver.WorkerID]float64
+	Tools       map[string]map[string]stats.ToolTotals // by pool and tool
+	Healthy     map[string]bool                        // by pool
+	MaxSessions int
+	// SessionsUsed and StoreUsed are the used parts of max_sessions and max_memory_store, or of one token's share.
+	SessionsUsed, StoreUsed float64
+	Shims                   int
+	Disk                    members.Disk // zero: there's no data directory
+	DiskFailing             bool
+	BackupFailed            bool
+	Cluster                 *members.Cluster // nil: the host is no node
+	Memory                  durability.MemoryStats
+	MemoryStore             memorystore.Usage
+	StoredJobs              *jobwire.Summary // nil: no store of jobs is open
+	EndedJobs               map[jobwire.State]uint64
 
 	hub *Hub
 }

@@ -32,6 +32,11 @@ type EpochRegistry interface {
 	LeftEpoch(id driver.SessionID) uint64
 }
 
+// IDRegistry lists the ids of all sessions without copying their records.
+type IDRegistry interface {
+	SessionIDs() map[driver.SessionID]struct{}
+}
+
 // PagingRegistry finds a page of sessions without listing them all.
 type PagingRegistry interface {
 	SessionPage(ctx context.Context, q replicated.SessionQuery) ([]driver.Session, replicated.SessionCounts, error)
@@ -74,12 +79,13 @@ type SessionCopier interface {
 
 // Registry is what a registry can do.
 type Registry struct {
-	States   driver.StateRegistry
-	Memories checkpoint.Registry
-	Claims   replicated.ClaimRegistry
-	Pages    PagingRegistry
-	Disk     DiskRegistry
-	Records  RecordRegistry
+	States     driver.StateRegistry
+	Memories   checkpoint.Registry
+	Claims     replicated.ClaimRegistry
+	Pages      PagingRegistry
+	SessionIDs IDRegistry
+	Disk       DiskRegistry
+	Records    RecordRegistry
 
 	// Only the registry of a cluster has these.
 	Current    driver.CurrentRegistry
@@ -104,6 +110,7 @@ func OfRegistry(r driver.Registry) (can Registry) {
 	if c, ok := r.(ClaimingRegistry); ok {
 		can.Claims = c.Claims()
 	}
+	can.SessionIDs, _ = r.(IDRegistry)
 	can.Pages, _ = r.(PagingRegistry)
 	can.Disk, _ = r.(DiskRegistry)
 	can.Current, _ = r.(driver.CurrentRegistry)

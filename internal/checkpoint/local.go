@@ -19,7 +19,7 @@ type Local struct {
 	records map[driver.SessionID]Record
 }
 
-// NewLocal returns an empty registry for at most maxSessions sessions (zero: 10,000).
+// NewLocal returns an empty registry for at most maxSessions sessions (zero: 100,000).
 func NewLocal(maxSessions int) *Local {
 	return &Local{MemoryRegistry: driver.NewMemoryRegistry(maxSessions), records: map[driver.SessionID]Record{}}
 }

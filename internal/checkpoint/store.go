@@ -34,6 +34,8 @@ type Store interface {
 	Offer(of Row) (Ticket, error)
 	// Has reports whether this node has all files of a checkpoint. It reads no chunk.
 	Has(manifest Hash) bool
+	// Room returns how many bytes the store holds, and how many it may hold; zero: any number.
+	Room() (used, limit int64)
 	// IsMajorityEnding reports whether so many nodes stop or are down that checkpoints may soon be impossible.
 	IsMajorityEnding() bool
 	// Discard removes a checkpoint from this node that was never passed to Registry.SetMemory.

@@ -7,24 +7,25 @@ import "time"
 
 // Defaults for the host as a whole.
 const (
-	Node             = "local"
-	CallTimeout      = 30 * time.Second
-	StreamTimeout    = 15 * time.Minute
-	ShutdownTimeout  = 10 * time.Second
-	UpgradeWait      = 30 * time.Second
-	SessionTTL       = time.Hour
-	MaxSessions      = 10_000
-	SaveTimeout      = 5 * time.Second
-	MaxSaved         = 1 << 20
-	HostToolLimit    = 256
-	ResultTTL        = 10 * time.Minute
-	ResultMemory     = 64 << 20
-	MaxCallIDs       = 1_000_000
-	StopAfter        = 10 * time.Second
-	ProbeTimeout     = 2 * time.Second
-	MCPName          = "snakepit"
-	MCPLog           = "operators"
-	JWTAudienceClaim = "aud"
+	Node                 = "local"
+	CallTimeout          = 30 * time.Second
+	StreamTimeout        = 15 * time.Minute
+	ShutdownTimeout      = 10 * time.Second
+	UpgradeWait          = 30 * time.Second
+	SessionTTL           = time.Hour
+	MaxSessions          = 100_000
+	SessionSharePerToken = 0.5
+	SaveTimeout          = 5 * time.Second
+	MaxSaved             = 1 << 20
+	HostToolLimit        = 256
+	ResultTTL            = 10 * time.Minute
+	ResultMemory         = 64 << 20
+	MaxCallIDs           = 1_000_000
+	StopAfter            = 10 * time.Second
+	ProbeTimeout         = 2 * time.Second
+	MCPName              = "snakepit"
+	MCPLog               = "operators"
+	JWTAudienceClaim     = "aud"
 )
 
 // Defaults for a pool and its workers.

@@ -123,6 +123,9 @@ func (s *Store) Usage() Usage {
 	return u
 }
 
+// Room implements [checkpoint.Store].
+func (s *Store) Room() (used, limit int64) { return s.index.usage().Bytes, s.cfg.Limit }
+
 // lacking lists the chunks of a manifest that this node lacks, or knows to be damaged.
 func (s *Store) lacking(m *manifest) []ref {
 	var all []ref

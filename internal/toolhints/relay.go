@@ -30,7 +30,9 @@ func ClientRelay(metadata map[string]string) string {
 
 // CompanionOf names the session in which MCP calls run in a pool, if another pool has the session that they name.
 // It begins with that name, and so has the same owner. Closing a session closes its companions.
-func CompanionOf(session, pool string) string { return session + "@mcp:" + pool }
+func CompanionOf(session, pool string) string { return session + companionMark + pool }
+
+const companionMark = "@mcp:"
 
 // IsRelay reports whether a tool is a relay. No list of tools shows one.
 func IsRelay(name string) bool { return strings.HasPrefix(name, RelayPrefix) }

@@ -103,13 +103,14 @@ groups:
             Make room. Workers' logs in the data directory and old backups can go.
 
       - alert: SnakepitSessionsNearLimit
-        expr: snakepit_sessions / snakepit_sessions_limit > 0.9
+        expr: snakepit_sessions_used_ratio >= 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The host has nearly max_sessions sessions.
+          summary: Four fifths of max_sessions are used, or of one token's share.
           description: >-
-            `snakepit sessions` shows whether callers leave theirs open. Shorten session_ttl, or raise max_sessions.
+            At the limit, new sessions are refused. `snakepit status` says which limit is near. Close idle sessions with
+            `snakepit sessions close --idle`, or set session_ttl. Or raise max_sessions or session_share_per_token.
 
       - alert: SnakepitMemoryNotSaved
         expr: snakepit_memory_unsaved_seconds > 300
@@ -139,8 +140,8 @@ groups:
         annotations:
           summary: Sessions have lost calls, or may have, and go on from their last checkpoints.
           description: >-
-            The host's log names the sessions, and `snakepit events` shows why their worker or node has ended. A shorter
-            checkpoint_interval loses less, and session_durability sync loses no answered call.
+            The host's log names the sessions, and `snakepit events` shows why their worker or node has ended. Only with
+            session_durability async were such calls answered.
 
       - alert: SnakepitMemoryUnreplicated
         expr: snakepit_memory_unreplicated_sessions > 0
@@ -164,14 +165,14 @@ groups:
             back, or add on_memory_migrate.
 
       - alert: SnakepitMemoryStoreNearLimit
-        expr: snakepit_memory_store_bytes / (snakepit_memory_store_limit_bytes > 0) > 0.9
+        expr: snakepit_memory_store_used_ratio >= 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The checkpoints on the host have nearly max_memory_store bytes.
+          summary: Checkpoints take four fifths of max_memory_store, or of one token's share.
           description: >-
-            At the limit, checkpoints fail. `snakepit sessions` shows each session's SIZE. Close sessions, shorten
-            session_ttl, or raise max_memory_store.
+            At the limit, checkpoints fail. `snakepit sessions` shows each session's SIZE. Close idle sessions with
+            `snakepit sessions close --idle`, or set session_ttl. Or raise max_memory_store or session_share_per_token.
 
       - alert: SnakepitBackupFailing
         expr: snakepit_backup_failing == 1

@@ -94,8 +94,7 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'snakepit_sessions', values: 50x30 95x30}
-      - {series: 'snakepit_sessions_limit', values: 100x60}
+      - {series: 'snakepit_sessions_used_ratio', values: 0.79x30 0.8x30}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 29m, exp_samples: []}
       - expr: count(ALERTS{alertname="SnakepitSessionsNearLimit", alertstate="firing"})
@@ -176,8 +175,7 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'snakepit_memory_store_bytes', values: 50x30 95x30}
-      - {series: 'snakepit_memory_store_limit_bytes', values: 100x61}
+      - {series: 'snakepit_memory_store_used_ratio', values: 0.79x30 0.8x30}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 29m, exp_samples: []}
       - expr: count(ALERTS{alertname="SnakepitMemoryStoreNearLimit", alertstate="firing"})

@@ -39,7 +39,7 @@ type SessionDetails struct {
 
 // SessionUse is how a session is used.
 type SessionUse struct {
-	UsedAt  time.Time `json:"used_at" doc:"when its last call ended, or when its node started or took the session over; the current time while a call runs"`
+	UsedAt  time.Time `json:"used_at" doc:"when its last call ended, or when its node took the session over or started, unless a single host was stopped in order; the current time while a call runs"`
 	Running int       `json:"running" doc:"its calls that are on a worker"`
 	Waiting int       `json:"waiting" doc:"its calls that wait for their turn or for a worker"`
 }

@@ -17,23 +17,47 @@ import (
 
 func (p *program) sessionsCloseCommand() *cobra.Command {
 	var force bool
-	var timeout time.Duration
+	var timeout, idle time.Duration
+	var pool string
+	var isDryRun bool
 	cmd := p.command(&cobra.Command{
-		Use:   "close SESSION... [--force] [--timeout D]",
+		Use:   "close (SESSION... [--force] | --idle D [--pool P] [--dry-run]) [--timeout D]",
 		Short: "End sessions",
-		Long: `End sessions, on whichever node they are. A session's earlier calls finish first. If they take
-longer than the pool's queue_timeout, the session stays open, and the command fails.
+		Long: `End sessions, on whichever node they are, and delete their data. A session's earlier calls finish
+first. If they take longer than the pool's queue_timeout, the session stays open, and the command fails.
 
 With --force, the session's waiting and running calls are cancelled. If a tool doesn't stop within
-cancel_grace, its worker is replaced.`,
+cancel_grace, its worker is replaced.
+
+With --idle, the command ends each session that has had no call for that time, and cancels its
+stored jobs. A session's idle time begins anew when it moves to another node, and when its host starts,
+unless that is a single host after an orderly stop.`,
 		Example: `  snakepit sessions close user-1 user-2
-  snakepit sessions close user-1 --force`,
-		Args:              cobra.MinimumNArgs(1),
+  snakepit sessions close user-1 --force
+  snakepit sessions close --idle 720h --dry-run`,
+		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: p.completeSessions,
 	}, func(ctx context.Context, ids []string) error {
+		switch {
+		case idle < 0:
+			return output.Usagef("--idle takes a time above zero, such as 720h")
+		case idle > 0 && (len(ids) > 0 || force):
+			return output.Usagef("--idle chooses the sessions itself: leave their names and --force out")
+		case idle > 0:
+			which := idleSessions{idle: idle, pool: pool, isDryRun: isDryRun, timeout: timeout}
+			return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.closeIdleSessions(ctx, e, which) })
+		case len(ids) == 0:
+			return output.Usagef("name the sessions to close, or give --idle a time above zero")
+		case pool != "" || isDryRun:
+			return output.Usagef("--pool and --dry-run go with --idle")
+		}
 		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.closeSessions(ctx, e, ids, force, timeout) })
 	})
 	cmd.Flags().BoolVar(&force, "force", false, "cancel the sessions' calls instead of waiting for them")
+	cmd.Flags().DurationVar(&idle, "idle", 0, "end the sessions that have had no call for the time `D`")
+	cmd.Flags().StringVar(&pool, "pool", "", "with --idle, only the sessions of pool `P`")
+	cmd.Flags().BoolVar(&isDryRun, "dry-run", false, "with --idle, list the sessions, and end none")
+	complete(cmd, "pool", p.completePool)
 	addSessionTimeout(cmd, &timeout)
 	return cmd
 }
@@ -41,7 +65,7 @@ cancel_grace, its worker is replaced.`,
 // closedSession is what `sessions close` has done to one session.
 type closedSession struct {
 	Session string `json:"session" doc:"the session's id"`
-	State   string `json:"state" doc:"closed"`
+	State   string `json:"state" doc:"closed; with --dry-run, idle"`
 }
 
 // closeSessions ends sessions one after the other. Nothing is closed when one of the names

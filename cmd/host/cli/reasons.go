@@ -21,8 +21,8 @@ func reasonAdvice() map[errdefs.Reason]advice {
 			"Try later.",
 		},
 		errdefs.SessionQuota: {
-			"As many sessions are open as the knob `max_sessions` allows, or as many have their own workers as the pool or the token may.",
-			"Close some sessions, or let them expire or sleep.",
+			"As many sessions are open as the knob `max_sessions` allows, or as many have their own workers as the pool or the token may. Or a token has used its share of the sessions or of their store.",
+			"Close sessions, as with `snakepit sessions close --idle` or by setting `session_ttl`. Or raise the knob that the error names.",
 		},
 		errdefs.RateLimited: {
 			"A limit is reached: of a token's requests, of call ids, of host tools, of wrong join tokens, of nodes that connect at once, or of the host's open files.",
@@ -110,7 +110,7 @@ func reasonAdvice() map[errdefs.Reason]advice {
 		},
 		errdefs.SessionExpired: {
 			"The session had no call for the time of `session_ttl`. The call doesn't open it anew, because it has the option `MustExist`, or because the pool has `expired_sessions: refuse`.",
-			"Use a new id. Or call without `MustExist` and with `expired_sessions: reopen`, which opens a new session. To keep sessions for longer, raise `session_ttl`.",
+			"Use a new id. Or call without `MustExist` and with `expired_sessions: reopen`, which opens a new session. Unless `session_ttl` is set, a session with data doesn't expire.",
 		},
 		errdefs.SessionLost: {
 			"The reason is reserved for a session that was lost together with its stored state. The host itself never returns it, but a tool may.",

@@ -64,7 +64,7 @@ func (p *program) replOn(ctx context.Context, h backend.Host, f callFlags, tool 
 		defer func() {
 			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), replCloseTime)
 			defer cancel()
-			_ = h.TerminateSession(closing, session) // session_ttl ends it otherwise
+			_ = h.TerminateSession(closing, session) // If this fails, the session goes to sleep.
 		}()
 	}
 	r := repl.REPL{In: p.stdin, Out: p.stdout, Err: p.stderr, Save: f.save, JSON: p.json()}

@@ -180,6 +180,12 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	if next.LeftOut > 0 && u.isSync && (row.Sync || row.Failing) {
 		next = m.keepLast(row.Record, next)
 	}
+	done, err := m.keeper.reserveShare(ctx, d.session(), row, next.Size)
+	if err != nil {
+		m.keeper.store.Discard(next.Manifest)
+		return nil, err
+	}
+	defer done()
 	if reflect.DeepEqual(next, row.Record) {
 		return stored.LeftOut, nil
 	}

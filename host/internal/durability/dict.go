@@ -280,7 +280,7 @@ func (d *dict) noteRecord(r checkpoint.Record) {
 // failCheckpoint notes that a checkpoint has failed with err, and makes a new checkpoint due.
 func (d *dict) failCheckpoint(err error) {
 	result := checkpointFailed
-	if errdefs.ReasonOf(err) == errdefs.PayloadTooLarge {
+	if reason := errdefs.ReasonOf(err); reason == errdefs.PayloadTooLarge || reason == errdefs.SessionQuota {
 		result = checkpointTooLarge
 	}
 	d.mu.Lock()

@@ -161,6 +161,7 @@ type session struct {
 func (s *session) ID() driver.SessionID       { return s.record.ID }
 func (s *session) Pool() *pool.Pool           { return s.pool }
 func (s *session) State() durability.State    { return durability.State{Record: s.record, IsOpen: true} }
+func (*session) Owner() string                { return "" }
 func (*session) Saved() []byte                { return nil }
 func (s *session) SetMemoryAt(m *pool.Member) { s.memoryAt.Store(m) }
 func (s *session) PassUnused()                { <-s.turn }
@@ -265,5 +266,6 @@ func (*store) Replicate(context.Context, checkpoint.Hash, checkpoint.Row) ([]str
 
 func (*store) Offer(checkpoint.Row) (checkpoint.Ticket, error) { return checkpoint.Ticket{}, nil }
 func (*store) Has(checkpoint.Hash) bool                        { return true }
+func (*store) Room() (used, limit int64)                       { return 0, 0 }
 func (*store) IsMajorityEnding() bool                          { return false }
 func (*store) Prepare()                                        {}

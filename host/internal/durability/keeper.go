@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
+	"github.com/snakepit-go/snakepit/host/internal/tokenshare"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -30,6 +31,7 @@ type Config struct {
 	LacksMemory   func() bool                        // reports whether the machine is short of memory; may be nil
 	CloseHookWait time.Duration                      // how long the dict of an ended session is kept for its close hook
 	MaxSessions   int                                // the most pending checkpoints that CheckRoom waits for
+	SharePerToken float64                            // the part of the store that the sessions of one token may take; zero: all
 }
 
 // Keeper looks after the sessions whose memory is in a worker of this host. It decides when a checkpoint is
@@ -45,6 +47,8 @@ type Keeper struct {
 	lacksMemory   func() bool // may be nil
 	closeHookWait time.Duration
 	maxSessions   int
+	sharePerToken float64
+	byOwner       tokenshare.Tally
 
 	store    checkpoint.Store // nil if the host has no checkpoint store; set before Run
 	memories sync.Map         // SessionID to *memory
@@ -71,14 +75,18 @@ func New(cfg Config) *Keeper {
 	k := &Keeper{
 		sessions: cfg.Sessions, can: cfg.Registry, records: cfg.Registry.Memories, lifetime: cfg.Lifetime, log: cfg.Log,
 		member: cfg.Member, lacksMemory: cfg.LacksMemory, closeHookWait: cfg.CloseHookWait, maxSessions: cfg.MaxSessions,
-		woken: make(chan struct{}, 1),
+		sharePerToken: cfg.SharePerToken, woken: make(chan struct{}, 1),
 	}
+	k.byOwner.Scan = k.countBytes
 	k.life, k.end = context.WithCancel(context.Background())
 	return k
 }
 
 // UseStore gives the Keeper its store. It's called before Run.
 func (k *Keeper) UseStore(s checkpoint.Store) { k.store = s }
+
+// HasStore reports whether sessions can have a memory on this host.
+func (k *Keeper) HasStore() bool { return k.store != nil && k.records != nil }
 
 // Run does the Keeper's background work until ctx ends: it takes checkpoints of idle sessions, puts sessions to sleep, and
 // drops the dicts of sessions that have ended. It doesn't poll while no session is awake.

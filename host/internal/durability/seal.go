@@ -31,6 +31,20 @@ func (k *Keeper) seal(ctx context.Context, s Session, saved []byte, nextOwner st
 	return m.seal(ctx, d, staysInWorker)
 }
 
+// KeepSaved puts the result of a session's save hook into its checkpoints, until a call uses the dict again. The caller
+// holds the session's turn exclusively. For a session without a dict, KeepSaved does nothing.
+func (k *Keeper) KeepSaved(ctx context.Context, s Session, saved []byte) {
+	d := k.dictOfSession(s)
+	if d == nil {
+		return
+	}
+	if m, _ := k.lockDict(context.WithoutCancel(ctx), d); m != nil {
+		defer m.unlock()
+		d.savedForMove = saved
+		s.SetMemoryAt(nil) // The next call then passes unseal.
+	}
+}
+
 // checkKeys returns an error if the checkpoint of a sealed session lacks keys that couldn't be pickled.
 func (k *Keeper) checkKeys(s Session) error {
 	d := k.dictOfSession(s)

@@ -43,6 +43,8 @@ type Sessions interface {
 type Session interface {
 	ID() driver.SessionID
 	Pool() *pool.Pool
+	// Owner names the token or JWT subject against whose share the session counts; empty: none.
+	Owner() string
 	State() State
 	// Use says when the session was last used, and how many of its calls run or wait.
 	Use(now time.Time) driver.SessionUse

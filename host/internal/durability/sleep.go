@@ -21,6 +21,21 @@ const (
 // sleep saves a session's dict and unloads it from its worker, unless the session is in use or would lose data.
 func (k *Keeper) sleep(ctx context.Context, d *dict) { k.sleepIf(ctx, d, d.maySleep) }
 
+// Rest puts a session to sleep that has been idle for its time to live, even if its checkpoint lacks a key or a variable.
+// The session stays awake if it's in use, or if its checkpoint or its save hook fails.
+func (k *Keeper) Rest(ctx context.Context, s Session) {
+	if d := k.dictOfSession(s); d != nil {
+		d.runAlone(ctx, func(ctx context.Context, d *dict) { k.sleepIf(ctx, d, func() bool { return true }) })
+	}
+}
+
+// Unload saves and unloads the dict of a session that has left its home, and reports whether a checkpoint was stored. The
+// caller holds the session's turn exclusively.
+func (k *Keeper) Unload(ctx context.Context, s Session) (hasCheckpoint bool) {
+	d := k.dictOfSession(s)
+	return d != nil && k.unloadAtRest(ctx, d) == nil && !d.isLost()
+}
+
 // sleepUnlessLingering puts a session to sleep that has been idle for sleep_after, unless its dict lingers (see lingers).
 func (k *Keeper) sleepUnlessLingering(ctx context.Context, d *dict) {
 	k.sleepIf(ctx, d, func() bool { return d.maySleep() && !k.lingers(d) })

@@ -51,8 +51,9 @@ type Replacement struct {
 	keeper *Keeper
 	pool   *pool.Pool
 
-	mu   sync.Mutex // guards lost
-	lost []driver.SessionID
+	mu      sync.Mutex // guards the fields below
+	lost    []driver.SessionID
+	unsaved []driver.SessionID // the sessions that have left without their save hook's result
 }
 
 // BeginReplacement returns a Replacement that collects the pool's sessions that lose calls from now on. The caller calls
@@ -71,6 +72,17 @@ func (k *Keeper) noteUnsaved(d *dict) {
 		}
 		return true
 	})
+}
+
+// NoteFailedSave tells each running Replacement of a pool that a session leaves without its save hook's result.
+func (k *Keeper) NoteFailedSave(p *pool.Pool, id driver.SessionID) {
+	for key := range k.replacements.Range {
+		if r, _ := key.(*Replacement); r.pool == p {
+			r.mu.Lock()
+			r.unsaved = append(r.unsaved, id)
+			r.mu.Unlock()
+		}
+	}
 }
 
 func (r *Replacement) add(id driver.SessionID) {
@@ -97,10 +109,14 @@ func (r *Replacement) End() (warning string) {
 	r.keeper.replacements.Delete(r)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.lost) == 0 {
-		return ""
+	var all []string
+	if len(r.lost) > 0 {
+		all = append(all, fmt.Sprintf("sessions of pool %s lose their last calls, since their checkpoints couldn't be stored: %s", r.pool.Name(), listSessions(r.lost)))
 	}
-	return fmt.Sprintf("sessions of pool %s lose their last calls, since their checkpoints couldn't be stored: %s", r.pool.Name(), listSessions(r.lost))
+	if len(r.unsaved) > 0 {
+		all = append(all, fmt.Sprintf("sessions of pool %s go on with saved=None, since their on_session_save has failed: %s", r.pool.Name(), listSessions(r.unsaved)))
+	}
+	return strings.Join(all, "; ")
 }
 
 // listSessions returns the quoted session ids for a message: as many as fit into maxNamesText bytes, and at least one.

@@ -26,6 +26,8 @@ type Stored interface {
 	Running() int
 	// HasDueJob reports whether a session has a queued or running job that is due. It's false if the store can't tell.
 	HasDueJob(ctx context.Context, id driver.SessionID) bool
+	// MayHaveJob reports whether a session has a queued or running job, whenever that is due. It's true if the store can't tell.
+	MayHaveJob(ctx context.Context, id driver.SessionID) bool
 	// EndSession ends the jobs of a session that was closed.
 	EndSession(ctx context.Context, id driver.SessionID)
 }
@@ -39,6 +41,8 @@ type Target struct {
 
 	// These are the pool's; zero: there is no limit, or only another node knows it.
 	SessionTTL time.Duration
+	KeepsData  bool // as in pool.Config
+	IsHere     bool // this node has the pool, so the fields above are known
 	MaxPayload int64
 }
 

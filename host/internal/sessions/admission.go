@@ -36,6 +36,7 @@ func (t *Turn) startOnWorker(g *pool.Grant) (atHome bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	s.isSavedForStop = false
 	t.grant = g
 	t.epoch = s.record.Epoch
 	t.homeUnused = s.hasNothingToLose()

@@ -9,7 +9,7 @@ import (
 )
 
 // stopHook ends a session's resources while the host can still store what they write as they end. The close hook can't
-// serve for that: adapters expect the save hook to run before a close hook with moved set, and a stop runs no save hook.
+// serve for that, since the session may go on at its home after all.
 const stopHook = "snakepit.session.stop"
 
 // loadHook makes a worker load a session's memory. The SDK implements this hook, not the adapter.

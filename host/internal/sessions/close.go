@@ -14,7 +14,7 @@ import (
 func (t *Table) Close(ctx context.Context, id driver.SessionID) error {
 	s := t.Find(id)
 	if s == nil {
-		return t.registry.CloseSession(ctx, id, asClosed)
+		return t.closeUnused(ctx, id)
 	}
 	_, p := s.claim(nil)
 	tk := pool.NewTicket(p, "", driver.Request{}, nil)
@@ -35,7 +35,7 @@ func (t *Table) Close(ctx context.Context, id driver.SessionID) error {
 func (t *Table) Terminate(ctx context.Context, id driver.SessionID) error {
 	s := t.Find(id)
 	if s == nil {
-		return t.registry.CloseSession(ctx, id, asClosed)
+		return t.closeUnused(ctx, id)
 	}
 	s.terminate()
 	if err := s.takeBefore(ctx); err != nil {
@@ -45,6 +45,15 @@ func (t *Table) Terminate(ctx context.Context, id driver.SessionID) error {
 	if err != nil && s.boundTo() != nil {
 		s.end() // drop the entry; the next call builds a new entry from the registry's record
 		t.remove(s)
+	}
+	return err
+}
+
+// closeUnused ends a session that has no entry.
+func (t *Table) closeUnused(ctx context.Context, id driver.SessionID) error {
+	err := t.registry.CloseSession(ctx, id, asClosed)
+	if err == nil {
+		t.forgetPoolless(id)
 	}
 	return err
 }

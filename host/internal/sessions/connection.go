@@ -1,10 +1,12 @@
 package sessions
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/tokenshare"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
@@ -29,13 +31,16 @@ func (c connection) lastHeard(lastUse time.Time) time.Time {
 }
 
 func (s *Entry) noteClient(r *driver.Request, p *pool.Pool) {
-	relay := toolhints.ClientRelay(r.Metadata)
-	if relay == "" || !p.Config().KeepConnected {
+	relay, owner := toolhints.ClientRelay(r.Metadata), tokenshare.OwnerOf(s.id, r.Caller)
+	if relay == "" && owner == "" {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.client.relay = relay
+	s.owner = cmp.Or(owner, s.owner)
+	if relay != "" && p.Config().KeepsData {
+		s.client.relay = relay
+	}
 }
 
 // renewConnected keeps the sessions of connected clients from expiring, until ctx ends.

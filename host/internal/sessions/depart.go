@@ -27,6 +27,13 @@ type departure struct {
 	home      *pool.Member // nil: the session has no home
 	makeWay   func()       // called after 20 ms without a slot under waitPatiently; may be nil
 
+	// needsSaved calls the departure off, with the verdict nothingSaved, unless the save hook gives bytes.
+	needsSaved bool
+	// abandonsStrict also takes off a strict session that can't be restored. Its calls then fail as if its home had died.
+	abandonsStrict bool
+	isAfterClose   bool // the home's pool takes no more calls
+	skipsEndHook   bool // only the save hook runs
+
 	saves bool   // the save hook is due
 	saved []byte // the save hook's result, for the next home's restore hook; nil: nothing was saved
 }
@@ -36,12 +43,13 @@ type departure struct {
 type verdict int
 
 const (
-	departed  verdict = iota
-	overtaken         // the session has ended, moved or lost its home, or can't go on at another worker
-	noSlot            // the home has granted no slot for the hooks
-	noLease           // the node has no lease now
-	calledOff         // the host is stopping, or the context has ended
-	refused           // the save hook has failed, and the save rule makes the session stay
+	departed     verdict = iota
+	overtaken            // the session has ended, moved or lost its home, or can't go on at another worker
+	noSlot               // the home has granted no slot for the hooks
+	noLease              // the node has no lease now
+	calledOff            // the host is stopping, or the context has ended
+	nothingSaved         // see departure.needsSaved
+	refused              // the save hook has failed, and the save rule makes the session stay
 )
 
 // Depart makes a session of this node leave its worker, and reports whether the session left. If the session has saved
@@ -70,6 +78,9 @@ func (l *Lifecycle) Depart(ctx context.Context, id driver.SessionID, why Reason)
 	}
 	d := departure{lifecycle: l, rules: why.rules(), session: s, home: s.State().home}
 	v, err := d.run(ctx)
+	if v == departed && why.keepsHome && d.saves {
+		d.keepForLastCheckpoint(ctx)
+	}
 	s.PassUnused()
 	if v == departed && s.NeedsHome() {
 		l.findHome(ctx, s)
@@ -108,6 +119,9 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 		return v, err
 	}
 	d.saves = saver != nil && d.rules.save != saveSkipped
+	if d.needsSaved && !d.saves {
+		return nothingSaved, nil
+	}
 	hasEndHook := d.hasEndHook()
 	if !d.saves && !hasEndHook {
 		d.takeOff()
@@ -126,6 +140,12 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 			return v, err
 		}
 	}
+	if d.needsSaved && len(d.saved) == 0 {
+		return nothingSaved, nil
+	}
+	if d.rules.stores && len(d.saved) > 0 && !d.session.UsesMemory() {
+		d.beginMemory(ctx, s, at.Record)
+	}
 	if d.rules.takesOff {
 		d.close(ctx, s, d.takeOff())
 	} else if hasEndHook {
@@ -136,7 +156,7 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 
 // check returns the verdict departed if the departure can begin, and otherwise the verdict that ends it.
 func (d *departure) check(ctx context.Context, at State) (verdict, error) {
-	if d.home == nil || !at.IsAt(d.home) || (d.rules.takesOff && !at.MayLeave()) {
+	if d.home == nil || !at.IsAt(d.home) || (d.rules.takesOff && !at.MayLeave() && !d.abandonsStrict) {
 		return overtaken, nil
 	}
 	// A call left running by an earlier host may not hold the turn yet, so wait for such calls separately.
@@ -158,6 +178,9 @@ func (d *departure) check(ctx context.Context, at State) (verdict, error) {
 // gets its close hook only after the move. Such a session gets the stop hook now if it has a memory and no running call,
 // so that the checkpoint includes what the session's resources write as they end.
 func (d *departure) hasEndHook() bool {
+	if d.skipsEndHook {
+		return false
+	}
 	if d.rules.takesOff {
 		return d.home.HasHook(driver.HookClose)
 	}
@@ -190,13 +213,13 @@ func (d *departure) acquire(ctx context.Context) (*slot, error) {
 
 func (d *departure) slotRequest() slotRequest {
 	r := slotRequest{home: d.home, session: d.session.id, tool: driver.HookSave, priority: driver.PriorityHigh, admission: lifetime.WhileDraining}
-	if d.rules.save == saveSkipped {
+	if !d.saves && !d.rules.takesOff {
 		r.tool = stopHook
 	}
 	if d.rules.wait == waitAsACall {
 		r.priority = driver.PriorityNormal
 	}
-	if d.rules.homeEnds && d.lifecycle.life.WasLeaving() { // Another host is to restore the session.
+	if d.rules.homeEnds && (d.lifecycle.life.WasLeaving() || d.isAfterClose) { // Another host is to restore the session.
 		r.isLast, r.admission = true, lifetime.Always
 	}
 	return r
@@ -232,6 +255,7 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 	case why == errdefs.Draining:
 		return calledOff, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")
 	case why == errdefs.WorkerCrashed && d.rules.takesOff: // The session loses its home, as in any crash.
+		l.Memory.NoteFailedSave(d.home.Pool(), d.session.id)
 		l.Memory.NoteLastHook(Durable(d.session), durability.HookMissed)
 		return overtaken, nil
 	}
@@ -239,6 +263,7 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 		return refused, refusal
 	}
 	l.logStateLost(d.session.id, d.home.ID(), err)
+	l.Memory.NoteFailedSave(d.home.Pool(), d.session.id)
 	l.Memory.NoteLastHook(Durable(d.session), durability.HookMissed)
 	return departed, nil
 }
@@ -246,25 +271,51 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 // refusal returns an error if the save rule forbids the session to leave after its save hook has failed with cause.
 func (d *departure) refusal(cause error) error {
 	why := errdefs.ReasonOf(cause)
-	var knob string
+	cfg := &d.lifecycle.cfg
 	switch {
 	case d.rules.save == saveRequired:
 		return cause
-	case d.rules.save != saveWithinLimits, d.lifecycle.cfg.MaxSaved <= 0, d.lifecycle.cfg.MoveWithoutSave:
-		return nil
-	case why == errdefs.Deadline:
-		knob = "save_timeout"
-	case why == errdefs.PayloadTooLarge:
-		knob = "max_saved"
-	default:
+	case d.rules.save != saveUnlessWaived, cfg.MaxSaved <= 0, cfg.MoveWithoutSave:
 		return nil
 	}
-	e := errdefs.Wrap(errdefs.Conflict, cause, "the session stays, since its on_session_save exceeds %s", knob)
+	if why == errdefs.WorkerCrashed || (d.rules.homeEnds && !d.home.Pool().Alive(d.home)) {
+		return nil // Staying would keep nothing.
+	}
+	fault, cure := "has failed", "mend the hook"
+	switch why { //nolint:exhaustive // the rest are the hook's own errors
+	case errdefs.Deadline:
+		fault, cure = "exceeds save_timeout", "raise save_timeout"
+	case errdefs.PayloadTooLarge:
+		fault, cure = "exceeds max_saved", "raise max_saved"
+	}
+	e := errdefs.Wrap(errdefs.Conflict, cause, "the session stays, since its on_session_save %s", fault)
 	if why == errdefs.Deadline && !d.home.Pool().Alive(d.home) {
-		e = errdefs.Wrap(errdefs.Conflict, cause, "the session isn't moved, and has lost its worker, since its on_session_save exceeds %s and didn't stop", knob)
+		e = errdefs.Wrap(errdefs.Conflict, cause, "the session isn't moved, and has lost its worker, since its on_session_save %s and didn't stop", fault)
 	}
-	e.Hint = "raise " + knob + ", or close the session; a node that stops, or has the knob move_without_save, moves it without what the hook saves"
+	e.Hint = cure + ", or close the session; a node that stops, or has the knob move_without_save, moves it without what the hook saves"
 	return e
+}
+
+// beginMemory gives a session an empty memory, whose checkpoint can then hold the save hook's result.
+func (d *departure) beginMemory(ctx context.Context, s *slot, record driver.Session) {
+	if !d.lifecycle.Memory.HasStore() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.lifecycle.cfg.SaveTimeout)
+	defer cancel()
+	const restores = false
+	err := s.run(ctx, Hook{Name: loadHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local(), Payload: flag("restores", restores)})
+	if err != nil && errdefs.ReasonOf(err) != errdefs.ToolNotFound { // That worker's SDK has no memory.
+		d.lifecycle.log.Error("what a session's on_session_save has given can't be stored, and ends with this host", "session", record.ID, "error", err)
+	}
+}
+
+// keepForLastCheckpoint gives the save hook's result to the checkpoint that follows a stop.
+func (d *departure) keepForLastCheckpoint(ctx context.Context) {
+	d.lifecycle.Memory.KeepSaved(ctx, Durable(d.session), d.saved)
+	d.session.mu.Lock()
+	defer d.session.mu.Unlock()
+	d.session.isSavedForStop = true
 }
 
 // takeOff takes the session off its home if rules.takesOff is set. It returns the close notice for that home, or nil.
@@ -272,7 +323,12 @@ func (d *departure) takeOff() *CloseNotice {
 	if !d.rules.takesOff {
 		return nil
 	}
+	at := d.session.State()
+	isLost := d.abandonsStrict && at.IsAt(d.home) && !at.MayLeave()
 	n, kept := d.session.LeaveHome(d.saved)
+	if isLost {
+		d.session.note(eventMissingHome)
+	}
 	if !kept {
 		d.lifecycle.logStateLost(d.session.id, d.home.ID(), errdefs.New(errdefs.QueueFull, "too much is kept of other sessions already"))
 	}

@@ -34,6 +34,6 @@ func (l *Lifecycle) endResourcesOf(ctx context.Context, id driver.SessionID, hom
 	if busy >= slotsForHooks(home) || ctx.Err() != nil {
 		return false
 	}
-	haveEnded, _ = l.Depart(ctx, id, ForStop) // The ignored error only says why the hook got no slot.
+	haveEnded, _ = l.Depart(ctx, id, forDetach) // The ignored error only says why the hook got no slot.
 	return haveEnded
 }

@@ -27,21 +27,24 @@ type Entry struct {
 	shared  bool    // the turn is shared: further calls of a concurrent session may have it too
 	expiry  *expiry // the attempt under way to end the expired session; nil: there's none
 	counted countedAs
-	timer   *time.Timer // calls checkOverdue; nil: the session isn't recorded, or never expires
+	timer   *time.Timer // calls checkOverdue; nil: the session isn't recorded, never expires, or is at rest
 	queue   fairqueue.Fifo[*turnWaiter]
 	record  driver.Session
 	home    *pool.Member // nil: the session has no home on this host
 	next    *pool.Member // the successor of the home that the session was taken off; nil: there's none
 	// held by a call that binds a new home or runs the open or restore hook; closed on release; nil: free
-	homeLock   chan struct{}
-	search     chan struct{} // set while a call gets a worker for the session (see BeginSearch), and then closed
-	lastUse    time.Time
-	isTied     bool      // the registry's record has an affinity stricter than hint
-	calmAt     time.Time // when the count of recent moves from busy homes drops to zero
-	client     connection
-	lastEpoch  uint64       // the result of Table.lastEpoch at the time when this host got the session
-	departedAt uint64       // the record's epoch, if an earlier host took the session off the recorded home; otherwise zero
-	memoryAt   *pool.Member // the worker that holds the session's current memory; nil: unknown, or none
+	homeLock       chan struct{}
+	search         chan struct{} // set while a call gets a worker for the session (see BeginSearch), and then closed
+	lastUse        time.Time
+	isSavedForStop bool      // the save hook has run for a stop, and no call has begun since
+	isTied         bool      // the registry's record has an affinity stricter than hint
+	calmAt         time.Time // when the count of recent moves from busy homes drops to zero
+	client         connection
+	owner          string // the token or JWT subject that has called the session under this host; empty: none
+	idle           idleness
+	lastEpoch      uint64       // the result of Table.lastEpoch at the time when this host got the session
+	departedAt     uint64       // the record's epoch, if an earlier host took the session off the recorded home; otherwise zero
+	memoryAt       *pool.Member // the worker that holds the session's current memory; nil: unknown, or none
 
 	// calls wait for this while a last home is rejoined or a new home is recorded late; nil: no wait
 	pending        chan struct{}

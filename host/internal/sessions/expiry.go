@@ -37,7 +37,7 @@ func newExpiry() *expiry {
 func (s *Entry) beginExpiry(now time.Time, own func(driver.Session) error) (x *expiry, first bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isDue := s.isIdleTooLong(now) && own(s.record) == nil
+	isDue := s.isIdleTooLong(now) && s.mayEnd() && own(s.record) == nil
 	if s.expiry != nil || (!isDue && s.phase != phaseExpired) {
 		return s.expiry, false
 	}
@@ -76,7 +76,13 @@ func (s *Entry) endExpiry(x *expiry, err error) {
 // expire returns the attempt to end s, which another caller may have started, or nil if s hasn't expired. It doesn't wait
 // for the close hook, which runs in the background.
 func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
-	t.renewForJob(ctx, s, now)
+	s.mu.Lock()
+	isIdle := s.expiry == nil && s.isIdleTooLong(now)
+	s.mu.Unlock()
+	if isIdle {
+		t.renewForJob(ctx, s)
+		t.lookForData(ctx, s, now)
+	}
 	x, first := s.beginExpiry(now, t.mayExpire)
 	switch {
 	case first && x.wakes:
@@ -88,11 +94,8 @@ func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
 }
 
 // renewForJob restarts the time to live of a session that is about to expire, if a stored job waits to run in the session.
-func (t *Table) renewForJob(ctx context.Context, s *Entry, now time.Time) {
-	s.mu.Lock()
-	wouldExpire := s.expiry == nil && s.isIdleTooLong(now)
-	s.mu.Unlock()
-	if wouldExpire && t.hasDueJob != nil && t.hasDueJob(ctx, s.id) {
+func (t *Table) renewForJob(ctx context.Context, s *Entry) {
+	if t.hasDueJob != nil && t.hasDueJob(ctx, s.id) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.lastUse = time.Now()

@@ -59,7 +59,7 @@ func (l *Lifecycle) HandOverOf(ctx context.Context, pools []*pool.Pool) {
 		leaving[p.Name()] = owned[p.Name()]
 	}
 	if _, left, err := l.handOverPools(ctx, leaving); left > 0 {
-		l.log.Warn("sessions of a removed pool stay on this node until they expire", "sessions", left, "error", err)
+		l.log.Warn("sessions of a removed pool stay on this node", "sessions", left, "error", err)
 	}
 }
 

@@ -16,6 +16,12 @@ type durableSession struct{ *Entry }
 
 func (s durableSession) State() durability.State { return s.Entry.State().durable() }
 
+func (s durableSession) Owner() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.owner
+}
+
 func (s durableSession) ShareTurn() (pass func()) { return s.JoinTurn().Pass }
 
 func (s State) durable() durability.State {

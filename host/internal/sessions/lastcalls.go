@@ -29,7 +29,7 @@ func (c *lastCall) isOf(r driver.Session) bool {
 }
 
 // lastCalls holds the time of each session's last call under the previous host. A restart gives each session a full time
-// to live again, so these times matter only when MakeRoom needs room for a new session. host/embed/lastcalls.go ties the
+// to live again, so these times matter only to operators, and when MakeRoom needs room. host/embed/lastcalls.go ties the
 // file with these times to the next Raft term, so that only the very next start uses the file.
 type lastCalls struct {
 	unowned sync.Map // SessionID to *lastCall, until Own finds the session's pool
@@ -118,10 +118,14 @@ func (l *Lifecycle) ImportLastCalls(ctx context.Context, data []byte) error {
 	}
 	now := time.Now()
 	for _, c := range all {
-		if r, err := l.registry.Session(ctx, c.ID); err == nil && c.isOf(r) && r.TTL > 0 {
-			c.At = onClockOf(now, c.At)
-			c.due = c.At.Add(r.TTL + l.cfg.ResumeWait) // A call may have kept running for up to ResumeWait after its host ended.
-			l.lastCalls.unowned.Store(c.ID, &c)
+		r, err := l.registry.Session(ctx, c.ID)
+		if err != nil || !c.isOf(r) {
+			continue
+		}
+		c.At = onClockOf(now, c.At)
+		l.lastCalls.unowned.Store(c.ID, &c)
+		if ttl := l.TTLOf(ctx, r); ttl > 0 {
+			c.due = c.At.Add(ttl + l.cfg.ResumeWait) // A call may have kept running for up to ResumeWait after its host ended.
 			l.lastCalls.byDue = append(l.lastCalls.byDue, &c)
 		}
 	}

@@ -36,6 +36,11 @@ type Config struct {
 	// nil.
 	HasDueJob func(ctx context.Context, id driver.SessionID) bool
 
+	// MayHaveJob is HasDueJob for a job that is due at any time. It also reports true if that can't be told. It may be nil.
+	MayHaveJob func(ctx context.Context, id driver.SessionID) bool
+
+	SharePerToken float64 // the part of MaxSessions and of the store that one token may use; zero: all
+
 	IDsInMemory, MoveWithoutSave bool
 
 	MaxSessions, MaxSaved                                 int
@@ -91,8 +96,9 @@ func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 	l.Memory = durability.New(durability.Config{
 		Sessions: durableSessions{l}, Registry: l.can, Lifetime: life, Log: l.log,
 		Member:      func(id driver.WorkerID) *pool.Member { return l.pools.Member(id) },
-		LacksMemory: cfg.LacksMemory, CloseHookWait: CloseHookWait, MaxSessions: cfg.MaxSessions,
+		LacksMemory: cfg.LacksMemory, CloseHookWait: CloseHookWait, MaxSessions: cfg.MaxSessions, SharePerToken: cfg.SharePerToken,
 	})
+	l.rest = l.giveUpWorker
 	l.engine.Memory = func(s *Entry) checkpoint.Record { return l.Memory.Adopt(Durable(s)) }
 	l.shares = newShares(l.can.Memories, cfg.MaxSessions)
 	l.announcer = abilities.OfPeers(cfg.Peers).Announcer

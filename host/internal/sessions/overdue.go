@@ -95,19 +95,20 @@ func (t *Table) withOverdue(ctx context.Context) context.Context {
 // isIdleTooLong reports whether an open session has been unused for longer than its time to live. The session's mutex is held.
 func (s *Entry) isIdleTooLong(now time.Time) bool {
 	unused := s.phase == phaseOpen && s.holders == 0 && s.pending == nil
-	return unused && s.record.TTL > 0 && now.Sub(s.client.lastHeard(s.lastUse)) > s.record.TTL
+	return unused && s.ttl() > 0 && now.Sub(s.idleSince()) > s.ttl()
 }
 
 // setTimer schedules checkOverdue for the time when the session expires if it stays unused. Calls don't reset the timer.
 // A session that is already past that time is either in use or couldn't be ended. It's rechecked after as long as it has
 // been overdue, so the pauses double. The session's mutex is held.
 func (s *Entry) setTimer() {
-	if s.record.TTL <= 0 || s.counted == asRemoved || s.table.overdue.isOver.Load() {
+	ttl := s.ttl()
+	if ttl <= 0 || s.counted == asRemoved || s.table.overdue.isOver.Load() {
 		return
 	}
-	wait := time.Until(s.client.lastHeard(s.lastUse).Add(s.record.TTL).Add(time.Nanosecond))
+	wait := time.Until(s.idleSince().Add(ttl).Add(time.Nanosecond))
 	if wait <= 0 {
-		wait = max(min(-wait, s.record.TTL, recheckMost), recheckLeast)
+		wait = max(min(-wait, ttl, recheckMost), recheckLeast)
 	}
 	if s.timer == nil {
 		s.timer = time.AfterFunc(wait, s.checkOverdue)
@@ -116,15 +117,22 @@ func (s *Entry) setTimer() {
 	s.timer.Reset(wait)
 }
 
-// checkOverdue passes the session to Sweep if it has expired, and otherwise sets its timer again.
+// checkOverdue passes the session to Sweep if it has been idle for too long, and otherwise sets its timer again. A
+// session at rest needs no timer until adopt gives it a home.
 func (s *Entry) checkOverdue() {
+	_, isUndecided := s.undecided(time.Now())
+	hasData := isUndecided && (s.mayGiveSaved() || s.table.hasStoredData(context.Background(), s.id))
 	s.mu.Lock()
-	isOverdue := s.recount()
-	if !isOverdue {
+	s.idle.hasData = hasData || s.UsesMemory()
+	isDue := s.recount() || s.isIdleTooLong(time.Now())
+	switch {
+	case s.phase == phaseOpen && s.expiry == nil && s.isAtRest():
+		s.timer, isDue = nil, false
+	case !isDue:
 		s.setTimer()
 	}
 	s.mu.Unlock()
-	if isOverdue {
+	if isDue {
 		s.table.overdue.entries.add(s)
 	}
 }
@@ -139,7 +147,7 @@ func (s *Entry) checkLater() {
 
 // recount counts the session as live or overdue, and reports whether it's overdue. The session's mutex is held.
 func (s *Entry) recount() (isOverdue bool) {
-	if s.expiry != nil || s.phase == phaseExpired || s.isIdleTooLong(time.Now()) {
+	if s.expiry != nil || s.phase == phaseExpired || (s.isIdleTooLong(time.Now()) && (s.mayEnd() || !s.idle.hasData)) {
 		s.countAs(asOverdue)
 	} else {
 		s.countAs(asLive)

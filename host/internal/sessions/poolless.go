@@ -13,12 +13,13 @@ import (
 // notePoolless starts the expiry timer of a session whose pool this host lacks. Such a session has no entry, since no call
 // can use it.
 func (t *Table) notePoolless(record driver.Session) {
-	if record.TTL > 0 {
-		t.expirePoollessAfter(record.ID, record.TTL)
-	}
+	t.poollessSince.LoadOrStore(record.ID, time.Now())
+	ttl, _ := t.termsOf(record)
+	t.expirePoollessAfter(record.ID, ttl)
 }
 
 func (t *Table) forgetPoolless(id driver.SessionID) {
+	t.poollessSince.Delete(id)
 	v, _ := t.poolless.LoadAndDelete(id)
 	if timer, isNoted := v.(*time.Timer); isNoted {
 		timer.Stop()
@@ -57,15 +58,38 @@ func (t *Table) addAsExpired(ctx context.Context, id driver.SessionID) bool {
 	case t.mayExpire(record) != nil:
 		return false
 	}
+	ttl, keeps := t.termsOf(record)
+	if keeps && t.hasData(ctx, id) {
+		return true
+	}
+	t.poollessSince.Delete(id)
 	// The pool is a placeholder, and never runs.
-	s := newEntry(t, id, pool.New(pool.Config{Name: record.Pool}, pool.Env{Log: t.log}))
+	s := newEntry(t, id, pool.New(pool.Config{Name: record.Pool, SessionTTL: ttl}, pool.Env{Log: t.log}))
 	s.record = record
 	// Backdate the entry, or a failed expiry would be retried only after another full time to live.
-	s.lastUse = time.Now().Add(-record.TTL)
+	s.lastUse = time.Now().Add(-ttl)
 	s.note(eventExpired)
 	if _, loaded := t.byID.LoadOrStore(id, s); !loaded {
 		t.live.Add(1)
 		s.checkOverdue()
 	}
 	return true
+}
+
+// useOfPoolless is UseOf for a session whose pool this host lacks. It has had no call since this host found that.
+func (t *Table) useOfPoolless(ctx context.Context, id driver.SessionID) (driver.SessionUse, error) {
+	v, _ := t.poollessSince.Load(id)
+	since, isNoted := v.(time.Time)
+	record, err := t.registry.Session(ctx, id)
+	if !isNoted || err != nil || t.OwnsElsewhere(record.Owner) {
+		return driver.SessionUse{}, driver.SessionNotFound(id)
+	}
+	use := driver.SessionUse{UsedAt: since}
+	if ttl, keeps := t.termsOf(record); !keeps || !t.hasData(ctx, id) {
+		use.ExpiresAt = since.Add(ttl)
+	}
+	if c := t.lastCalls.unownedOf(record); c != nil {
+		use.UsedAt = c.At
+	}
+	return use, nil
 }

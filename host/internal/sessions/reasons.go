@@ -8,14 +8,15 @@ import (
 
 // A Reason is why a session leaves its worker and stays on this node. [Lifecycle.Depart] takes any Reason.
 //
-// Unless the save rule is saveSkipped, the session is taken off its home, which then runs the close hook. With
-// saveSkipped, the session keeps its home, and the stop hook ends its resources. The close hook doesn't run then, because
-// adapters expect a save before it.
+// Unless keepsHome is set, the session is taken off its home, which then runs the close hook. With keepsHome, the stop
+// hook ends the session's resources instead.
 type Reason struct {
-	turn     turnRule
-	wait     slotWait
-	save     saveRule
-	homeEnds bool // the worker ends, whatever becomes of the session
+	turn      turnRule
+	wait      slotWait
+	save      saveRule
+	homeEnds  bool // the worker is to end
+	keepsHome bool
+	stores    bool // see rules
 }
 
 // To add a Reason, add a row here, and call [Lifecycle.Depart] where the reason arises.
@@ -25,6 +26,8 @@ var (
 	// ForReplacement applies when the worker is replaced or retired: by a reload, recycling, a shrinking pool, an outdated
 	// sandbox or an upgrade.
 	ForReplacement = Reason{turn: turnNext, wait: waitBriefly, save: saveMayFail, homeEnds: true}
+	// forReload applies instead of ForReplacement if the worker may stay for a session whose save hook fails.
+	forReload = Reason{turn: turnNext, wait: waitBriefly, save: saveUnlessWaived, homeEnds: true}
 	// ForSleep applies when an unused session's memory is unloaded from its worker.
 	ForSleep = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired}
 	// ForBusyHome applies when a call has waited for its session's busy home while another worker is free. A Follower runs
@@ -32,7 +35,11 @@ var (
 	// the busy home.
 	ForBusyHome = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired}
 	// ForStop applies when the host or the pool stops.
-	ForStop = Reason{turn: turnUnlessInCall, wait: waitAsACall, save: saveSkipped, homeEnds: true}
+	ForStop = Reason{turn: turnUnlessInCall, wait: waitAsACall, save: saveMayFail, homeEnds: true, keepsHome: true, stores: true}
+	// forDetach applies when the host leaves its workers to a next host, which may end them.
+	forDetach = Reason{turn: turnUnlessInCall, wait: waitAsACall, save: saveSkipped, homeEnds: true, keepsHome: true}
+	// forRest applies when a session that keeps its data has been idle for its time to live.
+	forRest = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired, stores: true}
 )
 
 // A moveReason is why a session leaves this node. Only a move accepts a moveReason, and Depart doesn't, since the saved
@@ -50,10 +57,10 @@ type moveReason struct {
 //nolint:gochecknoglobals // a table that never changes
 var (
 	// forMoveByHand applies to a move that an operator has requested. Such a move can be called off.
-	forMoveByHand = moveReason{turn: turnNext, wait: waitPatiently, save: saveWithinLimits}
+	forMoveByHand = moveReason{turn: turnNext, wait: waitPatiently, save: saveUnlessWaived}
 	// forDrain applies to the moves of a drain. It's forMoveByHand with needsAllKeys, because a finished drain reports
 	// that nothing was lost.
-	forDrain = moveReason{turn: turnNext, wait: waitPatiently, save: saveWithinLimits, needsAllKeys: true}
+	forDrain = moveReason{turn: turnNext, wait: waitPatiently, save: saveUnlessWaived, needsAllKeys: true}
 	// forNodeStop applies when this node stops, or no longer has the session's pool.
 	forNodeStop = moveReason{turn: turnNext, wait: waitPatiently, save: saveMayFail}
 	// forSpreading applies when Spread moves a sleeping session before a call wakes it. The session has no home, so no
@@ -72,13 +79,16 @@ type rules struct {
 	save     saveRule
 	takesOff bool // the session is taken off its home before the close hook; otherwise the stop hook ends its resources
 	homeEnds bool
+	// stores says that no worker restores the session at once, so the save hook's result goes into a checkpoint. A session
+	// without a memory gets an empty one for that.
+	stores bool
 }
 
 func (r Reason) rules() rules {
-	return rules{wait: r.wait, save: r.save, takesOff: r.save != saveSkipped, homeEnds: r.homeEnds}
+	return rules{wait: r.wait, save: r.save, takesOff: !r.keepsHome, homeEnds: r.homeEnds, stores: r.stores}
 }
 
-func (r moveReason) rules() rules { return rules{wait: r.wait, save: r.save} }
+func (r moveReason) rules() rules { return rules{wait: r.wait, save: r.save, stores: true} }
 
 // turnRule says how a departure gets the turn of a session that is in use.
 type turnRule int
@@ -133,6 +143,6 @@ type saveRule int
 const (
 	saveSkipped      saveRule = iota
 	saveMayFail               // after a failure, the session leaves without the hook's data
-	saveWithinLimits          // like saveMayFail, but the session stays if the hook exceeds save_timeout or max_saved
+	saveUnlessWaived          // like saveRequired, unless move_without_save or a max_saved of 0 says otherwise
 	saveRequired              // after a failure, the session stays
 )

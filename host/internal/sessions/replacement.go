@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/sleep"
@@ -93,7 +94,11 @@ func (h *leavingHome) take(ctx context.Context, s *Entry) bool {
 // attempts.
 func (h *leavingHome) handOver(ctx context.Context, s *Entry) {
 	l := h.lifecycle
-	d := &departure{lifecycle: l, rules: ForReplacement.rules(), session: s, home: h.member}
+	why := ForReplacement
+	if h.member.Pool().MayStay(h.member) && l.isServing() && !l.life.IsLeaving() {
+		why = forReload
+	}
+	d := &departure{lifecycle: l, rules: why.rules(), session: s, home: h.member}
 	for !h.try(ctx, d) {
 		if !h.awaitSlot(ctx, d.slotRequest()) || !h.take(ctx, s) {
 			return
@@ -112,7 +117,11 @@ func (h *leavingHome) handOver(ctx context.Context, s *Entry) {
 func (h *leavingHome) try(ctx context.Context, d *departure) (isOver bool) {
 	defer h.saving.leave()
 	defer d.session.PassUnused()
-	v, _ := d.run(ctx) // A session that stays is lost with its home.
+	v, err := d.run(ctx) // A session that stays for another cause than a refusal is lost with its home.
+	if v == refused {
+		h.lifecycle.log.Error("a replaced worker stays for a session", "session", d.session.id, "worker", h.member.ID(), "error", err)
+		h.member.Pool().KeepFor(h.member, d.session.id, err)
+	}
 	if v == noSlot && d.mayCloseLater() {
 		if n := d.takeOff(); n.Due() {
 			h.all.Go(func() { h.lifecycle.runCloseHook(ctx, n, moveHookWait) })
@@ -152,4 +161,29 @@ func (l *Lifecycle) noteSkippedHooks(m *pool.Member) {
 			l.Memory.NoteLastHook(Durable(s), durability.HookMissed)
 		}
 	}
+}
+
+// RetryStaying repeats the hand-over of the pool's workers that stay for their sessions.
+func (l *Lifecycle) RetryStaying(ctx context.Context, p *pool.Pool) {
+	staying, _ := p.Staying()
+	for _, m := range staying {
+		l.EmptyHome(ctx, m)
+	}
+}
+
+// TrySaves runs the save hook of each session whose home is m, and discards the results. It returns the error of the
+// first session that would refuse to leave m in a reload.
+func (l *Lifecycle) TrySaves(ctx context.Context, m *pool.Member) error {
+	for _, s := range l.AtHome(m) {
+		if !m.Pool().Hooked(m, driver.HookSave) || l.takeTurn(ctx, s, turnNext) != nil {
+			continue
+		}
+		d := departure{lifecycle: l, rules: rules{wait: waitPatiently, save: saveUnlessWaived}, session: s, home: m, skipsEndHook: true}
+		v, err := d.run(ctx)
+		s.PassUnused()
+		if v == refused {
+			return l.At(err, s.id)
+		}
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -15,13 +16,13 @@ import (
 // minStopHookRun is the least time that the stop hooks get, even if calls have used up ShutdownTimeout.
 const minStopHookRun = 5 * time.Second
 
-// EndResources runs the stop hooks of the sessions whose homes are about to end with their pool or host.
+// EndResources runs the save hooks and the stop hooks of the sessions whose homes are about to end with their pool or host.
 func (l *Lifecycle) EndResources(ctx context.Context, workers []pool.WorkerStatus, timeLeft time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, max(timeLeft, minStopHookRun))
 	defer cancel()
 	var homes sync.WaitGroup
 	for m := range l.membersOf(workers) {
-		if isCapable(m, capableStop) {
+		if isCapable(m, capableStop) || m.HasHook(driver.HookSave) {
 			homes.Go(func() { l.endResourcesAt(ctx, m) })
 		}
 	}
@@ -68,6 +69,7 @@ func (l *Lifecycle) EmptyPool(ctx context.Context, p *pool.Pool) {
 	if !isIdle {
 		l.cutCalls(ctx, p)
 	}
+	l.saveTheRest(ctx, p.Workers())
 	l.Evacuate(ctx, p.Workers())
 }
 
@@ -100,8 +102,54 @@ func (l *Lifecycle) SealMemory(ctx context.Context) {
 	workers := durability.WorkerEnds
 	if l.life.IsLeaving() {
 		workers = durability.WorkerStays
+	} else {
+		l.saveTheRest(ctx, l.pools.Workers(""))
 	}
 	l.Memory.SealAll(ctx, workers)
+}
+
+// saveTheRest runs the save hooks that EndResources has left out, because the session was in a call or the time was
+// over. It repeats the hook for a session that has had a call since. The hooks get half of the time, and the checkpoints need
+// the rest.
+func (l *Lifecycle) saveTheRest(ctx context.Context, workers []pool.WorkerStatus) {
+	ctx, cancel := context.WithTimeout(ctx, checkpoint.SealTime(l.cfg.ShutdownTimeout)/2)
+	defer cancel()
+	var homes sync.WaitGroup
+	defer homes.Wait()
+	for m := range l.membersOf(workers) {
+		if !m.Pool().Hooked(m, driver.HookSave) {
+			continue
+		}
+		homes.Go(func() {
+			for _, s := range l.AtHome(m) {
+				l.saveForStop(ctx, s, m)
+			}
+		})
+	}
+}
+
+func (l *Lifecycle) saveForStop(ctx context.Context, s *Entry, home *pool.Member) {
+	s.mu.Lock()
+	isSaved := s.isSavedForStop
+	s.mu.Unlock()
+	if isSaved || l.Owns(s.State().Record) != nil {
+		return
+	}
+	err := l.takeTurn(ctx, s, ForStop.turn)
+	if err == nil {
+		defer s.PassUnused()
+		d := departure{lifecycle: l, rules: ForStop.rules(), session: s, home: home, skipsEndHook: true, isAfterClose: true}
+		d.rules.wait = waitBriefly
+		var v verdict
+		v, err = d.run(ctx)
+		if v == departed && d.saves {
+			d.keepForLastCheckpoint(ctx)
+		}
+	}
+	if err != nil {
+		l.logStateLost(s.id, home.ID(), err)
+		l.Memory.NoteLastHook(Durable(s), durability.HookMissed)
+	}
 }
 
 // withSealTime returns a context with the time limit for one round of last checkpoints.

@@ -55,7 +55,7 @@ type sweep struct {
 
 // bottleneck is what the end of a session waits for. The zero value is the registry.
 type bottleneck struct {
-	home  *pool.Member // the worker that must run the close hook
+	home  *pool.Member // the worker that must run the save hook or the close hook
 	wakes *pool.Pool   // the pool that must restore the session before the close hook
 }
 
@@ -70,6 +70,9 @@ func bottleneckOf(s *Entry) bottleneck {
 	}
 	if n := s.closeNotice(); n.Due() {
 		return bottleneck{home: n.Home}
+	}
+	if _, saver, _ := s.SaveHook(s.State()); saver != nil {
+		return bottleneck{home: saver}
 	}
 	return bottleneck{}
 }
@@ -141,6 +144,9 @@ func (w *sweep) next(b bottleneck) *Entry {
 
 // end expires s, and reports whether s has ended. It blocks until the next session in the line may be ended.
 func (w *sweep) end(ctx context.Context, s *Entry) bool {
+	if w.table.keepIdle(ctx, s) {
+		return false
+	}
 	x := w.table.expire(ctx, s, time.Now())
 	if x == nil {
 		return false

@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/tokenshare"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/calls"
@@ -35,15 +37,22 @@ type Table struct {
 	owners   *Owners // nil: there's only this node, which owns all sessions
 	resumed  ResumedCalls
 
-	isServing func() bool                                  // false once the host stops
-	hasDueJob func(context.Context, driver.SessionID) bool // may be nil
+	isServing  func() bool                                  // false once the host stops
+	hasDueJob  func(context.Context, driver.SessionID) bool // may be nil
+	mayHaveJob func(context.Context, driver.SessionID) bool // may be nil
+	// rest is Lifecycle.giveUpWorker; nil: an idle session with data stays at its home.
+	rest func(ctx context.Context, s *Entry, hasData bool) restOutcome
+
+	sharePerToken float64
+	byOwner       tokenshare.Tally
 
 	byID    sync.Map     // SessionID to *Entry
 	live    atomic.Int64 // the number of entries that aren't overdue
 	overdue overdueSessions
 
-	poolless sync.Map // SessionID to the *time.Timer of its expiry; see notePoolless
-	unseen   sync.Map // SessionID to the WorkerID of its first home; see noteUnseenOpen
+	poolless      sync.Map // SessionID to the *time.Timer of its expiry; see notePoolless
+	poollessSince sync.Map // SessionID to the time.Time at which this host found that it lacks the session's pool
+	unseen        sync.Map // SessionID to the WorkerID of its first home; see noteUnseenOpen
 
 	lastCalls lastCalls
 
@@ -95,8 +104,10 @@ func newTable(e Engine, cfg Config) *Table {
 	t := &Table{
 		engine: e, registry: cfg.Registry, can: cfg.RegistryCan, owners: cfg.Owners, log: cfg.Log,
 		saved: newSavedStore(cfg.MaxSaved, cfg.MaxSessions), max: int64(cfg.MaxSessions), hasDueJob: cfg.HasDueJob,
+		mayHaveJob: cfg.MayHaveJob, sharePerToken: cmp.Or(cfg.SharePerToken, 1),
 		isServing: func() bool { return true }, overdue: overdueSessions{entries: newInbox[*Entry](), poolless: newInbox[driver.SessionID]()},
 	}
+	t.byOwner.Scan = t.countSessions
 	t.lease.Store(newLeaseTerm())
 	t.LeaseEnded() // a node may begin without a lease
 	return t

@@ -221,8 +221,13 @@ func (s State) unsettled() bool {
 // open records a new session whose home is m. If another call or node has already recorded the session, open uses the
 // existing record.
 func (t *Turn) open(ctx context.Context, m *pool.Member) error {
+	done, err := t.table.reserveShare(ctx, t.entry.id, t.req.Caller)
+	if err != nil {
+		return err
+	}
+	defer done()
 	record, err := t.table.registry.OpenSession(t.table.withOverdue(ctx), driver.Session{
-		ID: t.entry.id, Pool: m.Pool().Name(), Home: m.ID(), TTL: m.Pool().Config().SessionTTL, OpenedAt: time.Now(),
+		ID: t.entry.id, Pool: m.Pool().Name(), Home: m.ID(), TTL: recordedTTL(m.Pool(), t.entry.id), OpenedAt: time.Now(),
 		Affinity: t.affinity, Concurrent: t.req.Concurrent, Availability: t.req.Availability,
 	})
 	if err != nil && ctx.Err() != nil {

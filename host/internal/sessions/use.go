@@ -24,8 +24,8 @@ func (s *Entry) Use(now time.Time) driver.SessionUse {
 	if s.holders > 0 {
 		use.UsedAt = now
 	}
-	if s.record.TTL > 0 {
-		use.ExpiresAt = s.client.lastHeard(use.UsedAt).Add(s.record.TTL)
+	if ttl := s.ttl(); ttl > 0 && (!s.UsesMemory() || !keepsData(s.pool, s.id)) {
+		use.ExpiresAt = s.client.lastHeard(use.UsedAt).Add(ttl)
 	}
 	// A call that holds the turn counts as waiting until it's on a worker.
 	use.Waiting = s.queue.Len() + max(s.holders-len(s.running), 0)

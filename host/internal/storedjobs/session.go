@@ -6,8 +6,10 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -43,6 +45,23 @@ func (l *Layer) HasDueJob(ctx context.Context, id driver.SessionID) bool {
 	return false
 }
 
+// MayHaveJob implements jobs.Stored.
+func (l *Layer) MayHaveJob(ctx context.Context, id driver.SessionID) bool {
+	store := l.store.Load()
+	if store == nil {
+		return l.hasStore()
+	}
+	ctx, cancel := context.WithTimeout(ctx, sessionWait)
+	defer cancel()
+	for _, state := range []jobwire.State{jobwire.Queued, jobwire.Running} {
+		first, err := (*store).List(ctx, jobstore.Filter{Session: string(id), State: state}, "", 1)
+		if err != nil || len(first.Jobs) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // isWithdrawn looks at a job again that has its session's turn. The call before it may have replaced it.
 func (l *Layer) isWithdrawn(ctx context.Context, id string) bool {
 	store := l.store.Load()
@@ -68,18 +87,25 @@ func (l *Layer) checkSession(ctx context.Context, r *driver.Request, call stored
 }
 
 // bindSession ties a job to its session as that is now, and notes how long the session lives.
-func (l *Layer) bindSession(ctx context.Context, n *jobstore.New, call *storedCall, poolTTL time.Duration) error {
+func (l *Layer) bindSession(ctx context.Context, n *jobstore.New, call *storedCall, target jobs.Target) error {
 	id := driver.SessionID(call.Call.Session)
+	ttl := target.SessionTTL
+	if target.KeepsData && !toolhints.IsNamedForMCP(string(id)) { // The job itself keeps the session.
+		ttl = 0
+	}
 	record, err := l.lookups.Session(ctx, id)
 	switch {
 	case isGone(err) && !call.Call.MustExist:
-		n.SessionTTL, n.SessionLeft = poolTTL, poolTTL
+		n.SessionTTL, n.SessionLeft = ttl, ttl
 		return nil
 	case err != nil:
 		return err
 	}
-	call.Opened, n.SessionTTL, n.SessionLeft = jobwire.Micros(record.OpenedAt), record.TTL, record.TTL
-	if isForLater := n.Plan.At != 0 || n.Plan.After > 0 || n.Plan.Cron != ""; !isForLater || record.TTL == 0 {
+	if !target.IsHere && record.TTL != defaults.SessionTTL { // The default in a record doesn't show that anyone has set it.
+		ttl = record.TTL
+	}
+	call.Opened, n.SessionTTL, n.SessionLeft = jobwire.Micros(record.OpenedAt), ttl, ttl
+	if isForLater := n.Plan.At != 0 || n.Plan.After > 0 || n.Plan.Cron != ""; !isForLater || ttl == 0 {
 		return nil
 	}
 	if d, err := l.cfg.Engine.SessionDetails(ctx, id); err == nil && !d.ExpiresAt.IsZero() { // A session in a call has its whole TTL.

@@ -64,7 +64,7 @@ func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error
 	}
 	n.Plan.Args = nil
 	if call.Call.Session != "" && target.Pool != "" {
-		if err := l.bindSession(ctx, &n, &call, target.SessionTTL); err != nil {
+		if err := l.bindSession(ctx, &n, &call, target); err != nil {
 			return n, err
 		}
 	}

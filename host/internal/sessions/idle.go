@@ -1,0 +1,228 @@
+package sessions
+
+import (
+	"context"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/defaults"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
+)
+
+// idleness is what the table has found out about a session that keeps its data, after the session was idle for its time
+// to live. Such a session expires only once it's known to have no data.
+type idleness struct {
+	emptySince time.Time // the session's lastUse when it was found to have no data; any call outdates that
+	hasData    bool      // it had data at the latest look, so it doesn't count as overdue
+	keptAt     time.Time // when the session was last kept; its time to live runs anew from then
+}
+
+// restOutcome is the result of giveUpWorker.
+type restOutcome int
+
+const (
+	isKept    restOutcome = iota
+	isEmpty               // the session has no data, and its save hook has given none
+	isDelayed             // the session or its home is busy, so the attempt is repeated soon
+)
+
+// keepsData reports whether a session's data outlasts its time to live. It does unless someone has set that time, or
+// the host has named the session for MCP, whose clients leave their sessions behind.
+func keepsData(p *pool.Pool, id driver.SessionID) bool {
+	return p.Config().KeepsData && !toolhints.IsNamedForMCP(string(id))
+}
+
+// recordedTTL returns the time to live for a new session's record. An entry follows its pool's current configuration
+// instead. The record counts on a host without that pool, and on a node that deletes every idle session.
+func recordedTTL(p *pool.Pool, id driver.SessionID) time.Duration {
+	if keepsData(p, id) {
+		return 0
+	}
+	return p.Config().SessionTTL
+}
+
+// termsOf returns the time to live of a recorded session, or zero if it has none, and whether its data outlasts that time.
+// Without the session's pool, the record has to tell. The default in a record doesn't show that anyone has asked for it.
+func (t *Table) termsOf(record driver.Session) (ttl time.Duration, keeps bool) {
+	if p := t.engine.Pool(record.Pool); p != nil {
+		return p.Config().SessionTTL, keepsData(p, record.ID)
+	}
+	if record.TTL > 0 && record.TTL != defaults.SessionTTL {
+		return record.TTL, false
+	}
+	return defaults.SessionTTL, !toolhints.IsNamedForMCP(string(record.ID))
+}
+
+// ttl returns how long the session may be idle; zero: for ever. The session's mutex is held.
+func (s *Entry) ttl() time.Duration { return s.pool.Config().SessionTTL }
+
+// idleSince returns the time from which the session's time to live runs. The session's mutex is held.
+func (s *Entry) idleSince() time.Time {
+	since := s.client.lastHeard(s.lastUse)
+	if s.idle.keptAt.After(since) && s.pool.Config().KeepsData {
+		return s.idle.keptAt
+	}
+	return since
+}
+
+// mayEnd reports whether a session that was idle for too long expires now. The session's mutex is held.
+func (s *Entry) mayEnd() bool { return !keepsData(s.pool, s.id) || s.idle.emptySince.Equal(s.lastUse) }
+
+// isAtRest reports whether nothing can make the session expire or leave a worker before it gets a new home. The
+// session's mutex is held.
+func (s *Entry) isAtRest() bool { return s.UsesMemory() && s.home == nil && keepsData(s.pool, s.id) }
+
+// hasStoredData reports whether a session has a memory, saved bytes or state. It reads no disk. If the registry can't
+// tell, the session counts as having data.
+func (t *Table) hasStoredData(ctx context.Context, id driver.SessionID) bool {
+	if s := t.Find(id); s != nil && (s.UsesMemory() || len(s.Saved()) > 0) {
+		return true
+	}
+	if t.can.Memories != nil {
+		if row, _ := t.can.Memories.Row(id); row.Exists() {
+			return true
+		}
+	}
+	if t.can.States == nil {
+		return false
+	}
+	state, err := t.can.States.State(ctx, id)
+	return len(state) > 0 || (err != nil && !isGone(err))
+}
+
+// hasData is hasStoredData, and also reports a stored job that waits for the session.
+func (t *Table) hasData(ctx context.Context, id driver.SessionID) bool {
+	return t.hasStoredData(ctx, id) || (t.mayHaveJob != nil && t.mayHaveJob(ctx, id))
+}
+
+// mayGiveSaved reports whether the session's home has hooks by which it may turn out to have data.
+func (s *Entry) mayGiveSaved() bool {
+	_, saver, _ := s.SaveHook(s.State())
+	return saver != nil && saver.HasHook(driver.HookRestore)
+}
+
+// undecided reports whether the session has been idle for too long, and its data decides what becomes of it. It also
+// returns the session's last use.
+func (s *Entry) undecided(now time.Time) (lastUse time.Time, is bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastUse, s.expiry == nil && s.isIdleTooLong(now) && !s.mayEnd()
+}
+
+// noteEmpty lets the session expire, unless it was used after lastUse.
+func (s *Entry) noteEmpty(lastUse time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.idle = idleness{emptySince: lastUse}
+}
+
+// lookForData lets an idle session expire if it has no data, and no hook can give any.
+func (t *Table) lookForData(ctx context.Context, s *Entry, now time.Time) {
+	if lastUse, is := s.undecided(now); is && !s.mayGiveSaved() && !t.hasData(ctx, s.id) {
+		s.noteEmpty(lastUse)
+	}
+}
+
+// keepIdle takes an idle session with data off its worker, for Sweep. It returns false if the session may expire instead.
+func (t *Table) keepIdle(ctx context.Context, s *Entry) bool {
+	lastUse, is := s.undecided(time.Now())
+	if !is {
+		return false
+	}
+	hasData, outcome := t.hasData(ctx, s.id), isKept
+	switch {
+	case !hasData && !s.mayGiveSaved():
+		outcome = isEmpty
+	case t.rest != nil:
+		outcome = t.rest(ctx, s, hasData)
+	}
+	if outcome == isEmpty {
+		s.noteEmpty(lastUse)
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.idle.hasData = true
+	if outcome == isKept {
+		s.idle.keptAt = time.Now()
+	}
+	return true
+}
+
+// giveUpWorker takes an idle session off its home, as for a sleep. If hasData is false, the session leaves only if its
+// save hook gives bytes. A session whose hook or checkpoint fails stays, and so does a strict session that can't be restored,
+// unless it has a worker of its own.
+func (l *Lifecycle) giveUpWorker(ctx context.Context, s *Entry, hasData bool) restOutcome {
+	if l.Memory.IsAwake(s.id) {
+		l.Memory.Rest(ctx, Durable(s))
+		return isKept
+	}
+	if !l.enterUnlessEnding() {
+		return isDelayed
+	}
+	defer l.life.Exit()
+	if l.takeTurn(ctx, s, forRest.turn) != nil {
+		return isDelayed
+	}
+	defer s.PassUnused()
+	d := departure{lifecycle: l, rules: forRest.rules(), session: s, home: s.State().home, needsSaved: !hasData}
+	d.abandonsStrict = s.pool.Config().Settings.PerSession
+	v, err := d.run(ctx)
+	switch v {
+	case departed:
+		if l.Memory.Unload(ctx, Durable(s)) {
+			s.ForgetSaved()
+		}
+	case nothingSaved:
+		return isEmpty
+	case noSlot, noLease, calledOff:
+		return isDelayed
+	case refused:
+		l.log.Error("an idle session stays in its worker, because its save hook has failed", "session", s.id, "error", err)
+	case overtaken:
+	}
+	return isKept
+}
+
+// Retime makes a pool's sessions follow its current time to live.
+func (l *Lifecycle) Retime(p *pool.Pool) {
+	for _, v := range l.byID.Range {
+		s, _ := v.(*Entry)
+		s.mu.Lock()
+		if s.pool == p && s.phase == phaseOpen {
+			s.recount()
+			s.setTimer()
+		}
+		s.mu.Unlock()
+	}
+}
+
+// TTLOf returns after how long without a call a session of any node is deleted, or zero if it isn't. For a session that
+// keeps its data, that is zero as well if a save hook may give any. TTLOf doesn't look for jobs.
+func (l *Lifecycle) TTLOf(ctx context.Context, record driver.Session) time.Duration {
+	if l.engine.Pool(record.Pool) == nil && l.OwnsElsewhere(record.Owner) && record.TTL == 0 {
+		return 0 // Only the owner knows its pool's knobs.
+	}
+	ttl, keeps := l.termsOf(record)
+	s := l.Find(record.ID)
+	if keeps && (l.hasStoredData(ctx, record.ID) || (s != nil && s.mayGiveSaved())) {
+		return 0
+	}
+	return ttl
+}
+
+// UseOf returns how a session of this node is used, for people: UsedAt includes the calls under the previous host, and
+// ExpiresAt is zero for a session that stays. Errors: session_not_found.
+func (l *Lifecycle) UseOf(ctx context.Context, id driver.SessionID) (driver.SessionUse, error) {
+	s, now := l.Find(id), time.Now()
+	if s == nil {
+		return l.useOfPoolless(ctx, id)
+	}
+	use, record := s.Use(now), s.State().Record
+	use.UsedAt = s.lastCallAt(now)
+	if _, keeps := l.termsOf(record); keeps && (s.mayGiveSaved() || l.hasData(ctx, id)) {
+		use.ExpiresAt = time.Time{}
+	}
+	return use, nil
+}
