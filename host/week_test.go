@@ -1,6 +1,7 @@
 package host_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -35,15 +37,12 @@ const (
 )
 
 // TestWeekOfAServiceRefusesNoCallAndLeavesNothingBehind fills half of the limits on sessions, ids and checkpoints, day
-// after day. SNAKEPIT_TEST_SESSIONS is max_sessions, and the load follows it. With 10000 that is the default knob.
+// after day. SNAKEPIT_TEST_SESSIONS is max_sessions, and the load follows it. With 100000 that is the default knob.
 // Checkpoints and results are on a real disk, so give such a run TMPDIR=/dev/shm and -timeout 0. Each night the test
 // counts every map, slice and channel that the host leads to, and all files and goroutines.
 func TestWeekOfAServiceRefusesNoCallAndLeavesNothingBehind(t *testing.T) {
 	slow.LeanBuild(t)
-	maxSessions, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_SESSIONS"))
-	if err != nil {
-		maxSessions = 200
-	}
+	maxSessions := sessionsOfTheWeek()
 	// One goroutine runs at a time anyway, and a small heap would be collected all the time.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer debug.SetGCPercent(debug.SetGCPercent(1000))
@@ -59,6 +58,54 @@ func TestWeekOfAServiceRefusesNoCallAndLeavesNothingBehind(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func sessionsOfTheWeek() int {
+	if n, err := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_SESSIONS")); err == nil {
+		return n
+	}
+	return 200
+}
+
+// TestWeekWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses gets new users at a steady pace, who never close their
+// sessions, until max_sessions of them sleep. Its size is set as for the test above.
+func TestWeekWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses(t *testing.T) {
+	slow.LeanBuild(t)
+	most := sessionsOfTheWeek()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		w := newWeek(t, most, 0)
+		defer w.end()
+		user := func(i int) host.Request {
+			name := fmt.Sprint("user-", i)
+			return host.Request{Pool: "sync", Tool: "remember", Session: host.SessionID(name), Payload: []byte(name)}
+		}
+		for i := 0; i < most && !t.Failed(); i++ {
+			if isNear := 5*i >= 4*most; i%(most/100+1) == 0 || isNear != (5*(i-1) >= 4*most) {
+				w.wantWarning(i, isNear)
+			}
+			w.call(user(i), string(user(i).Payload))
+			time.Sleep(7 * day / time.Duration(most))
+		}
+		time.Sleep(day)
+		if stats := w.MemoryStats(); stats.Asleep != most || stats.Awake != 0 {
+			t.Errorf("%d sessions sleep, and %d are awake", stats.Asleep, stats.Awake)
+		}
+		e := w.fails(user(most), errdefs.SessionQuota)
+		if !strings.Contains(e.Hint, "sessions close --idle") || !strings.Contains(e.Hint, "raise max_sessions") {
+			t.Errorf("the refusal's hint is %q", e.Hint)
+		}
+		w.call(user(0), "user-0user-0")
+		w.check("close", w.CloseSession(t.Context(), "user-1"), "")
+		w.call(user(most), string(user(most).Payload))
+	})
+}
+
+func (w *week) wantWarning(open int, want bool) {
+	warnings := w.SessionWarnings(w.Context())
+	if got := len(warnings) == 1 && strings.Contains(warnings[0], "max_sessions"); got != want {
+		w.Errorf("with %d of %d sessions, the warnings are %q", open, w.maxSessions, warnings)
 	}
 }
 
@@ -80,16 +127,20 @@ func newWeek(t *testing.T, maxSessions int, ttl time.Duration) *week {
 	registry, command := checkpoint.NewLocal(maxSessions), host.Command{Path: "fake", Adapter: "fake.py"}
 	h, err := host.New(host.Config{
 		Launcher: w.workers, Registry: registry, SessionTTL: ttl, MaxSessions: maxSessions,
-		MaxCallIDs: 2 * (int(resultTTL/w.gap) + regulars*int(resultTTL/time.Minute)),
+		MaxCallIDs: 2 * (int(resultTTL/cmp.Or(w.gap, resultTTL)) + regulars*int(resultTTL/time.Minute)),
 		Pools:      []host.PoolConfig{{Name: "async", Command: command}, {Name: "sync", Command: command, Memory: checkpoint.Settings{Sync: true}}},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	const checkpointSize = 2 * 4096
+	memories := maxSessions/oneIn + 2*regulars
+	if ttl == 0 {
+		memories = 2 * maxSessions
+	}
 	store := memorystore.New(memorystore.Config{
 		Dir: filepath.Join(w.dir, "memory"), Listener: w.workers.store, Registry: registry.Memories(),
-		Limit: int64(maxSessions/oneIn+2*regulars) * checkpointSize,
+		Limit: int64(memories) * checkpointSize,
 	})
 	h.UseMemoryStore(store)
 	journal := h.KeptResults().OpenJournal(filepath.Join(w.dir, "results"), resultTTL, hclog.NewNullLogger())

@@ -154,11 +154,11 @@ func TestAPoolWithoutKnobsIsTheEnginesZeroPool(t *testing.T) {
 
 func TestKnobsOfMemoryMeanTheSameInTheEngine(t *testing.T) {
 	t.Parallel()
-	if got, want := mustLoadSettings(t).pools[0].Memory, (checkpoint.Settings{}).WithDefaults(); got != want {
+	if got, want := mustLoadSettings(t).pools[0].Memory, (checkpoint.Settings{Sync: true, LocalAsync: true}).WithDefaults(); got != want {
 		t.Errorf("the defaults are %+v, and the engine's %+v", got, want)
 	}
 	p := mustLoadSettings(t, "session_durability=sync", "checkpoint_interval=1s", "sleep_after=never", "max_session_memory=1GiB", "session_ttl=7d").pools[0]
-	if want := (checkpoint.Settings{Sync: true, Interval: time.Second, SleepAfter: -1, Limit: 1 << 30}); p.Memory != want || p.SessionTTL != 7*24*time.Hour {
+	if want := (checkpoint.Settings{Sync: true, Interval: time.Second, SleepAfter: -1, MoveAfter: 20 * time.Millisecond, Limit: 1 << 30}); p.Memory != want || p.SessionTTL != 7*24*time.Hour {
 		t.Errorf("got %+v and a time to live of %s", p.Memory, p.SessionTTL)
 	}
 }

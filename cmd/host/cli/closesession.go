@@ -47,7 +47,7 @@ unless that is a single host after an orderly stop.`,
 			which := idleSessions{idle: idle, pool: pool, isDryRun: isDryRun, timeout: timeout}
 			return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.closeIdleSessions(ctx, e, which) })
 		case len(ids) == 0:
-			return output.Usagef("name the sessions to close, or give --idle a time above zero")
+			return output.Usagef("SESSION is missing; or give --idle a time above zero")
 		case pool != "" || isDryRun:
 			return output.Usagef("--pool and --dry-run go with --idle")
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -42,5 +43,36 @@ func TestBusySessionStaysAndTheCommandSaysHowToEndIt(t *testing.T) {
 	o := runOn(t, h, "sessions", "close", "ann", "bob")
 	if o.code == 0 || o.stdout != "closed session=ann\n" || !strings.Contains(o.stderr, "--force") {
 		t.Errorf("%+v", o)
+	}
+}
+
+func TestOnlySessionsThatAreKnownToBeIdleAreClosedAsIdle(t *testing.T) {
+	t.Parallel()
+	old := time.Now().Add(-48 * time.Hour)
+	idleHost := func() *fakeHost {
+		h := &fakeHost{}
+		for id, use := range map[string]*backend.SessionUse{
+			"idle": {UsedAt: old}, "used": {UsedAt: time.Now()}, "waiting": {UsedAt: old, Waiting: 1}, "unknown": nil,
+			"paired": {UsedAt: old}, "paired@mcp:ml": {UsedAt: time.Now()},
+		} {
+			s := backend.SessionStatus{ID: id, Pool: "ml", OpenedAt: old}
+			h.sessions, h.details = append(h.sessions, s), append(h.details, backend.SessionDetails{SessionStatus: s, Use: use})
+		}
+		h.sessions = append(h.sessions, backend.SessionStatus{ID: "ended", Pool: "ml"})
+		return h
+	}
+	h := idleHost()
+	o := runOn(t, h, "sessions", "close", "--idle", "24h")
+	if o.code != 0 || o.stdout != "closed session=idle\n" || !strings.Contains(o.stderr, "1 of the sessions") || !slices.Equal(h.asked, []string{"close idle"}) {
+		t.Errorf("%+v, asked %q", o, h.asked)
+	}
+	h = idleHost()
+	if o = runOn(t, h, "sessions", "close", "--idle", "24h", "--dry-run"); o.code != 0 || o.stdout != "idle session=idle\n" || len(h.asked) != 0 {
+		t.Errorf("%+v, asked %q", o, h.asked)
+	}
+	for _, wrong := range [][]string{{"--idle", "0s"}, {"--idle", "-1h"}, {"--idle", "1h", "idle"}, {"--idle", "1h", "--force"}, {"idle", "--dry-run"}} {
+		if o = runOn(t, h, append([]string{"sessions", "close"}, wrong...)...); o.code != 2 || len(h.asked) != 0 {
+			t.Errorf("%q: %+v, asked %q", wrong, o, h.asked)
+		}
 	}
 }

@@ -20,8 +20,9 @@ func (p *program) sessionsCommand() *cobra.Command {
 		Use:   "sessions [--pool P]",
 		Short: "List the open sessions",
 		Long: `List the open sessions, each with its node, its worker, and the time at which it expires unless it's
-used. Unless session_ttl is set, a session with data never does. In a cluster, the list has the sessions of all nodes. Only a session's own node knows when it
-expires, so EXPIRES is "-" for the sessions of other nodes. snakepit sessions show asks that node.
+used. Unless session_ttl is set, a session with data never expires. In a cluster, the list has the
+sessions of all nodes. Only a session's own node knows when it expires, so EXPIRES is "-" for the
+sessions of other nodes. snakepit sessions show asks that node.
 
 If any session uses ctx.session.memory, the list has further columns. MEMORY says whether the memory is
 awake in a worker or asleep on disk. SIZE and CHECKPOINT are the size and the age of its last checkpoint,

@@ -1,0 +1,233 @@
+package host_test
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// forMCP is a name as the host makes it for an MCP client.
+const forMCP = "mcp-0123456789abcdef0123456789"
+
+// keptIn gives a host the adapter of k, and a registry that the test can write to.
+func keptIn(registry *checkpoint.Local, k *keeping, changes ...func(*host.Config)) func(*host.Config, *hosttest.Launcher) {
+	return func(c *host.Config, l *hosttest.Launcher) {
+		k.adapter(nil)(c, l)
+		c.Registry = registry
+		for _, change := range changes {
+			change(c)
+		}
+	}
+}
+
+func (r *rig) giveState(registry *checkpoint.Local, id host.SessionID) {
+	r.Helper()
+	record, err := registry.Session(r.Context(), id)
+	if err == nil {
+		_, err = registry.SetState(r.Context(), id, record.Epoch, host.StateChange{Key: "k", Value: []byte("v")})
+	}
+	if err != nil {
+		r.Fatal(err)
+	}
+}
+
+// wantListed checks which sessions are open, and which of them show a time of expiry, marked by "!".
+func (r *rig) wantListed(want string) {
+	r.Helper()
+	synctest.Wait()
+	list, err := r.SessionStatuses(r.Context(), "")
+	var got []string
+	for _, s := range list {
+		got = append(got, string(s.ID)+map[bool]string{false: "!"}[s.ExpiresAt.IsZero()])
+	}
+	if err != nil || strings.Join(got, " ") != want {
+		r.Errorf("sessions %q, error %v; want %q", got, err, want)
+	}
+}
+
+func (r *rig) wantHomes(want int) {
+	r.Helper()
+	synctest.Wait()
+	got := 0
+	for _, w := range r.Workers("") {
+		got += w.Sessions
+	}
+	if got != want {
+		r.Errorf("%d sessions have a worker, want %d", got, want)
+	}
+}
+
+func TestWithoutATTLOnlySessionsWithoutDataAndThoseOfMCPExpire(t *testing.T) {
+	registry := checkpoint.NewLocal(0)
+	inBubble(t, keptIn(registry, &keeping{hasNoHooks: true}, sleepAfter(-1)), func(r *rig) {
+		for _, id := range []host.SessionID{"memory", "mcp-server", "t/" + forMCP} {
+			r.remembers(id, "a", "a", 0)
+		}
+		r.must(host.Request{Tool: "echo", Session: "empty"})
+		r.must(host.Request{Tool: "echo", Session: "state"})
+		r.giveState(registry, "state")
+		r.wantListed("empty! mcp-server memory state t/" + forMCP + "!")
+		time.Sleep(59 * time.Minute)
+		r.wantHomes(5)
+		time.Sleep(2 * time.Minute)
+		r.wantHomes(0)
+		time.Sleep(30 * day)
+		r.wantListed("mcp-server memory state")
+		r.remembers("memory", "b", "ab", 0)
+		r.must(host.Request{Tool: "echo", Session: "state", MustExist: true})
+		time.Sleep(61 * time.Minute)
+		r.wantHomes(0)
+	})
+}
+
+func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
+	var mu sync.Mutex // guards closes
+	closes := map[host.SessionID]string{}
+	k := &keeping{onHook: func(name string, c *hosttest.Call) error {
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case name == "save" && c.Session == "failing":
+			return errdefs.New(errdefs.PythonException, "ValueError: no")
+		case name == "close":
+			closes[c.Session] += fmt.Sprint(strings.HasSuffix(strings.Split(string(c.Payload), "\xa5saved")[0], "\xc3"))
+		}
+		return nil
+	}}
+	inBubble(t, keptIn(checkpoint.NewLocal(0), k), func(r *rig) {
+		for id, text := range map[host.SessionID]string{"cart": "tea", "empty": "", "failing": "jam"} {
+			r.must(host.Request{Tool: "say", Session: id, Payload: []byte(text)})
+		}
+		time.Sleep(day)
+		r.wantListed("cart failing")
+		r.wantHomes(1)
+		mu.Lock()
+		if got := fmt.Sprint(closes); got != "map[cart:true empty:false]" {
+			r.Errorf("the close hooks got as moved: %s", got)
+		}
+		mu.Unlock()
+		if saved := r.Departed(); strings.Contains(string(saved), "tea") {
+			r.Error("the bytes are in the host's RAM, and not only in a checkpoint")
+		}
+		for id, want := range map[host.SessionID]string{"cart": "tea!", "failing": "jam!"} {
+			if h, err := r.tell("say", id, "!"); err != nil || h.Carried != want {
+				r.Errorf("%s has %+v, error %v", id, h, err)
+			}
+		}
+	})
+}
+
+func TestIdleStrictSessionThatCannotBeRestoredNeverGoesOnWithoutItsWorker(t *testing.T) {
+	t.Parallel()
+	for _, hasOwnWorker := range []bool{false, true} {
+		registry := checkpoint.NewLocal(0)
+		inBubbleNow(t, func(c *host.Config, _ *hosttest.Launcher) {
+			c.Registry, c.Pools[0].Settings.PerSession = registry, hasOwnWorker
+		}, func(r *rig) {
+			call := host.Request{Tool: "echo", Session: "s", Affinity: host.AffinityStrictQueue}
+			r.must(call)
+			r.giveState(registry, "s")
+			time.Sleep(day)
+			if hasOwnWorker {
+				r.wantHomes(0)
+				r.fails(call, errdefs.SessionWorkerUnavailable)
+			} else {
+				r.wantHomes(1)
+				r.must(call)
+			}
+		})
+	}
+}
+
+func TestSessionTTLHoldsForSessionsThatExist(t *testing.T) {
+	inBubble(t, keptIn(checkpoint.NewLocal(0), &keeping{hasNoHooks: true}), func(r *rig) {
+		setTTL := func(ttl time.Duration) {
+			pool := host.PoolConfig{Name: "ml", Command: host.Command{Path: "fake", Adapter: "fake.py"}, Size: 1, SessionTTL: ttl}
+			if _, err := r.Reconfigure(r.Context(), []host.PoolConfig{pool}); err != nil {
+				r.Fatal(err)
+			}
+		}
+		r.remembers("old", "a", "a", 0)
+		time.Sleep(3 * day)
+		r.remembers("new", "a", "a", 0)
+		time.Sleep(day)
+		setTTL(2 * day)
+		time.Sleep(2 * time.Minute)
+		r.wantListed("new!")
+		r.remembers("last", "a", "a", 0)
+		setTTL(0)
+		time.Sleep(30 * day)
+		r.wantListed("last new")
+	})
+}
+
+func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
+	registry := checkpoint.NewLocal(0)
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) {
+		c.Registry = registry
+		for id, ttl := range map[host.SessionID]time.Duration{"ml-data": time.Hour, "ml-empty": time.Hour, "gone-data": time.Hour, "gone-empty": 0, "gone-chosen": day} {
+			pool, kind, _ := strings.Cut(string(id), "-")
+			record, err := registry.OpenSession(t.Context(), host.Session{ID: id, Pool: pool, TTL: ttl})
+			if err == nil && kind != "empty" {
+				_, err = registry.SetState(t.Context(), id, record.Epoch, host.StateChange{Key: "k", Value: []byte("v")})
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+	}, func(r *rig) {
+		time.Sleep(2 * day)
+		r.wantListed("gone-data ml-data")
+		if use, err := r.SessionUse("gone-data"); err != nil || time.Since(use.UsedAt) != 2*day {
+			r.Errorf("a session without a pool was used %+v, error %v", use, err)
+		}
+	})
+}
+
+func TestOneTokenGetsHalfOfTheSessions(t *testing.T) {
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.MaxSessions = 20 }, func(r *rig) {
+		of := func(caller string, n int) host.Request {
+			return host.Request{Tool: "echo", Caller: caller, Session: host.SessionID(fmt.Sprint("ann/", n))}
+		}
+		for n := range 10 {
+			if warnings := r.SessionWarnings(r.Context()); (len(warnings) == 1) != (n >= 8) {
+				r.Errorf("with %d sessions: %q", n, warnings)
+			}
+			r.must(of("ann", n))
+		}
+		e := r.fails(of("ann", 10), errdefs.SessionQuota)
+		if !strings.Contains(e.Hint, "sessions close --idle") || !strings.Contains(e.Hint, "session_share_per_token") {
+			r.Errorf("the hint is %q", e.Hint)
+		}
+		r.must(of("ann", 0))
+		r.must(host.Request{Tool: "echo", Caller: "bob", Session: "bob/1"})
+		if err := r.CloseSession(r.Context(), "ann/0"); err != nil {
+			r.Fatal(err)
+		}
+		r.must(of("ann", 10))
+		r.must(of("", 11)) // The host's own program is no token.
+	})
+}
+
+func TestSessionsThatATokenOpensAtOnceFillItsShareExactly(t *testing.T) {
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.MaxSessions, c.Pools[0].Size = 40, 8 }, func(r *rig) {
+		var all sync.WaitGroup
+		for n := range 30 {
+			all.Go(func() {
+				_, _ = r.do(r.Context(), host.Request{Tool: "short", Caller: "ann", Session: host.SessionID(fmt.Sprint("ann/", n))})
+			})
+		}
+		all.Wait()
+		if open := len(r.sessionsOf()); open != 20 {
+			r.Errorf("%d sessions are open", open)
+		}
+	})
+}
