@@ -92,7 +92,7 @@ func TestHTTPAnswersEachRequestAsItsDocumentationSays(t *testing.T) {
 		{"POST /mcp {", "Accept: application/json, text/event-stream", "400"},
 		{count + `{"n": 1}`, "", `200 application/json ["line 0`},
 		{count + `{"n": 1}`, "Accept: text/event-stream", "200 text/event-stream…event: progress…data: \"line 0\\n\\nevent: done\"\n\n…\nevent: done\n"},
-		{count + `{"n": 1, "fail": true}`, "Accept: */*;q=0.1, application/x-ndjson", `200 application/x-ndjson…{"chunk":"line 0…{"error":…enough…!Traceback`},
+		{count + `{"n": 1, "fail": true}`, "Accept: */*;q=0.1, application/x-ndjson", `200 application/x-ndjson…{"chunk":"line 0…{"error":…ValueError: internal error…!enough…!Traceback`},
 		{`POST /v1/tools/picture {"size": 4}`, "Accept: */*", "200 image/png \x89PNG"},
 		{`POST /v1/tools/picture {"size": 4}`, "Accept: application/json", `200 application/json "iVBOR`},
 		{`POST /v1/tools/file {"text": "<html><script>"}`, "", "200 application/octet-stream <html>"},

@@ -191,3 +191,37 @@ func TestModuleBehindAnHTTPPortNeedsAllow(t *testing.T) {
 	}
 	wantStep("deploy", folder)
 }
+
+func TestOnlyOperatorsReadWhyCodeDoesNotStart(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	d, _ := serveSecrets(t)
+	reader, ops := d.token(t, "reader", "--role", "read"), d.token(t, "ops", "--role", "operate")
+	folder := t.TempDir()
+	for _, file := range []string{filepath.Join(d.dir, "private.py"), filepath.Join(folder, "tools.py")} {
+		if err := os.WriteFile(file, []byte(`raise ValueError("`+kept+`")`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if reload, deploy := d.run(t, "reload"), d.run(t, "deploy", folder); reload.code == 0 || deploy.code == 0 {
+		t.Fatalf("broken code runs: %+v, %+v", reload, deploy)
+	}
+	for _, words := range [][]string{{"pools", "--events"}, {"deploy", "history"}} {
+		if got := d.byGRPC(t, ops, words...); !strings.Contains(got, kept) {
+			t.Errorf("an operator's %s: %s", words, got)
+		}
+		if got := d.byGRPC(t, reader, words...); strings.Contains(got, kept) || !strings.Contains(got, "the role operate") {
+			t.Errorf("a reader's %s: %s", words, got)
+		}
+	}
+	for _, route := range []string{"status", "workers", "nodes", "activity/workers", "activity/tools"} {
+		d.want(t, reader, "GET /v1/"+route, "", "200…!"+kept)
+	}
+	d.must(t, "kill", decode[[]struct{ ID string }](t, d.must(t, "workers", "-o", "json"))[0].ID)
+	eventually(t, "no worker starts", func() bool {
+		st, err := d.Status(t.Context())
+		return err == nil && st.GetPools()[0].GetReady() == 0 && st.GetPools()[0].GetLastStartError() != ""
+	})
+	d.want(t, reader, "GET /v1/status", "", "200…!"+kept)
+	d.want(t, d.token(t, "shop"), "POST /v1/tools/me", "Snakepit-Timeout: 2s", "50…!"+kept)
+}

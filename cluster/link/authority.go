@@ -127,10 +127,9 @@ func (a *Authority) Sign(request []byte, node string) ([]byte, error) {
 	})
 }
 
-// SignClient makes a client's certificate without a role, which allows everything in the
-// API. Otherwise it's like [Authority.Sign]. Use [Authority.SignClientAs].
+// SignClient is [Authority.SignClientAs] for an operator.
 func (a *Authority) SignClient(request []byte, name string) ([]byte, error) {
-	return a.SignClientAs(request, name, NoRole)
+	return a.SignClientAs(request, name, RoleOperator)
 }
 
 // SignClientAs makes the certificate of a client with a role. It opens the API only.

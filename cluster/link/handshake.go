@@ -64,12 +64,8 @@ func (l *Link) handle(ctx context.Context, raw net.Conn) {
 		return
 	}
 	t := &trackedConn{Conn: conn, raw: raw, link: l}
-	switch p {
-	case protocolJoin:
+	if p == protocolJoin {
 		t.closeAfter(joinConnLifetime)
-	case protocolAPI:
-		l.withoutRole.note(WhoIs(t))
-	case protocolRaft, protocolNode, tlsHello:
 	}
 	if !l.listeners[p].deliver(t) {
 		l.log.Debug("a connection was refused: there are too many, or nobody takes them any more", "from", raw.RemoteAddr(), "kind", p.alpn())

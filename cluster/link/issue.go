@@ -80,10 +80,9 @@ func (a *Authority) IssueNode(dir, node string, hosts []string) (Files, error) {
 	return NodeFiles(dir), a.issue(NodeFiles(dir), hosts, func(request []byte) ([]byte, error) { return a.Sign(request, node) })
 }
 
-// IssueClient is like [Authority.IssueNode], for a client without a role, which may do everything
-// in the API. Use [Authority.IssueClientAs].
+// IssueClient is [Authority.IssueClientAs] for an operator.
 func (a *Authority) IssueClient(dir, name string) (Files, error) {
-	return a.IssueClientAs(dir, name, NoRole)
+	return a.IssueClientAs(dir, name, RoleOperator)
 }
 
 // IssueClientAs is like [Authority.IssueNode], for a client with a role.

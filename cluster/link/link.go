@@ -50,7 +50,6 @@ type Link struct {
 	tcpListener net.Listener
 	listeners   map[protocol]*protocolListener
 	pending     *pendingConns
-	withoutRole clientsWithoutRole
 
 	dialledNodes sync.Map // the set of those in open that DialNode has made
 

@@ -2,7 +2,6 @@ package link_test
 
 import (
 	"net/url"
-	"slices"
 	"testing"
 
 	"github.com/snakepit-go/snakepit/cluster/link"
@@ -11,7 +10,7 @@ import (
 func TestRoleOfAClientIsInItsCertificate(t *testing.T) {
 	t.Parallel()
 	a, _ := newAuthority(t)
-	for role, may := range map[link.Role]bool{link.NoRole: true, link.RoleCaller: false, link.RoleOperator: true} {
+	for role, may := range map[link.Role]bool{link.NoRole: false, link.RoleCaller: false, link.RoleOperator: true} {
 		files, err := a.IssueClientAs(t.TempDir(), "cli", role)
 		if err != nil {
 			t.Fatal(err)
@@ -30,22 +29,5 @@ func TestRoleThatIsUnknownOrThereTwiceAllowsNoMoreThanCalls(t *testing.T) {
 		if who := loadIdentity(t, o.issueURIs(t, append(roles, link.ClientURI("cli"))...)).Who(); who.Kind != link.Client || who.MayOperate() {
 			t.Errorf("%s: %+v", roles, who)
 		}
-	}
-}
-
-func TestClientsWithoutARoleAreNoted(t *testing.T) {
-	t.Parallel()
-	a, _ := newAuthority(t)
-	l := startLink(t, loadIdentity(t, signedNode(t, a, "one")))
-	serveCallerReporter(t, l)
-	for _, role := range []link.Role{link.RoleCaller, link.NoRole, link.RoleOperator} {
-		files, err := a.IssueClientAs(t.TempDir(), "of-"+role.String(), role)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = reportedCaller(t, l.Addr(), clientCredentials(t, files))
-	}
-	if got := l.ClientsWithoutRole(); !slices.Equal(got, []string{"of-none"}) {
-		t.Errorf("it noted %q", got)
 	}
 }

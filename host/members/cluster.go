@@ -23,9 +23,6 @@ type Cluster struct {
 	Tokens     int    // number of tokens with which a node can still join
 	Lease      Lease  // of Self
 	Nodes      []Node // by name
-	// ClientsWithoutRole are the names of clients that have connected with a certificate
-	// that has no role, and so allows everything.
-	ClientsWithoutRole []string
 	// Reports are the warnings that single nodes have sent, by their ids, such as that another node is
 	// Unreachable for them. Hear collects them, and Judge makes Warnings of them.
 	Reports map[string][]Warning

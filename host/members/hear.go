@@ -24,7 +24,6 @@ func (c *Cluster) Hear(answers map[string]*Cluster) {
 		applyAnswer(n, a)
 		c.noteReports(n.ID, a.Warnings)
 		c.hearCensus(n.ID, a, wanted)
-		c.ClientsWithoutRole = append(c.ClientsWithoutRole, a.ClientsWithoutRole...)
 		switch {
 		case a.Leader == n.ID && (a.Term > term || !leads):
 			c.Leader = n.ID

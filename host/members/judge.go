@@ -47,7 +47,7 @@ func (c *Cluster) Judge() {
 		c.State = OK
 		c.Summary = c.workingSummary(v)
 	}
-	c.Warnings = slices.Concat(c.Warnings, c.aboutIDs(), c.aboutClients()) // these warnings don't make the cluster Degraded
+	c.Warnings = append(c.Warnings, c.aboutIDs()...) // these warnings don't make the cluster Degraded
 }
 
 // rank sorts nodes that have left last.

@@ -104,7 +104,6 @@ func scenes() []scene {
 				c.Nodes[i].Machine = "m"
 			}
 		}},
-		{"clients whose certificates have no role", 3, func(c *members.Cluster) { c.ClientsWithoutRole = []string{"web", "cron", "web"} }},
 		{"one has left, and its processes weren't seen to end", 3, func(c *members.Cluster) {
 			c.Nodes = append(c.Nodes, members.Node{ID: "id-0", Name: "n0", Status: "left", Unverified: 2}, members.Node{ID: "id-9", Name: "n9", Status: "left"})
 		}},
@@ -188,7 +187,7 @@ func TestClusterTravelsWhole(t *testing.T) {
 	c := healthy(3)
 	renewed := 120 * time.Millisecond
 	c.Nodes[1].Renewed, c.Nodes[1].Incarnation, c.Nodes[1].Sessions, c.Nodes[1].API, c.Nodes[2].Unverified = &renewed, 77, 5, "10.0.0.2:7070", 3
-	c.Tokens, c.Lease.Endless, c.ClientsWithoutRole = 2, true, []string{"cron"}
+	c.Tokens, c.Lease.Endless = 2, true
 	gone(&c, true, 3)
 	c.Judge()
 	if diff := cmp.Diff(c, members.FromWire(members.ToWire(c))); diff != "" {

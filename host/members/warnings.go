@@ -25,7 +25,6 @@ const (
 	TimingMix   = "timing_mix"  // a change of the knob timing isn't finished
 	OneMachine  = "one_machine" // one machine runs the majority
 	NoSpare     = "no_spare"    // the next loss ends the majority
-	NoRole      = "no_role"     // a client's certificate allows everything, since it has no role
 )
 
 // LowDisk is the free space below which the disk of a registry is said to be almost full: twice
@@ -170,29 +169,6 @@ func (c *Cluster) differences(verb string, value func(Node) string) string {
 	}
 	return strings.Join(parts, ", ")
 }
-
-// aboutClients warns of clients whose certificates have no role. Such clients can administer the cluster,
-// which the operator may not have intended.
-func (c *Cluster) aboutClients() []Warning {
-	names := slices.Clone(c.ClientsWithoutRole)
-	slices.Sort(names)
-	names = slices.Compact(names)
-	if len(names) == 0 {
-		return nil
-	}
-	more := ""
-	if len(names) > maxClientsNamed {
-		names = names[:maxClientsNamed]
-		more = " and others"
-	}
-	return []Warning{{
-		NoRole, "", "certificates without a role let these clients do everything, also administer the cluster: " + strings.Join(names, ", ") + more,
-		"move clients/NAME away on the machine with the authority's key; make a new one: `snakepit cluster init-tls --client NAME` for calls alone, --operator NAME for everything",
-	}}
-}
-
-// maxClientsNamed is how many clients a warning names.
-const maxClientsNamed = 8
 
 // verbEnding is the ending of a verb whose subject is n things.
 func verbEnding(n int) string {

@@ -16,7 +16,6 @@ func ToWire(c Cluster) *snakepitv1.ClusterStatusResponse {
 		Level: c.Level, Generation: c.Generation, Tokens: count(c.Tokens), State: string(c.State), Summary: c.Summary, Advice: c.Advice,
 		Lease: &snakepitv1.ClusterLease{Held: c.Lease.Held, Endless: c.Lease.Endless, LeftUs: micros(c.Lease.Left)},
 	}
-	w.ClientsWithoutRole = c.ClientsWithoutRole
 	w.Memory, w.Survives, w.SurvivesZone = censusToWire(c.Memory), count(c.Survives), c.SurvivesZone
 	for _, n := range c.Nodes {
 		w.Nodes = append(w.Nodes, nodeToWire(n))
@@ -34,7 +33,6 @@ func FromWire(w *snakepitv1.ClusterStatusResponse) Cluster {
 		Applied: w.GetApplied(), Level: w.GetLevel(), Generation: w.GetGeneration(), Tokens: int(w.GetTokens()), State: State(w.GetState()), Summary: w.GetSummary(), Advice: w.GetAdvice(),
 		Lease: Lease{Held: w.GetLease().GetHeld(), Endless: w.GetLease().GetEndless(), Left: fromMicros(w.GetLease().GetLeftUs())},
 	}
-	c.ClientsWithoutRole = w.GetClientsWithoutRole()
 	c.Memory, c.Survives, c.SurvivesZone = censusFromWire(w.GetMemory()), int(w.GetSurvives()), w.GetSurvivesZone()
 	for _, n := range w.GetNodes() {
 		c.Nodes = append(c.Nodes, nodeFromWire(n))

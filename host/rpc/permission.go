@@ -32,6 +32,6 @@ func (a *api) checkPermission(ctx context.Context, method string) error {
 		return nil
 	}
 	e := errdefs.New(errdefs.PermissionDenied, "this client's certificate is a caller's, and %s is for operators", path.Base(method))
-	e.Hint = "`snakepit cluster init-tls --operator NAME`, where the authority's key is, makes an operator's certificate"
+	e.Hint = "`snakepit cluster init-tls --operator NAME`, where the authority's key is, makes an operator's certificate; one of your own authority needs the URI snakepit-role:operator"
 	return e
 }

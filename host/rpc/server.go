@@ -292,6 +292,7 @@ func (a *api) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, ne
 	defer end()
 	if err = a.checkScope(ctx, op, req); err == nil {
 		resp, err = next(ctx, req)
+		withholdFrom(ctx, resp)
 	}
 	a.audit(ctx, info.FullMethod, op, req, err)
 	return resp, err

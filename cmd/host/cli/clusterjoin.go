@@ -23,8 +23,8 @@ func (p *program) clusterTokenCommand() *cobra.Command {
 		Long: `Create a token with which a new node can join within a day, and print it. It can't be shown again.
 
 Keep it like a password: a node that joins with it can read and do everything in the cluster.`,
-		Example: `  token=$(snakepit cluster token)
-  snakepit serve --adapter tools.py --cluster-listen 10.0.0.2:7070 --join 10.0.0.1:7070 --join-token "$token"`,
+		Example: `  export SNAKEPIT_JOIN_TOKEN=$(snakepit cluster token)   # other users could read it on a command line
+  snakepit serve --adapter tools.py --cluster-listen 10.0.0.2:7070 --join 10.0.0.1:7070`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(ctx context.Context, _ []string) error {

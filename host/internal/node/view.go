@@ -52,7 +52,7 @@ func (v view) View() members.Cluster {
 	o, left := registry.Overview(), registry.LeaseLeft()
 	c := members.Cluster{
 		ID: o.Cluster, Self: o.ID, Leader: o.Leader, Term: o.Term, Last: o.Last, Commit: o.Commit, Applied: o.Applied, Level: o.Level, Generation: o.Generation,
-		Tokens: countOpenTokens(registry.Tokens()), ClientsWithoutRole: v.n.link.ClientsWithoutRole(),
+		Tokens: countOpenTokens(registry.Tokens()),
 	}
 	c.Lease.Held, c.Lease.Endless = left > 0, left == cluster.Forever
 	if !c.Lease.Endless {

@@ -105,9 +105,6 @@ type ClusterStatusResponse struct {
 	// The generation of the cluster's epochs: what a later restore of an older backup must
 	// exceed. It's raised whenever a log is lost.
 	Generation uint64 `protobuf:"varint,16,opt,name=generation,proto3" json:"generation,omitempty"`
-	// Names of clients that have connected with a certificate that has no role, and so
-	// allows everything.
-	ClientsWithoutRole []string `protobuf:"bytes,95,rep,name=clients_without_role,json=clientsWithoutRole,proto3" json:"clients_without_role,omitempty"`
 	// The copies of the sessions' memory; absent: the node's version doesn't count them.
 	Memory *ClusterMemory `protobuf:"bytes,17,opt,name=memory,proto3" json:"memory,omitempty"`
 	// How many nodes may be lost at once, whichever they are.
@@ -258,13 +255,6 @@ func (x *ClusterStatusResponse) GetGeneration() uint64 {
 		return x.Generation
 	}
 	return 0
-}
-
-func (x *ClusterStatusResponse) GetClientsWithoutRole() []string {
-	if x != nil {
-		return x.ClientsWithoutRole
-	}
-	return nil
 }
 
 func (x *ClusterStatusResponse) GetMemory() *ClusterMemory {
@@ -2852,7 +2842,7 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x19snakepit/v1/cluster.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17snakepit/v1/error.proto\x1a\x18snakepit/v1/policy.proto\"3\n" +
 	"\x14ClusterStatusRequest\x12\x1b\n" +
-	"\there_only\x18\x01 \x01(\bR\bhereOnly\"\x8e\x05\n" +
+	"\there_only\x18\x01 \x01(\bR\bhereOnly\"\xf8\x04\n" +
 	"\x15ClusterStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2872,11 +2862,10 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x06advice\x18\x0f \x01(\tR\x06advice\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x10 \x01(\x04R\n" +
-	"generation\x120\n" +
-	"\x14clients_without_role\x18_ \x03(\tR\x12clientsWithoutRole\x122\n" +
+	"generation\x122\n" +
 	"\x06memory\x18\x11 \x01(\v2\x1a.snakepit.v1.ClusterMemoryR\x06memory\x12\x1a\n" +
 	"\bsurvives\x18\x12 \x01(\rR\bsurvives\x12#\n" +
-	"\rsurvives_zone\x18\x13 \x01(\bR\fsurvivesZone\"\xe5\x01\n" +
+	"\rsurvives_zone\x18\x13 \x01(\bR\fsurvivesZoneJ\x04\b_\x10`R\x14clients_without_role\"\xe5\x01\n" +
 	"\rClusterMemory\x12\x16\n" +
 	"\x06wanted\x18\x01 \x01(\rR\x06wanted\x12\x1a\n" +
 	"\bsessions\x18\x02 \x01(\rR\bsessions\x12\x16\n" +

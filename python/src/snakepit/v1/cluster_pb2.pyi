@@ -15,7 +15,7 @@ class ClusterStatusRequest(_message.Message):
     def __init__(self, here_only: bool = ...) -> None: ...
 
 class ClusterStatusResponse(_message.Message):
-    __slots__ = ("cluster", "node", "leader", "term", "last", "commit", "applied", "level", "tokens", "lease", "nodes", "state", "summary", "warnings", "advice", "generation", "clients_without_role", "memory", "survives", "survives_zone")
+    __slots__ = ("cluster", "node", "leader", "term", "last", "commit", "applied", "level", "tokens", "lease", "nodes", "state", "summary", "warnings", "advice", "generation", "memory", "survives", "survives_zone")
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
     NODE_FIELD_NUMBER: _ClassVar[int]
     LEADER_FIELD_NUMBER: _ClassVar[int]
@@ -32,7 +32,6 @@ class ClusterStatusResponse(_message.Message):
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
     ADVICE_FIELD_NUMBER: _ClassVar[int]
     GENERATION_FIELD_NUMBER: _ClassVar[int]
-    CLIENTS_WITHOUT_ROLE_FIELD_NUMBER: _ClassVar[int]
     MEMORY_FIELD_NUMBER: _ClassVar[int]
     SURVIVES_FIELD_NUMBER: _ClassVar[int]
     SURVIVES_ZONE_FIELD_NUMBER: _ClassVar[int]
@@ -52,11 +51,10 @@ class ClusterStatusResponse(_message.Message):
     warnings: _containers.RepeatedCompositeFieldContainer[ClusterWarning]
     advice: str
     generation: int
-    clients_without_role: _containers.RepeatedScalarFieldContainer[str]
     memory: ClusterMemory
     survives: int
     survives_zone: bool
-    def __init__(self, cluster: _Optional[str] = ..., node: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last: _Optional[int] = ..., commit: _Optional[int] = ..., applied: _Optional[int] = ..., level: _Optional[int] = ..., tokens: _Optional[int] = ..., lease: _Optional[_Union[ClusterLease, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., state: _Optional[str] = ..., summary: _Optional[str] = ..., warnings: _Optional[_Iterable[_Union[ClusterWarning, _Mapping]]] = ..., advice: _Optional[str] = ..., generation: _Optional[int] = ..., clients_without_role: _Optional[_Iterable[str]] = ..., memory: _Optional[_Union[ClusterMemory, _Mapping]] = ..., survives: _Optional[int] = ..., survives_zone: bool = ...) -> None: ...
+    def __init__(self, cluster: _Optional[str] = ..., node: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last: _Optional[int] = ..., commit: _Optional[int] = ..., applied: _Optional[int] = ..., level: _Optional[int] = ..., tokens: _Optional[int] = ..., lease: _Optional[_Union[ClusterLease, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., state: _Optional[str] = ..., summary: _Optional[str] = ..., warnings: _Optional[_Iterable[_Union[ClusterWarning, _Mapping]]] = ..., advice: _Optional[str] = ..., generation: _Optional[int] = ..., memory: _Optional[_Union[ClusterMemory, _Mapping]] = ..., survives: _Optional[int] = ..., survives_zone: bool = ...) -> None: ...
 
 class ClusterMemory(_message.Message):
     __slots__ = ("wanted", "sessions", "fewest", "short", "missing", "in_one_zone", "unsaved", "unloadable")
