@@ -7,30 +7,61 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"sync"
 	"time"
 
-	"golang.org/x/net/http2"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// maxPlainStreams is how many requests at once a client without TLS gets refused.
-const maxPlainStreams = 8
+// The limits of a client without TLS: its requests at once, and the bytes of a frame.
+const maxPlainStreams, maxPlainFrame = 8, 16 << 10
 
 // refusePlainClient answers a gRPC client without TLS, which would otherwise only see its connection end. Each request
 // gets the same error, for as long as a handshake may take.
 func refusePlainClient(conn net.Conn) {
 	limit := time.AfterFunc(handshakeTimeout, func() { _ = conn.Close() })
 	defer limit.Stop()
-	server := http2.Server{MaxConcurrentStreams: maxPlainStreams, MaxReadFrameSize: 16 << 10}
-	server.ServeConn(conn, &http2.ServeConnOpts{
-		BaseConfig: &http.Server{
-			MaxHeaderBytes: 16 << 10, ReadHeaderTimeout: handshakeTimeout, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug),
-		},
-		Handler: http.HandlerFunc(askForCertificate),
-	})
+	only := &soleListener{conn: conn, ended: make(chan struct{})}
+	server := http.Server{
+		Handler: http.HandlerFunc(askForCertificate), ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug),
+		Protocols: new(http.Protocols), HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxPlainStreams, MaxReadFrameSize: maxPlainFrame},
+		MaxHeaderBytes: maxPlainFrame, ReadHeaderTimeout: handshakeTimeout,
+	}
+	server.Protocols.SetUnencryptedHTTP2(true)
+	_ = server.Serve(only) // It ends with the connection.
+}
+
+// soleListener gives one connection, and ends when that is closed.
+type soleListener struct {
+	conn    net.Conn
+	isTaken bool
+	ended   chan struct{}
+}
+
+func (l *soleListener) Accept() (net.Conn, error) {
+	if l.isTaken {
+		<-l.ended
+		return nil, net.ErrClosed
+	}
+	l.isTaken = true
+	return endingConn{l.conn, sync.OnceFunc(func() { close(l.ended) })}, nil
+}
+
+func (l *soleListener) Close() error   { return nil }
+func (l *soleListener) Addr() net.Addr { return l.conn.LocalAddr() }
+
+type endingConn struct {
+	net.Conn
+
+	end func()
+}
+
+func (c endingConn) Close() error {
+	defer c.end()
+	return c.Conn.Close()
 }
 
 func askForCertificate(w http.ResponseWriter, _ *http.Request) {

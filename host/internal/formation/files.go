@@ -102,13 +102,16 @@ func (n *Node) makeAuthority() error {
 // MakeAuthority gives a first node without a secret its authority, unless tlsDir has the certificate of another one.
 // dir is the registry's folder.
 func MakeAuthority(dir, tlsDir string) error {
-	_, ofAuthority := os.Stat(filepath.Join(tlsDir, authorityFile))
-	_, ofDraft := os.Stat(filepath.Join(dir, draftFolder))
-	if ofAuthority == nil && ofDraft != nil {
+	if exists(filepath.Join(tlsDir, authorityFile)) && !exists(filepath.Join(dir, draftFolder)) {
 		return nil
 	}
 	founder := &Node{cfg: Config{Dir: dir, TLSDir: tlsDir}}
 	return founder.makeAuthority()
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // adopt stores the cluster's authority. The key comes last, since it marks the folder as complete.
