@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/testissuer"
 )
 
 // kept is the text that private.py must keep from tokens.
@@ -65,21 +66,22 @@ func (d doors) byEachDoor(t *testing.T, token, tool string) map[string]string {
 	return got
 }
 
-func serveSecrets(t *testing.T) (doors, *server) {
+func serveSecrets(t *testing.T, set ...string) (doors, *server) {
 	t.Helper()
 	p := newPlace(t)
-	s := p.serve(t, p.adapter(t, "private.py"), append(knobs(), "--workers", "1", "-o", "json")...)
+	s := p.serve(t, p.adapter(t, "private.py"), append(knobs(set...), "--workers", "1", "-o", "json")...)
 	return doors{p, observe(t, s)}, s
 }
 
 func TestTokenGetsOnlyDeclaredFieldsThroughEveryDoor(t *testing.T) {
 	t.Parallel()
-	d, _ := serveSecrets(t)
+	issuer := testissuer.Start(t)
+	d, _ := serveSecrets(t, issuer.Knobs()...)
 	shop, ops := d.token(t, "shop"), d.token(t, "ops", "--role", "operate")
 	if whole := d.must(t, "call", "remembered"); !strings.Contains(whole, kept) {
 		t.Fatalf("the host's own user gets %s", whole)
 	}
-	for tool, token := range map[string]string{"remembered": shop, "users": shop, "me": ops} {
+	for tool, token := range map[string]string{"remembered": shop, "users": issuer.JWT("bob", nil), "me": ops} {
 		for door, got := range d.byEachDoor(t, token, tool) {
 			if !strings.Contains(got, "ann") || strings.Contains(got, kept) {
 				t.Errorf("%s by %s: %s", tool, door, got)
@@ -98,7 +100,8 @@ func TestTokenGetsOnlyDeclaredFieldsThroughEveryDoor(t *testing.T) {
 
 func TestOnlyOperatorsAndTheLogGetAnUnexpectedExceptionsText(t *testing.T) {
 	t.Parallel()
-	d, s := serveSecrets(t)
+	issuer := testissuer.Start(t)
+	d, s := serveSecrets(t, issuer.Knobs()...)
 	shop, ops := d.token(t, "shop"), d.token(t, "ops", "--role", "operate")
 	var ids []string
 	wantID := func(what, got, kind string) {
@@ -114,6 +117,9 @@ func TestOnlyOperatorsAndTheLogGetAnUnexpectedExceptionsText(t *testing.T) {
 		for door, got := range d.byEachDoor(t, shop, tool) {
 			wantID(tool+" by "+door, got, kind)
 		}
+	}
+	for door, got := range d.byEachDoor(t, issuer.JWT("bob", nil), "export") {
+		wantID("a JWT by "+door, got, "CalledProcessError")
 	}
 	wantID("the list of jobs", d.ask(t.Context(), shop, "GET /v1/jobs"), "CalledProcessError")
 	wantID("that list by gRPC", d.byGRPC(t, shop, "jobs"), "CalledProcessError")

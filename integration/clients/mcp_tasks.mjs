@@ -64,6 +64,15 @@ for (const content of [{ size: "small" }, {}]) {
 assert.deepEqual([step.structuredContent, (await order()).structuredContent], [{ result: "1 SMALL: accept" }, { result: "1 SMALL: accept" }]);
 delete meta["snakepit/idempotency-key"];
 
+// A task, and a call with several rounds, name the session that they have run in.
+const begin = { snakepit_session: "new" };
+const visits = async ({ structuredContent: { snakepit_session } }) =>
+  (await request("tools/call", { name: "visit", arguments: { snakepit_session } }, { parse: (result) => result })).structuredContent.result;
+step = await request("tools/call", { name: "visit_and_ask", arguments: begin }, { parse: (result) => result });
+const inputResponses = { [Object.keys(step.inputRequests)[0]]: { action: "decline" } };
+step = await request("tools/call", { name: "visit_and_ask", arguments: begin, requestState: step.requestState, inputResponses }, { parse: (result) => result });
+assert.deepEqual([await visits(step), await visits((await settled(await start("visit_as_task", begin))).result)], [2, 2]);
+
 const path = `${process.cwd()}/held`;
 const held = await start("hold", { path });
 while (!existsSync(path)) await setTimeout(20);

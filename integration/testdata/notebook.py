@@ -83,6 +83,15 @@ class Notes(Adapter):
         return ctx.session.state["visits"]
 
     @tool
+    def visit_and_ask(self, ctx: Context) -> str:
+        self.visit(ctx)
+        return mcp.elicit("Sure?").action
+
+    @tool(task=True)
+    def visit_as_task(self, ctx: Context) -> int:
+        return self.visit(ctx)
+
+    @tool
     async def chatter(self, ctx: Context, word: str) -> None:
         logging.getLogger("library").warning("for the operator")
         ctx.logger.debug("%s in detail", word)
