@@ -28,7 +28,6 @@ def greet(name: str, lang: str = "en") -> str: ...
 const forgetfulTool = `from pathlib import Path
 import snakepit
 
-snakepit.edition(2)
 words = Path("words").read_text().split() if Path("words").exists() else []
 
 @snakepit.tool
@@ -41,33 +40,31 @@ def show(ctx: snakepit.Context) -> str:
     return (ctx.session.folder / "words").read_text()
 `
 
-func TestKnobOrAdapterChoosesTheEditionAndDoctorNamesTheGuesses(t *testing.T) {
+func TestStatedEditionIsAcceptedOnlyIfItIsTheSecond(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
 	p.write(t, "silent.py", spiedTool)
 	p.write(t, "stating.py", spiedTool+"snakepit.edition(2)\n")
-	p.write(t, "keyed.py", strings.Replace(spiedTool, "{args} ", "", 1)+"snakepit.edition(2)\n")
+	p.write(t, "first.py", spiedTool+"snakepit.edition(1)\n")
+	p.write(t, "keyed.py", strings.Replace(spiedTool, "{args} ", "", 1))
+	p.write(t, "torn.py", strings.Replace(spiedTool, "{args} {kwargs}", "{args[0]} {kwargs.get('name')}", 1))
 	run := func(command string) outcome {
 		return p.run(t, append(strings.Fields(command), "--set", "python="+program.Python(t))...)
 	}
-	const first, second = `() {'name': 'ann', 'lang': 'en'}`, `('ann',) {}`
+	const byPlace, step = `('ann',) {}`, "no edition 1: run `snakepit doctor` of version 1.1"
 	for command, want := range map[string]string{
-		"call silent.py greet name=ann":                   first,
-		"call silent.py greet name=ann --set edition=2":   second,
-		"call stating.py greet name=ann":                  second,
-		"call stating.py greet name=ann --set start=fork": second,
-		"call stating.py greet name=ann --set edition=1":  "the adapter states edition 2, but the knob edition is 1",
-		"call keyed.py greet name=ann":                    "write @tool(by_name=True)",
-		"doctor keyed.py":                                 "tool greet: its decorator spy.<locals>.wrapper reads kwargs",
-		"doctor silent.py":                                "tool greet: the code of its decorators decides",
+		"call silent.py greet name=ann":                   byPlace,
+		"call silent.py greet name=ann --set edition=2":   byPlace,
+		"call stating.py greet name=ann --set start=fork": byPlace,
+		"call silent.py greet name=ann --set edition=1":   step,
+		"call first.py greet name=ann":                    step,
+		"call keyed.py greet name=ann":                    `{'name': 'ann'}`,
+		"call torn.py greet name=ann":                     "write @tool(by_name=True)",
 	} {
 		if o := run(command); !strings.Contains(o.stdout+o.stderr, want) {
 			t.Errorf("%s: want %q, got %+v", command, want, o)
 		}
-	}
-	if o := run("doctor stating.py"); strings.Contains(o.stdout, "edition") || !strings.Contains(o.stdout, "is imported") {
-		t.Errorf("under edition 2: %+v", o)
 	}
 }
 

@@ -52,12 +52,9 @@ func TestPageShowsOutputsInOrderAndRunsNoneOfThem(t *testing.T) {
 func TestPageShowsAFailedCellAsFailedAndTheBoxForCodeInSight(t *testing.T) {
 	slow.System(t)
 	chromium := chromiumPath(t)
-	for _, edition := range []string{"1", "2"} {
-		p := newPlace(t)
-		p.serve(t, "builtin:interpreter", append(knobs("edition="+edition, "adapter_args.preload=json"), "--workers", "1", "-o", "json")...)
-		address := p.signInLink(t)
-		p.foreign(t, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")).exec(t, "node", "browser_cells.mjs", chromium, address)
-	}
+	p := newPlace(t)
+	p.serve(t, "builtin:interpreter", append(knobs("adapter_args.preload=json"), "--workers", "1", "-o", "json")...)
+	p.foreign(t, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")).exec(t, "node", "browser_cells.mjs", chromium, p.signInLink(t))
 }
 
 func TestActivityCoversAllNodesWithinATokensPools(t *testing.T) {

@@ -24,12 +24,15 @@ func outdatedSDK(r *snakepitv1.DescribeResponse, settings driver.WorkerSettings)
 	return ""
 }
 
-// checkEdition refuses a Python worker whose SDK has ignored the knob edition. Such an SDK follows edition 1.
-func checkEdition(r *snakepitv1.DescribeResponse, edition int) error {
-	if edition <= 1 || r.GetEdition() != 0 || r.GetRuntime() != "cpython" {
+// edition is the edition of the Python SDK's rules that every new worker is told to follow.
+const edition = 2
+
+// checkEdition refuses a Python worker whose SDK lacks the edition.
+func checkEdition(r *snakepitv1.DescribeResponse) error {
+	if r.GetEdition() == edition || r.GetRuntime() != "cpython" {
 		return nil
 	}
-	e := errdefs.New(errdefs.StartFailed, "the knob edition is %d, but the workers' SDK is too old for editions", edition)
+	e := errdefs.New(errdefs.StartFailed, "the workers' SDK is too old for edition %d", edition)
 	e.Hint = "install this version's SDK with `snakepit install-sdk`"
 	return e
 }

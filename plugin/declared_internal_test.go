@@ -28,21 +28,19 @@ func TestSDKIsOutdatedOnlyIfResultsDifferFromWhatTheKnobsAsk(t *testing.T) {
 	}
 }
 
-func TestOnlyAPythonSDKThatIgnoresEditionTwoIsRefused(t *testing.T) {
+func TestOnlyAPythonSDKWithoutTheEditionIsRefused(t *testing.T) {
 	t.Parallel()
 	for i, tt := range []struct {
 		runtime   string
 		follows   uint32
-		knob      int
 		isRefused bool
 	}{
-		{"cpython", 0, 2, true},
-		{"cpython", 2, 2, false},
-		{"cpython", 0, 1, false},
-		{"cpython", 0, 0, false},
-		{"go", 0, 2, false},
+		{"cpython", 0, true},
+		{"cpython", 1, true},
+		{"cpython", 2, false},
+		{"go", 0, false},
 	} {
-		err := checkEdition(&snakepitv1.DescribeResponse{Runtime: tt.runtime, Edition: tt.follows}, tt.knob)
+		err := checkEdition(&snakepitv1.DescribeResponse{Runtime: tt.runtime, Edition: tt.follows})
 		if (err != nil) != tt.isRefused {
 			t.Errorf("%d: %v", i, err)
 		}

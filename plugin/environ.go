@@ -36,9 +36,7 @@ func environ(inherited []string, dir string, spec driver.Spec) []string {
 	if s.Slots > 0 {
 		env = append(env, "SNAKEPIT_WORKER_SLOTS="+strconv.Itoa(s.Slots))
 	}
-	if s.Edition > 0 {
-		env = append(env, "SNAKEPIT_WORKER_EDITION="+strconv.Itoa(s.Edition))
-	}
+	env = append(env, "SNAKEPIT_WORKER_EDITION="+strconv.Itoa(edition))
 	if s.PerSession {
 		env = append(env, "SNAKEPIT_WORKER_PER_SESSION=1")
 	}

@@ -188,12 +188,12 @@ func checkHealth(ctx context.Context, d dispensed) error {
 
 // describe waits for the adapter's set-up.
 func (s *startup) describe(ctx context.Context, d dispensed) (driver.Description, error) {
-	request := &snakepitv1.DescribeRequest{ResultAliases: s.spec.Settings.ResultAliases, EditionNotes: s.spec.Examined}
+	request := &snakepitv1.DescribeRequest{ResultAliases: s.spec.Settings.ResultAliases}
 	r, err := d.worker.Describe(errdefs.AskForWhole(ctx), request)
 	if err != nil {
 		return driver.Description{}, fmt.Errorf("describe: %w", errdefs.FromStatus(err))
 	}
-	if err := checkEdition(r, s.spec.Settings.Edition); err != nil {
+	if err := checkEdition(r); err != nil && !s.isSurvivor { // which runs on until its reload
 		return driver.Description{}, err
 	}
 	desc, err := descriptionOf(r)

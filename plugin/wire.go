@@ -46,10 +46,6 @@ func descriptionOf(r *snakepitv1.DescribeResponse) (driver.Description, error) {
 	for _, name := range batchTools[:min(len(batchTools), maxTools)] {
 		d.BatchTools = append(d.BatchTools, clean(name, maxWord))
 	}
-	notes := r.GetEditionNotes()
-	for _, note := range notes[:min(len(notes), maxTools)] {
-		d.EditionNotes = append(d.EditionNotes, clean(note, maxDescription))
-	}
 	for _, t := range r.GetTools() {
 		tool, err := toolOf(t)
 		if err != nil {

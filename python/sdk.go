@@ -27,7 +27,7 @@ import (
 //go:embed src/snakepit_bridge/py.typed src/snakepit_bridge/*.py src/snakepit_bridge/*/*.py src/snakepit_bridge/*/*/*.py
 //go:embed src/snakepit_bridge_pb2/*.py src/snakepit_bridge_pb2_grpc/*.py
 //go:embed src/snakepit/py.typed
-//go:embed src/snakepit/*.py src/snakepit/*/*.py src/snakepit/*/*.pyi src/snakepit/*/*/*.py src/snakepit/*/*/*/*.py
+//go:embed src/snakepit/*.py src/snakepit/*/*.py src/snakepit/*/*.pyi src/snakepit/*/*/*.py
 var source embed.FS
 
 // Package is the SDK's importable package, with its files at the root.

@@ -27,8 +27,7 @@ type Result struct {
 	Truncated          bool     `json:"truncated"` // a part of the output, the value, the images or the files is left out
 	Notes              []string `json:"notes"`     // sentences for people and models about all of that
 
-	// Outputs has all that the cell has written and shown, in order. It's nil unless the pool has edition 2.
-	// The pictures among them are also in Images.
+	// Outputs has all that the cell has written and shown, in order. The pictures among them are also in Images.
 	Outputs []Output `json:"outputs,omitzero"`
 }
 

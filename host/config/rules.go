@@ -17,6 +17,9 @@ func (r *rules) judge(d *draft, p declared, multi bool) {
 	if err := checkEnvSize(d.values.Env); err != nil { // env is merged from all sources by now
 		r.fault(d, key, "env", "%v", err)
 	}
+	if d.values.Edition == 1 {
+		r.fault(d, key, "edition", "this version has no edition 1: run `snakepit doctor` of version 1.1, change what it names, and remove the knob; `snakepit manual upgrading` has the differences")
+	}
 	r.judgeSessionWorkers(d, key)
 	r.judgeSandbox(d, key)
 	r.judgeSize(d, key)

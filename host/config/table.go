@@ -261,7 +261,7 @@ func callKnobs() []Knob {
 		},
 		{
 			Name: "edition", Kind: Int, Default: "2", Min: "1", Max: "2", Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "The edition of the Python SDK's rules by which the adapter is written. Use 2 for new code. If the knob isn't set, an adapter can choose with `snakepit.edition(2)`. If the two disagree, the pool doesn't start.",
+			Text: "The edition of the Python SDK's rules that the adapter expects, as `snakepit.edition` states it in code. This version has only edition 2, and refuses 1.",
 			slot: in(func(s *Settings) *int { return &s.Edition }),
 		},
 		{

@@ -25,8 +25,6 @@ type Spec struct {
 	Generation uint64
 	// Trial says that the worker only shows whether it starts. It changes nothing that the launcher keeps for its pool.
 	Trial bool
-	// Examined asks for Description.EditionNotes, which take time to find.
-	Examined bool
 }
 
 // Command is how an adapter's worker is started.
@@ -82,7 +80,7 @@ type WorkerSettings struct {
 	Sandbox string
 	// WholeResults says that a declared result has all that its tool returns.
 	WholeResults bool
-	// Edition chooses the rules of the Python SDK; zero: those that the adapter states, or else edition 1.
+	// Edition is the edition of the Python SDK's rules that the operator has stated; zero: none. It's part of a worker's digest.
 	Edition int
 }
 
@@ -240,9 +238,6 @@ type Description struct {
 	SandboxTargets map[string]string
 	// AwaitsOnOneSlot says that the worker has `async def` tools, and yet runs one call at a time.
 	AwaitsOnOneSlot bool
-	// EditionNotes says where a guess of the Python SDK's edition 1 decides an answer, or where a
-	// decorator may miss an argument under edition 2. It needs Spec.Examined.
-	EditionNotes []string
 }
 
 // Process is one process as the kernel knows it. Only both fields together identify it,

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/adapters/exec"
+	builtin "github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/adapters/python"
 	"github.com/snakepit-go/snakepit/adapters/python/environment"
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
@@ -166,6 +167,9 @@ func environmentFor(p config.Pool, base, folder string) environment.Spec {
 	spec := environment.Spec{
 		Python: base, Named: k.Python != "", Packages: k.Packages, Dir: pathOfKnob(p, "", folder),
 		Requirements: pathOfKnob(p, "requirements", k.Requirements), Project: strings.TrimSuffix(pathOfKnob(p, "project", k.Project), "pyproject.toml"),
+	}
+	if k.Adapter == builtin.Adapter {
+		spec.Implied = []string{"ipython"}
 	}
 	// A service without a home has its environments beside its configuration.
 	spec.Cache = cmp.Or(environmentsOf(p), filepath.Join(spec.Dir, ".cache", "snakepit", "environments"))

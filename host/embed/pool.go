@@ -98,7 +98,7 @@ func workerSettings(p config.Pool) host.WorkerSettings {
 	}
 }
 
-// edition is zero unless the user has set the knob, so that the adapter can choose.
+// edition is zero unless the user has set the knob, since a worker's digest has only a stated edition.
 func edition(p config.Pool) int {
 	if p.Origin("edition") == (config.Origin{}) {
 		return 0

@@ -55,7 +55,7 @@ func Examine(cfg Config) (Preflight, error) {
 			return Preflight{}, withPool(err, s.loaded.Pools[i], s.loaded.Multi)
 		}
 		p := s.pools[i]
-		spec := driver.Spec{Pool: p.Name, Worker: "trial", Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout, Examined: true}
+		spec := driver.Spec{Pool: p.Name, Worker: "trial", Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
 		started := s.orUVProject(context.Background(), i, env)
 		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], env, started, spec, ownPaths(s.loaded, cfg.DataDir)})
 	}

@@ -73,14 +73,29 @@ def greet(name):
     lines = !echo hello {name}
     return lines[0]
 def timed():
-    %time pass
-    return "timed"`
+    word = "timed"
+    found = %time word
+    %timeit -n1 -r1 len(word)
+    !echo $word
+    !pip install nothing
+    here = %pwd
+    %cd {here}
+    word?
+    return found
+async def awaited():
+    import asyncio
+    return_value = %time await asyncio.sleep(0, "awaited")
+    return return_value
+try:
+    __magics__.change_folder("-")
+except Exception as e:
+    failure = e`
 	return keptSession{
 		serve: []string{"--adapter", "builtin:interpreter", "--set", "adapter_args=preload="},
 		write: [][]string{{"run", cell}, {"put_file", "name=tea.txt", "text=green"}},
 		read:  [][]string{{"list_files"}},
 		holds: []string{"tea.txt"},
-		goOn:  []string{"run", "code=show(note, tree); ' '.join([greet('ann'), timed(), note.data, str(random.randrange(100))])"}, answer: "hello ann timed tea 41",
+		goOn:  []string{"run", "code=show(note, tree); ' '.join([greet('ann'), timed(), await awaited(), type(failure).__name__, note.data, str(random.randrange(100))])"}, answer: "hello ann timed awaited UsageError tea 41",
 	}
 }
 

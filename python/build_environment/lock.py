@@ -14,7 +14,7 @@ from .formats import lines_of, name_of, text_of, with_lone_cr
 from .request import Request
 from .store import Record
 from .versions import applies, fits
-from .wanted import Needs, without_sdk
+from .wanted import Needs, needs_of, without_sdk
 
 HEADING = "# Written by `snakepit setup`, for the requirements "
 
@@ -69,6 +69,8 @@ def is_locked_by_uv(needs: Needs, pins: list[str]) -> bool:
 def former_headings(r: Request, needs: Needs) -> Iterator[str]:
     """Gives the first lines that earlier versions have written for the same requirements."""
     yield HEADING + needs.former_digest()
+    if r.implied:
+        yield HEADING + needs_of(replace(r, implied=None)).digest()
     if r.requirements:
         with contextlib.suppress(OSError):  # then an earlier version has failed too
             lines = list(lines_of(Path(r.requirements), set(), with_lone_cr))

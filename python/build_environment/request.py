@@ -24,6 +24,8 @@ class Request:
     """The folder of the SDK's project. If it's empty, no environment is built."""
     for_pack: bool = False
     """The setup serves a pack, whose choices in `FOR_PACK_ALONE` don't hold for its hosts."""
+    implied: list[str] | None = None
+    """The names of the packages that the adapter itself needs, unless the pool names them."""
 
 
 class InstallError(ValueError):

@@ -155,6 +155,8 @@ def needs_of(r: Request) -> Needs:
         needs.documents.append(read_project(Path(r.project)))
     if r.script:
         needs.documents.append(read_script(Path(r.script)))
-    if "snakepit" in map(name_of, needs.plain().packages + needs.files):
+    named = set(map(name_of, needs.plain().packages + needs.files))
+    if "snakepit" in named:
         raise ValueError("the package snakepit is another project's: the SDK comes by itself")
+    needs.packages += [name for name in r.implied or () if name not in named]
     return needs

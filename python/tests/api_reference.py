@@ -26,10 +26,8 @@ TOPICS = {
     "Batch tools": ["_calls.batch"],
     "Cached tools": ["_calls.cachedrun"],
     "Modules as adapters": ["_tools.library"],
-    "What edition 1 infers": ["_api.editions"],
     "The result of a cell": ["_interpreter.results:Result", "_interpreter.cellrun"],
     "What a cell can contain": ["_interpreter.confined.cell"],
-    "What a cell can contain under edition 1": ["_interpreter.confined.imitation.evaluator"],
     "Settings that survive a sleep": ["_interpreter.confined.settings"],
     "Rollbacks": ["_interpreter.confined.takeover"],
 }

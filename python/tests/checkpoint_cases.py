@@ -425,11 +425,11 @@ Assigning one of these raises a `TypeError` that names the key:
 
 {listed(MEMORY_REFUSES)}
 
-Under edition 2 the assignment also unpickles a copy, and raises that error if this fails. The copy
+The assignment also unpickles a copy, and raises that error if this fails. The copy
 ends after about 64 KiB of objects or 16 MiB of large texts and bytes. It also ends at the first
 array, data frame or tensor, at the adapter, and at an object with its own `__del__` or `__new__`.
 
-Under both editions, 16 assignments between two checkpoints are tried, and after these only types
+Between two checkpoints, 16 assignments are tried, and after these only types
 that are known to fail. A value that replaces one of the same type isn't tried, and neither is a
 change in place.
 

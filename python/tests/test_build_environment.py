@@ -916,3 +916,14 @@ def test_free_threaded_python_is_named_before_grpcio_is_compiled(
     assert "--dry-run" in installer.commands[0]
     assert "free-threaded" in said_before[1]
     assert "free-threaded" in failure.value.hint
+
+
+def test_what_the_adapter_implies_comes_by_itself_unless_the_pool_names_it(ask):
+    assert ask(packages=["a"], implied=["b"])["packages"] == ["a==1.0", "b==1.0"]
+    assert ask(packages=["a", "B"], implied=["b"])["dir"] == ask(packages=["a", "B"])["dir"]
+
+
+def test_lock_from_before_an_implied_package_keeps_its_pins(ask, installer):
+    ask(packages=["a"], setup=True)
+    installer.newest = "2.0"
+    assert ask(packages=["a"], implied=["b"])["packages"] == ["a==1.0", "b==2.0"]

@@ -1,4 +1,4 @@
-"""Under edition 2 a decorator can't miss an argument in silence.
+"""A decorator finds every argument where it looks, or the adapter is refused.
 
 This file needs no package beyond wrapt, so that it runs on each Python: their bytecode differs.
 """
@@ -6,14 +6,12 @@ This file needs no package beyond wrapt, so that it runs on each Python: their b
 import asyncio
 import functools
 import inspect
-import logging
 import textwrap
 
 import pytest
 import wrapt
 
 from snakepit import Context, DefinitionError, errors, tool
-from snakepit._process.service import _edition_notes
 from snakepit.testing import Harness
 
 FORWARD = "return f(*args, **kwargs)"
@@ -27,7 +25,7 @@ def decorator(body, head="def wrapper(*args, **kwargs)"):
     return names["decorate"]
 
 
-def passing(caplog, *decorators, edition=2, **options):
+def passing(*decorators, **options):
     """Calls a tool below decorators; says how its wrappers get the arguments."""
 
     def read(project: str, lang: str = "en", n: int = 0) -> str:  # noqa: ARG001
@@ -35,24 +33,26 @@ def passing(caplog, *decorators, edition=2, **options):
 
     for decorate in reversed(decorators):
         read = decorate(read)
-    with Harness(tool(name="read", **options)(read), edition=edition) as tools:
+    try:
+        harness = Harness(tool(name="read", **options)(read))
+    except DefinitionError as e:
+        if options or "by_name=True" not in str(e):
+            raise
+        return "refused"
+    with harness as tools:
         (made,) = tools._toolbox.tools.values()
-        positional, named = made.signature.bind({"project": "wiki", "n": 1})
+        _, named = made.signature.bind({"project": "wiki", "n": 1})
         placed = made.function is not read and inspect.getclosurevars(made.function)[0]["by_place"]
         assert tools.call("read", project="wiki") == "wiki"
-        notes = _edition_notes(tools._toolbox) if edition == 2 else []
-    logged = [r.getMessage() for r in caplog.records if r.levelno >= logging.ERROR]
-    assert len(logged) == len(notes)
-    assert all("read" in text and "by_name=True" in text for text in logged + notes)
-    how = "by place" if placed or positional else "by name"
-    return how + (", defaults" if named["lang"] == "en" else "") + (", warned" if logged else "")
+    if placed == ("project", "lang", "n"):
+        return "all by place"
+    return ("by place" if placed else "by name") + (", defaults" if named["lang"] == "en" else "")
 
 
 BODIES = {
     "by name": [
         LOOKUP,
         f'if kwargs.get("project", None) == "payroll":\n raise PermissionError\n{FORWARD}',
-        f'other(kwargs["project"].lower(), kwargs.get("lang"))\n{FORWARD}',
         f'kwargs.get("project", other() if D else 1)\n{FORWARD}',
         'p = kwargs["project"]\nr = f(*args, **kwargs)\nreturn r',
         f'for _ in range(2):\n try:\n  {FORWARD}\n except OSError:\n  other(kwargs["project"])',
@@ -68,26 +68,15 @@ BODIES = {
         f'if "n" in kwargs:\n del kwargs["n"]\n{LOOKUP}',
         f'kwargs.setdefault("lang", "de")\n{LOOKUP}',
         f'kwargs["lang"] = "de"\n{LOOKUP}',
+        f'kwargs["lang"] = kwargs.get("lang") or "de"\n{LOOKUP}',
+        f'kwargs["project"] = "wiki"\n{FORWARD}',
         f"other(kwargs)\n{LOOKUP}",
+        f"other(args, kwargs)\n{LOOKUP}",
         f"other(sorted(kwargs.items()))\n{LOOKUP}",
         'p = kwargs.pop("project")\nreturn f(*args, project=p, **kwargs)',
         'kwargs["project"]\nreturn f(*args, lang="de" if D else other(1), **kwargs)',
         'kwargs["project"]\nreturn f(*args, **kwargs, lang="de")',
         'kwargs["project"]\nreturn f(*args, **{**D, **kwargs})',
-    ],
-    "by place": [
-        FORWARD,
-        f"args[0]\n{FORWARD}",
-        f"other(args, kwargs)\n{FORWARD}",
-        f"other(*args, **kwargs)\n{FORWARD}",
-        f'kwargs.setdefault("lang", "de")\n{FORWARD}',
-        f'kwargs.pop("retries", 3), kwargs.get("lang")\n{FORWARD}',
-        f'kwargs["lang"] = "de"\n{FORWARD}',
-        "return f(*args, **{**D, **kwargs})",
-        "return (lambda: f(*args, **kwargs))()",
-        f'D.get("project")\n(lambda **kwargs: kwargs.get("project"))()\n{FORWARD}',
-    ],
-    "by place, warned": [
         f"other(kwargs)\n{FORWARD}",
         f"other(**kwargs)\n{FORWARD}",
         f"tuple(sorted(kwargs.items()))\n{FORWARD}",
@@ -96,21 +85,44 @@ BODIES = {
         f'kwargs.get(other() if D else "lang")\n{FORWARD}',
         f"(lambda: len(kwargs))()\n{FORWARD}",
         "return f(*args, **{k: v for k, v in kwargs.items() if v})",
+        "return f(**kwargs)",
+    ],
+    "by name, defaults": [f'other(kwargs["project"].lower(), kwargs.get("lang"))\n{FORWARD}'],
+    "by place": [
+        FORWARD,
+        f"args[0]\n{FORWARD}",
+        f"other(args[0] if args else None, len(args))\n{FORWARD}",
+        f"other(args[0], kwargs)\n{FORWARD}",
+        f"other(args, kwargs)\n{FORWARD}",
+        f"other(*args, **kwargs)\n{FORWARD}",
+        f'kwargs.setdefault("lang", "de")\n{FORWARD}',
+        f'kwargs.pop("retries", 3), kwargs.get("lang", "de")\n{FORWARD}',
+        f'kwargs["lang"] = "de"\n{FORWARD}',
+        'other(args)\nreturn f(*args, lang="de", n=2, **kwargs)',
+        "return f(*args, **{**D, **kwargs})",
+        "return (lambda: f(*args, **kwargs))()",
+        f'D.get("project")\n(lambda **kwargs: kwargs.get("project"))()\n{FORWARD}',
+    ],
+    "by place, defaults": [f'kwargs["lang"]\n{FORWARD}', f"args[1]\n{FORWARD}"],
+    "all by place": [
+        f"D[args] = 1\n{FORWARD}",
+        f"other(*args)\n{FORWARD}",
+        f"args[-1]\n{FORWARD}",
+        f"args[2]\n{FORWARD}",
+        f'other(args, kwargs.pop("retries", 3))\n{FORWARD}',
+        "first, *rest = args\nreturn f(first, *rest, **kwargs)",
+        "return f(*args)",
+    ],
+    "refused": [
         f'kwargs.get("project") or args[0]\n{FORWARD}',
         f"other(*args)\n{LOOKUP}",
-        f"for k in list(kwargs):\n del kwargs[k]\n{LOOKUP}",
-        f'kwargs.pop("project", 5)\n{FORWARD}',
-        f'if "project" in kwargs:\n del kwargs["project"]\n{FORWARD}',
-        f'if "project" in kwargs:\n kwargs.pop("project")\n{FORWARD}',
-        f"kwargs.clear()\n{LOOKUP}",
-        f"[kwargs.pop(k) for k in list(kwargs) if k != 'n']\n{LOOKUP}",
-        f"kwargs = {{k: v for k, v in kwargs.items() if k == 'n'}}\n{LOOKUP}",
-        f'kwargs.get("project")\nkwargs = {{}}\n{FORWARD}',
+        f"first, *_ = args\nother(kwargs)\n{LOOKUP}",
+        f"other(args[:1], kwargs)\n{LOOKUP}",
+        f'other(args, kwargs.get("lang"))\n{FORWARD}',
         'kwargs.get("project")\nreturn f(*args)',
         'kwargs.get("project")\nreturn f(*args, **kwargs) if D else f(*args, **D)',
         f"(lambda: args)()\n{LOOKUP}",
         'kwargs.get("project")\nreturn f(*args[:1], **kwargs)',
-        'kwargs.get("project")\nreturn f(*args, "de", **kwargs) if not kwargs else f(*args)',
         'kwargs.get("project")\nreturn f(args[0], *(), **kwargs)',
     ],
 }
@@ -121,8 +133,8 @@ BODIES = {
     [(body, want) for want, bodies in BODIES.items() for body in bodies],
     ids=lambda text: text[-70:],
 )
-def test_code_of_a_wrapper_decides_by_the_stated_rule(caplog, body, want):
-    assert passing(caplog, decorator(body)) == want
+def test_code_of_a_wrapper_decides_by_the_stated_rule(body, want):
+    assert passing(decorator(body)) == want
 
 
 class Checked:
@@ -161,6 +173,7 @@ class Proxy(wrapt.ObjectProxy):
         return self.__wrapped__(*args, **kwargs)
 
 
+NAMING = "def wrapper(project, **kwargs)"
 ON_LOOP = "async def wrapper(*a, **kw)"
 
 
@@ -175,9 +188,16 @@ ON_LOOP = "async def wrapper(*a, **kw)"
         ([Proxy], "by name, defaults"),
         ([decorator(FORWARD), decorator(LOOKUP), functools.cache], "by name"),
         ([decorator(LOOKUP), decorator(f"other(kwargs)\n{FORWARD}")], "by name"),
-        ([decorator(LOOKUP), decorator("return f(*args)")], "by place, warned"),
-        ([decorator(LOOKUP), decorator(f"args[0]\n{FORWARD}")], "by place, warned"),
-        ([decorator(f"args[0]\n{FORWARD}"), Checked], "by place, warned"),
+        ([decorator(LOOKUP), decorator("return f(*args)")], "refused"),
+        ([decorator(LOOKUP), decorator(f"args[0]\n{FORWARD}")], "refused"),
+        ([decorator(f"args[0]\n{FORWARD}"), Checked], "refused"),
+        ([decorator("other(*args, **kwargs)\n" + FORWARD), decorator(LOOKUP)], "by name"),
+        ([decorator("return f(project, **kwargs)", NAMING), decorator(LOOKUP)], "refused"),
+        ([decorator("return f(project=project, **kwargs)", NAMING), Checked], "by place"),
+        (
+            [decorator("return f(project=project)", NAMING), decorator(f"args[0]\n{FORWARD}")],
+            "refused",
+        ),
         ([decorator('kw["project"]\nreturn f(*a, **kw)', ON_LOOP)], "by name"),
         (
             [
@@ -188,26 +208,25 @@ ON_LOOP = "async def wrapper(*a, **kw)"
         ),
     ],
 )
-def test_rule_holds_for_each_kind_of_wrapper_and_for_stacks(caplog, decorators, want):
-    assert passing(caplog, *decorators) == want
+def test_rule_holds_for_each_kind_of_wrapper_and_for_stacks(decorators, want):
+    assert passing(*decorators) == want
 
 
-@pytest.mark.parametrize("edition", [1, 2])
 @pytest.mark.parametrize(
     "body", [FORWARD, f"other(args, kwargs)\n{LOOKUP}", f"len(kwargs)\n{FORWARD}"]
 )
-def test_option_gives_every_argument_by_name(caplog, body, edition):
-    assert passing(caplog, decorator(body), edition=edition, by_name=True) == "by name, defaults"
+def test_option_gives_every_argument_by_name(body):
+    assert passing(decorator(body), by_name=True) == "by name, defaults"
 
 
 @pytest.mark.parametrize("body", [LOOKUP, f"other(kwargs)\n{FORWARD}"])
-def test_option_that_is_false_keeps_the_places_without_a_warning(caplog, body):
-    assert passing(caplog, decorator(body), by_name=False) == "by place"
+def test_option_that_is_false_keeps_the_places(body):
+    assert passing(decorator(body), by_name=False) == "by place"
 
 
-def test_option_is_refused_where_an_argument_has_only_a_place(caplog):
+def test_option_is_refused_where_an_argument_has_only_a_place():
     with pytest.raises(DefinitionError, match="'project' only by position"):
-        passing(caplog, decorator("return f(*args)", "def wrapper(*args)"), by_name=True)
+        passing(decorator("return f(*args)", "def wrapper(*args)"), by_name=True)
 
 
 def test_rule_passes_no_default_that_the_caller_has_left_out():
@@ -217,7 +236,7 @@ def test_rule_passes_no_default_that_the_caller_has_left_out():
     def read(project: str, limit: int = 0, tags: list[str] = []) -> str:  # noqa: ARG001, B006
         return project
 
-    with Harness(read, edition=2) as tools:
+    with Harness(read) as tools:
         assert tools.call("read", project="payroll") == "pay"
 
 
@@ -243,7 +262,7 @@ def test_check_of_a_method_sees_a_given_argument_and_a_default(checked):
         async def newest(self, project: str = "payroll") -> str:
             return project
 
-    with Harness(Tools, edition=2) as tools:
+    with Harness(Tools) as tools:
         assert tools.call("read", project="wiki") == "read wiki"
         assert tools.call("newest", project="wiki") == "wiki"
         for name, arguments in ("read", {"project": "payroll"}), ("newest", {}):
@@ -251,7 +270,7 @@ def test_check_of_a_method_sees_a_given_argument_and_a_default(checked):
                 tools.call(name, **arguments)
 
 
-def test_override_that_passes_arguments_on_to_a_check_is_named(caplog):
+def test_override_that_passes_arguments_on_to_a_check_is_named():
     class Base:
         @tool
         @decorator(LOOKUP)
@@ -262,5 +281,72 @@ def test_override_that_passes_arguments_on_to_a_check_is_named(caplog):
         def read(self, project, *args, **kwargs):
             return super().read(project, *args, **kwargs)
 
-    with Harness(Tools, edition=2):
-        assert "looks for 'project' in kwargs" in caplog.text
+    with pytest.raises(DefinitionError, match="looks for 'project' in kwargs"):
+        Harness(Tools)
+
+
+def cached_by_args(function):
+    known = {}
+
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        if args not in known:
+            known[args] = function(*args, **kwargs)
+        return known[args]
+
+    return wrapper
+
+
+def test_cache_under_args_tells_optional_arguments_apart():
+    class Tools:
+        @tool
+        @cached_by_args
+        def price(self, item: str, currency: str = "EUR", count: int = 1) -> str:
+            return f"{count} {item} in {currency}"
+
+    with Harness(Tools) as tools:
+        assert tools.call("price", item="tea") == "1 tea in EUR"
+        assert tools.call("price", item="tea", currency="USD") == "1 tea in USD"
+        assert tools.call("price", item="tea", count=2) == "2 tea in EUR"
+
+
+@pytest.mark.parametrize("function", [lambda a, *, b=1: a + b, lambda a, **more: [a, more]])
+def test_cache_under_args_is_refused_for_what_has_no_place(function):
+    with pytest.raises(
+        DefinitionError, match=r"wrapper looks for .* in args and would miss it.*by_name=True"
+    ):
+        Harness(tool(name="add")(cached_by_args(function)))
+    Harness(tool(name="add", by_name=False)(cached_by_args(function))).close()
+
+
+def test_wrapper_that_reads_only_self_has_no_need():
+    class Tools:
+        @tool
+        @decorator(f"other(args[0].__class__)\n{LOOKUP}")
+        def read(self, project: str, *, lang: str = "en") -> str:
+            return f"{project} {lang}"
+
+    with Harness(Tools) as tools:
+        assert tools.call("read", project="wiki") == "wiki en"
+
+
+def test_check_sees_the_default_of_a_name_that_its_decorator_was_given():
+    def forbid(name, value):
+        def decorate(function):
+            @functools.wraps(function)
+            def wrapper(*args, **kwargs):
+                if kwargs.get(name) == value:
+                    raise errors.DeniedError(value)
+                return function(*args, **kwargs)
+
+            return wrapper
+
+        return decorate
+
+    @tool
+    @forbid("project", "payroll")
+    def newest(project: str = "payroll") -> str:
+        return project
+
+    with Harness(newest) as tools, pytest.raises(errors.DeniedError):
+        tools.call("newest")

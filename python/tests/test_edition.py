@@ -1,4 +1,4 @@
-"""How an edition is chosen, and edition 2's rules for results and decorators."""
+"""The statement of an edition, and its rules for results and decorators."""
 
 import asyncio
 import functools
@@ -22,13 +22,10 @@ import pydantic
 import pytest
 from pydantic import BaseModel, Field, computed_field, field_serializer, field_validator
 
+import snakepit
 from snakepit import Context, DefinitionError, errors, tool
 from snakepit._telemetry import log
-from snakepit._tools import inferred
-from snakepit._tools.inferred.notes import notes_on
 from snakepit.testing import Harness
-
-FROZEN_LINES = 2655
 
 
 class Item(BaseModel):
@@ -75,7 +72,7 @@ def sent(hint, value, **knobs):
         return value
 
     give.__annotations__ = {"return": hint}
-    with Harness(tool(give), declared=True, edition=2, **knobs) as tools:
+    with Harness(tool(give), declared=True, **knobs) as tools:
         return tools.call("give")
 
 
@@ -92,13 +89,12 @@ def by_fastapi(hint, value):
     return json.loads(messages[1]["body"])
 
 
-@pytest.mark.parametrize("check", [False, True])
 @pytest.mark.parametrize(
     "row",
     [ROW, ROW | {"id": 7}, dict(reversed(ROW.items())), Item(**ROW).model_dump()],
     ids=["own keys", "further key", "other order", "dump"],
 )
-def test_dict_is_validated_once_and_serialized_once(row, check, caplog):
+def test_dict_is_validated_once_and_serialized_once(row, caplog):
     for hint, value in [
         (Item, row),
         (Item | None, row),
@@ -108,7 +104,7 @@ def test_dict_is_validated_once_and_serialized_once(row, check, caplog):
         (Order, {"items": [row], "best": row}),
         (list[Order], [{"items": [row]}]),
     ]:
-        assert sent(hint, value, check_results=check) == by_fastapi(hint, value)
+        assert sent(hint, value) == by_fastapi(hint, value)
     assert [r for r in caplog.records if r.levelno >= logging.ERROR] == []
 
 
@@ -207,7 +203,7 @@ def test_wrapper_gets_required_arguments_by_place_and_given_optional_ones_by_nam
     def greet(ctx: Context, name: str, lang: str = "en", *, loud: bool, n: int = Field(1)):
         return [ctx is not None, name, lang, loud, n]
 
-    with Harness(greet, edition=2) as tools:
+    with Harness(greet) as tools:
         assert tools.call("greet", name="a", loud=True) == [True, "a", "en", True, 1]
         tools.call("greet", lang="en", loud=False, name="b", n=2)
     assert [(args[1:], kwargs) for args, kwargs in seen] == [
@@ -226,7 +222,7 @@ def test_method_and_async_tool_follow_the_same_rule():
             await asyncio.sleep(0)
             return a + b
 
-    with Harness(Tools, edition=2) as tools:
+    with Harness(Tools) as tools:
         assert tools.call("add", a=2) == 3
         assert seen == [((tools.adapter, 2), {})]
 
@@ -249,7 +245,7 @@ def test_wrapper_gets_by_place_only_what_its_signature_takes(wrap, is_covered):
         return 100 * a + 10 * b + c
 
     wrapped = functools.wraps(digits)(wrap(digits))
-    with Harness(tool(spy([])(wrapped) if is_covered else wrapped), edition=2) as tools:
+    with Harness(tool(spy([])(wrapped) if is_covered else wrapped)) as tools:
         assert tools.call("digits", b=2, a=1) == 123
         assert tools.call("digits", b=2, a=1, c=4) == 124
 
@@ -263,7 +259,7 @@ def test_wrapper_with_a_signature_of_its_own_gets_no_argument_in_a_wrong_place()
         return [kwargs.pop("token"), *pair(*args, **kwargs)]
 
     with_token.__signature__ = inspect.signature(lambda token, a, b=2: (token, a, b))
-    with Harness(tool(spy([])(with_token)), edition=2) as tools:
+    with Harness(tool(spy([])(with_token))) as tools:
         assert tools.call("pair", token="t", a=1) == ["t", 1, 2]  # noqa: S106
 
 
@@ -308,7 +304,6 @@ def square{number}(n: int, lang: str = "en") -> list:
 """
 
 CHECK = """
-import sys
 import program
 from snakepit.testing import Harness
 
@@ -319,12 +314,11 @@ with Harness(program, declared=True) as tools:
         plain = [getattr(program, name)(n) for n in (2, 3)]
         program.seen.clear()
         assert [tools.call(name, n=n) for n in (2, 3)] == plain, name
-assert not [name for name in sys.modules if ".inferred" in name]
 """
 
 
 @pytest.mark.parametrize("has_source", [True, False])
-def test_each_spelling_gives_what_python_gives_and_loads_no_guess(tmp_path, has_source):
+def test_each_spelling_gives_what_python_gives(tmp_path, has_source):
     bodies = (textwrap.indent(body, 8 * " ") for body in WRAPPERS)
     source = tmp_path / "program.py"
     source.write_text(
@@ -336,35 +330,6 @@ def test_each_spelling_gives_what_python_gives_and_loads_no_guess(tmp_path, has_
     subprocess.run([sys.executable, "-c", CHECK], cwd=tmp_path, check=True)  # noqa: S603
 
 
-def test_comment_at_the_left_margin_changes_no_cache_of_edition_1(tmp_path):
-    body = "# print(args)\n" + textwrap.indent(WRAPPERS[0], 8 * " ")
-    head = "import functools, snakepit\nseen = {}\n"
-    (tmp_path / "margin.py").write_text(
-        head + DECORATED.format(body=body, number="").replace(', lang: str = "en"', "", 1)
-        .replace(", lang]", "]")
-    )  # fmt: skip
-    with Harness(str(tmp_path / "margin.py")) as tools:
-        assert [tools.call("square", n=n) for n in (2, 3)] == [[4], [9]]
-
-
-def test_notes_name_the_tools_for_which_edition_1_guesses():
-    class Tools:
-        @tool
-        @spy([])
-        def wrapped(self, n: int) -> int: ...
-
-        @tool
-        def order(self) -> Order: ...
-
-        @tool
-        def plain(self, n: int) -> int: ...
-
-    with Harness(Tools) as tools:
-        notes = [note for t in tools._toolbox.tools.values() for note in notes_on(t)]
-    assert [note.partition(":")[0] for note in notes] == ["tool order", "tool wrapped"]
-    assert "returns for Item " in notes[0]
-
-
 TOOL = "import snakepit\n@snakepit.tool\ndef one() -> int: ...\n"
 
 
@@ -373,16 +338,14 @@ TOOL = "import snakepit\n@snakepit.tool\ndef one() -> int: ...\n"
     [
         ("snakepit.edition(2)", "", ""),
         ("snakepit.edition(2)", "2", ""),
-        ("import library", "2", ""),
-        ("snakepit.edition(2)", "1", "states edition 2, but the knob edition is 1"),
-        ("snakepit.edition(1)", "2", "states edition 1, but the knob edition is 2"),
-        ("import library", "", "the module library states edition 2, but the adapter has 1"),
-        ("snakepit.edition(3)", "", "the editions 1 to 2, and not 3"),
-        ("", "3", "newest edition is 2"),
+        ("", "", ""),
+        ("", "1", "no edition 1: run `snakepit doctor` of version 1.1"),
+        ("snakepit.edition(1)", "", "no edition 1: run `snakepit doctor` of version 1.1"),
+        ("snakepit.edition(3)", "", "has edition 2, and not 3"),
+        ("", "3", "has edition 2, and not 3"),
     ],
 )
 def test_worker_has_one_edition_or_says_why_not(tmp_path, line, knob, refusal):
-    (tmp_path / "library.py").write_text("import snakepit\nsnakepit.edition(2)\n")
     (tmp_path / "tools.py").write_text(TOOL + line)
     done = subprocess.run(  # noqa: S603
         [sys.executable, "-m", "snakepit", "--describe", str(tmp_path / "tools.py")],
@@ -395,15 +358,15 @@ def test_worker_has_one_edition_or_says_why_not(tmp_path, line, knob, refusal):
     assert bool(done.returncode) == bool(refusal)
 
 
-def test_harness_refuses_another_edition_than_the_adapter_states(tmp_path):
-    (tmp_path / "stating.py").write_text(TOOL + "snakepit.edition(2)")
-    with pytest.raises(DefinitionError, match="states edition 2"):
-        Harness(str(tmp_path / "stating.py"), edition=1)
+def test_harness_takes_only_the_edition_that_the_sdk_has():
+    one = tool(name="one")(lambda: 1)
+    Harness(one, edition=2).close()
+    with pytest.raises(DefinitionError, match="no edition 1"):
+        Harness(one, edition=1)
 
 
-@pytest.mark.parametrize(("edition", "status"), [(1, 0), (2, 402)])
 @pytest.mark.parametrize("name", ["plain", "on_loop", "stream"])
-def test_status_that_an_error_assigns_itself_counts_under_edition_2(edition, status, name):
+def test_status_that_an_error_assigns_itself_counts(name):
     class UnpaidError(errors.DeniedError):
         def __init__(self):
             super().__init__("unpaid")
@@ -423,16 +386,14 @@ def test_status_that_an_error_assigns_itself_counts_under_edition_2(edition, sta
             yield 1
             raise UnpaidError
 
-    with Harness(Tools, edition=edition) as tools, pytest.raises(errors.DeniedError) as raised:
+    with Harness(Tools) as tools, pytest.raises(errors.DeniedError) as raised:
         list(tools.stream(name))
-    assert raised.value.http_status == status
+    assert raised.value.http_status == 402
 
 
-# The modules outside the guesses that read source or bytecode, with the fact that each needs.
+# The modules that read source or bytecode, with the fact that each needs.
 READERS = {
-    "_interpreter/confined/ipython.py": "a cell is source",
-    "_interpreter/confined/imitation/magics.py": "a cell is source",
-    "_interpreter/confined/imitation/source.py": "a cell is source",
+    "_interpreter/confined/storedmagics.py": "a stored line is source",
     "_interpreter/confined/notebook.py": "a cell is source",
     "_interpreter/confined/outline.py": "a cell is source",
     "_interpreter/confined/objects.py": "which base class has set an attribute",
@@ -448,14 +409,8 @@ READERS = {
 
 
 def test_no_further_module_reads_source_or_bytecode():
-    top = Path(inferred.__file__).parents[2]
+    top = Path(snakepit.__file__).parent
     reading = re.compile(r"^ *(import|from) (ast|dis)\b|\.co_(names|consts|code)\b|getsource", re.M)
-    paths = (path for path in top.rglob("*.py") if path.parent.name != "inferred")
+    paths = top.rglob("*.py")
     found = {str(path.relative_to(top)) for path in paths if reading.search(path.read_text())}
     assert found == READERS.keys(), "answer with a plain rule"
-
-
-def test_guesses_of_edition_1_do_not_grow():
-    folder = Path(inferred.__file__).parent
-    lines = sum(len(path.read_text().splitlines()) for path in folder.glob("*.py"))
-    assert lines <= FROZEN_LINES, "answer a new corner with edition 2"

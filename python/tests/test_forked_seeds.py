@@ -1,4 +1,4 @@
-"""In edition 2 a generator that was given a seed keeps its state, and any other is seeded anew."""
+"""A generator that was given a seed keeps its state, and any other is seeded anew."""
 
 import ast
 import py_compile
@@ -9,10 +9,6 @@ import pytest
 
 from test_forked_state import IMPORTS, seen_by_two
 from test_forkserver import subreaper  # noqa: F401
-
-SECOND = "import snakepit\nsnakepit.edition(2)\n"
-GUESSES = "[name for name in __import__('sys').modules if 'inferred.seed' in name]"
-NOTES = "__import__('snakepit')._api.editions.notes"
 
 SETTINGS = f"""{IMPORTS}import json, pathlib, zlib
 STARTED, SEED = time.time(), 2024
@@ -69,19 +65,19 @@ early = [g.random() for g in made for _ in range(700)]""")
         py_compile.compile(module, module.with_suffix(".pyc"), doraise=True)
         module.unlink()
     draws = "[g.random() for g in made]"
-    first, second, log = seen_by_two(tmp_path, f"from seeding import made\n{SECOND}", draws)
+    first, second, log = seen_by_two(tmp_path, f"from seeding import made\n", draws)
     assert first == second == drawn_by_python(tmp_path, draws)
     assert log == ""
 
 
 def test_generators_without_a_seed_differ(tmp_path):
-    source = f"{IMPORTS}{SECOND}made = {{text: eval(text) for text in {UNSEEDED}}}"
+    source = f"{IMPORTS}made = {{text: eval(text) for text in {UNSEEDED}}}"
     first, second, log = seen_by_two(tmp_path, source, "{t: g.random() for t, g in made.items()}")
     assert ([text for text in first if first[text] == second[text]], log) == ([], "")
 
 
 def test_a_missing_seed_is_known_after_any_number_of_other_draws(tmp_path):
-    source = f"""{IMPORTS}{SECOND}
+    source = f"""{IMPORTS}
 for _ in range(2**18 + 1): os.urandom(16)
 made = np.random.default_rng()"""
     first, second, _ = seen_by_two(tmp_path, source, "made.random()")
@@ -90,23 +86,6 @@ made = np.random.default_rng()"""
 
 def test_a_seed_from_the_clock_or_the_pid_holds_too(tmp_path):
     made = ", ".join(f"{kind}({seed})" for kind in KINDS for seed in VARYING)
-    source = f"{IMPORTS}{SECOND}random.seed(time.time())\nmade = [random, {made}]"
+    source = f"{IMPORTS}random.seed(time.time())\nmade = [random, {made}]"
     first, second, log = seen_by_two(tmp_path, source, "[g.random() for g in made]")
     assert (first, log) == (second, "")
-
-
-@pytest.mark.parametrize(("knob", "statement"), [("2", ""), ("", SECOND)])
-def test_the_second_edition_imports_no_guess(tmp_path, monkeypatch, knob, statement):
-    monkeypatch.setenv("SNAKEPIT_WORKER_EDITION", knob)
-    source = f"import random, time\nrandom.seed(time.time_ns())\n{statement}"
-    first, second, _ = seen_by_two(tmp_path, source, f"[random.random(), {GUESSES}, {NOTES}]")
-    assert first == second
-    assert first[1:] == [[], []]
-
-
-def test_the_first_edition_notes_where_the_second_would_differ(tmp_path):
-    source = f"""{IMPORTS}np.random.seed(42)
-made = [random.Random(time.time_ns()), random.Random(time.time()), np.random.default_rng()]"""
-    [note], _, _ = seen_by_two(tmp_path, source, NOTES)
-    assert note.startswith("the import gave a random.Random a seed")
-    assert "edition 2 would keep its state" in note

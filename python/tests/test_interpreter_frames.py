@@ -21,7 +21,7 @@ SEED = int(os.environ.get("SNAKEPIT_TEST_SEED", "1"))
 
 VALID = [
     messages.Ready(),
-    messages.Picture(b"\x89PNG"),
+    messages.Shown("display", {"image/png": "iVBORw=="}),
     messages.HostCall("search", b"\x80"),
     messages.Ended("v", b'{"a":[1]}', [FileEntry("f", 1)], CellError("E", "m", "t"), ["x"]),
     messages.Listing([FileEntry("f", 1)]),

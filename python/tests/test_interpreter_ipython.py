@@ -1,4 +1,4 @@
-"""Under edition 2 cells run in IPython's shell, and a result has all their outputs in order."""
+"""Cells run in IPython's shell, and a result has all their outputs in order."""
 
 import json
 import sys
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has 
 
 @pytest.fixture(scope="module")
 def nb():
-    with notebook(LANDLOCK, SNAKEPIT_WORKER_EDITION="2") as made:
+    with notebook(LANDLOCK) as made:
         made.value("import asyncio\nfrom IPython.display import *")
         yield made
 
@@ -175,7 +175,7 @@ def test_rollback_after_bash_keeps_a_generator_and_the_outputs(nb):
 
 
 def test_variables_and_functions_with_magics_survive_a_sleep():
-    with notebook(LANDLOCK, SNAKEPIT_WORKER_EDITION="2") as nb:
+    with notebook(LANDLOCK) as nb:
         nb.value(
             "def f():\n    x = !echo 1\n    return x[0] + 1\nip = get_ipython()\nopen('f', 'w')"
         )
@@ -191,10 +191,3 @@ def test_variables_and_functions_with_magics_survive_a_sleep():
         assert "return x[0] + 1" in result.error["traceback"]
         assert nb.value("def g(x: Later): ...\nnp") == 1
         assert nb.run("1\n2").value == "1\n2"
-        assert not nb.value("import sys; [m for m in sys.modules if 'imitation' in m]")
-
-
-def test_edition_1_has_no_outputs_and_no_shell():
-    with notebook() as nb:
-        assert "outputs" not in nb.call("run", code="1")
-        assert nb.value("import sys; 'IPython' in sys.modules") is False

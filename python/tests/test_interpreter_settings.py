@@ -1,4 +1,4 @@
-"""In both editions a pause changes no setting, and a timeout shows its line."""
+"""A pause changes no setting, and a timeout shows its line."""
 
 import sys
 
@@ -9,9 +9,9 @@ from interpreter_host import LANDLOCK, notebook
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
 
 
-@pytest.fixture(params=["1", "2"])
-def nb(request):
-    with notebook(LANDLOCK, SNAKEPIT_WORKER_EDITION=request.param, GONE="1") as made:
+@pytest.fixture
+def nb():
+    with notebook(LANDLOCK, GONE="1") as made:
         yield made
 
 

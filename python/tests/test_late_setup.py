@@ -1,4 +1,4 @@
-"""Under edition 2 a session's files are in place when setup runs, and setup can't destroy them."""
+"""A session's files are in place when setup runs, and setup can't destroy them."""
 
 # ruff: noqa: S608  the statements are the tests' own
 
@@ -65,7 +65,7 @@ class Session:
         self._top, self._exits, self._numbers = top, exits, itertools.count()
         self.host = None
 
-    def start(self, setup="pass", *, methods="", top="", edition="2", **env):
+    def start(self, setup="pass", *, methods="", top="", **env):
         place = self._top / str(next(self._numbers))
         self.folder = place / "files"
         self.folder.mkdir(parents=True)
@@ -74,7 +74,6 @@ class Session:
         env |= {
             "SNAKEPIT_WORKER_FOLDER": str(self.folder),
             "SNAKEPIT_WORKER_PER_SESSION": "1",
-            "SNAKEPIT_WORKER_EDITION": edition,
         }
         by = f'sh -c \'cd "$0" && exec "$@"\' {self.folder}'
         worker = self._exits.enter_context(WorkerProcess(place, source, by=by, **env))
@@ -394,26 +393,11 @@ def test_load_that_the_store_has_cut_short_can_be_repeated(session):
     assert host.run("append()") == 2
 
 
-GUESS = "[name for name in sys.modules if name.endswith('setupreads')]"
-
-
-def test_knob_keeps_the_guess_from_being_imported(session):
-    session.start().run("Path('f').touch()")
-    assert session.wake().plain(GUESS) == []
-
-
-def test_adapter_that_states_its_edition_is_not_watched_in_its_setup(session):
+def test_setup_is_not_watched(session):
     setup = f"self.stat = type(os.stat).__name__; {PROGRAMS['header if missing'][0]}"
-    stating = {"top": "snakepit.edition(2)", "edition": ""}
-    session.start(setup, **stating).run("append()")
-    got = session.wake(setup, **stating).run("[append(), self.stat, snakepit._api.editions.notes]")
-    assert got == [2, type(os.stat).__name__, []]
-
-
-@pytest.mark.parametrize(("name", "notes"), [("header if missing", 1), ("header", 0)])
-def test_edition_1_notes_the_files_that_setup_has_asked_for(session, name, notes):
-    found = session.start(PROGRAMS[name][0], edition="").plain("snakepit._api.editions.notes")
-    assert ["'log'" in note and "edition 2" in note for note in found] == [True] * notes
+    session.start(setup).run("append()")
+    got = session.wake(setup).run("[append(), self.stat]")
+    assert got == [2, type(os.stat).__name__]
 
 
 IMPORT_LOADS = "LOADED = Path('todo').read_text() if Path('todo').exists() else ''"
@@ -436,14 +420,14 @@ def wake_with_todo(session, top=IMPORT_LOADS, setup="pass", **options):
     "top",
     [
         IMPORT_LOADS,
-        "try: open('todo')\nexcept OSError: snakepit.edition(2)",
+        "try: open('todo')\nexcept OSError: pass",
         "os.path.isfile(os.path.abspath('todo')) or Path('todo').write_text('[]')",
         "@snakepit.preload\ndef todo() -> Path: return Path('todo').exists()",
     ],
 )
 @pytest.mark.usefixtures("access_times")
 def test_file_that_the_import_has_looked_for_is_not_replaced_unread(session, top):
-    host = wake_with_todo(session, top, edition="" if "edition" in top else "2")
+    host = wake_with_todo(session, top)
     host.save()  # a checkpoint's read isn't the adapter's
     host.plain("open('todo', 'a').write('+') and Path('new').write_text('')")
     for code in [

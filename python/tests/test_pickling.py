@@ -22,15 +22,9 @@ from test_layout import SOURCE, modules, named
 from test_memory import Notes
 
 
-@pytest.fixture(params=[1, 2])
-def notes(request):
-    with Harness(Notes, session="ann", timeout=30, edition=request.param) as harness:
-        yield harness
-
-
 @pytest.fixture
-def newer():
-    with Harness(Notes, session="ann", timeout=30, edition=2) as harness:
+def notes():
+    with Harness(Notes, session="ann", timeout=30) as harness:
         yield harness
 
 
@@ -259,17 +253,12 @@ def test_search_for_the_key_gives_up(notes, monkeypatch):
     ],
     ids=["alone", "after payloads", "before an array", "before a huge payload", "long"],
 )
-def test_edition_2_refuses_a_value_that_would_not_load(newer, make):
+def test_memory_refuses_a_value_that_would_not_load(notes, make):
     for _ in range(2):  # in a new memory, and in a restored one
         with pytest.raises(TypeError, match="the key 'k', because it can't be unpickled"):
-            newer.memory()["k"] = make()
-        assert newer.memory() == {}
-        newer.sleep()
-
-
-def test_edition_1_loads_nothing_at_an_assignment():
-    with Harness(Notes, session="ann") as harness:
-        harness.memory()["k"] = Unloadable()
+            notes.memory()["k"] = make()
+        assert notes.memory() == {}
+        notes.sleep()
 
 
 class Summing:
@@ -285,18 +274,18 @@ class Buffered:
         return bytes, (pickle.PickleBuffer(bytes(70_000)),)
 
 
-def test_edition_2_takes_what_it_loads_only_in_part(newer):
-    newer.memory().update(
+def test_memory_takes_what_it_loads_only_in_part(notes):
+    notes.memory().update(
         array=Summing(np.zeros(3)),
         buffer=Buffered(),
-        adapter=[newer.adapter],
+        adapter=[notes.adapter],
         huge=[bytes(17 << 20)],
         texts=["a" * 70_000] + [str(n) * 70_000 for n in range(3)],
         long=list(map(str, range(100_000))),
         numbers=list(range(100_000)),
-        code=[lambda: 1, local_node("a"), sys, newer.memory()],
+        code=[lambda: 1, local_node("a"), sys, notes.memory()],
     )
-    assert newer.sleep() == {}
+    assert notes.sleep() == {}
 
 
 class Counted:
@@ -309,13 +298,13 @@ class Counted:
         Counted.loads += 1
 
 
-def test_trial_loads_only_the_beginning(newer, monkeypatch):
+def test_trial_loads_only_the_beginning(notes, monkeypatch):
     monkeypatch.setattr(Counted, "loads", 0)
-    newer.memory()["long"] = [Counted() for _ in range(1000)]
+    notes.memory()["long"] = [Counted() for _ in range(1000)]
     assert 0 < Counted.loads < 100
 
 
-def test_trial_does_not_harm_the_original(newer, tmp_path):
+def test_trial_does_not_harm_the_original(notes, tmp_path):
     class Owner:
         def __del__(self):
             self.file.unlink(missing_ok=True)
@@ -323,7 +312,7 @@ def test_trial_does_not_harm_the_original(newer, tmp_path):
     owner, single, items = Owner(), Single(), []
     owner.file, single.items = tmp_path / "file", items
     owner.file.touch()
-    newer.memory().update(owner=owner, single=single)
+    notes.memory().update(owner=owner, single=single)
     gc.collect()
     assert owner.file.exists()
     assert single.items is items

@@ -8,24 +8,21 @@ import logging.handlers
 import mmap
 import os
 import pickle
-import shelve
 import shutil
 import sqlite3
 import sys
 import types
 from pathlib import Path
 
-import pandas as pd
 import pytest
-from PIL import Image
 
 from snakepit import errors
+from snakepit._sessions import lookups
 from snakepit._sessions.memory.setupfiles import SetupFiles
-from snakepit._tools.inferred.setupreads import SetupReads
 
 
 def restore(folder, contents, files=None):
-    files = files or SetupFiles(SetupReads())
+    files = files or SetupFiles()
     files.note(folder)
     for name, content in contents.items():
         (folder / name).write_bytes(content)
@@ -85,7 +82,7 @@ def test_sqlite_whose_counters_stay_the_same_is_refused(tmp_path):
 
 def test_sqlite_whose_log_is_not_in_the_checkpoint_is_refused(tmp_path):
     saved_database(tmp_path / "old", "journal_mode=wal")
-    files = SetupFiles(SetupReads())
+    files = SetupFiles()
     with database(tmp_path / "new", "journal_mode=wal"):
         files.note(tmp_path / "new")
         for log in (tmp_path / "new").glob("db-*"):
@@ -95,7 +92,7 @@ def test_sqlite_whose_log_is_not_in_the_checkpoint_is_refused(tmp_path):
 
 
 def test_file_that_is_open_for_updates_is_refused_each_time(tmp_path):
-    files = SetupFiles(SetupReads())
+    files = SetupFiles()
     with (tmp_path / "f").open("w+b"):
         for _ in range(2):
             with pytest.raises(errors.InternalError, match="'f'"):
@@ -109,7 +106,7 @@ def test_file_that_stays_as_it_is_is_no_trouble(tmp_path, caplog):
 
 
 def test_files_of_a_session_that_began_here_are_not_looked_at(tmp_path, caplog):
-    files = SetupFiles(SetupReads())
+    files = SetupFiles()
     files.forget()
     with (tmp_path / "f").open("w+b"):
         restore(tmp_path, {"f": b"saved"}, files)
@@ -135,7 +132,7 @@ def test_mapping_shows_the_restored_bytes(tmp_path, caplog):
 
 
 def test_open_file_that_the_checkpoint_lacks_gets_a_warning(tmp_path, caplog):
-    files = SetupFiles(SetupReads())
+    files = SetupFiles()
     (tmp_path / "closed").touch()
     with (tmp_path / "log").open("a"):
         files.note(tmp_path)
@@ -146,7 +143,7 @@ def test_open_file_that_the_checkpoint_lacks_gets_a_warning(tmp_path, caplog):
 
 
 def test_file_that_setup_has_only_written_gets_one_warning(tmp_path, caplog):
-    files = SetupFiles(SetupReads())
+    files = SetupFiles()
     (tmp_path / "index").write_text("empty")
     restore(tmp_path, {"index": b"full"}, files)
     restore(tmp_path, {"index": b"fuller"}, files)
@@ -154,14 +151,15 @@ def test_file_that_setup_has_only_written_gets_one_warning(tmp_path, caplog):
 
 
 @pytest.fixture
-def set_up(tmp_path, monkeypatch):
+def asked_by(tmp_path, monkeypatch):
+    """Gives the files that some code asks for, as an adapter's import would."""
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(lookups, "asked", set())
 
-    def run(setup):
-        reads = SetupReads()
-        with reads.watch(tmp_path, "shop"), contextlib.suppress(FileNotFoundError):
-            setup()
-        return SetupFiles(reads)
+    def run(code):
+        with lookups.Lookups().watch(tmp_path), contextlib.suppress(FileNotFoundError):
+            code()
+        return set(map(str, lookups.asked))
 
     return run
 
@@ -192,148 +190,31 @@ READERS = {
 
 
 @pytest.mark.parametrize("name", READERS)
-def test_file_that_setup_has_asked_for_is_refused_each_time(tmp_path, set_up, name):
-    files = set_up(READERS[name])
-    for _ in range(2):
-        with pytest.raises(errors.InternalError, match=r"'f\.dir'"):
-            restore(tmp_path, {"f.dir": b"saved"}, files)
-
-
-@pytest.mark.parametrize("name", READERS)
-def test_file_that_setup_has_asked_for_may_stay_as_it_is(tmp_path, set_up, caplog, name):
-    restore(tmp_path, {"other": b"saved"}, set_up(READERS[name]))
-    assert caplog.text == ""
+def test_file_that_an_import_asks_for_is_noted(asked_by, name):
+    assert "f.dir" in asked_by(READERS[name])
 
 
 @pytest.mark.parametrize(
     "setup",
     [
         lambda: Path("f").write_text("template"),
-        lambda: Path("f").touch() or Path("f").stat(),
         lambda: Path("f").open("w+").close(),
-        lambda: shutil.copy2(__file__, "f"),
-        lambda: Image.new("L", (1, 1)).save("f", "PNG"),
         lambda: Path("f").resolve(),
         lambda: shutil.rmtree("f", ignore_errors=True),
         lambda: logging.handlers.TimedRotatingFileHandler("f", delay=True).close(),
         lambda: os.path.realpath("f"),
     ],
 )
-def test_file_that_setup_has_only_made_or_named_is_restored(tmp_path, set_up, setup):
-    restore(tmp_path, {"f": b"saved"}, set_up(setup))
-    assert (tmp_path / "f").read_bytes() == b"saved"
+def test_file_that_an_import_only_makes_or_names_is_not_noted(asked_by, setup):
+    assert "f" not in asked_by(setup)
 
 
-@pytest.mark.parametrize("bring", [Path.mkdir, lambda path: path.symlink_to("v3")])
-def test_folder_or_link_that_setup_has_found_missing_is_refused(tmp_path, set_up, bring):
-    files = set_up(lambda: Path("index").exists())
-    files.note(tmp_path)
-    bring(tmp_path / "index")
-    with pytest.raises(errors.InternalError, match="'index'"):
-        files.check()
-
-
-@pytest.mark.parametrize(
-    "body",
-    [
-        "def save(): os.path.exists('f')",
-        "def start(): os.path.exists('f') or open('f', 'w').close()",
-    ],
-)
-def test_file_that_a_library_has_found_missing_is_refused(tmp_path, set_up, body):
-    library = {"os": os}
-    exec(compile(body, "/lib/site-packages/store.py", "exec"), library)  # noqa: S102
-    files = set_up(library.get("save") or library["start"])
-    with pytest.raises(errors.InternalError, match="'f'"):
-        restore(tmp_path, {"f": b"saved"}, files)
-
-
-def test_installed_sdk_is_no_reader(tmp_path, set_up):
-    library = {"os": os}
-    save = "def save(): os.path.exists('f'); open('f', 'w').close()"
-    exec(compile(save, "/lib/site-packages/store.py", "exec"), library)  # noqa: S102
-    sdk = {"__name__": "snakepit._target", "save": library["save"]}
-    exec(compile("def load(): save()", "/lib/site-packages/snakepit/_target.py", "exec"), sdk)  # noqa: S102
-    restore(tmp_path, {"f": b"saved"}, set_up(sdk["load"]))
-    assert (tmp_path / "f").read_bytes() == b"saved"
-
-
-def write_parquet():
-    pd.DataFrame({"v": [0]}).to_parquet("f")
-
-
-def load_or_write_parquet():
-    try:
-        pd.read_parquet("f")
-    except FileNotFoundError:
-        write_parquet()
-
-
-@pytest.mark.arrow
-@pytest.mark.parametrize(
-    "setup", [load_or_write_parquet, lambda: write_parquet() or pd.read_parquet("f")]
-)
-def test_parquet_that_setup_has_read_is_refused(tmp_path, set_up, setup):
-    with pytest.raises(errors.InternalError, match="'f'"):
-        restore(tmp_path, {"f": b"saved"}, set_up(setup))
-
-
-@pytest.mark.arrow
-def test_parquet_that_setup_has_only_written_is_restored(tmp_path, set_up):
-    restore(tmp_path, {"f": b"saved"}, set_up(write_parquet))
-    assert (tmp_path / "f").read_bytes() == b"saved"
-
-
-@pytest.mark.parametrize(
-    ("file", "module"),
-    [
-        ("/srv/my-packages/store.py", "store"),
-        ("/srv/website-packages/store.py", "store"),
-        ("/lib/site-packages/shop/store.py", "shop.store"),
-    ],
-)
-def test_adapters_own_code_is_no_library(tmp_path, set_up, file, module):
-    source = "os.path.exists('f') or Path('f').write_text('default')"
-    adapter = compile(source, file, "eval")
-    files = set_up(lambda: eval(adapter, {"__name__": module, "os": os, "Path": Path}))  # noqa: S307
-    with pytest.raises(errors.InternalError, match="'f'"):
-        restore(tmp_path, {"f": b"saved"}, files)
-
-
-@pytest.mark.parametrize("stays_open", [True, False])
-def test_shelf_of_this_pythons_own_kind_is_refused(tmp_path, tmp_path_factory, set_up, stays_open):
-    old = tmp_path_factory.mktemp("old")
-    with shelve.open(old / "shelf") as shelf:  # noqa: S301
-        shelf["n"] = 3
-        shelf.sync()
-        if not stays_open:
-            shelf.close()
-        saved = {path.name: path.read_bytes() for path in old.iterdir()}
-    with contextlib.ExitStack() as opened:
-        files = set_up(lambda: opened.enter_context(shelve.open("shelf")))  # noqa: S301
-        if not stays_open:
-            opened.close()
-        with pytest.raises(errors.InternalError, match="'shelf"):
-            restore(tmp_path, saved, files)
-
-
-def test_refusal_names_a_file_by_its_path_in_the_folder(tmp_path, set_up):
-    (tmp_path / "b").mkdir()
-    files = set_up(lambda: Path("a/f").exists() or Path("b/f").exists())
-    with pytest.raises(errors.InternalError, match="opened 'b/f', so"):
-        restore(tmp_path, {"b/f": b"saved"}, files)
-
-
-def test_function_that_the_adapter_has_imported_before_the_watch_is_seen(
-    tmp_path, set_up, monkeypatch
-):
+def test_function_that_the_adapter_has_imported_before_the_watch_is_seen(asked_by, monkeypatch):
     adapter = types.ModuleType("early")
     adapter.__file__, adapter.look = "/srv/early.py", os.stat
     monkeypatch.setitem(sys.modules, "early", adapter)
-    files = set_up(lambda: adapter.look("f"))
+    assert "f" in asked_by(lambda: adapter.look("f"))
     assert adapter.look is os.stat
-    with pytest.raises(errors.InternalError, match="'f'"):
-        restore(tmp_path, {"f": b"saved"}, files)
 
 
 @pytest.mark.parametrize("mode", ["a", "ab"])
@@ -343,46 +224,25 @@ def test_file_that_is_open_for_appending_tells_its_restored_end(tmp_path, mode):
         assert log.tell() == 5
 
 
-def test_folder_that_setup_has_made_is_filled(tmp_path, set_up):
-    files = set_up(lambda: Path("out").exists() or Path("out").mkdir())
-    restore(tmp_path, {"out/f": b"saved"}, files)
-    assert (tmp_path / "out/f").read_bytes() == b"saved"
-
-
-def test_sqlite_goes_on_although_setup_has_tried_to_read_it(tmp_path, set_up):
-    saved = saved_database(tmp_path / "old", "journal_mode=wal")
-    files = set_up(lambda: Path("new/db").read_bytes())
-    with database(tmp_path / "new", "journal_mode=wal") as db:
-        restore(tmp_path / "new", saved, files)
-        assert db.execute("select x from t").fetchall() == [(1,)]
-
-
-def test_database_that_setup_has_made_and_closed_is_restored(tmp_path, set_up):
+def test_database_that_setup_has_made_and_closed_is_restored(tmp_path):
     saved_database(tmp_path / "old", "journal_mode=wal")
-    files = set_up(lambda: Path("new/db").exists())
     with database(tmp_path / "new", "journal_mode=wal"):
         pass
-    restore(tmp_path / "new", {"db": (tmp_path / "old/db").read_bytes()}, files)
-    with contextlib.closing(sqlite3.connect("new/db")) as db:
+    restore(tmp_path / "new", {"db": (tmp_path / "old/db").read_bytes()})
+    with contextlib.closing(sqlite3.connect(tmp_path / "new/db")) as db:
         assert db.execute("select x from t").fetchall() == [(1,)]
 
 
+@pytest.mark.usefixtures("asked_by")
 def test_error_of_a_watched_function_has_no_frame_of_the_watch(tmp_path):
-    with SetupReads().watch(tmp_path), pytest.raises(FileNotFoundError) as raised:
+    with lookups.Lookups().watch(tmp_path), pytest.raises(FileNotFoundError) as raised:
         os.lstat(tmp_path / "f")
     assert len(raised.traceback) == 1
 
 
-def test_database_that_setup_has_found_missing_is_refused(tmp_path, set_up):
-    saved = saved_database(tmp_path / "old", "journal_mode=delete")
-    files = set_up(lambda: Path("db").exists())
-    with pytest.raises(errors.InternalError, match="'db'"):
-        restore(tmp_path, saved, files)
-
-
 def test_functions_that_a_module_keeps_from_the_setup_are_like_the_real_ones(tmp_path):
-    real, reads = (open, io.open, os.stat), SetupReads()
-    with reads.watch(tmp_path):
+    real = open, io.open, os.stat
+    with lookups.Lookups().watch(tmp_path):
 
         class Kept:
             stat = os.stat
@@ -396,4 +256,3 @@ def test_functions_that_a_module_keeps_from_the_setup_are_like_the_real_ones(tmp
     assert Kept().stat(tmp_path / ".") == tmp_path.stat()
     assert pickle.loads(pickle.dumps(Kept.stat)) is os.stat  # noqa: S301
     assert pickle.loads(pickled) == (open, os.stat)  # noqa: S301
-    assert not reads.paths

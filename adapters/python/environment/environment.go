@@ -20,6 +20,7 @@ type Spec struct {
 	Lock         string   `json:"lock"`  // the file with its versions, which may not exist
 	Requirements string   `json:"requirements"`
 	Packages     []string `json:"packages"`
+	Implied      []string `json:"implied"` // what the adapter itself needs; it asks for no environment, but each one has it
 	Project      string   `json:"project"`
 	Script       string   `json:"script"`  // a file with the metadata of PEP 723
 	Setup        bool     `json:"setup"`   // an environment is built even for the SDK alone, and Lock is written

@@ -27,7 +27,7 @@ func (p *program) replCommand() *cobra.Command {
 starts for that, with the configuration in FILE if you name one. Without a file, each of --host, --data-dir, --instance,
 --pool and --session means the running host instead. Pictures are saved as files. With -o json, each cell's result is
 printed as one line. snakepit manual interpreter has more.`,
-		Example: `  snakepit repl --set packages=ipython,pandas,matplotlib
+		Example: `  snakepit repl --set packages=pandas,matplotlib
   snakepit repl --pool py --session ann
   echo 'sum(range(10))' | snakepit repl`,
 		Args:              oneSource,

@@ -56,20 +56,6 @@ func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
 	d.profile(p.Settings, took)
 	d.schemas(worker.Tools)
 	d.hints(worker.Tools)
-	d.notes(worker.EditionNotes)
-}
-
-// optionByName stands in the SDK's note on a decorator that may miss an argument, where its advice begins.
-const optionByName = "write @tool(by_name=True)"
-
-func (d Doctor) notes(notes []string) {
-	for _, note := range notes {
-		if found, advice, ok := strings.Cut(note, "; "+optionByName); ok {
-			d.report(Warning, "decorator", found, optionByName+advice)
-			continue
-		}
-		d.report(Warning, "edition", note, "`snakepit manual upgrading` says how to move to edition 2")
-	}
 }
 
 func failedPart(err error) string {

@@ -31,7 +31,7 @@ export const isText = (tool, value) => typeof value === "string" && !fileOf(valu
 /** Reports whether a chunk is a cell's result with its outputs. @param {Record<string, any>} tool @param {any} value */
 export const hasOutputs = (tool, value) => Array.isArray(value?.outputs) && Boolean(partOf(schemaOf(tool), "outputs", tool.output_schema)["x-bundles"]);
 
-/** Gives the error of a cell's result. Edition 1 has no outputs, but declares them. @param {Record<string, any>} tool @param {any} value */
+/** Gives the error of a cell's result. @param {Record<string, any>} tool @param {any} value */
 export const cellErrorOf = (tool, value) =>
   (typeof value?.error?.type === "string" && partOf(schemaOf(tool), "outputs", tool.output_schema)["x-bundles"] ? value.error : undefined);
 

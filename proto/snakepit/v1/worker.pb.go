@@ -27,8 +27,6 @@ type DescribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The host will attach with result_aliases, so the output schemas name fields by their aliases.
 	ResultAliases bool `protobuf:"varint,1,opt,name=result_aliases,json=resultAliases,proto3" json:"result_aliases,omitempty"`
-	// The host wants edition_notes, which take time to find.
-	EditionNotes  bool `protobuf:"varint,2,opt,name=edition_notes,json=editionNotes,proto3" json:"edition_notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -66,13 +64,6 @@ func (*DescribeRequest) Descriptor() ([]byte, []int) {
 func (x *DescribeRequest) GetResultAliases() bool {
 	if x != nil {
 		return x.ResultAliases
-	}
-	return false
-}
-
-func (x *DescribeRequest) GetEditionNotes() bool {
-	if x != nil {
-		return x.EditionNotes
 	}
 	return false
 }
@@ -115,8 +106,6 @@ type DescribeResponse struct {
 	SandboxTargets map[string]string `protobuf:"bytes,17,rep,name=sandbox_targets,json=sandboxTargets,proto3" json:"sandbox_targets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The edition of the Python SDK's rules that its adapter follows; 0 if the SDK has no editions.
 	Edition uint32 `protobuf:"varint,19,opt,name=edition,proto3" json:"edition,omitempty"`
-	// A sentence for each answer that a guess of edition 1 decides, with what edition 2 would do.
-	EditionNotes []string `protobuf:"bytes,20,rep,name=edition_notes,json=editionNotes,proto3" json:"edition_notes,omitempty"`
 	// The tools whose calls gather in batch_slots. The host keeps a call of another tool until a
 	// worker can run it. Without these names it sends every call at once.
 	BatchTools    []string `protobuf:"bytes,21,rep,name=batch_tools,json=batchTools,proto3" json:"batch_tools,omitempty"`
@@ -257,13 +246,6 @@ func (x *DescribeResponse) GetEdition() uint32 {
 		return x.Edition
 	}
 	return 0
-}
-
-func (x *DescribeResponse) GetEditionNotes() []string {
-	if x != nil {
-		return x.EditionNotes
-	}
-	return nil
 }
 
 func (x *DescribeResponse) GetBatchTools() []string {
@@ -1283,10 +1265,9 @@ var File_snakepit_v1_worker_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"]\n" +
+	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"M\n" +
 	"\x0fDescribeRequest\x12%\n" +
-	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\x12#\n" +
-	"\redition_notes\x18\x02 \x01(\bR\feditionNotes\"\xcb\x05\n" +
+	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliasesJ\x04\b\x02\x10\x03R\redition_notes\"\xbb\x05\n" +
 	"\x10DescribeResponse\x12\x18\n" +
 	"\aadapter\x18\x01 \x01(\tR\aadapter\x12'\n" +
 	"\x05tools\x18\x02 \x03(\v2\x11.snakepit.v1.ToolR\x05tools\x12\x1f\n" +
@@ -1305,13 +1286,12 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x0fhas_async_tools\x18\x0f \x01(\bR\rhasAsyncTools\x12!\n" +
 	"\fbuffer_scope\x18\x10 \x01(\tR\vbufferScope\x12Z\n" +
 	"\x0fsandbox_targets\x18\x11 \x03(\v21.snakepit.v1.DescribeResponse.SandboxTargetsEntryR\x0esandboxTargets\x12\x18\n" +
-	"\aedition\x18\x13 \x01(\rR\aedition\x12#\n" +
-	"\redition_notes\x18\x14 \x03(\tR\feditionNotes\x12\x1f\n" +
+	"\aedition\x18\x13 \x01(\rR\aedition\x12\x1f\n" +
 	"\vbatch_tools\x18\x15 \x03(\tR\n" +
 	"batchTools\x1aA\n" +
 	"\x13SandboxTargetsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xac\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01J\x04\b\x14\x10\x15R\redition_notes\"\xac\x02\n" +
 	"\x04Tool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12!\n" +

@@ -12,13 +12,11 @@ import inspect
 import logging
 import os
 from dataclasses import replace
-from importlib import import_module
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, NoReturn
 
 from snakepit import errors
-from snakepit._api import editions
 from snakepit._api.adapter import Adapter
 from snakepit._api.tool import DefinitionError
 from snakepit._sessions import ownmodules
@@ -32,23 +30,11 @@ if TYPE_CHECKING:
     from snakepit._tools.toolloop import ToolLoop
 
 
-def read_ahead(found: object, edition: int = editions.NEWEST) -> None:
+def read_ahead(found: object) -> None:
     """Reads and caches the signatures of an adapter without making an instance of it.
 
     A forkserver does this once for all its workers.
     """
-    _import_guesses(edition)
-    with editions.following(edition):
-        _read_ahead(found)
-
-
-def _import_guesses(edition: int) -> None:
-    """Imports what edition 1 needs for results, so that no call waits for that."""
-    for name in ("modelinput", "overrides", "validators") if edition == editions.FIRST else ():
-        import_module(f"snakepit._tools.inferred.{name}")
-
-
-def _read_ahead(found: object) -> None:
     if isinstance(found, ModuleType):
         collection.read_ahead(marked.in_module(found), None)
     elif (function := marked.function(found)) is not None:
@@ -60,27 +46,17 @@ def _read_ahead(found: object) -> None:
             collection.read_ahead(marked.in_class(kind), kind)
 
 
-def collect(
-    source: object, arguments: Mapping[str, object] | None = None, edition: int | None = None
-) -> Toolbox:
+def collect(source: object, arguments: Mapping[str, object] | None = None) -> Toolbox:
     """Collects the tools of an adapter: a class, an instance, a module, or one function.
 
     Args:
         source: the adapter.
         arguments: those of its class; texts are converted by the type hints of its constructor.
-        edition: the rules by which its tools are read; None for those that its module states.
 
     Raises:
         DefinitionError: it has no tools, two tools of one name, or a function that can't be a tool;
             or the arguments don't fit.
     """
-    edition = edition or editions.stated_for(source) or editions.NEWEST
-    _import_guesses(edition)
-    with editions.following(edition):
-        return replace(_toolbox_of(source, arguments), edition=edition)
-
-
-def _toolbox_of(source: object, arguments: Mapping[str, object] | None) -> Toolbox:
     elixir_class = collection.elixir_adapter(source)
     if elixir_class is None:
         toolbox = collection.toolbox_of(source, _for_class(source, arguments) if arguments else {})
@@ -104,10 +80,9 @@ def _for_class(source: object, arguments: Mapping[str, object]) -> dict[str, obj
     return {name: value for name, value in arguments.items() if name not in taken}
 
 
-def preload(found: object, arguments: Mapping[str, object], edition: int = editions.NEWEST) -> None:
+def preload(found: object, arguments: Mapping[str, object]) -> None:
     """Runs the @preload functions in a forkserver."""
-    with editions.following(edition):
-        resources = Resources(found)
+    resources = Resources(found)
     resources.take(arguments)
     resources.preload()
 
@@ -120,8 +95,7 @@ def setup(toolbox: Toolbox, loop: ToolLoop) -> None:
         toolbox.resources.open(loop.run)
         before = dict(getattr(toolbox.adapter, "__dict__", {}))
         _call_if_defined(toolbox.adapter, "setup", loop)
-        with editions.following(toolbox.edition):
-            collection.follow_setup(toolbox, before)
+        collection.follow_setup(toolbox, before)
         if toolbox.slots > 1:
             from snakepit._tools import threadsettings  # noqa: PLC0415  others start without it
 

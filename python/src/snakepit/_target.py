@@ -79,58 +79,26 @@ def assemble(found: object, arguments: Mapping[str, object] | None = None) -> To
         DefinitionError: as for collect.
     """
     childmain.share()
-    return _with_host_slots(toolbox_of(found, arguments, edition_of_worker(found)))
+    return _with_host_slots(toolbox_of(found, arguments))
 
 
-def toolbox_of(
-    found: object, arguments: Mapping[str, object] | None = None, edition: int | None = None
-) -> Toolbox:
+def toolbox_of(found: object, arguments: Mapping[str, object] | None = None) -> Toolbox:
     """Does what collect does, also for what module:NAME names."""
     if not isinstance(found, _Library):
-        return collect(found, arguments, edition)
+        return collect(found, arguments)
     from snakepit._tools import library  # noqa: PLC0415  other workers start without it
 
-    toolbox = library.toolbox_of(found.module, arguments or {})
-    return replace(toolbox, edition=edition or editions.NEWEST)
-
-
-def edition_of(found: object, knob: int | None) -> int:
-    """Gives the edition of what find has found: the knob's, or the one that its module states.
-
-    Raises:
-        DefinitionError: the two differ, or this SDK lacks that edition.
-    """
-    stated = editions.stated_for(found)
-    if knob is None:
-        return stated or editions.NEWEST
-    if not editions.exists(knob):
-        msg = f"the knob edition is {knob!r}, but this SDK's newest edition is {editions.NEWEST}"
-        raise DefinitionError(msg)
-    if stated not in (None, knob):
-        msg = f"the adapter states edition {stated}, but the knob edition is {knob}; change one"
-        raise DefinitionError(msg)
-    return knob
-
-
-def edition_of_worker(found: object) -> int:
-    """Does what edition_of does, and also refuses any imported module that states another one."""
-    chosen = edition_of(found, editions.of_pool())
-    for stated, module in editions.statements.items():
-        if stated != chosen:
-            msg = f"the module {module} states edition {stated}, but the adapter has {chosen}; "
-            msg += "state one edition, in the file that defines the adapter"
-            raise DefinitionError(msg)
-    return chosen
+    return library.toolbox_of(found.module, arguments or {})
 
 
 def find(target: str) -> object:
     """Imports FILE.py, FILE.py:Class, MODULE or MODULE:Class, and gives what it names.
 
     Raises:
-        DefinitionError: the target doesn't exist.
+        DefinitionError: the target doesn't exist, or this SDK lacks the pool's edition.
         BaseException: an exception of the import.
     """
-    editions.statements.clear()
+    editions.check_host()
     if target == INTERPRETER:
         return importlib.import_module(_INTERPRETER_MODULE).Interpreter
     where, name = split(target)

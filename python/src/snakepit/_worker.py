@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from snakepit import _adapter, _target, errors
-from snakepit._api import context, editions
+from snakepit._api import context
 from snakepit._api.tool import DefinitionError
 from snakepit._calls import breakpointhint, pathhint, wire
 from snakepit._calls.dispatch import Dispatcher
@@ -45,13 +45,12 @@ from snakepit.plugin._shutdown import ignore_interrupts
 
 if TYPE_CHECKING:
     import socket
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Callable, Mapping
 
     import grpc.aio
 
     from snakepit._calls.latesetup import LateSetup
     from snakepit._sandbox.policy import Policy
-    from snakepit._sessions.memory.setupfiles import Reads
     from snakepit._tools.toolbox import Toolbox
     from snakepit.plugin import RunningPlugin
     from snakepit.v1 import worker_pb2
@@ -163,11 +162,6 @@ def _register(service: WorkerService, server: grpc.aio.Server) -> None:
     generated.add_WorkerServicer_to_server(service, server)
 
 
-def _known_edition() -> int:
-    """Gives the edition that the knob or an import has stated so far, or else the default."""
-    return editions.of_pool() or max(editions.statements, default=editions.NEWEST)
-
-
 def _collect(found: object, arguments: Mapping[str, object]) -> Toolbox:
     toolbox = _target.assemble(found, arguments)
     greenthreads.refuse()  # an async setup would hang
@@ -190,8 +184,7 @@ class _Worker:
         self._loop = ToolLoop()
         self._dispatcher: Dispatcher | None = None
         self._listener: LaneListener | None = None
-        # For a session's folder: the first under edition 1, and the others under edition 2.
-        self._reads: Reads | None = None
+        # For a session's folder.
         self._deferred: _adapter.Deferred | None = None
         self._late_setup: LateSetup | None = None
         self._closed = threading.Event()
@@ -227,30 +220,13 @@ class _Worker:
     def _set_up(self, target: str, find: Callable[[], object]) -> Toolbox:
         arguments = adapterargs.take()  # the import may start programs, which mustn't get them
         folder = None if target == _target.INTERPRETER else own_folder()
-        with self._watching_reads(target, folder):
+        if folder is None:
+            toolbox = _collect(find(), arguments)
+            _adapter.setup(toolbox, self._loop)
+            return toolbox
+        with noting_lookups(folder):
             found = find()
-            if folder is None or _target.edition_of_worker(found) == editions.FIRST:
-                toolbox = _collect(found, arguments)
-                _adapter.setup(toolbox, self._loop)
-                return toolbox
         return self._defer_setup(folder, functools.partial(_collect, found, arguments))
-
-    @contextlib.contextmanager
-    def _watching_reads(self, target: str, folder: Path | None) -> Iterator[None]:
-        """Watches for edition 1 too, unless another is known. An import may yet state one."""
-        if folder is None or _known_edition() != editions.FIRST:
-            with noting_lookups(folder) if folder else contextlib.nullcontext():
-                yield
-            return
-        from snakepit._tools.inferred.setupreads import SetupReads  # noqa: PLC0415  on demand
-
-        reads = SetupReads()
-        with reads.watch(folder, _target.package(target)):
-            yield
-        if _known_edition() == editions.FIRST:
-            self._reads = reads
-            if note := reads.note():
-                editions.notes.append(note)
 
     def _defer_setup(self, folder: Path, collect: Callable[[], Toolbox]) -> Toolbox:
         from snakepit._calls.latesetup import LateSetup  # noqa: PLC0415  others start without it
@@ -299,7 +275,7 @@ class _Worker:
         if pool is not None:
             pool.dispatcher = dispatcher
         self._runner.open_fast_path(dispatcher, self._loop, pool)
-        dispatcher.setup_reads, dispatcher.late_setup = self._reads, self._late_setup
+        dispatcher.late_setup = self._late_setup
         if self._deferred is not None:
             self._deferred.serve_by(dispatcher.serve)
         dispatcher.on_change = self._runner.wake_standby

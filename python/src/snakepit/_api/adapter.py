@@ -56,7 +56,7 @@ class Adapter:
     def setup(self) -> Awaitable[None] | None:
         """Runs once, before the first call. An exception ends the worker.
 
-        As ``def`` it runs on the main thread. With ``worker_per_session`` under edition 2, it runs
+        As ``def`` it runs on the main thread. With ``worker_per_session``, it runs
         when the session and its files have come, and an exception fails that call.
 
         Each call starts with the context variables that the import and ``setup`` have set, and what

@@ -9,7 +9,6 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from snakepit import errors
-from snakepit._api import editions
 from snakepit._api.tool import NAME
 from snakepit._calls import batchoptions, inspection, interrupt, threadlimit
 from snakepit._calls.batch import Batch
@@ -27,7 +26,6 @@ from snakepit._tools.results.result import DEFAULT_KNOBS
 from snakepit._tools.toolloop import ToolLoop
 
 if TYPE_CHECKING:
-    import contextvars
     from collections.abc import Callable, Iterable
 
     from snakepit._calls.interrupt import Token
@@ -36,7 +34,6 @@ if TYPE_CHECKING:
     from snakepit._calls.memoryrequests import MemoryRequests
     from snakepit._calls.request import Request
     from snakepit._calls.runners import Runner
-    from snakepit._sessions.memory.setupfiles import Reads
     from snakepit._sessions.memory.stay import Stay
     from snakepit._tools.toolbox import Tool, Toolbox
 
@@ -96,13 +93,11 @@ class Dispatcher:
         self.on_free_slot: Callable[[], None] = lambda: None
         """Called when a call has ended, and none has waited for its slot."""
         self.on_new_toolbox: Callable[[], None] = lambda: None
-        self.setup_reads: Reads | None = None
-        """Edition 1's view of a session's folder. A worker sets it before the first call."""
         self.late_setup: LateSetup | None = None
-        """Edition 2's, likewise."""
+        """Runs setup once a session's files are there. A worker sets it before the first call."""
         self.fast_path: AbstractContextManager[None] = nullcontext()
         """Entering it moves the fast path's calls into _running and _waiting."""
-        self.new_variables = _variables_for(toolbox)
+        self.new_variables = variables.snapshot()
         """Makes the context variables of a call."""
         self.quick = QuickTools(toolbox.tools)
         self.stays: dict[str, Stay] = {}
@@ -130,7 +125,7 @@ class Dispatcher:
 
     def serve(self, toolbox: Toolbox) -> None:
         """Takes the same tools of another instance, and the context variables as they are now."""
-        self.new_variables = _variables_for(toolbox)
+        self.new_variables = variables.snapshot()
         self.toolbox = toolbox
         self.quick = QuickTools(toolbox.tools)
         if self._memories is not None:
@@ -151,9 +146,8 @@ class Dispatcher:
             return made
         from snakepit._calls.memories import Memories  # noqa: PLC0415  few adapters need it
 
-        adapter, reads, late = self.toolbox.adapter, self.setup_reads, self.late_setup
-        made = Memories(self.stays, self.kept, adapter, self._loop, reads=reads, late=late)
-        made.edition = self.toolbox.edition
+        adapter = self.toolbox.adapter
+        made = Memories(self.stays, self.kept, adapter, self._loop, late=self.late_setup)
         with self._lock:  # several threads may be the first
             self._memories = self._memories or made
             return self._memories
@@ -639,8 +633,3 @@ def _bad_request(request: Request) -> errors.Error | None:
     except errors.InvalidArgumentsError as e:
         return e
     return None
-
-
-def _variables_for(toolbox: Toolbox) -> Callable[[], contextvars.Context]:
-    with editions.following(toolbox.edition):
-        return variables.snapshot()

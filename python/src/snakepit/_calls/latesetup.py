@@ -1,4 +1,4 @@
-"""Edition 2's rule: a session's files are in place when setup runs, and setup can't destroy them.
+"""A session's files are in place when setup runs, and setup can't destroy them.
 
 A worker with a session's folder waits with its import and its preload done. Setup runs when the
 session comes: after its checkpoint's files, or else before its first call. An earlier setup would

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import sys
 import threading
 import time
 from dataclasses import dataclass
@@ -14,7 +13,6 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from snakepit import errors
-from snakepit._api import editions
 from snakepit._api.adapter import Adapter
 from snakepit._api.context import Context, running
 from snakepit._calls.batchport import BatchPort
@@ -24,7 +22,6 @@ from snakepit._sessions import memorytools
 from snakepit._sessions.folder import own_folder
 from snakepit._sessions.memory.keeper import Keeper
 from snakepit._sessions.memory.loss import MemoryLoss, combined
-from snakepit._sessions.memory.memory import try_loads
 from snakepit._sessions.memory.reclaimer import Reclaimer
 from snakepit._sessions.memory.setupfiles import SetupFiles
 from snakepit._sessions.memory.stay import Stay
@@ -41,7 +38,6 @@ if TYPE_CHECKING:
     from snakepit._calls.latesetup import LateSetup
     from snakepit._sessions.memory.image import Image
     from snakepit._sessions.memory.restorefiles import Restore
-    from snakepit._sessions.memory.setupfiles import Reads
     from snakepit._tools.toolloop import ToolLoop
 
 # How often a call begins again after another worker was quicker.
@@ -108,13 +104,11 @@ class Memories:
         adapter: object | None,
         loop: ToolLoop,
         *,
-        reads: Reads | None = None,
         late: LateSetup | None = None,
     ) -> None:
         """Takes the table that the fast path reads, and what on_memory_migrate needs.
 
-        A worker whose session has a folder gives reads under edition 1, and late under edition 2.
-        A running worker of an earlier release, whose SDK was updated on disk, may give neither.
+        A worker gives late if its session has a folder, and its adapter a setup.
         """
         self.stays = stays
         self.load_tool = hook_tool(hooks.LOAD, self._run_load_hook, is_async=False)
@@ -122,12 +116,11 @@ class Memories:
         """Reads a checkpoint by a socket and a ticket. The harness replaces it."""
         self.folder_of: Callable[[str], Path | None] = lambda _session: own_folder()
         """Gives a session's folder. The harness replaces it."""
-        self.edition = editions.NEWEST
         self.keeper = adapter if isinstance(adapter, Keeper) else None
         self._kept = kept
         self._loop = loop
         self._reclaimer = Reclaimer()
-        self._setup_files = SetupFiles(reads or _reads_of_earlier_release())
+        self._setup_files = SetupFiles()
         self._unread_files = UnreadFiles()
         self._late_setup = late
         self._lock = threading.Lock()  # for changes of stays
@@ -239,8 +232,6 @@ class Memories:
             del stay  # it's to be freed before the next one is read
             self.drop(session, number)
             stay = self._load(call, opened)
-            if self.edition > editions.FIRST:
-                try_loads(stay.memory)
             with self._lock:
                 self.stays[session] = stay
         stay.is_sync = opened.is_sync
@@ -269,7 +260,7 @@ class Memories:
 
     def _restore(self, call: Call, opened: _Opened, ticket: bytes) -> Image:
         unread = self._unread_files
-        unread.before_restore(own_folder() if self.edition > editions.FIRST else None)
+        unread.before_restore(own_folder())
         # A tool that asks for the memory runs on the adapter, which therefore can't be closed.
         if self._late_setup is not None and call.tool is self.load_tool:
             image = self._late_setup.read(call, _Rereader(call, opened, unread).read)
@@ -280,11 +271,6 @@ class Memories:
                 self._setup_files.check()
         unread.protect()
         return image
-
-
-def _reads_of_earlier_release() -> Reads | None:
-    """Only a worker of such a release has imported this module."""
-    return getattr(sys.modules.get("snakepit._sessions.setupreads"), "of_worker", None)
 
 
 def running_call() -> Call | None:

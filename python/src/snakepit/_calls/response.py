@@ -12,7 +12,6 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from snakepit import errors
-from snakepit._api import editions
 from snakepit._values.codec import JSON
 from snakepit.v1 import error_pb2
 
@@ -52,28 +51,12 @@ def _choose(
 def _chosen(error: errors.Error) -> tuple[int, Mapping[str, str] | None, Any]:
     """Gives what is sent of http_status, http_headers and http_detail."""
     status, headers, detail = error._snakepit_given  # noqa: SLF001  the SDK's own
-    status = _assigned(error, "http_status", status)
+    assigned = vars(error)
+    status = assigned.get("http_status", status)
     if status and status not in _STATUSES:
         _report_unsent(type(error).__name__, "http_status", "it isn't from 400 to 599")
         status = 0
-    return (
-        status,
-        _assigned(error, "http_headers", headers),
-        _assigned(error, "http_detail", detail),
-    )
-
-
-def _assigned(error: errors.Error, name: str, given: Any) -> Any:
-    """Gives the value that was assigned to an attribute for HTTP, or else the given value."""
-    value = vars(error).get(name, given)
-    if value is given or not editions.infers():
-        return value
-    from snakepit._tools.inferred.mentions import has_own  # noqa: PLC0415  only for edition 1
-
-    if has_own(type(error), name):
-        _report_unsent(type(error).__name__, name, "the class has its own attribute of that name")
-        return given
-    return value
+    return status, assigned.get("http_headers", headers), assigned.get("http_detail", detail)
 
 
 @functools.lru_cache(maxsize=64)
@@ -85,11 +68,6 @@ def _report_unsent(kind: str, name: str, why: str) -> None:
         kind,
         why,
     )
-
-
-def settle(error: errors.Error) -> None:
-    """Notes what is sent of a tool's error, while the tool's edition is the current one."""
-    error._snakepit_given = _chosen(error)  # noqa: SLF001  the SDK's own
 
 
 def choose_by_class(error: errors.Error) -> None:

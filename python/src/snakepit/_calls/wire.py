@@ -205,7 +205,6 @@ def _converted(raised: BaseException, where: errors.Where) -> errors.Error:
             if _is_raised_by_user(raised):
                 response.choose_by_class(raised)
             raised.may_have_run = True
-        response.settle(raised)
         _check_fields(raised)
         return raised
     described = describe(raised)

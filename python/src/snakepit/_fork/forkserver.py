@@ -38,7 +38,6 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit import _adapter, _target, _worker
-from snakepit._api import editions
 from snakepit._fork import threads
 from snakepit._fork.clone import Cloner
 from snakepit._fork.imported import Import
@@ -97,13 +96,12 @@ def serve(target: str) -> NoReturn:
     log.install(_target.package(target))
     logs.install()
     arguments = adapterargs.take()  # programs that the import starts mustn't get them
-    imported = Import(_target.package(target), arguments)
+    imported = Import()
     found = _find(target, arguments)
     _warm_up(found)
     try:
         has_failed = isinstance(found, _Failure)
-        infers = not has_failed and _target.edition_of_worker(found) == editions.FIRST
-        reason = greenthreads.refusal() or imported.finish(has_failed=has_failed, infers=infers)
+        reason = greenthreads.refusal() or imported.finish(has_failed=has_failed)
     except Exception as e:  # noqa: BLE001  it reads the objects of any library
         reason = f"what the import of the adapter has left can't be examined: {e!r}"
     if reason:
@@ -127,7 +125,7 @@ def _warm_up(found: object) -> None:
     """Does slow first steps of each worker once, before the fork."""
     with contextlib.suppress(Exception):  # the worker will report it
         if found is not _UNTRUSTED:
-            _adapter.read_ahead(found, _target.edition_of_worker(found))
+            _adapter.read_ahead(found)
         asyncio.new_event_loop().close()
         _libc.prctl.restype = ctypes.c_int  # the first use looks the function up
         platform.python_version()
@@ -149,7 +147,7 @@ def _find(target: str, arguments: dict[str, str]) -> object:
             return _UNTRUSTED
         with _noting_lookups(target):
             found = _target.find(target)
-            _adapter.preload(found, arguments, _target.edition_of_worker(found))
+            _adapter.preload(found, arguments)
         if target == _target.INTERPRETER:
             from snakepit._interpreter import launch  # noqa: PLC0415  other pools start without it
 
@@ -162,7 +160,7 @@ def _find(target: str, arguments: dict[str, str]) -> object:
 
 def _noting_lookups(target: str) -> AbstractContextManager[None]:
     has_folders = os.environ.get("SNAKEPIT_WORKER_PER_SESSION") and target != _target.INTERPRETER
-    if has_folders and editions.of_pool() != editions.FIRST:
+    if has_folders:
         return _worker.noting_lookups(None)
     return contextlib.nullcontext()
 

@@ -1,8 +1,7 @@
 """Gives a forked worker's random generators the states that an executed worker's would have.
 
-The adapter's edition has the `Rule` that says which generators keep their states. Any other is
-seeded anew in each worker, where generators with equal states get equal seeds: they may shuffle
-features and labels in step.
+A generator that was given a seed keeps its state. Any other is seeded anew in each worker, where
+generators with equal states get equal seeds: they may shuffle features and labels in step.
 
 A generator of another library than random, numpy and torch keeps its state. So does a RandomState
 that has drawn numbers after a call of its ``seed`` without an argument. Two seeds can't be told
@@ -17,55 +16,36 @@ import gc
 import hashlib
 import json
 import logging
-import operator
 import os
 import random
 import sys
-from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._fork.seeds import Seed
+from snakepit._fork.seeds import Seeds
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterator
 
     from snakepit._fork.patches import Patches
-    from snakepit._fork.seeds import Seeds
 
 # torch.Generator.seed can't be observed. It takes 64 bits, which few constants have.
 _LARGE_SEED: Final = 1 << 48
-_STORED: Final = Seed(0)  # stands for the seed of a state that was loaded, which is a constant too
-_MISSING: Final = Seed()
+_STORED: Final = 0  # stands for the seed of a state that was loaded, which is a constant too
 _KEY_LENGTH: Final = 624  # the numbers in a twister's state
-
-
-class Rule(Protocol):
-    """Says which generators each worker seeds anew. Each edition has one."""
-
-    def needs_renewal(self, seed: Seed, name: str, *, is_global: bool = False) -> bool:
-        """Decides for a generator whose seed is known. The name is for messages."""
-
-    def legacy_needs_renewal(self, bits: object) -> bool:
-        """Decides for the bit generator of a RandomState that was given a seed."""
-
-    def varies(self, value: Any, /) -> bool:
-        """Reports whether a seed counts as none."""
-
-    def of_numpy(self) -> Iterable[int]:
-        """Gives the numbers that numpy may have taken for a missing seed."""
 
 
 class Generators:
     """Watches how an import seeds the generators of random, numpy and torch."""
 
-    def __init__(self, patches: Patches, seeds: Seeds) -> None:
+    def __init__(self, patches: Patches) -> None:
+        seeds = Seeds(patches)
         self._libraries = (
             _OfPython(patches, seeds),
             _OfNumpy(patches, seeds),
             _OfTorch(patches, seeds),
         )
 
-    def steps(self, rule: Rule) -> list[Callable[[], object]]:
+    def steps(self) -> list[Callable[[], object]]:
         """Gives what each worker has to run. Call it after the import."""
         by_class: dict[int, list[Any]] = {}  # a class may have no hash
         for thing in gc.get_objects():
@@ -76,7 +56,7 @@ class Generators:
             return [thing for things in groups for thing in things]
 
         try:
-            return [step for library in self._libraries for step in library.steps(rule, instances)]
+            return [step for library in self._libraries for step in library.steps(instances)]
         finally:  # the lists are part of a cycle, which would be frozen and keep all objects alive
             by_class.clear()
 
@@ -100,8 +80,8 @@ class _OfPython:
     def __init__(self, patches: Patches, seeds: Seeds) -> None:
         self._seeds = seeds
         self._global: random.Random = vars(random)["_inst"]
-        self._given: dict[int, Seed] = {}  # by id; each new generator overwrites its entry
-        self._seeds_of_states: dict[int, Seed] = {}  # by hash
+        self._given: dict[int, object] = {}  # by id; each new generator overwrites its entry
+        self._seeds_of_states: dict[int, object] = {}  # by hash
         observers: dict[str, Callable[..., None]] = {
             "seed": self._on_seed,
             "getstate": self._on_getstate,
@@ -111,25 +91,21 @@ class _OfPython:
             patches.observe(random.Random, name, observer)
             setattr(random, name, getattr(self._global, name))
 
-    def steps(
-        self, rule: Rule, instances: Callable[[type], list[Any]]
-    ) -> Iterator[Callable[[], object]]:
+    def steps(self, instances: Callable[[type], list[Any]]) -> Iterator[Callable[[], object]]:
         for generator in instances(random.Random):
-            seed, is_global = self._given.get(id(generator), _MISSING), generator is self._global
-            name = "random" if is_global else "a random.Random"
-            if rule.needs_renewal(seed, name, is_global=is_global):
+            if self._seeds.is_missing(self._given.get(id(generator))):
                 generator.gauss_next = None
                 yield functools.partial(
                     _renew_python, generator, _key_of(_random.Random.getstate(generator))
                 )
-            elif is_global:  # Python seeds it anew after each fork
+            elif generator is self._global:  # Python seeds it anew after each fork
                 yield functools.partial(generator.setstate, generator.getstate())
 
     def _on_seed(self, _: None, generator: object, seed: object = None, *__: object) -> None:
-        self._given[id(generator)] = self._seeds.note_given(seed)
+        self._given[id(generator)] = seed
 
     def _on_getstate(self, state: object, generator: object) -> None:
-        self._seeds_of_states[hash(state)] = self._given.get(id(generator), _MISSING)
+        self._seeds_of_states[hash(state)] = self._given.get(id(generator))
 
     def _on_setstate(self, _: None, generator: object, state: Any) -> None:
         self._given[id(generator)] = self._seeds_of_states.get(hash(tuple(state)), _STORED)
@@ -142,31 +118,29 @@ def _renew_python(generator: random.Random, old: str) -> None:
 class _OfNumpy:
     def __init__(self, patches: Patches, seeds: Seeds) -> None:
         self._patches, self._seeds = patches, seeds
-        self._global_seed = _MISSING
-        self._seeds_of_states: dict[int, Seed] = {}  # by hash
+        self._global_seed: object = None
+        self._seeds_of_states: dict[int, object] = {}  # by hash
         patches.after_import("numpy.random", self._watch)
 
-    def steps(
-        self, rule: Rule, instances: Callable[[type], list[Any]]
-    ) -> Iterator[Callable[[], object]]:
+    def steps(self, instances: Callable[[type], list[Any]]) -> Iterator[Callable[[], object]]:
         module: Any = sys.modules.get("numpy.random")
         if module is None:
             return
         of_global = module.mtrand._rand._bit_generator  # noqa: SLF001  there is no public way
         # A legacy generator, as the global one, spawns no others from its sequence.
         for sequence in set(instances(module.SeedSequence)) - {of_global._seed_seq}:  # noqa: SLF001
-            if rule.needs_renewal(Seed(sequence.entropy), "a generator of numpy"):
+            if self._seeds.is_missing(sequence.entropy):
                 yield functools.partial(_renew_sequence, sequence)
-        streams = functools.cache(functools.partial(_unseeded_streams, rule))
+        streams = functools.cache(functools.partial(_unseeded_streams, self._seeds))
         every = set(instances(module.BitGenerator)) - {of_global}
-        unseeded = {bits for bits in every if _is_unseeded(rule, bits, streams)}
+        unseeded = {bits for bits in every if _is_unseeded(self._seeds, bits, streams)}
         yield from (functools.partial(_renew_bits, bits, _key_of(bits.state)) for bits in unseeded)
         _report_scrambled(instances, unseeded)
         for legacy in instances(module.RandomState):
             if legacy._bit_generator in unseeded:  # noqa: SLF001  as above
                 # It makes normal numbers in pairs, and keeps the second.
                 legacy.set_state(legacy.get_state(legacy=False) | {"has_gauss": 0})
-        if rule.needs_renewal(self._global_seed, "numpy.random", is_global=True):
+        if self._seeds.is_missing(self._global_seed):
             module.set_state(module.get_state(legacy=False) | {"has_gauss": 0})
             yield functools.partial(_renew_bits, of_global, _key_of(of_global.state))
 
@@ -174,16 +148,9 @@ class _OfNumpy:
         self._patches.observe_lastingly(module, "seed", self._on_seed)
         self._patches.observe_lastingly(module, "get_state", self._on_get_state)
         self._patches.observe_lastingly(module, "set_state", self._on_set_state)
-        # operator.index is the only function of Python through which a RandomState's seed goes.
-        own = SimpleNamespace(**vars(operator))
-        self._patches.observe(own, "index", self._on_legacy_seed)
-        self._patches.replace(module._mt19937, "operator", own)  # noqa: SLF001  there is no public way
-
-    def _on_legacy_seed(self, seed: int, *_: object) -> None:
-        self._seeds.note_legacy(seed, sys._getframe(2).f_code.co_filename)  # noqa: SLF001  documented
 
     def _on_seed(self, _: None, seed: object = None) -> None:
-        self._global_seed = self._seeds.note_given(seed)
+        self._global_seed = seed
 
     def _on_get_state(self, state: object, *_: object) -> None:
         self._seeds_of_states[hash(repr(state))] = self._global_seed
@@ -192,19 +159,19 @@ class _OfNumpy:
         self._global_seed = self._seeds_of_states.get(hash(repr(state)), _STORED)
 
 
-def _is_unseeded(rule: Rule, bits: Any, streams: Callable[[Any], set[object]]) -> bool:
+def _is_unseeded(seeds: Seeds, bits: Any, streams: Callable[[Any], set[object]]) -> bool:
     kind, sequence = type(bits), bits._seed_seq  # noqa: SLF001  seed_seq needs numpy 1.25
     if not hasattr(sequence, "entropy"):  # a RandomState forgets it at each seed()
-        return _stream_of(bits) in streams(kind) or rule.legacy_needs_renewal(bits)
-    if not rule.varies(sequence.entropy):
+        return _stream_of(bits) in streams(kind)
+    if not seeds.is_missing(sequence.entropy):
         return False
     # Its state may have been set, as by jumped(). A twister's doesn't show that.
     is_own = "pos" in bits.state["state"] or _stream_of(bits) == _stream_of(kind(sequence))
     return is_own or _stream_of(bits) in streams(kind)
 
 
-def _unseeded_streams(rule: Rule, kind: Any) -> set[object]:
-    return {_stream_of(kind(number)) for number in rule.of_numpy()}
+def _unseeded_streams(seeds: Seeds, kind: Any) -> set[object]:
+    return {_stream_of(kind(number)) for number in seeds.filled_in}
 
 
 def _report_scrambled(instances: Callable[[type], list[Any]], unseeded: set[Any]) -> None:
@@ -250,27 +217,25 @@ class _OfTorch:
         self._constants: set[int] = set()
         patches.after_import("torch", self._watch)
 
-    def steps(
-        self, rule: Rule, instances: Callable[[type], list[Any]]
-    ) -> Iterator[Callable[[], object]]:
+    def steps(self, instances: Callable[[type], list[Any]]) -> Iterator[Callable[[], object]]:
         torch: Any = sys.modules.get("torch")
         if not hasattr(torch, "default_generator"):
             return
         kind = torch.quasirandom.SobolEngine
         has_scrambled = any(made.scramble and made.seed is None for made in instances(kind))
-        if has_scrambled and rule.varies(torch.initial_seed()):
+        if has_scrambled and self._seeds.is_missing(torch.initial_seed()):
             _log_scrambled(kind)
         for generator in {torch.default_generator, *_untracked(torch.Generator, instances(object))}:
             seed = generator.initial_seed()
             if seed == torch.Generator().initial_seed():  # the same in each process
                 continue
             is_drawn = seed >= _LARGE_SEED and seed not in self._constants
-            if is_drawn or rule.needs_renewal(Seed(seed), "a generator of torch"):
+            if is_drawn or self._seeds.is_missing(seed):
                 owner = torch if generator is torch.default_generator else generator
                 yield functools.partial(_renew_torch, owner, _key_of(generator.get_state()))
 
     def _watch(self, module: Any) -> None:
-        self._seeds.note_filled_in(module.initial_seed())
+        self._seeds.filled_in.add(module.initial_seed())
         self._patches.observe_lastingly(
             module, "manual_seed", lambda made, *_: self._constants.add(made.initial_seed())
         )

@@ -20,27 +20,20 @@ from snakepit._fork.files import Files
 from snakepit._fork.generators import Generators
 from snakepit._fork.libraries import Libraries
 from snakepit._fork.patches import Patches
-from snakepit._fork.seeds import GivenSeedsHold, Seeds
 from snakepit._process import activation, openfiles
 from snakepit._process.exitfunctions import ImportedFunctions
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
-    from snakepit._fork.generators import Rule
+    from collections.abc import Callable
 
 
 class Import:
     """Is made before the import, finished after it, and entered by each worker."""
 
-    def __init__(self, package: str, arguments: Mapping[str, str]) -> None:
-        """Takes the adapter's package and its adapter_args."""
-        self._package = package
-        self._arguments = list(arguments.values())
+    def __init__(self) -> None:
         self._patches = Patches()
         self._libraries = Libraries(self._patches)
-        self._seeds = Seeds(self._patches)
-        self._generators = Generators(self._patches, self._seeds)
+        self._generators = Generators(self._patches)
         self._files = Files(self._patches)
         self._functions = ImportedFunctions()
         self._environment = dict(os.environb)
@@ -48,12 +41,11 @@ class Import:
         self._changes: Changes = {}
         self._steps: list[Callable[[], object]] = []
 
-    def finish(self, *, has_failed: bool, infers: bool) -> str:
+    def finish(self, *, has_failed: bool) -> str:
         """Prepares the process for forking. It says why it can't be forked, if so.
 
         Args:
             has_failed: whether the import has raised.
-            infers: whether the adapter has edition 1.
         """
         self._patches.undo()
         gc.unfreeze()  # the collector doesn't list objects that the adapter has frozen
@@ -73,7 +65,7 @@ class Import:
                 text,
                 forkcheck.IN_EACH_WORKER,
             )
-        self._steps = verdict.steps + self._generators.steps(self._seed_rule(infers=infers))
+        self._steps = verdict.steps + self._generators.steps()
         openfiles.flush_before_fork()
         inherited_token()
         return ""
@@ -89,10 +81,3 @@ class Import:
         for step in self._steps:
             step()
         self._libraries.resume()
-
-    def _seed_rule(self, *, infers: bool) -> Rule:
-        if not infers:
-            return GivenSeedsHold(self._seeds)
-        from snakepit._tools.inferred import seeds  # noqa: PLC0415  only for edition 1
-
-        return seeds.ConstantSeedsHold(self._seeds, self._package, self._arguments)

@@ -25,7 +25,6 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from snakepit import errors
-from snakepit._api import editions
 from snakepit._api.file import File
 from snakepit._api.tool import NAME, RESERVED
 from snakepit._interpreter import messages, notes, readpaths, results, shown, stacks
@@ -81,9 +80,7 @@ class CellRun:
         self._is_console = False
         self._code = ""
         self._room = min(messages.MAX_SHOWN, call.link.max_payload // 2)
-        self._sequence = (
-            None if editions.infers() else shown.Sequence(outputs, self._room, self._images.clear)
-        )
+        self._sequence = shown.Sequence(outputs, self._room, self._images.clear)
         self._in_order: list[results.Output] = []
 
     @property
@@ -132,7 +129,7 @@ class CellRun:
         """
         if self.error is not None and self.has_timed_out:
             lines = re.split(r"\r\n?|\n", self._code)
-            while self._sequence is not None and lines and not lines[0].strip():
+            while lines and not lines[0].strip():
                 del lines[0]  # IPython doesn't count it
             self.error.traceback = stacks.traceback_of(stack, f"<cell {self.number}>", lines)
         if self.error is None or self.has_died_late:
@@ -147,11 +144,10 @@ class CellRun:
             output.drain()
         chunks = [chunk for output in self._outputs for chunk in self._chunks_of(output)]
         self._texts = [output.text() for output in self._outputs]
-        if self._sequence is not None:
-            self._in_order = self._sequence.outputs()
-            if self._sequence.has_left_out:
-                text = f"Outputs are left out: a result has at most {shown.MAX_OUTPUTS}, "
-                self._left_out[f"{text}of {self._room} bytes in all."] = None
+        self._in_order = self._sequence.outputs()
+        if self._sequence.has_left_out:
+            text = f"Outputs are left out: a result has at most {shown.MAX_OUTPUTS}, "
+            self._left_out[f"{text}of {self._room} bytes in all."] = None
         for output in self._outputs:
             self._note_gaps(output)
             output.clear()
@@ -186,7 +182,7 @@ class CellRun:
             previous_rolled_back=news.previous_rolled_back,
             truncated=bool(left_out) or self._has_cut_text,
             notes=[*self._notes(news), *self._ended.notes, *self._ended.file_notes, *left_out],
-            outputs=msgspec.UNSET if self._sequence is None else self._in_order,
+            outputs=self._in_order,
         )
 
     def _note_gaps(self, output: Output) -> None:
@@ -227,10 +223,8 @@ class CellRun:
             message = exchange.receive(self._tick)
             if isinstance(message, messages.Ended):
                 return message
-            if isinstance(message, messages.Picture):
-                self._add_picture(message.content)
-            elif isinstance(message, messages.Shown) and self._sequence is not None:
-                self._show(message, self._sequence)
+            if isinstance(message, messages.Shown):
+                self._show(message)
                 exchange.send(messages.Proceed())
             elif isinstance(message, messages.HostCall):
                 exchange.send(self._ask_host(message))
@@ -241,8 +235,7 @@ class CellRun:
         self._call.raise_if_stopped()
         if time.monotonic() >= self._end:
             raise OverdueError
-        if self._sequence is not None:
-            self._sequence.catch_up()
+        self._sequence.catch_up()
         if not self._call.request.stream:
             return
         for output in self._outputs:
@@ -255,19 +248,19 @@ class CellRun:
         texts = iter(output.next_chunk, "") if self._call.request.stream else ()
         return [{output.name: text} for text in texts]
 
-    def _show(self, message: messages.Shown, sequence: shown.Sequence) -> None:
+    def _show(self, message: messages.Shown) -> None:
         """Also fills the fields for callers that read no bundles."""
         for output in self._outputs:
             output.drain()
-        sequence.catch_up()
-        sequence.add(message)
+        self._sequence.catch_up()
+        self._sequence.add(message)
         picture = next(filter(None, map(message.bundle.get, _PICTURES)), None)
         if picture is not None:
             with contextlib.suppress(ValueError):  # it isn't base64
                 self._add_picture(binascii.a2b_base64(picture))
         elif message.kind != "value" and "text/plain" in message.bundle:
             self._outputs[0].add(f"{message.bundle['text/plain']}\n".encode())
-            sequence.skip(self._outputs[0])
+            self._sequence.skip(self._outputs[0])
 
     def _add_picture(self, content: bytes) -> None:
         suffix = next((s for magic, s in _SUFFIXES.items() if content.startswith(magic)), None)

@@ -9,14 +9,14 @@ import importlib.util
 import logging
 import os
 import resource
+import shlex
 import socket
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from snakepit._api import editions
 from snakepit._api.tool import DefinitionError
-from snakepit._interpreter.confined import cell, entry, libraries, processes
+from snakepit._interpreter.confined import entry, libraries, processes
 from snakepit._interpreter.kernels import Kernels, SupervisorError
 from snakepit._interpreter.output import Output
 from snakepit._sandbox import policy as policies
@@ -37,14 +37,9 @@ def import_ahead(arguments: Mapping[str, str]) -> None:
     Raises:
         ImportError: a module that the adapter's argument preload names is missing.
     """
-    with editions.following(editions.of_pool() or editions.NEWEST):
-        _import_ahead(arguments)
-
-
-def _import_ahead(arguments: Mapping[str, str]) -> None:
     libraries.set_variables()
     _require_ipython()
-    cell.evaluator_class()
+    notebook = importlib.import_module("snakepit._interpreter.confined.notebook")
     for name in arguments.get("preload", PRELOAD).replace(",", " ").split():
         if "preload" in arguments:
             importlib.import_module(name)
@@ -53,14 +48,21 @@ def _import_ahead(arguments: Mapping[str, str]) -> None:
     importlib.import_module("snakepit._calls.memoryrequests")
     entry.import_ahead()
     libraries.warm_up()
-    if not editions.infers():
-        importlib.import_module("snakepit._interpreter.confined.notebook").warm_up()
+    notebook.warm_up()
 
 
 def _require_ipython() -> None:
-    if not editions.infers() and importlib.util.find_spec("IPython") is None:
-        msg = "builtin:interpreter needs IPython for edition 2: add ipython to the knob packages"
-        raise DefinitionError(msg)
+    if importlib.util.find_spec("IPython") is not None:
+        return
+    python = shlex.quote(sys.executable)
+    command = f"{python} -m pip install ipython"
+    if importlib.util.find_spec("pip") is None:
+        command = f"uv pip install --python {python} ipython"
+    msg = (
+        f"builtin:interpreter needs IPython, and this Python lacks it: run `{command}`, or let "
+        "the host build an environment with --set packages=ipython"
+    )
+    raise DefinitionError(msg)
 
 
 def _try_import(name: str) -> None:
@@ -79,9 +81,8 @@ def fork_supervisor() -> None:
         folder = own_folder()
         if folder is not None:
             _import_nothing_from(folder)
-            with editions.following(editions.of_pool() or editions.NEWEST):
-                _require_ipython()
-                _forked.append(start(folder, _policy()))
+            _require_ipython()
+            _forked.append(start(folder, _policy()))
             os.chdir("/")  # no relative path of the worker may lead to what cells have written
     except (OSError, policies.SandboxError, DefinitionError) as e:
         _forked.append(e)

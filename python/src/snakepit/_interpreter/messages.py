@@ -229,14 +229,8 @@ class Ready(_Message):
     """No standby with the present variables could be forked."""
 
 
-class Picture(_Message):
-    """A PNG, a JPEG or a GIF."""
-
-    content: bytes
-
-
 class Shown(_Message):
-    """An output of edition 2. Is answered by Proceed, once what was printed before it is read."""
+    """An output. Is answered by Proceed, once what was printed before it is read."""
 
     kind: Literal["display", "value", "update", "clear", "clear_later"]
     bundle: Annotated[dict[Name, str], msgspec.Meta(max_length=MAX_FORMS)] = {}
@@ -344,7 +338,7 @@ Request = (
     | Unpack
 )
 Order = Request | Proceed | HostAnswer
-OfCell = Picture | Shown | HostCall
+OfCell = Shown | HostCall
 Reply = Ready | OfCell | Ended | Listing | Content | Variables | Status | Unpacked | Done | Refusal
 
 requests: Final = msgspec.msgpack.Decoder(Order)

@@ -95,7 +95,7 @@ class Result(msgspec.Struct):
         previous_rolled_back: the previous cell was stopped without a result, and is undone.
         truncated: a part of the output, the value, the images or the list of files is left out.
         notes: sentences that explain the state and what is left out.
-        outputs: all that it has written and shown, in order. Only edition 2 has this field.
+        outputs: all that it has written and shown, in order.
     """
 
     stdout: str

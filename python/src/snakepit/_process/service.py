@@ -87,12 +87,9 @@ class WorkerService:
     ) -> worker_pb2.DescribeResponse:
         """Describes the worker and its tools, once the adapter is set up."""
         dispatcher = await self.ready(context)
-        described = describe(
+        return describe(
             dispatcher.toolbox, lane_address=self.lane_address, aliases=request.result_aliases
         )
-        if request.edition_notes:
-            described.edition_notes.extend(_edition_notes(dispatcher.toolbox))
-        return described
 
     async def Attach(  # noqa: N802
         self, request: worker_pb2.AttachRequest, context: Context
@@ -258,17 +255,9 @@ def describe(
         pid=os.getpid(),
         declares_results=True,
         knows_whole_results=True,
-        edition=toolbox.edition,
+        edition=editions.CURRENT,
         has_async_tools=any(t.signature.is_async and not t.batch for t in toolbox.tools.values()),
     )
-
-
-def _edition_notes(toolbox: Toolbox) -> list[str]:
-    if toolbox.edition != editions.FIRST:
-        return [f"tool {t.name}: {t.warning}" for t in toolbox.tools.values() if t.warning]
-    from snakepit._tools.inferred.notes import notes_on  # noqa: PLC0415  only for edition 1
-
-    return [*editions.notes, *(note for tool in toolbox.tools.values() for note in notes_on(tool))]
 
 
 def _tool(t: Tool, *, aliases: bool) -> worker_pb2.Tool:

@@ -34,7 +34,7 @@ _LSTAT: Final = os.lstat  # the real one
 _HIDING_FUNCTIONS: Final = ("Path.resolve", "realpath", "_joinrealpath")
 _HIDING_MODULES: Final = ("logging.handlers", "shutil")
 _PATH_MODULES: Final = ("genericpath", "posixpath", "pathlib", "pathlib._abc", "pathlib._local")
-PASSING_MODULES: Final = (*_PATH_MODULES, __name__, "snakepit._tools.inferred.setupreads")
+PASSING_MODULES: Final = (*_PATH_MODULES, __name__)
 """These only pass on what their caller asks for."""
 # These modules keep open under a name of their own from their import.
 _KEPT_OPENS: Final = {"bz2": "_builtin_open", "tarfile": "bltn_open", "tokenize": "_builtin_open"}
@@ -51,19 +51,17 @@ class Lookups:
     def __init__(self) -> None:
         """Watches nothing yet."""
         self._folder = Path()
-        self._package = ""
         self._prefixes: tuple[str, ...] = ()
         self._watched_pid: int | None = None
 
     @contextlib.contextmanager
-    def watch(self, folder: Path | None, package: str = "") -> Iterator[None]:
+    def watch(self, folder: Path | None) -> Iterator[None]:
         """Notes what any thread asks for in the folder.
 
         Args:
             folder: the session's; None in a forkserver.
-            package: the adapter's, which is no library even if it's installed.
         """
-        self._folder, self._package = folder or Path(), package
+        self._folder = folder or Path()
         self._prefixes = () if folder is None else (f"{folder}/", f"{folder.resolve()}/")
         self._watched_pid = os.getpid()
         notes: list[_Note] = [
@@ -89,25 +87,22 @@ class Lookups:
 
     def _note_open(self, file: Any, mode: str = "r", *_more: Any, **_options: Any) -> None:
         if "r" in mode or "x" in mode or {"a", "+"} <= set(mode):
-            self._note_read(file)
+            self._note_asked(file)
 
     def _note_os_open(self, path: Any, flags: int, *_more: Any, **options: Any) -> None:
         reads = flags & os.O_ACCMODE != os.O_WRONLY and not flags & os.O_TRUNC
         if (reads or flags & os.O_EXCL) and options.get("dir_fd") is None:
-            self._note_read(path)
-
-    def _note_lookup(self, path: Any, *_more: Any, **options: Any) -> None:
-        if options.get("dir_fd") is None and self._names_of(path) and asking_frame() is not None:
             self._note_asked(path)
 
-    def _note_read(self, path: Any) -> None:
-        self._note_asked(path)
+    def _note_lookup(self, path: Any, *_more: Any, **options: Any) -> None:
+        if options.get("dir_fd") is None and self._names_of(path) and _asking_frame() is not None:
+            self._note_asked(path)
 
     def _note_asked(self, path: Any) -> None:
         for name in self._names_of(path):
             if self._prefixes:
                 maybe_templates.discard(name)
-            elif name not in asked and not is_missing(name):
+            elif name not in asked and not _is_missing(name):
                 maybe_templates.add(name)
             asked.add(name)
 
@@ -126,7 +121,7 @@ class Lookups:
         return [self._folder / name.removeprefix(p) for p in self._prefixes if name.startswith(p)]
 
 
-def is_missing(path: Any) -> bool:
+def _is_missing(path: Any) -> bool:
     """Tells whether nothing has that path, and notes no lookup."""
     try:
         _LSTAT(path)
@@ -147,7 +142,7 @@ def _imported_by_name(notes: list[_Note]) -> list[_Note]:
     return found
 
 
-def asking_frame() -> FrameType | None:
+def _asking_frame() -> FrameType | None:
     """Gives the frame that makes the lookup; None if the adapter can't learn the result."""
     for frame, _ in traceback.walk_stack(inspect.currentframe()):
         module = frame.f_globals.get("__name__")

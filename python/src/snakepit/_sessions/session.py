@@ -45,7 +45,7 @@ class Session:
 
         Assigning a generator, a lock, a file or the like raises a TypeError. Between two
         checkpoints, the first 16 other values with a new key or type get a trial pickle of 64 KiB
-        too. Under edition 2 that pickle is also loaded, which runs the code that restores it.
+        too. That pickle is also loaded, which runs the code that restores it.
 
         Raises:
             UnimplementedError: the host doesn't keep the memory of sessions.
@@ -75,7 +75,7 @@ class Session:
         times, restored files get new times in the old order. ``take_loss().keys`` names what
         couldn't be read, or exceeded 100,000 entries or ``sandbox_folder_size``.
 
-        Under edition 2, ``setup`` runs when the files are in place, and the import before that.
+        ``setup`` runs when the files are in place, and the import before that.
         Keep the worker's own files in ``TMPDIR``, and open the adapter's files by
         ``Path(__file__).parent``.
 

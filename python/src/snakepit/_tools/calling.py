@@ -9,7 +9,6 @@ import logging
 from collections.abc import AsyncIterable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from snakepit._api import editions
 from snakepit._api.tool import DefinitionError
 from snakepit._tools.signature import LEFT_OUT
 
@@ -18,13 +17,6 @@ if TYPE_CHECKING:
 
     from snakepit._tools.shape import Shape
     from snakepit._tools.signature import Signature
-    from snakepit._tools.wrapperuse import Use
-
-# `snakepit doctor` looks for the first words.
-_ADVICE: Final = (
-    "write @tool(by_name=True) to pass every argument in kwargs, or by_name=False if the decorator "
-    "is right as it is"
-)
 
 _logger: Final = logging.getLogger("snakepit")
 
@@ -33,17 +25,15 @@ class Passing(NamedTuple):
     """How a tool's wrappers get its arguments."""
 
     by_place: tuple[str, ...] = ()
-    has_defaults: bool = False
-    """They also get the default of each argument that the caller has left out."""
-    warning: str = ""
-    """Says which wrapper may miss an argument."""
+    with_defaults: frozenset[str] = frozenset()
+    """The parameters whose defaults they get if the caller has left them out."""
 
 
 def passing_of(shape: Shape, signature: Signature, *, by_name: bool | None) -> Passing:
-    """Applies a tool's option by_name, or without it the rule of the tool's edition.
+    """Applies a tool's option by_name, or without it puts each argument where its wrappers look.
 
     Raises:
-        DefinitionError: by_name is set, and an argument can only be passed by place.
+        DefinitionError: an argument can't be passed as by_name says, or as a wrapper needs it.
     """
     if not shape.is_wrapped:
         return Passing()
@@ -54,31 +44,16 @@ def passing_of(shape: Shape, signature: Signature, *, by_name: bool | None) -> P
             f"takes {only_by_place[0]!r} only by position"
         )
         raise DefinitionError(msg)
-    if by_name:
-        return Passing(has_defaults=not shape.validates)  # validate_call would check a default
-    by_place = _by_place(shape, signature)
-    placed = (*signature.positional, *by_place)
-    if by_name is not None or editions.infers() or not placed or len(shape.chain) == 1:
-        return Passing(by_place)
-    from snakepit._tools.wrapperuse import uses_of  # noqa: PLC0415  few tools are decorated
+    if by_name:  # validate_call would check a default
+        return Passing(with_defaults=frozenset(() if shape.validates else shape.parameters))
+    usual = max(shape.by_place, _required_places(shape, signature), key=len)
+    if by_name is not None or len(shape.chain) == 1:
+        return Passing(usual)
+    from snakepit._tools.wrapperneeds import Needs  # noqa: PLC0415  few tools are decorated
 
-    uses = uses_of(shape.chain)
-    looks_up = any(_is_required(name, shape, signature) for use in uses for name in use.looks_up)
-    if looks_up and not only_by_place and all(use.is_indifferent(placed) for use in uses):
-        return Passing()
-    return Passing(by_place, warning=_warning(uses, placed))
-
-
-def _warning(uses: list[Use], placed: tuple[str, ...]) -> str:
-    for use in uses:
-        if missed := [name for name in placed if name in use.looks_up]:
-            act = f"looks for {missed[0]!r} in kwargs, and gets it in args"
-        elif use.reads_kwargs and not use.uses_args:
-            act = f"reads kwargs, and gets {', '.join(map(repr, placed))} in args"
-        else:
-            continue
-        return f"its decorator {use.name} {act}; {_ADVICE}"
-    return ""
+    needs = Needs(shape, signature)
+    by_place = needs.by_place(usual)
+    return Passing(by_place, needs.defaults.union(by_place))
 
 
 def adapted(
@@ -96,7 +71,7 @@ def adapted(
 
 
 def _required_places(shape: Shape, signature: Signature) -> tuple[str, ...]:
-    """Gives the parameters that wrappers get by their place under edition 2."""
+    """Gives the parameters that wrappers get by their place, unless they look elsewhere."""
     is_required = functools.partial(_is_required, shape=shape, signature=signature)
     return tuple(itertools.takewhile(is_required, shape.places))
 
@@ -107,18 +82,6 @@ def _is_required(name: str, shape: Shape, signature: Signature) -> bool:
         return arguments[name] in signature.required
     filled = shape.parameters.get(name)  # a Context, an Input or a resource
     return filled is not None and filled.default is filled.empty
-
-
-def _by_place(shape: Shape, signature: Signature) -> tuple[str, ...]:
-    if shape.inferred is not None:
-        arguments = [signature.renamed.get(key, key) for key in signature.checkers]
-        by_name = set(arguments) - set(signature.positional)
-        return shape.inferred.by_place(
-            signature.name, shape.parameters, by_name, shape.by_place, extra=bool(signature.extra)
-        )
-    if editions.infers():
-        return shape.by_place
-    return max(shape.by_place, _required_places(shape, signature), key=len)
 
 
 def _rearranging(

@@ -6,17 +6,15 @@ callable object becomes a tool with ``double = tool(name="double")(partial(multi
 
 Other decorators may stand above or below ``@tool``, and a call runs all of them.
 
-- A wrapper with ``*args, **kwargs`` gets required arguments by place, optional and keyword-only
-  ones by name, and none that the caller left out, unless its default is a ``Field``. The schema
-  still requires a parameter that has no default, even if a wrapper would fill it.
-- With ``@tool(by_name=True)`` it gets every argument by name, with the defaults, as under FastAPI.
-- Without the option, the arguments come by name, but without the defaults, if a wrapper looks a
-  required parameter up by its literal name, as in ``kwargs.get("user")``, and every wrapper passes
-  ``*args, **kwargs`` on to the wrapped function. None of them may use ``args`` in another way,
-  or drop a required name from ``kwargs``.
-- If a wrapper reads ``kwargs`` in another way and never looks at ``args``, or looks up such a name
-  although that rule doesn't hold, the log has an error and ``snakepit doctor`` a warning. Both end
-  when the tool states ``by_name``. False keeps the required arguments in ``args``.
+- A wrapper with ``*args, **kwargs`` finds every argument where it looks: in ``kwargs`` if it reads
+  only those, and in ``args`` if it reads only those. If it reads both or neither, required
+  arguments come in ``args``, and the others in ``kwargs``.
+- An argument that the caller has left out is missing for the wrapper too. It gets the default in
+  ``args``, for a ``Field``, and for a lookup without a fallback, such as ``kwargs.get("user")``.
+  The schema requires a parameter that has no default, even if a wrapper would fill it.
+- If no call can satisfy all wrappers, as when one reads ``args[0]`` and another looks that argument
+  up in ``kwargs``, the pool doesn't start until the tool states ``by_name``. True passes every
+  argument by name, with the defaults, as FastAPI does. False passes the required ones in ``args``.
 - A wrapper that names its parameters gives the tool those. Below ``@tool`` it needs
   ``functools.wraps``. Its own call decides how the wrappers below it get those arguments.
 - If the function or a wrapper is ``async def``, all run on the event loop. So a wrapper can't call

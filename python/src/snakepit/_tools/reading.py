@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 import msgspec
 
-from snakepit._api import editions
 from snakepit._api.context import Context, Input
 from snakepit._api.tool import DefinitionError
 from snakepit._tools.check import Checker, why_unfillable
@@ -26,7 +25,7 @@ from snakepit._tools.hints import (
     descriptions,
     unaliased,
 )
-from snakepit._tools.results.result import Maker, Result
+from snakepit._tools.results.result import Result
 from snakepit._tools.shape import Shape, shape_of
 from snakepit._tools.signature import LEFT_OUT, Signature, Unfillable
 
@@ -288,12 +287,11 @@ class _Reader:
         is_async, yields = self._shape.is_async, self._shape.yields
         origin: object = get_origin(plain) or plain
         shape = self._shape
-        maker = Maker(shape.module, shape.functions, self._hints) if editions.infers() else None
         if is_stream(hint, yields=yields):
             is_async = _among(origin, _ASYNC) if is_async is None else is_async
             chunk = next(iter(get_args(plain)), Any)
-            return True, is_async, Result(self._tool, chunk, shape.names, maker=maker)
-        result = Result(self._tool, Any if yields else hint, shape.names, hint, maker=maker)
+            return True, is_async, Result(self._tool, chunk, shape.names)
+        result = Result(self._tool, Any if yields else hint, shape.names, hint)
         return yields, bool(is_async), result
 
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
 
 import typing_extensions
 
-from snakepit._api import editions, layers
+from snakepit._api import layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
 from snakepit._tools.hints import MISSING, declared, fields, names
@@ -23,10 +23,7 @@ from snakepit._values.annotations import read_annotations, read_signature
 if TYPE_CHECKING:
     from collections.abc import Container, Mapping
 
-    from snakepit._tools.inferred.wrappers import Wrappers
-
 _BY_PLACE: Final = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
-_VALIDATE_CALL: Final = "pydantic._internal"
 _WITHOUT_BOUND: Final = "the type that the class gives to a TypeVar without a bound; give it one"
 _VARIADIC: Final = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
 
@@ -57,14 +54,14 @@ class Shape:
     """The classes of the functions around it."""
     places: tuple[str, ...] = ()
     """The parameters that all wrappers can take by their place, in order."""
-    inferred: Wrappers | None = None
-    """What edition 1 has read from the code of its wrappers, if it has any."""
     functions: tuple[Any, ...] = ()
     """The function and its wrappers."""
     hints_of_bases: dict[str, Any] = field(default_factory=dict[str, Any])
     """Those of all overridden methods, since a subclass may take up a parameter again."""
     chain: tuple[Any, ...] = ()
     """The layers that a call's arguments pass, the outermost first."""
+    bound: int = 0
+    """How many leading arguments of the outermost layer Python fills, such as self."""
 
     def reshaped(self, hints: Mapping[str, Any], without: Container[str]) -> Shape:
         """Gives a shape with other hints and fewer parameters."""
@@ -154,7 +151,7 @@ def shape_of(
         DefinitionError: a type hint can't be resolved.
     """
     chain = layers.layers_of(function, origin)
-    walk = _Walk(_inferred(chain, bound))
+    walk = _Walk()
     parameters = walk.parameters(chain, bound)
     described = _described(chain)
     unresolved: list[tuple[str, str]] = []
@@ -169,7 +166,7 @@ def shape_of(
         ),
         doc=described.__doc__,
         module=getattr(described, "__module__", None) or __name__,
-        is_async=_is_async(functions, walk.inferred),
+        is_async=_is_async(functions),
         yields=any(map(_yields, functions)),
         unresolved=unresolved,
         is_wrapped=walk.is_wrapped,
@@ -178,25 +175,16 @@ def shape_of(
         validates=validates,
         names=local_names(chain[-1]),
         places=walk.places,
-        inferred=walk.inferred,
         functions=tuple(functions),
         chain=tuple(chain),
+        bound=bound,
     )
-
-
-def _inferred(chain: list[Any], bound: int) -> Wrappers | None:
-    if len(chain) == 1 or not editions.infers():
-        return None
-    from snakepit._tools.inferred.wrappers import Wrappers  # noqa: PLC0415  only for edition 1
-
-    return Wrappers(chain, bound)
 
 
 class _Walk:
     """Finds the parameters of the outermost layer, from the innermost one outwards."""
 
-    def __init__(self, inferred: Wrappers | None) -> None:
-        self.inferred = inferred
+    def __init__(self) -> None:
         self.is_wrapped = False
         self.places: tuple[str, ...] = ()
         self.by_place: tuple[str, ...] = ()
@@ -240,9 +228,9 @@ class _Walk:
         """Believes a layer's ``__signature__``. A place counts if the layers inside agree on it."""
         layer, *inside = chain
         self.is_wrapped = self.is_wrapped or bool(inside)
-        if inside and self.inferred is None:
+        if inside:
             self._filled |= stated.keys()
-            walk = _Walk(None)
+            walk = _Walk()
             walk.parameters(inside, bound)
             real = _places_through(_unbound(_unstated_signature(layer), bound), walk.places)
             pairs = zip(_places(stated), real, strict=False)
@@ -257,7 +245,7 @@ class _Walk:
         places = _places(inner)
         named = _for_callers(own, inner)
         if Parameter.VAR_KEYWORD in kinds:
-            self._note_keywords(layer, inner)
+            self._filled |= inner.keys()
         elif Parameter.VAR_POSITIONAL in kinds:
             self.by_place = places
             return inner
@@ -280,17 +268,6 @@ class _Walk:
             if p.kind is p.POSITIONAL_ONLY:
                 found[name] = found[name].replace(kind=p.kind)
         return found
-
-    def _note_keywords(self, wrapper: Any, inner: dict[str, Parameter]) -> None:
-        function = layers.own_function(wrapper)
-        # validate_call would validate a default that it's given.
-        validates = function and function.__globals__.get("__package__") == _VALIDATE_CALL
-        if validates or self.inferred is None:
-            self._filled |= inner.keys()
-        elif function is not None:
-            use = self.inferred.keyword_use(function, inner)
-            self._filled |= use.filled()
-            self._needed |= use.needed()
 
 
 def _unstated_signature(layer: Any) -> inspect.Signature:
@@ -365,14 +342,14 @@ def _yields(function: Any) -> bool:
     return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
 
 
-def _is_async(functions: list[Any], inferred: Wrappers | None) -> bool | None:
+def _is_async(functions: list[Any]) -> bool | None:
     """Finds the outermost layer that decides. A plain ``def`` passes on what it has got."""
     for function in functions:
         if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
             return True
         if function is functions[-1]:
             break
-        if _yields(function) or (inferred is not None and inferred.runs_a_loop(function)):
+        if _yields(function):
             return False
     return None
 

@@ -19,7 +19,6 @@ from typing import (
 )
 
 from snakepit import errors
-from snakepit._api import editions
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
 from snakepit._sessions import lateend
 from snakepit._tools import batchhints, calling, reading, uritemplate
@@ -34,7 +33,6 @@ if TYPE_CHECKING:
 
     from snakepit._api.context import Context
     from snakepit._sessions.session import Session
-    from snakepit._tools.inferred.wrappers import Wrappers
     from snakepit._tools.shape import Shape
     from snakepit._tools.signature import Signature
 
@@ -65,10 +63,6 @@ class Tool:
     """What the return hint says of a tuple that a batch gives."""
     options: frozenset[str] = frozenset()
     """The parameters that have one value for all calls of a batch."""
-    inferred: Wrappers | None = None
-    """What edition 1 has read from the code of its wrappers."""
-    warning: str = ""
-    """Says which of its wrappers may miss an argument."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +82,6 @@ class Toolbox:
     resources: Resources = field(default_factory=Resources)
     fallback: Tool | None = None
     """Serves every other name, with the capability any_tool."""
-    edition: int = editions.NEWEST
     awaits_setup: bool = False
     """No tool may run yet."""
 
@@ -148,10 +141,8 @@ def make_tool(
     _warn_of_hints(s)
     _check_fit(d, s, options, in_session=any(p.scope == "session" for p in needs.values()))
     passing = calling.passing_of(shape, s, by_name=d.by_name)
-    if passing.warning:
-        _logger.error("tool %r: %s", d.name, passing.warning)  # the default log hides warnings
-    if passing.has_defaults and s.leaves_out:
-        shape = replace(shape, left_out=frozenset())
+    if passing.with_defaults & shape.left_out and s.leaves_out:
+        shape = replace(shape, left_out=shape.left_out - passing.with_defaults)
         s = reading.signature_of(d.name, shape.reshaped(hints, needs))
     function = calling.adapted(function, shape, s, passing.by_place)
     if needs:
@@ -164,7 +155,6 @@ def make_tool(
     made = Tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
-    made = replace(made, inferred=shape.inferred, warning=passing.warning)
     if d.batch:
         batchhints.warn(d, shape, hints)
         tuple_holds = batchhints.tuple_holds(batchhints.of_items(shape))

@@ -1,8 +1,7 @@
 """Reads from a wrapper's bytecode what it does with its ``*args`` and ``**kwargs``.
 
 The reader follows the two variables over the interpreter's stack, and counts each time that they
-are loaded. A load that doesn't end in a use which it knows is "another use". So an instruction of a
-newer Python can cost a tool the automatic rule of ``calling``, and then the log says so.
+are loaded. A load that doesn't end in a use which it knows counts as a read of the whole variable.
 """
 
 from __future__ import annotations
@@ -20,21 +19,15 @@ from snakepit._api import layers
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-_PASS_ALL_ON: Final = (
-    MethodType,
-    staticmethod,
-    classmethod,
-    *layers.PARTIALS,
-    type(functools.cache(len)),
-)
+_PASS_ALL_ON: Final = (MethodType, staticmethod, classmethod, type(functools.cache(len)))
+_BOUND_BY: Final[dict[type, int]] = {MethodType: 1, staticmethod: -1}
 _LOOKUPS: Final = ("get", "pop", "setdefault")
-_REMOVALS: Final = ("pop", "popitem", "clear")
+_UNPACKINGS: Final = ("UNPACK_SEQUENCE", "UNPACK_EX")
 _WITHOUT_RESULT: Final = (
     "POP_",
     "JUMP",
     "STORE_",
     "DELETE_",
-    "KW_NAMES",
     "NOP",
     "NOT_TAKEN",
     "EXTENDED_ARG",
@@ -48,44 +41,65 @@ class Use:
     """What one wrapper does beyond ``wrapped(*args, **kwargs)``."""
 
     name: str
+    named: tuple[str, ...] = ()
+    """The parameters that it names. Its own call decides how they go on."""
     looks_up: set[str] = field(default_factory=set[str])
     """The literal names that it looks up in kwargs."""
+    may_lack: set[str] = field(default_factory=set[str])
+    """Those of them that it tests for, or has a value of its own for."""
+    sets: set[str] = field(default_factory=set[str])
+    """The literal names under which it passes a value on."""
+    places: set[int] = field(default_factory=set[int])
+    """The places among the tool's parameters that it reads by a literal index."""
+    unpacks: bool = False
+    """It takes args apart in another way, as by a slice."""
+    reads_args: bool = False
+    """It uses args as a whole, or passes args on and ignores kwargs."""
     reads_kwargs: bool = False
-    """It uses kwargs in another way than by a literal name."""
-    removes: set[str] = field(default_factory=set[str])
-    """The literal names that it takes out of kwargs if they are there."""
-    drops_kwargs: bool = False
-    """It binds kwargs anew, removes keys that aren't literal, or passes args on without it."""
-    uses_args: bool = False
-
-    def is_indifferent(self, names: Sequence[str]) -> bool:
-        """Tells whether it passes these arguments on, whether they come by place or by name."""
-        may_lose = self.drops_kwargs or not self.removes.isdisjoint(names)
-        return not may_lose and not self.uses_args
+    """It uses kwargs as a whole, or passes kwargs on and ignores args."""
 
 
-def uses_of(chain: Sequence[Any]) -> list[Use]:
-    """Reads each wrapper among a function's layers, which are listed from the outermost."""
-    return [
-        _use_of(layer, chain[place + 1 :])
-        for place, layer in enumerate(chain[:-1])
-        if type(layer) not in _PASS_ALL_ON
-    ]
+def uses_of(chain: Sequence[Any], bound: int) -> list[Use]:
+    """Reads each wrapper among a function's layers.
+
+    Args:
+        chain: the layers, from the outermost.
+        bound: how many leading arguments of the outermost layer Python fills, such as self.
+    """
+    # A wrapper on an instance lists the layers of its method a second time.
+    chain = list({id(layer): layer for layer in chain}.values())
+    uses = []
+    for place, layer in enumerate(chain[:-1]):
+        if type(layer) in layers.PARTIALS:
+            bound += len(layer.args)
+        elif type(layer) in _PASS_ALL_ON:
+            bound = max(bound + _BOUND_BY.get(type(layer), 0), 0)
+        else:
+            uses.append(_use_of(layer, chain[place + 1 :], bound))
+    return uses
 
 
-def _use_of(layer: Any, wrapped: Sequence[Any]) -> Use:
+def use_of_function(function: FunctionType, bound: int) -> Use:
+    """Reads a function that wraps nothing."""
+    return _use_of(function, (), bound)
+
+
+def _use_of(layer: Any, wrapped: Sequence[Any], bound: int) -> Use:
     of_wrapt = None if type(layer) is FunctionType else getattr(layer, "_self_wrapper", None)
     function, owner = _function_of(layer if of_wrapt is None else of_wrapt)
-    if type(function) is not FunctionType:  # native code may do anything with its arguments
-        return Use(type(layer).__qualname__, uses_args=True)
+    if type(function) is not FunctionType:  # native code may read anything
+        return Use(type(layer).__qualname__, reads_args=True, reads_kwargs=True)
     code = function.__code__
     names, args, kwargs = inspect.getargs(code)
+    first_place = code.co_argcount - bound
     values = function.__globals__ | _closure_of(function)
     if owner is not None and names:
         values[names.pop(0)] = owner
+        first_place -= 1
     if of_wrapt is not None and len(names) >= _PARAMETERS_OF_WRAPT:
         values[names[0]], args, kwargs = wrapped[0], names[2], names[3]
-    reader = _Reader(Use(code.co_qualname), values, wrapped)
+        names, first_place = [], 0  # its args lack self
+    reader = _Reader(Use(code.co_qualname, tuple(names)), values, wrapped, first_place)
     reader.read(code, {args or "": _ARGS, kwargs or "": _KWARGS})
     return reader.finish()
 
@@ -119,6 +133,14 @@ class _Merged:
     """On the stack: a new list that ends with args, or a new dict that has kwargs in it."""
 
     variable: _Name | None = None
+    keys: frozenset[str] = frozenset()
+    """The literal keys of a dict."""
+
+
+class _Keywords(NamedTuple):
+    """On the stack: the names of a call's keyword arguments, or the keys of a new dict."""
+
+    names: frozenset[str]
 
 
 _ARGS: Final = _Name("*")
@@ -126,12 +148,19 @@ _KWARGS: Final = _Name("**")
 
 
 class _Reader:
-    """Runs through code once. On its stack a literal text is itself, and an unknown value None."""
+    """Runs through code once. On its stack a literal is itself, and an unknown value None."""
 
-    def __init__(self, use: Use, values: Mapping[str, Any], wrapped: Sequence[Any]) -> None:
+    def __init__(
+        self, use: Use, values: Mapping[str, Any], wrapped: Sequence[Any], first_place: int
+    ) -> None:
+        """first_place is the place of ``args[0]`` among the tool's parameters."""
         self._use, self._values, self._wrapped = use, values, wrapped
+        self._first_place = first_place
+        self._loads = {_ARGS: 0, _KWARGS: 0}
         self._unexplained = {_ARGS: 0, _KWARGS: 0}
+        self._passes_args_alone = False
         self._stack: list[object] = []
+        self._keywords: frozenset[str] = frozenset()  # of the next CALL, before Python 3.13
 
     def read(self, code: CodeType, variables: Mapping[str, _Name]) -> None:
         """Reads a function, and each function inside it that shares one of the variables."""
@@ -144,6 +173,8 @@ class _Reader:
                 at_target.setdefault(step.argval, []).append([*self._stack, None][: max(height, 0)])
             if step.opcode in dis.haslocal or step.opcode in dis.hasfree:
                 self._access(step, code, variables)
+            elif step.opname == "KW_NAMES":
+                self._keywords = frozenset(code.co_consts[step.arg or 0])
             else:
                 self._operate(step)
             if step.opname.startswith(_WITHOUT_SUCCESSOR):
@@ -153,8 +184,10 @@ class _Reader:
                 self.read(inner, {n: v for n, v in variables.items() if n in inner.co_freevars})
 
     def finish(self) -> Use:
-        self._use.uses_args = self._unexplained[_ARGS] > 0
-        self._use.reads_kwargs = self._unexplained[_KWARGS] > 0
+        ignores_args = self._loads[_KWARGS] > 0 and not self._loads[_ARGS]
+        self._use.reads_kwargs = self._unexplained[_KWARGS] > 0 or ignores_args
+        ignores_kwargs = self._passes_args_alone and not self._use.reads_kwargs
+        self._use.reads_args = self._unexplained[_ARGS] > 0 or ignores_kwargs
         return self._use
 
     def _access(
@@ -167,13 +200,16 @@ class _Reader:
             is_shared = name in (*code.co_cellvars, *code.co_freevars)
             if action == "STORE":
                 self._pop(1)
-                self._use.drops_kwargs |= variables.get(name) is _KWARGS
-                self._unexplained[_ARGS] += variables.get(name) is _ARGS
+                if name in variables:
+                    self._unexplained[variables[name]] += 1
             elif is_shared and "DEREF" not in step.opname:
                 self._stack.append(None)  # the cell, for an inner function
             elif name in variables:
+                self._loads[variables[name]] += 1
                 self._unexplained[variables[name]] += 1
                 self._stack.append(variables[name])
+            elif name in code.co_freevars and type(self._values.get(name)) in (str, int):
+                self._stack.append(self._values[name])  # as in @requires("user")
             else:
                 self._stack.append(_Name(name))
 
@@ -182,70 +218,94 @@ class _Reader:
         if name == "PRECALL" or "LIST_TO_TUPLE" in (name + step.argrepr):
             return  # Python 3.11 has the first before each CALL
         effect = dis.stack_effect(step.opcode, step.arg, jump=False)
-        if name == "LOAD_CONST":
-            self._stack.append(step.argval if type(step.argval) is str else None)
+        if name in ("LOAD_CONST", "LOAD_SMALL_INT"):
+            self._stack.append(_literal(step.argval))
         elif name == "LOAD_GLOBAL":
             self._stack += [_Name(step.argval), None][:effect]
         elif name in ("LOAD_ATTR", "LOAD_METHOD"):
             self._stack += [_attribute(self._pop(1)[0], step.argval), None][: effect + 1]
-        elif name in ("BUILD_LIST", "BUILD_MAP"):
-            self._pop(1 - effect)
-            self._stack.append(_Merged())
+        elif name in ("BUILD_LIST", "BUILD_MAP", "BUILD_CONST_KEY_MAP"):
+            self._stack.append(_Merged(keys=_keys_of(name, self._pop(1 - effect))))
+        elif name in _UNPACKINGS:
+            self._note_unpacked(self._pop(1)[0])
+            self._stack += [None] * (effect + 1)
         elif name in ("LIST_EXTEND", "DICT_MERGE", "DICT_UPDATE"):
             self._stack.append(_merge(*self._pop(2), in_order=name == "LIST_EXTEND"))
         elif name.startswith(_WITHOUT_RESULT):
-            self._note_store(name, self._pop(-effect))
+            self._note_statement(name, self._pop(-effect))
         elif effect > 0:
             self._stack += [None] * effect
         else:
             count = (step.arg or 0) + 2 if name == "CALL" else 1 - effect
             operands = self._pop(count)
-            if name in ("CALL", "CALL_FUNCTION_EX"):  # one of the two is a NULL
+            if name in ("CALL", "CALL_KW", "CALL_FUNCTION_EX"):  # one of the two is a NULL
                 operands[:2] = [operands[0] or operands[1]]
             self._note_operation(step, operands)
+            self._keywords = frozenset()
             self._stack.append(None)
 
     def _pop(self, count: int) -> list[object]:
         taken = [self._stack.pop() if self._stack else None for _ in range(count)]
         return taken[::-1]
 
-    def _note_store(self, opname: str, operands: list[object]) -> None:
-        if opname == "STORE_SUBSCR" and operands[1] is _KWARGS:
-            self._unexplained[_KWARGS] -= 1
-        elif opname == "DELETE_SUBSCR" and operands[0] is _KWARGS and type(operands[1]) is str:
-            self._note_lookup(operands[1], removes=True)
-        elif opname == "DELETE_SUBSCR" and operands[0] is _KWARGS:
-            self._use.drops_kwargs = True
+    def _note_statement(self, opname: str, operands: list[object]) -> None:
+        match opname, operands:
+            case "STORE_SUBSCR", [_, _Name("**", ()), str(key)]:
+                self._unexplained[_KWARGS] -= 1
+                self._use.sets.add(key)
+            case "DELETE_SUBSCR", [_Name("**", ()), str(key)]:
+                self._note_lookup(key)
+            case _, [_Name("*", ())] if "JUMP" in opname:  # as in `if args:`
+                self._unexplained[_ARGS] -= 1
+            case _:
+                pass
 
     def _note_operation(self, step: dis.Instruction, operands: list[object]) -> None:
         match step.argrepr if step.opname == "BINARY_OP" else step.opname, operands:
             case "BINARY_SUBSCR" | "[]", [_Name("**", ()), str(key)]:
                 self._note_lookup(key)
+            case "BINARY_SUBSCR" | "[]", [_Name("*", ()), int(index)] if index >= 0:
+                self._unexplained[_ARGS] -= 1
+                self._use.places.add(self._first_place + index)
+            case "BINARY_SUBSCR" | "[]" | "BINARY_SLICE", [whole, *_]:
+                self._note_unpacked(whole)
+            case ("TO_BOOL" | "UNARY_NOT", [_Name("*", ())]) | (
+                "CALL",
+                [_Name("len", ()), _Name("*", ())],
+            ):
+                self._unexplained[_ARGS] -= 1
             case "CONTAINS_OP", [str(key), _Name("**", ())]:
-                self._note_lookup(key)
+                self._note_lookup(key, may_lack=True)
             case "CALL", [_Name("**", (method,)), str(key), *default] if method in _LOOKUPS:
-                allows_absence = bool(default) or key in self._use.looks_up
-                self._note_lookup(key, removes=method == "pop" and allows_absence)
-            case "CALL", [_Name("**", (method,)), *_] if method in _REMOVALS:
-                self._use.drops_kwargs = True
-            case "CALL_FUNCTION_EX", [_Name() as callee, *passed] if self._is_wrapped(callee):
+                self._note_lookup(key, may_lack=bool(default))
+            case "CALL", [callee, *_] if self._is_wrapped(callee):
+                self._use.sets |= self._keywords
+            case "CALL_KW", [callee, *_, _Keywords(names)] if self._is_wrapped(callee):
+                self._use.sets |= names
+            case "CALL_FUNCTION_EX", [callee, *passed] if self._is_wrapped(callee):
                 self._note_passed(passed)
             case _:
                 pass
 
-    def _note_lookup(self, key: str, *, removes: bool = False) -> None:
+    def _note_lookup(self, key: str, *, may_lack: bool = False) -> None:
         self._unexplained[_KWARGS] -= 1
         self._use.looks_up.add(key)
-        if removes:
-            self._use.removes.add(key)
+        if may_lack:
+            self._use.may_lack.add(key)
+
+    def _note_unpacked(self, whole: object) -> None:
+        self._use.unpacks |= whole is _ARGS
 
     def _note_passed(self, passed: list[object]) -> None:
         variables = [value.variable if isinstance(value, _Merged) else value for value in passed]
         self._unexplained[_ARGS] -= _ARGS in variables
+        self._passes_args_alone |= _ARGS in variables and _KWARGS not in variables
         self._unexplained[_KWARGS] -= _KWARGS in variables
-        self._use.drops_kwargs |= _ARGS in variables and _KWARGS not in variables
+        self._use.sets.update(*(value.keys for value in passed if isinstance(value, _Merged)))
 
-    def _is_wrapped(self, callee: _Name) -> bool:
+    def _is_wrapped(self, callee: object) -> bool:
+        if not isinstance(callee, _Name):
+            return False
         value = self._values.get(callee.variable)
         for attribute in callee.attributes:
             # In a proxy, __wrapped__ is a descriptor. layers_of has read it in this way too.
@@ -260,6 +320,20 @@ def _joined(stacks: list[list[object]]) -> list[object]:
     return [first if all(v is first for v in rest) else None for first, *rest in from_top][::-1]
 
 
+def _literal(constant: object) -> object:
+    if type(constant) is tuple:
+        return _Keywords(frozenset(key for key in constant if type(key) is str))
+    return constant if type(constant) in (str, int) else None
+
+
+def _keys_of(opname: str, operands: list[object]) -> frozenset[str]:
+    """Gives the literal keys of the dict that an instruction builds."""
+    if opname == "BUILD_MAP":
+        return frozenset(key for key in operands[::2] if type(key) is str)
+    last = operands[-1] if opname == "BUILD_CONST_KEY_MAP" else None
+    return last.names if isinstance(last, _Keywords) else frozenset()
+
+
 def _attribute(owner: object, name: str) -> _Name | None:
     return _Name(owner.variable, (*owner.attributes, name)) if isinstance(owner, _Name) else None
 
@@ -268,7 +342,7 @@ def _merge(into: object, added: object, *, in_order: bool) -> _Merged:
     """Adds to a new list or dict. What follows args in a list would change its place with it."""
     before = into if isinstance(into, _Merged) else _Merged()
     if isinstance(added, _Merged) and not in_order:  # as in **{**defaults, **kwargs}
-        return _Merged(before.variable or added.variable)
+        return _Merged(before.variable or added.variable, before.keys | added.keys)
     if added is (_ARGS if in_order else _KWARGS):
-        return _Merged(_ARGS if in_order else _KWARGS)
-    return _Merged(None if in_order else before.variable)
+        return _Merged(_ARGS if in_order else _KWARGS, before.keys)
+    return _Merged(None if in_order else before.variable, before.keys)

@@ -40,7 +40,7 @@ import msgspec
 from typing_extensions import override
 
 from snakepit import _adapter, _target, _values, errors
-from snakepit._api import jobs
+from snakepit._api import editions, jobs
 from snakepit._api.adapter import Adapter
 from snakepit._api.caller import Caller
 from snakepit._api.tool import RESERVED
@@ -116,16 +116,17 @@ class Harness:
             declared: results are what HTTP and MCP get: the declared fields and no others.
             check_results: as the host's knob of this name.
             result_aliases: as the host's knob of this name.
-            edition: as the host's knob of this name; None for what the adapter's module states.
+            edition: as the host's knob of this name.
             timeout: how many seconds each call may take.
 
         Raises:
             DefinitionError: it has no tools, or a function that can't be a tool, or arguments that
                 don't fit.
         """
+        if edition is not None:
+            editions.edition(edition)
         found = _target.find(adapter) if isinstance(adapter, str) else adapter
-        edition = _target.edition_of(found, edition)
-        self._new_toolbox = functools.partial(_target.toolbox_of, found, adapter_args, edition)
+        self._new_toolbox = functools.partial(_target.toolbox_of, found, adapter_args)
         self._strict = strict
         self._knobs = knobs_of(aliases=result_aliases, check=check_results)
         self._workers = contextlib.ExitStack()  # closes them, the killed ones too

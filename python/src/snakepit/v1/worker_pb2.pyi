@@ -8,15 +8,13 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class DescribeRequest(_message.Message):
-    __slots__ = ("result_aliases", "edition_notes")
+    __slots__ = ("result_aliases",)
     RESULT_ALIASES_FIELD_NUMBER: _ClassVar[int]
-    EDITION_NOTES_FIELD_NUMBER: _ClassVar[int]
     result_aliases: bool
-    edition_notes: bool
-    def __init__(self, result_aliases: bool = ..., edition_notes: bool = ...) -> None: ...
+    def __init__(self, result_aliases: bool = ...) -> None: ...
 
 class DescribeResponse(_message.Message):
-    __slots__ = ("adapter", "tools", "sdk_version", "runtime_version", "runtime", "slots", "capabilities", "pid", "batch_slots", "declares_results", "knows_whole_results", "has_async_tools", "buffer_scope", "sandbox_targets", "edition", "edition_notes", "batch_tools")
+    __slots__ = ("adapter", "tools", "sdk_version", "runtime_version", "runtime", "slots", "capabilities", "pid", "batch_slots", "declares_results", "knows_whole_results", "has_async_tools", "buffer_scope", "sandbox_targets", "edition", "batch_tools")
     class SandboxTargetsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -39,7 +37,6 @@ class DescribeResponse(_message.Message):
     BUFFER_SCOPE_FIELD_NUMBER: _ClassVar[int]
     SANDBOX_TARGETS_FIELD_NUMBER: _ClassVar[int]
     EDITION_FIELD_NUMBER: _ClassVar[int]
-    EDITION_NOTES_FIELD_NUMBER: _ClassVar[int]
     BATCH_TOOLS_FIELD_NUMBER: _ClassVar[int]
     adapter: str
     tools: _containers.RepeatedCompositeFieldContainer[Tool]
@@ -56,9 +53,8 @@ class DescribeResponse(_message.Message):
     buffer_scope: str
     sandbox_targets: _containers.ScalarMap[str, str]
     edition: int
-    edition_notes: _containers.RepeatedScalarFieldContainer[str]
     batch_tools: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: bool = ..., knows_whole_results: bool = ..., has_async_tools: bool = ..., buffer_scope: _Optional[str] = ..., sandbox_targets: _Optional[_Mapping[str, str]] = ..., edition: _Optional[int] = ..., edition_notes: _Optional[_Iterable[str]] = ..., batch_tools: _Optional[_Iterable[str]] = ...) -> None: ...
+    def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: bool = ..., knows_whole_results: bool = ..., has_async_tools: bool = ..., buffer_scope: _Optional[str] = ..., sandbox_targets: _Optional[_Mapping[str, str]] = ..., edition: _Optional[int] = ..., batch_tools: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Tool(_message.Message):
     __slots__ = ("name", "description", "input_schema", "output_schema", "stream", "input_stream", "idempotent", "cancel", "timeout_us", "types")

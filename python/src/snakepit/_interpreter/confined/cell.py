@@ -4,7 +4,7 @@
   A failure raises the SDK's error.
 - With ``await`` at the top level, the cell runs on the session's event loop. Tasks go on only
   during such cells.
-- Under edition 2 the shell is IPython's, with its magics, ``display``, ``In`` and ``Out``.
+- The shell is IPython's, with its magics, ``display``, ``In`` and ``Out``.
   ``%matplotlib`` always chooses the inline backend. There are no widgets. As in Jupyter, an
   exception inside ``%run`` or ``%%capture`` is printed, and isn't the cell's error.
   ``%load``, ``%recall``, ``%tb``, ``%debug``, ``%pdb``, ``%xmode`` and ``%gui`` only say that they
@@ -22,11 +22,10 @@ import contextlib
 import mmap
 import os
 import sys
-from typing import TYPE_CHECKING, Final, NoReturn, Protocol
+from typing import TYPE_CHECKING, Final, NoReturn
 
 import msgspec
 
-from snakepit._api import editions
 from snakepit._interpreter import messages
 from snakepit._interpreter.confined import moduleobjects, streams, tracebacks
 from snakepit._interpreter.confined.hostlink import Host, HostLink
@@ -34,7 +33,7 @@ from snakepit._interpreter.confined.refusals import Refusals, lacks_memory, with
 from snakepit._interpreter.plain import NotPlainError, TooLargeError, cut, plain
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
 
     from snakepit._interpreter.confined.channel import Channel
     from snakepit._interpreter.confined.folder import Folder
@@ -42,30 +41,6 @@ if TYPE_CHECKING:
     from snakepit._interpreter.confined.workspace import Workspace
 
 _RESERVE: Final = 16 << 20
-
-
-class Evaluator(Protocol):
-    """Runs a cell's code, and sends what that shows."""
-
-    def evaluate(self, code: str, request: messages.Run) -> tuple[object, str] | None:
-        """Gives the last expression and its text, or raises what the cell has raised."""
-
-    def show_open_figures(self) -> None:
-        """Sends and closes the figures of pyplot."""
-
-    def take_left_out(self) -> list[str]:
-        """Ends a cell, and says what its result lacks."""
-
-
-def evaluator_class() -> Callable[[Workspace, HostLink], Evaluator]:
-    """Imports the evaluator of the current edition, and not the other."""
-    if editions.infers():
-        from snakepit._interpreter.confined.imitation.evaluator import Imitation  # noqa: PLC0415
-
-        return Imitation
-    from snakepit._interpreter.confined.notebook import Notebook  # noqa: PLC0415
-
-    return Notebook
 
 
 class Cells:
@@ -80,7 +55,10 @@ class Cells:
         self._buffers = buffers
         self._refusals = Refusals() if is_confined else None
         self._link = HostLink()
-        self._evaluator = evaluator_class()(workspace, self._link)
+        # A Python without IPython must get as far as the error that says so.
+        from snakepit._interpreter.confined.notebook import Notebook  # noqa: PLC0415
+
+        self._notebook = Notebook(workspace, self._link)
         vars(builtins).update(host=Host(self._link), input=_input)
         streams.replace()
         moduleobjects.note("sys")
@@ -114,14 +92,14 @@ class Cells:
             ended.left_out.append("The middle of the error is left out.")
         streams.flush()
         self._link.close()
-        ended.left_out += self._evaluator.take_left_out()
+        ended.left_out += self._notebook.take_left_out()
         return ended
 
     def _attempt(self, request: messages.Run, ended: messages.Ended) -> BaseException | None:
         try:
             streams.reopen()
             code = request.code.replace("\r\n", "\n").replace("\r", "\n")
-            if (last := self._evaluator.evaluate(code, request)) is not None:
+            if (last := self._notebook.evaluate(code, request)) is not None:
                 self._workspace.context.run(self._describe, *last, ended, request)
         except BaseException as e:  # noqa: BLE001  sys.exit ends only the cell
             return e
@@ -144,7 +122,7 @@ class Cells:
 
     def _show_figures(self, ended: messages.Ended, limit: int) -> None:
         try:
-            self._evaluator.show_open_figures()
+            self._notebook.show_open_figures()
         except Exception as e:  # noqa: BLE001  a figure is drawn only now
             ended.error = ended.error or tracebacks.describe(e, limit)
 

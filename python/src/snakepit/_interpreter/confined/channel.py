@@ -78,18 +78,15 @@ class Transfer:
         """Sends nothing yet."""
         self._socket = link
         self._frame = memoryview(messages.frame(message))
-        self._has_answer = not isinstance(message, messages.Picture)
         self._sent: list[int] = []
         self._head: list[bytes] = []
         self._body: list[bytes] = []
 
     def finish(self) -> messages.Order | None:
-        """Does what is left, and gives the answer; None if there is none or the worker has gone."""
+        """Does what is left, and gives the answer; None if the worker has gone."""
         try:
             while sum(self._sent) < len(self._frame):
                 self._sent.extend(map(self._socket.send, [self._frame[sum(self._sent) :]]))
-            if not self._has_answer:
-                return None
             size = int.from_bytes(self._take(self._head, 4))
             answer: messages.Order = messages.requests.decode(self._take(self._body, size))
         except (_GoneError, BrokenPipeError, ConnectionResetError):

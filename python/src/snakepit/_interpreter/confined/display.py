@@ -1,4 +1,4 @@
-"""What cells get as IPython.display if IPython isn't installed. Checkpoints name its contents."""
+"""Checkpoints of version 1.1 name these, which cells got as IPython.display without IPython."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a running cell sends to the worker: calls of host tools, and pictures."""
+"""What a running cell sends to the worker: calls of host tools, and outputs."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class HostLink:
             except BaseException:  # noqa: BLE001, S112  from a handler, and the cell is over
                 continue
 
-    def show(self, message: messages.Picture | messages.Shown) -> None:
+    def show(self, message: messages.Shown) -> None:
         """Adds an output to the result; does nothing between cells and in a forked child."""
         if self._pid == os.getpid():
             with self._lock:

@@ -9,16 +9,12 @@ import sys
 from pathlib import Path
 from typing import Any, Final
 
-from snakepit._api import editions
 from snakepit._interpreter.confined import homes, moduleobjects, seeds, settings
 
 _VARIABLES: Final = {
     # Arrow's own allocator reserves 1 GiB of limit_memory, and takes huge pages for small tables.
     "ARROW_DEFAULT_MEMORY_POOL": "system",
     "PYTHONUNBUFFERED": "1",  # for the programs that cells start
-}
-_OF_IMITATION: Final = {"MPLBACKEND": "agg"}
-_OF_IPYTHON: Final = {
     "MPLBACKEND": "module://matplotlib_inline.backend_inline",
     "PLOTLY_RENDERER": "plotly_mimetype",
 }
@@ -26,8 +22,7 @@ _OF_IPYTHON: Final = {
 
 def set_variables() -> None:
     """Sets the environment variables that the pool doesn't set, before the libraries' imports."""
-    of_edition = _OF_IMITATION if editions.infers() else _OF_IPYTHON
-    for name, value in (_VARIABLES | of_edition).items():
+    for name, value in _VARIABLES.items():
         os.environ.setdefault(name, value)
 
 
@@ -74,7 +69,7 @@ def _set_up(name: str) -> None:
             # Only a fork has the cells' functions, and the newer default needs a socket.
             context = vars(module)["context"]
             vars(vars(context)["_default_context"])["_default_context"] = context.ForkContext()
-        elif name == "altair" and not editions.infers():
+        elif name == "altair":
             _add_vega_to_html(vars(module)["renderers"])
     settings.note_defaults(name)
     seeds.watch(name)

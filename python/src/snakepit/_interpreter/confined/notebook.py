@@ -14,7 +14,14 @@ from IPython.core.interactiveshell import ExecutionResult
 from IPython.display import display
 
 from snakepit._interpreter import messages
-from snakepit._interpreter.confined import figures, outline, settings, shell, tracebacks
+from snakepit._interpreter.confined import (
+    figures,
+    outline,
+    settings,
+    shell,
+    storedmagics,
+    tracebacks,
+)
 from snakepit._interpreter.plain import cut
 
 if TYPE_CHECKING:
@@ -34,7 +41,7 @@ def warm_up() -> None:
 
 
 class Notebook:
-    """The Evaluator of edition 2."""
+    """Runs a cell's code, and sends what that shows."""
 
     def __init__(self, workspace: Workspace, link: HostLink) -> None:
         """Gives the shell the workspace's variables."""
@@ -53,6 +60,7 @@ class Notebook:
         found.history_manager.dir_hist[:] = [Path.cwd()]
         found.home_dir = str(Path.home())
         found.init_user_ns()
+        storedmagics.install()
         settings.note_defaults("IPython")
         workspace.namespace.pop("__builtin__", None)
         workspace.hidden = found.user_ns_hidden

@@ -11,7 +11,7 @@ from snakepit._interpreter.plain import cut
 from snakepit._interpreter.results import CellError
 
 _SDK: Final = f"{Path(__file__).parents[2]}/"
-_COMPILERS: Final = ("/imitation/source.py", "/IPython/core/compilerop.py")
+_COMPILER: Final = "/IPython/core/compilerop.py"
 
 # Python 3.15 imports a module for its first traceback, and a cell may leave no descriptor for that.
 traceback.format_exception(ValueError())
@@ -32,7 +32,7 @@ def describe(failure: BaseException, limit: int) -> CellError:
 def _keep_cell_frames(first: traceback.TracebackException) -> None:
     """Removes the SDK's frames, and those of the compiler and the event loop before a cell's."""
     if not any(frame.filename.startswith("<cell ") for frame in first.stack):
-        is_of_compiler = any(frame.filename.endswith(_COMPILERS) for frame in first.stack)
+        is_of_compiler = any(frame.filename.endswith(_COMPILER) for frame in first.stack)
         if is_of_compiler:
             first.stack.clear()
     while first.stack and _is_of_runner(first.stack[0].filename, *asyncio.__path__):

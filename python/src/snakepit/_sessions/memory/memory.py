@@ -27,12 +27,11 @@ class Memory(dict[Any, Any]):
     Stored checkpoints name this class and its module, so both keep their names.
     """
 
-    __slots__ = ("_trials", "_tries_loads")
+    __slots__ = ("_trials",)
 
     def __init__(self, *items: Any, **named: Any) -> None:
         super().__init__(*items, **named)
         self._trials = _TRIALS
-        self._tries_loads = False
 
     @override
     def __setitem__(self, key: Any, value: Any) -> None:
@@ -72,14 +71,9 @@ class Memory(dict[Any, Any]):
             self._trials -= 1
         elif not trial.is_suspect(value):
             return
-        trial.run(self, key, value, with_load=self._tries_loads)
+        trial.run(self, key, value)
 
 
 def renew_trials(memory: Memory) -> None:
     """Gives a memory its trials back, at a checkpoint."""
     memory._trials = _TRIALS  # noqa: SLF001  a method would be offered to tools
-
-
-def try_loads(memory: Memory) -> None:
-    """Makes a memory's trials also load the value again, as edition 2 does."""
-    memory._tries_loads = True  # noqa: SLF001  as above

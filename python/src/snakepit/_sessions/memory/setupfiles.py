@@ -14,7 +14,7 @@ import stat
 import struct
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final, Protocol
+from typing import Final
 
 from snakepit import errors
 from snakepit._sessions import descriptors, journals
@@ -30,24 +30,12 @@ _ADVICE: Final = (
 )
 
 
-class Reads(Protocol):
-    """The files that edition 1 has seen an adapter ask for."""
-
-    paths: set[Path]
-    missed_by_writers: set[Path]
-    shelves: set[Path]
-
-
 @dataclass(slots=True)
 class _File:
     """How the worker uses a file, and what that holds."""
 
     digest: bytes | None = None
     head: bytes = b""
-    was_read: bool = False
-    """Setup has read it, or has found it missing. A database of SQLite doesn't count."""
-    is_shelf: bool = False
-    is_missing: bool = False
     is_mapped: bool = False
     appenders: list[int] = field(default_factory=list[int])
     writers: list[int] = field(default_factory=list[int])
@@ -58,9 +46,7 @@ class _File:
     has_write_lock: bool = False
 
     def has_changed(self, path: Path) -> bool:
-        """Tells whether it has other content now, or has come as a file, a folder or a link."""
-        if self.is_missing:
-            return os.path.lexists(path)
+        """Tells whether it has other content now."""
         return _digest(path) not in (self.digest, None)
 
     def is_written(self) -> bool:
@@ -71,9 +57,9 @@ class _File:
 class SetupFiles:
     """Compares the folder before and after a worker's first restore."""
 
-    def __init__(self, reads: Reads | None = None, advice: str = _ADVICE) -> None:
-        """Takes what the adapter's setup has asked for, and the end of each message."""
-        self._reads, self._advice = reads, advice
+    def __init__(self, advice: str = _ADVICE) -> None:
+        """Takes the end of each message."""
+        self._advice = advice
         self._folder = Path()
         self._files: dict[Path, _File] | None = None
 
@@ -87,8 +73,6 @@ class SetupFiles:
         files = _survey(folder)
         if only_written:
             files = {path: file for path, file in files.items() if file.is_written()}
-        if self._reads is not None:
-            _add_reads(files, self._reads)
         self._folder, self._files = folder, files
 
     def is_appended_to(self, path: Path) -> bool:
@@ -117,23 +101,21 @@ class SetupFiles:
                 stale.append(path)  # the checkpoint lacks it, and later writes go nowhere
             if not file.has_changed(path):
                 continue
-            # Edition 1, which has reads, lets such a log go on as any other.
-            is_of_duckdb = self._reads is None and file.appenders and _is_log_of_duckdb(path)
-            if file.is_shelf or is_of_duckdb:
+            if file.appenders and _is_log_of_duckdb(path):
                 endangered.append(path)
                 continue
-            if (file.is_written() or not file.was_read) and _is_noticed_by_sqlite(path, before):
+            if _is_noticed_by_sqlite(path, before):
                 continue
             for fd in file.appenders + file.writers:
                 _seek_to_end(fd, path)
-            if file.is_updated or (file.was_read and not file.is_mapped):
+            if file.is_updated:
                 endangered.append(path)
             elif file.writers or not file.is_written():
                 stale.append(path)
         if endangered:
             names = named(endangered, self._folder)
             text = (
-                f"the adapter's setup has read, looked for or opened {names}, "
+                f"the adapter's setup has opened {names}, "
                 "so the worker would miss or overwrite what the session's checkpoint has there"
             )
             raise errors.InternalError(text, hint=f"the checkpoint is kept; {self._advice}")
@@ -155,20 +137,6 @@ def named(paths: list[Path], folder: Path) -> str:
 def _is_log_of_duckdb(path: Path) -> bool:
     """DuckDB doesn't read its log again, and would append to it what can't be replayed."""
     return path.suffix == ".wal" and journals.is_duckdb(_head(path.with_suffix("")))
-
-
-def _add_reads(files: dict[Path, _File], reads: Reads) -> None:
-    for path in reads.paths | (reads.missed_by_writers - files.keys()):
-        file = _entry(files, path)
-        file.was_read = not journals.is_sqlite(file.head)
-    for shelf in reads.shelves:
-        for end in ("", *journals.OF_SQLITE):
-            _entry(files, Path(f"{shelf}{end}")).is_shelf = True
-
-
-def _entry(files: dict[Path, _File], path: Path) -> _File:
-    """Gives a survey's entry of a path, and adds one if the survey has none."""
-    return files.setdefault(path, _File(is_missing=not os.path.lexists(path)))
 
 
 def _survey(folder: Path) -> dict[Path, _File]:

@@ -78,17 +78,16 @@ def is_suspect(value: object) -> bool:
     return kind in _RUNNING or any(base.__module__ in _OF_PROCESS for base in kind.__mro__)
 
 
-def run(memory: dict[Any, Any], key: object, value: object, *, with_load: bool) -> None:
-    """Pickles the beginning of an item, and with_load loads that again.
+def run(memory: dict[Any, Any], key: object, value: object) -> None:
+    """Pickles the beginning of an item, and loads that again.
 
     Raises:
         TypeError: either fails.
     """
     with _refusing(key, "pickled"):
         picklers.dumper(memory, _RULES)({key: value}, _FirstFrame())
-    if with_load:
-        with _refusing(key, "unpickled"):
-            _load_beginning(memory, {key: value})
+    with _refusing(key, "unpickled"):
+        _load_beginning(memory, {key: value})
 
 
 @contextlib.contextmanager

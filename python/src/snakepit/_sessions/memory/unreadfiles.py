@@ -1,4 +1,4 @@
-"""Edition 2's rule for a session's file that the adapter's import has read or looked for.
+"""The rule for a session's file that the adapter's import has read or looked for.
 
 The import runs before the files arrive, so what it has concluded lacks their content. Until the
 adapter has read such a file again, Python code can append to it, and can't replace it. Where

@@ -10,7 +10,8 @@ import functools
 from types import FunctionType, MethodType
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._api import editions
+from snakepit._api import layers
+from snakepit._tools.wrapperuse import use_of_function, uses_of
 from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
@@ -22,12 +23,12 @@ NAMES: Final = ("tool_name", "arguments", "context")
 def needs_keywords(execute_tool: Callable[..., Any]) -> bool:
     """Tells whether a call by position would fail, or would differ from a call by keyword."""
     if isinstance(execute_tool, MethodType) and isinstance(execute_tool.__func__, FunctionType):
-        return _method_needs_keywords(execute_tool.__func__, editions.current.get())
+        return _method_needs_keywords(execute_tool.__func__)
     return _needs_keywords(execute_tool)
 
 
 @functools.lru_cache(maxsize=64)
-def _method_needs_keywords(function: FunctionType, _edition: int) -> bool:
+def _method_needs_keywords(function: FunctionType) -> bool:
     return _needs_keywords(MethodType(function, object()))
 
 
@@ -43,8 +44,17 @@ def _needs_keywords(execute_tool: Callable[..., Any]) -> bool:
         return True
     if any(by_position.get(name) != name for name in NAMES if name in signature.parameters):
         return True
-    if not editions.infers():
-        return False  # as any wrapper, it gets required arguments by place
-    from snakepit._tools.inferred.mentions import reads_keywords  # noqa: PLC0415  on demand
+    return _reads_keywords(execute_tool)
 
-    return reads_keywords(execute_tool, NAMES)
+
+def _reads_keywords(execute_tool: Callable[..., Any]) -> bool:
+    """Recognizes code with ``(*args, **kwargs)`` that looks for the three values in kwargs."""
+    chain = layers.layers_of(execute_tool)
+    uses = uses_of(chain, bound=0)
+    if type(chain[-1]) is FunctionType:
+        uses.append(use_of_function(chain[-1], bound=int(type(chain[0]) is MethodType)))
+    return any(
+        use.looks_up.intersection(NAMES)
+        or (use.reads_kwargs and not (use.reads_args or use.places))
+        for use in uses
+    )

@@ -6,7 +6,6 @@ import functools
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._api import editions
 from snakepit._tools.hints.models import paths_of
 from snakepit._tools.results import aliasreads, masks
 from snakepit._tools.results.masks import read
@@ -46,7 +45,7 @@ def validated(
     data = prepared(by_name | by_alias, kind)
     needs_object = validates_whole_input(kind) or _has_ambiguous_path(kind)
     if hasattr(kind, "model_fields") and needs_object and not has_inner_mask:
-        made = _with_other_fields(value, data, kind, validate)
+        made = _with_other_fields(value, kind, validate)
         _mask_extras(made, value)
         return made, by_name
     return validate(data), by_name
@@ -99,16 +98,10 @@ def _at(value: Any, path: list[Any]) -> Any:
     return value
 
 
-def _with_other_fields(
-    value: Any, data: dict[str, Any], kind: Any, validate: Callable[[Any], Any]
-) -> Any:
+def _with_other_fields(value: Any, kind: Any, validate: Callable[[Any], Any]) -> Any:
     """Serves a validator of the whole input. It gets the object, as in pydantic."""
     raw = read(value, fields_of(type(value)))
     unread = {name: item for name, item in raw.items() if not _is_read(name, kind)}
-    if editions.infers():
-        from snakepit._tools.inferred import validators  # noqa: PLC0415  only for edition 1
-
-        return validators.validated(value, data, unread, kind, validate)
     return validate(masks.with_only(value, masks.masked_fields(value, raw) | unread, raw))
 
 
@@ -120,18 +113,8 @@ def _is_read(key: str, kind: Any) -> bool:
 
 def prepared(data: Any, kind: Any) -> Any:
     """Gives the input for a class's validator. It leaves the given dict unchanged."""
-    if type(data) is not dict:
-        return data
-    if editions.infers():
-        from snakepit._tools.inferred import modelinput  # noqa: PLC0415  only for edition 1
-
-        data = modelinput.prepared(data, kind)
-    return _for_own_init(data, kind)
-
-
-def _for_own_init(data: Any, kind: Any) -> Any:
-    """Gives each field its alias, since a model's own __init__ validates without by_name."""
-    if not getattr(kind, "__pydantic_custom_init__", False):
+    # A model's own __init__ validates without by_name, so each field needs its alias.
+    if type(data) is not dict or not getattr(kind, "__pydantic_custom_init__", False):
         return data
     aliases = _aliases_for_init(kind)
     return {key if aliases.get(key, key) in data else aliases[key]: v for key, v in data.items()}

@@ -9,7 +9,6 @@ from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
-from snakepit._api import editions
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import (
     has_own_dump,
@@ -22,7 +21,6 @@ from snakepit._tools.hints.models import core_schema_of
 from snakepit._tools.results import held, inputs, owndump, sources
 from snakepit._tools.results.serializer import serializer_of
 from snakepit._tools.results.traits import MAX_CLASSES
-from snakepit._tools.results.way import Way
 from snakepit._values.convert import simpler
 from snakepit._values.libraries import is_secret
 
@@ -39,7 +37,6 @@ class Dumper:
     def __init__(self, hint: Any, *, aliases: bool) -> None:
         self._hint = hint
         self._aliases = aliases
-        self._way = Way(self._dump_as, aliases=aliases)
         self._has_own_dump = has_own_dump(hint)
         self._is_class = _has_instances(hint)
         self._is_secret = self._is_class and hasattr(hint, "get_secret_value")
@@ -56,10 +53,10 @@ class Dumper:
     def dump_rows(self, items: list[Any]) -> list[Any] | None:
         """Does for a list of dicts what dump does for each, in two calls of pydantic.
 
-        It gives None for any other list, and under edition 1.
+        It gives None for any other list.
         """
         is_model = is_pydantics(self._hint) and not self._has_own_dump and not self._is_root
-        if editions.infers() or not is_model or set(map(type, items)) != {dict}:
+        if not is_model or set(map(type, items)) != {dict}:
             return None
         made = _or_misfit(functools.partial(inputs.instances_of, kind=self._hint), items)
         dumped: list[Any] = self._dump_as(GenericAlias(list, self._hint), made)
@@ -67,7 +64,7 @@ class Dumper:
 
     def _dump(self, value: Any) -> Any:
         if self._has_own_dump and type(value) is dict:
-            return self._dict_by_own_dump(value)
+            return self._by_own_dump(inputs.instance_of(value, [self._hint]))
         if self._has_own_dump and not sources.has_no_fields(value):
             is_own = isinstance(value, self._hint)
             value = value if is_own else sources.as_model(value, [self._hint])
@@ -86,19 +83,9 @@ class Dumper:
     def _declared(self, value: Any) -> Any:
         return held.with_held(functools.partial(self._to_json, value))
 
-    def _dict_by_own_dump(self, given: dict[Any, Any]) -> Any:
-        if not editions.infers():
-            return self._by_own_dump(inputs.instance_of(given, [self._hint]))
-        from snakepit._tools.inferred.overrides import Override  # noqa: PLC0415  only for edition 1
-
-        return Override(self._hint, self._way, self._declared, self._by_own_dump).dump(given)
-
-    def _by_own_dump(self, value: Any, given: dict[Any, Any] | None = None) -> Any:
-        """Calls the author's model_dump, and drops the fields that only a subclass has.
-
-        given is the dict that the instance was made of, if that may be a dump.
-        """
-        dumped = self._in_declared_form(as_python(value, aliases=self._aliases), value, given)
+    def _by_own_dump(self, value: Any) -> Any:
+        """Calls the author's model_dump, and drops the fields that only a subclass has."""
+        dumped = self._in_declared_form(as_python(value, aliases=self._aliases), value)
         if not isinstance(dumped, dict):
             return dumped
         undeclared = _keys_of(type(value)) - _keys_of(self._hint)
@@ -106,21 +93,21 @@ class Dumper:
             undeclared |= set(value.model_extra or ())
         return {key: item for key, item in dumped.items() if key not in undeclared}
 
-    def _in_declared_form(self, dumped: Any, value: Any, given: dict[Any, Any] | None) -> Any:
+    def _in_declared_form(self, dumped: Any, value: Any) -> Any:
         with contextlib.suppress(Exception):  # the override may leave out the field that raises
-            return self._merged(dumped, value, given)
+            return self._merged(dumped, value)
         try:
             return self._merged(dumped, owndump.with_sent_fields(value, dumped))
         except Exception as e:  # noqa: BLE001  the author's serializers raise anything
             owndump.report_unfiltered(self._hint, _misfit_of(e))
         return dumped
 
-    def _merged(self, dumped: Any, value: Any, given: dict[Any, Any] | None = None) -> Any:
+    def _merged(self, dumped: Any, value: Any) -> Any:
         """Tries names and aliases, since the override may have asked for either."""
         plain_dump = type(value).__pydantic_serializer__.to_python
         for aliases in (False, True) if self._has_aliases else (False,):
             to_json = _dumper_of(self._hint, aliases=aliases)._to_json  # noqa: SLF001
-            declared = held.with_held(functools.partial(to_json, given or value))
+            declared = held.with_held(functools.partial(to_json, value))
             plain = plain_dump(value, warnings=False, **{"by_alias": True} if aliases else {})
             dumped = owndump.merged(dumped, plain, declared)
         return dumped
@@ -141,7 +128,7 @@ class Dumper:
     def _to_json(self) -> Any:
         schema = with_result_names(core_schema_of(self._hint), aliases=self._aliases)
         dump_model = functools.partial(by_own_class, aliases=self._aliases)
-        return serializer_of(schema, dump_model, self._way)
+        return serializer_of(schema, dump_model)
 
 
 def by_own_class(model: Any, *, aliases: bool) -> Any:

@@ -1,4 +1,4 @@
-"""A dict in a model's place, under edition 2: it's input, which the model validates once."""
+"""A dict in a model's place: it's input, which the model validates once."""
 
 from __future__ import annotations
 

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_or
 import msgspec
 
 from snakepit import errors
-from snakepit._api import editions
 from snakepit._tools.hints import Definitions, Misfit, has_items, unaliased
 from snakepit._tools.results import dropped, dumper, way
 from snakepit._tools.results.declared import ResultReader
@@ -21,9 +20,6 @@ from snakepit._values.libraries import imported
 from snakepit._values.pictures import Wish, wish
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from snakepit._tools.inferred.dumping import ToolCode
     from snakepit._values import Parts
     from snakepit._values.codec import Codec
 
@@ -49,14 +45,6 @@ def knobs_of(*, aliases: bool, check: bool, whole: bool = False) -> Knobs:
     return DEFAULT_KNOBS if knobs == DEFAULT_KNOBS else knobs
 
 
-class Maker(msgspec.Struct, frozen=True):
-    """The code that makes the results of a tool of edition 1, which infers from it."""
-
-    module: str
-    functions: tuple[Any, ...]
-    hints: Mapping[str, Any]
-
-
 class Result:
     """The hint of a tool's result, or of each of its chunks."""
 
@@ -66,8 +54,6 @@ class Result:
         hint: Any,
         local_names: dict[str, Any],
         written: Any = None,
-        *,
-        maker: Maker | None,
     ) -> None:
         """Reads the hint.
 
@@ -76,12 +62,9 @@ class Result:
             hint: the hint of the result, or of each chunk.
             local_names: the names that Reader takes.
             written: the tool's return hint, unless it's that of an iterator.
-            maker: None for edition 2.
         """
         self.media_type = ""
         """The type that a resource declares, in which its pictures are written."""
-        self._maker = maker
-        self._edition = editions.NEWEST if maker is None else editions.FIRST
         self._tool = tool
         self._dropped = dropped.DroppedFields(tool)
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
@@ -94,7 +77,7 @@ class Result:
         """The Result for each chunk, also of a generator that the hint doesn't speak of."""
         if self._written is None:
             return self
-        return Result(self._tool, _item_hint(self._written), self._local_names, maker=self._maker)
+        return Result(self._tool, _item_hint(self._written), self._local_names)
 
     def schema(self, *, aliases: bool) -> str:
         """Gives the JSON Schema of what a caller gets who asks for the declared result."""
@@ -144,7 +127,6 @@ class Result:
         as_files = pictures is not None
         media_type = self.media_type or pictures or ""
         before = wish.set(Wish(as_files, media_type, sent) if declared or as_files else None)
-        edition_before = editions.current.set(self._edition)  # any thread may send a chunk
         try:
             if knobs.check:
                 self._check(value)
@@ -159,7 +141,6 @@ class Result:
             hint = "the tool has run; correct what it returns, or its return hint"
             raise errors.InvalidResultError(text, path=path, hint=hint) from e.__cause__
         finally:
-            editions.current.reset(edition_before)
             wish.reset(before)
             if sent and sent_figures is None:
                 figures.close(sent)
@@ -203,21 +184,11 @@ class Result:
         plan = self._plan(aliases=aliases)
         if not plan.declaring:
             return plan.forms.as_hinted(self.node, value)
-        before = way.tool_code.set(self._code)
         dropped_before = dropped.current.set(self._dropped)
         try:
             return Shaping(plan, strict=strict).shape(self.node, value)
         finally:
             dropped.current.reset(dropped_before)
-            way.tool_code.reset(before)
-
-    @functools.cached_property
-    def _code(self) -> ToolCode | None:
-        if self._maker is None:
-            return None
-        from snakepit._tools.inferred.dumping import ToolCode  # noqa: PLC0415  only for edition 1
-
-        return ToolCode(self._maker.module, self._maker.functions, self._maker.hints)
 
 
 def _item_hint(hint: Any) -> Any:

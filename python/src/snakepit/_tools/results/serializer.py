@@ -14,14 +14,12 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._api import editions
 from snakepit._tools.hints.coreschema import (
     Core,
     children,
     is_file_check,
     with_children,
 )
-from snakepit._tools.hints.models import config_of
 from snakepit._tools.results import (
     containers,
     dropped,
@@ -46,8 +44,6 @@ from snakepit._values.annotations import read_signature
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from snakepit._tools.results.way import Way
-
 _CONFIG: Final = {"ser_json_inf_nan": "constants"}  # else a NaN becomes None
 _FORMS: Final[dict[str, type]] = {
     "datetime": dt.datetime,
@@ -60,15 +56,14 @@ _FORMS: Final[dict[str, type]] = {
 _ANY: Final[Core] = {"type": "any"}
 
 
-def serializer_of(schema: Core, dump_model: Callable[[Any], Any], way: Way) -> Callable[[Any], Any]:
+def serializer_of(schema: Core, dump_model: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Makes a function that serializes in JSON mode, and must run inside held.with_held.
 
     Args:
         schema: the core schema.
         dump_model: serializes a model that stands where the schema allows anything.
-        way: serializes a dict in a model's place.
     """
-    rewritten = _Rewriter(dump_model, way).rewrite(schema)
+    rewritten = _Rewriter(dump_model).rewrite(schema)
     make = sys.modules["pydantic_core"].SchemaSerializer
     try:
         made = make(rewritten, _CONFIG, _use_prebuilt=False)  # else each class's own one is reused
@@ -96,8 +91,7 @@ def _unexpected() -> Exception:
 
 
 class _Rewriter:
-    def __init__(self, dump_model: Callable[[Any], Any], way: Way) -> None:
-        self._way = way
+    def __init__(self, dump_model: Callable[[Any], Any]) -> None:
         self._dump_model = dump_model
         self._json_value = functools.partial(held.json_value, dump_model=dump_model)
         self._anything = _through(self._json_value)
@@ -116,18 +110,12 @@ class _Rewriter:
             schemakinds.fitted, kinds, others, tuple(filter(None, self._rivals)), self._stand_in
         )
         made = _through(fit, self._as_given(schema))
-        if asking := list(filter(_asks_for_revalidation, kinds)):
-            made = _through(functools.partial(_checked_again, kinds=asking), made)
         return _through(expired.reloaded, made) if any(map(expired.may_expire, kinds)) else made
 
     def _stand_in(self, value: Any, kinds: list[Any]) -> Any:
         """Gives an instance for a value of another class, or else the finished JSON."""
         if not isinstance(value, Mapping):
             made = sources.as_model(value, kinds)
-        elif editions.infers():
-            from snakepit._tools.inferred import dicts  # noqa: PLC0415  only for edition 1
-
-            made = dicts.fitted(value, kinds, self._way)
         else:
             made = inputs.instance_of(value, kinds)
         if type(made) is not dict:
@@ -243,7 +231,7 @@ class _Rewriter:
         whole = {"type": "definitions", "definitions": definitions, "schema": bare}
         options = list(self._options(choice))
         kinds = tuple(option["cls"] for option in options if option["type"] in CLASSES)
-        make_dump = functools.partial(serializer_of, whole, self._dump_model, self._way)
+        make_dump = functools.partial(serializer_of, whole, self._dump_model)
         return Option(kinds, schemakinds.literals_of(options), make_dump)
 
     def _container(self, schema: Core) -> Core:
@@ -346,15 +334,3 @@ def _with_extras(schema: Core) -> Core:
     if schema["type"] != "model-fields":
         return schema
     return {"extras_schema": _ANY} | schema | {"extra_behavior": "allow"}
-
-
-def _asks_for_revalidation(kind: Any) -> bool:
-    return config_of(kind).get("revalidate_instances") in ("always", "subclass-instances")
-
-
-def _checked_again(value: Any, kinds: list[Any]) -> Any:
-    if not editions.infers():
-        return value
-    from snakepit._tools.inferred import revalidation  # noqa: PLC0415  only for edition 1
-
-    return revalidation.checked(value, kinds)

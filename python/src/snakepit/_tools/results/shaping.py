@@ -65,11 +65,6 @@ class Plan:
         return not any(id(f.node) in self.declaring for f in node.fields)
 
 
-def serialized_hints(root: Node) -> list[Any]:
-    """Lists the parts of a return hint that pydantic serializes."""
-    return [n.hint for n in _inside(root) if isinstance(n, Validated) and n.serializes]
-
-
 def _declares(node: Node) -> bool:
     return isinstance(node, Declared) or (isinstance(node, Validated) and node.serializes)
 

@@ -143,11 +143,6 @@ def first_valid(value: Any, kinds: Collection[Any]) -> Any:
     return None
 
 
-def by_hint(value: Any, hint: Any) -> Any:
-    """Validates a value by any hint, and raises what pydantic or a validator raises."""
-    return validator(hint)(value)
-
-
 def is_taken(item: Any, kinds: Collection[Any]) -> bool:
     """Reports whether one of pydantic's classes validates a number or a text."""
     for kind in kinds:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import sys
-from typing import TYPE_CHECKING, Any, Final, NewType, get_args, get_origin, get_type_hints
+from typing import TYPE_CHECKING, Any, Final, NewType, get_args, get_origin
 
 from snakepit._tools.hints import unaliased
 from snakepit._tools.hints.coreschema import (
@@ -15,7 +15,7 @@ from snakepit._tools.hints.coreschema import (
     is_pydantics,
     is_root_model,
 )
-from snakepit._tools.hints.models import config_of, core_schema_of
+from snakepit._tools.hints.models import core_schema_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -57,16 +57,6 @@ def _has_secret(kind: Any, name: str) -> bool:
     return any(hasattr(part, "get_secret_value") for part in parts_of(kind, name))
 
 
-def _is_parsed(kind: Any, name: str) -> bool:
-    mark = sys.modules["pydantic"].Json
-    return any(part is mark or type(part) is mark for part in parts_of(kind, name))
-
-
-def has_part(kind: Any, name: str, *classes: Any) -> bool:
-    """Reports whether a field's hint names one of these classes, outside of inner records."""
-    return any(part is one for part in parts_of(kind, name) for one in classes)
-
-
 def validates_whole_input(kind: Any) -> bool:
     """Reports whether a class has a validator that gets its input before the fields are read."""
     decorators = getattr(kind, "__pydantic_decorators__", None)
@@ -85,13 +75,6 @@ def has_initializer(kind: Any) -> bool:
         return hasattr(kind, "__post_init__")
     modules = (getattr(getattr(kind, name, None), "__module__", "pydantic") for name in names)
     return any(str(module).partition(".")[0] not in _LIBRARIES for module in modules)
-
-
-def _is_for_json(kind: Any, name: str) -> bool:
-    decorated = kind.__pydantic_decorators__.field_serializers.values()
-    infos = [d.info for d in decorated if {name, "*"} & set(d.info.fields)]
-    infos += [part for part in parts_of(kind, name) if type(part).__name__ in _SERIALIZERS]
-    return any(info.when_used.startswith("json") for info in infos)
 
 
 def _holds_classes(kind: Any, name: str) -> bool:
@@ -129,78 +112,25 @@ class Traits:
         self.validated = set(self.fields) if has_initializer(kind) else self.with_validators
         """The fields that the author's code may change when an instance is made."""
         self.serialized = {name for name in self.fields if serializers_of(kind, name)}
-        self.for_json = {name for name in self.serialized if _is_for_json(kind, name)}
-        """The fields with a serializer that a plain model_dump doesn't run."""
-        for name, serialization in _serializations_in_schema(kind):
-            self.serialized.add(name)
-            if serialization.get("when_used", "").startswith("json"):
-                self.for_json.add(name)
-        self.secret = {name for name in self.fields if _has_secret(kind, name)}
-        self.parsed = {name for name in self.fields if _is_parsed(kind, name)}
-        """The fields with the hint Json[…], which each validation parses once more."""
+        self.serialized |= {name for name, _ in _serializations_in_schema(kind)}
         self.nested = {name for name in self.fields if _holds_classes(kind, name)}
         """The fields in which there are further classes of pydantic."""
         decorators = getattr(kind, "__pydantic_decorators__", None)
         computed = getattr(decorators, "computed_fields", {})
-        self.computed = {name: _hint_of(field) for name, field in computed.items()}
-        """The hints of the computed fields, by name."""
         self.has_own_form = bool(getattr(decorators, "model_serializers", None))
         aliases = {n: f.serialization_alias for n, f in self.fields.items() if not f.exclude}
         aliases |= {name: field.info.alias for name, field in computed.items()}
         self.aliases = aliases
         """The alias of each field that is sent, or None."""
-        classes = (part["cls"] for part in inside(core_schema_of(kind)) if "cls" in part)
-        self.computes_from_sent = all(map(_sends_all, classes))
-        """A dump has all from which the computed fields can be made."""
-        self.sends_aliases = bool(config_of(kind).get("serialize_by_alias"))
         self.sent = {alias: name for name, alias in aliases.items() if alias}
         """The names of the fields, by the keys that a dump may have."""
         self.sent |= {name: name for name in aliases}
-        taken = [f.validation_alias for f in self.fields.values()]
-        self.only_sent = {key for key in self.sent if key not in self.fields and key not in taken}
-        """The keys that only a dump has."""
-        self.unsent = {n for n, f in self.fields.items() if f.exclude and f.is_required()}
-        """The keys that only a dump lacks."""
-        self.required = {n for n, f in self.fields.items() if f.is_required()} - self.unsent
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
 def traits_of(kind: Any) -> Traits:
     """Gives the Traits of a class that pydantic knows."""
     return Traits(kind)
-
-
-def is_changed_by_dumping(hint: Any) -> bool:
-    """Reports whether the dump of a hint's value can have other keys or values than its row."""
-    return is_changed_by_serializing(hint) or _has_mark(hint, ("function",))
-
-
-def is_changed_by_serializing(hint: Any) -> bool:
-    """Reports whether the dump of a hint's value can differ from the value's own fields."""
-    marks = ("serialization", "serialization_alias", "serialization_exclude", "computed_fields")
-    return _has_mark(hint, marks)
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _has_mark(hint: Any, marks: tuple[str, ...]) -> bool:
-    parts = (part for part in inside(core_schema_of(hint)) if not is_files_own(part))
-    return any(part.get(mark) for part in parts for mark in marks)
-
-
-def _sends_all(kind: Any) -> bool:
-    """Reports whether a class's dump has each of its values unchanged."""
-    hides = (f.exclude or serializers_of(kind, name) for name, f in fields_of(kind).items())
-    return not any(hides) and not getattr(kind, "__private_attributes__", None)
-
-
-def _hint_of(computed: Any) -> Any:
-    """Gives the hint of a computed field, which newer versions leave in its function."""
-    if type(computed.info.return_type).__name__ != "PydanticUndefinedType":
-        return computed.info.return_type
-    try:
-        return get_type_hints(computed.func, include_extras=True).get("return", Any)
-    except (NameError, TypeError):
-        return Any
 
 
 def _has_code(schema: Core) -> bool:
