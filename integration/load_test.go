@@ -320,15 +320,15 @@ func TestResultsThatCannotBeEncodedAreMarkersOrErrors(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	var out any
-	if err := embedded(t).Call(t.Context(), "odd", nil, &out); err != nil {
+	if err := embedded(t, "strict_results=false").Call(t.Context(), "odd", nil, &out); err != nil {
 		t.Fatal(err)
 	}
 	if text := fmt.Sprintf("%+v", out); !strings.Contains(text, "Odd") {
 		t.Errorf("the marker is %s, want one that names the type", text)
 	}
-	err := embedded(t, "strict_results=true").Call(t.Context(), "odd", nil, &out)
+	err := embedded(t).Call(t.Context(), "odd", nil, &out)
 	if errdefs.ReasonOf(err) != errdefs.InvalidResult || !strings.Contains(err.Error()+pathOf(err), "inner") {
-		t.Errorf("under strict_results: %v, want invalid_result with the path", err)
+		t.Errorf("with nothing set: %v, want invalid_result with the path", err)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // outdatedSDK says how a worker's results differ from what the operator would expect; empty: they don't.
 func outdatedSDK(r *snakepitv1.DescribeResponse, settings driver.WorkerSettings) string {
 	const cure = "; for Python, install this version's SDK with `snakepit install-sdk`"
-	asked := settings.CheckResults || settings.ResultAliases
+	asked := settings.CheckResults && !settings.DefaultCheck || settings.ResultAliases
 	filters := !settings.WholeResults && isPythonWithRecords(r)
 	switch {
 	case !r.GetDeclaresResults() && (asked || filters):
@@ -22,6 +22,19 @@ func outdatedSDK(r *snakepitv1.DescribeResponse, settings driver.WorkerSettings)
 		return "the workers' SDK is too old for filter_results=false: HTTP and MCP get only the declared fields" + cure
 	}
 	return ""
+}
+
+// resultKnobs says which results a worker is told to refuse.
+type resultKnobs struct{ strict, check bool }
+
+// resultKnobs returns the pool's knobs. A running worker of version 1.1 keeps that version's defaults until its
+// reload, since its tools were written and tested with those.
+func (s *startup) resultKnobs(worker driver.Description) resultKnobs {
+	k := s.spec.Settings
+	if s.isSurvivor && strings.HasPrefix(worker.SDK, "1.1.") {
+		return resultKnobs{strict: k.StrictResults && !k.DefaultStrict, check: k.CheckResults && !k.DefaultCheck}
+	}
+	return resultKnobs{strict: k.StrictResults, check: k.CheckResults}
 }
 
 // edition is the edition of the Python SDK's rules that every new worker is told to follow.

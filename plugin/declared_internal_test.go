@@ -46,3 +46,24 @@ func TestOnlyAPythonSDKWithoutTheEditionIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestRunningWorkerOfTheLastReleaseKeepsItsDefaultsForResults(t *testing.T) {
+	t.Parallel()
+	on := resultKnobs{strict: true, check: true}
+	for name, tt := range map[string]struct {
+		sdk                   string
+		isSurvivor, isDefault bool
+		want                  resultKnobs
+	}{
+		"it runs on":              {"1.1.0", true, true, resultKnobs{}},
+		"the operator has chosen": {"1.1.0", true, false, on},
+		"it's new":                {"1.1.0", false, true, on},
+		"it has this version":     {"1.2.0", true, true, on},
+	} {
+		settings := driver.WorkerSettings{StrictResults: true, CheckResults: true, DefaultStrict: tt.isDefault, DefaultCheck: tt.isDefault}
+		s := &startup{spec: driver.Spec{Settings: settings}, isSurvivor: tt.isSurvivor}
+		if got := s.resultKnobs(driver.Description{SDK: tt.sdk}); got != tt.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
+		}
+	}
+}

@@ -13,6 +13,5 @@ queue_size: 20
 queue_timeout: 1s
 call_timeout: 5s
 cancel_grace: 200ms
-strict_results: true
 max_payload: 4MiB
 breaker_threshold: 3

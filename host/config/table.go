@@ -265,7 +265,7 @@ func callKnobs() []Knob {
 			slot: in(func(s *Settings) *int { return &s.Edition }),
 		},
 		{
-			Name: "strict_results", Kind: Bool, Default: "false", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Name: "strict_results", Kind: Bool, Default: "true", Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "What happens if a result has a value that can't be encoded. With true, the call fails, and the error has the value's path. With false, a marker takes the value's place.",
 			slot: in(func(s *Settings) *bool { return &s.StrictResults }),
 		},
@@ -275,8 +275,8 @@ func callKnobs() []Knob {
 			slot: in(func(s *Settings) *bool { return &s.FilterResults }),
 		},
 		{
-			Name: "check_results", Kind: Bool, Default: "false", Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "Whether a Python tool's results and chunks are checked against its return hint, for every caller. With true, a call whose result doesn't fit fails with invalid_result, and the error has the value's path.",
+			Name: "check_results", Kind: Bool, Default: "true", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text: "Whether a Python tool's results and chunks are checked against its return hint, for every caller. With true, a call whose result doesn't fit fails with invalid_result, and the error has the value's path. With false, callers may get values of other types than the tool's schema says.",
 			slot: in(func(s *Settings) *bool { return &s.CheckResults }),
 		},
 		{

@@ -87,6 +87,8 @@ func TestEveryDefaultIsReadAndEveryKnobSetsSomething(t *testing.T) {
 		}
 		c, err := set(k.Name + "=" + another(k))
 		switch k.Name {
+		case "edition": // which has only one value
+			continue
 		case "min_size": // which goes with max_size
 			c, err = set("max_size=3", "min_size=0")
 		case "bootstrap_expect":

@@ -87,6 +87,7 @@ func workerSettings(p config.Pool) host.WorkerSettings {
 	}
 	return host.WorkerSettings{
 		StrictResults: k.StrictResults, ResultAliases: k.ResultAliases, CheckResults: k.CheckResults, WholeResults: !k.FilterResults,
+		DefaultStrict: p.Origin("strict_results") == (config.Origin{}), DefaultCheck: p.Origin("check_results") == (config.Origin{}),
 		MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
 		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
 		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs), Edition: edition(p),

@@ -74,6 +74,9 @@ func TestEveryKnobOfAPoolReachesTheEngine(t *testing.T) {
 		case config.Int, config.Number, config.Bytes, config.Duration, config.Text:
 			set = []string{"=" + k.Min, "=" + k.Max}
 		}
+		if k.Name == "edition" { // which refuses its least value
+			set = []string{"=2"}
+		}
 		differs := false
 		for _, v := range set {
 			got := mustLoadSettings(t, k.Name+v).pools[0]

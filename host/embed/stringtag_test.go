@@ -28,6 +28,7 @@ class Row:
 class Typed(TypedDict):
     id: int
     code: str
+    raw: str
 
 class Other(TypedDict):
     id: str
@@ -121,9 +122,9 @@ func TestQuotedNumberFillsTheHintOfANumberAndOfText(t *testing.T) {
 		{"decimal", five, "Decimal('5')"},
 		{"row", untagged[taggedRow]{row}, "Row(id=1, code='2', raw='3')"},
 		{"rows", untagged[[]taggedRow]{[]taggedRow{row}}, "[Row(id=1, code='2', raw='3')]"},
-		{"union", untagged[taggedRow]{row}, "{'id': 1, 'code': '2'}"},
+		{"union", untagged[taggedRow]{row}, "{'id': 1, 'code': '2', 'raw': '3'}"},
 		{"model", untagged[taggedRow]{row}, "Model(key=1, code='2')"},
-		{"by_key", map[string]any{"x": map[[2]int]taggedRow{{7, 8}: row}}, "{(7, 8): {'id': 1, 'code': '2'}}"},
+		{"by_key", map[string]any{"x": map[[2]int]taggedRow{{7, 8}: row}}, "{(7, 8): {'id': 1, 'code': '2', 'raw': '3'}}"},
 		{"int", untagged[longID]{5}, "5"},
 		{"str", untagged[cents]{150}, "'1.50'"},
 		{"pair", untagged[values.Tuple]{values.Tuple{longID(1), longID(2)}}, "(1, '2')"},

@@ -67,6 +67,6 @@
 // result of another rank is an error that shows the hint to write.
 //
 // If a batch returns one array, its hint has the whole shape, and each call gets a row; for one number a call,
-// write tuple[int]. A fixed size, as in tuple[int, Literal[384]], counts for CheckTools, for the knob
-// check_results and for an empty argument. An argument may have other sizes.
+// write tuple[int]. A fixed size, as in tuple[int, Literal[384]], counts for CheckTools, for the check
+// of results and for an empty argument. An argument may have other sizes.
 package gengo

@@ -41,7 +41,7 @@ from pydantic_core import core_schema
 from typing_extensions import TypedDict
 
 from hinted import signature_of
-from snakepit import errors, tool
+from snakepit import DefinitionError, errors, tool
 from snakepit._adapter import collect
 from snakepit._values.codec import JSON
 from snakepit.testing import Harness
@@ -293,14 +293,14 @@ def test_a_strict_dataclass_takes_a_map_with_json_forms():
         received(Stay, {"start": "2024-02-29", "nights": "2"})
 
 
-def test_a_class_that_pydantic_cannot_check_works_with_a_warning(caplog):
+def test_a_class_that_pydantic_cannot_check_is_refused():
     @with_config(ConfigDict(extra="forbid"))
     @dataclasses.dataclass
     class Curve:
         values: np.ndarray
 
-    assert received(Curve, {"values": [1, 2]}).values.sum() == 3
-    assert "the config and the decorators of Curve" in caplog.text
+    with pytest.raises(DefinitionError, match="the config and the decorators of Curve"):
+        signature_of(Curve)
 
 
 @pytest.mark.parametrize("check", [False, True])
@@ -559,7 +559,7 @@ def test_an_own_model_dump_keeps_masks_and_declared_fields(by_alias) -> None:
     assert sent(Wallet, value) == {"all" if by_alias else "cards": [{"number": "4"}], "added": 1}
 
 
-def test_rows_that_pydantic_reads_by_an_alias_are_reported(caplog) -> None:
+def test_rows_that_pydantic_reads_by_an_alias_are_input(caplog) -> None:
     class Profile(BaseModel):
         email: str | None = Field(None, validation_alias="public_email")
 
@@ -571,19 +571,17 @@ def test_rows_that_pydantic_reads_by_an_alias_are_reported(caplog) -> None:
             return self.raw[-1]
 
     assert sent(Profile, {"email": "a", "public_email": "b"}) == {"email": "b"}
+    assert sent(Card, {"number": "1234"}) == {"number": "4"}
     assert not caplog.records
-    sent(Profile, {"email": "a", "id": 1})
-    assert sent(Card, {"number": "1234"}) == {"number": "1234"}  # it may be the dump
-    assert "its field 'number' is sent as it is" in caplog.text
-    assert "has no 'public_email'" in caplog.text
 
 
-def test_a_bound_in_the_metadata_of_a_field_is_reported() -> None:
+def test_a_bound_in_the_metadata_of_a_field_is_refused() -> None:
     @dataclasses.dataclass
     class Order:
         count: int = dataclasses.field(default=1, metadata={"ge": 1})
 
-    assert "ge in its metadata" in signature_of(Order).ignored[0]
+    with pytest.raises(DefinitionError, match="ge in its metadata"):
+        signature_of(Order)
 
 
 def test_an_own_model_dump_may_sort_a_list_and_have_numbers_as_keys() -> None:
@@ -607,7 +605,7 @@ def test_an_own_model_dump_may_sort_a_list_and_have_numbers_as_keys() -> None:
 
 
 @pytest.mark.parametrize("left_out", [{"broken"}, set()])
-def test_an_own_model_dump_beside_a_serializer_that_raises(left_out, caplog) -> None:
+def test_an_own_model_dump_beside_a_serializer_that_raises(left_out) -> None:
     class Card(BaseModel):
         number: Annotated[str, PlainSerializer(lambda n: n[-1], when_used="json")]
         broken: Annotated[int, PlainSerializer(lambda n: 1 / n, when_used="json")] = 0
@@ -615,9 +613,11 @@ def test_an_own_model_dump_beside_a_serializer_that_raises(left_out, caplog) -> 
         def model_dump(self, **_):
             return super().model_dump(exclude=left_out)
 
-    expected = {"number": "4"} if left_out else {"number": "1234", "broken": 0}
-    assert sent(Card, Card(number="1234")) == expected
-    assert ("a computed field of Card raises" in caplog.text) == (not left_out)
+    if left_out:
+        assert sent(Card, Card(number="1234")) == {"number": "4"}
+        return
+    with pytest.raises(errors.InvalidResultError, match="ZeroDivisionError"):
+        sent(Card, Card(number="1234"))
 
 
 def test_an_ignored_constraint_shows_at_the_default_log_level(caplog) -> None:

@@ -318,16 +318,16 @@ def test_iterator_may_reuse_its_buffer_for_the_next_item():
         assert results(tools, "give", range(2)) == [[5], [6]]
 
 
-def test_series_that_was_sorted_is_reported(caplog: pytest.LogCaptureFixture) -> None:
+def test_series_that_was_sorted_is_refused() -> None:
     @tool(batch=2, wait="60s")
     def sorting(n: list[int]):
         return pd.Series(n).sort_values()
 
     with Harness(sorting) as tools:
-        for numbers, reports in ((1, 2), 0), ((2, 1), 1):
-            calls = [tools.start("sorting", n=n) for n in numbers]
-            assert [call.result() for call in calls] == [1, 2]
-            assert caplog.text.count("labels are out of order") == reports
+        assert [call.result() for call in [tools.start("sorting", n=n) for n in (1, 2)]] == [1, 2]
+        for call in [tools.start("sorting", n=n) for n in (2, 1)]:
+            with pytest.raises(errors.InvalidResultError, match="labels are out of order"):
+                call.result()
 
 
 @pytest.mark.parametrize("session", ["", "ann"])

@@ -30,7 +30,7 @@ from pydantic import (
 from pydantic_core import core_schema
 
 from hinted import refusal, schema_of, signature_of, take
-from snakepit import errors, tool
+from snakepit import DefinitionError, errors, tool
 from snakepit.testing import Harness
 
 
@@ -206,14 +206,14 @@ def test_array_of_other_items_than_numbers_is_no_multiple(array):
     assert refusal(Annotated[np.ndarray, Field(multiple_of=0.5)], array).path == "$.x"
 
 
-def test_pattern_on_a_class_of_pydantic_is_named_at_the_start(caplog):
-    signature_of(Annotated[SecretStr, Field(pattern="^a")])
-    assert "pattern can't test" in caplog.text
+def test_pattern_on_a_class_of_pydantic_is_refused_at_the_start():
+    with pytest.raises(DefinitionError, match="pattern can't test"):
+        signature_of(Annotated[SecretStr, Field(pattern="^a")])
 
 
-def test_broken_pattern_is_named_and_the_constraints_beside_it_hold(caplog):
-    assert take(Annotated[str, StringConstraints(pattern="[a-", to_lower=True)], "AB") == "ab"
-    assert "[a-" in caplog.text
+def test_broken_pattern_is_refused_at_the_start():
+    with pytest.raises(DefinitionError, match=r"\[a-"):
+        signature_of(Annotated[str, StringConstraints(pattern="[a-", to_lower=True)])
 
 
 def test_one_calls_value_decides_nothing_for_the_next():
@@ -235,32 +235,18 @@ def test_fallback_of_a_wrap_validator_is_for_the_type_check_and_not_for_a_meta()
 
 
 @pytest.mark.parametrize(
-    ("hint", "sent", "got", "form"),
+    ("hint", "sent"),
     [
-        (Annotated[int, Meta(le=5), WrapValidator(lambda v, h: min(h(v), 5))], 9, 5, "tool gets"),
-        (Annotated[int, Meta(le=5), AfterValidator(lambda v: min(v, 5))], 9, 5, "tool gets"),
-        (Annotated[str, Meta(max_length=3), AfterValidator(str.strip)], " ab ", "ab", "tool gets"),
-        (Annotated[str | None, Meta(min_length=1), EMPTY_IS_NONE], "", None, "tool gets"),
-        (Annotated[int, Meta(ge=100), BeforeValidator(lambda v: v // 100)], 400, 4, "was sent"),
-        (Annotated[str, Meta(min_length=1), STRIPPED], " ", "", "was sent"),
+        (Annotated[int, Meta(le=5), WrapValidator(lambda v, h: min(h(v), 5))], 9),
+        (Annotated[int, Meta(le=5), AfterValidator(lambda v: min(v, 5))], 9),
+        (Annotated[str, Meta(max_length=3), AfterValidator(str.strip)], " ab "),
+        (Annotated[str | None, Meta(min_length=1), EMPTY_IS_NONE], ""),
+        (Annotated[int, Meta(ge=100), BeforeValidator(lambda v: v // 100)], 400),
+        (Annotated[str, Meta(min_length=1), STRIPPED], " "),
     ],
 )
-def test_value_that_fits_only_as_sent_or_at_last_passes_with_a_warning(
-    hint, sent, got, form, caplog
-):
-    assert take(hint, sent) == got
-    assert [form in record.message for record in caplog.records] == [True]
-
-
-def test_array_that_a_validator_clamps_passes():
-    hint = Annotated[np.ndarray, Meta(ge=0), AfterValidator(lambda a: np.clip(a, 0, None))]
-    assert take(hint, [-1.0, 2.0]).tolist() == [0.0, 2.0]
-
-
-@pytest.mark.parametrize("item", [2.0, 3.0, 7.0])
-def test_rounding_does_not_decide_whether_a_value_is_repaired(item):
-    hint = Annotated[np.ndarray, Meta(le=1), AfterValidator(lambda a: a / np.linalg.norm(a))]
-    assert take(hint, [item, item]) == pytest.approx([0.5**0.5] * 2)
+def test_value_that_fits_only_as_sent_or_at_last_is_refused_as_in_pydantic(hint, sent):
+    assert "Expected" in refusal(hint, sent).message
 
 
 @dataclass(eq=False)
@@ -297,31 +283,6 @@ def unit_in_32_bits(items):
 FIRST_TWO = (Meta(max_length=2), AfterValidator(lambda items: items[:2]))
 
 
-@pytest.mark.parametrize(
-    ("hint", "sent", "length"),
-    [
-        (Annotated[list[float], *FIRST_TWO], [math.nan, 1.0, 2.0], 2),
-        (Annotated[np.ndarray, *FIRST_TWO], [math.nan, 1.0, 2.0], 2),
-        (Annotated[list[Color], *FIRST_TWO], ["r"] * 3, 2),
-        (Annotated[list[Stamped], FIRST_TWO[0], AfterValidator(stamp_two)], [{"x": 1}] * 3, 2),
-        (Annotated[list[float], FIRST_TWO[0], AfterValidator(unit_in_32_bits)], [2.0, 2.0, 1.0], 2),
-        (Annotated[list[Point], *FIRST_TWO], [{"x": 1.0}] * 3, 2),
-        (
-            Annotated[np.ndarray, Meta(le=1), AfterValidator(lambda a: a - a.mean())],
-            [1.1, 1.2, 1.3],
-            3,
-        ),
-        (
-            Annotated[dict[str, float], Meta(max_length=2), AfterValidator(unit_of_two)],
-            {"a": 2.0, "b": 2.0, "c": 1.0},
-            2,
-        ),
-    ],
-)
-def test_repaired_value_is_compared_by_its_contents(hint, sent, length):
-    assert len(take(hint, sent)) == length
-
-
 def test_large_item_does_not_hide_that_a_validator_shifts_the_small_ones():
     hint = Annotated[np.ndarray, Meta(ge=0), AfterValidator(lambda a: a + 9)]
     assert ">= 0" in str(refusal(hint, np.array([-5, 1e8], dtype="f4")))
@@ -338,34 +299,33 @@ def test_validator_that_fails_on_a_wrong_value_gives_the_constraints_message():
 
 
 @pytest.mark.parametrize(
-    ("hint", "sent"),
+    "hint",
     [
-        (Annotated[int | None, at.Timezone(None)], 1),
-        (Annotated[dt.date | None, at.Timezone(...)], dt.date(2030, 1, 1)),
-        (Annotated[int, SAME, at.Timezone(None)], 1),
-        (Annotated[list[int], at.Le({1})], [1]),
-        (Annotated[int, at.MultipleOf(0)], 1),
-        (Annotated[Annotated[int, at.Predicate(bool)] | None, at.Timezone(dt.UTC)], 3),
-        (Annotated[str | None, ONLY_HTTPS, SAME], "a"),
-        (Annotated[list[Annotated[int, Meta(ge=0)]], BeforeValidator(unchanged)], [-1]),
-        (Annotated[Annotated[int, Meta(ge=0), SAME] | None, BeforeValidator(unchanged)], -1),
-        (Annotated[list[int] | list[str], Field(gt=0)], [0]),
-        (Annotated[int | float, Field(pattern="a")], 1),
-        (Annotated[list[float], Field(allow_inf_nan=False)], [1.0]),
-        (Annotated[str, at.MaxLen("3")], "a"),
-        (Annotated[str, at.MaxLen(-1)], "a"),
+        Annotated[int | None, at.Timezone(None)],
+        Annotated[dt.date | None, at.Timezone(...)],
+        Annotated[int, SAME, at.Timezone(None)],
+        Annotated[list[int], at.Le({1})],
+        Annotated[int, at.MultipleOf(0)],
+        Annotated[Annotated[int, at.Predicate(bool)] | None, at.Timezone(dt.UTC)],
+        Annotated[str | None, ONLY_HTTPS, SAME],
+        Annotated[list[Annotated[int, Meta(ge=0)]], BeforeValidator(unchanged)],
+        Annotated[Annotated[int, Meta(ge=0), SAME] | None, BeforeValidator(unchanged)],
+        Annotated[list[int] | list[str], Field(gt=0)],
+        Annotated[int | float, Field(pattern="a")],
+        Annotated[list[float], Field(allow_inf_nan=False)],
+        Annotated[str, at.MaxLen("3")],
+        Annotated[str, at.MaxLen(-1)],
     ],
 )
-def test_constraint_for_another_type_is_ignored_with_a_warning_at_the_start(hint, sent, caplog):
-    signature_of(hint)
-    assert len(caplog.records) == 1
-    assert take(hint, sent) == sent
+def test_constraint_for_another_type_is_refused_at_the_start(hint):
+    with pytest.raises(DefinitionError, match="a constraint in the hint of 'x' can't be checked"):
+        signature_of(hint)
 
 
-def test_meta_on_a_models_field_is_ignored_with_a_warning(caplog):
+def test_meta_on_a_models_field_is_refused():
     class Order(BaseModel):
         count: Annotated[int, Meta(ge=0)]
         note: Annotated[str, Meta(description="no limit")] = ""
 
-    assert take(Order, {"count": -1}).count == -1
-    assert ["the field count" in record.message for record in caplog.records] == [True]
+    with pytest.raises(DefinitionError, match="the field count"):
+        signature_of(Order)

@@ -2,7 +2,6 @@
 
 import dataclasses
 import datetime as dt
-import re
 from collections.abc import Iterable
 from decimal import Decimal
 from pathlib import PurePosixPath
@@ -15,6 +14,7 @@ import pydantic
 import pytest
 
 from hinted import refusal, schema_of, signature_of, take
+from snakepit import DefinitionError
 
 
 @pytest.mark.parametrize(
@@ -102,17 +102,11 @@ def test_value_for_which_a_predicate_raises_is_refused_also_if_it_may_be_none() 
 
 @pytest.mark.parametrize("constraint", [at.MaxLen(2), pydantic.Field(pattern="csv$")])
 @pytest.mark.parametrize("kind", [PurePosixPath, PurePosixPath | None])
-def test_constraint_that_cannot_test_a_value_is_warned_of(
-    kind: Any, constraint: Any, caplog: pytest.LogCaptureFixture
-) -> None:
-    assert take(Annotated[kind, constraint], "abc") == PurePosixPath("abc")
-    assert "tool 'f': a part of the hint of 'x' is ignored" in caplog.text
-    caplog.clear()
-    # Behind a validator it shows only with a value, and is said once.
-    signature = signature_of(Annotated[kind, pydantic.AfterValidator(lambda v: v), constraint])
-    for _ in range(2):
-        assert signature.bind({"x": "abc"})[1] == {"x": PurePosixPath("abc")}
-    assert caplog.text.count("is ignored, since it can't test a value of type pathlib.Pure") == 1
+def test_constraint_that_cannot_test_a_value_is_refused(kind: Any, constraint: Any) -> None:
+    with pytest.raises(DefinitionError, match="tool 'f': a constraint in the hint of 'x'"):
+        signature_of(Annotated[kind, constraint])
+    # Behind a validator it shows only with a value.
+    assert refusal(Annotated[kind, pydantic.AfterValidator(lambda v: v), constraint], "abc")
 
 
 def test_constraint_is_checked_wherever_it_stands() -> None:
@@ -155,13 +149,9 @@ class Odd(at.BaseMetadata):
         (Annotated[str, at.Gt(2)], "not supported between"),
     ],
 )
-def test_constraint_that_cannot_be_checked_is_ignored_with_a_warning(
-    hint: Any, why: str, caplog: pytest.LogCaptureFixture
-) -> None:
-    value = hint.__origin__("7")
-    assert take(hint, value) == value
-    assert re.search(f"tool 'f'.*the hint of 'x' is ignored.*{why}", caplog.text)
-    assert "ignores a part of the hint of 'x'" in signature_of(hint).input_schema
+def test_constraint_that_cannot_be_checked_is_refused(hint: Any, why: str) -> None:
+    with pytest.raises(DefinitionError, match=f"tool 'f'.*the hint of 'x' can't be checked.*{why}"):
+        signature_of(hint)
 
 
 def test_constraint_for_what_a_validator_makes_is_not_said_to_be_ignored() -> None:

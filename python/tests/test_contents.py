@@ -169,12 +169,12 @@ def test_span_with_signed_parts_keeps_its_length():
     assert arrived(signed(hours=-1)) == dt.timedelta(hours=-1)
 
 
-def test_lost_unit_is_reported_once(caplog):
+def test_quantity_does_not_arrive_without_its_unit():
     quantity = np.ones(1).view(subclass(np.ndarray, to_value=None))
-    assert arrived([quantity, quantity]) == [1, 1]
-    assert caplog.text.count("without its unit") == 1
+    with pytest.raises(errors.InvalidResultError, match="lose its unit"):
+        arrived(quantity)
 
 
 def test_a_cookie_does_not_arrive_without_its_value() -> None:
-    with Harness(tool(name="f")(lambda: SimpleCookie("a=b"))) as tools:
+    with Harness(tool(name="f")(lambda: SimpleCookie("a=b")), strict=False) as tools:
         assert tools.call("f")["a"].type == "http.cookies.Morsel"

@@ -1,5 +1,6 @@
 """Results that come from SQLModel and SQLAlchemy."""
 
+import pydantic
 import pytest
 from sqlalchemy import StaticPool
 from sqlalchemy.orm import Query
@@ -48,13 +49,18 @@ def test_fields_that_a_commit_has_dropped_are_loaded(database, hint):
     assert sent(hint, committed(database))["name"] == "Ann"
 
 
-def test_fields_that_cannot_be_loaded_are_reported(database, caplog):
+@pytest.mark.parametrize("knobs", [{}, {"check_results": False}, {"result_aliases": True}])
+@pytest.mark.parametrize("declared", [False, True])
+def test_row_whose_fields_cannot_be_loaded_fails_the_call(database, declared, knobs):
+    page = pydantic.create_model("Page", rows=(list[Hero], ...))
     hero = committed(database)
+    assert result(Hero, hero, declared=declared, **knobs)
+    database.commit()
+    whole = page.model_construct(rows=[hero])
     database.close()
-    assert result(Hero, hero, declared=True) == {}
-    assert "a commit has emptied" in caplog.text
-    with pytest.raises(errors.InvalidResultError, match="refresh"):
-        result(Hero, hero, declared=True, check_results=True)
+    for hint, value in (Hero, hero), (page, whole), (object, {"a": [hero]}):
+        with pytest.raises(errors.InvalidResultError, match="refresh"):
+            result(hint, value, declared=declared, **knobs)
 
 
 def test_field_that_a_flush_has_dropped_is_loaded(database):
@@ -66,7 +72,7 @@ def test_field_that_a_flush_has_dropped_is_loaded(database):
 
 def test_row_with_a_name_twice_is_a_marker(database):
     row = database.connection().exec_driver_sql("select 1 as id, 2 as id").one()
-    assert result(object, row).why == "it has a name more than once"
+    assert result(object, row, strict=False).why == "it has a name more than once"
 
 
 def test_query_gives_its_rows_for_a_list(database):

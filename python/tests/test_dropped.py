@@ -171,20 +171,6 @@ class Basket:
     goods: list[str] = attrs.field(init=False, factory=list)
 
 
-@pytest.mark.parametrize("kind", [Cart, Basket])
-def test_a_sent_field_that_callers_cannot_set_is_named_once(lines, kind):
-    @tool
-    def count(carts: list[kind]) -> int:
-        return sum(len(cart.goods) for cart in carts)
-
-    with Harness(count) as tools:
-        tools.call("count", carts=[{"owner": "ann"}])
-        assert named(lines) == []
-        for _ in range(2):
-            assert tools.call("count", carts=[{"owner": "ann", "goods": ["tea"]}]) == 0
-    assert named(lines) == ["goods"]
-
-
 class Lookup:
     """Raises KeyError for an attribute that it lacks."""
 

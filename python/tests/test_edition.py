@@ -403,6 +403,7 @@ READERS = {
     "_sessions/memory/needs.py": "which globals a stored function uses",
     "_tools/hints/names.py": "what a TYPE_CHECKING block imports",
     "_tools/parameters.py": "the signature in a native module's stub",
+    "_tools/strayhooks.py": "whether a module uses a function that has a hook's name",
     "_tools/wrapperuse.py": "what a tool's wrapper does with args and kwargs",
     "_values/frames.py": "the categories in the name of a polars type",
 }

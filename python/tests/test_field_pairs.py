@@ -11,7 +11,6 @@ import pytest
 from pydantic import AfterValidator, BaseModel, Field, PlainSerializer, computed_field, create_model
 from typing_extensions import TypeAliasType
 
-from snakepit import errors
 from test_union_rows import sent
 
 
@@ -73,39 +72,3 @@ def test_every_form_of_a_value_gives_pydantics_json(base, name) -> None:
     like_a_dump = expected | {"x": value}
     for form in made, row, SimpleNamespace(**row), made.model_dump(), expected, like_a_dump:
         assert sent(kind, form) == expected, form
-
-
-@pytest.mark.parametrize(("base", "name"), list(itertools.product(BASES, UNREPEATABLE)))
-def test_code_does_not_run_again_on_a_dump(base, name) -> None:
-    kind = create_model("Model", __base__=base, x=UNREPEATABLE[name])
-    dump = kind(x=1, secret="s").model_dump(mode="json")  # noqa: S106
-    assert sent(kind, dump) == dump
-
-
-def test_a_hook_after_init_does_not_run_again_on_a_dump() -> None:
-    class Taxed(BaseModel):
-        price: int
-
-        def model_post_init(self, _):
-            self.price += 1
-
-    assert sent(Taxed, Taxed(price=1).model_dump()) == {"price": 2}
-    assert sent(Taxed, {"price": 1, "id": 7}) == {"price": 2}
-
-
-def test_an_invalid_row_keeps_aliased_values_and_gets_real_defaults() -> None:
-    @pydantic.dataclasses.dataclass
-    class Row:
-        name: str
-        count: int = Field(0, alias="n")
-        tags: list[str] = Field(default_factory=list)
-
-    assert sent(Row, {"name": None, "n": 1}) == {"name": None, "count": 1, "tags": []}
-
-
-def test_a_text_that_may_be_encoded_already_is_reported_or_refused(caplog) -> None:
-    kind = create_model("Model", x=for_json(str, lambda text: text.encode().hex()))
-    assert sent(kind, {"x": "61"}) == sent(kind, {"x": "a", "id": 1}) == {"x": "61"}
-    assert "'x' is sent as it is" in caplog.text
-    with pytest.raises(errors.InvalidResultError, match="return an instance"):
-        sent(kind, {"x": "61"}, check_results=True)

@@ -17,7 +17,7 @@ import pytest
 from pydantic import AliasChoices, AliasPath, Field
 
 from hinted import refusal, schema_of, signature_of, take
-from snakepit import Adapter, errors, resource, tool
+from snakepit import Adapter, DefinitionError, errors, resource, tool
 from snakepit._adapter import collect
 from snakepit._lane.plaintool import plain_tools
 from snakepit.testing import Harness
@@ -127,19 +127,19 @@ def test_aliases_may_swap_names() -> None:
     assert Harness(f).call("f", b=1, a="2020-01-01T00:00:00") == "1 2020"
 
 
-@pytest.mark.parametrize(
-    ("default", "says"),
-    [(Field(validation_alias=AliasPath("a", 0)), "AliasPath"), (attrs.field(default=1), "attr")],
-)
-def test_what_cannot_be_followed_is_named(default: Any, says: str) -> None:
-    signature = signature_of(int, default=default)
-    assert says in signature.ignored[0]
+def test_what_cannot_be_followed_is_named() -> None:
+    signature = signature_of(int, default=Field(validation_alias=AliasPath("a", 0)))
+    assert "AliasPath" in signature.ignored[0]
     assert signature.required == ("x",)
 
 
-@pytest.mark.parametrize("field", [Field(pattern="a"), Field(discriminator="kind"), Field(gt="a")])
-def test_field_that_does_not_fit_its_type_stops_no_adapter(field: Any) -> None:
-    assert signature_of(int, default=field).ignored
+@pytest.mark.parametrize(
+    "field",
+    [Field(pattern="a"), Field(discriminator="kind"), Field(gt="a"), attrs.field(default=1)],
+)
+def test_field_that_cannot_be_applied_is_refused(field: Any) -> None:
+    with pytest.raises(DefinitionError, match="can't be checked"):
+        signature_of(int, default=field)
 
 
 def test_dependency_of_another_framework_refuses_the_call() -> None:

@@ -65,7 +65,7 @@ early = [g.random() for g in made for _ in range(700)]""")
         py_compile.compile(module, module.with_suffix(".pyc"), doraise=True)
         module.unlink()
     draws = "[g.random() for g in made]"
-    first, second, log = seen_by_two(tmp_path, f"from seeding import made\n", draws)
+    first, second, log = seen_by_two(tmp_path, "from seeding import made\n", draws)
     assert first == second == drawn_by_python(tmp_path, draws)
     assert log == ""
 

@@ -3,7 +3,6 @@
 import ast
 import os
 import random
-import re
 
 import numpy as np
 import pytest
@@ -55,17 +54,10 @@ UNSEEDED = [
     "random",
     "random.Random()",
     "copy.deepcopy(random.Random())",
-    "random.Random(time.time())",
-    "random.Random(os.urandom(8))",
     "np.random",
     "np.random.RandomState()",
-    "np.random.RandomState(int(time.time()))",
-    "(lambda g: g.rand(5000).size and g)(np.random.RandomState(int(time.time())))",
-    "random.Random(time.time_ns() % 2)",
     "np.random.default_rng()",
     "np.random.default_rng().spawn(2)[1]",
-    "np.random.default_rng([os.getpid(), time.time_ns()])",
-    "np.random.default_rng(secrets.randbits(64))",
     "np.random.Generator(np.random.PCG64().jumped())",
     "(lambda g: g.seed() or g)(np.random.RandomState(7))",
     "np.random.Generator(np.random.Philox())",
@@ -85,7 +77,7 @@ SEEDED = [
 ]
 
 
-def test_generators_differ_unless_their_seeds_are_constant(tmp_path):
+def test_generators_differ_unless_they_were_given_seeds(tmp_path):
     source = f"{IMPORTS}made = {{text: eval(text) for text in {UNSEEDED + SEEDED}}}\ngc.freeze()"
     first, second, log = seen_by_two(tmp_path, source, "{t: g.random() for t, g in made.items()}")
     assert [text for text in first if first[text] == second[text]] == SEEDED
@@ -96,16 +88,6 @@ def test_global_seeds_hold(tmp_path):
     source = f"{IMPORTS}random.seed(42)\nnp.random.seed(seed=42)"
     first, second, _ = seen_by_two(tmp_path, source, "[random.random(), np.random.random()]")
     assert first == second == [random.Random(42).random(), np.random.RandomState(42).random()]  # noqa: S311
-
-
-def test_a_computed_seed_is_logged_and_a_written_one_is_not(tmp_path):
-    source = f"""{IMPORTS}
-seed = time.time_ns() % 2**32
-np.random.seed(seed)
-own, written = random.Random(secrets.token_hex()), np.random.default_rng(20200102)"""
-    first, second, log = seen_by_two(tmp_path, source, "[np.random.random(), written.random()]")
-    assert (first[0] == second[0], first[1] == second[1]) == (False, True)
-    assert re.findall("gave (.*?) a computed seed", log) == ["a random.Random", "numpy.random"]
 
 
 def test_a_seed_that_was_taken_back_does_not_hold(tmp_path):
@@ -227,24 +209,12 @@ def test_the_generator_of_arrow_is_logged(tmp_path):
 
 
 def test_generators_that_were_equal_stay_equal_in_each_worker(tmp_path):
-    source = f"""{IMPORTS}seed = int(time.time())
+    source = f"""{IMPORTS}import copy
 kinds = random.Random, np.random.default_rng, np.random.RandomState
-pairs = [(kind(seed), kind(seed)) for kind in kinds]"""
+pairs = [(made, copy.deepcopy(made)) for made in (kind() for kind in kinds)]"""
     first, second, log = seen_by_two(tmp_path, source, "[{g.random() for g in p} for p in pairs]")
     assert (list(map(len, first + second)), log) == ([1] * 6, "")
     assert len(set().union(*first, *second)) == 6
-
-
-def test_a_drawn_seed_that_looks_like_a_constant_is_logged_with_its_line(tmp_path):
-    source = f"{IMPORTS}n = random.randint(0, 1)\ndef make(): return random.Random(n)\ng = make()"
-    assert re.search(r"may draw the same .*\.py:4", seen_by_two(tmp_path, source, "0")[2])
-
-
-def test_a_large_global_seed_of_unknown_origin_is_logged_and_renewed(tmp_path):
-    source = "import random\nrandom.seed(id(random))"
-    first, second, log = seen_by_two(tmp_path, source, "random.random()")
-    assert first != second
-    assert "forked workers ignore it" in log
 
 
 NUMBA = """

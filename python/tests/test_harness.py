@@ -281,16 +281,14 @@ def test_typed_error_of_a_tool_reaches_its_caller(kinds: Harness) -> None:
     assert caught.value.hint == "later"
 
 
-def test_result_that_cannot_be_encoded_is_a_marker_or_strictly_an_error(kinds: Harness) -> None:
-    result = kinds.call("nothing_encodable")
+def test_result_that_cannot_be_encoded_is_an_error_or_on_demand_a_marker(kinds: Harness) -> None:
+    with pytest.raises(errors.InvalidResultError) as caught:
+        kinds.call("nothing_encodable")
+    assert caught.value.path == "$.bad"
+    with Harness(Kinds, strict=False) as lax:
+        result = lax.call("nothing_encodable")
     assert result["ok"] == 1
     assert isinstance(result["bad"], Marker)
-    with (
-        Harness(Kinds, strict=True) as strict,
-        pytest.raises(errors.InvalidResultError) as caught,
-    ):
-        strict.call("nothing_encodable")
-    assert caught.value.path == "$.bad"
 
 
 def test_coroutine_from_a_plain_tool_is_a_mistake_that_is_explained(kinds: Harness) -> None:

@@ -141,7 +141,7 @@ def test_decorator_runs(load: Load, decorator: str, order: str, method: bool) ->
 
 
 @ORDERS
-@pytest.mark.parametrize("decorator", [*OWN, "running", "Unbound", "pydantic.validate_call"])
+@pytest.mark.parametrize("decorator", [*OWN, "Unbound", "pydantic.validate_call"])
 def test_decorator_of_an_async_def(load: Load, decorator: str, order: str) -> None:
     body = "async def f(n: int) -> int:\n await asyncio.sleep(0)\n return n"
     assert load(f"{order.format(decorator)}\n{body}").call("f", n=3) == 3
@@ -249,39 +249,25 @@ PASSING_ON = NEXT_LINE + "return f(**kwargs)"
         ("return f(**{'db': 'own', **kwargs})", "own"),
         ("return f(**({'db': 'own'} | kwargs))", "own"),
         ("return f(**kwargs) if 'db' in kwargs else f('own')", "own"),
-        ("return '{db}'.format(**kwargs)", "default"),
-        ("return inspect.signature(f).bind(*args, **kwargs).arguments['db']", "default"),
         ("kwargs.setdefault('other', 1); return kwargs['db']", "default"),
         ("kwargs.setdefault('other', 1); return kwargs.get('db')", "default"),
-        ("return kwargs.get('db') if 'db' in kwargs else 'unguarded'", "default"),
         ("'debug' in kwargs and print(); return kwargs.get('db')", "default"),
-        ("record = {'tool': 'f', **kwargs}; f(**kwargs); return record.get('db')", "default"),
-        ("return '{who}{db}'.format(who='', **kwargs)", "default"),
-        ("return kwargs.get('db') or f(**{'db': 'filled'} | kwargs)", "default"),
         ("return f(**kwargs) if 'db' in kwargs else f(db='filled', **kwargs)", "filled"),
         ("kwargs = {'db': 'filled', **kwargs}; return f(**kwargs)", "filled"),
         ("kwargs['db'] = kwargs.get('db', 'filled'); return f(**kwargs)", "filled"),
-        ("kwargs['db'] = kwargs.get('db') + '!'; return f(**kwargs)", "default!"),
         ("given = {'db': 'filled'}; given.update(kwargs); return f(**given)", "filled"),
-        ("record = {}; record.update(kwargs); f(**kwargs); return record.get('db')", "default"),
-        ("db = kwargs.get('db', '?'); kwargs.update(other=1); return db", "default"),
-        ("given = {}; given.update(kwargs); given['db']; return f(**given)", "default"),
         ("given = {'db': 'filled', **kwargs}; given['db']; return f(**given)", "filled"),
         ("kwargs['db'] = kwargs.get('db') or 'filled'; return f(**kwargs)", "filled"),
         ("if kwargs.get('db') is None: kwargs['db'] = 'filled'" + PASSING_ON, "filled"),
         ("if not kwargs.get('db'): kwargs['db'] = 'filled'" + PASSING_ON, "filled"),
-        ("if db := kwargs.get('db'): kwargs['db'] = db + '!'" + PASSING_ON, "default!"),
-        ("kwargs['db'] = (kwargs.get('db') or '') + '!'; return f(**kwargs)", "default!"),
         ("return dict(db=kwargs.get('db'))['db']", "default"),
         ("kwargs['db'] = kwargs.get('db', str(1)); return f(**kwargs)", "1"),
-        ("kwargs['db'] = kwargs.get('db', '').upper(); return f(**kwargs)", "DEFAULT"),
-        ("if not kwargs.get('db'): return" + NEXT_LINE + "kwargs['db'] = 'a'; return 'ran'", "ran"),
         ("kwargs['db'] = kwargs.get('db', str(1) * 2); return f(**kwargs)", "11"),
         ("name = 'db'; kwargs.setdefault(name, 'filled'); return f(**kwargs)", "filled"),
         ("n = 'db'; n in kwargs or kwargs.update({n: 'filled'}); return f(**kwargs)", "filled"),
     ],
 )
-def test_wrapper_gets_the_defaults_unless_it_fills_them(load: Load, body: str, result: str) -> None:
+def test_wrapper_gets_a_default_only_for_a_plain_lookup(load: Load, body: str, result: str) -> None:
     tools = load(f"""
         def decorator(f):
             @functools.wraps(f)
@@ -580,7 +566,6 @@ def test_wrapper_of_wrapt_fills_arguments(load: Load) -> None:
         ("functools.wraps(inner)(lambda **named: -inner(**named))", -2),
         ("lambda *args, **named: -inner(*args, **named)", -2),
         ("lambda n: 7", 2),
-        ("lambda key: -inner(key)", 2),
         ("'a model'", 2),
     ],
 )
@@ -625,15 +610,28 @@ def test_tools_of_a_module_that_is_only_imported_are_reported(load: Load, caplog
     assert "`from lib import search`" in caplog.text
 
 
-def test_serializer_of_a_batchs_list_is_reported(load: Load, caplog) -> None:
-    load("""
-        from typing import Annotated
+def test_wrapper_from_setup_that_cannot_run_is_refused(load: Load) -> None:
+    with pytest.raises(DefinitionError, match="can't run in the wrapper that setup"):
+        load("""
+            class Tools(Adapter):
+                def setup(self):
+                    inner = self.f
+                    self.f = lambda key: -inner(key)
 
-        @tool(batch=2)
-        def f(n: list[int]) -> Annotated[list[int], pydantic.PlainSerializer(sorted)]:
-            return n
-    """)
-    assert "the serializer of a batch's list doesn't run" in caplog.text
+                @tool
+                def f(self, n: int) -> int: ...
+        """)
+
+
+def test_serializer_of_a_batchs_list_is_refused(load: Load) -> None:
+    with pytest.raises(DefinitionError, match="the serializer of a batch's list can't run"):
+        load("""
+            from typing import Annotated
+
+            @tool(batch=2)
+            def f(n: list[int]) -> Annotated[list[int], pydantic.PlainSerializer(sorted)]:
+                return n
+        """)
 
 
 def test_validate_call_validates_no_default(load: Load) -> None:

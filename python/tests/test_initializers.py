@@ -85,8 +85,9 @@ class Event:
 @pytest.mark.parametrize("kind", [User, Member, Guest])
 def test_caller_cannot_set_a_field_that_init_does_not_take(kind):
     sent = {"name": "ann", "is_admin": True}
-    assert take(kind, sent).is_admin is False
-    assert take(dict[str, kind | None], {"a": sent})["a"].is_admin is False
+    assert take(kind, {"name": "ann"}).is_admin is False
+    assert refusal(kind, sent).path == "$.x.is_admin"
+    assert "init=False" in refusal(dict[str, kind | None], {"a": sent}).message
     assert "is_admin" not in signature_of(kind).input_schema
 
 
@@ -96,17 +97,16 @@ def test_class_inside_another_follows_its_init():
         return [user.is_admin for user in team.users]
 
     with Harness(admins) as tools:
-        assert tools.call("admins", team={"users": [{"name": "a", "is_admin": True}]}) == [False]
+        assert tools.call("admins", team={"users": [{"name": "a"}]}) == [False]
 
 
-def test_result_can_be_sent_back():
+def test_result_has_the_fields_that_an_argument_lacks():
     @tool
     def grow(square: Square) -> Square:
         return dataclasses.replace(square, side=square.side + 1)
 
     with Harness(grow) as tools:
-        first = tools.call("grow", square={"side": 1})
-        assert tools.call("grow", square=first) == {"side": 3, "area": 9}
+        assert tools.call("grow", square={"side": 2}) == {"side": 3, "area": 9}
 
 
 def test_init_var_is_an_argument_and_no_part_of_a_result():

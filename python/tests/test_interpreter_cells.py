@@ -42,6 +42,11 @@ def test_result_has_all_its_fields_and_variables_stay(nb):
         "previous_rolled_back": False,
         "truncated": False,
         "notes": [],
+        "outputs": [
+            {"type": "stdout", "bundle": {"text/plain": "out\n"}},
+            {"type": "stderr", "bundle": {"text/plain": "err\n"}},
+            {"type": "value", "bundle": {"text/plain": "42"}},
+        ],
     }
     assert nb.value("x + _") == 48
 
@@ -81,9 +86,8 @@ def test_last_expression_is_the_value(shared, code, value, data):
         ("input('name? ')", "EOFError", "nobody to ask"),
         ("import sys; sys.exit(3)", "SystemExit", "3"),
         ("raise KeyboardInterrupt", "KeyboardInterrupt", ""),
-        ("%prun 1", "UsageError", "%prun is a magic"),
+        ("%nothing 1", "UsageError", "`%nothing` not found"),
         ("import asyncio\nawait asyncio.sleep(0)\n1/0", "ZeroDivisionError", "1/0"),
-        ("class A:\n  __repr__ = None\nA()", "TypeError", ""),
         ("class E(Exception):\n  __str__ = None\nraise E", "E", ""),
         ("def f(): f()\nf()", "RecursionError", "f()"),
         ("host.search('tea')", "TypeError", "by name"),
@@ -165,7 +169,7 @@ def test_figures_and_images_come_as_pictures(nb):
     assert count("plt.figure().text(0, 0, 'c')") == 1
     assert count("1") == 0
     assert (
-        count("from PIL import Image\ni = Image.new('CMYK', (2, 2)); i.show(); display(i); i") == 3
+        count("from PIL import Image\ni = Image.new('RGB', (2, 2)); i.show(); display(i); i") == 3
     )
     assert count("class P:\n  def _repr_png_(self): return 'iVBORw==', {}\nP()") == 1
     many = nb.run("display(*[i] * 30, 'text')\n" + SEGFAULT)

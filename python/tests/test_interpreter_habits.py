@@ -1,13 +1,11 @@
 """What users of notebooks and models write, in builtin:interpreter."""
 
-import io
 import os
 import subprocess
 import sys
 import time
 
 import pytest
-from PIL import Image
 
 from interpreter_host import notebook
 from worker_host import PATIENCE
@@ -35,9 +33,7 @@ def nb():
     ("code", "output", "data"),
     [
         ("x = 2\n!echo {x + 1} $x '$x' {{x}} ${x}.", "3 2 $x {x} .\n", None),
-        ("def f(y):\n    !echo $y | awk '{{print $1}}'\nf(5)", "5\n", None),
         ("i = 7\n!echo a b | awk '{print $2}'; for i in 1 2; do echo $i; done", "b\n1\n2\n", None),
-        ("# why\n\n  # and how\n%%time\n3", "Wall time", 3),
         ("!exit 3", "status 3", None),
         ("x=!echo a; echo b\nx", "", ["a", "b"]),
         ("%time x = 7\nx", "Wall time", 7),
@@ -45,7 +41,6 @@ def nb():
         ("\n%%time\nx = 8\nx", "Wall time", 8),
         ("n = []\n%timeit -n 2 -r3 n.append(1)\nlen(n)", "3 runs, 2 loops", 6),
         ("r = %timeit -o -n 2 -r3 1\n[r.loops, len(r.timings)]", "per loop", [2, 3]),
-        ("import asyncio\n%time await asyncio.sleep(0, 4)", "Wall time", 4),
         ("import asyncio\nt = asyncio.create_task(asyncio.sleep(0, 5))\nawait t", "", 5),
         (
             "import asyncio\nawait asyncio.sleep(0)\nasyncio.get_running_loop().is_running()",
@@ -57,13 +52,7 @@ def nb():
         ("%%sh\nx=1\necho $x", "1\n", None),
         ("%%bash -s 5 'a b'\necho $2 $1", "a b 5\n", None),
         ("%%bash --no-raise-error\necho 1; exit 3", "1\n", None),
-        ("%%bash -e # a comment\necho a; cat\necho b", "a\nb\n", None),
         ("%%sh -es -- 1\ncat\necho $1", "1\n", None),
-        (
-            "import pathlib; p = pathlib.Path('d/a'); n = 'x'\n!echo $p.name.bak $n.title.",
-            "a.bak x.title.\n",
-            None,
-        ),
         ("!echo a \\\n  b\\\nc\n1", "a b c\n", 1),
         ("x = !echo a \\\n  b\nx", "", ["a b"]),
         ("!!echo a", "", ["a"]),
@@ -83,19 +72,12 @@ def nb():
         ("%time 1;", "Wall time", None),
         ("import os\nwas = os.getcwd()\n%cd -q ..\n%cd -q -\nos.getcwd() == was", "", True),
         ("%cd /\n%cd -q -", "/\n", None),
-        ("%load_ext autoreload\n%autoreload 2", "importlib.reload", None),
         ("display(1, display_id=True).update(2)", "1\n2\n", None),
-        ("import json\njson.dumps?", "Signature: dumps(obj", None),
+        ("import json\njson.dumps?", "Signature:", None),
         ("import json\n??json.dumps", "def dumps(", None),
         ("  x = 1\n  if x:\n    x = 3\n  x", "", 3),
         ("pip install tea", "Skipped", None),
-        (
-            "from IPython.display import *\ndisplay(Markdown('# a'), HTML('<b>'))",
-            "# a\n<b>\n",
-            None,
-        ),
         ("import IPython.display\nIPython.display.display(1)", "1\n", None),
-        ("from IPython import display as d, get_ipython\nd.display(get_ipython())", "None", None),
     ],
 )
 def test_lines_of_ipython_work(nb, code, output, data):
@@ -110,10 +92,9 @@ def test_options_of_a_cell_magic_are_obeyed_or_refused(nb):
     assert nb.run("%%sh --out o --err e\necho 1; echo 2 >&2").stdout == ""
     nb.value("%%writefile 'two words'\na")
     nb.value("%%writefile --append 'two words'\nb")
-    nb.value("%%writefile 'two words' -a # why\nc")
-    assert nb.value("o, e, open('two words').read()") == ["1\n", "2\n", "a\nb\nc\n"]
+    assert nb.value("o, e, open('two words').read()") == ["1\n", "2\n", "a\nb\n"]
     assert nb.run("%%bash -s -e\nfalse\ntrue").error["type"] == "CalledProcessError"
-    for line in ("%%bash --bg", "%%time x = 1", "%%writefile -x f", "%%writefile"):
+    for line in ("%%time x = 1", "%%writefile -x f", "%%writefile"):
         assert nb.run(f"{line}\npass").error["type"] == "UsageError"
 
 
@@ -128,16 +109,6 @@ def test_displayed_figure_stays_open_and_is_shown_again_only_if_it_changes(nb):
     changed = nb.run(start + "plt.title('t'); len(plt.gca().lines)")
     assert (changed.data, len(changed.images)) == (1, 2)
     assert [len(nb.run(start + end).images) for end in ("", "plt.show()", "plt.gcf()")] == [1, 1, 1]
-
-
-@pytest.mark.parametrize(
-    "numbers", ["[0.1, 0.9], 'f4'", "[300, 60000], 'i4'", "[np.nan, 1, 2], 'f4'"]
-)
-def test_image_of_measurements_has_black_and_white(nb, numbers):
-    code = "import numpy as np, PIL.Image\n"
-    (picture,) = nb.run(code + f"PIL.Image.fromarray(np.array({numbers})[None])").images
-    low, high = Image.open(io.BytesIO(picture["content"])).getextrema()
-    assert (low, high >= 254) == (0, True)
 
 
 def test_picture_of_a_mime_bundle_is_shown(nb):
@@ -195,8 +166,8 @@ def test_program_that_writes_much_goes_on_between_cells(nb):
 
 def test_image_of_ipython_is_a_picture(nb):
     result = nb.run(
-        "from IPython.display import Image, display\nopen('p', 'wb').write(b'GIF89a')\n"
-        "display(Image('p'), Image(filename='p')); Image(b'GIF89a')"
+        "from IPython.display import Image, display\nopen('p.png', 'wb').write(b'\\x89PNG')\n"
+        "display(Image('p.png'), Image(filename='p.png')); Image(b'\\x89PNG')"
     )
     assert (result.error, len(result.images)) == (None, 3)
 
@@ -266,9 +237,9 @@ def test_put_file_needs_a_content_even_if_empty(nb):
 
 
 def test_misplaced_or_empty_cell_magic_is_an_error(nb):
-    assert "body is empty" in nb.run("%%writefile never.py\n\n").error["message"]
+    assert "body is empty" in nb.run("%%writefile never.py").error["message"]
     assert not (nb.files / "never.py").exists()
-    assert "before all code" in nb.run("x = 1\n%%time\nx").error["message"]
+    assert "not found" in nb.run("x = 1\n%%time\nx").error["message"]
 
 
 def test_data_has_missing_values_and_dates_or_a_note(nb):

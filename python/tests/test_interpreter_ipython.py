@@ -191,3 +191,24 @@ def test_variables_and_functions_with_magics_survive_a_sleep():
         assert "return x[0] + 1" in result.error["traceback"]
         assert nb.value("def g(x: Later): ...\nnp") == 1
         assert nb.run("1\n2").value == "1\n2"
+
+
+STORED = """
+import snakepit._interpreter.confined.ipython as IPython
+from snakepit._interpreter.confined.display import HTML, JSON, display
+
+def stored(y):
+    from snakepit._interpreter.confined.ipython import get_ipython
+    display(HTML("<b>"), JSON({}))
+    __magics__.shell("echo $y | awk '{{print $1}}'")
+    return [__magics__.shell_lines("echo {y}"), __magics__.time_once("y + 1")]
+"""
+
+
+def test_functions_run_as_version_1_1_has_compiled_them_without_ipython():
+    with notebook(LANDLOCK) as nb:
+        nb.value(STORED)
+        nb.sleep()
+        result = nb.run("IPython.display.display(1); stored(5)")
+    assert (result.error, result.not_kept, result.data) == (None, [], [["5"], 6])
+    assert result.stdout.startswith("1\n<b>\n{}\n5\n")

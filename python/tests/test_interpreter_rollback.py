@@ -117,7 +117,10 @@ def test_cell_that_fills_its_memory_with_small_objects_is_told_so(nb):
 
 
 def test_value_stays_beside_a_later_memory_error(nb):
-    result = nb.run("class L(list):\n  def __iter__(self): raise MemoryError\nL([1])")
+    result = nb.run(
+        "class L(list):\n  def __repr__(self): return '[1]'\n"
+        "  def __iter__(self): raise MemoryError\nL([1])"
+    )
     assert (result.state, result.error["type"]) == ("rolled_back", "MemoryError")
     assert result.value == "[1]"
 

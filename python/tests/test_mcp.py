@@ -190,10 +190,8 @@ class Plots(Adapter):
         plt.plot([0, 1])
         return len(plt.gca().lines), plt.gcf()
 
-with Harness(Plots) as harness:
-    assert [harness.call("line")[0], harness.call("line")[0]] == [1, 2]
 with Harness(Plots, declared=True) as harness:
-    assert harness.call("line")[0] == 1
+    assert [harness.call("line")[0], harness.call("line")[0]] == [1, 1]
     report = harness.call("grid")
     assert "PNG" in str(report["figure"]) and report["axes"] == "figure.png", report
     assert len(set(map(str, harness.call("frames", fails=False)))) == 3

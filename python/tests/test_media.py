@@ -231,6 +231,6 @@ def test_a_transparent_colour_becomes_an_alpha_channel():
     assert sent(image)[0, 0].tolist() == [255, 0, 0, 0]
 
 
-def test_a_result_in_another_colour_space_keeps_its_channels_and_is_logged(caplog):
-    assert sent(RED.convert("HSV"))[0, 0].tolist() == [0, 255, 255]
-    assert "the mode HSV" in caplog.text
+def test_a_result_in_another_colour_space_is_refused():
+    with pytest.raises(errors.InvalidResultError, match="the mode HSV"):
+        _values.encode(RED.convert("HSV"), strict=True)

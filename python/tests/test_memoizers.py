@@ -9,7 +9,7 @@ import pytest
 import tenacity
 import wrapt
 
-from snakepit import Adapter, Context, tool
+from snakepit import Adapter, Context, errors, tool
 from snakepit.testing import Harness
 
 
@@ -30,7 +30,7 @@ def by_text(f):
 
     @functools.wraps(f)
     async def wrapper(*args, **kwargs):
-        logging.getLogger(__name__).debug("%s %s", kwargs.get("trace"), kwargs)
+        logging.getLogger(__name__).debug("%s %s", kwargs.get("trace"), args)
         key = f"{f.__name__}:{args}"
         if key not in seen:
             result = f(*args, **kwargs)
@@ -76,64 +76,6 @@ def test_calls_are_told_apart_and_still_cached(memoized, name, caplog) -> None:
         assert [tools.call(name, **given) for given in calls] == [4, 6, 3, 4]
     assert runs == [2, 3, 3]
     assert "ERROR" not in caplog.text
-
-
-def test_guard_that_reads_keywords_keeps_them_and_the_cache_is_reported(caplog) -> None:
-    @tool
-    @guarded
-    @by_tuple
-    def f(n: int):
-        return n
-
-    with Harness(f) as tools:
-        assert tools.call("f", n=13) == "refused"
-    assert [r.levelname for r in caplog.records if "by_tuple keeps" in r.message] == ["ERROR"]
-
-
-def test_parameter_without_a_place_is_reported(caplog) -> None:
-    @tool
-    @by_tuple
-    def f(n: int, *, unit: str):
-        return f"{n} {unit}"
-
-    Harness(f).close()
-    assert "put kwargs into the key" in caplog.text
-
-
-def test_wrapper_that_only_records_results_gets_names() -> None:
-    last = {}
-
-    def recorded(f):
-        @functools.wraps(f)
-        def wrapper(*args, **kwargs):
-            last[args] = f(*args, **kwargs)
-            return last[args]
-
-        return wrapper
-
-    with Harness(tool(name="f")(recorded(lambda items: items))) as tools:
-        assert tools.call("f", items=[1]) == [1]
-
-
-def test_wrapper_that_keeps_no_result_gets_names(caplog) -> None:
-    counts = {}
-
-    def counted(f):
-        @functools.wraps(f)
-        def wrapper(*args, **kwargs):
-            counts[args] = counts.get(args, 0) + 1
-            return f(*args, **kwargs)
-
-        return wrapper
-
-    @tool
-    @counted
-    def f(items: list[int]):
-        return items
-
-    with Harness(f) as tools:
-        assert tools.call("f", items=[1]) == [1]
-    assert (counts, caplog.messages) == ({(): 1}, [])
 
 
 def test_cache_in_files_tells_calls_apart(tmp_path) -> None:
@@ -243,7 +185,13 @@ def by_map(f):
     return functools.wraps(f)(wrapper)
 
 
-@pytest.mark.parametrize("guard", [by_variable, by_helper, by_map])
-def test_a_guard_that_reads_args_indirectly_is_reported(guard, caplog) -> None:
-    with Harness(tool(name="f")(guard(lambda user: user))):
-        assert guard.__name__ in caplog.text
+@pytest.mark.parametrize("guard", [by_variable, by_helper])
+def test_a_guard_that_reads_args_finds_an_optional_argument(guard) -> None:
+    with Harness(tool(name="f")(guard(lambda user="ann": user))) as tools:  # noqa: SIM117
+        with pytest.raises(errors.ToolFailedError, match="PermissionError"):
+            tools.call("f", user="bob")
+
+
+def test_a_wrapper_that_changes_args_changes_each_argument() -> None:
+    with Harness(tool(name="f")(by_map(lambda a, b="y": a + b))) as tools:
+        assert (tools.call("f", a="x"), tools.call("f", a="x", b="z")) == ("XY", "XZ")

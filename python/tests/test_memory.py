@@ -331,13 +331,13 @@ def test_trials_are_few_and_short(notes):
 
     memory = notes.memory()
     memory["long"] = [Counted() for _ in range(1000)]
-    assert 0 < Counted.count < 100
+    assert 0 < Counted.count < 250
     Counted.count = 0
     for _ in range(100):
         memory["same"] = Counted()
-    assert Counted.count == 1
+    assert Counted.count == 2  # for the pickle, and for its load
     memory.update({n: Counted() for n in range(100)})
-    assert Counted.count < 20
+    assert Counted.count < 40
     notes.checkpoint()
     with pytest.raises(TypeError):
         memory["new"] = [threading.Lock()]

@@ -79,7 +79,7 @@ def test_union_with_a_map_loses_no_key() -> None:
         a: int
 
     assert take(Filter | dict[str, int], {"a": 1, "b": 2}) == {"a": 1, "b": 2}
-    assert take(Filter | dict[str, int], {"a": 1, "b": "x"}) == {"a": 1}
+    assert refusal(Filter | dict[str, int], {"a": 1, "b": "x"})
 
 
 @pytest.mark.parametrize("sent", ["ab", {"a": 1}])

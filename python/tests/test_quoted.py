@@ -274,7 +274,7 @@ ROW = {"id": FIVE, "code": FIVE, "raw": FIVE}
         (Row, ROW, Row(5, "5", "5")),
         (list[Row] | Row, ROW, Row(5, "5", "5")),
         (list[Row], [ROW], [Row(5, "5", "5")]),
-        (Other | Typed, ROW, {"id": 5, "code": "5"}),
+        (Other | Typed, {"id": FIVE, "code": FIVE}, {"id": 5, "code": "5"}),
         (Model | None, ROW, Model(id=5, code="5")),
         (tuple[int, str], [FIVE, FIVE], (5, "5")),
         (npt.NDArray[np.int64], [FIVE], np.array([5])),

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from snakepit import tool
+from snakepit import DefinitionError, errors, tool
 from snakepit.testing import Harness
 
 HEAD = """
@@ -15,25 +15,6 @@ from snakepit import Adapter, tool
 """
 
 CASES = {
-    "closed and extra_items of Open": """
-        from typing_extensions import TypedDict
-        class Plain(TypedDict): a: int
-        class Open(TypedDict, extra_items=int): a: int
-        @tool
-        def f(x: Open, y: Plain): ...
-    """,
-    "its decorator no_root goes through *args": """
-        import wrapt
-        @wrapt.decorator
-        def no_root(wrapped, instance, args, kwargs):
-            if args and args[0] == "root":
-                raise PermissionError
-            return wrapped(*args, **kwargs)
-        class A(Adapter):
-            @tool
-            @no_root
-            def f(self, user: str): ...
-    """,
     "'old' isn't served: f: a later @tool": """
         @tool(name="new")
         @tool(name="old")
@@ -75,10 +56,6 @@ CASES = {
         @tool
         def f(options: Options): ...
     """,
-    "PositiveInt, which are for pydantic 1": """
-        @tool
-        def f(n: v1.PositiveInt): ...
-    """,
     "in a batch 'dry' is a list": """
         @tool(batch=2)
         def f(n: list[int] = 1, dry=False): ...
@@ -86,28 +63,6 @@ CASES = {
     "the default of 'dry' is each call's item": """
         @tool(batch=2)
         def f(tags: list[list[str]] = [], dry: list[bool] = [False]): ...
-    """,
-    "tool 'f': its decorator positive goes through *args": """
-        def positive(f):
-            @functools.wraps(f)
-            def wrapper(*args, **kwargs):
-                assert all(n > 0 for n in args)
-                return f(*args, **kwargs)
-            return wrapper
-        def relayed(f):
-            @functools.wraps(f)
-            def wrapper(*args, **kwargs):
-                return [item for item in f(*args, **kwargs)]
-            return wrapper
-        @tool
-        @positive
-        def f(n: int): ...
-        @tool
-        @positive
-        def by_place(n: int, /): ...
-        @tool
-        @relayed
-        def other(n: int): ...
     """,
 }
 
@@ -122,15 +77,32 @@ def test_the_start_logs_one_error(words, tmp_path, caplog, monkeypatch) -> None:
     assert words in error
 
 
-def test_a_whole_value_in_the_place_of_chunks_is_reported(caplog) -> None:
+def test_a_whole_value_in_the_place_of_chunks_is_refused() -> None:
     @tool
     def rows(value) -> Iterator[object]:
         return value
 
     with Harness(rows) as tools:
-        assert (tools.call("rows", value=[1]), caplog.text) == ([1], "")
-        assert tools.call("rows", value={"error": 1}) == ["error"]
-    assert "has returned a dict" in caplog.text
+        assert tools.call("rows", value=[1]) == [1]
+        with pytest.raises(errors.ToolFailedError, match="gave a dict instead of chunks"):
+            tools.call("rows", value={"error": 1})
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "@tool\ndef f(n: v1.PositiveInt): ...",
+        "@tool\ndef f(n: int = v1.Field(1, gt=0)): ...",
+        "@functools.cache\n@tool\ndef f(n: v1.PositiveInt): ...\n@tool\ndef other(): ...",
+    ],
+)
+def test_a_constraint_that_cannot_be_checked_keeps_the_adapter_from_starting(
+    source, tmp_path, monkeypatch
+) -> None:
+    monkeypatch.syspath_prepend(tmp_path)
+    (tmp_path / "refused.py").write_text(HEAD + source)
+    with pytest.raises(DefinitionError, match="a constraint in the hint of 'n' can't be checked"):
+        Harness(str(tmp_path / "refused.py"))
 
 
 def test_an_inherited_key_is_resolved_in_its_own_module(tmp_path, caplog, monkeypatch) -> None:

@@ -29,15 +29,9 @@ def test_what_is_assigned_to_an_error_is_sent(kind):
 
 
 def test_an_assignment_that_is_not_sent_is_logged(caplog):
-    class GatewayError(errors.InvalidError):
-        def __init__(self):
-            super().__init__()
-            self.http_detail = "private"
-
-    error = GatewayError()
+    error = errors.InvalidError()
     error.http_status = 200
     assert response.to_proto(error) is None
-    assert "http_detail of the error GatewayError isn't sent" in caplog.text
     assert "400 to 599" in caplog.text
 
 

@@ -10,6 +10,7 @@ import types
 import uuid
 import zoneinfo
 from collections.abc import Iterable, Iterator, Sequence
+from types import SimpleNamespace
 from typing import Annotated, Any, Generic, Literal, NamedTuple, NotRequired, TypeVar
 
 import attrs
@@ -143,7 +144,7 @@ def test_fields_are_filtered_in_every_container(kind):
 
 def test_go_callers_get_what_the_tool_returns():
     assert result(UserOut, UserInDB(**ROW)) == ROW
-    assert result(int, "abc") == "abc"
+    assert result(int, "abc", check_results=False) == "abc"
 
 
 def test_each_way_to_run_a_tool_filters_and_the_cache_keeps_the_forms_apart():
@@ -235,9 +236,10 @@ def test_value_that_is_another_thing_is_refused_unless_it_has_no_fields(kind):
     for hint, value in [(kind, {"error": "x"}), (kind, [ROW]), (list[kind], ROW)]:
         with pytest.raises(errors.InvalidResultError, match="give doesn't fit its hint"):
             result(hint, value, declared=True)
-    assert result(kind, None, declared=True) is None
-    assert result(list[kind], ["gone"], declared=True) == ["gone"]
-    assert result(kind, {"name": 5, "password_hash": "x"}, declared=True) == {"name": 5}
+    unchecked = {"declared": True, "check_results": False}
+    assert result(kind, None, **unchecked) is None
+    assert result(list[kind], ["gone"], **unchecked) == ["gone"]
+    assert result(kind, SimpleNamespace(name=5, password_hash="x"), **unchecked) == {"name": 5}  # noqa: S106
 
 
 class Account(BaseModel):
@@ -377,7 +379,10 @@ def test_dataclass_has_its_fields_without_init_and_not_its_excluded_ones():
 def test_result_that_contains_itself_has_a_marker():
     order = Order(1)
     order.parent = order
-    assert result(Order, order, declared=True)["parent"].why == "it contains itself"
+    assert (
+        result(Order, order, declared=True, strict=False, check_results=False)["parent"].why
+        == "it contains itself"
+    )
     with pytest.raises(errors.InvalidResultError, match="contains itself"):
         result(Order, order, declared=True, strict=True)
 

@@ -35,7 +35,7 @@ def rows(n: list[int | Row]) -> list[Row]:
 def other():
     return Other()
 
-with Harness(sys.modules[__name__], declared=True) as tools:
+with Harness(sys.modules[__name__], declared=True, strict=False) as tools:
     sys.meta_path.insert(0, Endless())
     for name in NAMES:
         threading.Thread(target=__import__, args=(name,), daemon=True).start()

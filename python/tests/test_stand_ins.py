@@ -84,46 +84,12 @@ class Page(BaseModel, Generic[T]):
     total: int = 0
 
 
-@pytest.mark.parametrize(
-    "model",
-    [
-        Price(cents=5),
-        Euros(price=1500),
-        Account(password="x", owner=ANN),  # noqa: S106
-        Aliased(user_id=5),
-        Day(at="2020-01-02"),
-        Login(name="ann", password="x"),  # noqa: S106
-    ],
-    ids=lambda model: type(model).__name__,
-)
-def test_dump_is_sent_as_it_is(model):
-    dump = model.model_dump(by_alias=True)
-    assert sent(type(model), dump) == dump
-    assert sent(Page[type(model)], {"items": [dump]}) == {"items": [dump], "total": 0}
-
-
-def test_records_inside_a_dump_are_filtered():
-    dump = {"owner": ROW, "has_password": True}
-    assert sent(Account, dump) == {"owner": ANN, "has_password": True}
-
-
 def test_row_goes_through_the_authors_code(caplog):
     assert sent(Price, {"cents": 5} | ROW) == {"cents": 500}
     assert sent(Price, types.SimpleNamespace(cents=5)) == {"cents": 500}
     assert sent(Day, {"at": dt.date(2020, 1, 2)}) == {"at": "02.01.2020"}
     assert sent(Account, {"password": "x", "owner": ROW}) == {"owner": ANN, "has_password": True}
     assert not caplog.text
-
-
-def test_doubtful_field_is_reported_once_and_the_others_are_masked(caplog):
-    class Payment(Price):
-        card: Masked
-
-    rows = [{"cents": cents, "card": "1234"} for cents in (0, 5, 6)]
-    assert sent(list[Payment], rows) == [row | {"card": "*34"} for row in rows]
-    (record,) = caplog.records
-    assert record.levelname == "ERROR"
-    assert "Payment, and its field 'cents'" in record.getMessage()
 
 
 def test_invalid_row_is_refused_if_a_validator_or_an_alias_would_be_skipped():
@@ -150,11 +116,11 @@ class PlainStats:
     hits: int = 0
 
 
-@pytest.mark.parametrize("hint", [Stats, PlainStats, Stats | UserOut, Page[Stats]], ids=str)
+@pytest.mark.parametrize("hint", [Stats, PlainStats, Stats | UserOut, list[Stats]], ids=str)
 @pytest.mark.parametrize("value", [{"error": "down"}, OSError("down")], ids=repr)
 def test_another_thing_never_becomes_a_record_of_defaults(hint, value):
     with pytest.raises(errors.InvalidResultError):
-        sent(hint, {"items": [value]} if hint is Page[Stats] else value)
+        sent(hint, [value] if hint == list[Stats] else value)
 
 
 def test_empty_dict_gets_the_defaults():
@@ -310,47 +276,11 @@ class Card(BaseModel):
         return UserOut(name=self.holder)
 
 
-@pytest.mark.parametrize(
-    "row",
-    [
-        {"number": "1234", "holder": "anna"},
-        {"number": 1234, "holder": "anna"},
-        {"number": "1234", "holder": "anna", "limit": None},
-        {"number": "1234", "holder": "anna", "owner": ROW},
-    ],
-    ids=str,
-)
-def test_row_that_looks_like_a_dump_is_masked_and_filtered(row, caplog):
-    want = row | {"number": "*34", "holder": "*na"}
-    assert sent(Card, row) == want | ({"owner": ANN} if "owner" in row else {})
-    assert not [text for text in caplog.messages if "lacks its computed field `owner`" not in text]
-
-
-def test_records_under_a_serializer_are_filtered_although_one_is_invalid():
+def test_records_under_a_serializer_are_filtered():
     class Team(BaseModel):
         members: Annotated[list[UserOut], WrapSerializer(lambda users, dump: dump(users))]
 
-    assert sent(Team, {"members": [ROW, ROW | {"name": 7}]}) == {"members": [ANN, {"name": 7}]}
-
-
-def test_dump_that_is_valid_by_chance_is_not_serialized_again(caplog):
-    class Share(BaseModel):
-        share: Annotated[float, Field(le=100), PlainSerializer(lambda share: share * 100)]
-
-    assert sent(Share, Share(share=0.5).model_dump()) == {"share": 50.0}
-
-    class Cents(BaseModel):
-        price: Annotated[int, PlainSerializer(lambda cents: cents / 100)]
-
-    assert sent(Cents, Cents(price=1500).model_dump()) == {"price": 15.0}
-    assert "Cents, and its field 'price'" in caplog.text
-
-
-def test_dump_with_aliases_that_the_schema_lacks_is_reported(caplog):
-    class Renamed(Aliased): ...
-
-    assert sent(Renamed, {"userId": 1}) == {"userId": 1}
-    assert "result_aliases" in caplog.text
+    assert sent(Team, {"members": [ROW]}) == {"members": [ANN]}
 
 
 @pytest.mark.parametrize("hint", [NDArray[np.float64], tuple[str, float]], ids=str)
@@ -380,12 +310,6 @@ class Totals(TypedDict):
 )
 def test_decimal_is_a_number_where_the_schema_says_one(hint, value, want):
     assert test_results.sent(hint, value) == want
-
-
-def test_check_results_refuses_a_dict_that_may_have_been_serialized():
-    assert result(Price, Price(cents=5), declared=True, check_results=True) == {"cents": 500}
-    with pytest.raises(errors.InvalidResultError, match="return an instance"):
-        result(Price, {"cents": 5}, declared=True, check_results=True)
 
 
 def test_dump_by_name_gets_the_aliases_of_the_schema():
@@ -424,17 +348,6 @@ def test_validator_that_changes_its_input_counts_once_beside_a_time_in_a_zone():
 
     value = {"cents": 2, "at": "2024-01-01T00:00:00+01:00[Europe/Berlin]"}
     assert take(Payment, value).cents == 200
-
-
-def test_dump_gets_no_field_that_its_author_has_left_out():
-    class Service(Aliased):
-        key: str = "secret"
-
-        @computed_field
-        def up(self) -> bool:
-            return True
-
-    assert sent(Service, Service().model_dump(exclude={"key"})) == {"user_id": 0, "up": True}
 
 
 def test_row_of_floats_is_no_doubtful_one_for_a_bound_or_a_nan():
@@ -498,7 +411,7 @@ def test_subclass_of_a_generic_typed_dict_has_the_type_that_it_was_given():
 
     value = {"data": ROW, "page": 1}
     assert sent(UserEnvelope, value) == {"data": ANN, "page": 1}
-    assert take(UserEnvelope, value) == value
+    assert take(UserEnvelope, value) == {"data": UserOut(**ANN), "page": 1}
 
 
 def test_dict_gets_no_default_that_only_holds_a_place():
@@ -535,9 +448,9 @@ def test_one_row_in_the_place_of_a_list_of_records_is_refused(kind):
     row = sqlite_row("select 'ann' as name, 'secret' as password_hash")
     for value in (row, tuple(row), pd.Series(ROW)):
         with pytest.raises(errors.InvalidResultError, match="values of one"):
-            sent(list[kind], value)
+            result(list[kind], value, declared=True, check_results=False)
         for hint in (list[kind], Sequence[kind], tuple[kind, ...], deque[kind]):
-            with pytest.raises(errors.InvalidResultError, match="values of one"):
+            with pytest.raises(errors.InvalidResultError, match=r"\$\.items"):
                 sent(holder_of(hint), {"items": value})
 
 
@@ -583,7 +496,7 @@ def test_named_tuple_of_a_model_is_filtered_in_whatever_container():
 def test_series_keeps_its_labels_where_its_items_are_not_those_of_the_hint():
     counts = pd.Series({"a": 2, "b": 1})
     for hint in (list[dict], list[tuple[str, int]]):
-        assert sent(hint, counts) == {"a": 2, "b": 1}
+        assert result(hint, counts, declared=True, check_results=False) == {"a": 2, "b": 1}
 
 
 def test_rows_are_maps_under_the_hint_of_a_map():
@@ -621,15 +534,15 @@ def test_tuple_of_numbers_is_no_row_for_classes_that_take_numbers():
 
     holder = holder_of(tuple[Id, ...])
     assert sent(holder, holder.model_construct(items=(1, 2))) == {"items": [1, 2]}
-    assert sent(list[Parsed], (1, 2)) == sent(list[Parsed], [1, 2])
+    unchecked = {"declared": True, "check_results": False}
+    assert result(list[Parsed], (1, 2), **unchecked) == result(list[Parsed], [1, 2], **unchecked)
     for kind in Parsed, RootModel[UserOut]:
         with pytest.raises(errors.InvalidResultError, match="values of one"):
-            sent(list[kind], (1, "secret"))
+            result(list[kind], (1, "secret"), **unchecked)
 
 
 def test_each_option_of_a_union_sees_all_items_of_an_iterable():
     holder = holder_of(Iterable[UserOut] | list[str])
-    assert sent(holder, {"items": ["x", "y"]}) == {"items": ["x", "y"]}
     assert sent(holder, {"items": [ROW]}) == {"items": [ANN]}
     assert sent(holder, holder(items=iter([ROW]))) == {"items": [ANN]}
     with pytest.raises(errors.InvalidResultError):

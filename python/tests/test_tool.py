@@ -186,6 +186,7 @@ def test_input_schema_has_a_property_for_each_argument() -> None:
                 "type": "object",
                 "properties": {"x": {"type": "integer"}, "y": {"type": "integer", "default": 0}},
                 "required": ["x"],
+                "additionalProperties": False,
             }
         },
     }

@@ -82,16 +82,6 @@ class Order:
         (tuple[socket.socket, ...], [], ()),
         (dict[str, socket.socket], {}, {}),
         (socket.socket | None, None, None),
-        (Annotated[int, at.Len(3)], 5, 5),
-        (Annotated[int, at.Timezone(None)], 5, 5),
-        (Annotated[int, pydantic.Field(pattern="a")], 5, 5),
-        (Annotated[int, pydantic.Field(discriminator="a")], 5, 5),
-        (Annotated[dt.time, at.Len(3)], dt.time(1), dt.time(1)),
-        (at.IsNotNan[list[float]], [1.0], [1.0]),
-        (Annotated[list[str], at.Gt("a")], ["a"], ["a"]),
-        (Annotated[str | None, at.Gt(0)], "a", "a"),
-        (Annotated[list[int] | None, at.Predicate(lambda v: v > 0)], [1], [1]),
-        (Order, {"count": 5, "sockets": []}, Order(5, [])),
         (any, "a", "a"),
         (np.array, [1], [1]),
     ],
@@ -100,11 +90,24 @@ def test_hint_takes_the_values_that_can_fit(hint: Any, sent: object, got: object
     assert take(hint, sent) == got
 
 
-def test_type_and_other_constraints_hold_beside_one_that_is_ignored() -> None:
-    hint = Annotated[int, at.Len(3), at.Gt(0)]
-    assert "> 0" in refusal(hint, 0).message
-    assert "Expected `int`" in refusal(hint, "abc").message
+def test_item_that_cannot_travel_is_refused_with_its_path() -> None:
     assert refusal(list[socket.socket], [1]).path == "$.x[0]"
+
+
+@pytest.mark.parametrize(
+    "hint",
+    [
+        Annotated[int, at.Len(3), at.Gt(0)],
+        Annotated[int, pydantic.Field(discriminator="a")],
+        Annotated[dt.time, at.Len(3)],
+        at.IsNotNan[list[float]],
+        Annotated[str | None, at.Gt(0)],
+        Order,
+    ],
+)
+def test_constraint_that_no_value_can_meet_is_refused_at_the_start(hint: Any) -> None:
+    with pytest.raises(DefinitionError, match="can't be checked"):
+        signature_of(hint)
 
 
 @pytest.mark.parametrize("kind", [Hashable, SupportsInt, object, Any])
@@ -123,14 +126,12 @@ def doubled_up_to_10(value: Any) -> Any:
 @pytest.mark.parametrize(
     "field", [{"max_length": 3}, {"pattern": "a"}, {"discriminator": "a"}, {"union_mode": "smart"}]
 )
-def test_validator_runs_beside_a_constraint_that_is_ignored(
+def test_constraint_beside_a_validator_is_never_skipped(
     field: dict[str, Any], order: int, validator: Any
 ) -> None:
     metadata = [pydantic.Field(gt=0, **field), validator(doubled_up_to_10)][::order]
-    hint = Annotated[(int, *metadata)]
-    assert take(hint, 4) == 8
-    assert "over 10" in refusal(hint, 50).message
-    assert "greater than 0" in refusal(hint, -1).message
+    with pytest.raises((DefinitionError, errors.InvalidArgumentsError), match="constraint"):
+        take(Annotated[(int, *metadata)], 4)
 
 
 def test_validator_of_a_union_runs_for_the_type_that_a_bound_is_not_for() -> None:
@@ -221,10 +222,11 @@ def test_value_of_another_type_does_not_pass_a_bound_behind_a_plain_validator(ki
 
 @pytest.mark.parametrize("beside", [pydantic.AfterValidator, pydantic.BeforeValidator])
 @pytest.mark.parametrize("field", [{"pattern": "a"}, {"ge": 0}])
-def test_abstract_container_passes_a_constraint_that_is_not_for_it(beside: Any, field: Any) -> None:
+def test_abstract_container_is_refused_by_a_constraint_that_is_not_for_it(
+    beside: Any, field: Any
+) -> None:
     hint = Annotated[Sequence[int], pydantic.Field(max_length=2, **field), beside(unchanged)]
-    assert take(hint, [1]) == [1]
-    assert "at most 2" in refusal(hint, [1, 2, 3]).message
+    assert "Unable to apply" in refusal(hint, [1]).message
 
 
 def test_validator_that_pydantic_refuses_is_an_error_at_the_start() -> None:

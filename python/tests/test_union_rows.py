@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from types import SimpleNamespace
 from typing import Annotated, Literal
 
 import pytest
@@ -58,8 +59,10 @@ def test_invalid_row_gets_the_fields_of_its_tag(base, discriminator) -> None:
     hint = Annotated[Admin | Guest, Field(discriminator=discriminator)]
     guest = {"role": "guest", "name": None}
     row = guest | {"key": "secret"}
-    assert sent(hint, row) == guest
-    assert sent(create_model("Page", user=(hint, ...)), {"user": row}) == {"user": guest}
+    page = create_model("Page", user=(hint, ...))
+    given = SimpleNamespace(**row) if base is BaseModel else row
+    assert sent(hint, given, check_results=False) == guest
+    assert sent(page, SimpleNamespace(user=given), check_results=False) == {"user": guest}
 
 
 def test_invalid_row_may_have_its_tag_under_an_alias() -> None:
@@ -73,7 +76,10 @@ def test_invalid_row_may_have_its_tag_under_an_alias() -> None:
         name: str
 
     row = {"type": "guest", "name": None, "key": "secret"}
-    assert sent(Admin | Guest, row) == {"role": "guest", "name": None}
+    assert sent(Admin | Guest, SimpleNamespace(**row), check_results=False) == {
+        "role": "guest",
+        "name": None,
+    }
 
 
 @pytest.mark.parametrize("check", [False, True])

@@ -300,6 +300,7 @@ def test_json_goes_in_and_out(start: Start) -> None:
     )
     worker = start()
     assert json.loads(worker.stub.Call(request).payload) == {"a": [1.5, None]}
+    worker.attach(strict_results=False)
     odd = worker_pb2.WorkerCallRequest(tool="odd", content_type="application/json")
     assert "$marker" in json.loads(worker.stub.Call(odd).payload)
     unknown = worker_pb2.WorkerCallRequest(tool="echo", content_type="text/xml")
@@ -367,6 +368,7 @@ def address_and_token(worker: WorkerProcess) -> tuple[str, bytes]:
 
 def test_strict_results_are_the_hosts_choice(start: Start) -> None:
     worker = start()
+    worker.attach(strict_results=False)
     assert type(worker.call("odd")).__name__ == "Marker"
     worker.attach(strict_results=True)
     code, e = failure_of(lambda: worker.call("odd"))

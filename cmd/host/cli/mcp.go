@@ -17,7 +17,7 @@ host starts, and ends with the client; --adapter and -c name the file too. Witho
 are those of the running host. What tools print goes to stderr. snakepit manual mcp has more.`,
 		Example: `  snakepit mcp tools.py
   snakepit mcp tools.py --set mcp_name=notes --set mcp_instructions="Search before you write."
-  snakepit mcp builtin:interpreter --set packages=matplotlib --set mcp_results=unstructured
+  snakepit mcp builtin:interpreter --set packages=matplotlib
   snakepit mcp --tool 'search_*,summarize'`,
 		Args:              oneSource,
 		ValidArgsFunction: completeSource,

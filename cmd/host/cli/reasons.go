@@ -137,7 +137,7 @@ func reasonAdvice() map[errdefs.Reason]advice {
 			"Correct the one that the message names.",
 		},
 		errdefs.InvalidResult: {
-			"The result doesn't fit the caller's type. Or it has a value that can't be encoded, and the knob `strict_results` is set. Or it doesn't fit the tool's return hint.",
+			"The result doesn't fit the caller's type. Or it has a value that can't be encoded. Or it doesn't fit the tool's return hint.",
 			"Correct the value that the error's path names, the hint, or the caller's type.",
 		},
 		errdefs.PayloadTooLarge: {

@@ -32,7 +32,7 @@ from snakepit._lane.attachment import Attachment
 from snakepit._lane.listener import LaneListener, bind_beside
 from snakepit._lane.mainthread import MainRunner
 from snakepit._process import childsockets, exitfunctions, greenthreads, openfiles, stackdump
-from snakepit._process.patches import eventloop, finalizers, logs
+from snakepit._process.patches import eventloop, finalizers, logs, pyplot
 from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
 from snakepit._sessions import ownmodules
@@ -270,6 +270,7 @@ class _Worker:
     def _open(self, toolbox: Toolbox) -> None:
         eventloop.install()
         finalizers.install()
+        pyplot.install()
         pool = ThreadRunner(toolbox.slots, eventloop.on_demand) if toolbox.slots > 1 else None
         dispatcher = Dispatcher(toolbox, pool or self._runner, loop=self._loop)
         if pool is not None:

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import functools
 import io
 import itertools
-import logging
 import numbers
 from collections import UserString
 from collections.abc import Mapping, MappingView, Set
@@ -36,12 +34,15 @@ def items_of(result: Any, tool: Tool, encoders: Sequence[Callable[[Any], Any]]) 
     why = _why_no_sequence(result)
     if not why and isinstance(result, tuple) and _has_columns(result, tool.tuple_holds):
         why = "its items are columns, not the calls' results; return list(zip(*columns))"
+    if not why and _is_shuffled_series(result):
+        why = (
+            "its labels are out of order, so its callers might get each other's items; return "
+            "series.sort_index(), or series.tolist() if the order is right"
+        )
     if why:
         kind = errors.qualified_name(type(result))
         text = f"{tool.name} gave a {kind} for a batch, where it must give a list: {why}"
         raise errors.InvalidResultError(text, hint="return a list with one item for each call")
-    if _is_shuffled_series(result):
-        _report_shuffled(tool.name)
     count, iterator = len(encoders), iter(result)
     if type(result) in (list, tuple) or hasattr(result, "ndim"):  # these have all items at once
         items = list(itertools.islice(iterator, count))
@@ -84,16 +85,6 @@ def _is_shuffled_series(result: Any) -> bool:
         return False
     labels, places = list(result.index), list(range(len(result)))
     return result.index.name is None and set(labels) == set(places) and labels != places
-
-
-@functools.cache
-def _report_shuffled(tool: str) -> None:
-    """Only logs, since the order is right after a look-up such as ``prices[ids]``."""
-    logging.getLogger("snakepit").error(
-        "%s gave a series for a batch whose labels are out of order, and its callers get the items "
-        "by place, so maybe each other's; return series.sort_index() or series.tolist()",
-        tool,
-    )
 
 
 def _has_columns(result: tuple[Any, ...], hinted: TupleHolds) -> bool:

@@ -26,7 +26,6 @@ from snakepit._tools import check
 from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs, Result
 from snakepit._tools.toolloop import call_in_loop
 from snakepit._values import figures
-from snakepit._values.exact import SCALARS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -328,8 +327,6 @@ class Call:
         request, signature = self.request, self.tool.signature
         context = self._context()
         running.set(context)
-        if request.declared and figures.unsent:
-            figures.close_unsent()
         payload = request.payload
         given: Any = request.codec.decode(payload, self.tool.views) if payload else {}
         request.payload = b""  # it may be large, and the call lives until a garbage collection
@@ -398,12 +395,12 @@ class Call:
 
     def encode(self, value: object) -> _values.Parts:
         """Encodes a result in the form that the caller and the knobs ask for."""
-        if not self._is_shaped and type(value) in SCALARS:
-            return self.request.codec.encode_parts(value, strict=self.strict)
         return self._encode(value, self.tool.signature.result)
 
     def _encode(self, value: object, result: Result) -> _values.Parts:
         request = self.request
+        if not self._is_shaped and (type(value) in result.exact_types or result.takes_any):
+            return request.codec.encode_parts(value, strict=self.strict)
         return result.encode(
             value,
             request.codec,
@@ -415,10 +412,7 @@ class Call:
         )
 
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
-        if self._is_shaped:
-            data = _values.joined(self._encode(chunk, self.tool.signature.result.of_chunks))
-        else:
-            data = self.request.codec.encode(chunk, strict=self.strict)
+        data = _values.joined(self._encode(chunk, self.tool.signature.result.of_chunks))
         if gathered is None:
             self._check_size(data)
             return data

@@ -72,7 +72,7 @@ class Dispatcher:
         runner: Runner,
         *,
         loop: ToolLoop | None = None,
-        strict: bool = False,
+        strict: bool = True,
     ) -> None:
         """Takes calls from now on. Each starts with the context variables as they are now.
 

@@ -21,7 +21,7 @@ from snakepit._fork.threads import mappings
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from snakepit._fork.patches import Patches
+    from snakepit._process.patches.temporary import Patches
 
 _WITH_CACHES: Final = re.compile(r"-packages/(torch|matplotlib|numba|joblib)/")
 

@@ -26,7 +26,7 @@ from snakepit._fork.seeds import Seeds
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from snakepit._fork.patches import Patches
+    from snakepit._process.patches.temporary import Patches
 
 # torch.Generator.seed can't be observed. It takes 64 bits, which few constants have.
 _LARGE_SEED: Final = 1 << 48

@@ -19,9 +19,9 @@ from snakepit._fork.environment import (
 from snakepit._fork.files import Files
 from snakepit._fork.generators import Generators
 from snakepit._fork.libraries import Libraries
-from snakepit._fork.patches import Patches
 from snakepit._process import activation, openfiles
 from snakepit._process.exitfunctions import ImportedFunctions
+from snakepit._process.patches.temporary import Patches
 
 if TYPE_CHECKING:
     from collections.abc import Callable

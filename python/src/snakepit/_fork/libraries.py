@@ -18,7 +18,7 @@ from snakepit._fork import threads
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from snakepit._fork.patches import Patches
+    from snakepit._process.patches.temporary import Patches
 
 _NO_BACKGROUND_THREAD: Final = "background_thread:false"
 # Native code reads these. They bypass os.environ, so the adapter's own setdefault still counts.

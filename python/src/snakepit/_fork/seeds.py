@@ -6,7 +6,7 @@ import random
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from snakepit._fork.patches import Patches
+    from snakepit._process.patches.temporary import Patches
 
 _NUMPY_BYTES: Final = 16
 

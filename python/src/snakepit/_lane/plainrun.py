@@ -14,7 +14,6 @@ from snakepit._calls.call import Encoded
 from snakepit._calls.execution import async_result_of, end_child, result_of
 from snakepit._telemetry import tracing
 from snakepit._tools.results.result import DEFAULT_KNOBS
-from snakepit._values import figures
 from snakepit._values.codec import MSGPACK, TABLES
 
 if TYPE_CHECKING:
@@ -72,8 +71,6 @@ def _arguments(plain: PlainCall) -> dict[str, Any]:
     named = tool.arguments(asked.payload or plain.lane.arguments_of(asked))
     if tool.context:
         named[tool.context] = plain.context()
-    if asked.declared and figures.unsent:
-        figures.close_unsent()
     return named
 
 
@@ -83,8 +80,9 @@ def _encoded(plain: PlainCall, value: Any) -> _values.Parts:
         end_child(None)
     if type(value) is Encoded:
         return value.data
+    result = plain.tool.result
     if asked.declared or dispatcher.knobs is not DEFAULT_KNOBS:
-        parts = plain.tool.result.encode(
+        parts = result.encode(
             value,
             TABLES if asked.tables else MSGPACK,
             dispatcher.knobs,
@@ -92,8 +90,10 @@ def _encoded(plain: PlainCall, value: Any) -> _values.Parts:
             declared=asked.declared,
             pictures=mcpclient.pictures_for(asked.metadata or {}),
         )
-    else:
+    elif type(value) in result.exact_types or result.takes_any:
         parts = _values.encode_parts(value, dispatcher.strict, asked.tables)
+    else:
+        parts = result.encode_whole(value, dispatcher.strict, asked.tables)
     # A result is kept after it's sent, when the host may use the arguments' memory again.
     if asked.keep and plain.tool.in_place:
         return _values.joined(parts)

@@ -25,6 +25,7 @@ from snakepit._tools import reading
 from snakepit._tools.hints import bare, has_items, unaliased
 from snakepit._tools.hints.coreschema import is_root_model
 from snakepit._tools.results import unfiltered
+from snakepit._tools.shape import UnsafeToolError
 
 if TYPE_CHECKING:
     from snakepit._tools.shape import Shape
@@ -95,7 +96,7 @@ def of_items(shape: Shape) -> Any:
 
 def warn(d: Definition, shape: Shape, item_hints: dict[str, Any]) -> None:
     """Reports what works, but hardly as it was meant."""
-    _warn_of_list_code(d.name, of_items(shape))
+    _refuse_list_code(d.name, of_items(shape))
     _warn_of_batch_defaults(d.name, shape, item_hints)
     if d.wait >= _LONG_WAIT and d.batch > 1:
         # The default log level hides warnings.
@@ -174,13 +175,15 @@ def _item_of(hint: Any) -> Any:
     return Any
 
 
-def _warn_of_list_code(tool: str, hint: Any) -> None:
-    """Reports a serializer for a batch's whole list, which no caller gets."""
+def _refuse_list_code(tool: str, hint: Any) -> None:
+    """Refuses a serializer for a batch's whole list, which no caller gets."""
     hint = unaliased(hint)
     parts = get_args(hint)[1:] if get_origin(hint) is Annotated else ()
     if any(type(part).__name__.endswith("Serializer") for part in parts):
-        text = "tool %r: the serializer of a batch's list doesn't run; put it on the items' hint"
-        _logger.error(text, tool)
+        msg = (
+            f"tool {tool!r}: the serializer of a batch's list can't run; put it on the items' hint"
+        )
+        raise UnsafeToolError(msg)
 
 
 def _warn_of_batch_defaults(tool: str, shape: Shape, item_hints: dict[str, Any]) -> None:

@@ -5,9 +5,8 @@ from __future__ import annotations
 import functools
 import inspect
 import itertools
-import logging
 from collections.abc import AsyncIterable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from snakepit._api.tool import DefinitionError
 from snakepit._tools.signature import LEFT_OUT
@@ -17,8 +16,6 @@ if TYPE_CHECKING:
 
     from snakepit._tools.shape import Shape
     from snakepit._tools.signature import Signature
-
-_logger: Final = logging.getLogger("snakepit")
 
 
 class Passing(NamedTuple):
@@ -47,13 +44,14 @@ def passing_of(shape: Shape, signature: Signature, *, by_name: bool | None) -> P
     if by_name:  # validate_call would check a default
         return Passing(with_defaults=frozenset(() if shape.validates else shape.parameters))
     usual = max(shape.by_place, _required_places(shape, signature), key=len)
-    if by_name is not None or len(shape.chain) == 1:
-        return Passing(usual)
-    from snakepit._tools.wrapperneeds import Needs  # noqa: PLC0415  few tools are decorated
+    from snakepit._tools import wrapperneeds  # noqa: PLC0415  few tools are decorated
 
-    needs = Needs(shape, signature)
+    changeable = wrapperneeds.changeable_defaults(shape)
+    if by_name is not None or len(shape.chain) == 1:
+        return Passing(usual, changeable)
+    needs = wrapperneeds.Needs(shape, signature)
     by_place = needs.by_place(usual)
-    return Passing(by_place, needs.defaults.union(by_place))
+    return Passing(by_place, changeable.union(needs.defaults, by_place))
 
 
 def adapted(
@@ -62,12 +60,12 @@ def adapted(
     """Gives what takes the arguments that a Signature has bound; mostly the function itself."""
     if not shape.is_wrapped:
         returns_chunks = signature.stream and not shape.yields
-        return _streaming(function, signature, _report_whole) if returns_chunks else function
+        return _streaming(function, signature) if returns_chunks else function
     # validate_call knows a parameter only by its alias.
     keys = {name: key for key, name in signature.renamed.items()} if shape.validates else {}
     if signature.leaves_out or by_place or keys:
         function = _rearranging(function, by_place, keys)
-    return _streaming(function, signature, _refuse_whole) if signature.stream else function
+    return _streaming(function, signature) if signature.stream else function
 
 
 def _required_places(shape: Shape, signature: Signature) -> tuple[str, ...]:
@@ -97,29 +95,21 @@ def _rearranging(
 
 def _refuse_whole(tool: str, kind: str) -> None:
     msg = (
-        f"{tool} streams, but its override or decorator gave a {kind} instead of chunks: make a "
-        "function that returns it the tool"
+        f"{tool} streams, but it or its decorator gave a {kind} instead of chunks: yield that "
+        "value, or make a function that returns it the tool"
     )
     raise TypeError(msg)
 
 
-@functools.lru_cache(maxsize=256)
-def _report_whole(tool: str, kind: str) -> None:
-    text = "tool %r streams, and has returned a %s in the place of chunks; yield it instead"
-    _logger.error(text, tool, kind)
-
-
-def _streaming(
-    function: Callable[..., Any], signature: Signature, on_whole: Callable[[str, str], None]
-) -> Callable[..., Any]:
-    """Calls on_whole for a value in the place of chunks, which iterating would take apart."""
+def _streaming(function: Callable[..., Any], signature: Signature) -> Callable[..., Any]:
+    """Refuses a value in the place of chunks, which iterating would take apart."""
 
     def chunks(value: object) -> object:
         kind = type(value).__name__
         is_whole = isinstance(value, str | bytes | bytearray | Mapping)
         is_whole = is_whole or _has_only_fields(value) or kind == "DataFrame"
         if is_whole or not (isinstance(value, Iterable | AsyncIterable) or _is_indexed(value)):
-            on_whole(signature.name, kind)
+            _refuse_whole(signature.name, kind)
         return value
 
     def call(*positional: Any, **named: Any) -> object:

@@ -18,6 +18,7 @@ from snakepit._tools.hints import (
     as_it_is,
     finetimes,
     msgspec_knows,
+    outline,
     reaches_user_code,
     readings,
 )
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 class Checker:
     """Checks values against one hint, and makes of them what the hint asks for."""
 
-    __slots__ = ("_defaults", "_hint", "has_times", "native", "node", "user_code")
+    __slots__ = ("_defaults", "_hint", "_outline", "has_times", "native", "node", "user_code")
 
     def __init__(self, node: Node) -> None:
         """Finds out whether msgspec can do the whole check by itself.
@@ -43,7 +44,11 @@ class Checker:
         native = node.native()
         self._hint = native if native is NOT_NATIVE or msgspec_knows(native) else NOT_NATIVE
         self._defaults = ClassDefaults(node)
-        self.native = NOT_NATIVE if self._defaults.is_needed else self._hint
+        self._outline = Any if self._hint is NOT_NATIVE else outline(node)
+        if self._outline is NOT_NATIVE or not msgspec_knows(self._outline):
+            self._hint = NOT_NATIVE
+        needs_more = self._defaults.is_needed or self._outline is not Any
+        self.native = NOT_NATIVE if needs_more else self._hint
         """The hint for msgspec; NOT_NATIVE where that alone wouldn't give the right value."""
         self.has_times = finetimes.has_times(node)
         self.user_code = reaches_user_code(node)
@@ -65,6 +70,8 @@ class Checker:
     def _converted(self, value: object, path: str) -> Any:
         if self._hint is not NOT_NATIVE:
             try:
+                if self._outline is not Any:
+                    msgspec.convert(value, self._outline, dec_hook=as_it_is)
                 return msgspec.convert(value, self._hint, dec_hook=as_it_is)
             except (msgspec.ValidationError, UnicodeEncodeError):
                 pass  # it may still be a form that only the nodes know, and their error says more

@@ -6,6 +6,7 @@ import contextlib
 import functools
 import inspect
 import logging
+import sys
 from dataclasses import replace
 from types import ModuleType
 from typing import TYPE_CHECKING, Final, get_args
@@ -15,7 +16,7 @@ from snakepit._api.adapter import Adapter, Affinity
 from snakepit._api.tool import Definition, DefinitionError
 from snakepit._tools import adapterargs, hooks, marked, reading, takenover, wiretypes
 from snakepit._tools.resources import Resources
-from snakepit._tools.shape import Shape, shape_of
+from snakepit._tools.shape import Shape, UnsafeToolError, shape_of
 from snakepit._tools.toolbox import MAX_SLOTS, Tool, Toolbox, hook_tool, make_tool, with_session_end
 
 if TYPE_CHECKING:
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from snakepit._tools.signature import Signature
 
 _AFFINITIES: Final = get_args(Affinity)
+_METHODS: Final = [name for name, value in vars(Adapter).items() if inspect.isfunction(value)]
 
 _logger: Final = logging.getLogger("snakepit")
 
@@ -57,6 +59,9 @@ def follow_setup(toolbox: Toolbox, before: Mapping[str, object]) -> None:
     Args:
         toolbox: its tools are changed.
         before: the adapter's attributes before its setup.
+
+    Raises:
+        DefinitionError: a tool can't be called through its wrapper.
     """
     adapter = toolbox.adapter
     own = getattr(adapter, "__dict__", {})
@@ -74,8 +79,8 @@ def follow_setup(toolbox: Toolbox, before: Mapping[str, object]) -> None:
         try:
             toolbox.tools[name] = _wrapped_anew(m, toolbox)
         except DefinitionError as e:
-            text = "tool %r runs without the wrapper that setup has put around it: %s"
-            _logger.error(text, name, e)  # noqa: TRY400  the stack says nothing
+            msg = f"tool {name!r} can't run in the wrapper that setup has put around it: {e}"
+            raise DefinitionError(msg) from None
 
 
 def _wrapped_anew(m: Marked, toolbox: Toolbox) -> Tool:
@@ -121,6 +126,8 @@ def _collect(source: object, given: Mapping[str, object], resources: Resources) 
 def _collect_instance(name: str, adapter: object, resources: Resources) -> Toolbox:
     tools = _Tools(resources)
     tools.add_methods(adapter)
+    if (module := sys.modules.get(type(adapter).__module__)) is not None:
+        _refuse_stray_hooks(module, adapter, is_adapter=False)
     return _toolbox(name, tools, adapter)
 
 
@@ -144,9 +151,17 @@ def _collect_module(
         served += tools.add_methods(adapter)
     else:
         adapterargs.refuse(given, module.__name__)
+    _refuse_stray_hooks(module, adapter, is_adapter=True)
     tools.report_lost(marked.lost_in_module(module, served, kind))
     tools.report_lost(marked.lost_in_imports(module, served))
     return _toolbox(module.__name__ if kind is None else kind.__qualname__, tools, adapter)
+
+
+def _refuse_stray_hooks(module: ModuleType, adapter: object | None, *, is_adapter: bool) -> None:
+    if not vars(module).keys().isdisjoint(_METHODS):
+        from snakepit._tools import strayhooks  # noqa: PLC0415  other workers start without it
+
+        strayhooks.refuse(module, adapter, is_adapter=is_adapter)
 
 
 def own_adapters(module: ModuleType) -> list[type]:
@@ -244,6 +259,8 @@ class _Tools:
         for m in found:
             try:
                 self._made.append((m, self.make(m, adapter)))
+            except UnsafeToolError as e:
+                raise DefinitionError(str(e)) from None  # hosts know that class by its name
             except DefinitionError as e:
                 if m.is_direct:
                     raise

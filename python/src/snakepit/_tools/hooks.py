@@ -25,6 +25,7 @@ from snakepit._sessions import memorytools
 from snakepit._tools import reading
 from snakepit._tools.lastingsession import LastingSession
 from snakepit._tools.restoring import Restoring
+from snakepit._tools.results.result import Result
 from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
     from snakepit._tools.signature import Signature
 
 _PREFIX: Final = "on_session_"
+_MIGRATE: Final = "on_memory_migrate"
 
 
 class Hook(msgspec.Struct, frozen=True):
@@ -121,6 +123,10 @@ def _refuse_misspelt(kind: type) -> None:
     """Refuses a method whose name is close to a hook's. Other names are the adapter's own."""
     words = [hook.attribute.removeprefix(_PREFIX) for hook in HOOKS]
     for name in dir(kind):
+        is_like_migrate = name.startswith("on_memory_") and name != _MIGRATE
+        if is_like_migrate and difflib.get_close_matches(name[len("on_memory_") :], ["migrate"], 1):
+            msg = f"{kind.__qualname__}.{name} is no hook; did you mean {_MIGRATE}?"
+            raise DefinitionError(msg)
         word = name.removeprefix(_PREFIX)
         if word == name or word in words:
             continue
@@ -159,7 +165,8 @@ def read_ahead(kind: type, base: type) -> None:
 @functools.cache
 def signature_of(hook: Hook, *, is_async: bool) -> Signature:
     """Gives the signature of a hook as a tool."""
-    return replace(reading.read(hook.tool, hook.shape), is_async=is_async)
+    signature = reading.read(hook.tool, hook.shape)
+    return replace(signature, is_async=is_async, result=Result(hook.tool, Any, {}))
 
 
 def _run(hook: Hook, method: Callable[..., Any], *, can_restore: bool) -> Callable[..., Any]:

@@ -20,13 +20,14 @@ from snakepit._tools.hints import (
     Reader,
     bare,
     checked_again,
+    copier_of,
     declared,
     describe,
     descriptions,
     unaliased,
 )
 from snakepit._tools.results.result import Result
-from snakepit._tools.shape import Shape, shape_of
+from snakepit._tools.shape import Shape, UnsafeToolError, shape_of
 from snakepit._tools.signature import LEFT_OUT, Signature, Unfillable
 
 if TYPE_CHECKING:
@@ -66,7 +67,7 @@ def read(name: str, function: Callable[..., Any], owner: type | None = None) -> 
     """
     shape = shape_of(name, function, owner)
     # The caller passes on all that bind gives, so no parameter may be LEFT_OUT.
-    return signature_of(name, replace(shape, left_out=frozenset()))
+    return signature_of(name, replace(shape, left_out=frozenset(), copies_defaults=False))
 
 
 def signature_of(name: str, shape: Shape) -> Signature:
@@ -79,7 +80,7 @@ class _Reader:
         self._tool = name
         self._shape = shape
         self._hints = shape.hints
-        self._reader = Reader(shape.names)
+        self._reader = Reader(shape.names, is_closed=True)
         self._ignored: list[str] = []
         self._partly_checked: dict[str, None] = {}  # the parameters, in their order
         self._context = self._input = ""
@@ -175,6 +176,9 @@ class _Reader:
         found = declared(hint, MISSING if p.default is p.empty else p.default)
         for why in found.ignored:
             self._ignore(p.name, why)
+        self._refuse_unchecked(p.name, found.unchecked)
+        if found.plain and self._shape.copies_defaults:
+            found.factory = copier_of(found.default)
         self._declared[p.name] = found
         self._checkers[p.name] = self._check(p.name, Any if found.refusal else found.hint)
 
@@ -188,9 +192,18 @@ class _Reader:
                 f"{parameter!r}: {e}"
             )
             raise DefinitionError(msg) from e
+        self._refuse_unchecked(parameter, self._reader.unchecked)
         for why in self._reader.take_ignored():
             self._ignore(parameter, why)
         return checker
+
+    def _refuse_unchecked(self, parameter: str, constraints: list[str]) -> None:
+        for why in constraints:
+            msg = (
+                f"tool {self._tool!r}: a constraint in the hint of {parameter!r} can't be checked, "
+                f"so change or remove it: {why}"
+            )
+            raise UnsafeToolError(msg)
 
     def _ignore(self, parameter: str, why: str) -> None:
         self._ignored.append(f"a part of the hint of {parameter!r} is ignored: {why}")
@@ -259,8 +272,9 @@ class _Reader:
             return ()
         if self._is_fixed(name):
             return (found.default,)
-        default = LEFT_OUT if self._is_left_out(name) else found.default
-        return (msgspec.field(default_factory=found.factory or (lambda: default)),)
+        if self._is_left_out(name):
+            return (msgspec.field(default_factory=lambda: LEFT_OUT),)
+        return (msgspec.field(default_factory=found.factory or (lambda: found.default)),)
 
     def _input_schema(self, keys: dict[str, str], unfillable: Unfillable | None) -> str:
         defs = Definitions(output=False)

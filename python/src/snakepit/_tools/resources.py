@@ -158,7 +158,9 @@ class Resources:
             return awaited or list(others)
         arguments = None
         if others:
-            arguments = signature_of(name, replace(shape, parameters=others, left_out=frozenset()))
+            arguments = signature_of(
+                name, replace(shape, parameters=others, left_out=frozenset(), copies_defaults=False)
+            )
         if kind in (None, type(None)):
             kind = object()  # the resource only runs, and no hint matches this kind
         elif kind is Any or kind.__module__ == "builtins" or self.needed({name: kind}):

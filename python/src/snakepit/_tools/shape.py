@@ -28,6 +28,10 @@ _WITHOUT_BOUND: Final = "the type that the class gives to a TypeVar without a bo
 _VARIADIC: Final = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
 
 
+class UnsafeToolError(DefinitionError):
+    """A tool would run without a check of its author. That keeps the adapter from starting."""
+
+
 @dataclass(frozen=True, slots=True)
 class Shape:
     """The parameters and hints of a function, and how it must be called."""
@@ -62,6 +66,8 @@ class Shape:
     """The layers that a call's arguments pass, the outermost first."""
     bound: int = 0
     """How many leading arguments of the outermost layer Python fills, such as self."""
+    copies_defaults: bool = True
+    """It runs for many callers, so each call gets its own copy of a default that can be changed."""
 
     def reshaped(self, hints: Mapping[str, Any], without: Container[str]) -> Shape:
         """Gives a shape with other hints and fewer parameters."""

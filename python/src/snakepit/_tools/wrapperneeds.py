@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from snakepit._api.tool import DefinitionError
+from snakepit._tools.hints import copier_of
+from snakepit._tools.shape import UnsafeToolError
 from snakepit._tools.wrapperuse import uses_of
 
 if TYPE_CHECKING:
@@ -27,7 +28,7 @@ class Needs:
         """Reads the wrappers.
 
         Raises:
-            DefinitionError: a wrapper passes an argument on where one below it doesn't look.
+            UnsafeToolError: a wrapper passes an argument on where one below it doesn't look.
         """
         self.defaults: frozenset[str] = frozenset()
         """The parameters that a wrapper looks up as if they were always given."""
@@ -53,7 +54,7 @@ class Needs:
         """Gives the parameters to pass by place: the usual ones if no wrapper needs others.
 
         Raises:
-            DefinitionError: no call puts each argument where each wrapper looks for it.
+            UnsafeToolError: no call puts each argument where each wrapper looks for it.
         """
         in_args, in_kwargs = self._in["args"], self._in["kwargs"]
         for name in in_args:
@@ -104,4 +105,17 @@ class Needs:
             f"tool {self._signature.name!r}: its decorator {wrapper} looks for {sought} in {where} "
             f"and would miss it, since {why}; {_ADVICE}"
         )
-        raise DefinitionError(msg)
+        raise UnsafeToolError(msg)
+
+
+def changeable_defaults(shape: Shape) -> frozenset[str]:
+    """Names the parameters that must get a copy of their default although a wrapper is in between.
+
+    The function's own default is one object for all calls. It stays where a wrapper fills the
+    argument, and below a cache that would have to hash the copy.
+    """
+    defaults = {n: p.default for n, p in shape.parameters.items() if n in shape.left_out}
+    names = {name for name, default in defaults.items() if copier_of(default) is not None}
+    if not names or shape.validates or any(hasattr(layer, "cache_clear") for layer in shape.chain):
+        return frozenset()
+    return frozenset(names.difference(*(use.sets for use in uses_of(shape.chain, shape.bound))))

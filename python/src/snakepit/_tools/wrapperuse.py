@@ -278,6 +278,8 @@ class _Reader:
                 self._note_lookup(key, may_lack=True)
             case "CALL", [_Name("**", (method,)), str(key), *default] if method in _LOOKUPS:
                 self._note_lookup(key, may_lack=bool(default))
+                if method == "setdefault":
+                    self._use.sets.add(key)
             case "CALL", [callee, *_] if self._is_wrapped(callee):
                 self._use.sets |= self._keywords
             case "CALL_KW", [callee, *_, _Keywords(names)] if self._is_wrapped(callee):

@@ -31,6 +31,7 @@ __all__ = [
     "decode",
     "encode",
     "encode_parts",
+    "encode_plain",
     "find_quoted",
     "joined",
 ]
@@ -67,6 +68,14 @@ def encode(
     kind = ArgumentBuilder if arguments else Builder
     builder = kind(strict=strict, reprs=reprs, tables=tables, dump_model=dump_model)
     return encoder.encode(builder.build(value))
+
+
+def encode_plain(value: object) -> bytes | None:
+    """Encode a value of which is_plain is known to be true; None if it needs encode after all."""
+    try:
+        return encoder.encode(value)
+    except (OverflowError, UnicodeEncodeError, RuntimeError, TypeError):
+        return None
 
 
 Parts = bytes | tuple[bytes, bytes | memoryview]

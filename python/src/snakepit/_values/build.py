@@ -210,7 +210,8 @@ def _is_of_pydantic(value: object) -> bool:
 
 
 def _unencodable_error(path: str, name: str, why: str) -> Exception:
-    return InvalidResultError(f"{path}: {name} can't be encoded: {why}", path=path)
+    hint = "convert that value to plain data, such as a list, a dict or a text"
+    return InvalidResultError(f"{path}: {name} can't be encoded: {why}", path=path, hint=hint)
 
 
 def _path(segments: list[object]) -> str:

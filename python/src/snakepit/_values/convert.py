@@ -12,10 +12,8 @@ import dataclasses
 import datetime as dt
 import decimal
 import enum
-import functools
 import gc
 import io
-import logging
 import math
 import os
 import re
@@ -27,7 +25,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from msgspec.msgpack import Ext
 
-from snakepit._values import codes, media, pictures
+from snakepit._values import codes, expired, media, pictures
 from snakepit._values.codes import DTYPE_KINDS, KIND_OF_FORMAT, MAX_LISTED, encoder
 from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
 from snakepit._values.exact import NO_ENCODING, Unencodable, datetime_ext, time_ext
@@ -51,7 +49,7 @@ def _from_numpy(value: Any) -> Any:
     if isinstance(value, np.ma.MaskedArray):
         return _masked(np, value)
     if isinstance(value, np.ndarray):
-        _report_lost_unit(value.__class__)
+        _refuse_unit(value)
         return _ndarray(np, value)
     if isinstance(value, np.generic):
         dtype = value.dtype
@@ -63,12 +61,14 @@ def _from_numpy(value: Any) -> Any:
     return _NO
 
 
-@functools.lru_cache(maxsize=256)
-def _report_lost_unit(kind: Any) -> None:
-    """Log once that the quantities of a library such as pint or astropy become bare numbers."""
-    if hasattr(kind, "to_base_units") or hasattr(kind, "to_value"):
-        text = "a %s is sent without its unit; return its number in the unit that callers expect"
-        logging.getLogger("snakepit").error(text, kind.__name__)
+def _refuse_unit(value: Any) -> None:
+    """Refuse a quantity of a library such as pint or astropy, which would become a bare number."""
+    if not (hasattr(value.__class__, "to_base_units") or hasattr(value.__class__, "to_value")):
+        return
+    unit = getattr(value, "units", getattr(value, "unit", "unknown"))
+    if str(unit) not in ("", "dimensionless"):
+        why = "it would lose its unit; give its number in the unit that the receiver expects"
+        raise Unfaithful(why)
 
 
 def _masked(np: Any, value: Any) -> Any:
@@ -192,7 +192,7 @@ def _from_image(value: Any) -> Any:
     pillow = imported("PIL.Image")
     if pillow is None or not isinstance(value, pillow.Image):
         return _NO
-    media.report_ambiguous(value)
+    media.refuse_ambiguous(value)
     pixels = media.without_palette(value).__array_interface__
     data = pixels["data"].replace(b"\xff", b"\1") if value.mode == "1" else pixels["data"]
     return array_ext(codes.NDARRAY, memoryview(data), pixels["shape"], pixels["typestr"])
@@ -246,6 +246,13 @@ def _by_method(name: str) -> Callable[[Any], Any]:
         return getattr(value, name)() if callable(getattr(type(value), name, None)) else _NO
 
     return convert
+
+
+def _from_model(value: Any) -> Any:
+    if not callable(getattr(type(value), "model_dump", None)):
+        return _NO
+    expired.reload_all(value)
+    return value.model_dump()
 
 
 def _from_row(value: Any) -> Any:
@@ -313,7 +320,7 @@ def _from_array_method(value: Any) -> Any:
     kind = type(value)
     if np is None or not (hasattr(kind, "__array__") or hasattr(kind, "__array_interface__")):
         return _NO
-    _report_lost_unit(value.__class__)
+    _refuse_unit(value)
     found = _tensor(np, value)
     if not isinstance(found, np.ndarray) or found.dtype.kind not in DTYPE_KINDS:
         return _NO
@@ -470,7 +477,7 @@ _CONVERSIONS: Final[tuple[Callable[[Any], Any], ...]] = (
     _from_attrs,
     _from_arrow,
     _from_polars,
-    _by_method("model_dump"),
+    _from_model,
     _from_namedtuple,
     _from_subclass,
     _from_abstract,

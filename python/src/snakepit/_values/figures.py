@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import io
-import weakref
 from typing import Any, Final
 
 from snakepit._values.libraries import imported
@@ -18,9 +17,6 @@ _FORMATS: Final = {
     "image/svg+xml": "svg",
     "application/pdf": "pdf",
 }
-
-unsent: Final = weakref.WeakSet[Any]()
-"""The figures that callers got as markers. They stay open, since a later call may save them."""
 
 
 def figure_of(value: Any) -> Any:
@@ -73,17 +69,8 @@ def note(sent: list[Any], figure: Any) -> None:
     close(sent, keep=_MAX_OPEN)
 
 
-def close_unsent() -> None:
-    """Closes the unsent figures, before a call whose caller would see what they show."""
-    figures = []
-    with contextlib.suppress(KeyError):  # Another slot may take the last one.
-        while True:
-            figures.append(unsent.pop())
-    close(figures)
-
-
 def close(sent: list[Any], keep: int = 0) -> None:
-    """Makes pyplot forget figures, since the next caller's plot would draw into them."""
+    """Makes pyplot forget figures, and so frees them."""
     pyplot = imported("matplotlib.pyplot")
     while len(sent) > keep:
         figure = sent.pop(0)

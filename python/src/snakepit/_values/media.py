@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import functools
-import logging
 from typing import Any, Final
 
 from snakepit._values.contents import Unfaithful
@@ -48,26 +46,25 @@ def without_palette(image: Any) -> Any:
     return image.convert("RGBA" if transparent else "RGB")
 
 
-def report_ambiguous(image: Any) -> None:
-    """Logs a result whose array callers would take for other colours."""
-    if image.mode in ("CMYK", "YCbCr", "HSV", "LAB", "RGBa", "La"):
-        _log_ambiguous(f"the mode {image.mode}")
-    elif has_colour_key(image):
-        _log_ambiguous("a transparent colour")
+def refuse_ambiguous(image: Any) -> None:
+    """Refuses an image whose array the receiver would take for other colours.
+
+    Raises:
+        Unfaithful: it's such an image.
+    """
+    has_other_mode = image.mode in ("CMYK", "YCbCr", "HSV", "LAB", "RGBa", "La")
+    if has_other_mode or has_colour_key(image):
+        what = f"the mode {image.mode}" if has_other_mode else "a transparent colour"
+        why = (
+            f"with {what}, its bare channels would show wrong colours; give "
+            'image.convert("RGBA"), or np.asarray(image) for the channels'
+        )
+        raise Unfaithful(why)
 
 
 def has_colour_key(image: Any) -> bool:
     """Reports whether one colour of an image without an alpha channel is transparent."""
     return image.mode in ("L", "RGB") and "transparency" in image.info
-
-
-@functools.cache
-def _log_ambiguous(what: str) -> None:
-    logging.getLogger("snakepit").error(
-        "an image with %s is sent as its bare channels, so a PNG of it has wrong colours; return "
-        'image.convert("RGBA"), or np.asarray(image) for the channels',
-        what,
-    )
 
 
 def sparse_entries(matrix: Any) -> dict[str, Any]:

@@ -48,10 +48,7 @@ def figure_once(value: Any, names: dict[Any, str]) -> dict[str, Any] | str | Non
         Unfaithful: the figure can't be drawn.
     """
     wanted, figure = wish.get(), figures.figure_of(value)
-    if figure is None:
-        return None
-    if wanted is None:
-        figures.unsent.add(figure)
+    if figure is None or wanted is None:
         return None
     if figure in names:
         return names[figure]

@@ -50,7 +50,7 @@ from snakepit._calls.dispatch import Dispatcher
 from snakepit._calls.hiddenerror import hidden, is_hidden
 from snakepit._calls.request import Request
 from snakepit._calls.runners import ThreadRunner
-from snakepit._process.patches import eventloop, finalizers
+from snakepit._process.patches import eventloop, finalizers, pyplot
 from snakepit._sessions import memorytools, ownmodules
 from snakepit._sessions.state import GET, SET
 from snakepit._tools import hooks
@@ -96,9 +96,9 @@ class Harness:
         adapter_args: Mapping[str, object] | None = None,
         session: str | None = None,
         caller: Caller | None = None,
-        strict: bool = False,
+        strict: bool = True,
         declared: bool = False,
-        check_results: bool = False,
+        check_results: bool = True,
         result_aliases: bool = False,
         edition: int | None = None,
         timeout: float = 60.0,
@@ -112,7 +112,7 @@ class Harness:
                 are converted by the type hints of ``__init__``.
             session: the session of the calls.
             caller: who makes the calls; None for the host's own program.
-            strict: results that can't be encoded are errors, as with the host's strict_results.
+            strict: as the host's knob strict_results.
             declared: results are what HTTP and MCP get: the declared fields and no others.
             check_results: as the host's knob of this name.
             result_aliases: as the host's knob of this name.
@@ -160,7 +160,7 @@ class Harness:
             ownmodules.forget_adapter(self._toolbox.adapter)
             self._loop.close()
             raise
-        for patch in (eventloop, finalizers):
+        for patch in (eventloop, finalizers, pyplot):
             patch.install()
             self._workers.callback(patch.uninstall)
         pool = ThreadRunner(self._toolbox.slots, eventloop.on_demand)

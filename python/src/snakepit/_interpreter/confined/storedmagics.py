@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 import builtins
 import inspect
+import re
 import sys
 from typing import Any, Final
 
@@ -19,6 +20,9 @@ from snakepit._interpreter.confined import commands
 from snakepit._interpreter.confined import shell as shells
 
 _NAME_OF_IPYTHON: Final = "snakepit._interpreter.confined.ipython"
+_FIELD: Final = re.compile(
+    r"\{\{|\}\}|\$\$|\$\{[^{}]*\}|\{(?P<code>[^{}]+)\}|\$(?P<name>\w+(?:\.\w+)*)"
+)
 
 
 def install() -> None:
@@ -29,12 +33,12 @@ def install() -> None:
 
 def shell(command: str) -> None:
     """Runs ``!command``."""
-    commands.show(shells.instance().var_expand(command, depth=1))
+    commands.show(_expanded(command, _names_of_caller()))
 
 
 def shell_lines(command: str) -> list[str]:
     """Runs ``x = !command``."""
-    return commands.output_of(shells.instance().var_expand(command, depth=1)).splitlines()
+    return commands.output_of(_expanded(command, _names_of_caller())).splitlines()
 
 
 def skip_install(line: str) -> None:
@@ -86,3 +90,40 @@ def describe(value: Any, *, with_source: bool) -> None:
 def _run_magic(name: str, line: str) -> Any:
     """Runs a magic among the variables of the stored function."""
     return shells.instance().run_line_magic(name, line, _stack_depth=3)
+
+
+def _names_of_caller() -> dict[str, Any]:
+    frame = sys._getframe(2)  # noqa: SLF001  the stored function's
+    return {**frame.f_globals, **frame.f_locals}
+
+
+def _expanded(command: str, names: dict[str, Any]) -> str:
+    """Fills in ``{expression}`` and ``$variable``. IPython's own rules would give another line."""
+
+    def fill(field: re.Match[str]) -> str:
+        if field["code"]:
+            code, conversion = field["code"], "s"
+            if code[-2:] in ("!r", "!s", "!a"):
+                code, conversion = code[:-2], code[-1]
+            return f"{{!{conversion}}}".format(eval(code, names))  # noqa: S307  the cell's own code
+        if field[0].startswith("${") and field[0][2:-1] not in names:
+            raise NameError(field[0])
+        is_quoted = command.count("'", 0, field.start()) % 2 == 1
+        if field["name"] and not is_quoted:
+            return _value_of(field["name"], names)
+        is_escape = field[0] == "$$" or (field[0] in ("{{", "}}") and "{{" in command)
+        return field[0][0] if is_escape else field[0]
+
+    try:
+        return _FIELD.sub(fill, command)
+    except Exception:  # noqa: BLE001  an expression may raise anything
+        return command
+
+
+def _value_of(path: str, names: dict[str, Any]) -> str:
+    """Follows attributes, as in ``$file.name``. What is none stays as text, as in ``$name.csv``."""
+    first, *rest = path.split(".")
+    value = names[first]
+    while rest and hasattr(value, rest[0]) and not callable(getattr(value, rest[0])):
+        value = getattr(value, rest.pop(0))
+    return ".".join([str(value), *rest])

@@ -1,4 +1,4 @@
-"""The SDK's lasting changes to the standard library. No import makes one.
+"""The SDK's lasting changes to the standard library and to pyplot. No import makes one.
 
 =============  ====================================  =========================================
 module         changes                               installed by
@@ -7,9 +7,10 @@ module         changes                               installed by
 ``exits``      os._exit                              a worker
 ``eventloop``  get_event_loop of asyncio's policy    a worker, and a harness until it's closed
 ``finalizers`` sys.unraisablehook                    a worker, and a harness until it's closed
+``pyplot``     the list of open figures              a worker, and a harness until it's closed
 ``creations``  os.mkdir, sqlite3.connect             a worker, for a setup's second attempt
 =============  ====================================  =========================================
 
 ``snakepit.plugin`` replaces the standard streams itself, since it also serves programs that aren't
-workers. The patches that last only for a forkserver's import are in ``_fork``.
+workers. ``temporary`` makes patches that are taken back, as after a forkserver's import.
 """

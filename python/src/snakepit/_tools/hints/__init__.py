@@ -6,10 +6,10 @@ send the following. proto/VALUES.md has the exact forms, also those in JSON.
 - Numbers, ``str``, ``bool``, ``bytes``, ``None``, ``Decimal``, ``UUID``, dates and times: the value
   or its JSON form. An ``int`` takes 21.0, but refuses 21.5 and "21". ``io.BytesIO`` takes bytes.
 - ``list``, ``tuple``, ``set``, ``dict``, and their relatives in ``collections``: a list or a map.
-  The item types of a subclass such as ``class Users(list[User])`` aren't checked.
 - Dataclasses, attrs classes, ``TypedDict``, ``msgspec.Struct`` and pydantic models: a map of the
-  fields. A ``NamedTuple`` also takes a list. Unknown keys and fields with ``init=False`` are
-  ignored. An ``__init__`` that you wrote may not run, so use ``__post_init__``.
+  fields. A ``NamedTuple`` also takes a list. An unknown key or a field with ``init=False`` is
+  refused, at any depth, unless pydantic's ``extra`` or a ``TypedDict``'s ``extra_items`` decides.
+  An ``__init__`` that you wrote may not run, so use ``__post_init__``.
 - Enums and ``Literal``: one of the values.
 - ``Path``, ``re.Pattern``, ``ZoneInfo``, ``Fraction``, the classes of ``ipaddress``, and any class
   with ``__eq__`` whose constructor takes a single ``str``: text.
@@ -33,20 +33,23 @@ A tool can't be called if it requires a value that can't travel, such as a socke
 
 pydantic's ``Field`` works as a default and inside ``Annotated``, with its default, factory,
 aliases, bounds and ``strict``. So do FastAPI's ``Query`` and ``Body``, while ``Header`` and
-``Cookie`` are ordinary arguments. A list or a dict as its default is copied for each call. A
-parameter's description comes from the hint, or from a docstring in the style of Google, numpy or
-Sphinx.
+``Cookie`` are ordinary arguments. A parameter's description comes from the hint, or from a
+docstring in the style of Google, numpy or Sphinx.
+
+Each call gets its own copy of a default that can be changed, such as a list or an object with
+attributes. Functions, classes, sentinels and what ``copy.deepcopy`` refuses are shared. Make an
+object that calls are to share a ``@resource``.
 
 ``Annotated`` takes ``msgspec.Meta``, the classes of ``annotated_types``, and pydantic's constraints
 and validators. Each parameter is checked by itself, so a validator's ``info`` has no ``data``. A
 constraint on a union applies only to the types that it can test, and a bound on an array to each
-item. A constraint that fits no value of its type is ignored with an error in the log, but such a
-``Meta`` keeps the worker from starting. Beside a pydantic validator, a ``Meta`` may hold for the
+item. A constraint that can't be applied keeps the worker from starting.
+Beside a pydantic validator, a ``Meta`` may hold for the
 value before or after that validator. Write the constraint with ``Field`` to be strict.
 
 A ``Field``'s default is checked only with ``validate_default``, and its factory may take the
-earlier arguments as a dict. With ``strict``, an ``int`` refuses 21.0 and a ``timedelta`` refuses a
-number, but JSON forms such as the text of a date still fit.
+earlier arguments as a dict. With ``strict``, also in a model, an ``int`` refuses 21.0 and a
+``timedelta`` refuses a number, but JSON forms such as the text of a date still fit.
 
 If pydantic's engine can't compile a pattern, as with a look-ahead, Python's ``re`` runs all
 patterns of that hint. There ``$`` also matches before a final newline, and ``[[:alpha:]]`` is no
@@ -63,6 +66,7 @@ worker from starting, unless it's in the return hint.
 
 from snakepit._tools.hints.classdefaults import ClassDefaults
 from snakepit._tools.hints.classes import Impossible
+from snakepit._tools.hints.copies import copier_of
 from snakepit._tools.hints.declarations import MISSING, Declaration, declared
 from snakepit._tools.hints.docstrings import descriptions
 from snakepit._tools.hints.factories import has_factory
@@ -80,6 +84,7 @@ from snakepit._tools.hints.node import (
 from snakepit._tools.hints.parts import bare, has_items
 from snakepit._tools.hints.reader import Reader, unaliased
 from snakepit._tools.hints.records import describe
+from snakepit._tools.hints.unknownkeys import outline
 from snakepit._tools.hints.unquoting import readings
 
 __all__ = [
@@ -96,12 +101,14 @@ __all__ = [
     "as_it_is",
     "bare",
     "checked_again",
+    "copier_of",
     "declared",
     "describe",
     "descriptions",
     "has_factory",
     "has_items",
     "msgspec_knows",
+    "outline",
     "reaches_user_code",
     "readings",
     "unaliased",

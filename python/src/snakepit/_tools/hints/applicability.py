@@ -10,9 +10,8 @@ from __future__ import annotations
 import abc
 import enum
 import inspect
-import logging
-from collections.abc import Iterator, Sized
 from collections.abc import Set as AbstractSet
+from collections.abc import Sized
 from decimal import Decimal
 from typing import (
     TYPE_CHECKING,
@@ -27,13 +26,12 @@ from typing import (
 
 from snakepit._tools.hints import containers
 from snakepit._tools.hints.coreschema import has_own_core_schema
-from snakepit._tools.hints.node import NOT_NATIVE, HintError, Node, type_name
+from snakepit._tools.hints.node import NOT_NATIVE, HintError, Node
 from snakepit._tools.hints.unions import OneOf
 
 if TYPE_CHECKING:
     from snakepit._tools.hints.rules import Rule
 
-_logger: Final = logging.getLogger("snakepit")
 
 _ONLY_FOR: Final[dict[str, tuple[type, ...]]] = {
     "pattern": (str, bytes, bytearray, enum.Enum),
@@ -56,8 +54,8 @@ class Applicability:
         self._base = base
         self._types = _types_of(base)
         self._only = self._types[0] if len(self._types) == 1 else None
-        # In a union a constraint is for the types that it can test, so a skip is no surprise.
-        self._must_warn = self._only is not None
+        # In a union or a Literal, a constraint is for the values that it can test.
+        self._may_skip = self._only is None or _class_of(self._only) is Literal
 
     def check_pydantic(self, constraint: object) -> None:
         """Raises HintError for a constraint of pydantic that can test no value of the type."""
@@ -88,23 +86,18 @@ class Applicability:
 
     def passes_rule(self, rule: Rule, value: object, raised: Exception) -> bool:
         """Tells whether a value passes although the test of a rule has raised an exception."""
-        passes = self._is_not_for(rule, value, raised)
-        if passes:
-            self._warn_once(value, rule.says)
-        return passes
+        return self._is_not_for(rule, value, raised) and (value is None or self._may_skip)
 
-    def passes_pydantic(self, value: object, constraint: str, *, raw: bool) -> bool:
+    def passes_pydantic(self, value: object, *, raw: bool) -> bool:
         """Tells whether a value passes although a constraint of pydantic can't test it.
 
         Args:
             value: what the constraint got.
-            constraint: names it in the warning.
             raw: validators get the value as it was sent, and may pass it on without a type check.
         """
         if _is_open(self._base) or (raw and not self.has_type(value)):
             return False
-        self._warn_once(value, constraint)
-        return True
+        return value is None or self._may_skip
 
     def _is_not_for(self, rule: Rule, value: object, raised: Exception) -> bool:
         is_union = isinstance(self._base, OneOf)
@@ -120,16 +113,7 @@ class Applicability:
             if rule.is_own_code:
                 return isinstance(raised, TypeError)
             return not _can_test(rule, self._only)
-        if isinstance(value, Iterator):  # what pydantic makes for an Iterable
-            return True
-        # A Literal is like a union: a length is for those of its values that have one.
-        return rule.is_length() and (_class_of(self._base) is Literal or _is_unsized(self._base))
-
-    def _warn_once(self, value: object, constraint: str) -> None:
-        if self._must_warn and value is not None:
-            self._must_warn = False
-            text = "a constraint on `%s` is ignored, since it can't test a value of type %s (%s)"
-            _logger.error(text, self._base.name, type_name(type(value)), constraint)
+        return rule.is_length() and _class_of(self._base) is Literal
 
 
 def may_be_set(node: Node) -> bool:

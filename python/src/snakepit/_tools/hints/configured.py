@@ -48,6 +48,11 @@ def _has_decorators(kind: type) -> bool:
     return bool(_decorators_of(kind))
 
 
+def _reads_whole_input(kind: type) -> bool:
+    infos = (d.decorator_info for base in kind.__mro__ for d in _decorators_of(base))
+    return any("ModelValidator" in type(info).__name__ and info.mode != "after" for info in infos)
+
+
 def _decorators_of(kind: type) -> list[Any]:
     return [p for p in vars(kind).values() if type(p).__name__ == "PydanticDescriptorProxy"]
 
@@ -63,10 +68,8 @@ class Configured(Validated):
         """
         super().__init__(hint)
         self.name = "object"
-        if config_of(self.kind).get("strict"):
-            # pydantic would take only an instance. The SDK checks the fields: see _is_misread.
-            self._options["strict"] = False
         self.drops_keys = True
+        self.decides_on_keys = "extra" in config_of(self.kind) or _reads_whole_input(self.kind)
         self.rechecked = typing_extensions.is_typeddict(self.kind)
         self._passes_config = bool(config_of(self.kind).keys() - _WITHOUT_EFFECT)
         try:

@@ -150,6 +150,7 @@ class Constrained(Node):
         self._counts_set = any(rule.is_length() for rule in extra.rules) and may_be_set(base)
         self.exact = extra.exact and not self._counts_set
         self.fixed = base.fixed
+        self.has_rules = bool(extra.rules)
         self.bounded = base.bounded or bool(extra.rules)
         self.crashes = self.fixed and self.bounded
         self.described = "description" in extra.schema

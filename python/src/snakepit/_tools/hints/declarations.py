@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import copy
 import dataclasses
-import functools
 import sys
 from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 import msgspec
 
+from snakepit._tools.hints.copies import copier_of
 from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
@@ -42,6 +41,8 @@ class Declaration(msgspec.Struct):
     refusal: str = ""
     """Why no call can fill it."""
     ignored: list[str] = []
+    unchecked: list[str] = []
+    """The constraints that can't be read."""
     source: str = ""
     """Header or Cookie, if FastAPI would take the value from there."""
 
@@ -113,13 +114,14 @@ def _take_default(default: Any, found: Declaration) -> None:
             MISSING if default.default is absent else default.default,
             None if default.default_factory is absent else default.default_factory,
         )
+        found.factory = found.factory or copier_of(found.default)
         if kind is _MSGSPEC_FIELD and default.name:
             found.aliases = (default.name,)
         found.plain = False
     elif kind.__name__ in ("FieldInfo", "_CountingAttr") and _is_of(kind, "pydantic", "attr"):
-        found.ignored.append(
-            f"a field of {kind.__module__} can't be read, so callers must give the value; "
-            "write a plain default, or the Field of pydantic 2"
+        found.unchecked.append(
+            f"a field of {kind.__module__} can't be read; write a plain default, or the Field of "
+            "pydantic 2"
         )
         found.plain = False
     else:
@@ -136,7 +138,7 @@ def _take_field(field: Any, found: Declaration) -> Any:
         found.set_default(factory=field.default_factory)
         found.takes_data = bool(getattr(field, "default_factory_takes_validated_data", False))
     elif not field.is_required():
-        found.set_default(field.default, _copier(field.default))
+        found.set_default(field.default, copier_of(field.default))
     found.checks_default = found.checks_default or bool(field.validate_default)
     found.aliases = _aliases(field, found) or found.aliases
     if found.aliases or found.checks_default or not found.required:
@@ -148,15 +150,6 @@ def _take_field(field: Any, found: Declaration) -> Any:
     rest = sys.modules["pydantic.fields"].Field(**{n: v for n, v in said.items() if v is not None})
     rest.metadata = list(field.metadata)
     return rest
-
-
-def _copier(default: Any) -> Callable[[], Any] | None:
-    """Gives a factory for a default that can't be hashed: pydantic copies those."""
-    try:
-        hash(default)
-    except TypeError:
-        return functools.partial(copy.deepcopy, default)
-    return None
 
 
 def _aliases(field: Any, found: Declaration) -> tuple[str, ...]:

@@ -11,6 +11,7 @@ import msgspec
 import typing_extensions
 
 from snakepit._tools.hints import initializers, names
+from snakepit._tools.hints.copies import copier_of
 from snakepit._tools.hints.declarations import MISSING, Declaration, declared, is_declaration
 from snakepit._tools.hints.node import HintError, Node
 from snakepit._values.annotations import read_annotations
@@ -48,11 +49,15 @@ def is_record(kind: Any) -> bool:
     )
 
 
-def has_rule_for_other_keys(kind: Any) -> bool:
-    """Reports whether a TypedDict has ``closed=True`` or ``extra_items``."""
-    nothing = getattr(typing_extensions, "NoExtraItems", None)
-    has_more = vars(kind).get("__extra_items__") not in (nothing, None)
-    return typing_extensions.is_typeddict(kind) and bool(has_more or vars(kind).get("__closed__"))
+def extra_items_of(kind: Any) -> Any:
+    """Gives the hint of a TypedDict's ``extra_items``; MISSING if it takes no other keys."""
+    nothing = getattr(typing_extensions, "NoExtraItems", None), None, typing_extensions.Never
+    hint = vars(kind).get("__extra_items__") if typing_extensions.is_typeddict(kind) else None
+    if hint in nothing:
+        bases = (get_origin(base) or base for base in vars(kind).get("__orig_bases__", ()))
+        inherited = (extra_items_of(b) for b in bases if typing_extensions.is_typeddict(b))
+        return next((found for found in inherited if found is not MISSING), MISSING)
+    return hint
 
 
 def read_fields(
@@ -60,6 +65,7 @@ def read_fields(
     read: Callable[[Any], Node],
     local_names: Mapping[str, Any],
     ignore: Callable[[str], None],
+    unchecked: Callable[[str], None],
 ) -> Iterator[Field]:
     """Gives the fields of a class.
 
@@ -68,6 +74,7 @@ def read_fields(
         read: reads the hint of a field.
         local_names: further names that its hints may use.
         ignore: is called for each part of a field that is left out.
+        unchecked: is called instead if that part is a constraint.
 
     Raises:
         HintError: a name in a hint is unknown.
@@ -75,6 +82,7 @@ def read_fields(
     kind: Any = get_origin(hint) or hint
     try:
         hints = field_hints(hint, local_names, ignore)
+        hints |= inherited_keys(hint, lambda base: field_hints(base, local_names, lambda _: None))
     except names.ERRORS as e:
         msg = f"the hints of {kind.__name__} can't be resolved: {e}"
         raise HintError(msg) from None
@@ -87,8 +95,10 @@ def read_fields(
             written = _inside_init_var(written, hint, local_names, ignore)
         shown = MISSING if required else default
         found = declared(unwrapped(written), shown)
-        for why in filter(None, (*found.ignored, found.refusal, _unread_metadata(kind, name))):
+        for why in filter(None, (*found.ignored, found.refusal)):
             ignore(f"the field {name}: {why}")
+        for why in filter(None, (*found.unchecked, _unread_metadata(kind, name))):
+            unchecked(f"the field {name}: {why}")
         if not required and parameters.get(name, name) != name:
             ignore(f"the alias {parameters[name]} of attrs; callers name that field {name}")
         try:
@@ -101,12 +111,28 @@ def read_fields(
         has_default = not found.required and found.default is not None
         if has_default and not required and typing_extensions.is_typeddict(kind):
             ignore(f"the default of the optional key {name}; make the key required to get it")
-        if found.plain:
+        copier = copier_of(shown) if found.plain and _shares_default(kind, name) else None
+        if copier is not None and not required:
+            yield Field(name, key, node, shown, required, Declaration(Any, shown, copier))
+        elif found.plain:
             yield Field(name, key, node, shown, required)
         elif not required and not is_declaration(default):  # the class's own default counts
             yield Field(name, key, node, shown, required, Declaration(Any, aliases=found.aliases))
         else:
             yield Field(name, key, node, found.default, found.required, found)
+
+
+def _shares_default(kind: Any, name: str) -> bool:
+    """Reports whether a class gives each instance the same object for a field without a value."""
+    if issubclass(kind, msgspec.Struct):
+        found = next(f for f in msgspec.structs.fields(kind) if f.name == name)
+        return found.default is not msgspec.NODEFAULT
+    if dataclasses.is_dataclass(kind):
+        default = kind.__dataclass_fields__[name].default
+        return default is not dataclasses.MISSING and not hasattr(type(default), "__set__")
+    if hasattr(kind, "__attrs_attrs__"):
+        return not hasattr(getattr(kind.__attrs_attrs__, name).default, "factory")
+    return True
 
 
 def _unread_metadata(kind: Any, name: str) -> str:
@@ -226,7 +252,7 @@ def field_hints(
 def inherited_keys(hint: Any, hints_of: Callable[[Any], dict[str, Any]]) -> dict[str, Any]:
     """Gives the hints that a TypedDict has from its bases, with the types that it gives those.
 
-    field_hints leaves their variables open, since released tools get such arguments unconverted.
+    field_hints leaves their variables open.
     """
     kind: Any = get_origin(hint) or hint
     values = dict(zip(getattr(kind, "__parameters__", ()), get_args(hint), strict=False))

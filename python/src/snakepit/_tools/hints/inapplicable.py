@@ -52,7 +52,7 @@ def type_error(text: str) -> Exception:
     return error
 
 
-def _guarded_schema(part: Any, may_pass: Callable[[Any, str], bool]) -> Any:
+def _guarded_schema(part: Any, may_pass: Callable[[Any], bool]) -> Any:
     """Copies a part of a core schema if it has constraint functions; models share their schemas."""
     if type(part) in (list, tuple):
         items = [_guarded_schema(item, may_pass) for item in part]
@@ -71,9 +71,7 @@ def _is_constraint(function: Any) -> bool:
     return callable(plain) and str(getattr(plain, "__module__", "")).startswith("pydantic._")
 
 
-def _guarded(
-    constraint: Callable[..., Any], may_pass: Callable[[Any, str], bool]
-) -> Callable[..., Any]:
+def _guarded(constraint: Callable[..., Any], may_pass: Callable[[Any], bool]) -> Callable[..., Any]:
     bounds = getattr(constraint, "keywords", {})  # a functools.partial has them
     # This one raises the TypeError of math.isfinite, and the others one that names the constraint.
     tests_finite = getattr(getattr(constraint, "func", constraint), "__name__", "") == _TESTS_FINITE
@@ -91,7 +89,7 @@ def _guarded(
         except TypeError as e:
             if not tests_finite and "apply constraint" not in str(e):
                 raise
-            if not may_pass(value, str(e).partition(" to supplied value")[0]):
+            if not may_pass(value):
                 raise type_error(str(e)) from None
             return value
 
@@ -114,5 +112,5 @@ def _checked_array(array: Any, rules: list[Rule]) -> Any:
 def _rules_of(bounds: dict[str, Any]) -> list[Rule]:
     try:
         return of_fields(types.SimpleNamespace(**bounds))
-    except HintError:  # the start has warned of it
+    except HintError:  # the start has refused it
         return []

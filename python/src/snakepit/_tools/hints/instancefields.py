@@ -106,6 +106,11 @@ def _reads_itself(node: Node) -> bool:
     return node.reads_text or (node.rechecked and replaces_check(get_args(node.hint)[1:]))
 
 
+def options_in(node: Node) -> list[Node]:
+    """Gives the hints of which a value must fit one."""
+    return _options(node, set())
+
+
 def _options(node: Node, seen: set[int]) -> list[Node]:
     """Opens unions, aliases and constraints, up to a hint whose own code reads the value."""
     if id(node) in seen:

@@ -1,15 +1,11 @@
 """Has pydantic run the constraints that it would pass over: msgspec.Meta and Timezone.
 
 Such a constraint may be meant for the value before a validator changes it, as msgspec has it, or
-for the value at its place among the validators, as pydantic has it. Either may fit. A value
-passes with a warning if it fits only as it was sent, or if the validators have repaired it, as by
-a clamp: released programs rely on both.
+for the value at its place among the validators, as pydantic has it. Either may fit.
 """
 
 from __future__ import annotations
 
-import copy
-import logging
 import sys
 import threading
 from collections.abc import Callable, Iterable
@@ -19,13 +15,11 @@ import msgspec
 from typing_extensions import override
 
 from snakepit._tools.hints.inapplicable import type_error
-from snakepit._tools.hints.likeness import are_alike
 from snakepit._tools.hints.node import Misfit
 
 if TYPE_CHECKING:
     from snakepit._tools.hints.constraints import Constrained
 
-_logger: Final = logging.getLogger("snakepit")
 
 _CHANGE_A_TYPED_VALUE: Final = ("AfterValidator", "WrapValidator")
 _CHANGE_ANY_VALUE: Final = ("BeforeValidator", *_CHANGE_A_TYPED_VALUE)
@@ -117,24 +111,18 @@ class _Test:
         self._rules = rules
         self._tests_input = tests_input
         self._current = _Current()
-        self._must_warn = True
 
     def around(self, sent: Any, validate: Callable[[Any], Any]) -> Any:
         """Runs the other steps and the author's validators, and decides."""
-        # A validator may change the value in place, so it's tested before they run.
-        sent_fits = self._has_type(sent) and self._fits(sent)
         found = _Findings()
         try:
             value = self._run(validate, sent, found)
         except Exception:
-            if found.refusal is None or sent_fits:
+            if found.refusal is None:
                 raise
             raise found.refusal from None  # a validator has failed on a value that is wrong anyway
-        if found.refusal is None:
-            return value
-        if not sent_fits and not self._is_repaired(value, validate):
+        if found.refusal is not None:
             raise found.refusal
-        self._warn_once(found.refusal, "as it was sent" if sent_fits else "that the tool gets")
         return value
 
     def _run(self, validate: Callable[[Any], Any], value: Any, found: _Findings) -> Any:
@@ -143,21 +131,6 @@ class _Test:
             return self.if_skipped(validate(value))
         finally:
             self._current.findings = outer
-
-    def _is_repaired(self, result: Any, validate: Callable[[Any], Any]) -> bool:
-        """Reports whether a caller could have sent the validators' result, with the same outcome.
-
-        That holds after a clamp or a strip. It doesn't for a hash that happens to be long enough.
-        """
-        if not self._has_type(result) or not self._fits(result):
-            return False
-        found = _Findings()
-        try:
-            # A validator may change its value in place, so it gets a copy.
-            is_same = are_alike(self._run(validate, copy.deepcopy(result), found), result)
-        except Exception:  # noqa: BLE001  validators are the tool's code
-            return False
-        return is_same and found.refusal is None
 
     def enter(self, value: Any) -> Any:
         """Sees what the type check gets, or the PlainValidator in its place."""
@@ -204,9 +177,6 @@ class _Test:
             return ValueError(misfit.text())
         return type_error(misfit.text())
 
-    def _fits(self, value: Any) -> bool:
-        return self._is_judged(value) and self._misfit(value) is None
-
     def _is_judged(self, value: Any) -> bool:
         """Reports whether the rules say something of a value: None fits where it is allowed."""
         return value is None or self._rules.can_test(value)
@@ -217,13 +187,3 @@ class _Test:
         except Misfit as e:
             return e
         return None
-
-    def _warn_once(self, refusal: Exception, form: str) -> None:
-        if self._must_warn:
-            self._must_warn = False
-            _logger.error(
-                "a value passes although its constraint holds only for the value %s, and not "
-                "where it stands among the validators (%s). pydantic's Field would refuse it",
-                form,
-                refusal,
-            )

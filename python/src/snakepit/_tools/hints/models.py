@@ -39,8 +39,10 @@ from snakepit._tools.hints.node import (
     type_name,
 )
 from snakepit._tools.hints.preparation import Preparation
-from snakepit._tools.hints.scalars import KINDS, Scalar
+from snakepit._tools.hints.scalars import KINDS, Anything, Scalar
+from snakepit._tools.hints.strictfields import has_strict_part, strictness, with_numbers_as_sent
 from snakepit._tools.hints.tensors import with_dtype
+from snakepit._tools.hints.unknownkeys import KeysInModel
 from snakepit._tools.hints.unquoting import copied
 from snakepit._values.annotations import read_signature
 
@@ -101,7 +103,7 @@ class Validated(Node):
         self.makes_instance = base is None
         self._base = base
         self._raw = raw
-        self._strict = base is not None and _is_strict(get_args(hint)[1:])
+        self._strict = base is not None and bool(strictness(get_args(hint)[1:]))
         self.reads_text = base is not None and _reads_text(get_args(hint)[1:])
         self._adapter = _adapter(hint)
         self._validator = self._adapter
@@ -115,6 +117,11 @@ class Validated(Node):
         has_fields = hasattr(self.kind, "__pydantic_fields__") and not is_root_model(self.kind)
         self.may_rename = has_fields and _validates_before(self.kind, "")
         self.drops_keys = has_fields and not self.may_rename
+        config = config_of(self.kind)
+        self.decides_on_keys = self.may_rename or bool(config.keys() & {"extra", "alias_generator"})
+        if config.get("strict") and not hasattr(self.kind, "model_fields"):
+            # pydantic would take only an instance of a dataclass. The SDK checks the fields.
+            self._options["strict"] = False
 
     def read_fields(self, read: Callable[[Any], Node]) -> None:
         """Reads the hints of a model's fields."""
@@ -195,6 +202,7 @@ class Validated(Node):
         if self.holds(value):
             return value
         try:
+            self._keys_inside.refuse_unknown(value)
             prepared = self._int_lists.exact(self._for_pydantic(value, tried))
             value = self._instance_fields.made(prepared, tried)
         except Misfit as e:
@@ -246,6 +254,10 @@ class Validated(Node):
         return InstanceFields(self)
 
     @functools.cached_property
+    def _keys_inside(self) -> KeysInModel:
+        return KeysInModel(self if self._base is None or self._raw else Anything())
+
+    @functools.cached_property
     def _int_lists(self) -> IntLists:
         return IntLists(self)
 
@@ -272,17 +284,19 @@ class Validated(Node):
 
     @override
     def unvalidated(self, value: Any, tried: Tried, convert: Convert) -> Any:
+        if self._base is None and is_root_model(self.kind) and "root" in self._strict_fields:
+            return self._with_bytes({"root": value}, tried, in_root=True)["root"]
         if self._base is None:
             return self._with_bytes(value, tried) if type(value) is dict else value
-        if self._raw:
+        if self._raw and (self.reads_text or not self._has_strict_part):
             return value
         made = convert(self._base, value, tried)
-        # These are the conversions of numbers that pydantic's strict mode refuses in JSON too.
-        is_lax = isinstance(value, int | float) and type(made) in (int, dt.timedelta)
-        return value if self._strict and is_lax else made
+        return with_numbers_as_sent(value, made) if self._strict else made
 
-    def _with_bytes(self, value: dict[Any, Any], tried: Tried) -> dict[Any, Any]:
-        """Converts the fields whose JSON form pydantic reads as something else."""
+    def _with_bytes(
+        self, value: dict[Any, Any], tried: Tried, *, in_root: bool = False
+    ) -> dict[Any, Any]:
+        """Converts the fields whose JSON form pydantic reads as something else, or refuses."""
         given = dict(value)
         for key, preparation in self._misread.items():
             if key not in given or self._decoders[self._keys[key]].read(given[key]):
@@ -290,8 +304,31 @@ class Validated(Node):
             try:
                 given[key] = preparation.convert(given[key], tried)
             except Misfit as e:
-                raise e.in_field(str(key)) from None
+                raise (e if in_root else e.in_field(str(key))) from None
+            if self._keys[key] in self._strict_fields:
+                given[key] = with_numbers_as_sent(value[key], given[key])
         return given
+
+    @functools.cached_property
+    def _has_strict_part(self) -> bool:
+        try:
+            return has_strict_part(core_schema_of(self.hint))
+        except sys.modules["pydantic"].PydanticUserError:  # the check itself reports it
+            return False
+
+    @functools.cached_property
+    def _strict_fields(self) -> set[str]:
+        """The fields that are strict, or have a strict part, and that no validator reads first."""
+        found = set()
+        for name, node in self._fields.items() if self._has_strict_part else ():
+            said = strictness(self._infos[name].metadata)
+            is_strict = config_of(self.kind).get("strict") if said is None else said
+            parts = (
+                n for n in reachable(node, through_validators=True) if isinstance(n, Validated)
+            )
+            if is_strict or any(part._has_strict_part for part in parts):  # noqa: SLF001  of this class
+                found.add(name)
+        return {name for name in found if not self.reads_raw_at(name)}
 
     @functools.cached_property
     def _misread(self) -> dict[object, Preparation]:
@@ -313,7 +350,7 @@ class Validated(Node):
         """Reports whether a field holds a type whose JSON form pydantic doesn't decode."""
         parts = reachable(self._fields[name], through_validators=True)
         is_binary = any(part.hint in (bytes, bytearray, complex) for part in parts)
-        return is_binary and not self._is_encoded(name)
+        return (is_binary or name in self._strict_fields) and not self._is_encoded(name)
 
     def _is_encoded(self, name: str) -> bool:
         field = self._infos[name]
@@ -434,11 +471,6 @@ def _has_validator(hint: Any) -> bool:
     name = type(hint).__name__
     is_validator = name.endswith("Validator") or name in ("Json", "EncodedBytes", "EncodedStr")
     return is_validator or any(map(_has_validator, get_args(hint)))
-
-
-def _is_strict(metadata: Iterable[Any]) -> bool:
-    parts = (part for item in metadata for part in (item, *getattr(item, "metadata", ())))
-    return any(getattr(part, "strict", None) is True for part in parts)
 
 
 def accepted_metadata(inner: Any, metadata: Iterable[Any]) -> list[Any]:

@@ -219,7 +219,11 @@ class Node(ABC):
     casts: bool = False
     """The hint is an array's and names a dtype, to which convert casts."""
     drops_keys: bool = False
-    """The hint is a class that ignores the keys of a map for which it has no field."""
+    """The hint is a class that takes only those keys of a map for which it has a field."""
+    is_closed: bool = False
+    """The SDK refuses the other keys, which msgspec or pydantic would drop."""
+    decides_on_keys: bool = False
+    """The hint's config or validator says what happens to keys, also in plain classes inside it."""
     may_rename: bool = False
     """The hint is a class with a validator that sees the whole map, and so may read any key."""
     rechecked: bool = False

@@ -34,6 +34,7 @@ from snakepit._tools.hints import (
     tensors,
 )
 from snakepit._tools.hints.coreschema import has_own_core_schema
+from snakepit._tools.hints.declarations import MISSING
 from snakepit._tools.hints.node import (
     Definitions,
     HintError,
@@ -83,15 +84,25 @@ class Alias(Node):
 class Reader:
     """Reads the hints of one tool."""
 
-    def __init__(self, local_names: dict[str, Any] | None = None) -> None:
-        """Takes the classes of the functions around the tool, which postponed hints may name."""
+    def __init__(
+        self, local_names: dict[str, Any] | None = None, *, is_closed: bool = False
+    ) -> None:
+        """Makes it.
+
+        Args:
+            local_names: the classes of the functions around the tool, for postponed hints.
+            is_closed: classes with fields refuse unknown keys, as those of arguments do.
+        """
         self._local_names = local_names or {}
+        self._is_closed = is_closed
         self._known: dict[Any, Node] = {}
         """Classes and aliases, which may refer to themselves."""
         self._ignored: list[str] = []
+        self.unchecked: list[str] = []
+        """The constraints and validators in the hints so far that can't be applied."""
 
     def take_ignored(self) -> list[str]:
-        """Says which parts of the hints that were read since the last time can't be checked."""
+        """Says which other parts of the hints that were read since the last time are left out."""
         ignored, self._ignored = self._ignored, []
         return ignored
 
@@ -151,7 +162,7 @@ class Reader:
         base = tensors.with_dtype(self.read(inner), metadata)
         if isinstance(base, OneOf) and models.is_left_to_right(metadata):
             base = base.in_order()
-        extra = constraints.read_extra(metadata, base, self._ignored.append)
+        extra = constraints.read_extra(metadata, base, self.unchecked.append)
         if extra.pydantic:
             metadata = self._for_pydantic(metadata, base)
             if any(map(models.takes_raw, metadata)):
@@ -160,15 +171,15 @@ class Reader:
             try:
                 return _validated(inner, metadata, base)
             except HintError as e:
-                self._ignored.append(str(e))
+                self.unchecked.append(str(e))
             if kept := models.accepted_metadata(inner, metadata):
                 return _validated(inner, kept, base)
         return constraints.Constrained(hint, base, extra) if extra != constraints.Extra() else base
 
     def _note_passed_over(self, hints: list[Any], where: str) -> None:
-        """Warns of constraints in hints that pydantic checks alone."""
+        """Notes the constraints in hints that pydantic checks alone."""
         if any(map(constraints.has_passed_over, hints)):
-            self._ignored.append(
+            self.unchecked.append(
                 f"pydantic alone checks {where}, and doesn't know the msgspec.Meta or Timezone "
                 "inside it; write pydantic's Field or AwareDatetime instead"
             )
@@ -176,13 +187,13 @@ class Reader:
     def _for_pydantic(self, metadata: list[Any], base: Node) -> list[Any]:
         """Adds a validator for each constraint that pydantic passes over."""
         for constraint in list(filter(constraints.passed_over_by_pydantic, metadata)):
-            extra = constraints.read_extra([constraint], base, lambda _: None)  # it has warned
+            extra = constraints.read_extra([constraint], base, lambda _: None)  # it's noted
             if not extra.rules or "pydantic" not in sys.modules:
                 continue
             try:
                 rules = constraints.Constrained(base.hint, base, extra)
             except HintError as e:
-                self._ignored.append(str(e))
+                self.unchecked.append(str(e))
             else:
                 metadata = metatest.with_test(metadata, constraint, rules)
         return metadata
@@ -224,15 +235,10 @@ class Reader:
                 return classes.Impossible(hint, str(e))
             model.read_fields(self.read)
             return model
-        self._note_typed_base(kind)
-        if fields.has_rule_for_other_keys(kind):
-            self._ignored.append(
-                f"closed and extra_items of {kind.__name__}: other keys are dropped"
-            )
         if has_own_core_schema(kind) and "pydantic_core" in sys.modules:
-            self._ignored.append(f"the schema of {kind.__name__}; import pydantic in the adapter")
+            self.unchecked.append(f"the schema of {kind.__name__}; import pydantic in the adapter")
         elif hasattr(kind, "__get_validators__"):
-            self._ignored.append(f"the validators of {kind.__name__}, which are for pydantic 1")
+            self.unchecked.append(f"the validators of {kind.__name__}, which are for pydantic 1")
         if fields.is_record(kind):
             return self._configured(hint, kind) or self._record(hint)
         return media.node_of(hint, kind) or self._container(hint, kind) or self._other(hint, kind)
@@ -244,19 +250,22 @@ class Reader:
         try:
             node = configured.Configured(hint, self._local_names)
         except HintError as e:
-            self._ignored.append(f"the config and the decorators of {kind.__name__}, since {e}")
+            self.unchecked.append(f"the config and the decorators of {kind.__name__}, since {e}")
             return None
+        node.is_closed = self._is_closed and not node.decides_on_keys
         self._remember(hint, node)
         node.read_fields(self.read)
         self._note_passed_over(node.left_to_pydantic(), f"the fields of {kind.__name__}")
         return node
 
     def _record(self, hint: Any) -> Node:
-        record = records.Record(hint)
+        others = fields.extra_items_of(get_origin(hint) or hint)
+        record = records.Record(hint, is_closed=self._is_closed and others is MISSING)
         record.needs_init = initializers.does_more(record.kind)
         self._remember(hint, record)
-        found = fields.read_fields(hint, self.read, self._local_names, self._ignored.append)
-        record.fields.extend(found)
+        notes = self._ignored.append, self.unchecked.append
+        record.fields.extend(fields.read_fields(hint, self.read, self._local_names, *notes))
+        record.others = None if others is MISSING else self.read(others)
         return record
 
     def _remember(self, hint: Any, node: Node) -> None:
@@ -277,16 +286,14 @@ class Reader:
             return containers.Map(hint, kind, self.read(key), self.read(value))
         return None
 
-    def _note_typed_base(self, kind: Any) -> None:
-        """Warns of the types in ``class Users(list[User])``: released tools get such items raw."""
+    def _typed_base(self, hint: Any, kind: Any) -> Any:
+        """Gives the ``list[User]`` of ``class Users(list[User])``; None without such a base."""
+        given = dict(zip(getattr(kind, "__parameters__", ()), get_args(hint), strict=False))
         for base in filter(get_args, getattr(kind, "__orig_bases__", ())):
-            origin = get_origin(base)
-            is_container = origin in containers.SEQUENCES or origin in containers.MAPS
-            is_container = (
-                is_container and not fields.is_record(kind) and get_args(base)[-1] is not Any
-            )
-            if is_container or typing_extensions.is_typeddict(origin):
-                self._ignored.append(f"the types in {base!r:.200}, the base of {kind.__name__}")
+            if get_origin(base) in containers.SEQUENCES or get_origin(base) in containers.MAPS:
+                own = dict(zip(getattr(base, "__parameters__", ()), get_args(hint), strict=False))
+                return _resolved(fields.substitute(base, given or own), kind.__module__)
+        return None
 
     def _other(self, hint: Any, kind: Any) -> Node:
         if issubclass(kind, enum.Flag):
@@ -300,7 +307,11 @@ class Reader:
         if classes.arrives(kind):
             return classes.Instance(hint)
         if (found := classes.from_base(kind)) is not None:
-            return classes.Made(hint, self.read(found[0]), found[1])
+            made = self._known[_key(hint)] = Alias(hint)  # its items may be of this class again
+            plain = self.read(self._typed_base(hint, kind) or found[0])
+            made.target = classes.Made(hint, plain, found[1])
+            self._known[_key(hint)] = made.target
+            return made.target
         if (make := classes.from_text(kind, hint)) is not None:
             is_number = issubclass(kind, numbers.Number)
             base = self.read(int | float | str) if is_number else Scalar(str, KINDS[str])

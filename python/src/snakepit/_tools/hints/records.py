@@ -14,7 +14,6 @@ import typing_extensions
 from typing_extensions import override
 
 from snakepit import errors
-from snakepit._telemetry import log
 from snakepit._tools.hints import initializers
 from snakepit._tools.hints.docstrings import descriptions
 from snakepit._tools.hints.node import (
@@ -29,8 +28,10 @@ from snakepit._tools.hints.node import (
     misfit_in,
     misfit_of,
     msgspec_takes,
+    reachable,
 )
 from snakepit._tools.hints.scalars import KINDS
+from snakepit._tools.hints.unknownkeys import unknown_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -43,8 +44,10 @@ class Record(Node):
 
     drops_keys = True
 
-    def __init__(self, hint: Any) -> None:
+    def __init__(self, hint: Any, *, is_closed: bool = False) -> None:
         """Makes a record without fields; the reader adds them, since they may refer to it."""
+        self.others: Node | None = None
+        """The hint for the values of other keys, if it's a TypedDict with extra_items."""
         self.hint = hint
         self.kind: Any = get_origin(hint) or hint
         self.fields: list[Field] = []
@@ -58,7 +61,9 @@ class Record(Node):
         config = getattr(self.kind, "__struct_config__", None)
         self._tag = {config.tag_field: config.tag} if config and config.tag_field else {}
         self._by_place = self._is_tuple or bool(config and config.array_like)
-        self._strict = bool(config and config.forbid_unknown_fields)
+        self._forbids = bool(config and config.forbid_unknown_fields)
+        self.is_closed = is_closed and not self._forbids
+        self._strict = is_closed or self._forbids
 
     @override
     def is_exact(self) -> bool:
@@ -72,7 +77,8 @@ class Record(Node):
 
     @functools.cached_property
     def _taken(self) -> bool:
-        return not self._declared and msgspec_takes(self)
+        has_others = any(getattr(node, "others", None) for node in reachable(self))
+        return not self._declared and not has_others and msgspec_takes(self)
 
     @functools.cached_property
     def _declared(self) -> bool:
@@ -80,14 +86,14 @@ class Record(Node):
 
     @override
     def parts(self) -> Iterable[Node]:
-        return [f.node for f in self.fields]
+        return [*(f.node for f in self.fields), *filter(None, [self.others])]
 
     @override
     def part_at(self, key: object) -> Node | None:
         if isinstance(key, int):
             index = key - len(self._tag)
             return self.fields[index].node if 0 <= index < len(self.fields) else None
-        return next((f.node for f in self.fields if key in (f.key, *f.aliases)), None)
+        return next((f.node for f in self.fields if key in (f.key, *f.aliases)), self.others)
 
     @override
     def convert(self, value: Any, tried: Tried) -> Any:
@@ -100,8 +106,6 @@ class Record(Node):
         if self._declared:
             value = self._by_keys(value)
         self._check_names(value)
-        if self.needs_init and not self._unnamed.isdisjoint(value):
-            self._name_dropped(value)
         made = {}
         for f in self.fields:
             if f.key in value:
@@ -113,20 +117,18 @@ class Record(Node):
                 default = f.declaration.make(made)
                 checks = f.declaration.checks_default
                 made[f.key] = f.node.convert(default, tried) if checks else default
+        if self.others is not None:
+            made |= self._others_of(value, self.others, tried)
         return self._make(made)
 
-    @functools.cached_property
-    def _unnamed(self) -> set[str]:
-        """The fields that callers can't set, and that the log hasn't named yet."""
-        return set(initializers.without_init(self.kind))
-
-    def _name_dropped(self, value: dict[Any, Any]) -> None:
-        for name in self._unnamed.intersection(value):
-            self._unnamed.discard(name)
-            log.report_dropped(
-                f"the field {name!r} of an argument is dropped, since {self.kind.__name__} has it "
-                "with init=False; if callers are to set it, remove that option"
-            )
+    def _others_of(self, value: dict[Any, Any], hint: Node, tried: Tried) -> dict[Any, Any]:
+        made = {}
+        for key in (key for key in value if key not in self._known):
+            try:
+                made[key] = hint.convert(value[key], tried)
+            except Misfit as e:
+                raise e.in_field(str(key)) from None
+        return made
 
     def _by_keys(self, value: dict[Any, Any]) -> dict[Any, Any]:
         """Puts the keys of fields in the place of their aliases."""
@@ -137,10 +139,10 @@ class Record(Node):
         return found
 
     def _named(self, items: list[Any] | tuple[Any, ...]) -> dict[str, Any]:
-        if len(items) > len(self.fields) and self._is_tuple:
-            msg = f"Expected `array` of at most length {len(self.fields)}, got {len(items)}"
-            raise Misfit(msg)
         keys = [*self._tag, *(f.key for f in self.fields)]
+        if len(items) > len(keys) and (self._is_tuple or self._strict):
+            msg = f"Expected `array` of at most length {len(keys)}, got {len(items)}"
+            raise Misfit(msg)
         return dict(zip(keys, items, strict=False))
 
     def _check_names(self, value: dict[str, Any]) -> None:
@@ -173,10 +175,13 @@ class Record(Node):
                 msg = f"Object missing required field `{f.key}`"
                 yield Misfit(msg).in_field(f.key)
         for key in value if self._strict else ():
-            if key not in self._known:
-                name = str(key)[:64]
-                msg = f"Object contains unknown field `{name}`"
-                yield Misfit(msg).in_field(name)
+            if key in initializers.without_init(self.kind):
+                msg = (
+                    f"Object contains the field `{key}`, which callers can't set: it has init=False"
+                )
+                yield Misfit(msg).in_field(key)
+            elif key not in self._known:
+                yield unknown_key(key)
 
     def _make(self, made: dict[str, Any]) -> Any:
         if self._is_typed_dict:
@@ -257,6 +262,8 @@ class Record(Node):
         schema["required"] = [*self._tag, *(keys[f.key] for f in self.fields if f.required)]
         if self._strict:
             schema["additionalProperties"] = False
+        elif self.others is not None:
+            schema["additionalProperties"] = self.others.schema(defs) or True
         return schema
 
 

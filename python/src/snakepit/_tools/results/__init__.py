@@ -1,10 +1,15 @@
 """Results and chunks by the return hint of their tool: what is sent, and whether it fits.
 
+A result or a chunk that doesn't fit the return hint, or can't be encoded, fails the call with
+``invalid_result`` and the value's path. A value also fits if it converts without loss, as an
+``int`` or numpy's float does for ``float``, or if it's sent as the hint's type, as a ``Path`` is
+for ``str`` and an array for a list. An instance of a pydantic model isn't validated again.
+
 Over HTTP and MCP, a result or a chunk has the fields that the return hint declares and no others,
 at any depth, and your serializers for JSON have run. Go callers ask for that with
 ``snakepit.Declared()``. The log names each dropped field once. The knob ``filter_results`` turns
-the filter off, ``result_aliases`` gives fields their aliases, and ``check_results`` fails a result
-that doesn't fit its hint. A call with an id keeps the form that its first caller asked for.
+the filter off, and ``result_aliases`` gives fields their aliases. A call with an id keeps the form
+that its first caller asked for.
 
 - An instance of the declared class or of a subclass gives the declared fields, with computed fields
   and without excluded ones. What its own model excludes or masks stays hidden.
@@ -13,8 +18,7 @@ that doesn't fit its hint. A call with an id keeps the form that its first calle
   itself, and not its ``model_dump()``, on which your validators and serializers would run again.
   If you override ``model_dump``, the serializers also run beside it, to find the declared fields.
 - Any other dict, a database row or another object gives the declared fields from its keys or
-  attributes. A pydantic model validates them first. Fields that don't fit are sent as they are,
-  unless the model has validators or a ``validation_alias``: then the call fails.
+  attributes. A pydantic model validates them first.
 - A validator in an ``Annotated`` hint and the ``__post_init__`` of a plain dataclass don't run on a
   result. To mask a result, write a ``PlainSerializer``.
 - A query, a row, a series or a data frame in a list's place becomes a list. A NaN becomes null
@@ -22,8 +26,9 @@ that doesn't fit its hint. A call with an id keeps the form that its first calle
 - A value for a union has the fields of its own class, or of the option that a ``Literal`` or a
   ``Discriminator`` chooses, or else of the option that drops the fewest.
 - A model for a hint without fields, such as ``Any`` or ``dict``, has all fields of its own class.
-- A number, a text or ``None`` of a wrong type is sent as it is. A record that lacks a required
-  field, or a list in a record's place, fails with ``invalid_result``.
 - An instance of a SQLModel table is loaded again after a commit. If its database session is closed,
-  the result is ``{}`` and the log has an error.
+  the call fails.
+
+With ``check_results: false``, a number, a text or ``None`` of a wrong type is sent as it is, and so
+are an object's fields that don't fit a model without validators.
 """

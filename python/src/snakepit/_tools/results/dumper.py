@@ -21,6 +21,7 @@ from snakepit._tools.hints.models import core_schema_of
 from snakepit._tools.results import held, inputs, owndump, sources
 from snakepit._tools.results.serializer import serializer_of
 from snakepit._tools.results.traits import MAX_CLASSES
+from snakepit._values import expired
 from snakepit._values.convert import simpler
 from snakepit._values.libraries import is_secret
 
@@ -96,11 +97,7 @@ class Dumper:
     def _in_declared_form(self, dumped: Any, value: Any) -> Any:
         with contextlib.suppress(Exception):  # the override may leave out the field that raises
             return self._merged(dumped, value)
-        try:
-            return self._merged(dumped, owndump.with_sent_fields(value, dumped))
-        except Exception as e:  # noqa: BLE001  the author's serializers raise anything
-            owndump.report_unfiltered(self._hint, _misfit_of(e))
-        return dumped
+        return self._merged(dumped, owndump.with_sent_fields(value, dumped))
 
     def _merged(self, dumped: Any, value: Any) -> Any:
         """Tries names and aliases, since the override may have asked for either."""
@@ -148,6 +145,7 @@ def as_python(model: Any, *, aliases: bool) -> Any:
     """Serializes a model in pydantic's Python mode, which keeps times, bytes and the like."""
     options = {"by_alias": True} if aliases else {}
     if hasattr(type(model), "model_dump"):
+        expired.reload_all(model)
         return model.model_dump(**options)
     if not hasattr(type(model), "__pydantic_serializer__"):  # a secret
         return simpler(model)

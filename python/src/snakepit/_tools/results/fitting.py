@@ -2,33 +2,63 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime as dt
 import sys
 from collections.abc import Mapping
 from decimal import Decimal
-from typing import Any, Final, get_origin
+from typing import Any, Final, get_args, get_origin
 
+from snakepit import _values, errors
 from snakepit._tools.hints import Misfit, Node
 from snakepit._tools.hints.arrays import NumpyArray
+from snakepit._tools.hints.choices import Choice
 from snakepit._tools.hints.configured import Configured
 from snakepit._tools.hints.constraints import Constrained
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
-from snakepit._tools.hints.models import Validated, misfit_of
+from snakepit._tools.hints.coreschema import is_root_model
+from snakepit._tools.hints.instancefields import replaces_check
+from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.reader import Alias
-from snakepit._tools.hints.scalars import Scalar
+from snakepit._tools.hints.scalars import Anything, Scalar
 from snakepit._tools.hints.shapes import check_shape
 from snakepit._tools.hints.tensors import Tensor
 from snakepit._tools.hints.unions import OneOf
-from snakepit._tools.results import masks, sources
-from snakepit._tools.results.containers import items_of
+from snakepit._tools.results import forms, inputs, masks, sources, unfiltered
+from snakepit._tools.results.containers import is_row, items_of
 from snakepit._tools.results.declared import Declared, is_unset
+from snakepit._tools.results.traits import VALIDATORS
+from snakepit._values.exact import EXACT
+from snakepit._values.frames import frame_of
 
 _SUBCLASS: Final = 1
 _OTHER_CLASS: Final = 2
 _NARROWER: Final[dict[Any, type]] = {int: bool, dt.date: dt.datetime}
 """Subclasses whose JSON isn't that of their base."""
+_SENT_AS_THEY_ARE: Final = frozenset({*EXACT, list, dict, tuple, set, frozenset})
+_OF_DTYPE: Final = {"b": bool, "i": int, "u": int, "f": float, "U": str}
+
+
+def exact_types(node: Node) -> frozenset[type]:
+    """Gives the types of which each value fits a hint, so that only its type needs a look."""
+    match node:
+        case Scalar():
+            return frozenset({float, int} if node.hint is float else {node.hint})
+        case Choice() if isinstance(node.hint, type):
+            return frozenset({node.hint})
+        case OneOf():
+            return frozenset().union(*map(exact_types, node.options))
+        case Constrained() if not node.has_rules:
+            return exact_types(node.base)
+        case _:
+            return frozenset()
+
+
+def is_set(node: Node) -> bool:
+    """Reports whether a hint allows each item only once."""
+    return (get_origin(node.hint) or node.hint) in (set, frozenset)
 
 
 def source_for(node: Declared, value: Any) -> sources.Source:
@@ -53,7 +83,9 @@ def source_for(node: Declared, value: Any) -> sources.Source:
 class Fitting:
     """Compares one result with hints. It changes nothing."""
 
-    def __init__(self, *, is_check: bool = False) -> None:
+    def __init__(self, *, is_check: bool = False, is_dumped: bool = False) -> None:
+        self.is_dumped = is_dumped
+        """A Dumper gets the result next, and validates what stands for a model."""
         self._is_check = is_check  # else it chooses an option, which may take a number as it is
         # By union and value, which is kept so that its id stays its own. Without this the time for
         # nested unions would double with each level.
@@ -65,7 +97,20 @@ class Fitting:
         Raises:
             Misfit: the value doesn't fit.
         """
+        try:
+            return self._distance(node, value)
+        except Misfit:
+            has_other_form = type(value) not in _SENT_AS_THEY_ARE
+            if self._is_check and has_other_form and not isinstance(node, Declared | Validated):
+                # A Path is sent as a text, a tensor as an array, and a dataclass as a map.
+                with contextlib.suppress(Misfit):
+                    return self._distance(node, _as_sent(value))
+            raise
+
+    def _distance(self, node: Node, value: Any) -> int:
         match node:
+            case OneOf() if self._is_check and sources.is_gap(value) and forms.takes_gap(node):
+                return 0
             case OneOf():
                 return self.nearest(node, value)[0]
             case Alias():
@@ -82,14 +127,14 @@ class Fitting:
                 return self._items(node, value)
             case Map():
                 return self._entries(node, value)
-            case Scalar() if (
-                self._is_check and node.hint is Decimal and not isinstance(value, Decimal)
-            ):
-                raise got(node.name, value)  # a number would be sent where the schema has a text
+            case Scalar() if self._is_check and Decimal in (node.hint, type(value)):
+                return _decimal(node, value)
             case _:
                 array = node.array if isinstance(node, Tensor) else node
                 if self._is_check and isinstance(array, NumpyArray):
                     check_shape(array.sizes, value)
+                    if _has_kind_of_dtype(array, value):
+                        return 0
                 return _simple(node, value)
 
     def nearest(self, node: OneOf, value: Any) -> tuple[int, Node]:
@@ -123,17 +168,27 @@ class Fitting:
     def _validated(self, node: Validated, value: Any) -> int:
         for base in node.alternatives() if node.is_annotated else ():
             distance = self.distance(base, value)
-            if not node.reads_text and sources.has_no_fields(value):
+            if sources.has_no_fields(value) and not _has_code(node):
                 node.convert(value, {})  # for its constraints
             return distance
         if node.holds(value):
             return 0 if type(value) is node.kind else _SUBCLASS
         if not hasattr(node.kind, "__pydantic_validator__") and not isinstance(node, Configured):
             return _simple(node, value)
+        is_input = hasattr(node.kind, "__pydantic_validator__") or dataclasses.is_dataclass(
+            node.kind
+        )
+        if self.is_dumped and is_input and not sources.has_no_fields(value):
+            return _OTHER_CLASS
+        if self._is_check and is_input and isinstance(value, Mapping):
+            inputs.instance_of(value, [node.kind])
+            return _OTHER_CLASS
+        if self._is_check and is_input:
+            value = sources.with_none_for_gaps(value, node.kind)
         try:
             return _OTHER_CLASS + sources.validated(value, node.kind)[1]
         except sys.modules["pydantic"].ValidationError as e:
-            raise misfit_of(e, value) from None
+            raise sources.misfit_in(value, node.kind, e) from None
 
     def _record(self, node: Declared, value: Any) -> int:
         source = source_for(node, value)
@@ -158,6 +213,8 @@ class Fitting:
         return distance
 
     def _items(self, node: Sequence | FixedTuple, value: Any) -> int:
+        if self._is_check and (fits_by_dtype(node, value) or _fits_by_columns(node, value)):
+            return 0
         items = list(items_of(value, node.name))
         if self._is_check and _repeats_in_set(node, items):
             raise Misfit("Expected a set, got an item twice")
@@ -179,9 +236,18 @@ class Fitting:
         return distance
 
     def _entries(self, node: Map, value: Any) -> int:
+        keys, items = node.parts()
+        if (
+            self._is_check
+            and _is_open(node)
+            and not isinstance(value, Mapping)
+            and _has_names(value)
+        ):
+            return 0
+        if self._is_check and is_row(value) and hasattr(value, "keys"):
+            value = dict(value)
         if not isinstance(value, Mapping):
             raise got(node.name, value)
-        keys, items = node.parts()
         distance = 0
         for key, item in value.items():
             try:
@@ -191,8 +257,86 @@ class Fitting:
         return distance
 
 
+def _has_code(node: Validated) -> bool:
+    """Reports whether an Annotated hint has a validator, which is written for arguments."""
+    parts = get_args(node.hint)[1:]
+    return (
+        node.reads_text
+        or replaces_check(parts)
+        or any(type(p).__name__ in VALIDATORS for p in parts)
+    )
+
+
+def _as_sent(value: Any) -> Any:
+    """Gives what a caller in Python would get for a value; the value if it can't be sent."""
+    try:
+        return _values.decode(_values.encode(value, strict=True))
+    except (errors.InvalidResultError, _values.DecodeError):
+        return value
+
+
+def _decimal(node: Scalar, value: Any) -> int:
+    """Checks a Decimal, or a value for that hint. A float isn't exact enough to stand for one."""
+    number = forms.as_number(node, value) if type(value) is Decimal else value
+    if not isinstance(number, node.hint) and (node.hint, type(number)) != (Decimal, int):
+        raise got(node.name, value)
+    return 0
+
+
+def _has_kind_of_dtype(node: NumpyArray, value: Any) -> bool:
+    """Tells without a cast that an array fits: a float has no exact size in a hint either."""
+    if type(value).__name__ != "ndarray" or node.dtype is None:
+        return False
+    are_floats = value.dtype.kind == node.dtype.kind == "f"
+    return are_floats or bool(sys.modules["numpy"].can_cast(value.dtype, node.dtype))
+
+
+def fits_by_dtype(node: Node, value: Any) -> bool:
+    """Tells without a list of its items that an array fits a hint of nested lists."""
+    if type(value).__name__ != "ndarray" or not value.ndim:
+        return False
+    for _ in range(value.ndim):
+        if isinstance(node, Anything):
+            return True
+        if type(node) is not Sequence or is_set(node):
+            return False
+        node = node.item
+    return isinstance(node, Anything) or _OF_DTYPE.get(value.dtype.kind) in exact_types(node)
+
+
+def _fits_by_columns(node: Node, value: Any) -> bool:
+    """Tells without a list of its rows that a data frame fits a hint of a list of rows."""
+    if type(node) is not Sequence or type(value).__name__ != "DataFrame" or frame_of(value) is None:
+        return False
+    if isinstance(node.item, Anything) or _is_open(node.item):
+        return True
+    fields = node.item.fields if isinstance(node.item, Declared) else []
+    if not fields or not {f.key for f in fields} <= set(value.columns):
+        return False
+    columns = ((f.node, value[f.key]) for f in fields)
+    return all(
+        hasattr(column, "to_list") and exact_types(part).issuperset(map(type, column.to_list()))
+        for part, column in columns
+    )
+
+
+def _is_open(node: Node) -> bool:
+    """Reports whether a hint is that of a map with any names and any values."""
+    if not isinstance(node, Map):
+        return False
+    keys, items = node.parts()
+    return isinstance(items, Anything) and (isinstance(keys, Anything) or keys.hint is str)
+
+
+def _has_names(value: Any) -> bool:
+    """Reports whether a value is sent as a map of its fields or its columns."""
+    kind = type(value)
+    is_record = unfiltered.is_record(kind) and not is_root_model(kind)
+    return is_record or (kind.__name__ == "DataFrame" and frame_of(value) is not None)
+
+
 def _repeats_in_set(node: Node, items: list[Any]) -> bool:
-    if (get_origin(node.hint) or node.hint) not in (set, frozenset):
+    if not is_set(node):
         return False
     plain = [item for item in items if type(item) in (int, float, str)]
     return len(set(plain)) < len(plain)

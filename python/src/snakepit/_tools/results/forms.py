@@ -54,7 +54,7 @@ class Forms:
         if id(node) not in self.holding or not depth:  # a value may contain itself
             return value
         if type(value) is Decimal:
-            return _as_number(node, value)
+            return as_number(node, value)
         if isinstance(value, float):
             return None if math.isnan(value) and takes_gap(node) else value
         options = _options_for(node, value)
@@ -177,7 +177,8 @@ def _takes_nan(node: Node) -> bool:
     return True
 
 
-def _as_number(node: Node, value: Decimal) -> Any:
+def as_number(node: Node, value: Decimal) -> Any:
+    """Gives the int or the float that a hint asks for in the place of a Decimal."""
     hints = [option.hint for option in _allowed(node)]
     if Decimal in hints or str in hints or value.is_snan():
         return value

@@ -9,14 +9,11 @@ from __future__ import annotations
 
 import copy
 import enum
-import functools
-import logging
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.results.held import FORMS
-from snakepit._tools.results.traits import MAX_CLASSES, fields_of
-from snakepit._tools.results.way import differ, refuses_doubt
+from snakepit._tools.results.traits import fields_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -35,6 +32,9 @@ def merged(own: Any, plain: Any, declared: Any) -> Any:
         own: what the override gives.
         plain: what pydantic's own model_dump gives.
         declared: the declared result without the override.
+
+    Raises:
+        Misfit: the parts of a map can't be paired.
     """
     if type(own) is type(plain) is type(declared) is dict:
         if declared.keys() <= plain.keys():
@@ -45,9 +45,9 @@ def merged(own: Any, plain: Any, declared: Any) -> Any:
     if all(type(v) in _LISTS for v in (own, plain, declared)) and len(plain) == len(declared):
         return _merged_items(own, plain, declared)
     is_comparable = type(own) is type(plain) and not hasattr(own, "shape")
-    is_same = is_comparable and not differ(_without_gaps(own), _without_gaps(plain))
+    is_same = is_comparable and not _differ(_without_gaps(own), _without_gaps(plain))
     if not is_same and type(own) is type(plain) is type(declared) is dict and own.keys() - declared:
-        _report_unpaired()
+        raise Misfit(_UNPAIRED)
     return declared if is_same else own
 
 
@@ -66,36 +66,12 @@ def without(made: Any, names: Collection[str]) -> Any:
     return made
 
 
-def report_unfiltered(kind: Any, cause: Misfit) -> None:
-    """Logs that an override's dump is sent as it is.
-
-    Raises:
-        Misfit: the cause, if check_results is on.
-    """
-    if refuses_doubt.get():
-        raise cause
-    _log_unfiltered(kind)
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _log_unfiltered(kind: Any) -> None:
-    logging.getLogger("snakepit").error(
-        "a serializer or a computed field of %s raises, so what its own model_dump gives is sent "
-        "without the serializers for JSON, and with the fields of subclasses inside it; "
-        "model_dump_json() shows the exception",
-        kind.__name__,
-    )
-
-
-def _report_unpaired() -> None:
-    if refuses_doubt.get():
-        raise Misfit(_UNPAIRED)
-    _log_unpaired()
-
-
-@functools.cache
-def _log_unpaired() -> None:
-    logging.getLogger("snakepit").error(_UNPAIRED)
+def _differ(one: Any, other: Any) -> bool:
+    """Reports whether two values are known to be different."""
+    try:
+        return one is not other and bool(one != other) and repr(one) != repr(other)  # as of NaN
+    except (ValueError, TypeError):  # arrays
+        return False
 
 
 def _text_of(key: Any) -> str:

@@ -9,13 +9,19 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_or
 
 import msgspec
 
-from snakepit import errors
+from snakepit import _values, errors
 from snakepit._tools.hints import Definitions, Misfit, has_items, unaliased
-from snakepit._tools.results import dropped, dumper, way
+from snakepit._tools.hints.containers import Sequence
+from snakepit._tools.hints.models import Validated
+from snakepit._tools.hints.node import reachable
+from snakepit._tools.hints.scalars import Anything
+from snakepit._tools.results import columns, dropped, dumper, flat, sources
+from snakepit._tools.results.containers import is_query
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
 from snakepit._values import figures
+from snakepit._values.codec import JSON, MSGPACK, TABLES
 from snakepit._values.libraries import imported
 from snakepit._values.pictures import Wish, wish
 
@@ -28,7 +34,7 @@ class Knobs(msgspec.Struct, frozen=True):
     """The pool's knobs for results."""
 
     aliases: bool = False
-    check: bool = False
+    check: bool = True
     whole: bool = False
     """The knob filter_results is off."""
 
@@ -69,6 +75,10 @@ class Result:
         self._dropped = dropped.DroppedFields(tool)
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
         self.node = ResultReader(local_names).read(hint)
+        self.takes_any = isinstance(self.node, Anything)
+        self.exact_types = flat.fitting_classes(self.node)
+        """A value of one of these types fits the hint."""
+        self._glance = flat.glance_of(self.node)
         self._written = written
         self._local_names = local_names
 
@@ -87,6 +97,15 @@ class Result:
         except Exception:  # noqa: BLE001  the libraries that hints come from have many
             return ""
         return defs.written(schema) if schema else ""
+
+    def encode_whole(self, value: Any, strict: bool, tables: bool) -> Parts:
+        """Does what encode does with the default knobs, for a caller who asks for no other form."""
+        is_plain = self._glance(value)
+        if is_plain is None:
+            codec = TABLES if tables else MSGPACK
+            return self.encode(value, codec, DEFAULT_KNOBS, strict=strict, declared=False)
+        data = _values.encode_plain(value) if is_plain else None
+        return data or _values.encode_parts(value, strict, tables)
 
     def encode(
         self,
@@ -114,12 +133,57 @@ class Result:
         Raises:
             InvalidResultError: the value doesn't fit.
         """
-        if declared and not knobs.check and self._stays(value, aliases=knobs.aliases):
+        needs_check = knobs.check and not (self.takes_any or type(value) in self.exact_types)
+        if declared and not needs_check and self._stays(value, aliases=knobs.aliases):
             return codec.encode_parts(value, strict=strict)
         filters = declared and not knobs.whole
-        dump_model = None
         if filters:
             self._refuse_response(value)
+        if (
+            filters
+            and type(value) is not list
+            and isinstance(self.node, Sequence)
+            and is_query(value)
+        ):
+            value = tuple(value)  # the check and the filter would each run it
+        # A model's validators may change the dicts that they get, and those are sent as they are.
+        checks_last = needs_check and not filters and self._has_validators
+        if needs_check and not checks_last:
+            is_plain = self._check(value, is_dumped=filters) and codec is not JSON
+            if is_plain and (not filters or self._plan(aliases=knobs.aliases).keeps_plain):
+                data = _values.encode_plain(value)
+                if data is not None:
+                    return data
+        if declared or knobs.aliases or pictures is not None:
+            parts = self._in_form(
+                value,
+                codec,
+                knobs,
+                strict=strict,
+                declared=declared,
+                pictures=pictures,
+                sent_figures=sent_figures,
+            )
+        else:
+            parts = codec.encode_parts(value, strict=strict)
+        if checks_last:
+            self._check(value, is_dumped=False)
+        return parts
+
+    def _in_form(
+        self,
+        value: Any,
+        codec: Codec,
+        knobs: Knobs,
+        *,
+        strict: bool,
+        declared: bool,
+        pictures: str | None,
+        sent_figures: list[Any] | None,
+    ) -> Parts:
+        """Does what encode does, for a caller or knobs that ask for more than the value itself."""
+        filters = declared and not knobs.whole
+        dump_model = None
         if filters or knobs.aliases:
             dump = dumper.by_own_class if filters else dumper.as_python
             dump_model = functools.partial(dump, aliases=knobs.aliases)
@@ -127,20 +191,15 @@ class Result:
         as_files = pictures is not None
         media_type = self.media_type or pictures or ""
         before = wish.set(Wish(as_files, media_type, sent) if declared or as_files else None)
+        validated_before = sources.must_validate.set(knobs.check)
         try:
-            if knobs.check:
-                self._check(value)
-            if filters and knobs.check:
-                value = self._shaped_without_doubt(value, aliases=knobs.aliases, strict=strict)
-            elif filters:
+            if filters:
                 value = self._shaped(value, aliases=knobs.aliases, strict=strict)
             return codec.encode_parts(value, strict=strict, dump_model=dump_model)
         except Misfit as e:
-            path = f"${e.path}"
-            text = f"the result of {self._tool} doesn't fit its hint: {e.text()} at {path}"
-            hint = "the tool has run; correct what it returns, or its return hint"
-            raise errors.InvalidResultError(text, path=path, hint=hint) from e.__cause__
+            raise self._refusal(e) from e.__cause__
         finally:
+            sources.must_validate.reset(validated_before)
             wish.reset(before)
             if sent and sent_figures is None:
                 figures.close(sent)
@@ -167,18 +226,37 @@ class Result:
             )
             raise errors.InvalidResultError(text, hint=hint)
 
-    def _check(self, value: object) -> None:
-        try:
-            Fitting(is_check=True).distance(self.node, value)
-        except RecursionError:
-            raise Misfit("it contains itself, or is nested too deep") from None
+    @functools.cached_property
+    def _test(self) -> columns.Test:
+        return columns.test_of(self.node)
 
-    def _shaped_without_doubt(self, value: Any, *, aliases: bool, strict: bool) -> Any:
-        before = way.refuses_doubt.set(True)
+    @functools.cached_property
+    def _has_validators(self) -> bool:
+        nodes = reachable(self.node, through_validators=True)
+        return any(isinstance(n, Validated) and not columns.tests_only_types(n) for n in nodes)
+
+    def _check(self, value: object, *, is_dumped: bool) -> bool:
+        """Refuses a value that doesn't fit, and tells whether it's plain, as columns.Test does."""
+        is_plain = self._glance(value)
+        if is_plain is not None:
+            return is_plain
         try:
-            return self._shaped(value, aliases=aliases, strict=strict)
-        finally:
-            way.refuses_doubt.reset(before)
+            return self._test((value,), Fitting(is_check=True, is_dumped=is_dumped))
+        except (Misfit, RecursionError):
+            pass  # only a walk through the value finds the path
+        try:
+            Fitting(is_check=True, is_dumped=is_dumped).distance(self.node, value)
+        except Misfit as e:
+            raise self._refusal(e) from e.__cause__
+        except RecursionError:
+            raise self._refusal(Misfit("it contains itself, or is nested too deep")) from None
+        return False
+
+    def _refusal(self, misfit: Misfit) -> errors.InvalidResultError:
+        path = f"${misfit.path}"
+        text = f"the result of {self._tool} doesn't fit its hint: {misfit.text()} at {path}"
+        hint = "the tool has run; correct what it returns, or its return hint"
+        return errors.InvalidResultError(text, path=path, hint=hint)
 
     def _shaped(self, value: Any, *, aliases: bool, strict: bool) -> Any:
         plan = self._plan(aliases=aliases)

@@ -14,6 +14,7 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import (
     Core,
     children,
@@ -23,7 +24,6 @@ from snakepit._tools.hints.coreschema import (
 from snakepit._tools.results import (
     containers,
     dropped,
-    expired,
     held,
     inputs,
     schemakinds,
@@ -39,7 +39,9 @@ from snakepit._tools.results.schemakinds import (
     UNTYPED,
     WRAPPERS,
 )
+from snakepit._values import expired
 from snakepit._values.annotations import read_signature
+from snakepit._values.contents import Unfaithful
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -85,6 +87,14 @@ def _through(function: Callable[[Any], Any], then: Core = _ANY) -> Core:
     return _ANY | {"serialization": serialization}
 
 
+def _reloaded(value: Any) -> Any:
+    try:
+        expired.reload(value)
+    except Unfaithful as e:
+        raise Misfit(str(e)) from e
+    return value
+
+
 def _unexpected() -> Exception:
     """Makes the exception at which a union tries its next option."""
     return sys.modules["pydantic_core"].PydanticSerializationUnexpectedValue("")  # type: ignore[no-any-return]
@@ -110,7 +120,7 @@ class _Rewriter:
             schemakinds.fitted, kinds, others, tuple(filter(None, self._rivals)), self._stand_in
         )
         made = _through(fit, self._as_given(schema))
-        return _through(expired.reloaded, made) if any(map(expired.may_expire, kinds)) else made
+        return _through(_reloaded, made) if any(map(expired.may_expire, kinds)) else made
 
     def _stand_in(self, value: Any, kinds: list[Any]) -> Any:
         """Gives an instance for a value of another class, or else the finished JSON."""

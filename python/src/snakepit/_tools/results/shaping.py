@@ -1,7 +1,7 @@
 """Gives a result the fields that its hint declares, and no others.
 
-A value of a wrong type is sent as it is if it has no fields. Otherwise it's refused, since nothing
-says which of its fields a caller may see.
+Without check_results, a value of a wrong type is sent as it is if it has no fields. Any other is
+refused, since nothing says which of its fields a caller may see.
 """
 
 from __future__ import annotations
@@ -53,6 +53,8 @@ class Plan:
             if isinstance(n, Sequence) and wants_parts(n.item)
         }
         """The classes of the items, for each list whose hint allows no numbers or texts."""
+        self.keeps_plain = all(map(_keeps_plain, _inside(root)))
+        """A value of exact types with just the declared keys needs no change."""
         self.dumpers = {
             id(n): Dumper(n.hint, aliases=aliases)
             for n in _inside(root)
@@ -63,6 +65,12 @@ class Plan:
         if node.tag or node.omitted_if or node.aliases:
             return False
         return not any(id(f.node) in self.declaring for f in node.fields)
+
+
+def _keeps_plain(node: Node) -> bool:
+    if isinstance(node, Declared):
+        return node.is_typed_dict and not (node.defaults or node.aliases or node.omitted_if)
+    return not isinstance(node, Validated)
 
 
 def _declares(node: Node) -> bool:
@@ -171,12 +179,14 @@ class Shaping:
             return self.shape(own, value)
         if sources.has_no_fields(value):
             return value
-        # A field may have a wrong type, which isn't checked here.
+        # Without check_results a field may have a wrong type.
         kinds = [getattr(option, "kind", None) for option in options]
         for option, kind in zip(options, kinds, strict=True):
             if id(option) not in self._plan.declaring or tags.rule_out(kind, kinds, value):
                 continue
             with contextlib.suppress(Misfit):
+                if sources.must_validate.get():
+                    Fitting(is_check=True, is_dumped=True).distance(option, value)
                 return self.shape(option, value)
         raise got(node.name, value)
 

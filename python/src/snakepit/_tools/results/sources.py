@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import dataclasses
 import enum
 import functools
@@ -11,14 +12,14 @@ import math
 import sys
 from collections.abc import Mapping
 from pathlib import PurePath
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, get_args
 
 from snakepit._tools.hints import Misfit, declared
 from snakepit._tools.hints import fields as hint_fields
 from snakepit._tools.hints.containers import listed
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.hints.declarations import is_field
-from snakepit._tools.hints.models import misfit_of
+from snakepit._tools.hints.models import misfit_of, paths_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
 from snakepit._tools.results import (
@@ -31,7 +32,7 @@ from snakepit._tools.results import (
     tags,
     unfiltered,
 )
-from snakepit._tools.results.traits import MAX_CLASSES, traits_of, validator_of
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of, validator_of
 from snakepit._values.annotations import read_signature
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
@@ -42,6 +43,12 @@ if TYPE_CHECKING:
 
 _WITHOUT_FIELDS: Final = (*EXACT, enum.Enum, PurePath)
 _GAPS: Final = ("NAType", "NaTType")
+
+must_validate: Final = contextvars.ContextVar("must_validate", default=False)
+"""The knob check_results is on for the result that is being sent.
+
+pydantic's serializers pass no argument on.
+"""
 
 
 def has_no_fields(value: object) -> bool:
@@ -131,8 +138,45 @@ def as_model(value: Any, kinds: Collection[Any]) -> Any:
     Raises:
         Misfit: the value is another thing.
     """
+    if must_validate.get() and len(kinds) == 1:
+        try:
+            return validated(with_none_for_gaps(value, *kinds), *kinds)[0]
+        except sys.modules["pydantic"].ValidationError as e:
+            raise misfit_in(value, next(iter(kinds)), e) from None
     made = first_valid(value, kinds)
+    if made is None and must_validate.get():
+        raise got(" | ".join(kind.__name__ for kind in kinds), value)
     return unchecked(value, kinds) if made is None else made
+
+
+def misfit_in(value: Any, kind: Any, error: Exception) -> Misfit:
+    """Gives pydantic's error the path of its field, also in an object."""
+    is_own = type(value) is dict or is_root_model(kind)
+    return misfit_of(error, value if is_own else source_of(value, _fields(kind)).given)
+
+
+def with_none_for_gaps(value: Any, kind: Any) -> Any:
+    """Gives a row of pandas as a dict, with None for a NaN that stands for a gap."""
+    is_of_pandas = type(value).__name__ in ("Series", "Pandas")  # of iterrows and itertuples
+    entries = _entries(value) if is_of_pandas else None
+    return value if entries is None else without_gaps(entries, keys_for_none(kind))
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def keys_for_none(kind: Any) -> set[Any]:
+    """Gives the keys whose hints allow None and no float. pandas has a NaN for None there."""
+    keys: set[Any] = set()
+    for name, field in fields_of(kind).items():
+        allows_none = type(None) in get_args(field.annotation)
+        options = iterators.options_of(field.annotation)
+        if allows_none and not any(option in (float, Any) for option in options):
+            keys |= {name, *(path[0] for path in paths_of(field))}
+    return keys
+
+
+def without_gaps(row: Mapping[Any, Any], keys: set[Any]) -> dict[Any, Any]:
+    """Copies a row, with None for each NaN under one of the keys."""
+    return {**row, **{key: None for key in keys if is_gap(row.get(key))}}
 
 
 def first_valid(value: Any, kinds: Collection[Any]) -> Any:
@@ -260,7 +304,7 @@ def _unchecked(value: Any, kind: Any) -> Any:
         try:
             validated(value, kind)
         except sys.modules["pydantic"].ValidationError as e:
-            raise misfit_of(e, value) from None
+            raise misfit_in(value, kind, e) from None
     if traits.validated and getattr(kind, "__pydantic_custom_init__", True):
         _report_skipped_init(kind)
     for name in (source.given.keys() & traits.aliases.keys()) - traits.serialized:

@@ -1,4 +1,4 @@
-"""Wraps functions of other modules while the forkserver imports its adapter."""
+"""Wraps functions of other modules for a time, as while the forkserver imports its adapter."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class Patches:
-    """Holds all such changes, and takes them back before the fork."""
+    """Holds all such changes, and takes them back."""
 
     def __init__(self) -> None:
         self._hooks: dict[str, Callable[[Any], None]] = {}
@@ -59,7 +59,7 @@ class Patches:
         if self in sys.meta_path:
             sys.meta_path.remove(self)
         for owner, name, original, value in reversed(self._replaced):
-            if getattr(owner, name, None) is value:
+            if getattr(owner, name, None) is value or vars(owner).get(name) is value:
                 setattr(owner, name, original)
 
     def find_spec(
