@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 import pydantic
-
 from snakepit import errors, tool
 
 SECRET = "hunter2"

@@ -30,6 +30,8 @@ const (
 	idMark = "internal error "
 	// quotedStart begins the error of a failed start inside the message of another error, such as no_workers.
 	quotedStart = string(errdefs.StartFailed) + ": "
+	// quotedException begins a hook's exception inside the message of an error of the host.
+	quotedException = string(errdefs.PythonException) + ": "
 
 	logHint       = "the host's log has the text under this id"
 	exceptionHint = logHint + "; to show its callers a text, a tool raises a class of snakepit.errors"
@@ -79,6 +81,9 @@ func (l *Log) Error(err error) *errdefs.Error {
 	if !isConcealed && calls.IsUnexpected(&e) {
 		kept, isConcealed = names.Cut(e.Exception.Type)+": ", true
 		hint = exceptionHint
+	}
+	if before, rest, quotes := strings.Cut(e.Message, quotedException); !isConcealed && quotes && !e.Ran && !onlyID.MatchString(rest) {
+		kept, isConcealed = before+quotedException, true
 	}
 	if !isConcealed {
 		e.Hint, _, _ = strings.Cut(e.Hint, ": "+quotedStart)

@@ -41,8 +41,9 @@ func TestOnlyTheLogHasAnUnexpectedText(t *testing.T) {
 	for begins, err := range map[string]*errdefs.Error{
 		"ValueError: ": raised(),
 		"$.a: the tool's result doesn't fit its hint, or can't be encoded: ": {Reason: errdefs.InvalidResult, Path: "$.a", Message: secret},
-		"a worker couldn't start: ":      start,
-		"no live worker: start_failed: ": errdefs.FromProto(errdefs.ToProto(errdefs.Wrap(errdefs.NoWorkers, start, "no live worker"))),
+		"the session stays: python_exception: ":                              errdefs.Wrap(errdefs.Conflict, raised(), "the session stays"),
+		"a worker couldn't start: ":                                          start,
+		"no live worker: start_failed: ":                                     errdefs.FromProto(errdefs.ToProto(errdefs.Wrap(errdefs.NoWorkers, start, "no live worker"))),
 	} {
 		log, lines := newLog()
 		got := log.Error(err)
