@@ -17,6 +17,7 @@ func TestHostAndSDKAreUpgradedSeparately(t *testing.T) {
 	for name, v := range map[string]version{"released": old, "today": today} {
 		for _, start := range []string{"exec", "fork"} {
 			t.Run(name+"/"+start, func(t *testing.T) {
+				t.Parallel()
 				data := name + "-" + start
 				h := v.serve(t, data, "--set", "start="+start)
 				wantOwnSDK(t, v, data)
