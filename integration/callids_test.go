@@ -195,7 +195,7 @@ func TestCallsOutliveTheirNodeWhileTheMajorityIsAway(t *testing.T) {
 func TestIDsFromATimeWithoutClaimsAreClaimed(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	r := newRestartable(t, "lasting.py", "pool_size=1", "call_ids=memory")
+	r := newRestartable(t, "lasting.py", "pool_size=1", "call_ids=memory", "results_on_disk=false")
 	gathered := r.named("count", "a", "seconds=0", "n=2")
 	r.must(t, gathered...)
 	r.args[slices.Index(r.args, "call_ids=memory")] = "call_ids=registry"

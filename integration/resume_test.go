@@ -105,8 +105,8 @@ func (r *restartable) gated(ctx context.Context, t *testing.T, name string, size
 func (r *restartable) timed(ctx context.Context, name string, seconds float64, stream bool, opts ...snakepit.CallOption) (late time.Duration, err error) {
 	var got struct {
 		Name  string  `json:"name"`
-		I     int     `json:"i"`
-		Ended float64 `json:"ended"`
+		I     int     `json:"i,omitempty"`
+		Ended float64 `json:"ended,omitempty"`
 	}
 	const chunks = 200
 	args, n := map[string]any{"runs": r.runs, "name": name, "seconds": seconds}, 0

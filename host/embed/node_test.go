@@ -58,7 +58,7 @@ class Tools(Adapter):
 type toolResult struct {
 	PID   int      `msgpack:"pid"`
 	Words []string `msgpack:"words"`
-	Last  string   `msgpack:"last"`
+	Last  string   `msgpack:"last,omitempty"`
 }
 
 // startNode starts a host as a node, which joins those that are given.

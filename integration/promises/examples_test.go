@@ -88,15 +88,14 @@ func TestWorkerIsAPluginThatAStockGoPluginHostLaunchesAndReattachesTo(t *testing
 }
 
 // The other tests set these knobs, so that they needn't wait so long, or can wait longer on a busy machine.
-func TestDefaultsAreTheTimesThatTheReadmeStates(t *testing.T) {
+func TestDefaultsAreThoseThatTheReadmeStates(t *testing.T) {
 	t.Parallel()
 	defaults := map[string]string{}
 	for _, knob := range decode[[]map[string]any](t, newMachine(t).snakepit(t, "config", "defaults", "-o", "json")) {
 		defaults[fmt.Sprint(knob["name"])] = fmt.Sprint(knob["default"])
 	}
 	want(t, "how long workers wait for their host", defaults["orphan_grace"], "10s")
-	want(t, "how long changes can lack a checkpoint", defaults["checkpoint_interval"], "5s")
-	want(t, "how long an idle session stays", defaults["session_ttl"], "1h")
+	want(t, "when a call is answered", defaults["session_durability"], "sync")
 }
 
 func TestProgramListsItsPartsUnderTheMPL(t *testing.T) {
