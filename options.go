@@ -22,8 +22,8 @@ func Apply(opts []CallOption) CallOptions {
 func Pool(name string) CallOption { return func(o *CallOptions) { o.Pool = name } }
 
 // Session names the call's session. If it doesn't exist it's opened. Calls of a session
-// run one at a time, on the same worker if possible. The session expires after session_ttl without a
-// call, and a restart of the host starts that time anew.
+// run one at a time, on the same worker if possible. An idle session ends after session_ttl.
+// Unless that knob is set, a session with data stays until it's closed.
 func Session(id string) CallOption { return func(o *CallOptions) { o.Session = id } }
 
 // Concurrent lets the calls of a session that this call opens run at the same time. It

@@ -1,15 +1,18 @@
 package host_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -230,4 +233,50 @@ func TestSessionsThatATokenOpensAtOnceFillItsShareExactly(t *testing.T) {
 			r.Errorf("%d sessions are open", open)
 		}
 	})
+}
+
+// waitingJobs is a store of jobs in which only the session "planned" has one, for later.
+type waitingJobs struct {
+	jobs.Stored
+
+	hasRun atomic.Bool
+}
+
+func (*waitingJobs) HasDueJob(context.Context, host.SessionID) bool { return false }
+
+func (w *waitingJobs) MayHaveJob(_ context.Context, id host.SessionID) bool {
+	return id == "planned" && !w.hasRun.Load()
+}
+
+func TestIdleSessionIsKeptWhileAJobWaitsForIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		stored := &waitingJobs{}
+		r := newRig(t, nil, func(h *host.Host) { h.UseStoredJobs(stored) })
+		r.must(host.Request{Tool: "echo", Session: "planned"})
+		r.must(host.Request{Tool: "echo", Session: "other"})
+		time.Sleep(day)
+		r.wantHomes(0)
+		if d, err := r.SessionDetails(t.Context(), "planned"); err != nil || !d.ExpiresAt.IsZero() || len(r.sessionsOf()) != 1 {
+			t.Errorf("details %+v, error %v; sessions %+v", d, err, r.sessionsOf())
+		}
+		stored.hasRun.Store(true)
+		time.Sleep(61 * time.Minute)
+		r.wantListed("")
+	})
+}
+
+func TestLocalSessionWaitsForCheckpointsOnlyIfTheKnobIsSet(t *testing.T) {
+	t.Parallel()
+	for _, isSet := range []bool{false, true} {
+		durability := func(c *host.Config) { c.Pools[0].Memory = checkpoint.Settings{Sync: true, LocalAsync: !isSet} }
+		k := &keeping{hasNoHooks: true, onMemory: func(string, host.WorkerID) error { return errdefs.New(errdefs.HostUnreachable, "cut off") }}
+		inBubbleNow(t, keptIn(checkpoint.NewLocal(0), k, durability), func(r *rig) {
+			r.fails(host.Request{Tool: "say_to_memory", Session: "ordinary"}, errdefs.HostUnreachable)
+			_, err := r.do(r.Context(), host.Request{Tool: "say_to_memory", Session: "local", Availability: host.AvailabilityLocal})
+			if (err != nil) != isSet {
+				r.Errorf("with the knob set %t, a local session's call ends with %v", isSet, err)
+			}
+		})
+	}
 }

@@ -26,6 +26,11 @@ func (h *Host) CheckCheckpointRoom(ctx context.Context, pool string) error {
 	return h.sessions.Memory.CheckRoom(ctx, pool)
 }
 
+// NodesYetToSave lists the nodes whose sessions may have data that only a save hook can store. It's for package embed.
+func (h *Host) NodesYetToSave(ctx context.Context) map[string]bool {
+	return h.sessions.NodesYetToSave(ctx)
+}
+
 // offerSessionTools adds the built-in tools by which workers reach the state and the memory of their sessions.
 func (h *Host) offerSessionTools() {
 	s := h.sessions

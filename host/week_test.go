@@ -22,6 +22,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -69,7 +70,7 @@ func sessionsOfTheWeek() int {
 }
 
 // TestWeekWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses gets new users at a steady pace, who never close their
-// sessions, until max_sessions of them sleep. Its size is set as for the test above.
+// sessions, until max_sessions of them sleep. Its size is set as for the test above, and 100000 take a week.
 func TestWeekWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses(t *testing.T) {
 	slow.LeanBuild(t)
 	most := sessionsOfTheWeek()
@@ -86,9 +87,9 @@ func TestWeekWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses(t *testing.T) {
 				w.wantWarning(i, isNear)
 			}
 			w.call(user(i), string(user(i).Payload))
-			time.Sleep(7 * day / time.Duration(most))
+			time.Sleep(7 * day / defaults.MaxSessions)
 		}
-		time.Sleep(day)
+		time.Sleep(2 * time.Hour)
 		if stats := w.MemoryStats(); stats.Asleep != most || stats.Awake != 0 {
 			t.Errorf("%d sessions sleep, and %d are awake", stats.Asleep, stats.Awake)
 		}

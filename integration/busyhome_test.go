@@ -16,7 +16,8 @@ import (
 func TestSessionLeavesABusyHomeUnlessItsMemoryCannot(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	c := dial(t, p.serve(t, p.adapter(t, "crowded.py"), "--workers", "2", "--set", "move_after=20ms", "--set", "queue_timeout=3s"))
+	// Only with async is a call answered that leaves a lock in the memory.
+	c := dial(t, p.serve(t, p.adapter(t, "crowded.py"), "--workers", "2", "--set", "queue_timeout=3s", "--set", "session_durability=async"))
 	type visit struct {
 		PID    int `json:"pid"`
 		Visits int `json:"visits"`

@@ -24,7 +24,7 @@ import (
 type remembered struct {
 	PID     int         `json:"pid"`
 	Entries []int       `json:"entries"`
-	Sum     int         `json:"sum"`
+	Sum     int         `json:"sum,omitempty"`
 	Loss    *memoryLoss `json:"loss"`
 }
 
@@ -168,7 +168,7 @@ func TestSyncMemoryMayBeLargerThanAPayload(t *testing.T) {
 
 func TestAsyncMemoryCountsWhatADeadWorkerHasLost(t *testing.T) {
 	t.Parallel()
-	h := newPlace(t).diaryHost(t, "checkpoint_interval=1h")
+	h := newPlace(t).diaryHost(t, "session_durability=async", "checkpoint_interval=1h")
 	d := h.session(t, "ann")
 	d.add(1, 2)
 	if err := h.client.Reload(t.Context(), "", nil); err != nil { // It takes the only checkpoint.
@@ -217,7 +217,7 @@ func TestCallThatDiesWithItsWorkerIsToldByItsStateAndIsNotCounted(t *testing.T) 
 func TestMemoryAfterTheLossOfHostAndWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newPlace(t).diaryHost(t, "checkpoint_interval=1h", "orphan_grace=0")
+	h := newPlace(t).diaryHost(t, "session_durability=async", "checkpoint_interval=1h", "orphan_grace=0")
 	h.session(t, "ann").add(1)
 	h.stop(t, syscall.SIGTERM)
 	h.start(t)
@@ -234,7 +234,7 @@ func TestMemoryAfterTheLossOfHostAndWorker(t *testing.T) {
 
 func TestMemoryStaysInAWorkerThatOutlivesItsHost(t *testing.T) {
 	t.Parallel()
-	h := newPlace(t).diaryHost(t, "checkpoint_interval=1h", "orphan_grace=1m")
+	h := newPlace(t).diaryHost(t, "session_durability=async", "checkpoint_interval=1h", "orphan_grace=1m")
 	h.session(t, "ann").add(1, 2)
 	before := h.session(t, "ann").read().PID
 	h.stop(t, syscall.SIGKILL)
@@ -248,7 +248,7 @@ func TestMemoryStaysInAWorkerThatOutlivesItsHost(t *testing.T) {
 func TestCheckpointDoesNotWaitForAnotherSessionsCall(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	h := p.diaryHost(t, "pool_size=1", "checkpoint_interval=2s")
+	h := p.diaryHost(t, "pool_size=1", "session_durability=async", "checkpoint_interval=2s")
 	h.session(t, "ann").add(1)
 	end := filepath.Join(p.dir, "end")
 	var waiting sync.WaitGroup
@@ -312,7 +312,7 @@ func countInMemory(d diarist, stop *atomic.Bool) (n int) {
 
 func TestConcurrentCallsShareTheMemory(t *testing.T) {
 	t.Parallel()
-	h := newPlace(t).diaryHost(t, "slots=2", "checkpoint_interval=1ms")
+	h := newPlace(t).diaryHost(t, "slots=2", "session_durability=async", "checkpoint_interval=1ms")
 	d := h.session(t, "ann", snakepit.Concurrent())
 	const callers, calls = 6, 20 // More callers than one worker has slots, so the first calls run on both.
 	var load sync.WaitGroup
@@ -339,7 +339,7 @@ func TestConcurrentCallsShareTheMemory(t *testing.T) {
 func TestLongCallOfAConcurrentSessionDelaysOnlyItsCheckpoint(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	h := p.diaryHost(t, "pool_size=1", "slots=2", "checkpoint_interval=1ms")
+	h := p.diaryHost(t, "pool_size=1", "slots=2", "session_durability=async", "checkpoint_interval=1ms")
 	d := h.session(t, "ann", snakepit.Concurrent())
 	end := filepath.Join(p.dir, "end")
 	var waiting sync.WaitGroup
@@ -363,7 +363,7 @@ func TestLongCallOfAConcurrentSessionDelaysOnlyItsCheckpoint(t *testing.T) {
 func TestSleepingSessionWakesWithItsResources(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	s := p.serve(t, p.adapter(t, "pen.py"), "--set", "sleep_after=1ms", "--set", "checkpoint_interval=1h")
+	s := p.serve(t, p.adapter(t, "pen.py"), "--set", "sleep_after=1ms", "--set", "session_durability=async", "--set", "checkpoint_interval=1h")
 	d := diarist{t: t, client: dial(t, s), session: "ann"}
 	closed := filepath.Join(p.dir, "closed-ann")
 	for entry := range 3 {
@@ -392,7 +392,7 @@ func TestClosedSessionLeavesNoMemory(t *testing.T) {
 
 func TestMemoryBeyondItsLimitIsRefusedUntilItShrinks(t *testing.T) {
 	t.Parallel()
-	h := newPlace(t).diaryHost(t, "max_session_memory=1MiB", "checkpoint_interval=1ms")
+	h := newPlace(t).diaryHost(t, "max_session_memory=1MiB", "session_durability=async", "checkpoint_interval=1ms")
 	d := h.session(t, "ann")
 	d.add(1)
 	_ = d.try("fill", map[string]any{"size": 2 << 20}) // Its own checkpoint may be the one that is refused.
@@ -405,7 +405,7 @@ func TestMemoryBeyondItsLimitIsRefusedUntilItShrinks(t *testing.T) {
 	d.want(1)
 }
 
-func TestWhatCannotBePickledIsNamedAndTheRestIsKept(t *testing.T) {
+func TestWhatCannotBePickledIsNamedAndTheLastCheckpointIsKept(t *testing.T) {
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "session_durability=sync")
 	d := h.session(t, "ann")
@@ -415,7 +415,7 @@ func TestWhatCannotBePickledIsNamedAndTheRestIsKept(t *testing.T) {
 		t.Errorf("a lock in the memory: %v", err)
 	}
 	killWorker(t, pid)
-	if got := d.read(); !slices.Equal(got.Entries, []int{1}) || got.Loss == nil || len(got.Loss.Keys) != 1 || !strings.Contains(got.Loss.Keys[0], "box") {
+	if got := d.read(); !slices.Equal(got.Entries, []int{1}) || got.Loss == nil || len(got.Loss.Keys) != 0 {
 		t.Errorf("%v and %+v", got.Entries, got.Loss)
 	}
 }

@@ -91,7 +91,7 @@ func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
 	p := newPlace(t)
 	dir := filepath.Join(p.dir, "backups")
 	h := &diaryHost{place: p}
-	set := knobs("pool_size=1", "checkpoint_interval=1h", "backup_dir="+dir, "backup_interval=1s")
+	set := knobs("pool_size=1", "session_durability=async", "checkpoint_interval=1h", "backup_dir="+dir, "backup_interval=1s")
 	h.server = p.serve(t, p.adapter(t, "diary.py"), append(set, "--data-dir", h.dataDir(), "-o", "json")...)
 	o := observe(t, h.server)
 	h.client = o.Client

@@ -252,7 +252,7 @@ func TestHostWarnsOnceOfSyncSessionsThatGoOnWithAsync(t *testing.T) {
 	h.session(t, "ann").add(1)
 	h.session(t, "bob").add(2)
 	h.stop(t, syscall.SIGTERM)
-	h.knobs = nil
+	h.knobs = []string{"session_durability=async"}
 	h.start(t)
 	h.session(t, "ann").want(1)
 	h.session(t, "bob").want(2)
@@ -301,7 +301,7 @@ func TestUpgradeSavesTheMemoryInAWorkerThatDrains(t *testing.T) {
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
 	// Only a host with an HTTP door leaves its calls while a worker drains.
-	args := []string{"--workers", "1", "--data-dir", data, "--set", "checkpoint_interval=1h", "--set", "upgrade_wait=1s", "--set", "http_listen=0"}
+	args := []string{"--workers", "1", "--data-dir", data, "--set", "session_durability=async", "--set", "checkpoint_interval=1h", "--set", "upgrade_wait=1s", "--set", "http_listen=0"}
 	c := dial(t, p.serve(t, p.adapter(t, "diary.py"), args...))
 	d := diarist{t: t, client: c, session: "ann"}
 	d.add(1, 2)
@@ -332,7 +332,7 @@ func TestUpgradeThatReplacesWorkersLetsTheirCallsEndAndKeepsTheMemory(t *testing
 			p.adapter(t, "diary.py")
 			file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
 			configure := func(value string) {
-				text := door + "checkpoint_interval: 1h\npool_size: 1\npools:\n  diary: {adapter: diary.py, env: {Q: " + value + "}}\n"
+				text := door + "session_durability: async\ncheckpoint_interval: 1h\npool_size: 1\npools:\n  diary: {adapter: diary.py, env: {Q: " + value + "}}\n"
 				if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 					t.Fatal(err)
 				}
@@ -373,7 +373,7 @@ func TestMemoryOutlivesTheRemovalOfItsPool(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	file := filepath.Join(p.dir, "host.yaml")
-	const both = "reload_pools: true\ncheckpoint_interval: 1h\npool_size: 1\npools:\n  other: {adapter: diary.py}\n  diary: {adapter: diary.py}\n"
+	const both = "reload_pools: true\nsession_durability: async\ncheckpoint_interval: 1h\npool_size: 1\npools:\n  other: {adapter: diary.py}\n  diary: {adapter: diary.py}\n"
 	p.adapter(t, "diary.py")
 	configure := func(text string) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -547,7 +547,7 @@ func TestMemoryThatCannotLeaveItsWorkerTakesItsSessionThere(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
-	h := p.diaryHost(t, "pool_size=2", "slots=1", "max_session_memory=1MiB", "checkpoint_interval=1h")
+	h := p.diaryHost(t, "pool_size=2", "slots=1", "max_session_memory=1MiB", "session_durability=async", "checkpoint_interval=1h")
 	d, end := h.session(t, "ann", snakepit.Concurrent()), filepath.Join(p.dir, "end")
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
@@ -569,7 +569,7 @@ func TestKeyThatCannotBePickledKeepsItsSessionAwakeAfterAnUpgrade(t *testing.T) 
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
-	h := p.diaryHost(t, "pool_size=1", "sleep_after=1ms")
+	h := p.diaryHost(t, "pool_size=1", "sleep_after=1ms", "session_durability=async")
 	d := h.session(t, "ann")
 	d.do("hide_lock", nil)
 	pid := decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", h.dataDir(), "-o", "json"))["pid"]

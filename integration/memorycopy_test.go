@@ -29,7 +29,7 @@ func (d diarist) copyTo(id string) diarist {
 func TestCopiesShareChunksAndNothingElse(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	h := p.diaryHost(t, "checkpoint_interval=1h")
+	h := p.diaryHost(t, "session_durability=async", "checkpoint_interval=1h")
 	ann := h.session(t, "ann")
 	ann.add(1)
 	ann.do("add_with_state", map[string]any{"entry": 2})
@@ -65,7 +65,7 @@ func TestCopiesShareChunksAndNothingElse(t *testing.T) {
 
 func TestCopyIsToldWhatItsSourceHasLost(t *testing.T) {
 	t.Parallel()
-	ann := newPlace(t).diaryHost(t, "checkpoint_interval=1h").session(t, "ann")
+	ann := newPlace(t).diaryHost(t, "session_durability=async", "checkpoint_interval=1h").session(t, "ann")
 	ann.add(1)
 	ann.copyTo("early")
 	ann.add(2)
@@ -80,7 +80,7 @@ func TestCopyIsToldWhatItsSourceHasLost(t *testing.T) {
 func TestAnyNodeCopiesASessionAndShowsItsMemory(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	nodes := newPlace(t).diaryCluster(t, "checkpoint_interval=1h")
+	nodes := newPlace(t).diaryCluster(t, "session_durability=async", "checkpoint_interval=1h")
 	ann := diaristOn(t, nodes[0], "ann")
 	ann.add(1)
 	if _, err := ann.client.MoveSession(t.Context(), "ann", nodes[1].ID); err != nil {
@@ -138,7 +138,7 @@ func TestCopyOfAMemoryThatHasOnlyWokenTakesNoCheckpoint(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
-	o := observe(t, p.serve(t, p.adapter(t, "diary.py"), append(knobs("checkpoint_interval=1h"), "-o", "json")...))
+	o := observe(t, p.serve(t, p.adapter(t, "diary.py"), append(knobs("session_durability=async", "checkpoint_interval=1h"), "-o", "json")...))
 	ann := diarist{t: t, client: o.Client, session: "ann"}
 	ann.add(1)
 	woken := ann.copyTo("woken")

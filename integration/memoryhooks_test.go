@@ -421,7 +421,8 @@ func TestRestoreHookThatHasSucceededDoesNotGetItsBytesAgain(t *testing.T) {
 	if err := c.Reload(t.Context(), "", nil); err != nil {
 		t.Fatal(err)
 	}
-	s.stop(t, syscall.SIGTERM) // A stop runs no save hook, and the memory has what the restore hook has done.
+	p.touch(t, "save-nothing")
+	s.stop(t, syscall.SIGTERM) // The last checkpoint has what the restore hook has done.
 	wantCount(t, dial(t, p.serve(t, adapter, args...)), -99)
 }
 
@@ -433,7 +434,7 @@ func TestWhatTheRestoreHookWritesIsKeptAlthoughNoCallFollows(t *testing.T) {
 			t.Parallel()
 			p := newPlace(t)
 			data := filepath.Join(p.dir, "data")
-			c := dial(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1", "--data-dir", data, "--set", "checkpoint_interval=100ms"))
+			c := dial(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1", "--data-dir", data, "--set", "session_durability=async", "--set", "checkpoint_interval=100ms"))
 			diarist{t: t, client: c, session: "filing"}.do(firstTool, nil)
 			if err := c.Reload(t.Context(), "", nil); err != nil {
 				t.Fatal(err)
@@ -467,6 +468,7 @@ func TestNextHostKeepsWhatTheRestoreHookOfAnIdleSessionHasWritten(t *testing.T) 
 	t.Parallel()
 	p := newPlace(t)
 	adapter, args := p.adapter(t, "saving.py"), []string{"--workers", "1", "--data-dir", filepath.Join(p.dir, "data"), "--set", "orphan_grace=1m"}
+	args = append(args, knobs("session_durability=async")...) // Only then is an idle session sealed.
 	s := p.serve(t, adapter, args...)
 	c := dial(t, s)
 	wantCount(t, c, 1)
@@ -485,6 +487,7 @@ func TestNextHostKeepsWhatTheRestoreHookOfAnIdleSessionHasWritten(t *testing.T) 
 	if got, err := snakepit.Call[bool](t.Context(), c, "is_opened", nil, snakepit.Session("copy")); err != nil || !got {
 		t.Errorf("the copy answers %t, %v", got, err)
 	}
+	p.touch(t, "save-nothing")
 	s.stop(t, syscall.SIGTERM)
 	wantCount(t, dial(t, p.serve(t, adapter, args...)), -99) // The saved bytes are spent.
 }

@@ -127,19 +127,19 @@ func TestAsyncMemoryLosesNothingWhenItsNodeStops(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
-	nodes := p.diaryCluster(t, "checkpoint_interval=1h")
+	nodes := p.diaryCluster(t, "session_durability=async", "checkpoint_interval=1h")
 	diaristOn(t, nodes[0], "ann").add(1, 2)
 	nodes[0].stop(t, syscall.SIGTERM)
 	diaristOn(t, nodes[1], "ann").want(1, 2)
 }
 
 // lopsidedCluster is a diaryCluster in which only the first node has room for more than 2 MiB of checkpoints.
-func (p *place) lopsidedCluster(t *testing.T, knob string) (nodes []*member) {
+func (p *place) lopsidedCluster(t *testing.T, set ...string) (nodes []*member) {
 	t.Helper()
 	adapter := p.adapter(t, "diary.py")
 	for i, room := range []string{"1GiB", "2MiB", "2MiB"} {
 		at := seat{address: program.FreeAddress(t), machine: fmt.Sprint("m", i), adapter: adapter}
-		at.more = knobs(knob, "max_memory_store="+room)
+		at.more = knobs(append(set, "max_memory_store="+room)...)
 		nodes = append(nodes, p.memberOn(t, fmt.Sprint("n", i+1), at, nodes[:min(i, 1)]...))
 	}
 	p.awaitThreeVoters(t)
@@ -165,7 +165,7 @@ func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T)
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
-	nodes := p.lopsidedCluster(t, "checkpoint_interval=1ms")
+	nodes := p.lopsidedCluster(t, "session_durability=async", "checkpoint_interval=1ms")
 	d := diaristOn(t, nodes[0], "ann")
 	d.add(1)
 	eventually(t, "there is no second copy", func() bool {
@@ -188,7 +188,7 @@ func TestMemoryLosesNothingWhenTheWholeClusterStops(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	adapter := p.adapter(t, "pen.py")
-	nodes := p.clusterOf(t, adapter, "checkpoint_interval=1h")
+	nodes := p.clusterOf(t, adapter, "session_durability=async", "checkpoint_interval=1h")
 	d := diaristOn(t, nodes[0], "ann")
 	d.add(1)
 	if _, err := d.client.MoveSession(t.Context(), "ann", nodes[0].ID); err != nil {

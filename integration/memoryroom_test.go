@@ -24,7 +24,7 @@ func TestSessionMovesOnlyToANodeWithRoomForItsMemory(t *testing.T) {
 	adapter := p.adapter(t, "diary.py")
 	var nodes []*member
 	for i, room := range []string{"1GiB", "2MiB", "1GiB"} {
-		at := seat{address: program.FreeAddress(t), machine: fmt.Sprint("m", i), adapter: adapter, more: knobs("checkpoint_interval=1ms", "max_memory_store="+room, fmt.Sprint("node=n", i+1))}
+		at := seat{address: program.FreeAddress(t), machine: fmt.Sprint("m", i), adapter: adapter, more: knobs("session_durability=async", "checkpoint_interval=1ms", "max_memory_store="+room, fmt.Sprint("node=n", i+1))}
 		nodes = append(nodes, p.memberOn(t, fmt.Sprint("n", i+1), at, nodes[:min(i, 1)]...))
 	}
 	p.awaitThreeVoters(t)
@@ -177,7 +177,7 @@ func TestSessionsOpenAndFailOverWhileNoNodeHasRoom(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
-	nodes := p.diaryCluster(t, "max_memory_store=1KiB", "checkpoint_interval=1ms")
+	nodes := p.diaryCluster(t, "max_memory_store=1KiB", "session_durability=async", "checkpoint_interval=1ms")
 	for _, node := range nodes {
 		diaristOn(t, node, node.ID).add(1)
 	}

@@ -29,7 +29,7 @@ func TestCommandsAndMetricsFollowASessionsMemory(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	h := &diaryHost{place: p}
-	set := knobs("checkpoint_interval=1h", "max_session_memory=1MiB", "node=solo")
+	set := knobs("session_durability=async", "checkpoint_interval=1h", "max_session_memory=1MiB", "node=solo")
 	h.server = p.serve(t, p.adapter(t, "diary.py"), append(set, "--data-dir", h.dataDir(), "-o", "json")...)
 	o := observe(t, h.server)
 	h.client = o.Client

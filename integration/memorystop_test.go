@@ -20,7 +20,7 @@ func TestWorkersThatStopTogetherSaveTheSessionsWithUnsavedCallsFirst(t *testing.
 	t.Parallel()
 	const (
 		saved = 28 // well above the 16 that a stop takes at once
-		other = "reload_pools: true\ncheckpoint_interval: 1h\npool_size: 1\npools:\n  other: {adapter: lastwords.py}\n"
+		other = "reload_pools: true\nsession_durability: async\ncheckpoint_interval: 1h\npool_size: 1\npools:\n  other: {adapter: lastwords.py}\n"
 	)
 	unsaved := []string{"u0", "u1", "u2", "u3", "u4", "u5", "u6", "u7"}
 	for _, cause := range []string{"stop", "removal"} {
@@ -64,7 +64,7 @@ func TestWorkersThatStopTogetherSaveTheSessionsWithUnsavedCallsFirst(t *testing.
 func TestCallThatOutlastsItsPoolTakesNoEarlierCallWithIt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	const other = "reload_pools: true\ncheckpoint_interval: 1h\nshutdown_timeout: 200ms\npool_size: 1\npools:\n  other: {adapter: diary.py}\n"
+	const other = "reload_pools: true\nsession_durability: async\ncheckpoint_interval: 1h\nshutdown_timeout: 200ms\npool_size: 1\npools:\n  other: {adapter: diary.py}\n"
 	for name, c := range map[string]struct{ knobs, tool, session string }{
 		"in the session":             {"cancel_grace: 20s", "wait", "ann"},
 		"in its own worker":          {"cancel_grace: 20s, worker_per_session: true", "wait", "ann"},

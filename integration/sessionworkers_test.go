@@ -157,7 +157,7 @@ func TestWhatChangesAfterTheLastCallIsInACopyAndOutlivesAStop(t *testing.T) {
 func TestFilesAndMemoryOfACheckpointAreOfOneMoment(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	_, c := newPlace(t).lodgerHost(t, "checkpoint_interval=1ms")
+	_, c := newPlace(t).lodgerHost(t, "session_durability=async", "checkpoint_interval=1ms")
 	inOwnWorker[any](t, c, "ann", "furnish", nil)
 	for round := range 4 {
 		args := map[string]any{"mapped": round%2 == 1}

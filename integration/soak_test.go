@@ -71,7 +71,7 @@ func newSoak(t *testing.T) *soak {
 	var knobs []string
 	for knob, value := range map[string]any{
 		"session_ttl": soakSessionTTL, "sleep_after": soakSleepAfter, "result_ttl": soakResultTTL, "checkpoint_interval": time.Second,
-		"max_sessions": soakMaxSessions, "max_call_ids": soakMaxCallIDs, "move_after": "20ms",
+		"max_sessions": soakMaxSessions, "max_call_ids": soakMaxCallIDs,
 	} {
 		knobs = append(knobs, "--set", fmt.Sprint(knob, "=", value))
 	}

@@ -430,7 +430,7 @@ func TestKillForAnOverdueCallOfAnUpgradeComesAfterOtherSessionsCheckpoints(t *te
 			rewrite(t, p.adapter(t, "carrying.py"), "@tool\n    def count_slowly", "@tool(cancel='kill')\n    def count_slowly")
 			file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
 			defer p.hold(t, "call")()
-			host, pool := c.host+"upgrade_wait: 1s\ncheckpoint_interval: 1h\n", "adapter: carrying.py, pool_size: 1, slots: "+c.slots
+			host, pool := c.host+"upgrade_wait: 1s\nsession_durability: async\ncheckpoint_interval: 1h\n", "adapter: carrying.py, pool_size: 1, slots: "+c.slots
 			writePool(t, file, host, pool)
 			caller := dial(t, p.servePools(t, "--config", file, "--data-dir", data))
 			new(carriedSessions).count(t, caller)
@@ -460,7 +460,7 @@ func TestOverdueCallOfAnUpgradeMakesWayForResourcesAndCheckpoints(t *testing.T) 
 	rewrite(t, p.adapter(t, "carrying.py"), "def on_session_save", "def unused")
 	file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
 	defer p.hold(t, "call")()
-	const host = "http_listen: 0\nupgrade_wait: 1s\ncancel_grace: 20s\ncheckpoint_interval: 1h\n"
+	const host = "http_listen: 0\nupgrade_wait: 1s\ncancel_grace: 20s\nsession_durability: async\ncheckpoint_interval: 1h\n"
 	writePool(t, file, host, "adapter: carrying.py, pool_size: 1")
 	c := dial(t, p.servePools(t, "--config", file, "--data-dir", data))
 	new(carriedSessions).count(t, c)
@@ -516,7 +516,7 @@ func TestMemoryHasALossUnlessACheckpointHasItsLastHooks(t *testing.T) {
 			p := newPlace(t)
 			adapter := p.adapter(t, "carrying.py")
 			rewrite(t, adapter, c.hook, c.code)
-			set := knobs("slots="+c.slots, "session_durability=sync")
+			set := knobs("slots="+c.slots, "move_without_save=true")
 			if c.code == slowStop {
 				set = append(set, knobs("save_timeout=500ms", "cancel_grace=20s")...)
 			}

@@ -33,8 +33,6 @@ func (n *node) start(ctx context.Context, o options, more ...string) error {
 	args := append([]string{
 		"serve", "-o", "json", "--adapter", o.adapter, "--workers", "1", "--data-dir", n.dir, "--cluster-listen", "127.0.0.1:0",
 		"--set", "node=" + n.name, "--set", "python=" + o.python, "--set", "orphan_grace=0",
-		"--set", "move_after=20ms",
-		"--set", "session_durability=sync", // A call is answered once a second node has its changes.
 	}, more...)
 	n.cmd = exec.CommandContext(context.WithoutCancel(ctx), o.program, args...) //nolint:gosec // the user names the program; end stops it
 	n.cmd.Stderr = &n.stderr

@@ -5,4 +5,3 @@ pool_size: 4
 queue_size: 200
 call_timeout: 10s
 session_ttl: 30 minutes
-move_after: 20ms # a session with a memory leaves a worker that another user's call occupies

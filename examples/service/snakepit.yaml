@@ -1,5 +1,4 @@
 adapter: tools.py
-move_after: 20ms
 http_listen: 9568
 http_public_url: https://example.com/tools
 http_trusted_proxies: [127.0.0.1]

@@ -67,7 +67,7 @@ func clusterKnobs() []Knob {
 		},
 		{
 			Name: "save_timeout", Kind: Duration, Default: written(defaults.SaveTimeout), Min: "1ms", Max: "1h", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How long the adapter's on_session_save may take when a session moves.",
+			Text: "How long the adapter's on_session_save may take when a session moves or sleeps, or its host stops.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SaveTimeout }),
 		},
 		{
@@ -77,7 +77,7 @@ func clusterKnobs() []Knob {
 		},
 		{
 			Name: "move_without_save", Kind: Bool, Default: "false", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "If on_session_save exceeds save_timeout or max_saved, `sessions move` and `cluster rebalance`, `drain` and `leave` move the session all the same, and on_session_restore gets saved=None. Otherwise they fail, and the session stays.",
+			Text: "If on_session_save fails, or exceeds save_timeout or max_saved, a reload, `sessions move` and `cluster rebalance`, `drain` and `leave` move the session all the same, and on_session_restore gets saved=None. Otherwise they fail, and the session stays in its worker.",
 			slot: in(func(s *Settings) *bool { return &s.MoveWithoutSave }),
 		},
 		{

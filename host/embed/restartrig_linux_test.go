@@ -139,7 +139,7 @@ type restartRig struct {
 func newRestartRig(t *testing.T, source string, set ...string) *restartRig {
 	t.Helper()
 	r := &restartRig{t: t, notes: t.TempDir()}
-	knobs := []string{"python=" + interpreter(t), "env.NOTES=" + r.notes, "pool_size=1", "orphan_grace=1m", "shutdown_timeout=1m", "checkpoint_interval=1h"}
+	knobs := []string{"python=" + interpreter(t), "env.NOTES=" + r.notes, "pool_size=1", "orphan_grace=1m", "shutdown_timeout=1m", "session_durability=async", "checkpoint_interval=1h"}
 	r.cfg = embed.Config{Adapter: write(t, source), DataDir: t.TempDir(), Set: append(knobs, set...)}
 	t.Cleanup(func() {
 		if t.Failed() { // Workers may wait for a host.

@@ -18,6 +18,7 @@ type Toolset struct {
 	affinity driver.Affinity // what the adapter asks for; empty: nothing
 	takesAny bool            // the adapter decides about names that it hasn't listed
 	closes   bool            // the adapter has a close hook of its own
+	saves    bool            // the adapter has a save hook
 }
 
 func newToolset(d driver.Description) *Toolset {
@@ -26,6 +27,7 @@ func newToolset(d driver.Description) *Toolset {
 		byName:   make(map[string]*driver.Tool, len(tools)),
 		affinity: driver.AffinityOf(d.Capabilities),
 		takesAny: slices.Contains(d.Capabilities, "any_tool"),
+		saves:    slices.Contains(driver.HooksOf(d.Capabilities), driver.HookSave),
 		closes:   slices.Contains(driver.HooksOf(d.Capabilities), driver.HookClose) && !slices.Contains(d.Capabilities, capableCloseImplied),
 	}
 	for i := range tools {
@@ -38,6 +40,9 @@ func newToolset(d driver.Description) *Toolset {
 
 // HasOwnCloseHook reports whether the adapter's close hook does more than end a session's resources.
 func (s *Toolset) HasOwnCloseHook() bool { return s.closes }
+
+// HasSaveHook reports whether the adapter has on_session_save.
+func (s *Toolset) HasSaveHook() bool { return s.saves }
 
 // Find gives a tool by its name; nil: there is none.
 func (s *Toolset) Find(name string) *driver.Tool { return s.byName[name] }

@@ -69,7 +69,7 @@ func measureMixed(ctx context.Context, o options) error {
 // measure runs the mixed load twice: without sessions, and then in sessions that use their memory. It opens the sessions
 // before both runs, so that their first checkpoints are taken during the run without sessions.
 func (m mixedSetUp) measure(ctx context.Context, o options) (plain, withMemory *mixedRun, _ error) {
-	o.set = append([]string{"pool_size=" + strconv.Itoa(m.workers), "move_after=20ms"}, o.set...)
+	o.set = append([]string{"pool_size=" + strconv.Itoa(m.workers)}, o.set...)
 	all, err := newSystems(o)
 	if err != nil {
 		return nil, nil, err

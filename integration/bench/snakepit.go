@@ -28,7 +28,7 @@ func (o options) knobs(w workload, more ...string) []string {
 		knobs = append(knobs, "slots="+strconv.Itoa(w.slots))
 	}
 	if w.durable != "" {
-		knobs = append(knobs, "session_durability=sync", "max_sessions=20000", "queue_size=5000")
+		knobs = append(knobs, "queue_size=5000")
 	}
 	return slices.Concat(knobs, more, o.set)
 }

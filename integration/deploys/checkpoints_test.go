@@ -54,7 +54,7 @@ func TestDeployNamesTheMissingClassAndTheHostCountsStrandedSessions(t *testing.T
 	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
-	n := s.host("n1", "--set=await_deploy=true", "--set=checkpoint_interval=10m")
+	n := s.host("n1", "--set=await_deploy=true", "--set=session_durability=async", "--set=checkpoint_interval=10m")
 	n.want("deploy "+s.shop("one", "Line", ""), "exit 0…!warning")
 	n.want("call add --session ann", "1 of Line")
 	n.want("call add --session bob", "1 of Line")

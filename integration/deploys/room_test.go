@@ -68,7 +68,7 @@ func TestSessionsLeaveANodeWithoutRoomUnlessTheyWouldLoseSomething(t *testing.T)
 	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
-	nodes := s.threeNodes("--set=checkpoint_interval=1ms", "--set=timing=wan")
+	nodes := s.threeNodes("--set=session_durability=async", "--set=checkpoint_interval=1ms", "--set=timing=wan")
 	full := nodes[2]
 	full.want("deploy "+s.shop("one", "Line", hoarding), "exit 0")
 	all := []string{"plain", "locked", "large", "local"}
@@ -101,7 +101,7 @@ func TestSessionLeavesANodeWithoutRoomOnlyWhenItsOwnWorkerEnds(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
-	full := s.threeNodes("--set=checkpoint_interval=1ms", "--set=worker_per_session=true", "--set=timing=wan")[2]
+	full := s.threeNodes("--set=session_durability=async", "--set=checkpoint_interval=1ms", "--set=worker_per_session=true", "--set=timing=wan")[2]
 	full.want("deploy "+s.shop("one", "Line", ""), "exit 0")
 	full.wantCarts(1, "ann")
 	full.awaitSaved(1)
@@ -123,7 +123,7 @@ func TestWithoutRoomAProtectedDeployIsRefusedAndOthersNameTheSessions(t *testing
 		t.Run(fmt.Sprint("own workers: ", ownWorkers), func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t)
-			n := s.host("n1", "--set=await_deploy=true", "--set=checkpoint_interval=10m", fmt.Sprint("--set=worker_per_session=", ownWorkers))
+			n := s.host("n1", "--set=await_deploy=true", "--set=session_durability=async", "--set=checkpoint_interval=10m", fmt.Sprint("--set=worker_per_session=", ownWorkers))
 			n.want("deploy "+s.shop("one", "Line", ""), "exit 0")
 			n.wantCarts(1, "ann", "bob")
 			n.want("deploy "+s.shop("two", "Line", "# two"), "exit 0…!warning")
@@ -146,7 +146,7 @@ func TestReloadWithoutRoomNamesTheSessionsThatLoseCalls(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
-	n := s.host("n1", "--set=await_deploy=true", "--set=checkpoint_interval=10m")
+	n := s.host("n1", "--set=await_deploy=true", "--set=session_durability=async", "--set=checkpoint_interval=10m")
 	n.want("deploy "+s.shop("one", "Line", ""), "exit 0")
 	n.wantCarts(1, "ann", "bob")
 	n.want("reload -o json", "exit 0…!warning")
@@ -174,7 +174,7 @@ func TestNewConfigurationWithoutRoomNamesTheSessionsOfWorkersThatEndLater(t *tes
 			file := s.shop("one", "Line", "") + "/snakepit.yaml"
 			configure := func(knobs string) { s.write(file, "pools: {default: {adapter: 'shop.py:Shop', "+knobs+"}}\n") }
 			configure(c.before)
-			n := s.host("n1", file, "--set=checkpoint_interval=10m")
+			n := s.host("n1", file, "--set=session_durability=async", "--set=checkpoint_interval=10m")
 			n.stop()
 			n.args = slices.DeleteFunc(n.args, func(arg string) bool { return arg == "--set=pool_size=1" }) // It overrides the file.
 			n.start()

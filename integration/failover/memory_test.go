@@ -15,13 +15,9 @@ import (
 )
 
 // TestMemoryKeepsItsPromisesUnderFaults breaks machines, networks and disks. memorymodel_test.go has its rules.
+// The pool sync has no knob about durability.
 func TestMemoryKeepsItsPromisesUnderFaults(t *testing.T) {
 	slow.System(t)
-	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)
-	faults := memoryFaults()
-	count := program.Rounds(len(faults))
-	t.Logf("SNAKEPIT_TEST_SEED=%d SNAKEPIT_TEST_ROUNDS=%d", seed, count)
-
 	s := tallySite(t)
 	t.Cleanup(func() { keepLogs(t, s) })
 	for _, n := range s.nodes {
@@ -29,6 +25,32 @@ func TestMemoryKeepsItsPromisesUnderFaults(t *testing.T) {
 	}
 	s.start()
 	s.shareAuthority(s.nodes[0])
+	s.strikeMemory(memoryFaults(), func(r round) {
+		r.disturb()
+		s.awaitVoters()
+	})
+}
+
+// TestMemoryKeepsItsPromisesOnOneHost breaks a host that is in no cluster, and needs no root.
+func TestMemoryKeepsItsPromisesOnOneHost(t *testing.T) {
+	slow.Test(t)
+	s := newLoneSite(t).withTallies()
+	t.Cleanup(func() { keepLogs(t, s) })
+	s.nodes[0].begin()
+	s.nodes[0].await()
+	s.strikeMemory(loneMemoryFaults(), func(r round) {
+		if r.dice.IntN(4) == 0 {
+			r.insist(r.victim, "reload")
+		}
+	})
+}
+
+// strikeMemory brings about SNAKEPIT_TEST_ROUNDS faults under load, calls after behind each, and ends the site.
+func (s *site) strikeMemory(faults []memoryFault, after func(round)) {
+	t := s.t
+	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)
+	count := program.Rounds(len(faults))
+	t.Logf("SNAKEPIT_TEST_SEED=%d SNAKEPIT_TEST_ROUNDS=%d", seed, count)
 	load := s.startTallies()
 	load.awaitProgress()
 	order := rand.New(rand.NewPCG(seed, 0))
@@ -41,8 +63,7 @@ func TestMemoryKeepsItsPromisesUnderFaults(t *testing.T) {
 		fault := faults[i%len(faults)]
 		t.Logf("%s: fault %d, %s (victim %s, long: %t)", time.Now().Format("15:04:05.000"), i+1, fault.name, r.victim.name, r.isLong)
 		fault.strike(r)
-		r.disturb()
-		s.awaitVoters()
+		after(r)
 		load.awaitProgress()
 		load.judge()
 	}

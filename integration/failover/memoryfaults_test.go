@@ -53,6 +53,26 @@ func memoryFaults() []memoryFault {
 	}
 }
 
+// loneMemoryFaults are the faults of a host without other nodes, where no session answers during an outage.
+func loneMemoryFaults() []memoryFault {
+	briefly := func(strike func(round)) func(round) {
+		return func(r round) {
+			r.isLong = false
+			strike(r)
+		}
+	}
+	return []memoryFault{
+		{"a killed worker", round.killWorker},
+		{"a killed host", briefly(func(r round) { r.crashHost(r.victim) })},
+		{"a killed host with its workers", round.crashAllMachines},
+		{"an orderly stop", func(r round) { r.restartAfter(unix.SIGTERM, func() {}, r.victim) }},
+		{"a kill while a checkpoint is stored", briefly(func(r round) { r.crashAt(unix.IN_CREATE, "tmp") })},
+		{"a kill during a collection", briefly(func(r round) { r.crashAt(unix.IN_DELETE, "manifests", "chunks") })},
+		{"a killed child that writes a checkpoint", round.killChild},
+		{"a killed worker whose child writes a checkpoint", round.killParent},
+	}
+}
+
 // outage is the time for which the victim is away.
 func (r round) outage() {
 	if r.isLong {

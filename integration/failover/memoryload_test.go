@@ -33,9 +33,12 @@ const (
 // tallySite is a site with the pools sync and async. Its nodes are called by their sockets, which no cut reaches.
 func tallySite(tb testing.TB, knobs ...string) *site {
 	tb.Helper()
-	s := newSite(tb)
+	return newSite(tb).withTallies(knobs...)
+}
+
+func (s *site) withTallies(knobs ...string) *site {
 	for _, name := range []string{"tally.py", "tally.yaml"} {
-		copyFile(tb, filepath.Join("testdata", name), filepath.Join(s.dir, name))
+		copyFile(s.t, filepath.Join("testdata", name), filepath.Join(s.dir, name))
 	}
 	s.config = filepath.Join(s.dir, "tally.yaml")
 	for _, n := range s.nodes {

@@ -34,7 +34,7 @@ func BenchmarkMemoryWake(b *testing.B) {
 func BenchmarkMemoryCheckpoint(b *testing.B) {
 	size, changed := program.Shrunk(gib), program.Shrunk(8*mib)
 	program.NeedMemory(b, int64(3*size))
-	h := newHost(b, 2*size, "checkpoint_interval=1s")
+	h := newHost(b, 2*size, "session_durability=async", "checkpoint_interval=1s")
 	h.fill("ann", size)
 	first := h.longestCallOfCheckpoint("ann")
 	var pauses []time.Duration
@@ -83,7 +83,7 @@ func BenchmarkMemoryCopies(b *testing.B) {
 	const copies = 100
 	size := program.Shrunk(gib)
 	program.NeedMemory(b, int64(3*size))
-	h := newHost(b, 2*size, "checkpoint_interval=1s")
+	h := newHost(b, 2*size, "session_durability=async", "checkpoint_interval=1s")
 	h.fill("ann", size)
 	h.touch("ann")
 	touched := time.Now()

@@ -55,7 +55,7 @@ func TestInterpreterGoesOnFromItsCheckpointWhenACellKillsItsStandby(t *testing.T
 func TestInterpreterTellsOfCellsThatAreLostWithTheirWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHost(t, "checkpoint_interval=1h")
+	h := newHost(t, "session_durability=async", "checkpoint_interval=1h")
 	h.run("ann", "x = 1")
 	h.must(h.CopySession(t.Context(), "ann", "copy")) // It takes a checkpoint.
 	h.run("ann", "x = 2")

@@ -81,7 +81,7 @@ func tickForEver(t *testing.T, owner *host) (path string, result func() (any, er
 // The owner's host is stopped, so the others hear nothing of it. Its worker isn't stopped.
 func TestSessionHasOneOwnerWhenTheOthersLoseTouchWithItsNode(t *testing.T) {
 	t.Parallel()
-	nodes := newCluster(t, "session_durability=sync", "stop_after=1h")
+	nodes := newCluster(t, "stop_after=1h")
 	owner, other := nodes[2], nodes[0]
 	path, result := tickForEver(t, owner)
 
@@ -111,7 +111,7 @@ func TestSessionHasOneOwnerWhenTheOthersLoseTouchWithItsNode(t *testing.T) {
 // The two other hosts are stopped, so the owner hears nothing of them.
 func TestNodeThatIsCutOffStopsServingItsSessions(t *testing.T) {
 	t.Parallel()
-	nodes := newCluster(t, "session_durability=sync", "pool_size=2")
+	nodes := newCluster(t, "pool_size=2")
 	owner := nodes[2]
 	_, result := tickForEver(t, owner)
 

@@ -35,16 +35,16 @@ func (h *host) killWorker(t *testing.T, pid int) {
 
 func TestSessionKeepsItsObjectsWhenItsWorkerDies(t *testing.T) {
 	t.Parallel()
-	t.Run("each answered call with sync", func(t *testing.T) {
+	t.Run("each answered call", func(t *testing.T) {
 		t.Parallel()
-		h := newMachine(t).serve(t, "session_durability=sync", "checkpoint_interval=1h")
+		h := newMachine(t).serve(t)
 		note(t, h, "ann", "a")
 		h.killWorker(t, note(t, h, "ann", "b").PID)
 		note(t, h, "ann", "c").want(t, "a", "b", "c")
 	})
-	t.Run("the last checkpoint by default", func(t *testing.T) {
+	t.Run("the last checkpoint with async", func(t *testing.T) {
 		t.Parallel()
-		h := newMachine(t).serve(t, "checkpoint_interval=100ms")
+		h := newMachine(t).serve(t, "session_durability=async", "checkpoint_interval=100ms")
 		worker := note(t, h, "ann", "a").PID
 		eventually(t, "there is a checkpoint", func() bool { return h.session(t).GetMemory().GetSize() > 0 })
 		h.killWorker(t, worker)
@@ -55,7 +55,7 @@ func TestSessionKeepsItsObjectsWhenItsWorkerDies(t *testing.T) {
 func TestSessionSleepsOnDiskWhileNobodyCalls(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	h := m.serve(t, "sleep_after=100ms", "checkpoint_interval=1h", "orphan_grace=0")
+	h := m.serve(t, "sleep_after=100ms", "orphan_grace=0")
 	isAsleep := func() bool { return h.session(t).GetMemory().GetAsleep() }
 	note(t, h, "ann", "a")
 	eventually(t, "the session sleeps", isAsleep)
@@ -69,9 +69,9 @@ func TestSessionSleepsOnDiskWhileNobodyCalls(t *testing.T) {
 
 func TestSessionKeepsItsObjectsWhenItsMachineIsLost(t *testing.T) {
 	t.Parallel()
-	t.Run("each answered call with sync", func(t *testing.T) {
+	t.Run("each answered call", func(t *testing.T) {
 		t.Parallel()
-		nodes := newCluster(t, "session_durability=sync")
+		nodes := newCluster(t)
 		owner, other := nodes[2], nodes[0]
 		note(t, owner, "ann", "a")
 		owner.takeSession(t)
@@ -81,9 +81,9 @@ func TestSessionKeepsItsObjectsWhenItsMachineIsLost(t *testing.T) {
 		other.awaitNewOwner(t, owner)
 		note(t, other, "ann", "c").want(t, "a", "b", "c")
 	})
-	t.Run("the last checkpoint by default", func(t *testing.T) {
+	t.Run("the last checkpoint with async", func(t *testing.T) {
 		t.Parallel()
-		nodes := newCluster(t, "checkpoint_interval=100ms")
+		nodes := newCluster(t, "session_durability=async", "checkpoint_interval=100ms")
 		owner, other := nodes[2], nodes[0]
 		note(t, owner, "ann", "a")
 		owner.takeSession(t)
@@ -100,7 +100,7 @@ func TestSessionKeepsItsObjectsWhenItsMachineIsLost(t *testing.T) {
 	})
 }
 
-func TestIdleSessionIsDeleted(t *testing.T) {
+func TestIdleSessionIsDeletedWithATTL(t *testing.T) {
 	t.Parallel()
 	h := newMachine(t).serve(t, "session_ttl=300ms")
 	note(t, h, "ann", "a")
@@ -114,7 +114,7 @@ func TestIdleSessionIsDeleted(t *testing.T) {
 func TestBackupBringsSessionsBackOnAnotherMachine(t *testing.T) {
 	t.Parallel()
 	backup := filepath.Join(t.TempDir(), "backup")
-	h := newMachine(t).serve(t, "session_durability=sync", "cgroups=off")
+	h := newMachine(t).serve(t, "cgroups=off")
 	note(t, h, "ann", "a")
 	h.snakepit(t, "cluster", "backup", backup, "--memory")
 	note(t, h, "ann", "after the backup")

@@ -23,7 +23,7 @@ func TestCallsOfGoAndPythonSurviveACrashOfTheHost(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	// Without a checkpoint, only the same worker has the session's memory.
-	knobs := []string{"slots=4", "orphan_grace=1m", "checkpoint_interval=1h"}
+	knobs := []string{"slots=4", "orphan_grace=1m"}
 	h := m.serve(t, knobs...)
 	worker := note(t, h, "ann", "a").PID
 	ofCall, ofStream, ofPython := newGate(t), newGate(t), newGate(t)

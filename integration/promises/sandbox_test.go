@@ -84,7 +84,7 @@ func TestUntrustedCodeRunsInASandboxWithoutRoot(t *testing.T) {
 
 func TestCellThatCrashesIsRolledBack(t *testing.T) {
 	t.Parallel()
-	h := newMachine(t).launch(t, set("adapter="+interpreter.Adapter, "checkpoint_interval=1h")...)
+	h := newMachine(t).launch(t, set("adapter="+interpreter.Adapter)...)
 	h.awaitReady(t)
 	python := interpreter.New(h, snakepit.Session("ann"))
 	// No checkpoint can hold a generator.

@@ -123,7 +123,7 @@ class Diary(Adapter):
 
     @tool
     def keep_slow(self, ctx: Context, begun: str, until: str) -> None:
-        ctx.session.memory["slow"] = SlowToLoad(begun, until)
+        ctx.session.memory.setdefault("slow", []).append(SlowToLoad(begun, until))
 
     @tool
     def add_slow_to_save(self, ctx: Context, entry: int, begun: str, until: str) -> int:

@@ -53,7 +53,7 @@ class Hooked(Adapter):
 
     @tool
     def keep_slow(self, ctx: Context) -> None:
-        ctx.session.memory["slow"] = SlowToLoad()
+        ctx.session.memory.setdefault("slow", []).append(SlowToLoad())
 
     @tool
     def nothing(self) -> None:

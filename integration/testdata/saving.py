@@ -38,6 +38,8 @@ class Saving(Adapter):
             Path(__file__).with_name("refused").touch()
             raise ValueError("not now")
         wait_while_held("save")
+        if Path(__file__).with_name("save-nothing").exists():
+            return None
         return str(self.counts[session.id]).encode()
 
     def on_session_restore(self, session, saved):

@@ -22,18 +22,19 @@ func (s *Store) IsMajorityEnding() bool {
 }
 
 // AwaitLastCheckpoints keeps a node that stops in its cluster while other nodes have sessions that are awake, if no majority is left
-// without this node. They couldn't record a checkpoint afterwards. It's called once this node's engine has ended.
-func (s *Store) AwaitLastCheckpoints(ctx context.Context) {
+// without this node. They couldn't record a checkpoint afterwards. It's called once this node's engine has ended. yetToSave lists
+// further nodes to wait for, whose sessions have no memory yet.
+func (s *Store) AwaitLastCheckpoints(ctx context.Context, yetToSave func(context.Context) map[string]bool) {
 	ctx, cancel := context.WithTimeout(ctx, lastCheckpointsWait)
 	defer cancel()
-	for s.isNeededForCheckpoints() && s.cfg.Registry.Consistent(ctx) == nil {
+	for s.isNeededForCheckpoints(ctx, yetToSave) && s.cfg.Registry.Consistent(ctx) == nil {
 		if !sleep.For(ctx, lastCheckpointsPause) {
 			return
 		}
 	}
 }
 
-func (s *Store) isNeededForCheckpoints() bool {
+func (s *Store) isNeededForCheckpoints(ctx context.Context, yetToSave func(context.Context) map[string]bool) bool {
 	if s.peers == nil {
 		return false
 	}
@@ -42,6 +43,10 @@ func (s *Store) isNeededForCheckpoints() bool {
 		return false
 	}
 	others := slices.DeleteFunc(members, func(m Member) bool { return m.ID == self || m.State == Down })
+	saving := yetToSave(ctx)
+	if slices.ContainsFunc(others, func(m Member) bool { return saving[m.ID] }) {
+		return true
+	}
 	return slices.ContainsFunc(s.cfg.Registry.Rows(), func(row checkpoint.Row) bool {
 		isAwake := row.Worker != "" && row.Worker == row.Home // Its resources may write at their end.
 		return (isAwake || (!row.Asleep && !row.Sync)) && hasNode(others, row.Owner)

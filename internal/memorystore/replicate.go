@@ -121,7 +121,7 @@ func (s *Store) openSource(ctx context.Context, h hash, nodes []string) (source,
 // node that has said what to do.
 func noCopy(failed failures) error {
 	e := errdefs.New(errdefs.HostUnreachable, "no other node takes a copy of the checkpoint: %s", cmp.Or(failed.String(), "none is known"))
-	e.Hint = "`snakepit cluster status` says which nodes don't answer, and what to do"
+	e.Hint = "`snakepit cluster status` says which nodes don't answer, and what to do; to answer while one is down, a cluster of two nodes needs a third, or session_durability: async"
 	if slices.ContainsFunc(failed, failure.isStarting) {
 		e = e.Because(errStarting)
 	}

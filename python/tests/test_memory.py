@@ -63,6 +63,12 @@ def notes():
         yield harness
 
 
+@pytest.fixture
+def async_notes():
+    with Harness(Notes, session="ann", session_durability="async", timeout=30) as harness:
+        yield harness
+
+
 def run(harness, work):
     """Runs a function in a call, and gives its result without encoding it."""
     results = []
@@ -181,7 +187,26 @@ def test_running_call_fails_with_its_killed_worker(notes):
         running.result()
 
 
-def test_killed_worker_loses_the_calls_since_the_checkpoint(notes):
+def test_killed_worker_loses_no_answered_call(notes):
+    notes.call("add", text="a")
+    notes.call("add_async", text="b")
+    notes.kill_worker()
+    assert loss_of(notes) is None
+    assert notes.memory() == {"notes": ["a", "b"]}
+
+
+def test_call_fails_for_a_value_that_cannot_be_pickled_and_earlier_calls_are_kept(notes):
+    notes.call("add", text="a")
+    with pytest.raises(errors.Error, match=r"invalid_result.*notes") as raised:
+        run(notes, lambda ctx: ctx.session.memory["notes"].append(threading.Lock()))
+    assert raised.value.may_have_run
+    run(notes, lambda _: None)  # it hasn't asked for the memory
+    notes.kill_worker()
+    assert notes.memory() == {"notes": ["a"]}
+
+
+def test_killed_worker_loses_the_calls_since_the_checkpoint(async_notes):
+    notes = async_notes
     notes.call("add", text="a")
     notes.checkpoint()
     notes.kill_worker()
@@ -196,7 +221,8 @@ def test_killed_worker_loses_the_calls_since_the_checkpoint(notes):
     assert notes.memory() == {"notes": ["a"]}
 
 
-def test_loss_that_nobody_took_is_kept_and_grows(notes):
+def test_loss_that_nobody_took_is_kept_and_grows(async_notes):
+    notes = async_notes
     notes.call("add", text="a")
     notes.kill_worker()
     notes.call("add", text="b")
@@ -254,7 +280,8 @@ def test_stored_names_stay_and_a_later_format_is_refused(notes):
         notes.call("add", text="a")
 
 
-def test_keys_at_fault_are_left_out_and_named(notes):
+def test_keys_at_fault_are_left_out_and_named(async_notes):
+    notes = async_notes
     memory = notes.memory()
     memory.update({"good": [memory], "bad": [], (1, "x"): []})
     memory["bad"].append(threading.Lock())

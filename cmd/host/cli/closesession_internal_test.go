@@ -61,18 +61,21 @@ func TestOnlySessionsThatAreKnownToBeIdleAreClosedAsIdle(t *testing.T) {
 		h.sessions = append(h.sessions, backend.SessionStatus{ID: "ended", Pool: "ml"})
 		return h
 	}
+	closes := func(h *fakeHost) []string {
+		return slices.DeleteFunc(slices.Clone(h.asked), func(asked string) bool { return strings.HasPrefix(asked, "show ") })
+	}
 	h := idleHost()
 	o := runOn(t, h, "sessions", "close", "--idle", "24h")
-	if o.code != 0 || o.stdout != "closed session=idle\n" || !strings.Contains(o.stderr, "1 of the sessions") || !slices.Equal(h.asked, []string{"close idle"}) {
-		t.Errorf("%+v, asked %q", o, h.asked)
+	if o.code != 0 || o.stdout != "closed session=idle\n" || !strings.Contains(o.stderr, "1 of the sessions") || !slices.Equal(closes(h), []string{"close idle"}) {
+		t.Errorf("%+v, asked %q", o, closes(h))
 	}
 	h = idleHost()
-	if o = runOn(t, h, "sessions", "close", "--idle", "24h", "--dry-run"); o.code != 0 || o.stdout != "idle session=idle\n" || len(h.asked) != 0 {
-		t.Errorf("%+v, asked %q", o, h.asked)
+	if o = runOn(t, h, "sessions", "close", "--idle", "24h", "--dry-run"); o.code != 0 || o.stdout != "idle session=idle\n" || len(closes(h)) != 0 {
+		t.Errorf("%+v, asked %q", o, closes(h))
 	}
 	for _, wrong := range [][]string{{"--idle", "0s"}, {"--idle", "-1h"}, {"--idle", "1h", "idle"}, {"--idle", "1h", "--force"}, {"idle", "--dry-run"}} {
-		if o = runOn(t, h, append([]string{"sessions", "close"}, wrong...)...); o.code != 2 || len(h.asked) != 0 {
-			t.Errorf("%q: %+v, asked %q", wrong, o, h.asked)
+		if o = runOn(t, h, append([]string{"sessions", "close"}, wrong...)...); o.code != 2 || len(closes(h)) != 0 {
+			t.Errorf("%q: %+v, asked %q", wrong, o, closes(h))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -29,6 +30,7 @@ type fakeHost struct {
 	statusErr error
 	workers   []backend.WorkerStatus
 	sessions  []backend.SessionStatus
+	askedMu   sync.Mutex // guards asked in the methods that `sessions close --idle` calls at once
 	details   []backend.SessionDetails
 	progress  []snakepit.Progress
 	give      [][]byte // the chunks, or the result
@@ -70,6 +72,8 @@ func (h *fakeHost) Sessions(context.Context, string) ([]backend.SessionStatus, e
 }
 
 func (h *fakeHost) Session(_ context.Context, id string) (backend.SessionDetails, error) {
+	h.askedMu.Lock()
+	defer h.askedMu.Unlock()
 	h.asked = append(h.asked, "show "+id)
 	for _, s := range h.details {
 		if s.ID == id {
@@ -80,6 +84,8 @@ func (h *fakeHost) Session(_ context.Context, id string) (backend.SessionDetails
 }
 
 func (h *fakeHost) CloseSession(_ context.Context, id string) error {
+	h.askedMu.Lock()
+	defer h.askedMu.Unlock()
 	h.asked = append(h.asked, "close "+id)
 	return h.busy[id]
 }

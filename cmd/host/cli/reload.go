@@ -20,8 +20,9 @@ at a time. Each new worker starts first, and then the old one finishes its calls
 call fails. The command returns when the last old worker is gone. If a new worker can't start, the
 command fails, and the remaining old workers keep serving. They do so after Ctrl-C too. Sessions
 continue on the new workers, with their state, their session.memory, and what the adapter's session
-hooks pass on. A warning names those that lose calls, since their checkpoints can't be stored. A pool
-of a pack gets the pack that is there now.
+hooks pass on. If on_session_save fails, the old worker stays for that session, and the command fails
+once the other workers are replaced. A warning names the sessions that lose calls, since their
+checkpoints can't be stored. A pool of a pack gets the pack that is there now.
 
 With --config, the host reads its configuration file again and applies what has changed. SIGHUP does
 the same. Most knobs of pools apply at once. For a new adapter, interpreter, variables or limits,

@@ -88,6 +88,9 @@ func (k *Keeper) UseStore(s checkpoint.Store) { k.store = s }
 // HasStore reports whether sessions can have a memory on this host.
 func (k *Keeper) HasStore() bool { return k.store != nil && k.records != nil }
 
+// IsMajorityEnding reports whether so many nodes stop or are down that checkpoints may soon be impossible.
+func (k *Keeper) IsMajorityEnding() bool { return k.store.IsMajorityEnding() }
+
 // Run does the Keeper's background work until ctx ends: it takes checkpoints of idle sessions, puts sessions to sleep, and
 // drops the dicts of sessions that have ended. It doesn't poll while no session is awake.
 func (k *Keeper) Run(ctx context.Context) {

@@ -116,6 +116,9 @@ func (l *Lifecycle) Start(ctx context.Context) {
 	l.life.Go(func() { l.renewConnected(ctx) })
 	l.life.Go(func() { l.Memory.Run(ctx) })
 	l.life.Go(func() { l.restoreDeparted(ctx) })
+	if l.owners != nil && l.Memory.HasStore() {
+		l.life.Go(func() { l.saveBeforeMajorityEnds(ctx) })
+	}
 }
 
 // KillFor ends a worker that runs calls which this node may not run any more. It doesn't block.

@@ -1,13 +1,12 @@
 sleep_after: 700ms
-move_after: 20ms
-checkpoint_interval: 500ms
 orphan_grace: 5s
 
 pools:
   - name: sync
     adapter: tally.py
     pool_size: 2
-    session_durability: sync
   - name: async
     adapter: tally.py
     pool_size: 2
+    session_durability: async
+    checkpoint_interval: 500ms

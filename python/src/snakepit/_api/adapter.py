@@ -97,14 +97,13 @@ class Adapter:
     def on_session_save(self, session: Session) -> Awaitable[bytes | None] | bytes | None:
         """Gives bytes for on_session_restore at the session's next home.
 
-        It runs before the session leaves this worker in order: because the worker is replaced, or
-        the session sleeps or moves to another node. It doesn't run after the death of a worker or
-        a node.
+        It runs before the session leaves this worker in order: because the worker is replaced, the
+        host stops, or the session sleeps, has been idle for an hour, or moves to another node. It
+        doesn't run after the death of a worker or a node.
 
-        The knobs ``save_timeout`` (5 s) and ``max_saved`` (1 MiB) limit it. Beyond them, a move
-        that an operator has asked for fails unless the knob ``move_without_save`` is set, and a
-        worker that must end passes None on. If the hook raises, such a move goes on with None, and
-        a session that was to sleep stays awake.
+        The knobs ``save_timeout`` (5 s) and ``max_saved`` (1 MiB) limit it. If it raises or exceeds
+        them, the session stays in this worker, and a reload or a move fails, unless the knob
+        ``move_without_save`` is set. A worker that has to end, as in a stop, passes None on.
         """
 
     def on_session_close(self, session: Session, moved: bool) -> Awaitable[None] | None:

@@ -16,7 +16,7 @@ accepts twice ``batch`` calls at once for each of its slots, and its status coun
 A call of another tool takes the first worker that is really free, or waits for its session's home.
 While it waits it counts as one of those slots, and ``queue_timeout`` doesn't apply to it. With
 ``auto_prefetch``, it can still wait behind a long call of a tool whose last 128 calls were quick.
-Setting ``move_after`` rules that out, and only then do sessions leave such a worker.
+That ends once a session of the pool has a memory, so that sessions can leave such a worker.
 
 A batch tool with the hint ``Iterator[list[…]]`` streams. Each ``yield`` is one step, with an item
 for each call: a chunk, ``None`` for nothing, ``StopIteration()`` to end that stream, or another

@@ -201,6 +201,8 @@ class Call:
     """The sessions that are leaving the worker, or have left it; the dispatcher sets it."""
     last_stay: Stay | None = None
     """The empty memory of a close hook whose worker doesn't have the session's."""
+    has_asked_for_memory = False
+    """It counts among the askers of its session's dict, and its end says so."""
     host_time = 0.0
     """The seconds that its calls of host tools took."""
 

@@ -165,7 +165,15 @@ class Dispatcher:
         if self._requests is None and not call.in_child():
             with call.mask_interrupt():  # an interrupt could leave an import half done
                 self._memory_requests()  # the first checkpoint would wait for these imports
-        return self.memories().find(call)
+        stay, asker = self.memories().find(call)
+        if stay.askers is not None and not call.in_child():
+            stay.askers.add(self._begun_in(call.request.session) if asker.ended else [asker])
+        return stay
+
+    def _begun_in(self, session: str) -> list[Call]:
+        """Gives a session's running calls. Any of them may be behind a thread that has none."""
+        with self.fast_path, self._lock:
+            return [call for call in self._begun() if call.request.session == session]
 
     def _memory_requests(self) -> MemoryRequests:
         made = self._requests

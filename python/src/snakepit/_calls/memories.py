@@ -20,6 +20,7 @@ from snakepit._calls.call import IN_CHILD, Call
 from snakepit._calls.migration import Migration
 from snakepit._sessions import memorytools
 from snakepit._sessions.folder import own_folder
+from snakepit._sessions.memory.askers import Askers
 from snakepit._sessions.memory.keeper import Keeper
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.reclaimer import Reclaimer
@@ -132,8 +133,11 @@ class Memories:
         self._migration = Migration(adapter, self._loop)
         self._has_restore_hook = hooks.own_method(adapter, hooks.RESTORE, Adapter) is not None
 
-    def find(self, own: Call) -> Stay:
-        """Gives the current dict of a call's session. The adapter may have kept the Session."""
+    def find(self, own: Call) -> tuple[Stay, Call]:
+        """Gives the current dict of a call's session, and the call that asks for it.
+
+        That is another call if the adapter has kept the Session.
+        """
         session = own.request.session
         now = running_call() or own
         if now.tool.cache is not None:
@@ -142,13 +146,13 @@ class Memories:
         stay = self.stays.get(session)
         # Under another epoch, the id may be that of a later session.
         if stay is not None and stay.epoch == call.request.epoch:
-            return stay
+            return stay, call
         if call.in_child():
             raise RuntimeError(IN_CHILD)
         if call.ended:
             text = f"the call has ended, and the memory of the session {session!r} isn't here"
             raise errors.CallCancelledError(text, hint="use it during its calls")
-        return call.last_stay or self._open_in_turn(call)
+        return call.last_stay or self._open_in_turn(call), call
 
     def drop(self, session: str, number: int) -> None:
         """Forgets a dict, and leaves its items to a call that is being stopped."""
@@ -232,10 +236,13 @@ class Memories:
             del stay  # it's to be freed before the next one is read
             self.drop(session, number)
             stay = self._load(call, opened)
+            if opened.is_sync and self.keeper is None:
+                stay.askers = Askers()
             with self._lock:
                 self.stays[session] = stay
         stay.is_sync = opened.is_sync
-        call.ask(memorytools.HOLD, {"stay": opened.stay, "manifest": opened.manifest or b""})
+        held = {"stay": opened.stay, "manifest": opened.manifest or b""}
+        call.ask(memorytools.HOLD, {**held, "tracks_askers": stay.askers is not None})
         stay.epoch = stay.held_epoch = call.request.epoch
         return stay
 

@@ -32,6 +32,7 @@ _SAVE_THREADS: Final = 16
 _LINGER: Final = 0.1  # seconds for which a thread waits for the next job, which spares a start
 _MAX_WAITING: Final = 1024  # as many as a lane may have open
 _PARTIAL: Final = msgspec.msgpack.encode({"is_partial": True})
+_IN_USE: Final = msgspec.msgpack.encode({"is_in_use": True})
 
 
 class _Arguments(msgspec.Struct):
@@ -105,8 +106,22 @@ class MemoryRequests:
         if stay is None:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
             raise errors.make("session_not_found", text)
+        askers = stay.askers
+        if askers is None:
+            return self._write(call, stay, arguments, lambda: None)
+        if not askers.begin_read(call):
+            return _IN_USE
+        try:
+            return self._write(call, stay, arguments, partial(askers.end_read, call))
+        finally:
+            askers.end_read(call)
+
+    def _write(
+        self, call: Call, stay: Stay, arguments: _Arguments, on_taken: Callable[[], None]
+    ) -> bytes | None:
         self._begin_save(stay, arguments)
         with Connection(partial(_check, call)) as store:
+            store.on_taken = on_taken
             connect = partial(store.open, arguments.socket, arguments.ticket)
             if self._memories.keeper is None:
                 small = save(stay, store, connect, arguments.small)
@@ -119,8 +134,15 @@ class MemoryRequests:
         stay = self._stay_of(arguments)
         if stay is None or not arguments.small or arguments.is_last or self._memories.keeper:
             return False
-        self._begin_save(stay, arguments)
-        taken = plain.take(stay, arguments.small)
+        if stay.askers is not None and not stay.askers.begin_read(link):
+            link.end(_IN_USE, None)
+            return True
+        try:
+            self._begin_save(stay, arguments)
+            taken = plain.take(stay, arguments.small)
+        finally:
+            if stay.askers is not None:
+                stay.askers.end_read(link)
         if taken is not None:
             link.end(_result_with(stay, taken), None)
         return taken is not None

@@ -158,7 +158,9 @@ class PlainCall(msgspec.Struct, eq=False):
         """Gives the memory of the call's session."""
         asked = self.asked
         stay = self.path.dispatcher.stays.get(asked.session)
-        if stay is not None and stay.epoch == asked.epoch and running.get() is self:
+        if stay is None or stay.askers is not None:  # only a Call's end can say that it has asked
+            return self.promoted().stay()
+        if stay.epoch == asked.epoch and running.get() is self:
             return stay
         return self.promoted().stay()
 

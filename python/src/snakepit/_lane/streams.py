@@ -286,13 +286,17 @@ class Inbound(Stream, Link):
         if self.report is not None:
             frame = lane_pb2.Frame(call_id=self.number, optional=True, progress=self.report)
             self.lane.control(frame)
-        if error is None and self._loan is None and self.lane.finish_now(self, payload):
+        has_asked = self.call is not None and self.call.has_asked_for_memory
+        is_plain = error is None and self._loan is None and not has_asked
+        if is_plain and self.lane.finish_now(self, payload):
             return
         end = lane_pb2.End(loan=self._loan, error=None if error is None else wire.to_proto(error))
         if error is not None and self.call is not None and self.call.stack:
             end.error.diagnosis.stack.extend(self.call.stack)
         if self._revoked:
             end.revoked = True
+        if has_asked:
+            end.asked_for_memory = True
         self.lane.finish(self, payload, end)
 
     @override

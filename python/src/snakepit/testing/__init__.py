@@ -17,8 +17,8 @@ A second harness can take the session over, as another worker does after the fir
         second.take_over(first)
         assert second.call("history") == ["hello"]
 
-``session.memory`` goes through real pickles when a test calls ``sleep``, or ``checkpoint`` and then
-``kill_worker``.
+``session.memory`` gets a real checkpoint after each call that has asked for it, and is loaded from
+that after ``sleep`` or ``kill_worker``.
 
 Arguments and results are checked, encoded and decoded as on the way to a worker and back. A failed
 call raises the error that a caller gets.
@@ -34,7 +34,7 @@ import threading
 import time
 from collections import deque
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Literal, Self
 
 import msgspec
 from typing_extensions import override
@@ -101,6 +101,7 @@ class Harness:
         check_results: bool = True,
         result_aliases: bool = False,
         edition: int | None = None,
+        session_durability: Literal["sync", "async"] = "sync",
         timeout: float = 60.0,
     ) -> None:
         """Makes the adapter and sets it up.
@@ -117,6 +118,8 @@ class Harness:
             check_results: as the host's knob of this name.
             result_aliases: as the host's knob of this name.
             edition: as the host's knob of this name.
+            session_durability: as the host's knob of this name. With async, the harness takes a
+                checkpoint only when a test asks for one.
             timeout: how many seconds each call may take.
 
         Raises:
@@ -125,6 +128,10 @@ class Harness:
         """
         if edition is not None:
             editions.edition(edition)
+        if session_durability not in ("sync", "async"):
+            text = f"session_durability is sync or async, not {session_durability!r}"
+            raise ValueError(text)
+        self._is_sync = session_durability == "sync"
         found = _target.find(adapter) if isinstance(adapter, str) else adapter
         self._new_toolbox = functools.partial(_target.toolbox_of, found, adapter_args)
         self._strict = strict
@@ -305,7 +312,7 @@ class Harness:
         self._sessions[name] = _HeldSession(record, record.epoch)
         self.restore_session(saved, name)
 
-    # The memory of sessions. The harness takes no checkpoint unless a test asks for one.
+    # The memory of sessions.
 
     def memory(self, session: str | None = None) -> dict[Any, Any]:
         """Gives a session's memory itself. It wakes the session, and doesn't count as a call."""
@@ -499,12 +506,30 @@ class Harness:
         link = _HarnessLink(request.tool, chunks, self._host_tools, self.progress)
         if request.session:
             record = self._held(request.session).record
-            link.state = _session_tools(record, request.epoch)
+            link.state = _session_tools(record, request.epoch, is_sync=self._is_sync)
             if not request.tool.startswith(RESERVED):
-                link.on_run = record.memory.count_call
+                link.on_run = functools.partial(self._end_call, record, self._dispatcher)
         link.state[jobs.TOOL] = functools.partial(self._job_store.serve, request.session)
         call = self._dispatcher.open(request, link)
         return RunningCall(link, call, self._dispatcher)
+
+    def _end_call(
+        self, record: SessionRecord, worker: Dispatcher, call: Call
+    ) -> errors.Error | None:
+        """Does to the memory what a host does before it answers, and gives the error of that."""
+        stay = worker.stays.get(call.request.session)
+        if not self._is_sync:
+            record.memory.count_call()
+            return None
+        is_current = worker is self._dispatcher and call.request.epoch == record.epoch
+        if stay is None or stay.number != record.memory.stay or not is_current:
+            return None
+        if call.reason == "worker_crashed":
+            return None
+        has_hooks = bool(self._toolbox.hooks)  # they may have kept objects of the memory
+        if not (call.has_asked_for_memory or has_hooks):
+            return None
+        return record.memory.save_for_answer(stay, record.version)
 
 
 @dataclass(slots=True)
@@ -532,13 +557,15 @@ def _close_worker(dispatcher: Dispatcher, toolbox: Toolbox, loop: ToolLoop) -> N
         dispatcher.drain(loop.close)  # cancelled tools may still clean up on it
 
 
-def _session_tools(record: SessionRecord, epoch: int) -> dict[str, Callable[..., object]]:
+def _session_tools(
+    record: SessionRecord, epoch: int, *, is_sync: bool
+) -> dict[str, Callable[..., object]]:
     def change(changes: list[dict[str, Any]]) -> int:
         return record.change(epoch, changes)
 
     def open_memory(stay: int) -> dict[str, object]:
         record.check_epoch(epoch)
-        return record.memory.open(stay, record.version)
+        return {**record.memory.open(stay, record.version), "is_sync": is_sync}
 
     def hold(stay: int, **_more: object) -> None:
         record.check_epoch(epoch)
@@ -622,8 +649,8 @@ class _HarnessLink(Link):
         self.ended = False
         self.state: dict[str, Callable[..., object]] = {}
         """The host's tools for the session's state, memory and jobs."""
-        self.on_run: Callable[[], None] = lambda: None
-        """Called at the end of a call whose tool has begun."""
+        self.on_run: Callable[[Call], errors.Error | None] = lambda _call: None
+        """Called at the end of a call whose tool has begun. Its error replaces a result."""
         self._tool = tool
         self._input = iter(chunks)
         self._host_tools = host_tools
@@ -666,7 +693,8 @@ class _HarnessLink(Link):
     @override
     def end(self, payload: bytes, error: errors.Error | None) -> None:
         if self.call is not None and self.call.started:
-            self.on_run()
+            unstored = self.on_run(self.call)
+            error = error or unstored
         with self.news:
             self.payload, self.error, self.ended = payload, error, True
             self.news.notify_all()

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from snakepit import errors
 from snakepit._sessions.memory import layout, snapshot
 from snakepit._sessions.memory.image import Image
 from snakepit._sessions.memory.memory import renew_trials
@@ -61,14 +62,47 @@ class MemoryRecord:
             self.calls += 1
 
     def save(self, stay: Stay, state_version: int) -> dict[str, str]:
-        """Takes a checkpoint, and gives the keys that it lacks with their reasons."""
+        """Takes a checkpoint, and gives the keys that it lacks with their reasons.
+
+        With sync, such a checkpoint doesn't replace the last one.
+        """
         renew_trials(stay.memory)
         taken = snapshot.take(stay, check=lambda: None)
+        left_out = {left.key: left.reason for left in taken.left_out}
+        if left_out and stay.is_sync:
+            return left_out
         encoded = layout.encode(taken.layout)
         self.data = b"".join((len(encoded).to_bytes(4), encoded, *taken.parts))
         self.calls, self.state_version, self.taken_at = 0, state_version, time.time()
         stay.size = taken.layout.size()
-        return {left.key: left.reason for left in taken.left_out}
+        return left_out
+
+    def save_for_answer(self, stay: Stay, state_version: int) -> errors.Error | None:
+        """Takes the checkpoint of a sync call, and gives the error that a host would.
+
+        Beside another call that has asked for the memory, it leaves the checkpoint to that call.
+        """
+        reader = object()
+        if stay.askers is not None and not stay.askers.begin_read(reader):
+            return None
+        try:
+            left_out = self.save(stay, state_version)
+        except Exception as e:  # noqa: BLE001  a value's own code may raise anything
+            text = f"the tool has run, but the session's memory isn't stored: {e!r}"
+            return _after_run(errors.ToolFailedError(text))
+        finally:
+            if stay.askers is not None:
+                stay.askers.end_read(reader)
+        if not left_out:
+            return None
+        keys = ", ".join(f"{key} ({reason})" for key, reason in left_out.items())
+        text = f"the tool has run, but these keys of the session's memory can't be pickled: {keys}"
+        return _after_run(errors.make("invalid_result", text))
+
+
+def _after_run(error: errors.Error) -> errors.Error:
+    error.may_have_run = error.ran = True
+    return error
 
 
 def read(_socket: str, ticket: bytes, _check: Callable[[], None]) -> Image:

@@ -34,6 +34,7 @@ _LOOK_INTERVAL: Final = 0.05
 _MIN_CPU_TIME: Final = 0.005
 _SIGN_INTERVAL: Final = 0.25
 _SIGN: Final = b"."
+_TAKEN: Final = b"T"
 _MAX_MESSAGE: Final = 16 << 10
 
 # With any other failure, a value may only miss a file or a device of the worker.
@@ -68,6 +69,7 @@ class Child:
         Raises:
             OSError: the kernel refuses.
         """
+        self._store = store
         self._line, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with theirs:
             theirs.settimeout(None)
@@ -96,7 +98,9 @@ class Child:
             message = self._receive()
             if message == b"":
                 return Report(trouble="it has died", has_died=True)
-            if message is not None and message != _SIGN:
+            if message == _TAKEN:
+                self._store.on_taken()
+            elif message is not None and message != _SIGN:
                 return msgspec.msgpack.decode(message, type=Report)
             looks += 1
             now = clone.cpu_time(self._pid)
@@ -138,6 +142,7 @@ class _Job:
 
     def _report(self) -> Report:
         self._store.check = self._give_sign
+        self._store.on_taken = self._tell_taken
         try:
             return self._write()
         except errors.Error as e:
@@ -169,6 +174,9 @@ class _Job:
                 msg = f"the key {left.key!r} can't be pickled there: {left.reason}"
                 raise pickle.PicklingError(msg)
         return taken
+
+    def _tell_taken(self) -> None:
+        self._line.send(_TAKEN)
 
     def _give_sign(self) -> None:
         now = time.monotonic()

@@ -14,6 +14,7 @@ from snakepit._sessions.memory.memory import Memory
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from snakepit._sessions.memory.askers import Askers
     from snakepit._sessions.memory.files import Files
 
 _MAX_WITHHELD: Final = 64
@@ -45,6 +46,8 @@ class Stay:
     """What that hook has got. It stays true until a call or a save hook runs."""
     is_sync: bool = False
     """The host holds each result until a checkpoint has its call."""
+    askers: Askers | None = None
+    """The calls that have asked for the dict; None if the host takes every call for one."""
     withheld_calls: list[str] = field(default_factory=list[str])
     """The ids of the calls of which the host says that their callers get no result."""
     is_slow: bool = False

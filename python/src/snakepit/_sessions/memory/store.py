@@ -46,6 +46,8 @@ class Connection:
     def __init__(self, check: Callable[[], None]) -> None:
         """Takes a function that is called at least every 50 ms, and raises to stop the work."""
         self.check = check
+        self.on_taken: Callable[[], None] = lambda: None
+        """Is called once calls can't change the checkpoint any more."""
         self._socket: socket.socket  # is set by open
         self._is_open = False
         self._sizes: list[int] = []  # of the chunks that are still to be read, the next one last
@@ -84,6 +86,7 @@ class Connection:
 
     def tell_taken(self) -> None:
         """Lets the session's calls go on."""
+        self.on_taken()
         self._send(b"T")
 
     def write(self, snapshot: Snapshot) -> None:

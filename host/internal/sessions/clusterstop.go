@@ -1,0 +1,69 @@
+package sessions
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+)
+
+// majorityPoll is how often a node checks whether so many nodes stop that the cluster will lose its majority.
+const majorityPoll = 250 * time.Millisecond
+
+// saveBeforeMajorityEnds stores what the save hooks give while the cluster is about to lose its majority, until ctx ends.
+// When this node stops later, it can write nothing. The Keeper does the same for the sessions that have a memory.
+func (l *Lifecycle) saveBeforeMajorityEnds(ctx context.Context) {
+	for sleep.For(ctx, majorityPoll) {
+		if !l.Memory.IsMajorityEnding() {
+			continue
+		}
+		var homes sync.WaitGroup
+		for m := range l.membersOf(l.pools.Workers("")) {
+			if m.Pool().Hooked(m, driver.HookSave) {
+				homes.Go(func() { l.saveIdle(ctx, l.AtHome(m)) })
+			}
+		}
+		homes.Wait()
+	}
+}
+
+func (l *Lifecycle) saveIdle(ctx context.Context, all []*Entry) {
+	for _, s := range all {
+		s.mu.Lock()
+		isSaved := s.isSavedForStop
+		s.mu.Unlock()
+		if isSaved || s.UsesMemory() || s.State().Record.Local() || !s.mayGiveSaved() {
+			continue
+		}
+		const hasData = false // so a session without saved bytes stays
+		if l.giveUpWorker(ctx, s, hasData) == isEmpty {
+			s.mu.Lock()
+			s.isSavedForStop = true
+			s.mu.Unlock()
+		}
+	}
+}
+
+// NodesYetToSave lists the nodes that have sessions of which only a save hook may have data. It knows that only of the
+// pools that this node has.
+func (l *Lifecycle) NodesYetToSave(ctx context.Context) map[string]bool {
+	saving := map[string]bool{}
+	for _, p := range l.pools.All() {
+		if tools := p.Tools(); tools != nil && tools.HasSaveHook() {
+			saving[p.Name()] = true
+		}
+	}
+	if len(saving) == 0 || l.can.Memories == nil {
+		return nil
+	}
+	nodes := map[string]bool{}
+	records, _ := l.registry.Sessions(ctx) // Without the registry, no node can save anything.
+	for _, r := range records {
+		if row, _ := l.can.Memories.Row(r.ID); saving[r.Pool] && r.Home != "" && !r.Local() && !row.Exists() {
+			nodes[r.Owner.Node] = true
+		}
+	}
+	return nodes
+}
