@@ -32,7 +32,7 @@ func TestFunctionsAnswerAsUnderFastAPIAndFastMCP(t *testing.T) {
 		t.Fatalf("%v: run `make peers`", err)
 	}
 	plain := peersHost(t, python)
-	withKnobs := peersHost(t, python, "result_aliases=true", "check_results=true")
+	withKnobs := peersHost(t, python, "result_aliases=true")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, python, "-m", "pytest", "-q", "--tb=short", "--show-capture=no", "--disable-warnings", "-p", "no:cacheprovider")

@@ -95,7 +95,7 @@ func TestHTTPAndMCPGiveTheDeclaredFieldsAndGoGetsAll(t *testing.T) {
 
 func TestResultKnobsHoldForEveryDoor(t *testing.T) {
 	t.Parallel()
-	d := accounts(t, "result_aliases=true", "check_results=true")
+	d := accounts(t, "result_aliases=true")
 	token := d.token(t, "shop")
 	d.want(t, token, "POST /v1/tools/user", "", `200 application/json {"firstName":"Ann"}`)
 	d.want(t, token, "GET /openapi.json", "", "200…firstName…!first_name")

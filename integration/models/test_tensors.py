@@ -24,12 +24,12 @@ def taken(hint, value, **options):
     return got[0]
 
 
-def sent(value):
+def sent(value, **knobs):
     @tool
     def give() -> torch.Tensor:
         return value
 
-    with Harness(give, declared=True, check_results=True) as tools:
+    with Harness(give, declared=True, **knobs) as tools:
         return tools.call("give")
 
 
@@ -91,6 +91,6 @@ def test_any_tensor_is_sent_as_its_numbers(change):
 
 
 def test_tensor_whose_numbers_cannot_be_sent_is_a_marker():
-    assert isinstance(sent(torch.ones(2, device="meta")), Marker)
+    assert isinstance(sent(torch.ones(2, device="meta"), strict=False), Marker)
     huge = torch.sparse_coo_tensor([[0], [0]], [1.0], (10**6, 10**6), check_invariants=True)
-    assert isinstance(sent(huge), Marker)
+    assert isinstance(sent(huge, strict=False), Marker)

@@ -40,6 +40,8 @@ ARGUMENTS = [
     ),
     Row("NaN for a `Decimal`", "takes it", "refuses it", "refuses it"),
     Row("an unknown argument", "refuses it", "ignores it", SAME),
+    Row("an unknown key of a dataclass or a `TypedDict`", "refuses it", "ignores it", "ignores it"),
+    Row("the text of a date for a strict model", "takes it", "refuses it", "refuses it"),
     Row(
         "a field's own name beside its alias",
         "takes both, whatever the model's config. A key that is one field's alias and "
@@ -53,12 +55,6 @@ ARGUMENTS = [
         "the text's UTF-8",
         "the text's UTF-8",
     ),
-    Row(
-        "a model or a list as a plain default",
-        "all calls share the object, as in Python. `Field(default=…)` gives each call a copy",
-        "copies it for each call",
-        "copies it for each call",
-    ),
 ]
 
 RESULTS = [
@@ -70,10 +66,9 @@ RESULTS = [
     ),
     Row(
         "a result that doesn't fit its hint",
-        'is sent, such as `"7"` for an `int`, or `None` or `{}` for a model. Where the hint '
-        "declares fields, the others are still dropped. With `check_results` the call fails",
+        'fails, also for what could be converted, such as `"7"` for an `int`',
         "converts it, or fails",
-        "fails",
+        SAME,
     ),
     Row(
         "a dict or an object in a model's place",
@@ -95,7 +90,7 @@ RESULTS = [
     ),
     Row(
         "an iterator in a list's place",
-        "fails, or gives a marker for a list without models. Return `list(…)`, or yield",
+        "fails. Return `list(…)`, or yield",
         "a list",
         "an empty list",
     ),

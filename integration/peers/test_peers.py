@@ -1,7 +1,7 @@
 """Compares Snakepit with FastAPI and FastMCP, and the differences with differences.py.
 
 integration/peers_test.go runs this. It starts two hosts for adapter.py, and names each as
-"URL TOKEN": PLAIN_HOST, and KNOBS_HOST with the knobs result_aliases and check_results.
+"URL TOKEN": PLAIN_HOST, and KNOBS_HOST with the knob result_aliases.
 """
 
 import contextlib
@@ -17,7 +17,6 @@ import servers
 from anyio.from_thread import start_blocking_portal
 from cases import CASES
 from cases.calls import ANY_JSON, AS_FASTAPI, REFUSED, UNCHANGED, Outcome
-from cases.stand_ins import WRONG
 from differences import ARGUMENTS, RESULTS, SAME
 
 PEERS = ("FastAPI", "FastMCP")
@@ -127,7 +126,7 @@ def test_both_doors_give_the_same_and_it_fits_their_schemas(answers, hosts, name
         if result is REFUSED:  # MCP's door tries again, with the values of texts that hold JSON
             want = host.over_http(name, {key: parsed(v) for key, v in call.arguments.items()})
         assert comparable(host.over_mcp(name, call.arguments)) == comparable(want)
-        if not isinstance(result, Outcome) and call.row != WRONG:
+        if not isinstance(result, Outcome):
             jsonschema.Draft202012Validator(host.http_schema(name)).validate(result)
             jsonschema.Draft202012Validator(host.mcp_schema(name)).validate({"result": result})
 

@@ -11,7 +11,7 @@ import threading
 import uuid
 from decimal import Decimal
 from pathlib import Path
-from typing import Annotated, Any, Literal, NamedTuple
+from typing import Annotated, Any, Generic, Literal, NamedTuple, TypeVar
 
 import attrs
 import msgspec
@@ -329,3 +329,17 @@ def test_strict_model_refuses_what_needs_a_lax_conversion(wrong):
     with pytest.raises(errors.InvalidArgumentsError) as refused:
         got(Strict, STRICT | wrong)
     assert refused.value.path.startswith(f"$.x.{next(iter(wrong))}")
+
+
+def test_type_that_a_class_gives_to_its_generic_base_is_checked():
+    T = TypeVar("T")
+
+    class Base(Generic[T]):
+        @tool
+        def names(self, items: list[T]) -> list[str]:
+            return [type(item).__name__ for item in items]
+
+    class Tools(Base[Plain]): ...
+
+    with Harness(Tools) as tools:
+        assert tools.call("names", items=[{"table": "t"}]) == ["Plain"]

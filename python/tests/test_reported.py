@@ -42,13 +42,6 @@ CASES = {
             @tool
             def f(self): ...
     """,
-    "a TypeVar without a bound": """
-        T = typing.TypeVar("T")
-        class Base(Adapter, typing.Generic[T]):
-            @tool
-            def f(self, items: list[T], n: int) -> T: ...
-        class A(Base[int]): ...
-    """,
     "the alias dry_run of attrs": """
         @attrs.define
         class Options:

@@ -169,9 +169,10 @@ def test_batch_is_filtered_by_the_items_of_a_class(hint):
 @pytest.mark.parametrize(
     "hint", [[UserOut], (UserOut, int), queue.Queue[UserOut], UserPage, OldUser], ids=str
 )
-def test_hint_that_names_a_model_and_cannot_filter_is_reported(hint, caplog):
-    result(hint, None, declared=True, check_results=False)
-    assert "filters no result" in caplog.text
+def test_hint_that_names_a_model_and_cannot_filter_sends_no_fields(hint):
+    with pytest.raises(errors.InvalidResultError, match="can't filter a result"):
+        result(hint, ROW, declared=True, check_results=False)
+    assert result(hint, ROW, check_results=False) == ROW
 
 
 class Public(TypedDict):

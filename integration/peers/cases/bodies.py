@@ -217,7 +217,16 @@ class Exact(BaseModel):
     day: dt.date | None = None
 
 
-@case(good(x={"n": 1}), bad(x={"n": "1"}), bad(x={"n": 1.0}), bad(x={"n": 1, "day": "2024-02-29"}))
+@case(
+    good(x={"n": 1}),
+    bad(x={"n": "1"}),
+    bad(x={"n": 1.0}),
+    differs(
+        "the text of a date for a strict model",
+        "Exact(n=1, day=date(2024-02-29); set: day n)",
+        x={"n": 1, "day": "2024-02-29"},
+    ),
+)
 def strict_model(x: Exact) -> str:
     return seen(x)
 
@@ -309,6 +318,6 @@ def pydantic_dataclass(size: Size) -> str:
 BLANK = Image(name="blank")
 
 
-@case(differs("a model or a list as a plain default", True), good(item={"name": "blank"}))
+@case(good(), good(item={"name": "blank"}))
 def model_as_default(item: Image = BLANK) -> bool:
     return item is BLANK

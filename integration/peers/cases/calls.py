@@ -36,7 +36,7 @@ class Case:
     function: Callable[..., Any]
     calls: tuple[Call, ...]
     with_knobs: Outcome
-    """What each call gives with the knobs result_aliases and check_results."""
+    """What each call gives with the knob result_aliases."""
 
 
 CASES: dict[str, Case] = {}

@@ -31,6 +31,7 @@ from typing_extensions import TypedDict
 from cases.calls import REFUSED, bad, case, differs, good, seen
 
 TEXT = "text for a number or a boolean"
+UNKNOWN_KEY = "an unknown key of a dataclass or a `TypedDict`"
 LOOSE_TIME = "a time in another form than ISO 8601"
 ID = "5b1f0c52-6d0e-4c3a-9a57-0d6f3a1c2b4e"
 
@@ -279,7 +280,8 @@ class Box:
 
 @case(
     good(box={"width": 1}),
-    good(box={"width": 1, "packed": "2024-02-29", "other": 1}),
+    good(box={"width": 1, "packed": "2024-02-29"}),
+    differs(UNKNOWN_KEY, REFUSED, box={"width": 1, "other": 1}),
     bad(box={}),
     bad(box={"width": -1}),
     differs(TEXT, REFUSED, box={"width": "1"}),
@@ -295,7 +297,8 @@ class Filter(TypedDict):
 
 @case(
     good(where={"field": "a"}),
-    good(where={"field": "a", "limit": 1, "x": 1}),
+    good(where={"field": "a", "limit": 1}),
+    differs(UNKNOWN_KEY, REFUSED, where={"field": "a", "x": 1}),
     bad(where={}),
     bad(where={"field": "a", "limit": 0}),
 )

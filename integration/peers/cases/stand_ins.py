@@ -184,26 +184,26 @@ def missing_field() -> User:
     return {"title": "Tea"}
 
 
-@case(differs(WRONG, {}), with_knobs=FAILED)
+@case(failing())
 def empty_for_model() -> User:
     return {}
 
 
-@case(differs(WRONG, "7"), with_knobs=FAILED)
+@case(differs(WRONG, FAILED))
 def text_for_number() -> int:
     return "7"
 
 
-@case(differs(WRONG, None), with_knobs=FAILED)
+@case(failing())
 def none_for_model() -> User:
     return None
 
 
-@case(differs(WRONG, {"name": 7}), with_knobs=FAILED)
+@case(failing())
 def wrong_field() -> User:
     return {"name": 7}
 
 
-@case(differs(WRONG, [{"name": "ann"}]), with_knobs=FAILED)
+@case(failing())
 def dict_for_text() -> list[str]:
     return [{"name": "ann"}]

@@ -9,7 +9,7 @@ import typing
 from dataclasses import dataclass, field, replace
 from inspect import Parameter
 from types import FunctionType, MethodType
-from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 import typing_extensions
 
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from collections.abc import Container, Mapping
 
 _BY_PLACE: Final = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
-_WITHOUT_BOUND: Final = "the type that the class gives to a TypeVar without a bound; give it one"
 _VARIADIC: Final = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
 
 
@@ -168,7 +167,7 @@ def shape_of(
     return Shape(
         parameters=parameters,
         hints=_with_variables_filled(
-            _resolved(name, written, chain[-1], owner, unresolved), owner, chain[-1], unresolved
+            _resolved(name, written, chain[-1], owner, unresolved), owner, chain[-1]
         ),
         doc=described.__doc__,
         module=getattr(described, "__module__", None) or __name__,
@@ -389,22 +388,15 @@ def _resolved(
 
 
 def _with_variables_filled(
-    hints: dict[str, Any], owner: type | None, innermost: Any, unresolved: list[tuple[str, str]]
+    hints: dict[str, Any], owner: type | None, innermost: Any
 ) -> dict[str, Any]:
-    """Fills the type variables of a tool that ``Users(Crud[User])`` inherits.
-
-    In a parameter, a variable without a bound stays: released tools get its value unconverted.
-    """
+    """Fills the type variables of a tool that ``Users(Crud[User])`` inherits."""
     defined_in = getattr(innermost, "__qualname__", "").rpartition(".")[0]
     values: dict[Any, dict[Any, Any]] = {}  # by generic base
     for kind in () if owner is None else owner.__mro__:
         own = values.get(kind, {})
         if own and kind.__qualname__ == defined_in:
-            bounded = {v: given for v, given in own.items() if getattr(v, "__bound__", None)}
-            filled = {n: _filled(h, own if n == "return" else bounded) for n, h in hints.items()}
-            typed = {v: t for v, t in own.items() if t is not Any and not isinstance(t, TypeVar)}
-            unresolved += [(n, _WITHOUT_BOUND) for n, h in filled.items() if h != _filled(h, typed)]
-            return filled
+            return {name: _filled(hint, own) for name, hint in hints.items()}
         for base in vars(kind).get("__orig_bases__", ()):
             variables = getattr(get_origin(base), "__parameters__", ())
             given = [fields.substitute(arg, own) for arg in get_args(base)]

@@ -121,19 +121,24 @@ def _takes_more_keys(kind: Any) -> bool:
 class ResultReader(Reader):
     """Reads the hint of a result."""
 
+    def __init__(self, local_names: dict[str, Any] | None = None) -> None:
+        super().__init__(local_names)
+        self.unfiltered: list[str] = []
+        """A sentence for each part that names classes with fields, and can't hold a value to them."""
+
     @override
     def read(self, hint: Any) -> Node:
         """Reads a hint. A part that can't be read allows anything, so the rest still counts."""
         if hint is getattr(sys.modules.get("pydantic"), "BaseModel", MISSING):
             return Anything()  # it declares nothing, so each model has its own fields
-        unfiltered.report_generic_base(hint)
+        self.unfiltered += unfiltered.of_generic_base(hint)
         try:
             has_star = any(map(_is_starred, _parts_of_tuple(hint)))
             return _Starred(hint, self.read) if has_star else super().read(hint)
         except Exception:  # noqa: BLE001  the libraries that hints come from have many
             if get_origin(hint) is Annotated:
                 return self.read(get_args(hint)[0])
-            unfiltered.report_unread(hint)
+            self.unfiltered += unfiltered.of_unread(hint)
             return Anything()
 
     @override
@@ -152,7 +157,7 @@ class ResultReader(Reader):
             return self.read(GenericAlias(list, get_args(hint)[:1]))
         node = super()._other(hint, kind)
         if isinstance(node, Impossible):
-            unfiltered.report_unread(hint)
+            self.unfiltered += unfiltered.of_unread(hint)
         return node
 
     @override
@@ -162,7 +167,7 @@ class ResultReader(Reader):
             hints = self._hints_of(hint) | fields.inherited_keys(hint, self._hints_of)
         except names.ERRORS:
             hints = dict.fromkeys(read_annotations(kind), Any)
-        unfiltered.report_lost_types(kind, hints)
+        self.unfiltered += unfiltered.of_lost_types(kind, hints)
         listed = [*fields.listed(kind, hints), *_without_init(kind)]
         if dataclasses.is_dataclass(kind):
             order = [f.name for f in dataclasses.fields(kind)]

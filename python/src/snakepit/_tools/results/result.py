@@ -74,7 +74,9 @@ class Result:
         self._tool = tool
         self._dropped = dropped.DroppedFields(tool)
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
-        self.node = ResultReader(local_names).read(hint)
+        reader = ResultReader(local_names)
+        self.node = reader.read(hint)
+        self._unfiltered = next(iter(reader.unfiltered), "")
         self.takes_any = isinstance(self.node, Anything)
         self.exact_types = flat.fitting_classes(self.node)
         """A value of one of these types fits the hint."""
@@ -139,6 +141,7 @@ class Result:
         filters = declared and not knobs.whole
         if filters:
             self._refuse_response(value)
+            self._refuse_unfiltered(value)
         if (
             filters
             and type(value) is not list
@@ -224,6 +227,13 @@ class Result:
             hint = (
                 "the tool has run; return a value or a File, and raise HTTPException for a status"
             )
+            raise errors.InvalidResultError(text, hint=hint)
+
+    def _refuse_unfiltered(self, value: object) -> None:
+        """Keeps undeclared fields from a caller who may get only declared ones."""
+        if self._unfiltered and not sources.has_no_fields(value):
+            text = f"the result of {self._tool} isn't sent: {self._unfiltered}"
+            hint = "the tool has run; if callers may get all fields, use the hint Any"
             raise errors.InvalidResultError(text, hint=hint)
 
     @functools.cached_property

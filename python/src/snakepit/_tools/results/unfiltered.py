@@ -1,4 +1,4 @@
-"""Reports a return hint that names classes with fields, in a way by which they filter nothing."""
+"""Finds a return hint that names classes with fields, in a way by which they filter nothing."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import dataclasses
 import functools
 import logging
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from types import UnionType
 from typing import Annotated, Any, Final, TypeVar, Union, get_args, get_origin
 
@@ -21,10 +21,12 @@ _JSON_RECORD: Final = re.compile(r'\[?\s*\{\s*"')
 _logger: Final = logging.getLogger("snakepit")
 
 
-def report_unread(hint: Any) -> None:
-    """Reports a hint that allows anything, if there is a class with fields inside it."""
+def of_unread(hint: Any) -> Iterator[str]:
+    """Says that a hint allows anything, if there is a class with fields inside it."""
     if names_record(hint):
-        _report(f"the return hint {hint!r:.200}", "write it with list, tuple, dict or pydantic 2")
+        yield _why(
+            f"the return hint {hint!r:.200}", "write it with list, tuple, dict or pydantic 2"
+        )
 
 
 def warn_of_validators(hint: Any) -> None:
@@ -36,16 +38,16 @@ def warn_of_validators(hint: Any) -> None:
         _logger.error(text, name)
 
 
-def report_lost_types(kind: Any, hints: dict[str, Any]) -> None:
+def of_lost_types(kind: Any, hints: dict[str, Any]) -> Iterator[str]:
     """On Python 3.11, typing.TypedDict forgets the bases of a class whose bases aren't generic."""
     if not is_typeddict(kind) or "__orig_bases__" in vars(kind):
         return
     for name in (name for name, hint in hints.items() if _is_open(hint)):
-        _report(f"the key {name!r} of {kind.__name__}", "take TypedDict from typing_extensions")
+        yield _why(f"the key {name!r} of {kind.__name__}", "take TypedDict from typing_extensions")
 
 
-def report_generic_base(kind: Any) -> None:
-    """Reports a dataclass of pydantic, which ignores the types that it gives to its base."""
+def of_generic_base(kind: Any) -> Iterator[str]:
+    """Names a dataclass of pydantic, which ignores the types that it gives to its base."""
     if hasattr(kind, "model_fields") or not is_pydantics(kind):
         return
     own = getattr(kind, "__dataclass_fields__", {}).values()
@@ -53,7 +55,7 @@ def report_generic_base(kind: Any) -> None:
         return
     for base in getattr(kind, "__orig_bases__", ()):
         if any(map(names_record, get_args(base))):
-            _report(f"the base of {kind.__name__}", f"use {base!r:.200} itself, or a BaseModel")
+            yield _why(f"the base of {kind.__name__}", f"use {base!r:.200} itself, or a BaseModel")
 
 
 def report_json_text(hint_name: str, value: object) -> None:
@@ -109,8 +111,8 @@ def is_record(hint: Any) -> bool:
     return isinstance(kind, type) and (is_pydantics(kind) or fields.is_record(kind))
 
 
-def _report(what: str, advice: str) -> None:
-    _logger.error("%s filters no result, so callers get all fields; %s", what, advice)
+def _why(what: str, advice: str) -> str:
+    return f"{what} can't filter a result; {advice}"
 
 
 def names_record(hint: Any) -> bool:
