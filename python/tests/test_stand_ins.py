@@ -549,7 +549,7 @@ def test_each_option_of_a_union_sees_all_items_of_an_iterable():
         sent(holder, holder(items=iter(["x", "y"])))
 
 
-def test_typed_dict_that_has_lost_the_type_of_its_base_is_filtered_or_reported(caplog):
+def test_typed_dict_that_has_lost_the_type_of_its_base_is_filtered_or_refused():
     class Envelope(TypedDict, Generic[T]):
         data: T
 
@@ -559,8 +559,13 @@ def test_typed_dict_that_has_lost_the_type_of_its_base_is_filtered_or_reported(c
     class Later(OfUser):
         pass
 
-    is_filtered = sent(Later, {"data": ROW}) == {"data": ANN}
-    assert is_filtered != ("'data' of Later filters no" in caplog.text)
+    if "__orig_bases__" in vars(Later):  # since Python 3.12
+        assert sent(Later, {"data": ROW}) == {"data": ANN}
+    else:
+        with pytest.raises(
+            errors.InvalidResultError, match="'data' of Later can't filter a result"
+        ):
+            sent(Later, {"data": ROW})
 
 
 def test_large_array_under_the_hint_of_a_list_stays_a_list():

@@ -175,6 +175,19 @@ def test_hint_that_names_a_model_and_cannot_filter_sends_no_fields(hint):
     assert result(hint, ROW, check_results=False) == ROW
 
 
+@pytest.mark.parametrize("hint", [queue.Queue[UserOut], queue.Queue[UserOut] | list[int]], ids=str)
+def test_batch_whose_hint_cannot_filter_sends_no_fields(hint):
+    @tool(batch=2)
+    def users(n: list[int]) -> hint:
+        return [ROW for _ in n]
+
+    with Harness(users) as tools:
+        assert tools.call("users", n=1) == ROW
+    refusal = pytest.raises(errors.InvalidResultError, match="can't filter a result")
+    with Harness(users, declared=True) as tools, refusal:
+        tools.call("users", n=1)
+
+
 class Public(TypedDict):
     kind: Literal["public"]
     name: str

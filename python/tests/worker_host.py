@@ -77,6 +77,7 @@ class WorkerProcess:
     def attach(
         self, incarnation: int = 1, *, host: str = "test", **settings: Any
     ) -> worker_pb2.AttachResponse:
+        settings = {"strict_results": True, "check_results": True, **settings}  # as a host sends
         request = worker_pb2.AttachRequest(
             host=host,
             incarnation=incarnation,

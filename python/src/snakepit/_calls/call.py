@@ -67,7 +67,7 @@ if hasattr(os, "register_at_fork"):
 
 @dataclass(slots=True)
 class Encoded:
-    """A result that is encoded already."""
+    """A result or a chunk that is encoded already."""
 
     data: _values.Parts
 
@@ -414,7 +414,10 @@ class Call:
         )
 
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
-        data = _values.joined(self._encode(chunk, self.tool.signature.result.of_chunks))
+        if type(chunk) is Encoded:
+            data = _values.joined(chunk.data)
+        else:
+            data = _values.joined(self._encode(chunk, self.tool.signature.result.of_chunks))
         if gathered is None:
             self._check_size(data)
             return data

@@ -27,7 +27,7 @@ import msgspec
 from snakepit import errors
 from snakepit._api.file import File
 from snakepit._api.tool import NAME, RESERVED
-from snakepit._interpreter import messages, notes, readpaths, results, shown, stacks
+from snakepit._interpreter import delivery, messages, notes, readpaths, results, shown, stacks
 from snakepit._interpreter.exchange import KernelGoneError
 from snakepit._interpreter.plain import NotPlainError, cut, plain
 from snakepit._interpreter.results import CellError, FileEntry, Result, State
@@ -242,7 +242,7 @@ class CellRun:
             # Waiting for a slow caller would let the cell run beyond its time.
             text = output.next_chunk() if self._call.link.writable() else ""
             if text:
-                self._call.deliver({output.name: text}, None)
+                delivery.send_output(self._call, {output.name: text})
 
     def _chunks_of(self, output: Output) -> list[dict[str, str]]:
         texts = iter(output.next_chunk, "") if self._call.request.stream else ()

@@ -26,6 +26,11 @@ _FIRST_SIZE: Final = 1 << 20
 _LAST_SIZE: Final = 64
 
 
+def send_output(call: Call, chunk: dict[str, str]) -> None:
+    """Sends a cell's output ahead of the result, which alone the tool's hint describes."""
+    call.deliver(Encoded(call.request.codec.encode(chunk, strict=True)), None)
+
+
 def encode(call: Call, result: Result) -> Encoded:
     """Encodes a result, and leaves out as much as it takes to fit max_payload.
 

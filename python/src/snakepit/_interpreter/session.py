@@ -258,7 +258,7 @@ class Session:
             try:
                 cell.follow(exchange)
                 for chunk in cell.end_output():
-                    call.deliver(chunk, None)
+                    delivery.send_output(call, chunk)
                 result = None if cell.is_rolled_back else self._result(call, cell)
             except BaseException:  # the caller gets no result
                 self._begin_rollback("cell")

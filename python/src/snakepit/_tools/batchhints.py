@@ -161,8 +161,7 @@ def _item_of(hint: Any) -> Any:
     if get_origin(hint) in (Union, UnionType):
         options = [_item_of(option) for option in get_args(hint) if option is not type(None)]
         if Any in options:
-            unfiltered.report_unread(hint)
-            return Any
+            return _unknown_item_of(hint)
         return Union[tuple(options)]  # noqa: UP007
     if has_items(hint) and tuple_holds(hint) != "columns":
         return get_args(hint)[0]
@@ -171,8 +170,11 @@ def _item_of(hint: Any) -> Any:
             get_origin(hint) or hint, tuple | dict
         )
         return Any if is_sequence else hint
-    unfiltered.report_unread(hint)
-    return Any
+    return _unknown_item_of(hint)
+
+
+def _unknown_item_of(hint: Any) -> Any:
+    return Annotated[Any, unfiltered.Unread(hint)] if unfiltered.names_record(hint) else Any
 
 
 def _refuse_list_code(tool: str, hint: Any) -> None:

@@ -131,7 +131,7 @@ class ResultReader(Reader):
         """Reads a hint. A part that can't be read allows anything, so the rest still counts."""
         if hint is getattr(sys.modules.get("pydantic"), "BaseModel", MISSING):
             return Anything()  # it declares nothing, so each model has its own fields
-        self.unfiltered += unfiltered.of_generic_base(hint)
+        self.unfiltered += (*unfiltered.of_generic_base(hint), *unfiltered.of_marked(hint))
         try:
             has_star = any(map(_is_starred, _parts_of_tuple(hint)))
             return _Starred(hint, self.read) if has_star else super().read(hint)

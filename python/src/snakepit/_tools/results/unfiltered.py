@@ -21,6 +21,20 @@ _JSON_RECORD: Final = re.compile(r'\[?\s*\{\s*"')
 _logger: Final = logging.getLogger("snakepit")
 
 
+@dataclasses.dataclass(frozen=True, eq=False)
+class Unread:
+    """Marks the Any that stands for the items of a batch's hint, which names no type for them."""
+
+    hint: Any
+
+
+def of_marked(hint: Any) -> Iterator[str]:
+    """Names the hint that an Any with the mark Unread stands for."""
+    for part in get_args(hint)[1:] if get_origin(hint) is Annotated else ():
+        if isinstance(part, Unread):
+            yield from of_unread(part.hint)
+
+
 def of_unread(hint: Any) -> Iterator[str]:
     """Says that a hint allows anything, if there is a class with fields inside it."""
     if names_record(hint):
