@@ -46,14 +46,14 @@ func (w *roomyWriter) Write(b []byte) (int, error) {
 // together than the free space stay, since it's something else that fills the disk.
 func (s *Schedule) makeRoom(bytes uint64) error {
 	for {
-		disk := s.Disk(s.Dir)
-		if disk.Size == 0 || disk.Free >= bytes+min(disk.Size/reserveShare, maxReserve) {
+		free, size := s.Disk(s.Dir)
+		if size == 0 || free >= bytes+min(size/reserveShare, maxReserve) {
 			return nil
 		}
 		oldest, together := s.dispensable()
-		floor := min(disk.Size/floorShare, maxFloor)
+		floor := min(size/floorShare, maxFloor)
 		switch {
-		case disk.Free >= bytes+max(floor, together):
+		case free >= bytes+max(floor, together):
 			return nil
 		case oldest == "":
 			e := errdefs.New(errdefs.DiskFull, "the disk has no room for another backup beside the last one")

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-
-	"github.com/snakepit-go/snakepit/host/members"
 )
 
 const (
@@ -32,7 +30,7 @@ type Schedule struct {
 	Interval time.Duration // at least a second
 	Keep     int           // at least 1
 	Write    func(ctx context.Context, w io.Writer) error
-	Disk     func(dir string) members.Disk
+	Disk     func(dir string) (free, size uint64) // of the folder's disk; zeros: unknown
 	Log      hclog.Logger
 
 	mu  sync.Mutex // guards err

@@ -14,7 +14,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/backups"
-	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -22,7 +21,7 @@ import (
 func hourly(t *testing.T, files ...string) *backups.Schedule {
 	t.Helper()
 	s := &backups.Schedule{Dir: t.TempDir(), Node: "a", Interval: time.Hour, Keep: 2, Log: hclog.NewNullLogger()}
-	s.Disk = func(string) members.Disk { return members.Disk{} }
+	s.Disk = func(string) (_, _ uint64) { return 0, 0 }
 	s.Write = func(_ context.Context, w io.Writer) error { _, err := io.WriteString(w, "all"); return err }
 	for _, name := range files {
 		if err := os.WriteFile(filepath.Join(s.Dir, name), nil, 0o600); err != nil {
@@ -111,7 +110,7 @@ func onDisk(t *testing.T, each *int, others uint64) *backups.Schedule {
 	t.Helper()
 	s := hourly(t)
 	s.Keep = 24
-	s.Disk = func(dir string) members.Disk {
+	s.Disk = func(dir string) (free, size uint64) {
 		used := others << 20
 		entries, _ := os.ReadDir(dir)
 		for _, e := range entries {
@@ -121,7 +120,7 @@ func onDisk(t *testing.T, each *int, others uint64) *backups.Schedule {
 		if used > 95<<20 {
 			t.Errorf("%d MiB of the disk are used", used>>20)
 		}
-		return members.Disk{Size: 100 << 20, Free: 100<<20 - used}
+		return 100<<20 - used, 100 << 20
 	}
 	s.Write = func(_ context.Context, w io.Writer) (err error) {
 		for i := 0; i < *each && err == nil; i++ {

@@ -37,8 +37,13 @@ func (h *Host) scheduleBackups() *backups.Schedule {
 	node, _, _ := strings.Cut(h.registry.ID(), "-")
 	return &backups.Schedule{
 		Dir: dir, Node: node, Interval: h.set.host.BackupInterval, Keep: h.set.host.BackupKeep,
-		Write: h.writeScheduledBackup, Disk: datadir.DiskOf, Log: h.logger.Named("backups"),
+		Write: h.writeScheduledBackup, Disk: roomOf, Log: h.logger.Named("backups"),
 	}
+}
+
+func roomOf(dir string) (free, size uint64) {
+	disk := datadir.DiskOf(dir)
+	return disk.Free, disk.Size
 }
 
 // writeScheduledBackup keeps a warning for as long as the latest backup lacks memory that it was to include.

@@ -27,7 +27,8 @@ func MarshalStruct(v any) ([]byte, error) {
 func UnmarshalStruct(text []byte, out any) error {
 	v := reflect.ValueOf(out).Elem()
 	form := formOf(v.Type())
-	switch text = bytes.TrimSpace(text); {
+	text = bytes.TrimSpace(text)
+	switch {
 	case isNull(text):
 		return nil
 	case form.union:
