@@ -72,7 +72,7 @@ func Metadata(m map[string]string) CallOption { return func(o *CallOptions) { o.
 
 // Declared asks for the result as HTTP and MCP give it: with the fields of the tool's output schema
 // and no others, through the serializers that the tool's author wrote for JSON. Use it for a result
-// that you pass on to others. A repeated [CallID] gets the fields that its first call got.
+// that you pass on to others. A client with a token always gets this form. A repeated [CallID] gets the fields that its first call got.
 func Declared() CallOption { return func(o *CallOptions) { o.Declared = true } }
 
 // Input sends chunks to a tool that takes them. The tool's reading paces the sequence.

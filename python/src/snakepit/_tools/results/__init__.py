@@ -5,7 +5,7 @@ A result or a chunk that doesn't fit the return hint, or can't be encoded, fails
 ``int`` or numpy's float does for ``float``, or if it's sent as the hint's type, as a ``Path`` is
 for ``str`` and an array for a list. An instance of a pydantic model isn't validated again.
 
-Over HTTP and MCP, a result or a chunk has the fields that the return hint declares and no others,
+For tokens and MCP, a result or a chunk has the fields that the return hint declares and no others,
 at any depth, and your serializers for JSON have run. Go callers ask for that with
 ``snakepit.Declared()``. The log names each dropped field once. The knob ``filter_results`` turns
 the filter off, and ``result_aliases`` gives fields their aliases. A call with an id keeps the form
