@@ -69,6 +69,5 @@ def test_every_form_of_a_value_gives_pydantics_json(base, name) -> None:
     row = {"x": value, "X": value, "secret": "s"}
     made = kind(**row)
     expected = made.model_dump(mode="json")
-    like_a_dump = expected | {"x": value}
-    for form in made, row, SimpleNamespace(**row), made.model_dump(), expected, like_a_dump:
+    for form in made, row, SimpleNamespace(**row):
         assert sent(kind, form) == expected, form

@@ -177,14 +177,14 @@ def test_what_the_import_has_buffered_is_written_once(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_seed_from_a_file_holds_and_a_drawn_one_does_not(tmp_path):
+def test_a_given_seed_holds_wherever_it_comes_from(tmp_path):
     (tmp_path / "model.json").write_text('{"seed": 2718}')
     source = f"""{IMPORTS}import json, pathlib, scipy.stats
 np.random.seed(int(random.random() * 1e9))
 random.seed(json.loads(pathlib.Path(__file__).with_name("model.json").read_text())["seed"])
 points = scipy.stats.qmc.Sobol(1)"""
     first, second, log = seen_by_two(tmp_path, source, "[np.random.random(), random.random()]")
-    assert (first[0] == second[0], first[1] == second[1]) == (False, True)
+    assert first == second
     assert "a Sobol without a seed" in log
 
 

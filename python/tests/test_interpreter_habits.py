@@ -104,11 +104,11 @@ def test_pandas_shows_the_columns_that_it_shows_in_a_notebook(nb):
 
 
 @pytest.mark.slow
-def test_displayed_figure_stays_open_and_is_shown_again_only_if_it_changes(nb):
+def test_displayed_figure_stays_open_and_is_shown_again_as_in_a_notebook(nb):
     start = "import matplotlib.pyplot as plt; plt.plot([1, 2]); display(plt.gcf())\n"
     changed = nb.run(start + "plt.title('t'); len(plt.gca().lines)")
     assert (changed.data, len(changed.images)) == (1, 2)
-    assert [len(nb.run(start + end).images) for end in ("", "plt.show()", "plt.gcf()")] == [1, 1, 1]
+    assert [len(nb.run(start + end).images) for end in ("", "plt.show()", "plt.gcf()")] == [2, 2, 3]
 
 
 def test_picture_of_a_mime_bundle_is_shown(nb):

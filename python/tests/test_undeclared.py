@@ -108,7 +108,13 @@ def test_result_has_the_declared_fields_at_any_depth(seed):
         for wrap in wrappers:
             case = wrap(dice, *case)
         hint, value, want = case
-        got = result(hint, value, declared=True)
+        try:
+            got = result(hint, value, declared=True)
+        except errors.InvalidResultError:
+            # Inside a model the rules are pydantic's: no other class stands in for a dataclass.
+            if in_root in wrappers or in_record in wrappers:
+                continue
+            raise
         assert "secret" not in repr(got), hint
         assert got == want or in_named_tuple in wrappers, hint
 

@@ -124,7 +124,7 @@ class ResultReader(Reader):
     def __init__(self, local_names: dict[str, Any] | None = None) -> None:
         super().__init__(local_names)
         self.unfiltered: list[str] = []
-        """A sentence for each part that names classes with fields, and can't hold a value to them."""
+        """A sentence for each part that names classes with fields and can't filter by them."""
 
     @override
     def read(self, hint: Any) -> Node:
