@@ -226,7 +226,7 @@ def test_abstract_container_is_refused_by_a_constraint_that_is_not_for_it(
     beside: Any, field: Any
 ) -> None:
     hint = Annotated[Sequence[int], pydantic.Field(max_length=2, **field), beside(unchanged)]
-    assert "Unable to apply" in refusal(hint, [1]).message
+    assert "apply constraint" in refusal(hint, [1]).message
 
 
 def test_validator_that_pydantic_refuses_is_an_error_at_the_start() -> None:
