@@ -99,6 +99,7 @@ func TestWeekWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses(t *testing.T) {
 		}
 		w.call(user(0), "user-0user-0")
 		w.check("close", w.CloseSession(t.Context(), "user-1"), "")
+		synctest.Wait() // A session counts until its close hook has returned.
 		w.call(user(most), string(user(most).Payload))
 	})
 }

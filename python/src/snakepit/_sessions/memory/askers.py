@@ -3,13 +3,24 @@
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING, Final
-
-if TYPE_CHECKING:
-    from snakepit._calls.call import Call
+from collections.abc import Sequence
+from typing import Final, Protocol
 
 # How often a call looks whether a checkpoint still reads the dict, in seconds.
 _LOOK_INTERVAL: Final = 0.001
+
+
+class Asker(Protocol):
+    """What Askers needs of a call."""
+
+    has_asked_for_memory: bool
+
+    @property
+    def ended(self) -> bool:
+        """Whether the call is over."""
+
+    def raise_if_stopped(self) -> None:
+        """Raises if the call was cancelled, or is past its deadline."""
 
 
 class Askers:
@@ -22,10 +33,10 @@ class Askers:
     __slots__ = ("_calls", "_readers")
 
     def __init__(self) -> None:
-        self._calls: set[Call] = set()
+        self._calls: set[Asker] = set()
         self._readers: set[object] = set()  # a cancelled checkpoint may outlast the next one
 
-    def add(self, calls: list[Call]) -> None:
+    def add(self, calls: Sequence[Asker]) -> None:
         """Counts calls until their ends, and waits while a checkpoint reads the dict."""
         for call in calls:
             call.has_asked_for_memory = True
