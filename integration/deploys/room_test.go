@@ -88,9 +88,9 @@ func TestSessionsLeaveANodeWithoutRoomUnlessTheyWouldLoseSomething(t *testing.T)
 		}
 	}
 	full.wantCarts(3, all...)
-	full.want("reload", "exit 0…!warning")
+	full.want("reload", `exit 1…stays with its old code…session "large"`)
 	full.wantCarts(4, all...)
-	full.want("deploy "+s.shop("two", "Line", hoarding+"# changed"), "exit 0…!warning")
+	full.want("deploy "+s.shop("two", "Line", hoarding+"# changed"), `exit 0…stays with its old code…session "large"`)
 	full.wantCarts(5, all...)
 	if !full.owns("local") {
 		t.Error("a local session has moved")
