@@ -27,6 +27,8 @@ class Held:
     def __init__(self):
         living.add(self)
 
+class HeldText(Held, str): ...
+
 def fail():
     held = Held()
     raise ValueError("no")
@@ -127,8 +129,8 @@ class Tools(Adapter):
         ctx.thread(act, how).join()
 
     @tool
-    def result(self):
-        return [Held(), bytes(2 << 20)]
+    def result(self, encodable: bool):
+        return [HeldText() if encodable else Held(), bytes(2 << 20)]
 
     @tool
     def host_tool(self, ctx: Context) -> None:
@@ -234,7 +236,8 @@ def test_deadline_frees_the_variables(host, way):
 
 
 def test_result_that_cannot_be_sent_is_freed(host):
-    assert host.error("result").reason == "payload_too_large"
+    assert host.error("result", encodable=True).reason == "payload_too_large"
+    assert host.error("result", encodable=False).reason == "invalid_result"
     assert_all_is_freed(host)
 
 
