@@ -38,41 +38,27 @@ func correctAndReload(t *testing.T, c *client.Client, adapter, wrong, right stri
 	}
 }
 
-func TestSessionDoesNotWakeBeneathADatabaseThatSetupHasLocked(t *testing.T) {
+func TestSessionWakesWithADatabaseThatSetupLocks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	wantRefusalUntilCorrected(t, "settler.py", "'app.db'", "self.db = connect()")
+	wantFilesBeforeSetup(t, "settler.py")
 }
 
-func TestSessionDoesNotWakeWithAFileThatSetupHasFoundMissing(t *testing.T) {
+func TestSessionWakesWithAFileThatSetupReads(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	wantRefusalUntilCorrected(t, "indexer.py", "'index.json'", "self.db = read()")
+	wantFilesBeforeSetup(t, "indexer.py")
 }
 
-func wantRefusalUntilCorrected(t *testing.T, name, file, wrongLine string) {
+func wantFilesBeforeSetup(t *testing.T, name string) {
 	t.Helper()
 	p := newPlace(t)
-	adapter := p.adapter(t, name)
-	s := p.serve(t, adapter, knobs("worker_per_session=true", "sleep_after=200ms")...)
-	c := dial(t, s)
+	c := dial(t, p.serve(t, p.adapter(t, name), knobs("worker_per_session=true", "sleep_after=200ms")...))
 	first := inOwnWorker[settled](t, c, "ann", "add", map[string]any{"x": 1})
 	eventually(t, "the session stays awake", func() bool { return syscall.Kill(first.PID, 0) != nil })
-	for range 3 {
-		_, err := snakepit.Call[any](t.Context(), c, "add", map[string]any{"x": 2}, snakepit.Session("ann"))
-		if err == nil || !strings.Contains(err.Error(), file) {
-			t.Errorf("got %v", err)
-		}
-	}
-	correctAndReload(t, c, adapter, wrongLine, "self.db = None")
-	var got settled
-	eventually(t, "the session keeps the worker with the old code", func() bool {
-		var err error
-		got, err = snakepit.Call[settled](t.Context(), c, "add", map[string]any{"x": 3}, snakepit.Session("ann"))
-		return err == nil
-	})
-	if !slices.Equal(got.Rows, []int{1, 3}) || got.HasLoss {
-		t.Errorf("with a corrected adapter: %+v", got)
+	got := inOwnWorker[settled](t, c, "ann", "add", map[string]any{"x": 2})
+	if !slices.Equal(got.Rows, []int{1, 2}) || got.HasLoss {
+		t.Errorf("after its sleep: %+v", got)
 	}
 }
 

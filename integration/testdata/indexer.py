@@ -1,4 +1,4 @@
-"""An adapter that looks for a file of its session before the session is there."""
+"""An adapter whose setup reads a file of its session."""
 
 import json
 import os
