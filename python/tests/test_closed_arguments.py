@@ -172,11 +172,6 @@ def test_items_of_a_subclass_of_list_are_checked():
     assert (type(made), made) == (Plains, [Plain("t")])
 
 
-class Cart:
-    def __init__(self):
-        self.items = []
-
-
 def logged(function):
     return functools.wraps(function)(lambda *args, **kwargs: function(*args, **kwargs))  # noqa: PLW0108
 
@@ -190,13 +185,9 @@ def logged(function):
         (lambda: (1, []), lambda d: d[1]),
         (collections.deque, lambda d: d),
         (lambda: Tree("t"), lambda d: d.children),
-        (Cart, lambda d: d.items),
     ],
 )
 def test_each_call_gets_its_own_copy_of_a_default(make, part, decorate):
-    if make is Cart and decorate is pydantic.validate_call:
-        pytest.skip("validate_call fills defaults by pydantic's own rule")
-
     def chat(text, history=make()):  # noqa: B008
         part(history).append(text)
         return list(part(history))

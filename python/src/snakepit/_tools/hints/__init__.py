@@ -36,9 +36,10 @@ aliases, bounds and ``strict``. So do FastAPI's ``Query`` and ``Body``, while ``
 ``Cookie`` are ordinary arguments. A parameter's description comes from the hint, or from a
 docstring in the style of Google, numpy or Sphinx.
 
-Each call gets its own copy of a default that can be changed, such as a list or an object with
-attributes. Functions, classes, sentinels and what ``copy.deepcopy`` refuses are shared. Make an
-object that calls are to share a ``@resource``.
+Each call gets its own copy of the data in a default: lists, dicts, sets and their like, records
+with fields, arrays and frames. Other objects are shared, also inside such data: clients, sentinels,
+generators of random numbers, instances of plain classes, and read-only or memory-mapped arrays.
+Make data that calls are to share a ``@resource``.
 
 ``Annotated`` takes ``msgspec.Meta``, the classes of ``annotated_types``, and pydantic's constraints
 and validators. Each parameter is checked by itself, so a validator's ``info`` has no ``data``. A

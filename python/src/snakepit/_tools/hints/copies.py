@@ -1,53 +1,163 @@
-"""Tells the defaults that a call could change for the next one, and copies them."""
+"""Copies the data in a default, which a call could change for the next one.
+
+Data is containers, records with fields, arrays and frames. Any other object is shared, also inside
+data: a copy of a client, a sentinel or a generator of random numbers wouldn't do its job.
+"""
 
 from __future__ import annotations
 
+import array
+import collections
 import copy
+import dataclasses
+import enum
 import functools
 import io
-from types import ModuleType
-from typing import TYPE_CHECKING, Any
+import operator
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+_ATOMS: Final = frozenset({str, bytes, int, float, bool, type(None)})
+_OF_ITEMS: Final = (list, dict, collections.deque)
+# A set's items have a hash, which a copy might not keep.
+_FLAT: Final = (set, bytearray, array.array, io.BytesIO, io.StringIO)
+_OF_ATTRIBUTES: Final = (
+    collections.UserList,
+    collections.UserDict,
+    collections.ChainMap,
+    SimpleNamespace,
+)
+_OF_PYDANTIC: Final = ("__pydantic_extra__", "__pydantic_private__")
+
 
 def copier_of(default: Any) -> Callable[[], Any] | None:
-    """Gives a function that makes a copy of a default; None if all calls can share it.
-
-    An object that can't be copied, such as a lock or a connection, is shared.
-    """
-    if type(default) in (list, dict, set) and not default:
-        return type(default)
-    if not _can_change(default):
-        return None
-    for make in (copy.deepcopy, copy.copy) if _lacks_hash(default) else (copy.deepcopy,):
-        try:
-            is_copied = make(default) is not default
-        except Exception:  # noqa: BLE001, S112  the class's own code
-            continue
-        return functools.partial(make, default) if is_copied else None
-    return None
+    """Gives a function that copies what a default has by then; None if all calls can share it."""
+    kind = type(default)
+    if kind in (list, dict, set):
+        return lambda: _copy(default, {}) if default else kind()
+    return functools.partial(_whole, default) if _is_data(default) else None
 
 
-def _can_change(value: Any) -> bool:
-    if callable(value) or isinstance(value, ModuleType):
+def _whole(default: Any) -> Any:
+    return _copy(default, {})
+
+
+def _is_data(value: Any) -> bool:
+    if type(value) in _ATOMS or callable(value) or isinstance(value, enum.Enum):
         return False
-    if _lacks_hash(value) or isinstance(value, io.BytesIO | io.StringIO):
+    if isinstance(value, (*_OF_ITEMS, *_FLAT, *_OF_ATTRIBUTES)):
         return True
-    if isinstance(value, tuple | frozenset):
-        return any(map(_can_change, value))
+    if isinstance(value, tuple):
+        return any(map(_is_data, value))
+    names = _field_names(value)
+    if names and _is_frozen(type(value)):
+        return any(_is_data(getattr(value, name, None)) for name in names)
+    return bool(names) or _array_copier(value) is not None
+
+
+def _copy(value: Any, made: dict[int, Any]) -> Any:
+    """made has the copies so far, by the original's id, since data may contain itself."""
+    if id(value) in made:
+        return made[id(value)]
+    if not _is_data(value):
+        return value
+    if isinstance(value, tuple):
+        items = [_copy(item, made) for item in value]
+        return made.setdefault(id(value), tuple.__new__(type(value), items))
+    twin = made[id(value)] = _shallow(value)
+    if twin is not value:
+        _copy_items(twin, made)
+        if isinstance(twin, _OF_ATTRIBUTES) or _field_names(twin):
+            _copy_attributes(twin, value, made)
+    return twin
+
+
+def _shallow(value: Any) -> Any:
+    if type(value) in _OF_ITEMS or _is_of_pydantic_1(type(value)):
+        return value.copy()  # there, copy.copy would share the __dict__
+    return (_array_copier(value) or copy.copy)(value)
+
+
+def _copy_items(twin: Any, made: dict[int, Any]) -> None:
+    """Goes around a subclass's own methods, which may count, convert or refuse."""
+    base: Any = next((kind for kind in _OF_ITEMS if isinstance(twin, kind)), None)
+    if base is not None:
+        items = list(dict.values(twin) if base is dict else base.__iter__(twin))
+        if not _ATOMS.issuperset(map(type, items)):
+            keys = list(dict.keys(twin)) if base is dict else range(len(items))
+            for key, item in zip(keys, items, strict=True):
+                base.__setitem__(twin, key, _copy(item, made))
+    elif _is_a(twin, "numpy", "ndarray") and twin.dtype.kind == "O":
+        for place in imported("numpy").ndindex(twin.shape):
+            twin[place] = _copy(twin[place], made)
+
+
+def _copy_attributes(twin: Any, value: Any, made: dict[int, Any]) -> None:
+    is_struct = isinstance(twin, msgspec.Struct)
+    assign = msgspec.structs.force_setattr if is_struct else object.__setattr__
+    held = getattr(twin, "__dict__", {})
+    for name, item in list(getattr(value, "__dict__", {}).items()):
+        held[name] = _copy(item, made)
+    of_model = _OF_PYDANTIC if hasattr(type(value), "__pydantic_validator__") else ()
+    for name in (*_field_names(value), *of_model):
+        item = None if name in held else getattr(value, name, None)
+        if _is_data(item):
+            assign(twin, name, _copy(item, made))
+
+
+def _field_names(value: Any) -> tuple[str, ...]:
     kind: Any = type(value)
-    if kind.__hash__ is not object.__hash__:
-        return False  # it's hashed by its value, which therefore stays
-    # A sentinel must keep its identity. It has no attribute, or only its name.
-    slots = (getattr(value, name, "") for name in getattr(kind, "__slots__", ()))
-    return any(type(item) is not str for item in (*getattr(value, "__dict__", {}).values(), *slots))
+    if dataclasses.is_dataclass(kind):
+        return tuple(field.name for field in dataclasses.fields(kind))
+    if hasattr(kind, "__attrs_attrs__"):
+        return tuple(field.name for field in kind.__attrs_attrs__)
+    if hasattr(kind, "__pydantic_validator__") or _is_of_pydantic_1(kind):
+        return (*vars(value), *(getattr(value, "__pydantic_extra__", None) or ()))
+    return kind.__struct_fields__ if issubclass(kind, msgspec.Struct) else ()
 
 
-def _lacks_hash(value: Any) -> bool:
-    try:
-        hash(value)
-    except TypeError:
-        return True
-    return False
+def _is_of_pydantic_1(kind: Any) -> bool:
+    return hasattr(kind, "__fields_set__") and not hasattr(kind, "__pydantic_validator__")
+
+
+def _is_frozen(kind: Any) -> bool:
+    holders = ("__dataclass_params__", "__struct_config__", "__config__")
+    return (
+        any(getattr(getattr(kind, name, None), "frozen", False) for name in holders)
+        or bool(getattr(kind, "model_config", {}).get("frozen"))
+        or kind.__setattr__.__name__ == "_frozen_setattrs"  # of attrs
+    )
+
+
+def _array_copier(value: Any) -> Callable[[Any], Any] | None:
+    """Gives the cheapest way to copy an array, a frame or an image; None for anything else."""
+    if _is_a(value, "numpy", "ndarray"):
+        is_shared = not value.flags.writeable or _is_a(value, "numpy", "memmap")
+        return None if is_shared else copy.copy
+    if _is_a(value, "pandas", "DataFrame", "Series"):
+        pd = imported("pandas")
+        is_lazy = int(pd.__version__.partition(".")[0]) >= 3 or (
+            getattr(pd.options.mode, "copy_on_write", False) is True
+        )
+        return operator.methodcaller("copy", deep=not is_lazy)
+    is_tensor = _is_a(value, "torch", "Tensor") and not value.requires_grad  # else it's a model's
+    if is_tensor or _is_a(value, "polars", "DataFrame", "Series"):
+        return operator.methodcaller("clone")
+    has_copy = (
+        _is_a(value, "scipy.sparse", "sparray", "spmatrix")
+        or _is_a(value, "xarray", "DataArray", "Dataset")
+        or _is_a(value, "PIL.Image", "Image")
+    )
+    return operator.methodcaller("copy") if has_copy else None
+
+
+def _is_a(value: Any, module: str, *names: str) -> bool:
+    library = imported(module)
+    return library is not None and any(isinstance(value, getattr(library, n, ())) for n in names)

@@ -1,0 +1,148 @@
+"""Each call gets its own copy of the data in a default, and shares every other object."""
+
+import collections
+import dataclasses
+import random
+import threading
+import types
+from typing import Any, NamedTuple
+
+import attrs
+import msgspec
+import numpy as np
+import pandas as pd
+import pydantic
+import pytest
+
+from snakepit import Adapter, tool
+from snakepit.testing import Harness
+
+
+class Client:
+    def __init__(self):
+        self.connection = threading.Lock()
+
+
+@dataclasses.dataclass
+class Unset:
+    pass
+
+
+@dataclasses.dataclass
+class Box:
+    item: Any
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class FrozenBox:
+    item: Any
+
+
+@attrs.frozen
+class AttrsBox:
+    item: Any
+
+
+class StructBox(msgspec.Struct, frozen=True):
+    item: Any
+
+
+class ModelBox(pydantic.BaseModel, extra="allow"):
+    item: Any = None
+
+
+class TupleBox(NamedTuple):
+    item: Any
+
+
+def received(default):
+    """Gives what two calls get for a default."""
+    seen = []
+
+    @tool
+    def take(value=default) -> None:
+        seen.append(value)
+
+    with Harness(take) as tools:
+        tools.call("take")
+        tools.call("take")
+    return seen
+
+
+@pytest.mark.parametrize(
+    "default",
+    [
+        random.Random(),  # noqa: S311
+        np.random.default_rng(),
+        Client(),
+        Unset(),
+        FrozenBox(1),
+        AttrsBox((1, Unset())),
+        StructBox(1),
+        (1, Client()),
+        np.broadcast_to(1, 3),
+    ],
+    ids=lambda default: type(default).__name__,
+)
+def test_what_is_no_data_or_cannot_change_is_shared(default):
+    assert [value is default for value in received(default)] == [True, True]
+
+
+@pytest.mark.parametrize(
+    ("pack", "unpack"),
+    [
+        (lambda v: [v], lambda d: d[0]),
+        (lambda v: (v,), lambda d: d[0]),
+        (lambda v: collections.deque([v]), lambda d: d[0]),
+        (lambda v: collections.UserList([v]), lambda d: d[0]),
+        (lambda v: collections.OrderedDict(a=v), lambda d: d["a"]),
+        (lambda v: collections.defaultdict(list, a=v), lambda d: d["a"]),
+        (lambda v: collections.ChainMap({}, {"a": v}), lambda d: d["a"]),
+        (lambda v: np.array([None, v], dtype=object), lambda d: d[1]),
+        (lambda v: ModelBox(more=v), lambda d: d.more),
+        *(
+            (lambda v, kind=kind: kind(item=v), lambda d: d.item)
+            for kind in (Box, FrozenBox, AttrsBox, StructBox, ModelBox, TupleBox)
+        ),
+        (lambda v: types.SimpleNamespace(item=v), lambda d: d.item),
+    ],
+)
+def test_data_is_copied_at_any_depth_and_the_objects_in_it_are_shared(pack, unpack):
+    client = Client()
+    default = pack([client])
+    first, second = received(default)
+    unpack(first).append("Ann's")
+    assert type(second) is type(default)
+    assert unpack(second) == unpack(default) == [client]
+
+
+def test_data_that_contains_itself_is_copied():
+    ring = []
+    ring.append(ring)
+    first, _ = received(ring)
+    assert first[0] is first is not ring
+
+
+def test_copy_has_what_setup_has_put_in():
+    stop = {}
+
+    class Words(Adapter):
+        def setup(self):
+            stop["a"] = 1
+
+        @tool
+        def count(self, word: str, words: dict = stop) -> int:
+            words[word] = 1
+            return len(words)
+
+    with Harness(Words) as tools:
+        assert [tools.call("count", word=word) for word in "bc"] == [2, 2]
+
+
+def test_arrays_and_frames_are_copied_and_a_frame_only_when_it_is_written():
+    frame = pd.DataFrame({"a": [0.0]})
+    first, second = received((np.zeros(1), frame))
+    first[0][0] = first[1].loc[0, "a"] = 1.0
+    assert (second[0][0], second[1].loc[0, "a"], frame.loc[0, "a"]) == (0, 0, 0)
+    is_lazy = int(pd.__version__.partition(".")[0]) >= 3
+    assert np.shares_memory(second[1]["a"].to_numpy(), frame["a"].to_numpy()) == is_lazy
