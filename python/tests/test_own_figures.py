@@ -1,8 +1,11 @@
 """No caller's data appears in another caller's chart."""
 
+import asyncio
 import contextlib
 import io
+import queue
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import matplotlib.pyplot as plt
 import pytest
@@ -30,7 +33,6 @@ class Charts(Adapter):
     slots = 2
 
     def setup(self):
-        plt.plot([0, 0])  # a warm-up that stays open
         self.seen = []
         self.meet = threading.Barrier(2)
 
@@ -60,7 +62,7 @@ def test_each_call_begins_without_a_figure(way, number, declared):
             with contextlib.suppress(errors.ToolFailedError, errors.InvalidResultError):
                 tools.call("draw", way=way, number=number)
         assert tools.adapter.seen == [(1, 1)] * 2
-    assert len(plt.gca().lines) == 1  # that of setup
+    assert not plt.get_fignums()
 
 
 def test_calls_at_the_same_time_draw_apart():
@@ -69,14 +71,170 @@ def test_calls_at_the_same_time_draw_apart():
         assert [call.result() for call in calls] == [2, 2]
 
 
+def line():
+    plt.plot([0, 1])
+    return len(plt.gca().lines)
+
+
+class Threads(Adapter):
+    slots = 2
+
+    def setup(self):
+        self.pool, self.meet = ThreadPoolExecutor(1), threading.Barrier(1)
+        self.asked, self.answers = queue.Queue(), queue.Queue()
+        self.server = threading.Thread(target=self.serve)
+        self.server.start()
+
+    def serve(self):
+        for work in iter(self.asked.get, None):
+            try:
+                self.answers.put(work())
+            except RuntimeError as e:
+                self.answers.put(str(e))
+
+    def close(self):
+        self.asked.put(None)
+        self.server.join()
+        self.pool.shutdown()
+
+    @tool
+    async def in_loop(self) -> list:
+        return [await asyncio.get_running_loop().run_in_executor(None, line), line()]
+
+    @tool
+    def draw(self, way: str) -> list:
+        plt.figure()
+        self.meet.wait(30)
+        if way == "pool":
+            first = self.pool.submit(line).result()
+        else:
+            if way == "thread":
+                thread = threading.Thread(target=lambda: self.answers.put(line()))
+                thread.start()
+                thread.join()
+            else:
+                self.asked.put(line)
+            first = self.answers.get(timeout=30)
+        self.meet.wait(30)
+        return [first, line()]
+
+
+@pytest.mark.parametrize("way", ["pool", "thread", "queue"])
+def test_thread_without_a_context_draws_for_the_call(way):
+    with Harness(Threads) as tools:
+        assert [tools.call("draw", way=way) for _ in range(3)] == [[1, 2]] * 3
+        assert [tools.call("in_loop") for _ in range(2)] == [[1, 2]] * 2
+
+
+@pytest.mark.parametrize("way", ["pool", "thread", "queue"])
+def test_thread_draws_for_its_own_of_several_calls_or_is_refused(way):
+    with Harness(Threads) as tools:
+        tools.adapter.meet = threading.Barrier(2)
+        for first, second in [c.result() for c in [tools.start("draw", way=way) for _ in "ab"]]:
+            if way == "queue":
+                assert ("several calls run" in first, second) == (True, 1)
+            else:
+                assert (first, second) == (1, 2)
+
+
+def test_thread_that_outlives_its_call_does_not_draw_for_the_next():
+    go, threads = threading.Event(), []
+
+    class Late(Adapter):
+        @tool
+        def start(self) -> None:
+            threads.append(threading.Thread(target=lambda: go.wait(30) and line()))
+            threads[0].start()
+
+        @tool
+        def draw(self) -> int:
+            go.set()
+            threads[0].join()
+            return line()
+
+    with Harness(Late) as tools:
+        tools.call("start")
+        assert tools.call("draw") == 1
+
+
+def test_figure_of_the_author_is_the_current_one_until_a_call_closes_it():
+    figure, axes = plt.subplots()
+
+    @tool
+    def draw(close: bool = False) -> list:
+        axes.plot([0, 1])
+        seen = [plt.gcf() is figure, len(plt.gca().lines)]
+        if close:
+            plt.close()
+        return seen
+
+    with Harness(draw) as tools:
+        seen = [tools.call("draw", close=close) for close in (False, True, False)]
+    assert seen == [[True, 1], [True, 2], [False, 0]]
+
+
+@pytest.mark.parametrize("places", [[0], ["Ann"]])
+def test_what_pyplot_draws_into_a_figure_of_the_author_goes_with_the_call(places):
+    figure, axes = plt.subplots()
+    axes.set_xlabel("day")
+
+    @tool
+    def draw() -> int:
+        plt.bar(places, [1], label="Ann")
+        plt.xticks([0], ["Ann"])
+        for write in (plt.title, plt.suptitle, plt.ylabel):
+            write("Ann")
+        plt.legend()
+        return len(axes.patches)
+
+    with Harness(draw) as tools:
+        assert [tools.call("draw") for _ in "ab"] == [1, 1]
+    picture = io.StringIO()
+    figure.savefig(picture, format="svg")
+    assert "Ann" not in picture.getvalue()
+
+
+def test_two_calls_cannot_draw_into_a_figure_of_the_author_at_once():
+    plt.figure()
+    drawn, done = threading.Event(), threading.Event()
+
+    class Shared(Adapter):
+        slots = 2
+
+        @tool
+        def draw(self) -> int:
+            line()
+            drawn.set()
+            done.wait(30)
+            return line()
+
+    with Harness(Shared) as tools:
+        first = tools.start("draw")
+        drawn.wait(30)
+        with pytest.raises(errors.ToolFailedError, match=r"begin with plt\.figure"):
+            tools.call("draw")
+        done.set()
+        assert first.result() == 2
+
+
 LATE_IMPORT = """
+import queue, threading
 from snakepit import tool
+
+asked, answers = queue.Queue(), queue.Queue()
+serve = lambda: [answers.put(work()) for work in iter(asked.get, None)]
+threading.Thread(target=serve, daemon=True).start()
 
 @tool
 def draw() -> int:
     import matplotlib.pyplot as plt
     plt.plot([0, 1])
     return len(plt.gca().lines)
+
+@tool
+def in_thread() -> int:
+    asked.put(draw)
+    return answers.get()
 """
 
 
@@ -84,3 +242,4 @@ def test_worker_whose_tool_imports_pyplot_has_the_same_rule(tmp_path):
     with WorkerProcess(tmp_path, LATE_IMPORT, MPLBACKEND="agg") as worker:
         worker.attach()
         assert [worker.call("draw") for _ in range(3)] == [1, 1, 1]
+        assert [worker.call("in_thread") for _ in range(3)] == [1, 1, 1]

@@ -481,6 +481,17 @@ class LazyContext(Protocol):
 running: contextvars.ContextVar[Context | LazyContext | None] = contextvars.ContextVar(
     "snakepit", default=None
 )
+under_way: set[Context | LazyContext] = set()
+"""The calls whose tools run in this process now, for a thread that has no context."""
+after_call: Callable[[Context | LazyContext], None] | None = None
+"""Is told of each call that leaves under_way."""
+
+
+def leave(call: Context | LazyContext) -> None:
+    """Takes a call out of under_way."""
+    under_way.discard(call)
+    if after_call is not None:
+        after_call(call)
 
 
 def current() -> Context:

@@ -37,7 +37,7 @@ import threading
 from typing import TYPE_CHECKING, Any
 
 from snakepit import _values, errors
-from snakepit._api.context import Context, running
+from snakepit._api.context import Context, leave, running, under_way
 from snakepit._calls import batchoptions, batchresult, failures, interrupt, wire
 from snakepit._calls.batchcontext import BatchContext
 from snakepit._calls.batchport import BatchPort
@@ -130,7 +130,9 @@ class Batch:
         context = BatchContext(self._port, self.tool.name, list(rows))
         running.set(context)
         work = functools.partial(self._items, rows, context, loop)
+        under_way.add(context)
         items, failure = interrupt.run(self._token, work)
+        leave(context)
         self._port.end()
         with self._lock:
             owed, self._calls = self._calls, {}

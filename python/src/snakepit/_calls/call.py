@@ -15,7 +15,7 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Final, Protocol, runtime_checkable
 
 from snakepit import _values, errors
-from snakepit._api.context import Context, Input, running
+from snakepit._api.context import Context, Input, leave, running, under_way
 from snakepit._api.watchedcontext import WatchedContext
 from snakepit._calls import failures, stacks, wire
 from snakepit._calls.cachedrun import CachedRun
@@ -205,6 +205,7 @@ class Call:
     """It counts among the askers of its session's dict, and its end says so."""
     host_time = 0.0
     """The seconds that its calls of host tools took."""
+    _under_way: Context | None = None
 
     def __init__(
         self,
@@ -329,6 +330,9 @@ class Call:
         request, signature = self.request, self.tool.signature
         context = self._context()
         running.set(context)
+        if not self.tool.batch:  # a batch runs with a context of its own
+            self._under_way = context
+            under_way.add(context)
         payload = request.payload
         given: Any = request.codec.decode(payload, self.tool.views) if payload else {}
         request.payload = b""  # it may be large, and the call lives until a garbage collection
@@ -458,6 +462,9 @@ class Call:
         self.ended = True
         if self.sent_figures:
             figures.close(self.sent_figures)
+        if self._under_way is not None:
+            leave(self._under_way)
+            self._under_way = None
         return payload, failure
 
     def end(self, value: Any, failure: BaseException | None) -> None:

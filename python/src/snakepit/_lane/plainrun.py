@@ -24,6 +24,8 @@ Outcome: TypeAlias = tuple[_values.Parts, BaseException | None]
 
 _UNFINISHED: Final = frozenset({GeneratorType, CoroutineType})
 _set_running: Final = context.running.set
+_enter: Final = context.under_way.add
+_leave: Final = context.leave
 
 
 def run_traced(plain: PlainCall) -> Outcome:
@@ -48,6 +50,8 @@ def run_tool(plain: PlainCall) -> Outcome:
     except BaseException as e:  # noqa: BLE001  SystemExit too: a tool never ends its worker
         token.disarm()  # the interrupt, which comes once, may have come in the finally
         return _failed(plain, e, has_run=named is not None)
+    finally:
+        _leave(plain)
 
 
 async def run_async_tool(plain: PlainCall) -> Outcome:
@@ -63,11 +67,14 @@ async def run_async_tool(plain: PlainCall) -> Outcome:
         return _encoded(plain, value), None
     except BaseException as e:  # noqa: BLE001  as in run_tool
         return _failed(plain, e, has_run=named is not None)
+    finally:
+        _leave(plain)
 
 
 def _arguments(plain: PlainCall) -> dict[str, Any]:
     asked, tool = plain.asked, plain.tool
     _set_running(plain)
+    _enter(plain)
     named = tool.arguments(asked.payload or plain.lane.arguments_of(asked))
     if tool.context:
         named[tool.context] = plain.context()

@@ -7,7 +7,8 @@ module         changes                               installed by
 ``exits``      os._exit                              a worker
 ``eventloop``  get_event_loop of asyncio's policy    a worker, and a harness until it's closed
 ``finalizers`` sys.unraisablehook                    a worker, and a harness until it's closed
-``pyplot``     the list of open figures              a worker, and a harness until it's closed
+``pyplot``     the list of open figures; with it     a worker, and a harness until it's closed
+               Thread.start and executors' submit
 ``creations``  os.mkdir, sqlite3.connect             a worker, for a setup's second attempt
 =============  ====================================  =========================================
 
