@@ -20,6 +20,9 @@ import (
 // forMCP is a name as the host makes it for an MCP client.
 const forMCP = "mcp-0123456789abcdef0123456789"
 
+// withUUID is a name that a user has made.
+const withUUID = "mcp-6f1c2b0e8d4a4f7b9c3e5a7d1b2f4c68"
+
 // keptIn gives a host the adapter of k, and a registry that the test can write to.
 func keptIn(registry *checkpoint.Local, k *keeping, changes ...func(*host.Config)) func(*host.Config, *hosttest.Launcher) {
 	return func(c *host.Config, l *hosttest.Launcher) {
@@ -71,19 +74,19 @@ func (r *rig) wantHomes(want int) {
 func TestWithoutATTLOnlySessionsWithoutDataAndThoseOfMCPExpire(t *testing.T) {
 	registry := checkpoint.NewLocal(0)
 	inBubble(t, keptIn(registry, &keeping{hasNoHooks: true}, sleepAfter(-1)), func(r *rig) {
-		for _, id := range []host.SessionID{"memory", "mcp-server", "t/" + forMCP} {
+		for _, id := range []host.SessionID{"memory", withUUID, "t/" + forMCP} {
 			r.remembers(id, "a", "a", 0)
 		}
 		r.must(host.Request{Tool: "echo", Session: "empty"})
 		r.must(host.Request{Tool: "echo", Session: "state"})
 		r.giveState(registry, "state")
-		r.wantListed("empty! mcp-server memory state t/" + forMCP + "!")
+		r.wantListed("empty! " + withUUID + " memory state t/" + forMCP + "!")
 		time.Sleep(59 * time.Minute)
 		r.wantHomes(5)
 		time.Sleep(2 * time.Minute)
 		r.wantHomes(0)
 		time.Sleep(30 * day)
-		r.wantListed("mcp-server memory state")
+		r.wantListed(withUUID + " memory state")
 		r.remembers("memory", "b", "ab", 0)
 		r.must(host.Request{Tool: "echo", Session: "state", MustExist: true})
 		time.Sleep(61 * time.Minute)

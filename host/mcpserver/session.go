@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcptool"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
 // session is one node's record of a client. It keeps nothing whose size the client chooses.
@@ -77,7 +78,7 @@ func (s *session) hostSession(pool string) driver.SessionID {
 
 // hostSessionID is the same on all nodes. Lists of sessions show it, so it doesn't reveal the client's id.
 func hostSessionID(client, pool string, generation int) driver.SessionID {
-	return driver.SessionID("mcp-" + digest(client, pool, strconv.Itoa(generation)))
+	return driver.SessionID(toolhints.NameForConnection(fmt.Appendf(nil, "%q", []string{client, pool, strconv.Itoa(generation)})))
 }
 
 func digest(parts ...string) string {
