@@ -131,7 +131,7 @@ func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
 	})
 }
 
-func TestIdleStrictSessionThatCannotBeRestoredNeverGoesOnWithoutItsWorker(t *testing.T) {
+func TestIdleStrictSessionGivesUpOnlyAWorkerOfItsOwnAndGoesOn(t *testing.T) {
 	t.Parallel()
 	for _, hasOwnWorker := range []bool{false, true} {
 		registry := checkpoint.NewLocal(0)
@@ -141,13 +141,13 @@ func TestIdleStrictSessionThatCannotBeRestoredNeverGoesOnWithoutItsWorker(t *tes
 			call := host.Request{Tool: "echo", Session: "s", Affinity: host.AffinityStrictQueue}
 			r.must(call)
 			r.giveState(registry, "s")
-			time.Sleep(day)
-			if hasOwnWorker {
-				r.wantHomes(0)
-				r.fails(call, errdefs.SessionWorkerUnavailable)
-			} else {
-				r.wantHomes(1)
+			for range 2 {
+				time.Sleep(day)
+				r.wantHomes(map[bool]int{false: 1}[hasOwnWorker])
 				r.must(call)
+				if state, err := registry.State(r.Context(), "s"); len(state) != 1 {
+					r.Errorf("the state is %v, error %v", state, err)
+				}
 			}
 		})
 	}

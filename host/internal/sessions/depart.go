@@ -28,11 +28,9 @@ type departure struct {
 	makeWay   func()       // called after 20 ms without a slot under waitPatiently; may be nil
 
 	// needsSaved calls the departure off, with the verdict nothingSaved, unless the save hook gives bytes.
-	needsSaved bool
-	// abandonsStrict also takes off a strict session that can't be restored. Its calls then fail as if its home had died.
-	abandonsStrict bool
-	isAfterClose   bool // the home's pool takes no more calls
-	skipsEndHook   bool // only the save hook runs
+	needsSaved   bool
+	isAfterClose bool // the home's pool takes no more calls
+	skipsEndHook bool // only the save hook runs
 
 	saves bool   // the save hook is due
 	saved []byte // the save hook's result, for the next home's restore hook; nil: nothing was saved
@@ -156,7 +154,7 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 
 // check returns the verdict departed if the departure can begin, and otherwise the verdict that ends it.
 func (d *departure) check(ctx context.Context, at State) (verdict, error) {
-	if d.home == nil || !at.IsAt(d.home) || (d.rules.takesOff && !at.MayLeave() && !d.abandonsStrict) {
+	if d.home == nil || !at.IsAt(d.home) || (d.rules.takesOff && !d.mayLeave(at)) {
 		return overtaken, nil
 	}
 	// A call left running by an earlier host may not hold the turn yet, so wait for such calls separately.
@@ -172,6 +170,11 @@ func (d *departure) check(ctx context.Context, at State) (verdict, error) {
 		return overtaken, nil
 	}
 	return departed, nil
+}
+
+// mayLeave reports whether the session may be taken off its home.
+func (d *departure) mayLeave(at State) bool {
+	return at.MayLeave() || (d.rules.freesOwnWorker && d.home.Pool().Config().Settings.PerSession)
 }
 
 // hasEndHook reports whether this departure runs the close hook or the stop hook. A session that moves to another node
@@ -323,12 +326,7 @@ func (d *departure) takeOff() *CloseNotice {
 	if !d.rules.takesOff {
 		return nil
 	}
-	at := d.session.State()
-	isLost := d.abandonsStrict && at.IsAt(d.home) && !at.MayLeave()
 	n, kept := d.session.LeaveHome(d.saved)
-	if isLost {
-		d.session.note(eventMissingHome)
-	}
 	if !kept {
 		d.lifecycle.logStateLost(d.session.id, d.home.ID(), errdefs.New(errdefs.QueueFull, "too much is kept of other sessions already"))
 	}

@@ -167,7 +167,6 @@ func (l *Lifecycle) giveUpWorker(ctx context.Context, s *Entry, hasData bool) re
 	}
 	defer s.PassUnused()
 	d := departure{lifecycle: l, rules: forRest.rules(), session: s, home: s.State().home, needsSaved: !hasData}
-	d.abandonsStrict = s.pool.Config().Settings.PerSession
 	v, err := d.run(ctx)
 	switch v {
 	case departed:

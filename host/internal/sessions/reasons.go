@@ -16,7 +16,8 @@ type Reason struct {
 	save      saveRule
 	homeEnds  bool // the worker is to end
 	keepsHome bool
-	stores    bool // see rules
+
+	stores, freesOwnWorker bool // see rules
 }
 
 // To add a Reason, add a row here, and call [Lifecycle.Depart] where the reason arises.
@@ -39,7 +40,7 @@ var (
 	// forDetach applies when the host leaves its workers to a next host, which may end them.
 	forDetach = Reason{turn: turnUnlessInCall, wait: waitAsACall, save: saveSkipped, homeEnds: true, keepsHome: true}
 	// forRest applies when a session that keeps its data has been idle for its time to live.
-	forRest = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired, stores: true}
+	forRest = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired, stores: true, freesOwnWorker: true}
 )
 
 // A moveReason is why a session leaves this node. Only a move accepts a moveReason, and Depart doesn't, since the saved
@@ -82,10 +83,13 @@ type rules struct {
 	// stores says that no worker restores the session at once, so the save hook's result goes into a checkpoint. A session
 	// without a memory gets an empty one for that.
 	stores bool
+	// freesOwnWorker also takes off a strict session without a restore hook, if its worker serves no other session. The
+	// session's next call binds a new worker.
+	freesOwnWorker bool
 }
 
 func (r Reason) rules() rules {
-	return rules{wait: r.wait, save: r.save, takesOff: !r.keepsHome, homeEnds: r.homeEnds, stores: r.stores}
+	return rules{wait: r.wait, save: r.save, takesOff: !r.keepsHome, homeEnds: r.homeEnds, stores: r.stores, freesOwnWorker: r.freesOwnWorker}
 }
 
 func (r moveReason) rules() rules { return rules{wait: r.wait, save: r.save, stores: true} }
