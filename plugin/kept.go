@@ -36,6 +36,7 @@ func keptOf(r *snakepitv1.KeptCalls, now time.Time) *kept {
 			ID: c.GetId(), Tool: c.GetTool(), Session: driver.SessionID(c.GetSession()), Stream: c.GetStream(), Running: c.GetRunning(),
 			Named: c.GetKeep() == snakepitv1.Keep_KEEP_NAMED, Until: now.Add(c.GetLeft().AsDuration()), FirstChunk: c.GetFirstChunk(),
 			Digest: c.GetDigest(), Run: c.GetRun(), Stay: c.GetStay(),
+			IsDeclared: c.GetDeclared(), IsWhole: c.Declared != nil && !c.GetDeclared(),
 		})
 	}
 	return k

@@ -38,6 +38,9 @@ type KeptCall struct {
 	FirstChunk  uint64    // how many of its first chunks are gone
 	Digest, Run uint64    // as in its Invocation; zero: not known
 	Stay        uint64    // of the session's memory that may have changes of the call which no checkpoint has; zero: none
+
+	// IsDeclared and IsWhole say whether its Invocation had Declared. With neither, the worker doesn't know.
+	IsDeclared, IsWhole bool
 }
 
 // A LossRecorder is a launcher that knows, across hosts, when a worker last took its calls with it.

@@ -42,7 +42,7 @@ func (id taskID) String() string {
 	return taskPrefix + base64.RawURLEncoding.EncodeToString(encode(id))
 }
 
-func (id taskID) callID() string { return cmp.Or(id.Key, "mcp-task-"+digest(id.Nonce)) }
+func (id taskID) callID() string { return cmp.Or(id.Key, toolhints.TaskPrefix+digest(id.Nonce)) }
 
 // jobID names the task's job, which begins before Key and Digest are known.
 func (id taskID) jobID() string { return taskPrefix + id.Nonce }

@@ -26,7 +26,8 @@ type Call struct {
 	Session    driver.SessionID
 	Stream     bool
 	Named      bool
-	IsWhole    bool          // its caller hasn't asked for declared fields; false also if that isn't known
+	IsDeclared bool          // its caller has asked for declared fields
+	IsWhole    bool          // its caller hasn't; with neither, that isn't known
 	Digest     uint64        // of its pool and arguments; zero: not known
 	Run        uint64        // is driver.Place.Run
 	FirstChunk uint64        // the number of the first chunk that its writer gives

@@ -17,6 +17,9 @@ const (
 	connectionBytes = 13
 )
 
+// TaskPrefix begins the id that the host makes for the call of an MCP task.
+const TaskPrefix = "mcp-task-"
+
 // NameForModel returns the name of a session that a model has asked for. seed is random. The name ends in a checksum, by
 // which every node and every later host knows it without a record.
 func NameForModel(seed string) string { return withChecksum(lettersOf("name "+seed, randomLetters)) }

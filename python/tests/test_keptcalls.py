@@ -43,6 +43,17 @@ def test_nothing_is_known_of_the_time_under_a_host_that_resumes_no_calls():
     assert (len(listed.calls), listed.horizon.seconds) == (0, 0)
 
 
+@pytest.mark.parametrize("declared", [False, True])
+def test_next_host_learns_whether_a_result_has_only_declared_fields(declared):
+    kept = KeptCalls({})
+    kept.attach(RESUMING)
+    asked = CompactCall("t", b"", 0, "a", tables=False, revocable=False, keep=lane_pb2.KEEP_NAMED)
+    asked.declared = declared
+    kept.add_result(asked, b"x")
+    (listed,) = kept.attach(RESUMING).calls
+    assert (listed.HasField("declared"), listed.declared) == (True, declared)
+
+
 def test_id_that_has_run_twice_is_listed_once():
     kept = KeptCalls({})
     kept.attach(RESUMING)

@@ -12,7 +12,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/results"
 	"github.com/snakepit-go/snakepit/internal/calls"
-	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -87,7 +86,9 @@ func (l *lookup) hasCopyOf(e *results.Entry) bool {
 func (l *lookup) isSearch() bool { return l.FromPeer && l.Request.Session == "" }
 
 func describe(c results.Call) *keptresults.Result {
-	return &keptresults.Result{Tool: c.Tool, Session: sessionDigest(c.Session), Digest: c.Digest, Stream: c.Stream, Run: c.Run, Whole: c.IsWhole}
+	return &keptresults.Result{
+		Tool: c.Tool, Session: sessionDigest(c.Session), Digest: c.Digest, Stream: c.Stream, Run: c.Run, Whole: c.IsWhole, Declared: c.IsDeclared,
+	}
 }
 
 // compare refuses a request that means another call than the first with its id.
@@ -105,8 +106,8 @@ func (l *lookup) compare(first *keptresults.Result) error {
 	if l.op.GivesState() { // the state says how the result is read
 		return nil
 	}
-	if first.GetWhole() && first.GetError() == nil && identity.Decode(r.Identity).HasRole() && DeclaresFields(l.engine.Tools(), first.GetTool()) {
-		return Undeclared()
+	if err := l.checkFields(first); err != nil {
+		return err
 	}
 	return l.compareReading(first)
 }

@@ -52,6 +52,7 @@ func (t *Table) Resume(kept pool.Kept) {
 	collecting.SetLimit(maxFetches)
 	for i, k := range kept.Calls {
 		call := results.Call{ID: k.ID, Tool: k.Tool, Session: k.Session, Stream: k.Stream, Named: k.Named, FirstChunk: k.FirstChunk, Digest: k.Digest, Run: k.Run}
+		call.IsDeclared, call.IsWhole = k.IsDeclared, k.IsWhole
 		left := leftCall{Call: call, until: k.Until, worker: kept.Worker}
 		if kept.SandboxErr != nil && !k.Running {
 			left.doubt = verdict{kept.SandboxErr}

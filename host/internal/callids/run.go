@@ -49,7 +49,8 @@ func (l *lookup) addRun(ticket uint64) (admission, error) {
 	run.Digest, run.Number = l.Digest, runNumber(ticket)
 	run.place = l.places.Add(1)
 	run.isQueued.Store(true)
-	call := results.Call{ID: r.CallID, Tool: r.Tool, Session: r.Session, Stream: r.Stream, Named: true, IsWhole: !r.Declared, Digest: l.Digest, Run: run.Number}
+	call := results.Call{ID: r.CallID, Tool: r.Tool, Session: r.Session, Stream: r.Stream, Named: true, Digest: l.Digest, Run: run.Number}
+	call.IsDeclared, call.IsWhole = r.Declared, !r.Declared
 	call.IsJob = run.isJob()
 	if !run.add(call) {
 		run.Cancel() // an adopted worker has just listed the id

@@ -134,7 +134,9 @@ type KeptResult struct {
 	// As in HostStreamResponse.
 	Run uint64 `protobuf:"fixed64,13,opt,name=run,proto3" json:"run,omitempty"`
 	// Its caller has not asked for declared fields, so no token gets its result.
-	Whole         bool `protobuf:"varint,14,opt,name=whole,proto3" json:"whole,omitempty"`
+	Whole bool `protobuf:"varint,14,opt,name=whole,proto3" json:"whole,omitempty"`
+	// Its caller has asked for declared fields. With neither this nor whole, that is not known.
+	Declared      bool `protobuf:"varint,15,opt,name=declared,proto3" json:"declared,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -267,6 +269,13 @@ func (x *KeptResult) GetWhole() bool {
 	return false
 }
 
+func (x *KeptResult) GetDeclared() bool {
+	if x != nil {
+		return x.Declared
+	}
+	return false
+}
+
 var File_snakepit_v1_results_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_results_proto_rawDesc = "" +
@@ -274,7 +283,7 @@ const file_snakepit_v1_results_proto_rawDesc = "" +
 	"\x19snakepit/v1/results.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\"(\n" +
 	"\x12ResultsTakeRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"\x15\n" +
-	"\x13ResultsTakeResponse\"\xe6\x02\n" +
+	"\x13ResultsTakeResponse\"\x82\x03\n" +
 	"\n" +
 	"KeptResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x17\n" +
@@ -292,7 +301,8 @@ const file_snakepit_v1_results_proto_rawDesc = "" +
 	"\adropped\x18\v \x01(\bR\adropped\x12\x12\n" +
 	"\x04copy\x18\f \x01(\bR\x04copy\x12\x10\n" +
 	"\x03run\x18\r \x01(\x06R\x03run\x12\x14\n" +
-	"\x05whole\x18\x0e \x01(\bR\x05whole2V\n" +
+	"\x05whole\x18\x0e \x01(\bR\x05whole\x12\x1a\n" +
+	"\bdeclared\x18\x0f \x01(\bR\bdeclared2V\n" +
 	"\aResults\x12K\n" +
 	"\x04Take\x12\x1f.snakepit.v1.ResultsTakeRequest\x1a .snakepit.v1.ResultsTakeResponse(\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 

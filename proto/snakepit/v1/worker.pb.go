@@ -727,7 +727,9 @@ type KeptCall struct {
 	// As in its Call.
 	Run uint64 `protobuf:"fixed64,10,opt,name=run,proto3" json:"run,omitempty"`
 	// The stay of the dict that may be the only place with the call's changes to its session's memory; 0 for none.
-	Stay          uint64 `protobuf:"fixed64,11,opt,name=stay,proto3" json:"stay,omitempty"`
+	Stay uint64 `protobuf:"fixed64,11,opt,name=stay,proto3" json:"stay,omitempty"`
+	// As in its Call. A worker that leaves it out does not know.
+	Declared      *bool `protobuf:"varint,12,opt,name=declared,proto3,oneof" json:"declared,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -837,6 +839,13 @@ func (x *KeptCall) GetStay() uint64 {
 		return x.Stay
 	}
 	return 0
+}
+
+func (x *KeptCall) GetDeclared() bool {
+	if x != nil && x.Declared != nil {
+		return *x.Declared
+	}
+	return false
 }
 
 // WorkerCallRequest runs a tool.
@@ -1332,7 +1341,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x06stacks\x18\x04 \x01(\bR\x06stacks\"m\n" +
 	"\tKeptCalls\x12+\n" +
 	"\x05calls\x18\x01 \x03(\v2\x15.snakepit.v1.KeptCallR\x05calls\x123\n" +
-	"\ahorizon\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\ahorizon\"\xaf\x02\n" +
+	"\ahorizon\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\ahorizon\"\xdd\x02\n" +
 	"\bKeptCall\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -1346,7 +1355,9 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x06digest\x18\t \x01(\x06R\x06digest\x12\x10\n" +
 	"\x03run\x18\n" +
 	" \x01(\x06R\x03run\x12\x12\n" +
-	"\x04stay\x18\v \x01(\x06R\x04stay\"\x85\x02\n" +
+	"\x04stay\x18\v \x01(\x06R\x04stay\x12\x1f\n" +
+	"\bdeclared\x18\f \x01(\bH\x00R\bdeclared\x88\x01\x01B\v\n" +
+	"\t_declared\"\x85\x02\n" +
 	"\x11WorkerCallRequest\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12!\n" +
@@ -1460,6 +1471,7 @@ func file_snakepit_v1_worker_proto_init() {
 		return
 	}
 	file_snakepit_v1_lane_proto_init()
+	file_snakepit_v1_worker_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

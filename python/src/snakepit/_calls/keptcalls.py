@@ -43,6 +43,7 @@ class Asked(Protocol):
     keep: int
     digest: int
     run: int
+    declared: bool
 
 
 class _Records:
@@ -137,6 +138,7 @@ class KeptCalls:
         record = Record(asked.id, asked.tool, asked.session, asked.keep, kept, monotonic(), size)
         if asked.digest or asked.run:
             record.digest, record.run = asked.digest, asked.run
+        record.declared = asked.declared
         with self._lock:
             self._add_sent(record)
 
@@ -214,6 +216,7 @@ class KeptCalls:
             first_chunk=record.first_chunk,
             digest=record.digest,
             run=record.run,
+            declared=record.declared,
             stay=record.lost_stay or (0 if stay is None else stay.number),
         )
 

@@ -45,6 +45,7 @@ class Record(msgspec.Struct, gc=False):
     first_chunk: int = 0
     digest: int = 0
     run: int = 0
+    declared: bool = False
     lost_stay: int = 0
     """Of the session's dict that has left this worker without a checkpoint after the call."""
 
@@ -72,6 +73,7 @@ class KeptLink(Link):
         r = call.request
         self.record = Record(r.id, r.tool, r.session, r.keep, chunks=deque() if r.stream else None)
         self.record.digest, self.record.run = r.digest, r.run
+        self.record.declared = r.declared
         self.call = call
         self.closed = False
         self._on_end = on_end

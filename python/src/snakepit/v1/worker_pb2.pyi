@@ -135,7 +135,7 @@ class KeptCalls(_message.Message):
     def __init__(self, calls: _Optional[_Iterable[_Union[KeptCall, _Mapping]]] = ..., horizon: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class KeptCall(_message.Message):
-    __slots__ = ("id", "tool", "session", "stream", "keep", "running", "left", "first_chunk", "digest", "run", "stay")
+    __slots__ = ("id", "tool", "session", "stream", "keep", "running", "left", "first_chunk", "digest", "run", "stay", "declared")
     ID_FIELD_NUMBER: _ClassVar[int]
     TOOL_FIELD_NUMBER: _ClassVar[int]
     SESSION_FIELD_NUMBER: _ClassVar[int]
@@ -147,6 +147,7 @@ class KeptCall(_message.Message):
     DIGEST_FIELD_NUMBER: _ClassVar[int]
     RUN_FIELD_NUMBER: _ClassVar[int]
     STAY_FIELD_NUMBER: _ClassVar[int]
+    DECLARED_FIELD_NUMBER: _ClassVar[int]
     id: str
     tool: str
     session: str
@@ -158,7 +159,8 @@ class KeptCall(_message.Message):
     digest: int
     run: int
     stay: int
-    def __init__(self, id: _Optional[str] = ..., tool: _Optional[str] = ..., session: _Optional[str] = ..., stream: bool = ..., keep: _Optional[_Union[_lane_pb2.Keep, str]] = ..., running: bool = ..., left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., first_chunk: _Optional[int] = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., stay: _Optional[int] = ...) -> None: ...
+    declared: bool
+    def __init__(self, id: _Optional[str] = ..., tool: _Optional[str] = ..., session: _Optional[str] = ..., stream: bool = ..., keep: _Optional[_Union[_lane_pb2.Keep, str]] = ..., running: bool = ..., left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., first_chunk: _Optional[int] = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., stay: _Optional[int] = ..., declared: bool = ...) -> None: ...
 
 class WorkerCallRequest(_message.Message):
     __slots__ = ("tool", "payload", "content_type", "session", "metadata")
