@@ -101,7 +101,8 @@ func TestCheckpointWaitsForACallThatHasAskedForTheMemory(t *testing.T) {
 	finish := p.beginUntil(d, "add", "add_in_two_steps", map[string]any{"item": "b"})
 	hurried := d
 	hurried.options = []snakepit.CallOption{snakepit.Timeout(500 * time.Millisecond)}
-	if err := hurried.try("add", map[string]any{"item": "c"}); errdefs.ReasonOf(err) != errdefs.Deadline {
+	if err := hurried.try("add", map[string]any{"item": "c"}); errdefs.ReasonOf(err) != errdefs.Deadline ||
+		!strings.Contains(errdefs.Of(err).Hint, "ctx.session.state, or set session_durability: async") {
 		t.Errorf("a call beside half a change ends with %v", err)
 	}
 	d.do("pid", nil)

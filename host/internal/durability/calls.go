@@ -16,6 +16,8 @@ import (
 type Pending struct {
 	done chan struct{}
 	err  error // set before done is closed
+
+	concurrent Session // nil: the session runs one call at a time
 }
 
 // Wait blocks until the checkpoint is stored, has failed, or ctx ends. Any error that Wait returns tells the caller that
@@ -26,10 +28,21 @@ func (p *Pending) Wait(ctx context.Context) error {
 	}
 	select {
 	case <-p.done:
-		return p.err
+		return p.explain(p.err)
 	case <-ctx.Done():
-		return notStored(errdefs.Ended(ctx, "while the checkpoint was written"))
+		return p.explain(notStored(errdefs.Ended(ctx, "while the checkpoint was written")))
 	}
+}
+
+// explain adds a hint to a missed deadline if other calls of the session are running, since the checkpoint waits for those.
+func (p *Pending) explain(err error) error {
+	if p.concurrent == nil || errdefs.ReasonOf(err) != errdefs.Deadline || p.concurrent.Use(time.Now()).Running == 0 {
+		return err
+	}
+	e := *errdefs.Of(err)
+	e.Hint = "a call that has asked for the memory, even to read it, waits until no other such call of its session runs; " +
+		"keep progress and flags in ctx.session.state, or set session_durability: async; " + e.Hint
+	return &e
 }
 
 // Unanswered tells a session's worker that a call's caller got an error from the host instead of the worker's result. The
@@ -134,7 +147,10 @@ func mayHaveChanged(run driver.Running) bool {
 func (k *Keeper) saveForAnswer(s Session, d *dict, made progress, deadline time.Time) *Pending {
 	p := &Pending{done: make(chan struct{})}
 	var save func(context.Context) error
-	if d.askers.areTracked.Load() && s.State().Record.Concurrent {
+	if s.State().Record.Concurrent {
+		p.concurrent = s
+	}
+	if p.concurrent != nil && d.askers.areTracked.Load() {
 		pass := s.ShareTurn()
 		save = func(ctx context.Context) error {
 			defer pass()
