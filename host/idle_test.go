@@ -283,3 +283,20 @@ func TestLocalSessionWaitsForCheckpointsOnlyIfTheKnobIsSet(t *testing.T) {
 		})
 	}
 }
+
+func TestIdleLocalSessionWithDataStaysInItsWorker(t *testing.T) {
+	registry := checkpoint.NewLocal(0)
+	inBubble(t, keptIn(registry, &keeping{}), func(r *rig) {
+		for id, text := range map[host.SessionID]string{"saved": "tea", "empty": "", "state": ""} {
+			r.must(host.Request{Tool: "say", Session: id, Payload: []byte(text), Availability: host.AvailabilityLocal})
+		}
+		r.giveState(registry, "state")
+		r.must(host.Request{Tool: "say_to_memory", Session: "memory", Availability: host.AvailabilityLocal})
+		time.Sleep(day)
+		r.wantListed("memory saved state")
+		r.wantHomes(3)
+		if h, err := r.tell("say", "saved", "!"); err != nil || h.Carried != "tea!" {
+			r.Errorf("the session has %+v, error %v", h, err)
+		}
+	})
+}

@@ -152,9 +152,13 @@ func (t *Table) keepIdle(ctx context.Context, s *Entry) bool {
 
 // giveUpWorker takes an idle session off its home, as for a sleep. If hasData is false, the session leaves only if its
 // save hook gives bytes. A session whose hook or checkpoint fails stays, and so does a strict session that can't be restored,
-// unless it has a worker of its own.
+// unless it has a worker of its own. A local session never leaves, since its next call must work without the registry.
 func (l *Lifecycle) giveUpWorker(ctx context.Context, s *Entry, hasData bool) restOutcome {
-	if l.Memory.IsAwake(s.id) {
+	isLocal := s.State().Record.Local()
+	if isLocal && hasData {
+		return isKept
+	}
+	if !isLocal && l.Memory.IsAwake(s.id) {
 		l.Memory.Rest(ctx, Durable(s))
 		return isKept
 	}
@@ -167,10 +171,13 @@ func (l *Lifecycle) giveUpWorker(ctx context.Context, s *Entry, hasData bool) re
 	}
 	defer s.PassUnused()
 	d := departure{lifecycle: l, rules: forRest.rules(), session: s, home: s.State().home, needsSaved: !hasData}
+	if isLocal { // Only the save hook runs, to tell whether the session has data.
+		d.rules, d.skipsEndHook = rules{wait: forRest.wait, save: forRest.save}, true
+	}
 	v, err := d.run(ctx)
 	switch v {
 	case departed:
-		if l.Memory.Unload(ctx, Durable(s)) {
+		if !isLocal && l.Memory.Unload(ctx, Durable(s)) {
 			s.ForgetSaved()
 		}
 	case nothingSaved:
