@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -121,7 +122,7 @@ func (l *Log) Failure(job jobwire.Job) *jobwire.Failure {
 }
 
 // withoutQuote returns the beginning of a message whose rest may quote an exception. An invalid result quotes that of
-// a validator or a serializer. A failed start quotes that of an import, or the output of a worker or a build.
+// a validator, a serializer or pickle. A failed start quotes that of an import, or the output of a worker or a build.
 func withoutQuote(reason errdefs.Reason, message, path string) (kept string, hasQuote bool) {
 	before, _, hasQuote := strings.Cut(message, quotedStart)
 	kept = before + quotedStart
@@ -132,6 +133,9 @@ func withoutQuote(reason errdefs.Reason, message, path string) (kept string, has
 		kept, hasQuote = "the tool's result doesn't fit its hint, or can't be encoded: ", true
 		if path != "" {
 			kept = path + ": " + kept
+		}
+		if strings.HasPrefix(message, checkpoint.LeftOutText) {
+			kept = checkpoint.LeftOutText
 		}
 	}
 	return kept, hasQuote && !onlyID.MatchString(strings.TrimPrefix(message, kept))

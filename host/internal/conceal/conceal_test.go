@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/internal/conceal"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -39,7 +40,8 @@ func TestOnlyTheLogHasAnUnexpectedText(t *testing.T) {
 	t.Parallel()
 	start := errdefs.New(errdefs.StartFailed, "the worker ended before it was ready: %s", secret)
 	for begins, err := range map[string]*errdefs.Error{
-		"ValueError: ": raised(),
+		"ValueError: ":         raised(),
+		checkpoint.LeftOutText: {Reason: errdefs.InvalidResult, Message: checkpoint.LeftOutText + secret},
 		"$.a: the tool's result doesn't fit its hint, or can't be encoded: ": {Reason: errdefs.InvalidResult, Path: "$.a", Message: secret},
 		"the session stays: python_exception: ":                              errdefs.Wrap(errdefs.Conflict, raised(), "the session stays"),
 		"a worker couldn't start: ":                                          start,

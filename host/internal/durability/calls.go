@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -249,7 +250,7 @@ func refuseLeftOut(d *dict) error {
 	if len(leftOut) == 0 || !d.settings().Sync {
 		return nil
 	}
-	e := errdefs.New(errdefs.InvalidResult, "the tool has run, but these keys of the session's memory can't be pickled: %s", describeLeftOut(leftOut))
+	e := errdefs.New(errdefs.InvalidResult, "%s%s", checkpoint.LeftOutText, describeLeftOut(leftOut))
 	e.Hint = "the last complete checkpoint is kept, and no later change is stored until a call has removed these values; keep such objects in a resource of the session"
 	e.MayHaveRun, e.Ran = true, true
 	return e
