@@ -192,7 +192,7 @@ func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
 	}, func(r *rig) {
 		time.Sleep(2 * day)
 		r.wantListed("gone-data ml-data")
-		if use, err := r.SessionUse("gone-data"); err != nil || time.Since(use.UsedAt) != 2*day {
+		if use, err := r.SessionUse(r.Context(), "gone-data"); err != nil || time.Since(use.UsedAt) != 2*day {
 			r.Errorf("a session without a pool was used %+v, error %v", use, err)
 		}
 	})

@@ -62,6 +62,6 @@ func (h *Host) useOf(ctx context.Context, s SessionStatus) (driver.SessionUse, e
 
 // SessionUse says how a session of this node is used. It may have to ask the store of jobs. Errors:
 // session_not_found.
-func (h *Host) SessionUse(id driver.SessionID) (driver.SessionUse, error) {
-	return h.sessions.UseOf(context.Background(), id)
+func (h *Host) SessionUse(ctx context.Context, id driver.SessionID) (driver.SessionUse, error) {
+	return h.sessions.UseOf(ctx, id)
 }

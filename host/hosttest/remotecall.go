@@ -35,7 +35,7 @@ func (p Peers) SessionUse(ctx context.Context, node string, id driver.SessionID)
 	if err != nil {
 		return driver.SessionUse{}, err
 	}
-	return engine.SessionUse(id)
+	return engine.SessionUse(ctx, id)
 }
 
 // HandOver implements driver.Peers.

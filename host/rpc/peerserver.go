@@ -192,13 +192,13 @@ func (s *PeerServer) CloseSession(ctx context.Context, req *snakepitv1.PeerClose
 }
 
 // GetSessionUse implements [snakepitv1.PeerServer].
-func (s *PeerServer) GetSessionUse(_ context.Context, req *snakepitv1.PeerGetSessionUseRequest) (_ *snakepitv1.PeerGetSessionUseResponse, err error) {
+func (s *PeerServer) GetSessionUse(ctx context.Context, req *snakepitv1.PeerGetSessionUseRequest) (_ *snakepitv1.PeerGetSessionUseResponse, err error) {
 	defer func() { err = peerOutcome(s.log, "Peer.GetSessionUse", recover(), err) }()
 	engine, err := s.boundEngine()
 	if err != nil {
 		return nil, err
 	}
-	use, err := engine.SessionUse(host.SessionID(req.GetSession()))
+	use, err := engine.SessionUse(ctx, host.SessionID(req.GetSession()))
 	if err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func TestOtherNodeSaysHowItsSessionIsUsed(t *testing.T) {
 		t.Fatal("peers can't be asked")
 	}
 	use, err := peers.SessionUse(t.Context(), "n2", "s")
-	if want, _ := o.engine.SessionUse("s"); err != nil || use.UsedAt.IsZero() || !use.ExpiresAt.Equal(want.ExpiresAt) {
+	if want, _ := o.engine.SessionUse(t.Context(), "s"); err != nil || use.UsedAt.IsZero() || !use.ExpiresAt.Equal(want.ExpiresAt) {
 		t.Errorf("%+v, %v; want %+v", use, err, want)
 	}
 	if _, err = peers.SessionUse(t.Context(), "n2", "t"); errdefs.ReasonOf(err) != errdefs.SessionNotFound {
