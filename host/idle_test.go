@@ -258,6 +258,7 @@ func TestIdleSessionIsKeptWhileAJobWaitsForIt(t *testing.T) {
 		r := newRig(t, nil, func(h *host.Host) { h.UseStoredJobs(stored) })
 		r.must(host.Request{Tool: "echo", Session: "planned"})
 		r.must(host.Request{Tool: "echo", Session: "other"})
+		r.wantListed("other! planned")
 		time.Sleep(day)
 		r.wantHomes(0)
 		if d, err := r.SessionDetails(t.Context(), "planned"); err != nil || !d.ExpiresAt.IsZero() || len(r.sessionsOf()) != 1 {

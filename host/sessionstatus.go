@@ -51,6 +51,8 @@ func (h *Host) SessionPage(ctx context.Context, q replicated.SessionQuery) ([]Se
 	if err != nil {
 		return nil, counts, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, useWait) // A store of jobs that hangs costs the list only its times of expiry.
+	defer cancel()
 	list := make([]SessionStatus, len(records))
 	now := time.Now()
 	for i, r := range records {

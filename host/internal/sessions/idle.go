@@ -6,8 +6,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/defaults"
-	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
 // idleness is what the table has found out about a session that keeps its data, after the session was idle for its time
@@ -27,35 +25,11 @@ const (
 	isDelayed             // the session or its home is busy, so the attempt is repeated soon
 )
 
-// keepsData reports whether a session's data outlasts its time to live. It does unless someone has set that time, or
-// the host has named the session for MCP, whose clients leave their sessions behind.
-func keepsData(p *pool.Pool, id driver.SessionID) bool {
-	return p.Config().KeepsData && !toolhints.IsNamedForMCP(string(id))
-}
-
-// recordedTTL returns the time to live for a new session's record. An entry follows its pool's current configuration
-// instead. The record counts on a host without that pool, and on a node that deletes every idle session.
-func recordedTTL(p *pool.Pool, id driver.SessionID) time.Duration {
-	if keepsData(p, id) {
-		return 0
-	}
-	return p.Config().SessionTTL
-}
-
-// termsOf returns the time to live of a recorded session, or zero if it has none, and whether its data outlasts that time.
-// Without the session's pool, the record has to tell. The default in a record doesn't show that anyone has asked for it.
-func (t *Table) termsOf(record driver.Session) (ttl time.Duration, keeps bool) {
-	if p := t.engine.Pool(record.Pool); p != nil {
-		return p.Config().SessionTTL, keepsData(p, record.ID)
-	}
-	if record.TTL > 0 && record.TTL != defaults.SessionTTL {
-		return record.TTL, false
-	}
-	return defaults.SessionTTL, !toolhints.IsNamedForMCP(string(record.ID))
-}
-
 // ttl returns how long the session may be idle; zero: for ever. The session's mutex is held.
 func (s *Entry) ttl() time.Duration { return s.pool.Config().SessionTTL }
+
+// keepsData reports whether the session's data outlasts its time to live. The session's mutex is held.
+func (s *Entry) keepsData() bool { return termsIn(s.pool, s.id).KeepsData }
 
 // idleSince returns the time from which the session's time to live runs. The session's mutex is held.
 func (s *Entry) idleSince() time.Time {
@@ -67,11 +41,11 @@ func (s *Entry) idleSince() time.Time {
 }
 
 // mayEnd reports whether a session that was idle for too long expires now. The session's mutex is held.
-func (s *Entry) mayEnd() bool { return !keepsData(s.pool, s.id) || s.idle.emptySince.Equal(s.lastUse) }
+func (s *Entry) mayEnd() bool { return !s.keepsData() || s.idle.emptySince.Equal(s.lastUse) }
 
 // isAtRest reports whether nothing can make the session expire or leave a worker before it gets a new home. The
 // session's mutex is held.
-func (s *Entry) isAtRest() bool { return s.UsesMemory() && s.home == nil && keepsData(s.pool, s.id) }
+func (s *Entry) isAtRest() bool { return s.UsesMemory() && s.home == nil && s.keepsData() }
 
 // hasStoredData reports whether a session has a memory, saved bytes or state. It reads no disk. If the registry can't
 // tell, the session counts as having data.
@@ -204,20 +178,6 @@ func (l *Lifecycle) Retime(p *pool.Pool) {
 	}
 }
 
-// TTLOf returns after how long without a call a session of any node is deleted, or zero if it isn't. For a session that
-// keeps its data, that is zero as well if a save hook may give any. TTLOf doesn't look for jobs.
-func (l *Lifecycle) TTLOf(ctx context.Context, record driver.Session) time.Duration {
-	if l.engine.Pool(record.Pool) == nil && l.OwnsElsewhere(record.Owner) && record.TTL == 0 {
-		return 0 // Only the owner knows its pool's knobs.
-	}
-	ttl, keeps := l.termsOf(record)
-	s := l.Find(record.ID)
-	if keeps && (l.hasStoredData(ctx, record.ID) || (s != nil && s.mayGiveSaved())) {
-		return 0
-	}
-	return ttl
-}
-
 // UseOf returns how a session of this node is used, for people: UsedAt includes the calls under the previous host, and
 // ExpiresAt is zero for a session that stays. Errors: session_not_found.
 func (l *Lifecycle) UseOf(ctx context.Context, id driver.SessionID) (driver.SessionUse, error) {
@@ -227,7 +187,7 @@ func (l *Lifecycle) UseOf(ctx context.Context, id driver.SessionID) (driver.Sess
 	}
 	use, record := s.Use(now), s.State().Record
 	use.UsedAt = s.lastCallAt(now)
-	if _, keeps := l.termsOf(record); keeps && (s.mayGiveSaved() || l.hasData(ctx, id)) {
+	if l.TTLOf(ctx, record) == 0 {
 		use.ExpiresAt = time.Time{}
 	}
 	return use, nil

@@ -124,7 +124,7 @@ func (l *Lifecycle) ImportLastCalls(ctx context.Context, data []byte) error {
 		}
 		c.At = onClockOf(now, c.At)
 		l.lastCalls.unowned.Store(c.ID, &c)
-		if ttl := l.TTLOf(ctx, r); ttl > 0 {
+		if ttl := l.ttlUnless(ctx, r, l.hasStoredData); ttl > 0 { // The store of jobs isn't open yet.
 			c.due = c.At.Add(ttl + l.cfg.ResumeWait) // A call may have kept running for up to ResumeWait after its host ended.
 			l.lastCalls.byDue = append(l.lastCalls.byDue, &c)
 		}

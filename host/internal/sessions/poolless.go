@@ -14,8 +14,7 @@ import (
 // can use it.
 func (t *Table) notePoolless(record driver.Session) {
 	t.poollessSince.LoadOrStore(record.ID, time.Now())
-	ttl, _ := t.termsOf(record)
-	t.expirePoollessAfter(record.ID, ttl)
+	t.expirePoollessAfter(record.ID, t.termsOf(record).TTL)
 }
 
 func (t *Table) forgetPoolless(id driver.SessionID) {
@@ -58,8 +57,8 @@ func (t *Table) addAsExpired(ctx context.Context, id driver.SessionID) bool {
 	case t.mayExpire(record) != nil:
 		return false
 	}
-	ttl, keeps := t.termsOf(record)
-	if keeps && t.hasData(ctx, id) {
+	ttl := t.TTLOf(ctx, record)
+	if ttl == 0 {
 		return true
 	}
 	t.poollessSince.Delete(id)
@@ -85,7 +84,7 @@ func (t *Table) useOfPoolless(ctx context.Context, id driver.SessionID) (driver.
 		return driver.SessionUse{}, driver.SessionNotFound(id)
 	}
 	use := driver.SessionUse{UsedAt: since}
-	if ttl, keeps := t.termsOf(record); !keeps || !t.hasData(ctx, id) {
+	if ttl := t.TTLOf(ctx, record); ttl > 0 {
 		use.ExpiresAt = since.Add(ttl)
 	}
 	if c := t.lastCalls.unownedOf(record); c != nil {

@@ -39,7 +39,8 @@ func (l *Lifecycle) Spread(ctx context.Context, r *driver.Request) (hasMoved boo
 		wait = min(wait, deadline.Sub(now)/spreadShare)
 	}
 	expires := s.ExpiresAt(now) // An expired session must not move, since a move restarts its time to live.
-	if wait < minSpreadWait || (!expires.IsZero() && now.After(expires)) || !l.enterUnlessEnding() {
+	isExpired := !expires.IsZero() && now.After(expires) && l.TTLOf(ctx, s.State().Record) > 0
+	if wait < minSpreadWait || isExpired || !l.enterUnlessEnding() {
 		return false
 	}
 	defer l.life.Exit()

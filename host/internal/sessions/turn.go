@@ -227,7 +227,7 @@ func (t *Turn) open(ctx context.Context, m *pool.Member) error {
 	}
 	defer done()
 	record, err := t.table.registry.OpenSession(t.table.withOverdue(ctx), driver.Session{
-		ID: t.entry.id, Pool: m.Pool().Name(), Home: m.ID(), TTL: recordedTTL(m.Pool(), t.entry.id), OpenedAt: time.Now(),
+		ID: t.entry.id, Pool: m.Pool().Name(), Home: m.ID(), TTL: termsIn(m.Pool(), t.entry.id).WithData(), OpenedAt: time.Now(),
 		Affinity: t.affinity, Concurrent: t.req.Concurrent, Availability: t.req.Availability,
 	})
 	if err != nil && ctx.Err() != nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// ExpiresAt returns when the session expires if it stays unused. It returns the zero time if the session never expires, or
-// s is nil.
+// ExpiresAt returns when the session's time to live ends if it stays unused. It returns the zero time if the session has
+// none, or s is nil. Table.TTLOf says whether the session is deleted then.
 func (s *Entry) ExpiresAt(now time.Time) time.Time {
 	if s == nil {
 		return time.Time{}
@@ -15,8 +15,8 @@ func (s *Entry) ExpiresAt(now time.Time) time.Time {
 	return s.Use(now).ExpiresAt
 }
 
-// Use returns when the session was last used, when it expires, and how many of its calls run or wait. A call under way
-// counts as a use at now.
+// Use returns when the session was last used, when its time to live ends, and how many of its calls run or wait. A call
+// under way counts as a use at now.
 func (s *Entry) Use(now time.Time) driver.SessionUse {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -24,7 +24,7 @@ func (s *Entry) Use(now time.Time) driver.SessionUse {
 	if s.holders > 0 {
 		use.UsedAt = now
 	}
-	if ttl := s.ttl(); ttl > 0 && (!s.UsesMemory() || !keepsData(s.pool, s.id)) {
+	if ttl := s.ttl(); ttl > 0 {
 		use.ExpiresAt = s.client.lastHeard(use.UsedAt).Add(ttl)
 	}
 	// A call that holds the turn counts as waiting until it's on a worker.

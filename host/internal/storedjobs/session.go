@@ -6,10 +6,9 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/internal/defaults"
+	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
-	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -89,10 +88,7 @@ func (l *Layer) checkSession(ctx context.Context, r *driver.Request, call stored
 // bindSession ties a job to its session as that is now, and notes how long the session lives.
 func (l *Layer) bindSession(ctx context.Context, n *jobstore.New, call *storedCall, target jobs.Target) error {
 	id := driver.SessionID(call.Call.Session)
-	ttl := target.SessionTTL
-	if target.KeepsData && !toolhints.IsNamedForMCP(string(id)) { // The job itself keeps the session.
-		ttl = 0
-	}
+	ttl := sessions.Terms{TTL: target.SessionTTL, KeepsData: target.KeepsData}.For(id).WithData() // The job itself is data.
 	record, err := l.lookups.Session(ctx, id)
 	switch {
 	case isGone(err) && !call.Call.MustExist:
@@ -101,8 +97,8 @@ func (l *Layer) bindSession(ctx context.Context, n *jobstore.New, call *storedCa
 	case err != nil:
 		return err
 	}
-	if !target.IsHere && record.TTL != defaults.SessionTTL { // The default in a record doesn't show that anyone has set it.
-		ttl = record.TTL
+	if !target.IsHere {
+		ttl = sessions.RecordedTerms(record).WithData()
 	}
 	call.Opened, n.SessionTTL, n.SessionLeft = jobwire.Micros(record.OpenedAt), ttl, ttl
 	if isForLater := n.Plan.At != 0 || n.Plan.After > 0 || n.Plan.Cron != ""; !isForLater || ttl == 0 {
