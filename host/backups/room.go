@@ -16,9 +16,10 @@ const (
 	// twice what the store of checkpoints leaves free, so on a shared disk they go before a call fails.
 	reserveShare = 5
 	maxReserve   = 1 << 30
-	// A backup fails rather than take the disk's last twentieth, or the last maxFloor if that is smaller.
-	floorShare = 20
-	maxFloor   = 32 << 20
+	// A backup fails rather than take what the store of checkpoints leaves free. If other files have taken that already,
+	// it leaves half of the rest.
+	floorShare = 10
+	maxFloor   = 512 << 20
 	// roomStep is how many bytes are written between two looks at the disk.
 	roomStep = 256 << 10
 )
@@ -27,14 +28,24 @@ const (
 type roomyWriter struct {
 	to       io.Writer
 	schedule *Schedule
+	floor    uint64
 	left     int // bytes for which there was room at the last look
+}
+
+func (s *Schedule) newRoomyWriter(to io.Writer) *roomyWriter {
+	free, size := s.Disk(s.Dir)
+	floor := min(size/floorShare, maxFloor)
+	if free < floor+roomStep {
+		floor = free / 2
+	}
+	return &roomyWriter{to: to, schedule: s, floor: floor}
 }
 
 // Write implements io.Writer.
 func (w *roomyWriter) Write(b []byte) (int, error) {
 	if len(b) > w.left {
 		w.left = max(len(b), roomStep)
-		if err := w.schedule.makeRoom(uint64(w.left)); err != nil { //nolint:gosec // It's a length.
+		if err := w.schedule.makeRoom(uint64(w.left), w.floor); err != nil { //nolint:gosec // It's a length.
 			return 0, err
 		}
 	}
@@ -43,15 +54,14 @@ func (w *roomyWriter) Write(b []byte) (int, error) {
 }
 
 // makeRoom removes this node's oldest backups until the disk has its reserve after bytes more. Backups that are smaller
-// together than the free space stay, since it's something else that fills the disk.
-func (s *Schedule) makeRoom(bytes uint64) error {
+// together than the free space stay, since it's something else that fills the disk. It fails unless floor stays free.
+func (s *Schedule) makeRoom(bytes, floor uint64) error {
 	for {
 		free, size := s.Disk(s.Dir)
 		if size == 0 || free >= bytes+min(size/reserveShare, maxReserve) {
 			return nil
 		}
 		oldest, together := s.dispensable()
-		floor := min(size/floorShare, maxFloor)
 		switch {
 		case free >= bytes+max(floor, together):
 			return nil

@@ -89,14 +89,14 @@ func (s *Schedule) backUp(ctx context.Context) error {
 		return err
 	}
 	name := s.prefix() + time.Now().UTC().Format(stampLayout) + extension
-	size, err := WriteFile(filepath.Join(s.Dir, name), func(w io.Writer) error { return s.Write(ctx, &roomyWriter{to: w, schedule: s}) })
+	size, err := WriteFile(filepath.Join(s.Dir, name), func(w io.Writer) error { return s.Write(ctx, s.newRoomyWriter(w)) })
 	if errors.Is(err, ErrPartial) {
 		name += PartialSuffix
 	} else if err != nil {
 		return fmt.Errorf("backup to %s: %w", s.Dir, err)
 	}
 	s.Log.Info("a backup was written", "file", filepath.Join(s.Dir, name), "bytes", size)
-	if err := s.prune(name); err != nil {
+	if err := errors.Join(s.prune(name), s.makeRoom(0, 0)); err != nil {
 		s.Log.Error("old backups can't be removed", "error", err)
 	}
 	return nil

@@ -117,7 +117,7 @@ func onDisk(t *testing.T, each *int, others uint64) *backups.Schedule {
 			info, _ := e.Info()
 			used += uint64(info.Size())
 		}
-		if used > 95<<20 {
+		if used > 90<<20 {
 			t.Errorf("%d MiB of the disk are used", used>>20)
 		}
 		return 100<<20 - used, 100 << 20
@@ -149,5 +149,12 @@ func TestSmallBackupsStayOnADiskThatOtherFilesFill(t *testing.T) {
 		each := 1
 		wantAfter(t, onDisk(t, &each, 85), 150*time.Minute,
 			"snakepit-a-20000101T000000Z.backup", "snakepit-a-20000101T010000Z.backup", "snakepit-a-20000101T020000Z.backup")
+	})
+}
+
+func TestBackupBeforeTheLastGoesOnceTheLastIsWhole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		each := 24
+		wantAfter(t, onDisk(t, &each, 40), 90*time.Minute, "snakepit-a-20000101T010000Z.backup")
 	})
 }
