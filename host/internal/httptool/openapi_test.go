@@ -78,6 +78,16 @@ func TestClassesOfOneNameAreToldApart(t *testing.T) {
 	}
 }
 
+func TestClassHasOneNameIfOnlyItsArgumentRefusesFurtherKeys(t *testing.T) {
+	t.Parallel()
+	take := takes("User", "name")
+	take.InputSchema = strings.Replace(take.InputSchema, `"User":{`, `"User":{"additionalProperties":false,`, 1)
+	schemas := describe(t, take, gives("User", "name")).Components.Schemas
+	if got := fmt.Sprint(schemas["User"]); !strings.Contains(got, "additionalProperties:false") {
+		t.Errorf("User is %s, among %v", got, slices.Collect(maps.Keys(schemas)))
+	}
+}
+
 func TestOptionalBodyTakesNullAndIsNoUnion(t *testing.T) {
 	t.Parallel()
 	body := describe(t, takes("User", "name")).Paths["/v1/tools/take"].Post.RequestBody

@@ -12,7 +12,10 @@ import (
 	"github.com/snakepit-go/snakepit/host/jsontool"
 )
 
-const defsPrefix = "#/$defs/"
+const (
+	defsPrefix  = "#/$defs/"
+	furtherKeys = "additionalProperties"
+)
 
 // use says where a tool has a class. Its value ends the name of a class that has two forms.
 type use string
@@ -146,11 +149,15 @@ func (cs *classes) findKeys() {
 	}
 }
 
-// hash leaves out what a parameter may have said about its class.
+// hash leaves out what a parameter may have said about its class, and that an argument may have no further keys. A
+// result has none either.
 func (c *class) hash() string {
 	schema := maps.Clone(c.schema)
 	delete(schema, "description")
 	delete(schema, "examples")
+	if c.isClosed() {
+		delete(schema, furtherKeys)
+	}
 	if members, ok := schema["enum"].([]any); ok {
 		schema["enum"] = membersKey(members)
 	}
@@ -171,6 +178,9 @@ func (cs *classes) distinct() (all []*class, byKey map[string]*class, byTitle ma
 			all, byKey[c.key] = append(all, c), c
 			byTitle[c.title] = append(byTitle[c.title], c)
 		}
+		if c.isClosed() {
+			byKey[c.key].schema[furtherKeys] = false
+		}
 	}
 	return all, byKey, byTitle
 }
@@ -189,6 +199,11 @@ func (c *class) nameAmong(sameTitle []*class, own takenNames) string {
 		return c.title + "-" + string(c.use)
 	}
 	return c.tool + "." + c.title
+}
+
+func (c *class) isClosed() bool {
+	isOpen, says := c.schema[furtherKeys].(bool)
+	return says && !isOpen
 }
 
 func (c *class) isFile() bool { return isNamedFile(c.schema) }
