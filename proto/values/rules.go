@@ -49,7 +49,7 @@ func (d decoder) none(v reflect.Value) error {
 		return faultf("expected %s, got None; if the value may be None, its hint needs `| None` and Go a pointer", nameOf(t))
 	case d.rules.Zeros, showsAbsence(t):
 	case d.rules.Strict:
-		return faultf("expected %s, got None", nameOf(t))
+		return faultf("expected %s, got None; send a value, or let the Go tool take a pointer", nameOf(t))
 	default:
 		return faultf("expected %s, got None"+waysToZero, nameOf(t))
 	}

@@ -77,7 +77,7 @@ func TestNoneIsNoArgumentForAnInt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := values.DecodeStrict(data, &total{}); err == nil || err.Error() != "$.n: expected int, got None" {
+	if err := values.DecodeStrict(data, &total{}); err == nil || !strings.HasPrefix(err.Error(), "$.n: expected int, got None; ") {
 		t.Errorf("got %v", err)
 	}
 	if err := values.DecodeStrict(data, &optionalTotal{}); err != nil {
