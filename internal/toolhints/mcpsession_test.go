@@ -19,7 +19,8 @@ func TestOnlyTheHostsOwnFormsAreNamedForMCP(t *testing.T) {
 				t.Errorf("%s counts as a user's name", own)
 			}
 		}
-		for _, other := range []string{name + "0", name + "00", name + "xx", name[:len(name)-1], name[4:], "my-" + name, name + "/1", "mcp-" + strings.ToUpper(name[4:])} {
+		upper := "mcp-" + strings.ToUpper(name[4:])
+		for _, other := range []string{name + "0", name + "00", name + "xx", name[:len(name)-1], name[4:], "my-" + name, name + "/1", upper} {
 			if toolhints.IsNamedForMCP(other) {
 				t.Errorf("%s counts as the host's name", other)
 			}
