@@ -2,6 +2,7 @@
 
 import collections
 import dataclasses
+import functools
 import random
 import threading
 import types
@@ -146,3 +147,74 @@ def test_arrays_and_frames_are_copied_and_a_frame_only_when_it_is_written():
     assert (second[0][0], second[1].loc[0, "a"], frame.loc[0, "a"]) == (0, 0, 0)
     is_lazy = int(pd.__version__.partition(".")[0]) >= 3
     assert np.shares_memory(second[1]["a"].to_numpy(), frame["a"].to_numpy()) == is_lazy
+
+
+def cached(function):
+    results = {}
+
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        key = (function, function.__code__.co_name, args, tuple(sorted(kwargs.items())))
+        if key not in results:
+            results[key] = function(*args, **kwargs)
+        return results[key]
+
+    return wrapper
+
+
+def cached_by_args(function):
+    results = {}
+
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        if args not in results:
+            results[args] = function(*args, **kwargs)
+        return results[args]
+
+    return wrapper
+
+
+class Cached:
+    def __init__(self, function):
+        functools.update_wrapper(self, function)
+        self.function, self.results = function, {}
+
+    def __call__(self, *args, **kwargs):
+        key = (args, frozenset(kwargs.items()))
+        if key not in self.results:
+            self.results[key] = self.function(*args, **kwargs)
+        return self.results[key]
+
+
+@pytest.mark.parametrize("decorate", [cached, cached_by_args, Cached, lambda f: Cached(cached(f))])
+def test_cache_does_not_get_the_default_and_the_function_gets_a_copy(decorate):
+    runs = []
+
+    def chat(text: str, history: list[str] = []) -> list[str]:  # noqa: B006
+        runs.append(text)
+        history.append(text)
+        return history
+
+    with Harness(tool(decorate(chat))) as tools:
+        assert [tools.call("chat", text=text) for text in "aba"] == [["a"], ["b"], ["a"]]
+    assert runs == ["a", "b"]
+
+
+def test_so_does_an_async_method():
+    def logged(function):
+        @functools.wraps(function)
+        async def wrapper(*args, **kwargs):
+            hash((args, *kwargs.values()))
+            return await function(*args, **kwargs)
+
+        return wrapper
+
+    class Chat(Adapter):
+        @tool
+        @logged
+        async def chat(self, text: str, *, history: list[str] = []) -> list[str]:  # noqa: B006
+            history.append(text)
+            return history
+
+    with Harness(Chat) as tools:
+        assert [tools.call("chat", text=text) for text in "ab"] == [["a"], ["b"]]

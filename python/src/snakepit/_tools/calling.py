@@ -24,9 +24,13 @@ class Passing(NamedTuple):
     by_place: tuple[str, ...] = ()
     with_defaults: frozenset[str] = frozenset()
     """The parameters whose defaults they get if the caller has left them out."""
+    twin: Callable[..., Any] | None = None
+    """Is called in the tool's place, and copies the defaults that the wrappers don't get."""
 
 
-def passing_of(shape: Shape, signature: Signature, *, by_name: bool | None) -> Passing:
+def passing_of(
+    function: Callable[..., Any], shape: Shape, signature: Signature, *, by_name: bool | None
+) -> Passing:
     """Applies a tool's option by_name, or without it puts each argument where its wrappers look.
 
     Raises:
@@ -44,14 +48,20 @@ def passing_of(shape: Shape, signature: Signature, *, by_name: bool | None) -> P
     if by_name:  # validate_call would check a default
         return Passing(with_defaults=frozenset(() if shape.validates else shape.parameters))
     usual = max(shape.by_place, _required_places(shape, signature), key=len)
-    from snakepit._tools import wrapperneeds  # noqa: PLC0415  few tools are decorated
+    from snakepit._tools import freshdefaults, wrapperneeds  # noqa: PLC0415  few tools are decorated
 
     changeable = wrapperneeds.changeable_defaults(shape)
+    twin = None
+    if changeable and wrapperneeds.may_hash_arguments(shape):
+        twin = freshdefaults.below_wrappers(function, shape.chain, changeable)
+    above = changeable if twin is None and not wrapperneeds.is_cached(shape) else frozenset()
     if by_name is not None or len(shape.chain) == 1:
-        return Passing(usual, changeable)
+        return Passing(usual, above, twin)
     needs = wrapperneeds.Needs(shape, signature)
     by_place = needs.by_place(usual)
-    return Passing(by_place, changeable.union(needs.defaults, by_place))
+    # Only the last place can stay empty whatever else the caller sends.
+    filled = by_place[:-1] if twin and by_place and by_place[-1] in changeable else by_place
+    return Passing(by_place, above.union(needs.defaults, filled), twin)
 
 
 def adapted(
@@ -87,6 +97,8 @@ def _rearranging(
 ) -> Callable[..., Any]:
     def call(*positional: Any, **named: Any) -> Any:
         placed = [named.pop(name) for name in by_place]
+        if placed and placed[-1] is LEFT_OUT:
+            placed.pop()
         given = {keys.get(n, n): value for n, value in named.items() if value is not LEFT_OUT}
         return function(*positional, *placed, **given)
 

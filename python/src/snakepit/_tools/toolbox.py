@@ -140,11 +140,11 @@ def make_tool(
         s = known
     _warn_of_hints(s)
     _check_fit(d, s, options, in_session=any(p.scope == "session" for p in needs.values()))
-    passing = calling.passing_of(shape, s, by_name=d.by_name)
+    passing = calling.passing_of(function, shape, s, by_name=d.by_name)
     if passing.with_defaults & shape.left_out and s.leaves_out:
         shape = replace(shape, left_out=shape.left_out - passing.with_defaults)
         s = reading.signature_of(d.name, shape.reshaped(hints, needs))
-    function = calling.adapted(function, shape, s, passing.by_place)
+    function = calling.adapted(passing.twin or function, shape, s, passing.by_place)
     if needs:
         function = resources.inject(function, needs, is_async=s.is_async)
     if d.batch:

@@ -112,10 +112,21 @@ def changeable_defaults(shape: Shape) -> frozenset[str]:
     """Names the parameters that must get a copy of their default although a wrapper is in between.
 
     The function's own default is one object for all calls. It stays where a wrapper fills the
-    argument, and below a cache that would have to hash the copy.
+    argument.
     """
     defaults = {n: p.default for n, p in shape.parameters.items() if n in shape.left_out}
     names = {name for name, default in defaults.items() if copier_of(default) is not None}
-    if not names or shape.validates or any(hasattr(layer, "cache_clear") for layer in shape.chain):
+    if not names or shape.validates:
         return frozenset()
     return frozenset(names.difference(*(use.sets for use in uses_of(shape.chain, shape.bound))))
+
+
+def is_cached(shape: Shape) -> bool:
+    """Reports whether a wrapper is a cache like those of functools."""
+    return any(hasattr(layer, "cache_clear") for layer in shape.chain)
+
+
+def may_hash_arguments(shape: Shape) -> bool:
+    """Reports whether a wrapper uses its arguments as a whole, as a cache does for its key."""
+    uses = uses_of(shape.chain, shape.bound)
+    return is_cached(shape) or any(use.reads_args or use.reads_kwargs for use in uses)
