@@ -373,7 +373,9 @@ def test_attributes_fill_the_fields_that_to_dict_leaves_out():
         def to_dict(self) -> dict[str, Any]:
             return {"name": "Ann"}
 
-    assert sent(Staff, Row()) == sent(Ranked, Row()) == {"name": "Ann", "rank": 2}
+    assert sent(Ranked, Row()) == {"name": "Ann", "rank": 2}
+    with pytest.raises(errors.InvalidResultError, match="Expected 'grade'"):
+        sent(Staff, Row())
 
 
 @dataclasses.dataclass

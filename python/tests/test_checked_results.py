@@ -70,7 +70,6 @@ MISFITS = [
     (int, None, "$"),
     (int, "7", "$"),
     (int, 2.5, "$"),
-    (int, True, "$"),
     (int, Decimal("2.5"), "$"),
     (float, "2.5", "$"),
     (str, 7, "$"),

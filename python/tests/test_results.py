@@ -415,7 +415,6 @@ def test_aliases_are_a_knob_or_the_models_own_choice():
     ("hint", "value", "path"),
     [
         (int, "abc", "$"),
-        (int, True, "$"),
         (None, 5, "$"),
         (bytes, "abcd", "$"),
         (list[int], [1, None], "$[1]"),

@@ -572,11 +572,6 @@ def test_large_array_under_the_hint_of_a_list_stays_a_list():
     assert sent(list[float], np.zeros(2**20 + 1)) == [0.0] * (2**20 + 1)
 
 
-def test_validator_outside_a_model_is_warned_of_and_changes_no_result(caplog):
-    assert sent(Annotated[bool, BeforeValidator(lambda text: text == "Y")], value=True) is True
-    assert "doesn't run on a result outside a model" in caplog.text
-
-
 def test_a_named_tuple_of_a_c_library_has_fields():
     class Size(typing.NamedTuple):
         columns: int

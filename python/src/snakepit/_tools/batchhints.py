@@ -178,13 +178,16 @@ def _unknown_item_of(hint: Any) -> Any:
 
 
 def _refuse_list_code(tool: str, hint: Any) -> None:
-    """Refuses a serializer for a batch's whole list, which no caller gets."""
+    """Refuses a serializer or a validator for a batch's whole list, which no caller gets."""
     hint = unaliased(hint)
     parts = get_args(hint)[1:] if get_origin(hint) is Annotated else ()
     if any(type(part).__name__.endswith("Serializer") for part in parts):
         msg = (
             f"tool {tool!r}: the serializer of a batch's list can't run; put it on the items' hint"
         )
+        raise UnsafeToolError(msg)
+    if unfiltered.validator_in(hint):
+        msg = f"tool {tool!r}: the validator of a batch's results can't run; call it in the tool"
         raise UnsafeToolError(msg)
 
 

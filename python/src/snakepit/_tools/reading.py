@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections.abc
 import re
+import sys
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
@@ -96,6 +97,7 @@ class _Reader:
         for parameter in self._shape.parameters.values():
             self._take(parameter)
         stream, is_async, result = self._result()
+        self._guard(result)
         keys, synonyms = self._keys()
         unfillable = self._unfillable()
         checkers = [*self._checkers.values(), self._extra]
@@ -293,6 +295,22 @@ class _Reader:
         elif self._partly_checked:
             schema["$comment"] = _PARTLY_CHECKED + ", ".join(map(repr, self._partly_checked))
         return defs.written(schema) or '{"type": "object"}'
+
+    def _guard(self, result: Result) -> None:
+        """Sees to it that no part of the return hint that may hide data is passed over."""
+        for why in (why for name, why in self._shape.unresolved if name == "return"):
+            result.note_unresolved(why)
+        whole = result
+        if self._shape.yields and "pydantic" in sys.modules:  # result is only of the chunks
+            whole = Result(self._tool, self._hints.get("return", Any), self._shape.names)
+        name = result.idle_validator or whole.idle_validator
+        if name:
+            msg = (
+                f"tool {self._tool!r}: the validator {name} in its return hint wouldn't run on a "
+                "result; call it in the tool and write the bare type, make it a PlainSerializer, "
+                "or move it into a pydantic model"
+            )
+            raise UnsafeToolError(msg)
 
     def _result(self) -> tuple[bool, bool, Result]:
         """Gives whether it streams, whether it's async, and what its result or chunks are."""

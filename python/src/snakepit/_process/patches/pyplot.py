@@ -55,7 +55,8 @@ def _replace(patches: Patches, module: Any) -> None:
     from concurrent.futures import ThreadPoolExecutor  # noqa: PLC0415  few workers need it
 
     figures = _Figures(module.Gcf.figs)
-    submit, start = ThreadPoolExecutor.submit, threading.Thread.start
+    submit: Any = ThreadPoolExecutor.submit
+    start = threading.Thread.start
 
     @functools.wraps(submit)
     def submit_for_call(pool: Any, function: Any, /, *positional: Any, **named: Any) -> Any:
@@ -104,7 +105,7 @@ class _Figures:
         own = self._here()
         if own is self._of_unknown_calls:
             raise RuntimeError(_UNKNOWN_CALL)
-        manager = next(reversed(own.managers.values()), None)
+        manager: Any = next(reversed(own.managers.values()), None)
         if manager in own.of_author.values() and manager not in own.borrowed:
             if self._borrowers.setdefault(manager, own) is not own:
                 raise RuntimeError(_IN_USE)

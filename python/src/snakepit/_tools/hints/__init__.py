@@ -58,7 +58,8 @@ class.
 
 Hints may be postponed or in quotes. An import under ``if TYPE_CHECKING:`` is run when the adapter
 starts; if it fails, that part of the hint takes any value. A name that is defined nowhere keeps the
-worker from starting, unless it's in the return hint.
+worker from starting, unless it's in the return hint. There either fails a call that gets only
+declared fields, if its result has fields.
 """
 
 # A hint becomes a tree of nodes. msgspec checks the values as far as it knows the hints, since it's

@@ -63,7 +63,7 @@ def _is_data(value: Any) -> bool:
 
 
 def _copy(value: Any, made: dict[int, Any]) -> Any:
-    """made has the copies so far, by the original's id, since data may contain itself."""
+    """Made has the copies so far, by the original's id, since data may contain itself."""
     if id(value) in made:
         return made[id(value)]
     if not _is_data(value):

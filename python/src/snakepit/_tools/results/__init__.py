@@ -1,9 +1,10 @@
 """Results and chunks by the return hint of their tool: what is sent, and whether it fits.
 
 A result or a chunk that doesn't fit the return hint, or can't be encoded, fails the call with
-``invalid_result`` and the value's path. A value also fits if it converts without loss, as an
-``int`` or numpy's float does for ``float``, or if it's sent as the hint's type, as a ``Path`` is
-for ``str`` and an array for a list. An instance of a pydantic model isn't validated again.
+``invalid_result`` and the value's path. A value that converts without loss also fits, and the
+caller gets that: a bool or 3.0 for ``int``, a ``UUID`` or a ``Path`` for ``str``, a series for a
+list. So does what a pydantic model converts in a dict, such as ``"1"`` for its ``int``. An array
+fits a list, and an instance of a model isn't validated again.
 
 For tokens and MCP, a result or a chunk has the fields that the return hint declares and no others,
 at any depth, and your serializers for JSON have run. Go callers ask for that with
@@ -19,8 +20,9 @@ that its first caller asked for.
   If you override ``model_dump``, the serializers also run beside it, to find the declared fields.
 - Any other dict, a database row or another object gives the declared fields from its keys or
   attributes. A pydantic model validates them first.
-- A validator in an ``Annotated`` hint and the ``__post_init__`` of a plain dataclass don't run on a
-  result. To mask a result, write a ``PlainSerializer``.
+- The ``__post_init__`` of a plain dataclass doesn't run on a result. Nor would a validator outside
+  pydantic's classes, so it keeps the worker from starting, unless it reads input and has a
+  serializer beside it. To mask a result, write a ``PlainSerializer``.
 - A query, a row, a series or a data frame in a list's place becomes a list. A NaN becomes null
   where the hint allows ``None`` and no ``float``.
 - A value for a union has the fields of its own class, or of the option that a ``Literal`` or a

@@ -1,17 +1,17 @@
 """Optional fields that pydantic reads only under a validation_alias, and the SDK by name too.
 
 A dump has such a field under its name. A row may have a private value there, as ``email`` beside
-``public_email``. An object is no dump, so its field gets the default. A dict is reported.
+``public_email``. An object is no dump, so its field gets the default. A dict is refused.
 """
 
 from __future__ import annotations
 
 import dataclasses
 import functools
-import logging
 from collections.abc import Mapping
 from typing import Any, Final
 
+from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import inside, is_pydantics
 from snakepit._tools.hints.models import core_schema_of, paths_of
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
@@ -36,7 +36,7 @@ def correct(made: Any, row: Any, *, is_direct: bool = True) -> None:
     elif kind is dict:
         for key, item in made.items():
             correct(item, at(row, [key]), is_direct=is_direct)
-    elif hasattr(kind, "model_fields") and _has_such_fields(kind):
+    elif hasattr(kind, "model_fields") and has_such_fields(kind):
         for name in fields_of(kind):
             _correct_field(made, name, row, is_direct=is_direct)
 
@@ -56,8 +56,13 @@ def _correct_field(made: Any, name: str, row: Any, *, is_direct: bool) -> None:
         )
     elif is_rows and _is_plain_object(row) and not (traits.validated or field.default_factory):
         vars(made)[name] = field.get_default()
-    else:
-        _report(kind, name, ".".join(map(str, paths_of(field)[0])))
+    elif is_rows or name in traits.validated or getattr(made, name, None) == given:
+        alias = ".".join(map(str, paths_of(field)[0]))
+        msg = (
+            f"Expected {alias!r}, from which `{kind.__name__}` reads {name!r}, got only a {name!r} "
+            "that may be private (return an instance)"
+        )
+        raise Misfit(msg)
 
 
 def _is_plain_object(row: Any) -> bool:
@@ -80,7 +85,8 @@ def at(row: Any, path: list[Any]) -> Any:
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
-def _has_such_fields(kind: Any) -> bool:
+def has_such_fields(kind: Any) -> bool:
+    """Reports whether a model has such a field at any depth."""
     models = (part["cls"] for part in inside(core_schema_of(kind)) if part["type"] == "model")
     return any(map(_read_by_alias, models))
 
@@ -91,14 +97,3 @@ def _read_by_alias(kind: Any) -> set[str]:
         return set()
     optional = ((name, f) for name, f in kind.model_fields.items() if not f.is_required())
     return {name for name, f in optional if f.validation_alias not in (None, f.alias)}
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _report(kind: Any, name: str, alias: str) -> None:
-    logging.getLogger("snakepit").error(
-        "a row in the place of %s has no %r, so its own %r is sent, where pydantic would take the "
-        "default; return an instance",
-        kind.__name__,
-        alias,
-        name,
-    )

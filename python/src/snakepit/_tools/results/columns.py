@@ -242,7 +242,8 @@ def _model(node: Validated, around: tuple[Node, ...]) -> Test:
             return _each(node, values, fitting)
         if of_dicts is not None:
             return of_dicts(values, fitting)
-        inputs.instances_of(list(values), node.kind)
+        rows = list(values)
+        fitting.note_rows(rows, inputs.instances_of(rows, node.kind), node.kind)
         return False
 
     return test

@@ -28,6 +28,7 @@ from snakepit._tools.hints.classes import Impossible
 from snakepit._tools.hints.containers import Sequence
 from snakepit._tools.hints.declarations import is_field
 from snakepit._tools.hints.initializers import without_init
+from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.records import Record
 from snakepit._tools.hints.scalars import Anything
 from snakepit._tools.results import unfiltered
@@ -125,10 +126,29 @@ class ResultReader(Reader):
         super().__init__(local_names)
         self.unfiltered: list[str] = []
         """A sentence for each part that names classes with fields and can't filter by them."""
+        self._validators: dict[int, tuple[Node, str]] = {}
 
     @override
     def read(self, hint: Any) -> Node:
         """Reads a hint. A part that can't be read allows anything, so the rest still counts."""
+        node = self._read_or_allow(hint)
+        if name := unfiltered.validator_in(hint):
+            self._validators[id(node)] = node, name
+        return node
+
+    def idle_validator(self, root: Node) -> str:
+        """Names a validator outside pydantic's classes, where none runs; empty if there is none."""
+        left, seen = [root] if self._validators else [], set()
+        while left:
+            node = left.pop()
+            if id(node) in self._validators:
+                return self._validators[id(node)][1]
+            if id(node) not in seen and not (isinstance(node, Validated) and node.makes_instance):
+                seen.add(id(node))
+                left += (*node.parts(), *node.alternatives())
+        return ""
+
+    def _read_or_allow(self, hint: Any) -> Node:
         if hint is getattr(sys.modules.get("pydantic"), "BaseModel", MISSING):
             return Anything()  # it declares nothing, so each model has its own fields
         self.unfiltered += (*unfiltered.of_generic_base(hint), *unfiltered.of_marked(hint))

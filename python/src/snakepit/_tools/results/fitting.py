@@ -9,6 +9,7 @@ import sys
 from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any, Final, get_args, get_origin
+from uuid import UUID
 
 from snakepit import _values, errors
 from snakepit._tools.hints import Misfit, Node
@@ -26,8 +27,8 @@ from snakepit._tools.hints.scalars import Anything, Scalar
 from snakepit._tools.hints.shapes import check_shape
 from snakepit._tools.hints.tensors import Tensor
 from snakepit._tools.hints.unions import OneOf
-from snakepit._tools.results import forms, inputs, masks, sources, unfiltered
-from snakepit._tools.results.containers import is_row, items_of
+from snakepit._tools.results import coerced, forms, inputs, masks, sources, unfiltered
+from snakepit._tools.results.containers import is_row, is_series, items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.traits import VALIDATORS
 from snakepit._values.exact import EXACT
@@ -83,7 +84,16 @@ def source_for(node: Declared, value: Any) -> sources.Source:
 class Fitting:
     """Compares one result with hints. It changes nothing."""
 
-    def __init__(self, *, is_check: bool = False, is_dumped: bool = False) -> None:
+    needs_conversion = False
+    """A part that fits would be sent as another type than its hint's."""
+
+    def __init__(
+        self, *, is_check: bool = False, is_dumped: bool = False, has_tables: bool = False
+    ) -> None:
+        self.keeps_frames = is_dumped or has_tables
+        """The caller gets a data frame's rows without a conversion here."""
+        self.rows: dict[tuple[Any, int], tuple[object, Any]] = {}
+        """Each dict in a model's place that needs another form, and that form, by model and id."""
         self.is_dumped = is_dumped
         """A Dumper gets the result next, and validates what stands for a model."""
         self._is_check = is_check  # else it chooses an option, which may take a number as it is
@@ -107,9 +117,24 @@ class Fitting:
                     return self._distance(node, _as_sent(value))
             raise
 
+    def note_rows(self, rows: list[Any], made: list[Any], kind: Any) -> None:
+        """Takes note of the dicts for a model whose validation has converted a value."""
+        for row, form in coerced.of_rows(rows, made, kind):
+            self.rows[kind, id(row)] = row, form
+            self.needs_conversion = True
+
+    def is_sent_as_map(self, value: Any) -> bool:
+        """Reports whether a value that has items wouldn't reach the caller as a list."""
+        if type(value).__name__ == "DataFrame":
+            return not self.keeps_frames
+        return (
+            not self.is_dumped and type(value) is not list and (is_series(value) or is_row(value))
+        )
+
     def _distance(self, node: Node, value: Any) -> int:
         match node:
             case OneOf() if self._is_check and sources.is_gap(value) and forms.takes_gap(node):
+                self.needs_conversion |= not self.is_dumped
                 return 0
             case OneOf():
                 return self.nearest(node, value)[0]
@@ -117,7 +142,8 @@ class Fitting:
                 return self.distance(node.target, value)
             case Constrained():
                 distance = self.distance(node.base, value)
-                node.verify(value)
+                is_converted = distance and self._is_check and isinstance(node.base, Scalar)
+                node.verify(as_hinted_scalar(node.base, value) if is_converted else value)
                 return distance
             case Validated():
                 return self._validated(node, value)
@@ -127,6 +153,9 @@ class Fitting:
                 return self._items(node, value)
             case Map():
                 return self._entries(node, value)
+            case Scalar() if self._is_check and as_hinted_scalar(node, value) is not value:
+                self.needs_conversion = True
+                return _OTHER_CLASS
             case Scalar() if self._is_check and Decimal in (node.hint, type(value)):
                 return _decimal(node, value)
             case _:
@@ -153,12 +182,17 @@ class Fitting:
 
     def _compare(self, node: OneOf, value: Any) -> tuple[int, Node] | Misfit:
         fitting: list[tuple[int, Node]] = []
-        deepest = got(node.name, value)
+        deepest = general = got(node.name, value)
         for option in node.options:
             try:
                 distance = self.distance(option, value)
             except Misfit as e:
-                deepest = e if e.depth > deepest.depth else deepest
+                # An option of the value's own kind knows what is wrong with it, such as its length.
+                says_more = deepest is general and e.what != got(option.name, value).what
+                is_own_kind = option.name == ("object" if isinstance(value, Mapping) else "array")
+                is_own_kind &= isinstance(value, Mapping | list | tuple)
+                is_nearer = says_more and (is_own_kind or bool(e.path))
+                deepest = e if e.depth > deepest.depth or is_nearer else deepest
                 continue
             if not distance or node.is_in_order:
                 return distance, option
@@ -181,7 +215,7 @@ class Fitting:
         if self.is_dumped and is_input and not sources.has_no_fields(value):
             return _OTHER_CLASS
         if self._is_check and is_input and isinstance(value, Mapping):
-            inputs.instance_of(value, [node.kind])
+            self.note_rows([value], [inputs.instance_of(value, [node.kind])], node.kind)
             return _OTHER_CLASS
         if self._is_check and is_input:
             value = sources.with_none_for_gaps(value, node.kind)
@@ -213,6 +247,11 @@ class Fitting:
         return distance
 
     def _items(self, node: Sequence | FixedTuple, value: Any) -> int:
+        is_converted = self._is_check and self.is_sent_as_map(value)
+        self.needs_conversion |= is_converted
+        return self._each_item(node, value) + (_OTHER_CLASS if is_converted else 0)
+
+    def _each_item(self, node: Sequence | FixedTuple, value: Any) -> int:
         if self._is_check and (fits_by_dtype(node, value) or _fits_by_columns(node, value)):
             return 0
         items = list(items_of(value, node.name))
@@ -255,6 +294,17 @@ class Fitting:
             except Misfit as e:
                 raise e.in_map(key) from None
         return distance
+
+
+def as_hinted_scalar(node: Node, value: Any) -> Any:
+    """Converts a value that loses nothing by it, and would be sent as another type than node's."""
+    kind = type(value)
+    if kind is Decimal and node.hint in (int, float):
+        return forms.as_number(node, value)
+    if node.hint is int and kind is not int:
+        is_whole = isinstance(value, float) and value.is_integer()
+        return int(value) if is_whole or kind.__name__ in ("bool", "bool_") else value
+    return str(value) if node.hint is str and isinstance(value, UUID) else value
 
 
 def _has_code(node: Validated) -> bool:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, Union
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.models import config_of, misfit_of
-from snakepit._tools.results import dropped, sources
+from snakepit._tools.results import aliasreads, dropped, sources
 from snakepit._tools.results.iterators import SCALARS
 from snakepit._tools.results.traits import fields_of, validates_whole_input
 from snakepit._values.libraries import imported
@@ -29,6 +29,7 @@ def instance_of(value: Mapping[Any, Any], kinds: Collection[Any]) -> Any:
     hint = Union[tuple(kinds)]  # type: ignore[valid-type]  # noqa: UP007
     made = _validated(sources.validator(hint), sources.without_gaps(value, keys))
     _refuse_emptied(value, made)
+    aliasreads.correct(made, value)
     return made
 
 
@@ -53,6 +54,8 @@ def instances_of(rows: list[dict[Any, Any]], kind: Any) -> Any:
     if config_of(kind).get("extra") != "allow":
         dropped.note_for_model(dict.fromkeys(set().union(*rows)), kind)
     made = _validated(validator(list[kind]), rows)
+    if aliasreads.has_such_fields(kind):
+        aliasreads.correct(made, rows)
     if not any(field.is_required() for field in fields_of(kind).values()):
         for place, (row, instance) in enumerate(zip(rows, made, strict=True)):
             try:

@@ -15,7 +15,8 @@ from snakepit._tools.hints.containers import Sequence
 from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import reachable
 from snakepit._tools.hints.scalars import Anything
-from snakepit._tools.results import columns, dropped, dumper, flat, sources
+from snakepit._tools.results import columns, dropped, dumper, flat, sources, unfiltered
+from snakepit._tools.results.conforming import conformed
 from snakepit._tools.results.containers import is_query
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
@@ -76,20 +77,31 @@ class Result:
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
         reader = ResultReader(local_names)
         self.node = reader.read(hint)
+        self.idle_validator = reader.idle_validator(self.node)
+        """The name of a validator in the hint that wouldn't run; empty if there is none."""
         self._unfiltered = next(iter(reader.unfiltered), "")
         self.takes_any = isinstance(self.node, Anything)
         self.exact_types = flat.fitting_classes(self.node)
         """A value of one of these types fits the hint."""
         self._glance = flat.glance_of(self.node)
+        self._unresolved = ""
         self._written = written
         self._local_names = local_names
+
+    def note_unresolved(self, why: str) -> None:
+        """Takes note that a part of the hint is Any only because its name is unknown."""
+        self._unresolved = why
+        self._unfiltered = self._unfiltered or unfiltered.of_unresolved(why)
 
     @functools.cached_property
     def of_chunks(self) -> Result:
         """The Result for each chunk, also of a generator that the hint doesn't speak of."""
         if self._written is None:
             return self
-        return Result(self._tool, _item_hint(self._written), self._local_names)
+        made = Result(self._tool, _item_hint(self._written), self._local_names)
+        if self._unresolved:
+            made.note_unresolved(self._unresolved)
+        return made
 
     def schema(self, *, aliases: bool) -> str:
         """Gives the JSON Schema of what a caller gets who asks for the declared result."""
@@ -152,13 +164,17 @@ class Result:
         # A model's validators may change the dicts that they get, and those are sent as they are.
         checks_last = needs_check and not filters and self._has_validators
         if needs_check and not checks_last:
-            is_plain = self._check(value, is_dumped=filters) and codec is not JSON
+            value, is_plain = self._checked(value, codec, is_dumped=filters)
+            is_plain = is_plain and codec is not JSON
             if is_plain and (not filters or self._plan(aliases=knobs.aliases).keeps_plain):
                 data = _values.encode_plain(value)
                 if data is not None:
                     return data
-        if declared or knobs.aliases or pictures is not None:
-            parts = self._in_form(
+
+        def encoded(value: Any) -> Parts:
+            if not (declared or knobs.aliases or pictures is not None):
+                return codec.encode_parts(value, strict=strict)
+            return self._in_form(
                 value,
                 codec,
                 knobs,
@@ -167,11 +183,10 @@ class Result:
                 pictures=pictures,
                 sent_figures=sent_figures,
             )
-        else:
-            parts = codec.encode_parts(value, strict=strict)
-        if checks_last:
-            self._check(value, is_dumped=False)
-        return parts
+
+        parts = encoded(value)
+        converted = self._checked(value, codec, is_dumped=False)[0] if checks_last else value
+        return parts if converted is value else encoded(converted)
 
     def _in_form(
         self,
@@ -245,22 +260,28 @@ class Result:
         nodes = reachable(self.node, through_validators=True)
         return any(isinstance(n, Validated) and not columns.tests_only_types(n) for n in nodes)
 
-    def _check(self, value: object, *, is_dumped: bool) -> bool:
-        """Refuses a value that doesn't fit, and tells whether it's plain, as columns.Test does."""
+    def _checked(self, value: object, codec: Codec, *, is_dumped: bool) -> tuple[Any, bool]:
+        """Gives the value with the hint's types, and whether it's plain, as columns.Test does.
+
+        Raises:
+            InvalidResultError: the value doesn't fit.
+        """
         is_plain = self._glance(value)
         if is_plain is not None:
-            return is_plain
+            return value, is_plain
+        fitting = Fitting(is_check=True, is_dumped=is_dumped, has_tables=codec is TABLES)
         try:
-            return self._test((value,), Fitting(is_check=True, is_dumped=is_dumped))
-        except (Misfit, RecursionError):
-            pass  # only a walk through the value finds the path
-        try:
-            Fitting(is_check=True, is_dumped=is_dumped).distance(self.node, value)
+            try:
+                is_plain = self._test((value,), fitting)
+            except (Misfit, RecursionError):  # only a walk through the value finds the path
+                fitting.distance(self.node, value)
+            if fitting.needs_conversion:
+                return conformed(self.node, value, fitting), False
         except Misfit as e:
             raise self._refusal(e) from e.__cause__
         except RecursionError:
             raise self._refusal(Misfit("it contains itself, or is nested too deep")) from None
-        return False
+        return value, bool(is_plain)
 
     def _refusal(self, misfit: Misfit) -> errors.InvalidResultError:
         path = f"${misfit.path}"

@@ -34,9 +34,6 @@ class Plan:
     """What shaping needs to know of one return hint."""
 
     def __init__(self, root: Node, *, aliases: bool) -> None:
-        for node in _inside(root):
-            if isinstance(node, Validated):
-                unfiltered.warn_of_validators(node.hint)
         self.aliases = aliases
         self.declaring = {id(n) for n in _inside(root) if any(map(_declares, _inside(n)))}
         """The nodes, by id, that have declared fields or a serializer at some depth."""

@@ -43,13 +43,21 @@ def of_unread(hint: Any) -> Iterator[str]:
         )
 
 
-def warn_of_validators(hint: Any) -> None:
-    """Warns of the validators in an Annotated hint, which may be meant to mask a result."""
+def validator_in(hint: Any) -> str:
+    """Names a validator of an Annotated hint, which may be meant to mask a result; empty if none.
+
+    One that reads input doesn't count beside a serializer: the two make a type for both ways.
+    """
     parts = get_args(hint)[1:] if get_origin(hint) is Annotated else ()
-    for part in (part for part in parts if type(part).__name__ in VALIDATORS):
-        name = getattr(part.func, "__qualname__", type(part).__name__)
-        text = "the validator %s doesn't run on a result outside a model; a serializer would"
-        _logger.error(text, name)
+    has_serializer = any(type(part).__name__.endswith("Serializer") for part in parts)
+    kinds = ("AfterValidator",) if has_serializer else VALIDATORS
+    found = (part for part in parts if type(part).__name__ in kinds)
+    return next((getattr(part.func, "__qualname__", type(part).__name__) for part in found), "")
+
+
+def of_unresolved(why: str) -> str:
+    """Says that a return hint has a name of which nobody knows whether it declares fields."""
+    return _why(f"a return hint with an unknown part ({why})", "define or import that name")
 
 
 def of_lost_types(kind: Any, hints: dict[str, Any]) -> Iterator[str]:

@@ -1,0 +1,115 @@
+"""No part of a return hint that may hide data is passed over."""
+
+import dataclasses
+from collections.abc import Iterator
+from typing import Annotated
+
+import pandas as pd
+import pytest
+from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, PlainSerializer
+from typing_extensions import TypedDict
+
+from snakepit import errors, tool
+from snakepit._api.tool import DefinitionError
+from snakepit.testing import Harness
+
+
+def mask(_text):
+    return "***"
+
+
+Masked = Annotated[str, AfterValidator(mask)]
+
+
+class Card(TypedDict):
+    number: Masked
+
+
+@dataclasses.dataclass
+class Wallet:
+    cards: list[Card]
+
+
+class Model(BaseModel):
+    number: Masked
+
+
+def returning(hint, value, **options):
+    def give():
+        return value
+
+    give.__annotations__["return"] = hint
+    return tool(**options)(give)
+
+
+@pytest.mark.parametrize(
+    "hint",
+    [
+        Masked,
+        Annotated[str, BeforeValidator(mask)],
+        Annotated[Masked, PlainSerializer(str)],
+        Annotated[pd.DataFrame, AfterValidator(mask)],
+        dict[str, Masked | None],
+        Wallet,
+        Iterator[Masked],
+    ],
+)
+def test_validator_that_would_not_run_keeps_the_tool_from_starting(hint):
+    with pytest.raises(DefinitionError, match=r"validator mask .* make it a PlainSerializer"):
+        Harness(returning(hint, "4111"))
+
+
+def test_so_does_one_for_a_generator_or_a_batch():
+    @tool
+    def chunks() -> list[Masked]:
+        yield "4111"
+
+    @tool(batch=2)
+    def items(n: list[int]) -> list[Masked]:
+        return n
+
+    @tool(batch=2)
+    def whole(n: list[int]) -> Annotated[list[str], AfterValidator(mask)]:
+        return n
+
+    for function in chunks, items, whole:
+        with pytest.raises(DefinitionError, match="validator"):
+            Harness(function)
+
+
+@pytest.mark.parametrize(
+    ("hint", "value", "sent"),
+    [
+        (Model, {"number": "4111"}, {"number": "***"}),
+        (Annotated[str, BeforeValidator(str), PlainSerializer(mask)], "4111", "***"),
+    ],
+)
+def test_validator_in_a_model_and_a_serializer_mask(hint, value, sent):
+    with Harness(returning(hint, value), declared=True) as tools:
+        assert tools.call("give") == sent
+
+
+@pytest.mark.parametrize("hint", ["Unknown", "list[Unknown]"])
+def test_hint_with_an_unknown_name_sends_no_undeclared_field(hint):
+    give = returning(hint, [{"password": "x"}])
+    with Harness(give) as tools:
+        assert tools.call("give") == [{"password": "x"}]
+    with Harness(give, declared=True) as tools, pytest.raises(errors.InvalidResultError) as caught:
+        tools.call("give")
+    assert "define or import that name" in str(caught.value)
+
+
+class Profile(BaseModel):
+    name: str
+    email: str | None = Field(None, validation_alias="public_email")
+
+
+@pytest.mark.parametrize("many", [False, True])
+def test_private_key_does_not_fill_a_field_that_reads_another(many):
+    row = {"name": "Ann", "email": "private"}
+    give = returning(list[Profile], [row]) if many else returning(Profile, row)
+    with Harness(give, declared=True) as tools:
+        with pytest.raises(errors.InvalidResultError, match="public_email"):
+            tools.call("give")
+        row["public_email"] = "public"
+        assert "private" not in str(tools.call("give"))
