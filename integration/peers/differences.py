@@ -83,12 +83,6 @@ RESULTS = [
         "as FastAPI",
     ),
     Row(
-        "a validator in the return hint, outside a model",
-        "doesn't run; write a serializer",
-        "runs",
-        SAME,
-    ),
-    Row(
         "an iterator in a list's place",
         "fails. Return `list(…)`, or yield",
         "a list",

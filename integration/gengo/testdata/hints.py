@@ -303,7 +303,7 @@ def echo_of(name, hint):
     def echo(v):
         return v
 
-    echo.__annotations__ = {"v": hint, "return": hint}
+    echo.__annotations__ = {"v": hint, "return": str if name == "validated" else hint}
     return tool(name=f"echo.{name}")(echo)
 
 

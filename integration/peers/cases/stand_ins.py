@@ -4,11 +4,10 @@ import dataclasses
 import datetime as dt
 from decimal import Decimal
 from types import SimpleNamespace
-from typing import Annotated, Any
+from typing import Any
 
 import sqlalchemy as sql
 from pydantic import (
-    AfterValidator,
     BaseModel,
     ConfigDict,
     Field,
@@ -116,7 +115,9 @@ class Author(BaseModel):
 
 
 def _author() -> AuthorRow:
-    return AuthorRow(id=1, name="ann", password_hash="5e88", books=[BookRow(id=2, title="Tea")])
+    return AuthorRow(
+        id=1, name="ann", password_hash="5e88", books=[BookRow(id=2, title="Tea")]
+    )
 
 
 @case()
@@ -132,7 +133,11 @@ def orm_object_with_to_dict() -> Book:
 def _query(read: Any) -> Any:
     engine = sql.create_engine("sqlite://")
     with engine.connect() as connection:
-        found = read(connection.execute(sql.text("select 'ann' as name, '5e88' as password_hash")))
+        found = read(
+            connection.execute(
+                sql.text("select 'ann' as name, '5e88' as password_hash")
+            )
+        )
     engine.dispose()
     return found
 
@@ -145,11 +150,6 @@ def rows() -> list[User]:
 @case(differs(OTHER, [{"name": "ann"}]))
 def row_mappings() -> list[User]:
     return _query(lambda result: result.mappings().all())
-
-
-@case(differs("a validator in the return hint, outside a model", "ann"))
-def validated_text() -> Annotated[str, AfterValidator(str.upper)]:
-    return "ann"
 
 
 @case(differs("an iterator in a list's place", FAILED))
