@@ -115,9 +115,7 @@ class Author(BaseModel):
 
 
 def _author() -> AuthorRow:
-    return AuthorRow(
-        id=1, name="ann", password_hash="5e88", books=[BookRow(id=2, title="Tea")]
-    )
+    return AuthorRow(id=1, name="ann", password_hash="5e88", books=[BookRow(id=2, title="Tea")])
 
 
 @case()
@@ -133,11 +131,7 @@ def orm_object_with_to_dict() -> Book:
 def _query(read: Any) -> Any:
     engine = sql.create_engine("sqlite://")
     with engine.connect() as connection:
-        found = read(
-            connection.execute(
-                sql.text("select 'ann' as name, '5e88' as password_hash")
-            )
-        )
+        found = read(connection.execute(sql.text("select 'ann' as name, '5e88' as password_hash")))
     engine.dispose()
     return found
 
