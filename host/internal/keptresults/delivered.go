@@ -23,6 +23,7 @@ func (s *Store) MarkDelivered(key replicated.ClaimKey) {
 	if r.charge == 0 || r.isCopy || r.isDelivered {
 		return
 	}
+	s.hasDelivered.Store(true)
 	r.isDelivered = true
 	s.rows[key] = r
 	s.delivered = append(s.delivered, key)

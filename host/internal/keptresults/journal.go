@@ -90,10 +90,15 @@ func (j *Journal) Run(ctx context.Context) {
 		select {
 		case <-every.C:
 		case <-j.hasGrown:
-			j.compact()
+			if j.isFull() {
+				j.compact()
+			}
 		case <-ctx.Done():
 		}
 		isLast := ctx.Err() != nil
+		if isLast && j.store.hasDelivered.Load() { // The files don't say which results have given way, or may.
+			j.compact()
+		}
 		j.closeFile(isLast)
 		if isLast {
 			return
@@ -116,13 +121,16 @@ func (j *Journal) closeLocked(isLast bool) {
 	j.file, j.failed = nil, isLast
 }
 
+// isFull is false if the last compaction has seen to a signal of hasGrown.
+func (j *Journal) isFull() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.room < 0
+}
+
 // compact replaces the files by one with the store's results. Results that come meanwhile go to a new file.
 func (j *Journal) compact() {
 	j.mu.Lock()
-	if j.room >= 0 { // The last compaction has seen to it.
-		j.mu.Unlock()
-		return
-	}
 	const isLast = false
 	j.closeLocked(isLast)
 	replaced := filesIn(j.dir)

@@ -42,7 +42,7 @@ func (s *Store) write(to io.Writer, keys []replicated.ClaimKey, asCopies bool, n
 			continue
 		}
 		left := r.expires - time.Since(s.began)
-		if _, err := w.Write(frame(r.data, &Result{Key: key[:], KeepMs: nowMs + left.Milliseconds(), Copy: asCopies})); err != nil {
+		if _, err := w.Write(frame(r.data, &Result{Key: key[:], KeepMs: nowMs + left.Milliseconds(), Copy: asCopies, Delivered: r.isDelivered && !asCopies})); err != nil {
 			return err
 		}
 	}
@@ -87,9 +87,14 @@ func (s *Store) read(from io.Reader, nowMs int64) error {
 			return err
 		}
 		key, keep := replicated.ClaimKey(r.GetKey()), time.Duration(r.GetKeepMs()-nowMs)*time.Millisecond
-		r.Key, r.KeepMs = nil, 0
-		if keep > 0 && replaces(r, s.Find(key)) {
-			s.Add(key, r, keep)
+		isDelivered := r.GetDelivered()
+		r.Key, r.KeepMs, r.Delivered = nil, 0, false
+		if keep <= 0 || !replaces(r, s.Find(key)) {
+			continue
+		}
+		s.Add(key, r, keep)
+		if isDelivered {
+			s.MarkDelivered(key)
 		}
 	}
 }

@@ -38,6 +38,8 @@ type Store struct {
 	copyRoom atomic.Int64 // copies from other nodes never take the room of this node's results
 	journal  atomic.Pointer[Journal]
 
+	hasDelivered atomic.Bool // at any time since New
+
 	mu       sync.Mutex // guards all below
 	rows     map[replicated.ClaimKey]row
 	expiring map[time.Duration]*bucket // by the second in which they are removed

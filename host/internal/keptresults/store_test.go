@@ -130,6 +130,31 @@ func TestJournalDoesNotGrowWithResultsThatHaveGivenWay(t *testing.T) {
 	})
 }
 
+func TestDeliveredResultsStillGiveWayAfterARestart(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	addJob := func(s *keptresults.Store, id string) bool {
+		return s.AddForJob(replicated.ClaimKeyOf(id), &keptresults.Result{Result: []byte(id)}, time.Hour)
+	}
+	first, next := keptresults.New(6), keptresults.New(6)
+	defer first.Stop()
+	defer next.Stop()
+	journal := first.OpenJournal(dir, time.Hour, hclog.NewNullLogger())
+	for _, id := range []string{"one", "two"} {
+		addJob(first, id)
+		first.MarkDelivered(replicated.ClaimKeyOf(id))
+	}
+	addJob(first, "new")
+	journal.Run(ended)
+
+	defer next.OpenJournal(dir, time.Hour, hclog.NewNullLogger()).Run(ended)
+	if fits := addJob(next, "end"); !fits || string(next.Find(replicated.ClaimKeyOf("new")).GetResult()) != "new" {
+		t.Errorf("a further result fits: %t; the one that nobody has got is %v", fits, next.Find(replicated.ClaimKeyOf("new")))
+	}
+}
+
 func TestResultOfALaterRunReplacesThatOfAnEarlierOne(t *testing.T) {
 	t.Parallel()
 	key, taker := replicated.ClaimKeyOf("a"), keptresults.New(100)

@@ -136,7 +136,9 @@ type KeptResult struct {
 	// Its caller has not asked for declared fields, so no token gets its result.
 	Whole bool `protobuf:"varint,14,opt,name=whole,proto3" json:"whole,omitempty"`
 	// Its caller has asked for declared fields. With neither this nor whole, that is not known.
-	Declared      bool `protobuf:"varint,15,opt,name=declared,proto3" json:"declared,omitempty"`
+	Declared bool `protobuf:"varint,15,opt,name=declared,proto3" json:"declared,omitempty"`
+	// Only in a list: a caller has got it, so it may give way to the result of a job.
+	Delivered     bool `protobuf:"varint,16,opt,name=delivered,proto3" json:"delivered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -276,6 +278,13 @@ func (x *KeptResult) GetDeclared() bool {
 	return false
 }
 
+func (x *KeptResult) GetDelivered() bool {
+	if x != nil {
+		return x.Delivered
+	}
+	return false
+}
+
 var File_snakepit_v1_results_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_results_proto_rawDesc = "" +
@@ -283,7 +292,7 @@ const file_snakepit_v1_results_proto_rawDesc = "" +
 	"\x19snakepit/v1/results.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\"(\n" +
 	"\x12ResultsTakeRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"\x15\n" +
-	"\x13ResultsTakeResponse\"\x82\x03\n" +
+	"\x13ResultsTakeResponse\"\xa0\x03\n" +
 	"\n" +
 	"KeptResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x17\n" +
@@ -302,7 +311,8 @@ const file_snakepit_v1_results_proto_rawDesc = "" +
 	"\x04copy\x18\f \x01(\bR\x04copy\x12\x10\n" +
 	"\x03run\x18\r \x01(\x06R\x03run\x12\x14\n" +
 	"\x05whole\x18\x0e \x01(\bR\x05whole\x12\x1a\n" +
-	"\bdeclared\x18\x0f \x01(\bR\bdeclared2V\n" +
+	"\bdeclared\x18\x0f \x01(\bR\bdeclared\x12\x1c\n" +
+	"\tdelivered\x18\x10 \x01(\bR\tdelivered2V\n" +
 	"\aResults\x12K\n" +
 	"\x04Take\x12\x1f.snakepit.v1.ResultsTakeRequest\x1a .snakepit.v1.ResultsTakeResponse(\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
