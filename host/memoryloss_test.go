@@ -30,7 +30,7 @@ func TestSessionsThatLoseTheirWorkersMemoryAreLoggedInOneLine(t *testing.T) {
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
-		if got := log.String(); strings.Count(got, "lost what they had in memory") != 1 || !strings.Contains(got, "sessions=4") {
+		if got := log.String(); strings.Count(got, "were the homes of sessions") != 1 || !strings.Contains(got, "sessions=4") {
 			t.Errorf("%d homes died, and the log says %q", len(homes), got)
 		}
 	})

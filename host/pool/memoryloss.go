@@ -35,6 +35,6 @@ func (p *Pool) logLoss(ctx context.Context) {
 	lost := p.loss
 	p.loss = memoryLoss{}
 	p.mu.Unlock()
-	p.log.Error("workers died: sessions lost what they had in memory there", "workers", lost.workers, "sessions", lost.sessions,
-		"hint", "their state stays, and ctx.session.memory comes back from its last checkpoint")
+	p.log.Error("workers died that were the homes of sessions", "workers", lost.workers, "sessions", lost.sessions,
+		"hint", "what the workers' own variables held is lost; the sessions' state stays, and ctx.session.memory comes back from its last checkpoint")
 }
