@@ -86,6 +86,9 @@ BODIES = {
         f"(lambda: len(kwargs))()\n{FORWARD}",
         "return f(*args, **{k: v for k, v in kwargs.items() if v})",
         "return f(**kwargs)",
+        f'other("call", args, kwargs)\nkey = other(kwargs)\n{FORWARD}',
+        f'for v in kwargs.values():\n if D:\n  raise KeyError(f"{{args}} {{kwargs}}")\n{FORWARD}',
+        'other(kwargs)\nreturn f(*args, **kwargs, lang="de" if D else "en")',
     ],
     "by name, defaults": [f'other(kwargs["project"].lower(), kwargs.get("lang"))\n{FORWARD}'],
     "by place": [
@@ -95,6 +98,7 @@ BODIES = {
         f"other(args[0], kwargs)\n{FORWARD}",
         f"other(args, kwargs)\n{FORWARD}",
         f"other(*args, **kwargs)\n{FORWARD}",
+        f"other(args)\nother(kwargs)\n{FORWARD}",
         f'kwargs.setdefault("lang", "de")\n{FORWARD}',
         f'kwargs.pop("retries", 3), kwargs.get("lang", "de")\n{FORWARD}',
         f'kwargs["lang"] = "de"\n{FORWARD}',
@@ -112,6 +116,7 @@ BODIES = {
         f'other(args, kwargs.pop("retries", 3))\n{FORWARD}',
         "first, *rest = args\nreturn f(first, *rest, **kwargs)",
         "return f(*args)",
+        f"other(args, kwargs)\nD.get(args)\n{FORWARD}",
     ],
     "refused": [
         f'kwargs.get("project") or args[0]\n{FORWARD}',

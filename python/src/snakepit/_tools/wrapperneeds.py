@@ -68,6 +68,8 @@ class Needs:
             if name in in_kwargs:
                 rival = next((in_args[n] for n in self._order[place:] if n in in_args), "")
                 why = f"{rival} needs it in args" if rival else "it can only be passed by position"
+                if rival == in_kwargs[name]:
+                    why = "it also reads args, and its code doesn't show that either place will do"
                 self._refuse(in_kwargs[name], name, "kwargs", why)
         needed = self._order[fixed:count]
         if len(needed) <= len(self._shape.by_place):

@@ -2,6 +2,7 @@
 
 The reader follows the two variables over the interpreter's stack, and counts each time that they
 are loaded. A load that doesn't end in a use which it knows counts as a read of the whole variable.
+A statement that reads both variables sees each argument wherever it is, so it counts for neither.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ _WITHOUT_RESULT: Final = (
     "EXTENDED_ARG",
 )
 _WITHOUT_SUCCESSOR: Final = ("JUMP_FORWARD", "JUMP_BACKWARD", "RETURN_V", "RAISE_", "RERAISE")
+_ENDS_OF_STATEMENTS: Final = ("POP_", "STORE_", "RETURN_", "RAISE_", "FOR_ITER")
 _PARAMETERS_OF_WRAPT: Final = 4  # wrapped, instance, args and kwargs
 
 
@@ -158,6 +160,7 @@ class _Reader:
         self._first_place = first_place
         self._loads = {_ARGS: 0, _KWARGS: 0}
         self._unexplained = {_ARGS: 0, _KWARGS: 0}
+        self._before_statement = dict(self._unexplained)
         self._passes_args_alone = False
         self._stack: list[object] = []
         self._keywords: frozenset[str] = frozenset()  # of the next CALL, before Python 3.13
@@ -179,6 +182,8 @@ class _Reader:
                 self._operate(step)
             if step.opname.startswith(_WITHOUT_SUCCESSOR):
                 self._stack = []
+            if step.opname.startswith(_ENDS_OF_STATEMENTS):
+                self._end_statement()
         for inner in code.co_consts:
             if isinstance(inner, CodeType):
                 self.read(inner, {n: v for n, v in variables.items() if n in inner.co_freevars})
@@ -189,6 +194,14 @@ class _Reader:
         ignores_kwargs = self._passes_args_alone and not self._use.reads_kwargs
         self._use.reads_args = self._unexplained[_ARGS] > 0 or ignores_kwargs
         return self._use
+
+    def _end_statement(self) -> None:
+        waiting = [v.variable if isinstance(v, _Merged) else v for v in self._stack]
+        if any(isinstance(v, _Name) and v.variable in ("*", "**") for v in waiting):
+            return  # a use that the reader knows may still follow
+        if all(count > self._before_statement[v] for v, count in self._unexplained.items()):
+            self._unexplained = dict(self._before_statement)
+        self._before_statement = dict(self._unexplained)
 
     def _access(
         self, step: dis.Instruction, code: CodeType, variables: Mapping[str, _Name]
