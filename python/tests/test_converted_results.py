@@ -12,7 +12,7 @@ import msgspec
 import numpy as np
 import pandas as pd
 import pytest
-from pydantic import BaseModel, Field
+from pydantic import AfterValidator, BaseModel, Field
 from typing_extensions import TypedDict
 
 from snakepit import errors, tool
@@ -102,3 +102,24 @@ def test_only_what_needs_it_is_converted():
 def test_misfit_names_the_part(hint, value, text):
     with pytest.raises(errors.InvalidResultError, match=text):
         sent(hint, value)
+
+
+class Dated(BaseModel):
+    name: str
+    due: dt.date
+
+
+class Ranking(BaseModel):
+    count: int
+    rows: Annotated[list[Dated], AfterValidator(lambda rows: rows[::-1])]
+
+
+def test_row_never_gets_the_values_of_the_row_that_a_validator_has_put_in_its_place():
+    rows = [{"name": "ann", "due": "2001-01-01"}, {"name": "bob", "due": "2002-02-02"}]
+
+    @tool
+    def rank() -> Ranking:
+        return {"count": "2", "rows": rows}
+
+    with Harness(rank) as tools:
+        assert tools.call("rank") == {"count": 2, "rows": rows}

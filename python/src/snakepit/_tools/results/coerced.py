@@ -15,7 +15,7 @@ from typing import Any, Final
 from uuid import UUID
 
 from snakepit._tools.hints.models import paths_of
-from snakepit._tools.results.traits import MAX_CLASSES, fields_of
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
 
 _TIMES: Final = (dt.datetime, dt.date, dt.time, dt.timedelta)
 _LEAVES: Final = frozenset({type(None), bool, int, float, str, bytes, Decimal, UUID, *_TIMES})
@@ -45,12 +45,12 @@ def of_value(given: Any, made: Any) -> Any:
     if type(made) in _LEAVES:
         return given if _travels_as(given, type(made)) else made
     if getattr(made, "__pydantic_root_model__", False):
-        return of_value(given, made.root)
+        return _of_field(given, made.root, type(made))
     if isinstance(given, Mapping) and fields_of(type(made)):
         kind: Any = type(made)
         keys = _keys_of(kind)
         parts = [getattr(made, keys[k], v) if k in keys else v for k, v in given.items()]
-        return _map(given, list(given), parts)
+        return _map(given, list(given), parts, functools.partial(_of_field, owner=kind))
     if isinstance(given, Mapping) and type(made) is dict:
         if given.keys() >= made.keys():  # as for a TypedDict, which drops keys
             return _map(given, list(given), [made.get(k, v) for k, v in given.items()])
@@ -64,14 +64,20 @@ def of_value(given: Any, made: Any) -> Any:
     return made if is_container and is_other else given
 
 
+def _of_field(given: Any, made: Any, owner: Any) -> Any:
+    """Does as of_value, but pairs no items that a validator may have put into another order."""
+    has_items = isinstance(given, list | tuple | Mapping) and not fields_of(type(made))
+    return given if has_items and traits_of(owner).has_code else of_value(given, made)
+
+
 def _travels_as(given: Any, kind: type) -> bool:
     if isinstance(given, bool | dt.datetime):
         return kind is (bool if isinstance(given, bool) else dt.datetime)
     return isinstance(given, kind) or (kind is float and isinstance(given, int))
 
 
-def _map(given: Mapping[Any, Any], keys: list[Any], parts: list[Any]) -> Any:
-    items = list(map(of_value, given.values(), parts))
+def _map(given: Mapping[Any, Any], keys: list[Any], parts: list[Any], of: Any = of_value) -> Any:
+    items = list(map(of, given.values(), parts))
     is_same = all(map(operator.is_, items, given.values())) and all(map(operator.is_, keys, given))
     return given if is_same else dict(zip(keys, items, strict=True))
 
