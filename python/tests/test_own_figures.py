@@ -243,3 +243,25 @@ def test_worker_whose_tool_imports_pyplot_has_the_same_rule(tmp_path):
         worker.attach()
         assert [worker.call("draw") for _ in range(3)] == [1, 1, 1]
         assert [worker.call("in_thread") for _ in range(3)] == [1, 1, 1]
+
+
+def test_bars_and_limits_of_one_call_leave_the_figure_of_setup():
+    class Charts(Adapter):
+        def setup(self) -> None:
+            plt.plot([0, 1])
+
+        def close(self) -> None:
+            plt.close("all")
+
+        @tool
+        def bar(self, who: str, top: float, *, zooms: bool) -> list[object]:
+            plt.bar([1], [top], label=who)
+            if zooms:
+                plt.ylim(0, 5)
+                plt.yscale("symlog")
+            names = [text.get_text() for text in plt.legend().get_texts()]
+            return [names, bool(plt.ylim()[1] >= top), plt.gca().get_yscale()]
+
+    with Harness(Charts) as tools:
+        tools.call("bar", who="ann", top=3, zooms=True)
+        assert tools.call("bar", who="bob", top=5000, zooms=False) == [["bob"], True, "linear"]

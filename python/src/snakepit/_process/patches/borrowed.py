@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import contextlib
-from typing import Any
+from typing import Any, Final
+
+# A limit turns the automatic one off, so it's put back before that.
+_VIEW: Final = ("xscale", "yscale", "xlim", "ylim", "autoscalex_on", "autoscaley_on")
 
 
 class Borrowed:
@@ -12,6 +15,8 @@ class Borrowed:
     def __init__(self, figure: Any) -> None:
         self._children = {owner: set(owner.get_children()) for owner in (figure, *figure.axes)}
         self._axes = {axes: [_Axis(axes.xaxis), _Axis(axes.yaxis)] for axes in figure.axes}
+        self._containers = {axes: list(axes.containers) for axes in figure.axes}
+        self._views = {axes: {name: _get(axes, name) for name in _VIEW} for axes in figure.axes}
         labels = (axis.label for axes in figure.axes for axis in (axes.xaxis, axes.yaxis))
         parts = (*labels, *(part for known in self._children.values() for part in known))
         self._texts = {part: part.get_text() for part in parts if hasattr(part, "set_text")}
@@ -21,9 +26,17 @@ class Borrowed:
         changed = [owner for owner, known in self._children.items() if _prune(owner, known)]
         for axes, both in self._axes.items():
             with contextlib.suppress(Exception):  # matplotlib's failure mustn't keep a call open
+                axes.containers[:] = self._containers[axes]  # a legend lists bars from there
+                for name, value in self._views[axes].items():
+                    if _get(axes, name) != value:
+                        getattr(axes, f"set_{name}")(value)
                 _reset(axes, both, has_lost_parts=axes in changed)
         for part, text in self._texts.items():
             part.set_text(text)
+
+
+def _get(axes: Any, name: str) -> Any:
+    return getattr(axes, f"get_{name}")()
 
 
 class _Axis:
