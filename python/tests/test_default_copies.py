@@ -218,3 +218,36 @@ def test_so_does_an_async_method():
 
     with Harness(Chat) as tools:
         assert [tools.call("chat", text=text) for text in "ab"] == [["a"], ["b"]]
+
+
+def counted(function):
+    calls = {function: 0}
+
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        calls[function] += len(kwargs)
+        return function(*args, **kwargs)
+
+    return wrapper
+
+
+def passed_on(function):
+    def again(*args, **kwargs):
+        return function(*args, **kwargs)
+
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        repr((function.__name__, sorted(kwargs)))
+        return again(*args, **kwargs)
+
+    return wrapper
+
+
+@pytest.mark.parametrize("decorate", [counted, passed_on])
+def test_default_is_copied_however_a_wrapper_holds_the_function(decorate):
+    def chat(text: str, history: list[str] = []) -> list[str]:  # noqa: B006
+        history.append(text)
+        return history
+
+    with Harness(tool(decorate(chat))) as tools:
+        assert [tools.call("chat", text=text) for text in "ab"] == [["a"], ["b"]]

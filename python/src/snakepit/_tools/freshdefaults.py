@@ -40,7 +40,7 @@ def below_wrappers(function: Any, layers: Sequence[Any], names: Collection[str])
 class _Filling:
     """Stands for a function in every way, but for its defaults."""
 
-    __slots__ = ("_copiers", "_function")
+    __slots__ = ("__weakref__", "_copiers", "_function")
     _copiers: list[tuple[str, int, Any, Any]]
     _function: FunctionType
 
@@ -72,6 +72,14 @@ class _Filling:
         setattr(self._function, name, value)
 
     @override
+    def __eq__(self, other: object) -> bool:
+        return other is self or other is self._function
+
+    @override
+    def __hash__(self) -> int:
+        return hash(self._function)
+
+    @override
     def __repr__(self) -> str:
         return repr(self._function)
 
@@ -97,13 +105,29 @@ def _twin_of(layer: Any, inner: Any, instead: Any) -> Any:
 
 def _twin_function(wrapper: FunctionType, inner: Any, instead: Any) -> FunctionType | None:
     cells = wrapper.__closure__ or ()
-    if not any(_holds(cell, inner) for cell in cells):
+    others = [cell for cell in cells if not _holds(cell, inner)]
+    if len(others) == len(cells) or _lead_to(others, inner, {wrapper}):
         return None
     closure = tuple(CellType(instead) if _holds(cell, inner) else cell for cell in cells)
     twin = FunctionType(wrapper.__code__, wrapper.__globals__, None, wrapper.__defaults__, closure)
     for name in ("__kwdefaults__", "__dict__", "__name__", "__qualname__", "__module__", "__doc__"):
         setattr(twin, name, getattr(wrapper, name))
     return twin
+
+
+def _lead_to(cells: Sequence[CellType], inner: Any, seen: set[FunctionType]) -> bool:
+    """Reports whether the cells have another way to call inner, which a twin wouldn't replace."""
+    for cell in cells:
+        with contextlib.suppress(ValueError):  # it has no value yet
+            value = cell.cell_contents
+            is_function = type(value) is FunctionType
+            if is_function and value in seen:
+                continue
+            if value is inner or inspect.getattr_static(value, "__wrapped__", None) is inner:
+                return True
+            if is_function and _lead_to(value.__closure__ or (), inner, seen | {value}):
+                return True
+    return False
 
 
 def _holds(cell: CellType, value: Any) -> bool:

@@ -131,4 +131,4 @@ def is_cached(shape: Shape) -> bool:
 def may_hash_arguments(shape: Shape) -> bool:
     """Reports whether a wrapper uses its arguments as a whole, as a cache does for its key."""
     uses = uses_of(shape.chain, shape.bound)
-    return is_cached(shape) or any(use.reads_args or use.reads_kwargs for use in uses)
+    return is_cached(shape) or any(u.reads_args or u.reads_kwargs or u.reads_all for u in uses)

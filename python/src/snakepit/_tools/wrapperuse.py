@@ -59,6 +59,8 @@ class Use:
     """It uses args as a whole, or passes args on and ignores kwargs."""
     reads_kwargs: bool = False
     """It uses kwargs as a whole, or passes kwargs on and ignores args."""
+    reads_all: bool = False
+    """One of its statements uses both as a whole."""
 
 
 def uses_of(chain: Sequence[Any], bound: int) -> list[Use]:
@@ -201,6 +203,7 @@ class _Reader:
             return  # a use that the reader knows may still follow
         if all(count > self._before_statement[v] for v, count in self._unexplained.items()):
             self._unexplained = dict(self._before_statement)
+            self._use.reads_all = True
         self._before_statement = dict(self._unexplained)
 
     def _access(
