@@ -16,7 +16,7 @@ type Rules struct {
 	Strict bool // an unknown or a missing field is an error, as for [DecodeStrict]
 	// Complete refuses what would leave a variable zero without a value: a missing field, and nil for
 	// a variable that is neither a pointer nor an interface. An array must have the variable's rank. A
-	// string or an int with a method IsMember() bool must pass it. A table's labels count as columns.
+	// string or an int with a method IsMember() bool must pass it.
 	Complete bool
 }
 

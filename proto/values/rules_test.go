@@ -85,7 +85,7 @@ func TestNoneIsNoArgumentForAnInt(t *testing.T) {
 	}
 }
 
-func TestRowsGetTheLabelsThatTheyHaveAFieldFor(t *testing.T) {
+func TestRowsGetTheirLabels(t *testing.T) {
 	t.Parallel()
 	data, err := values.Encode(values.Table{
 		Kind: "pandas", Index: []values.Column{{Name: "city", Values: []any{"Oslo"}}}, Columns: []values.Column{{Name: "n", Values: []any{3}}},
@@ -99,5 +99,9 @@ func TestRowsGetTheLabelsThatTheyHaveAFieldFor(t *testing.T) {
 	}
 	if err := (values.Rules{}).Decode(data, &rows); err != nil || len(rows) != 1 || rows[0].City != "Oslo" || rows[0].N != 3 {
 		t.Errorf("got %+v, %v", rows, err)
+	}
+	var maps []map[string]any
+	if err := (values.Rules{}).Decode(data, &maps); err != nil || len(maps) != 1 || maps[0]["city"] != "Oslo" {
+		t.Errorf("got %v, %v", maps, err)
 	}
 }

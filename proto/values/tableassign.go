@@ -137,8 +137,8 @@ func (d decoder) assignRows(t Table, v reflect.Value) error {
 	})
 }
 
-// withLabels adds the labels, such as the keys of a groupby, as columns. A struct gets those for
-// which it has a field, unless zeros are allowed. By the rule Complete, a map of any values gets all.
+// withLabels adds the labels, such as the keys of a groupby, as columns, unless zeros are allowed. A
+// struct gets those for which it has a field, and a map of any values all.
 func (d decoder) withLabels(t Table, into reflect.Type) Table {
 	if d.rules.Zeros && !d.rules.Complete {
 		return t
@@ -149,7 +149,7 @@ func (d decoder) withLabels(t Table, into reflect.Type) Table {
 			c.Name = "index" // as by reset_index; integers are only the places of filtered rows
 		}
 		name, _ := c.Name.(string)
-		isWanted := (d.rules.Complete && takesAnyCell(into)) || d.find(formOf(into).fields, name) >= 0
+		isWanted := takesAnyCell(into) || d.find(formOf(into).fields, name) >= 0
 		isTaken := slices.ContainsFunc(t.Columns, func(o Column) bool { return strings.EqualFold(keyText(o.Name), keyText(name)) })
 		if name != "" && isWanted && !isTaken {
 			labels = append(labels, c)
