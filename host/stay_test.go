@@ -109,7 +109,7 @@ func TestWorkerWithTheOnlyGPUStaysInServiceIfASaveHookFails(t *testing.T) {
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 		(&fullMachine{gpus: 1}).change(c, l)
 		adapter.adapter(c, l)
-		l.Hooks["session_save"] = func(context.Context, *hosttest.Call) ([]byte, error) {
+		l.Hooks["session_save"] = func(context.Context, *hosttest.Call) ([]byte, error) { //nolint:unparam // A hook has this type.
 			return nil, errdefs.New(errdefs.PythonException, "ValueError: no")
 		}
 	}, func(r *rig) {

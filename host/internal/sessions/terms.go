@@ -34,7 +34,7 @@ func (t Terms) WithData() time.Duration {
 // RecordedTerms returns a session's terms for a node that lacks its pool. A new record has the result of WithData. The
 // default in a record doesn't show that anyone has asked for it.
 func RecordedTerms(record driver.Session) Terms {
-	switch record.TTL {
+	switch record.TTL { //nolint:exhaustive // A duration is no enum.
 	case 0:
 		return Terms{TTL: defaults.SessionTTL, KeepsData: true}
 	case defaults.SessionTTL:
