@@ -116,6 +116,13 @@ def test_unknown_key_is_refused_at_any_depth(kind):
         assert refused.value.path == f"{path}.dryrun"
 
 
+def test_keys_of_a_typed_dict_may_be_any_text():
+    odd = TypedDict("odd", {'q"\n': int})
+    assert got(odd, {'q"\n': 1}) == {'q"\n': 1}
+    with pytest.raises(errors.InvalidArgumentsError, match="unknown field `other`"):
+        got(odd, {'q"\n': 1, "other": 2})
+
+
 def test_schema_of_an_argument_says_so_and_that_of_a_result_does_not():
     @tool
     def same(x: Plain) -> Plain: ...

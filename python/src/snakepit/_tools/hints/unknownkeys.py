@@ -24,7 +24,8 @@ def has_closed_class(node: Node) -> bool:
 def outline(node: Node, around: tuple[Node, ...] = ()) -> Any:
     """Gives a hint by which msgspec refuses the unknown keys in a value, and looks at nothing else.
 
-    The node must be native. The result is NOT_NATIVE for a hint that refers to itself.
+    The node must be native. The result is NOT_NATIVE for a hint that refers to itself, or that has
+    a key which a Struct can't have.
     """
     if not has_closed_class(node):
         return Any
@@ -40,7 +41,10 @@ def outline(node: Node, around: tuple[Node, ...] = ()) -> Any:
     if isinstance(node, Map):
         return dict.__class_getitem__((Any, parts[1]))
     if node.drops_keys:
-        return _struct_for(node, parts)
+        try:
+            return _struct_for(node, parts)
+        except ValueError:  # a key has a quote, a backslash or a control character
+            return NOT_NATIVE
     # In a union, Any would take the values of the other options too.
     pairs = zip(node.parts(), parts, strict=True)
     options = [part.native() if found is Any else found for part, found in pairs]
