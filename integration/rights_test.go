@@ -73,7 +73,7 @@ func TestFaultInAReadOnlyFolderIsNoMissingRight(t *testing.T) {
 	if err := os.Mkdir(certificates, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"ca.crt", "node.crt", "node.key"} {
+	for _, name := range []string{"ca.pem", "node.pem", "node-key.pem"} {
 		if err := os.WriteFile(filepath.Join(certificates, name), []byte("damaged"), 0o444); err != nil {
 			t.Fatal(err)
 		}

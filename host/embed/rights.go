@@ -44,6 +44,9 @@ func tellsOfRefusal(err error) bool {
 
 func refusal(err error, knob, hint string) error {
 	e := *errdefs.Of(err)
+	if e.Reason == errdefs.Internal {
+		e.Message = err.Error() // the system's words, which are for the operator who starts the host
+	}
 	e.Reason, e.Path, e.Hint = errdefs.InvalidConfig, knob, hint
 	return &e
 }
