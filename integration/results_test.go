@@ -84,7 +84,6 @@ func TestHTTPAndMCPGiveTheDeclaredFieldsAndGoGetsAll(t *testing.T) {
 	}
 	d.want(t, token, "POST /v1/tools/user", "Idempotency-Key: k", "200 application/json "+ann)
 	d.want(t, token, "GET /v1/results/k", "", "200 application/json "+ann)
-	d.want(t, token, "POST /v1/tools/wrong", "", `200 application/json "abc"`)
 	if got := d.overStdio(t, "user"); !strings.Contains(got, `{"result":`+ann+"}") || strings.Contains(got, "SECRET") {
 		t.Errorf("snakepit mcp gave %s, want %s", got, ann)
 	}
@@ -99,11 +98,17 @@ func TestResultKnobsHoldForEveryDoor(t *testing.T) {
 	token := d.token(t, "shop")
 	d.want(t, token, "POST /v1/tools/user", "", `200 application/json {"firstName":"Ann"}`)
 	d.want(t, token, "GET /openapi.json", "", "200…firstName…!first_name")
-	d.want(t, token, "POST /v1/tools/wrong", "", "500…invalid_result")
-	d.wantOverMCP(t, token, "wrong", "{}", `200…invalid_result…"isError":true`)
 	if got, err := snakepit.Call[map[string]string](t.Context(), d.Client, "user", nil); err != nil || got["firstName"] != "ann" {
 		t.Errorf("got %v, %v, want the field under its alias", got, err)
 	}
+}
+
+func TestResultThatDoesNotFitItsHintFailsAtEveryDoor(t *testing.T) {
+	t.Parallel()
+	d := accounts(t)
+	token := d.token(t, "shop")
+	d.want(t, token, "POST /v1/tools/wrong", "", "500…invalid_result")
+	d.wantOverMCP(t, token, "wrong", "{}", `200…invalid_result…"isError":true`)
 	if err := d.Call(t.Context(), "wrong", nil, nil); err == nil || errdefs.Of(err).Reason != errdefs.InvalidResult {
 		t.Errorf("got %v, want invalid_result", err)
 	}

@@ -103,7 +103,7 @@ func TestGeneratedClientSubmitsJobsAndReadsTheirResults(t *testing.T) {
 	equal(t, boxes, []hints.Box{{Width: 3}})
 	must(t, c.X3d_Result(ctx, idOf(c.X3d_Submit(ctx, snakepit.Plan{}))))
 	_, err = c.AsBox_Result(ctx, idOf(c.AsBox_Submit(ctx, hints.AsBoxArgs{V: map[string]any{"width": 1}}, snakepit.Plan{})))
-	fails(t, err, "$.owner: it's missing")
+	fails(t, err, "missing required field `owner` at $.owner")
 }
 
 func clientIsFresh(t *testing.T, sp snakepit.Caller) {
@@ -161,10 +161,10 @@ func misfitsAreErrors(t *testing.T, c *hints.Client) {
 		}
 		fails(t, last, want)
 	}
-	refused(nil, "got None")
-	refused(map[string]any{"Width": 1, "owner": nil}, "$.width: it's missing")
-	refused(map[string]any{"width": 1}, "$.owner: it's missing")
-	refused(map[string]any{"width": nil, "owner": nil}, "$.width: expected int, got None")
+	refused(nil, "got `null`")
+	refused(map[string]any{"Width": 1, "owner": nil}, "missing required field `width`")
+	refused(map[string]any{"width": 1}, "missing required field `owner`")
+	refused(map[string]any{"width": nil, "owner": nil}, "Expected `int`, got `null` at $.width")
 	more := map[string]any{"width": 1, "owner": nil, "depth": 2}
 	refused(more, "$.depth: there's no such field", snakepit.Strict())
 	_, err := c.AsBox(t.Context(), hints.AsBoxArgs{V: more})
@@ -186,7 +186,7 @@ func otherFormsAreRead(t *testing.T, c *hints.Client) {
 	must(t, err)
 	equal(t, rows, [][]float32{})
 	_, err = c.AsColours(t.Context(), hints.AsColoursArgs{V: []map[string]string{{"a": "pink"}}})
-	fails(t, err, `$[0].a: "pink" is no value of hints.Colour`)
+	fails(t, err, "Invalid enum value 'pink' under the key 'a'")
 }
 
 func imagesOfGoArrive(t *testing.T, c *hints.Client) {

@@ -93,7 +93,7 @@ func containersComeBack(t *testing.T, c *hints.Client) {
 	echo(t, c.EchoIterable, []int{1})
 	echo(t, c.EchoRoot, []int{1})
 	echo(t, c.EchoAlias, []any{[]any{}})
-	equal(t, send(t, c.EchoSubclass, []any{"a"}), []string{"a"})
+	equal(t, send(t, c.EchoSubclass, []string{"a"}), []string{"a"})
 	echo(t, c.EchoOptional, nil)
 	echo(t, c.EchoOptional, &[]int{})
 	echo(t, c.EchoDict, map[string]any{"a": true})

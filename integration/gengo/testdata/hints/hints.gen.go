@@ -2719,7 +2719,7 @@ type EchoStructArgs struct {
 // EchoSubclassArgs has the arguments of [Client.EchoSubclass].
 type EchoSubclassArgs struct {
 	// hints.Names
-	V []any `json:"v"`
+	V []string `json:"v"`
 }
 
 // EchoTaggedArgs has the arguments of [Client.EchoTagged].
@@ -2946,7 +2946,7 @@ func (c *Client) generatedFrom() []snakepit.Tool {
 		{Name: "echo.str", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"str"}}]},"result":{"kind":"str"}}`},
 		{Name: "echo.strict", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"int"}}]},"result":{"kind":"int"}}`},
 		{Name: "echo.struct", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"ref"}}]},"result":{"kind":"ref","ref":1},"structs":[{"kind":"struct","fields":[{"key":"type","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"Event"}]}},{"key":"eventName","type":{"kind":"str"}}]},{"kind":"struct","fields":[{"key":"type","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"Event"}]}},{"key":"eventName","type":{"kind":"str"}}]}]}`},
-		{Name: "echo.subclass", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"any"}]}}]},"result":{"kind":"list","of":[{"kind":"str"}]}}`},
+		{Name: "echo.subclass", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"str"}]}}]},"result":{"kind":"list","of":[{"kind":"str"}]}}`},
 		{Name: "echo.tagged", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"union","of":[{"kind":"ref"},{"kind":"ref","ref":1}]}]}}]},"result":{"kind":"list","of":[{"kind":"union","of":[{"kind":"ref","ref":2},{"kind":"ref","ref":3}]}]},"structs":[{"kind":"struct","fields":[{"key":"kind","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"cat"}]},"default":"other"},{"key":"name","type":{"kind":"str"}}]},{"kind":"struct","fields":[{"key":"kind","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"dog"}]},"default":"other"},{"key":"name","type":{"kind":"str"}}]},{"kind":"struct","fields":[{"key":"kind","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"cat"}]},"default":"other"},{"key":"name","type":{"kind":"str"}}]},{"kind":"struct","fields":[{"key":"kind","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"dog"}]},"default":"other"},{"key":"name","type":{"kind":"str"}}]}]}`},
 		{Name: "echo.texts", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"array","of":[{"kind":"str"}]}}]},"result":{"kind":"array","of":[{"kind":"str"}]}}`},
 		{Name: "echo.time", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"time"}}]},"result":{"kind":"time"}}`},
