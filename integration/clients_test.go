@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
 // foreign runs the clients of others, which `make test-system` has installed.
@@ -73,7 +74,7 @@ func TestOfficialMCPClientsOverHTTP(t *testing.T) {
 	f.exec(t, "node", "mcp_client.mjs", d.URL+"/mcp")
 	eventually(t, "the client's session ends with it", func() bool {
 		all, _ := d.Sessions(t.Context(), "")
-		return len(all) == 1 && all[0].GetId() == "agent/s"
+		return len(all) == 1 && toolhints.IsNamedForModel(strings.TrimPrefix(all[0].GetId(), "agent/"))
 	})
 	out := f.exec(t, "node", "node_modules/.bin/mcp-inspector", "--cli", d.URL+"/mcp", "--header", "Authorization: Bearer "+token, "--method", "tools/call", "--tool-name", "add", "--tool-arg", "a=41")
 	if !strings.Contains(out, `"result": 42`) {

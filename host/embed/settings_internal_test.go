@@ -110,6 +110,8 @@ func TestEveryBoundIsTakenByTheEngine(t *testing.T) {
 				set = append(set, "max_size=10000", "pool_size=10000")
 			case "max_size":
 				set = append(set, "pool_size=1")
+			case "edition":
+				set = []string{"edition=2"} // the least value is refused with the step
 			case "bootstrap_expect":
 				continue // it needs a secret, and never reaches the engine
 			}

@@ -182,6 +182,8 @@ def test_the_async_client_has_the_same_methods(door, name):
 
 def test_only_the_jobs_own_deadline_ends_a_wait_without_a_timeout():
     with Host(call_timeout="200ms") as host, Client(host.socket) as client:
+        # The first job makes the store, which may take longer than call_timeout.
+        client.using(timeout=60).submit("nap", {"seconds": 0})
         assert client.submit("nap", {"seconds": 0.5}, after=0.5).result() is None
         for plan in ({}, {"every": HOUR}):
             job = client.submit("nap", {"seconds": 60}, timeout=0.5, **plan)

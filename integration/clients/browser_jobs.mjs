@@ -24,11 +24,13 @@ try {
   await press("button", "Cancel job");
   await page.getByLabel("State").selectOption("cancelled");
   await page.getByRole("button", { name: "Retry job shop/w" }).waitFor();
+  await page.getByLabel("State").selectOption("failed");
+  await see("<b>missing</b>");
 
   await signInAs(process.env.TOKEN);
   await press("link", "Jobs");
   await page.getByLabel("State").selectOption("failed");
-  await see("<b>missing</b>");
+  await see("ValueError: internal error");
   await check("failed-jobs");
   await press("button", "Retry job <b>é/1</b>");
   await press("button", "Retry job");
