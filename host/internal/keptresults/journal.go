@@ -78,8 +78,12 @@ func (s *Store) readFile(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.read(f, time.Now().UnixMilli()), f.Close())
+	return errors.Join(s.read(f, time.Now().UnixMilli(), isSaidByClaim), f.Close())
 }
+
+// isSaidByClaim reports whether r says only that a claimed call's result is lost. To the next host the claim says so too,
+// and it lets an idempotent call run again.
+func isSaidByClaim(r *Result) bool { return IsMissing(r) && replicated.IsTicket(r.GetRun()) }
 
 // Run begins new files and removes old ones, until ctx ends. Nothing is written afterwards.
 func (j *Journal) Run(ctx context.Context) {

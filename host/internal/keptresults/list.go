@@ -52,7 +52,7 @@ func (s *Store) write(to io.Writer, keys []replicated.ClaimKey, asCopies bool, n
 // Import adds what Export has written. It fails with draining if the store's own host has ended, since
 // the store may have been exported already.
 func (s *Store) Import(from io.Reader) error {
-	if err := s.read(from, 0); err != nil {
+	if err := s.read(from, 0, nil); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -74,8 +74,8 @@ func frame(data []byte, more *Result) []byte {
 }
 
 // read adds the results of a list that haven't expired, and that are news to the store. nowMs is the present
-// in the list's times.
-func (s *Store) read(from io.Reader, nowMs int64) error {
+// in the list's times. It leaves out the results for which skips is true; skips may be nil.
+func (s *Store) read(from io.Reader, nowMs int64, skips func(*Result) bool) error {
 	buffered := bufio.NewReaderSize(from, bufferSize)
 	var scratch bytes.Buffer
 	for {
@@ -89,7 +89,7 @@ func (s *Store) read(from io.Reader, nowMs int64) error {
 		key, keep := replicated.ClaimKey(r.GetKey()), time.Duration(r.GetKeepMs()-nowMs)*time.Millisecond
 		isDelivered := r.GetDelivered()
 		r.Key, r.KeepMs, r.Delivered = nil, 0, false
-		if keep <= 0 || !replaces(r, s.Find(key)) {
+		if keep <= 0 || (skips != nil && skips(r)) || !replaces(r, s.Find(key)) {
 			continue
 		}
 		s.Add(key, r, keep)
