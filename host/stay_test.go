@@ -78,6 +78,51 @@ func TestOldWorkerStaysForASessionWhoseSaveHookFails(t *testing.T) {
 	}
 }
 
+func TestRecycledWorkersStayForFailingSaveHooksAndDoNotPileUp(t *testing.T) {
+	var isMended atomic.Bool
+	recycle := func(c *host.Config) { c.Pools[0].Recycle.MaxAge = time.Minute }
+	inBubble(t, keptIn(checkpoint.NewLocal(0), failingSave(&isMended), recycle), func(r *rig) {
+		r.carries("bad", "a", "a")
+		old := r.homeOf("bad")
+		time.Sleep(time.Hour / 2)
+		r.carries("bad", "b", "ab")
+		if launched, warnings := len(r.launcher.Workers()), r.SessionWarnings(r.Context()); launched != 2 || len(warnings) != 1 {
+			r.Errorf("%d workers were launched, warnings %q", launched, warnings)
+		}
+		isMended.Store(true)
+		time.Sleep(10 * time.Minute)
+		r.carries("bad", "c", "abc")
+		if launched := len(r.launcher.Workers()); launched <= 2 || r.homeOf("bad") == old {
+			r.Errorf("%d workers were launched, sessions %+v", launched, r.sessionsOf())
+		}
+	})
+}
+
+func TestWorkerOfAPoolThatIsScaledDownStaysForAFailingSaveHook(t *testing.T) {
+	k := &keeping{onHook: func(name string, _ *hosttest.Call) error {
+		if name == "save" {
+			return errdefs.New(errdefs.PythonException, "ValueError: no")
+		}
+		return nil
+	}}
+	inBubble(t, keptIn(checkpoint.NewLocal(0), k, func(c *host.Config) { c.Pools[0].Size = 2 }), func(r *rig) {
+		r.ready()
+		r.carries("ann", "a", "a")
+		r.carries("bob", "b", "b")
+		if r.homeOf("ann") == r.homeOf("bob") {
+			r.Fatalf("sessions %+v", r.sessionsOf())
+		}
+		smaller := r.config()
+		smaller.Size = 1
+		if _, err := r.Reconfigure(r.Context(), []host.PoolConfig{smaller}); err != nil {
+			r.Fatal(err)
+		}
+		time.Sleep(time.Hour / 2)
+		r.carries("ann", "!", "a!")
+		r.carries("bob", "!", "b!")
+	})
+}
+
 func TestDrainAndNewConfigurationSayThatAWorkerStays(t *testing.T) {
 	inBubble(t, keptIn(checkpoint.NewLocal(0), failingSave(new(atomic.Bool))), func(r *rig) {
 		r.carries("bad", "a", "a")

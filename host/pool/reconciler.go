@@ -166,6 +166,7 @@ func (rec *reconciler) resizeToWanted(ctx context.Context) {
 	}
 	if surplus > 0 {
 		for _, s := range rec.removalOrder()[:surplus] {
+			rec.pool.allowStay(s)
 			rec.retire(s)
 		}
 	}

@@ -76,9 +76,14 @@ func (rec *reconciler) recycle(ctx context.Context, now time.Time, next *alarm) 
 		return
 	}
 	room := rec.replacementRoom()
+	staying, _ := rec.pool.Staying()
 	for _, w := range rec.dueForRecycle(r, now, next) {
 		if room <= 0 {
 			return // the next worker's turn comes when a replacement has ended
+		}
+		if len(staying) > 0 && w.why != RecycleMemory { // Otherwise workers that stay would pile up.
+			next.before(now.Add(pinnedEvery))
+			continue
 		}
 		room--
 		rec.recycleWorker(ctx, w)
@@ -136,7 +141,7 @@ func (m *Member) recycleCause(r Recycle, now time.Time, next *alarm) (why Recycl
 func (rec *reconciler) recycleWorker(ctx context.Context, w dueWorker) {
 	p := rec.pool
 	rec.replace(ctx, &replacement{
-		old: w.seat, grace: w.grace,
+		old: w.seat, grace: w.grace, mayStay: w.why != RecycleMemory,
 		onTakeover: func() {
 			rec.recycling.backoff = throttle.Backoff{}
 			p.recycled.Add(w.why)

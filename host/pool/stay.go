@@ -19,7 +19,7 @@ const (
 // stay is why a replaced worker goes on: a session would lose what the worker holds of it. The worker then serves only
 // its own sessions, and ends with the last of them. The pool's mutex guards the fields.
 type stay struct {
-	isAllowed bool  // an operator or a deploy replaces the worker, so nothing requires its end
+	isAllowed bool  // nothing requires the worker's end, as max_memory or an old sandbox does
 	refusals  int   // in the latest hand-over
 	cause     error // of the latest refusal
 	hasBegun  bool  // a hand-over has ended with a refusal, so the worker's replacement counts as finished

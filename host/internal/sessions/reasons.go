@@ -24,8 +24,8 @@ type Reason struct {
 //
 //nolint:gochecknoglobals // a table that never changes
 var (
-	// ForReplacement applies when the worker is replaced or retired: by a reload, recycling, a shrinking pool, an outdated
-	// sandbox or an upgrade.
+	// ForReplacement applies when a worker that is replaced or retired has to end: for max_memory, an outdated sandbox or
+	// an upgrade.
 	ForReplacement = Reason{turn: turnNext, wait: waitBriefly, save: saveMayFail, homeEnds: true}
 	// forReload applies instead of ForReplacement if the worker may stay for a session whose save hook fails.
 	forReload = Reason{turn: turnNext, wait: waitBriefly, save: saveUnlessWaived, homeEnds: true}
