@@ -31,17 +31,12 @@ func (l *Lifecycle) saveBeforeMajorityEnds(ctx context.Context) {
 
 func (l *Lifecycle) saveIdle(ctx context.Context, all []*Entry) {
 	for _, s := range all {
-		s.mu.Lock()
-		isSaved := s.isSavedForStop
-		s.mu.Unlock()
-		if isSaved || s.UsesMemory() || s.State().Record.Local() || !s.mayGiveSaved() {
+		if s.hasSavedForStop() || s.UsesMemory() || s.State().Record.Local() || !s.mayGiveSaved() {
 			continue
 		}
 		const hasData = false // so a session without saved bytes stays
 		if l.giveUpWorker(ctx, s, hasData) == isEmpty {
-			s.mu.Lock()
-			s.isSavedForStop = true
-			s.mu.Unlock()
+			s.noteSavedForStop()
 		}
 	}
 }

@@ -316,9 +316,7 @@ func (d *departure) beginMemory(ctx context.Context, s *slot, record driver.Sess
 // keepForLastCheckpoint gives the save hook's result to the checkpoint that follows a stop.
 func (d *departure) keepForLastCheckpoint(ctx context.Context) {
 	d.lifecycle.Memory.KeepSaved(ctx, Durable(d.session), d.saved)
-	d.session.mu.Lock()
-	defer d.session.mu.Unlock()
-	d.session.isSavedForStop = true
+	d.session.noteSavedForStop()
 }
 
 // takeOff takes the session off its home if rules.takesOff is set. It returns the close notice for that home, or nil.

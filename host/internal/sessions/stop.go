@@ -129,10 +129,7 @@ func (l *Lifecycle) saveTheRest(ctx context.Context, workers []pool.WorkerStatus
 }
 
 func (l *Lifecycle) saveForStop(ctx context.Context, s *Entry, home *pool.Member) {
-	s.mu.Lock()
-	isSaved := s.isSavedForStop
-	s.mu.Unlock()
-	if isSaved || l.Owns(s.State().Record) != nil {
+	if s.hasSavedForStop() || l.Owns(s.State().Record) != nil {
 		return
 	}
 	err := l.takeTurn(ctx, s, ForStop.turn)
@@ -150,6 +147,19 @@ func (l *Lifecycle) saveForStop(ctx context.Context, s *Entry, home *pool.Member
 		l.logStateLost(s.id, home.ID(), err)
 		l.Memory.NoteLastHook(Durable(s), durability.HookMissed)
 	}
+}
+
+// hasSavedForStop reports whether the save hook has run for a stop, and no call has begun since.
+func (s *Entry) hasSavedForStop() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.isSavedForStop
+}
+
+func (s *Entry) noteSavedForStop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isSavedForStop = true
 }
 
 // withSealTime returns a context with the time limit for one round of last checkpoints.
