@@ -34,17 +34,24 @@ func (m *memoryRig) launchOnTrial(trial host.ToolServer, migrate func(context.Co
 
 func noMigration(context.Context, *hosttest.Call) error { return nil }
 
-func TestTrialChoosesTheFiveNewestCheckpointsOfItsPool(t *testing.T) {
+func TestTrialLoadsTheFiveNewestCheckpointsAndOthersWhileItHasTime(t *testing.T) {
 	inMemoryBubble(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
-		for _, id := range []host.SessionID{"a", "b", "c", "d", "e", "f", "b"} {
+		for _, id := range []host.SessionID{"x", "y", "a", "b", "c", "d", "e", "f", "b"} {
 			r.write(id)
 			time.Sleep(time.Second)
 		}
-		want := []host.SessionID{"b", "f", "e", "d", "c"}
-		if got := r.CheckpointTrial(r.Context(), "ml").Sessions; !slices.Equal(got, want) {
-			r.Errorf("chosen: %v, want %v", got, want)
+		newest := []host.SessionID{"b", "f", "e", "d", "c"}
+		for loadTime, want := range map[time.Duration]int{0: 8, 1500 * time.Millisecond: 7, time.Minute: 5} {
+			var got []host.SessionID
+			for id := range r.CheckpointTrial(r.Context(), "ml").Sessions() {
+				got = append(got, id)
+				time.Sleep(loadTime)
+			}
+			if len(got) != want || !slices.Equal(got[:5], newest) {
+				r.Errorf("chosen with loads of %s: %v, want %d that begin with %v", loadTime, got, want, newest)
+			}
 		}
-		if got := r.CheckpointTrial(r.Context(), "other").Sessions; len(got) > 0 {
+		if got := slices.Collect(r.CheckpointTrial(r.Context(), "other").Sessions()); len(got) > 0 {
 			r.Errorf("chosen for another pool: %v", got)
 		}
 	})
@@ -56,7 +63,7 @@ func TestTrialWaitsBrieflyForPendingCheckpoints(t *testing.T) {
 		r.write("s")
 		long := r.startWait(10 * time.Second)
 		var chosen []host.SessionID
-		took := timed(func() { chosen = r.CheckpointTrial(r.Context(), "ml").Sessions })
+		took := timed(func() { chosen = slices.Collect(r.CheckpointTrial(r.Context(), "ml").Sessions()) })
 		if took != 3*time.Second || !slices.Equal(chosen, []host.SessionID{"idle"}) {
 			r.Errorf("chosen after %s: %v", took, chosen)
 		}
@@ -139,7 +146,7 @@ func TestTrialThatLoadsAnUnloadableCheckpointEndsItsMark(t *testing.T) {
 		r.fail(checkpoint.LoadTool, nil)
 		trial := r.CheckpointTrial(r.Context(), "ml")
 		trial.ChooseUnloadable(r.registry.Memories().Rows(), "ml")
-		if _, err := trial.Load(r.Context(), r.launchOnTrial(trial, noMigration), trial.Sessions[0]); err != nil || r.MemoryStats().Unloadable > 0 {
+		if _, err := trial.Load(r.Context(), r.launchOnTrial(trial, noMigration), slices.Collect(trial.Sessions())[0]); err != nil || r.MemoryStats().Unloadable > 0 {
 			r.Errorf("%+v: %v", r.MemoryStats(), err)
 		}
 	})

@@ -27,6 +27,7 @@ type poolTrial struct {
 
 	worker   driver.Worker // nil: none runs
 	tools    []driver.Tool
+	tried    int // checkpoints
 	failures []loadFailure
 }
 
@@ -44,7 +45,7 @@ func (h *Host) tryPool(ctx context.Context, p host.PoolConfig, checkpoints *dura
 	err = t.run(ctx)
 	_, lacksGPU = errors.AsType[adaptercode.ShortageError](err)
 	if lacksGPU {
-		t.spec, t.failures = adaptercode.WithoutDevices(spec), nil
+		t.spec, t.tried, t.failures = adaptercode.WithoutDevices(spec), 0, nil
 		err = t.run(ctx)
 	}
 	return t, lacksGPU, err
@@ -64,7 +65,8 @@ func (t *poolTrial) run(ctx context.Context) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	for _, id := range t.checkpoints.Sessions {
+	for id := range t.checkpoints.Sessions() {
+		t.tried++
 		if err := t.load(ctx, id); err != nil {
 			return err
 		}
@@ -129,11 +131,11 @@ func (t *poolTrial) noteFailure(id driver.SessionID, e *errdefs.Error, isOfCode 
 // warnings has a sentence for each failure. The session comes last, since a long warning loses its end.
 func (t *poolTrial) warnings() (all []string) {
 	for _, f := range t.failures {
-		format := "the new code of pool %s can't load the memory of sessions, whose calls would fail: %s (%d of the %d newest checkpoints, first in session %q)"
+		format := "the new code of pool %s can't load the memory of sessions, whose calls would fail: %s (%d of %d checkpoints, first in session %q)"
 		if !f.isOfCode {
-			format = "checkpoints of pool %s weren't tried: %s (%d of the %d newest, first in session %q)"
+			format = "checkpoints of pool %s weren't tried: %s (%d of %d, first in session %q)"
 		}
-		all = append(all, fmt.Sprintf(format, t.spec.Pool, f.cause, len(f.sessions), len(t.checkpoints.Sessions), f.sessions[0]))
+		all = append(all, fmt.Sprintf(format, t.spec.Pool, f.cause, len(f.sessions), t.tried, f.sessions[0]))
 	}
 	return all
 }

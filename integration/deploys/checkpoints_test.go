@@ -58,7 +58,7 @@ func TestDeployNamesTheMissingClassAndTheHostCountsStrandedSessions(t *testing.T
 	n.want("deploy "+s.shop("one", "Line", ""), "exit 0…!warning")
 	n.want("call add --session ann", "1 of Line")
 	n.want("call add --session bob", "1 of Line")
-	n.want("deploy "+s.shop("two", "Item", ""), "exit 1…Line…2 of the 2 newest…version 1 stays…!switching")
+	n.want("deploy "+s.shop("two", "Item", ""), "exit 1…Line…2 of 2 checkpoints…version 1 stays…!switching")
 	n.want("call add --session ann", "2 of Line")
 	n.wantUnloadable(0)
 
@@ -135,8 +135,8 @@ func TestTrialMigratesAndSavesNothing(t *testing.T) {
 	for i := range 7 {
 		n.want(fmt.Sprint("call add --session s", i), "1 of Line")
 	}
-	crashing := s.shop("crashing", "Item", fmt.Sprintf(migration, `session.id in ("s0", "s5") and os._exit(3)`))
-	n.want("deploy "+crashing, `exit 1…1 of the 5 newest…"s5"…!"s0"`)
+	crashing := s.shop("crashing", "Item", fmt.Sprintf(migration, `session.id == "s0" and os._exit(3)`))
+	n.want("deploy "+crashing, `exit 1…1 of 7 checkpoints…"s0"`)
 	n.want("call add --session s6", "2 of Line, migrated 0")
 
 	closeHook := fmt.Sprintf("\n    def on_session_close(self, session, moved):\n        open(%q, 'w')\n", filepath.Join(s.dir, "closed"))
@@ -145,7 +145,7 @@ func TestTrialMigratesAndSavesNothing(t *testing.T) {
 		t.Error("the trial has run the close hook of an open session")
 	}
 	n.want("call add --session s6", "3 of Item, migrated 1")
-	n.want("deploy --rollback --protect-sessions", "exit 1…Item…1 of the 5 newest")
+	n.want("deploy --rollback --protect-sessions", "exit 1…Item…1 of 7 checkpoints")
 	n.want("deploy --rollback", "exit 0…warning…Item")
 }
 
@@ -159,7 +159,7 @@ func TestEachCheckpointIsTriedInAConfinedWorkerOfItsOwn(t *testing.T) {
 	n.want("call add --session bob", "1 of Line")
 	s.write("outside", "")
 	reading := s.shop("reading", "Item", fmt.Sprintf(migration, fmt.Sprintf("open(%q)", filepath.Join(s.dir, "outside"))))
-	n.want("deploy "+reading, "exit 1…outside…2 of the 2 newest")
+	n.want("deploy "+reading, "exit 1…outside…2 of 2 checkpoints")
 	alone := s.shop("alone", "Item", fmt.Sprintf(migration, "self.seen.append(session.id); assert len(self.seen) == 1"))
 	n.want("deploy "+alone, "exit 0…!warning")
 	n.want("call add --session ann", "2 of Item, migrated 1")

@@ -36,7 +36,7 @@ snakepit.yaml describes the pools. Every node builds their environments and trie
 nodes replace their workers in turn, and no call fails. If the version doesn't start on some node,
 the former version stays on all, and the exit code is 1. The rollout goes on after Ctrl-C.
 
-Before any node switches, the new code loads each pool's five newest checkpoints, and saves nothing.
+Before any node switches, the new code loads each pool's checkpoints for up to 10 s, and saves nothing.
 If it can't, the former version stays. It also stays if it has a pool with memories that the new one
 lacks, or if sessions would lose calls because no node has room for their checkpoints. With
 --protect-sessions=false, and in a rollback without that flag, each of these gives only a warning.

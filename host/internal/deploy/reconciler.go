@@ -19,7 +19,7 @@ type Pools interface {
 	// Inspect checks the configuration in a bundle's folder, and returns the sorted names of its pools.
 	Inspect(dir string) ([]string, error)
 	// Prepare builds the release's environments, and starts a worker on trial for each pool that would
-	// change, which loads the pool's newest checkpoints. No call sees any of that.
+	// change, which loads the pool's checkpoints. No call sees any of that.
 	// It calls step, in its own goroutine, before each part.
 	Prepare(ctx context.Context, r Release, step func(text string)) (warnings []string, err error)
 	// Switch lets the host run the release, and blocks until the old workers are gone. After an error

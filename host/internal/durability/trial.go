@@ -1,8 +1,10 @@
 package durability
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"iter"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -19,8 +21,10 @@ import (
 )
 
 const (
-	// trialCheckpoints is how many of a pool's checkpoints a Trial loads.
+	// trialCheckpoints is how many of a pool's newest checkpoints a Trial loads, however long that takes.
 	trialCheckpoints = 5
+	// trialLoadTime is how long a Trial begins the loads of further checkpoints.
+	trialLoadTime = 10 * time.Second
 	// trialSaveWait bounds the wait for pending checkpoints, which can't be taken while a long call runs.
 	trialSaveWait = 3 * time.Second
 	// trialStay is the stay (the id) of every dict that a Trial has a worker load.
@@ -31,8 +35,7 @@ const (
 // and acts as that worker's ToolServer. A Trial saves nothing: a migration hook that writes the session's state changes
 // only a copy.
 type Trial struct {
-	Sessions []driver.SessionID // the sessions to load: those with the pool's newest checkpoints, on any node
-
+	sessions  []driver.SessionID // those with a checkpoint on any node, in the order of their loads
 	endsMarks bool // a successful Load clears the session's mark as unloadable; see ChooseUnloadable
 	keeper    *Keeper
 	others    driver.ToolServer // serves the host tools that need no session
@@ -46,7 +49,7 @@ type trialLoad struct {
 	ticket  atomic.Pointer[checkpoint.Ticket] // nil until the worker has asked for the checkpoint
 }
 
-// NewTrial returns a Trial of a pool's newest checkpoints. It waits up to trialSaveWait for pending checkpoints.
+// NewTrial returns a Trial of a pool's checkpoints. It waits up to trialSaveWait for pending checkpoints.
 func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolServer) *Trial {
 	t := &Trial{keeper: k, others: others}
 	if k.store == nil || k.records == nil {
@@ -59,10 +62,28 @@ func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolSe
 	})
 	// Copies of a session share one checkpoint, which needs to be loaded only once.
 	rows = slices.CompactFunc(rows, func(a, b checkpoint.Row) bool { return a.Manifest == b.Manifest })
-	for _, row := range rows[:min(len(rows), trialCheckpoints)] {
-		t.Sessions = append(t.Sessions, row.Session)
+	// In the order of their hashes, the older checkpoints that get loaded in time are a sample of all ages.
+	slices.SortFunc(rows[min(len(rows), trialCheckpoints):], func(a, b checkpoint.Row) int {
+		return bytes.Compare(a.Manifest[:], b.Manifest[:])
+	})
+	for _, row := range rows {
+		t.sessions = append(t.sessions, row.Session)
 	}
 	return t
+}
+
+// Sessions yields the sessions to load, the newest first. A Trial of new code leaves out the rest once the loop has
+// taken trialLoadTime.
+func (t *Trial) Sessions() iter.Seq[driver.SessionID] {
+	return func(yield func(driver.SessionID) bool) {
+		begun := time.Now()
+		for i, id := range t.sessions {
+			isLate := !t.endsMarks && i >= trialCheckpoints && time.Since(begun) >= trialLoadTime
+			if isLate || !yield(id) {
+				return
+			}
+		}
+	}
 }
 
 // awaitRecentChanges takes checkpoints of a pool's dicts with unsaved changes now, and waits for them. The argument most

@@ -64,13 +64,13 @@ func (s MemoryStats) UnloadableWarning() (text, hint string) {
 }
 
 // ChooseUnloadable makes the Trial retry a pool's unloadable checkpoints. The argument marked lists this node's sessions
-// that are marked as unloadable, and t.Sessions becomes those in pool. Each successful Load then clears its session's
+// that are marked as unloadable, and the Trial loads all of those in pool. Each successful Load then clears its session's
 // mark, so the Trial's worker must run the same code as the pool's current workers.
 func (t *Trial) ChooseUnloadable(marked []checkpoint.Row, pool string) {
-	t.Sessions, t.endsMarks = nil, true
+	t.sessions, t.endsMarks = nil, true
 	for _, row := range marked {
 		if row.Pool == pool {
-			t.Sessions = append(t.Sessions, row.Session)
+			t.sessions = append(t.sessions, row.Session)
 		}
 	}
 }

@@ -550,7 +550,7 @@ type DeployVersion struct {
 	Error string `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`
 	// What is odd about its configuration or its environments.
 	Warnings []string `protobuf:"bytes,10,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	// The version fails if its code can't load one of a pool's newest checkpoints, or if no node has room for
+	// The version fails if its code can't load one of a pool's checkpoints, or if no node has room for
 	// a session's checkpoint. Otherwise that is a warning.
 	ProtectSessions bool `protobuf:"varint,11,opt,name=protect_sessions,json=protectSessions,proto3" json:"protect_sessions,omitempty"`
 	unknownFields   protoimpl.UnknownFields
