@@ -105,8 +105,9 @@ func TestMCPClientsUseEveryFeatureBehindRoundRobin(t *testing.T) {
 	f, address := p.foreign(t, "TOKEN="+token, "OTHER_TOKEN="+other), roundRobin(t, token, hosts...)
 	f.useNotes(t, address)
 	f.exec(t, "node", "mcp_tasks.mjs", address)
+	ofConnection := regexp.MustCompile(`mcp-[0-9a-f]{26}`) // A session that a model has asked for outlives its connection.
 	eventually(t, "the clients' sessions end with them", func() bool {
-		return !strings.Contains(p.must(t, "sessions", "--host", members[0].Address), "mcp-")
+		return !ofConnection.MatchString(p.must(t, "sessions", "--host", members[0].Address))
 	})
 }
 
