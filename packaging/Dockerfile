@@ -18,8 +18,8 @@ FROM ${BASE}
 COPY --from=program /src/bin/snakepit /usr/local/bin/snakepit
 COPY packaging/entrypoint /usr/local/bin/entrypoint
 RUN chmod 755 /usr/local/bin/entrypoint
-# Pools that name no packages run in this Python.
-RUN PIP_NO_CACHE_DIR=1 snakepit install-sdk python3
+# Pools that name no packages run in this Python. IPython is for builtin:interpreter.
+RUN PIP_NO_CACHE_DIR=1 snakepit install-sdk python3 && python3 -m pip install --no-cache-dir ipython
 RUN echo snakepit:x:10001:10001::/var/lib/snakepit:/bin/sh >>/etc/passwd \
  && echo snakepit:x:10001: >>/etc/group \
  && install -d -o 10001 -g 10001 /var/lib/snakepit
