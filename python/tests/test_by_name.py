@@ -238,7 +238,7 @@ def test_rule_passes_no_default_that_the_caller_has_left_out():
     @tool
     @decorator('kwargs.get("project")\nreturn f(*args, **kwargs)[: kwargs.get("limit", 3)]')
     @functools.cache
-    def read(project: str, limit: int = 0, tags: list[str] = []) -> str:  # noqa: ARG001, B006
+    def read(project: str, limit: int = 0, tags: tuple[str, ...] = ()) -> str:  # noqa: ARG001
         return project
 
     with Harness(read) as tools:

@@ -1,11 +1,15 @@
 """Each call gets its own copy of the data in a default, and shares every other object."""
 
+import argparse
+import asyncio
 import collections
 import dataclasses
 import functools
+import logging
 import random
 import threading
 import types
+from decimal import Decimal
 from typing import Any, NamedTuple
 
 import attrs
@@ -15,7 +19,7 @@ import pandas as pd
 import pydantic
 import pytest
 
-from snakepit import Adapter, tool
+from snakepit import Adapter, DefinitionError, tool
 from snakepit.testing import Harness
 
 
@@ -251,3 +255,110 @@ def test_default_is_copied_however_a_wrapper_holds_the_function(decorate):
 
     with Harness(tool(decorate(chat))) as tools:
         assert [tools.call("chat", text=text) for text in "ab"] == [["a"], ["b"]]
+
+
+class Cart:
+    def __init__(self, item=None):
+        self.item = item
+
+
+class SlottedCart:
+    __slots__ = ("__item", "unset")
+
+    def __init__(self, item):
+        self.__item = item
+
+    @property
+    def item(self):
+        return self.__item
+
+
+class Delegating(Cart):
+    def __getattr__(self, name):
+        return getattr(self.item, name)
+
+
+class LoggingCart(Cart):
+    def __init__(self, item):
+        super().__init__(item)
+        self.log, self.price, self.itself = logging.getLogger("cart"), Decimal(1), self
+
+
+class Closing(Cart):
+    def __del__(self):
+        self.item.clear()
+
+
+class Holder:
+    UNSET = Cart("unset")
+
+
+MISSING = Cart("missing")
+EMPTY = Cart([])
+
+
+@pytest.mark.parametrize(
+    "default",
+    [
+        Cart([]),
+        EMPTY,
+        SlottedCart([]),
+        Delegating([]),
+        LoggingCart([]),
+        argparse.Namespace(item=[]),
+    ],
+    ids=lambda default: type(default).__name__,
+)
+def test_object_of_an_own_class_that_holds_only_data_is_copied(default):
+    first, second = received(default)
+    first.item.append("Ann's")
+    assert (type(second), second.item, default.item) == (type(default), [], [])
+
+
+def test_so_is_one_without_a_container_and_one_inside_another():
+    first, second = received(Cart())
+    first.item = "Ann's"
+    assert second.item is None
+    first, second = received([Cart(Cart({}))])
+    first[0].item.item["Ann"] = 1
+    assert second[0].item.item == {}
+
+
+@pytest.mark.parametrize(
+    "default",
+    [
+        object(),
+        MISSING,
+        Holder.UNSET,
+        logging.getLogger("shop"),
+        asyncio.Semaphore(),
+        Cart([threading.Lock()]),
+        Cart({"limit": asyncio.Lock()}),
+        Cart(np.zeros(100_000)),
+        Cart(dict.fromkeys(range(100_000))),
+        Closing([]),
+    ],
+)
+def test_sentinel_client_or_large_model_is_shared(default):
+    assert [value is default for value in received(default)] == [True, True]
+
+
+def test_validate_call_gets_the_copy_that_it_would_not_make():
+    @tool
+    @pydantic.validate_call(config={"arbitrary_types_allowed": True})
+    def add(text: str, cart: Cart = EMPTY) -> list[str]:
+        cart.item.append(text)
+        return cart.item
+
+    with Harness(add) as tools:
+        assert [tools.call("add", text=text) for text in "ab"] == [["a"], ["b"]]
+
+
+@pytest.mark.parametrize("by_name", [None, False, True])
+@pytest.mark.parametrize("default", [[], EMPTY])
+def test_default_that_cannot_be_copied_below_a_cache_is_refused(default, by_name):
+    @functools.lru_cache
+    def chat(text: str, history=default) -> None: ...
+
+    with pytest.raises(DefinitionError, match=r"default of 'history'.*None.*@resource"):
+        Harness(tool(by_name=by_name)(chat))

@@ -9,6 +9,7 @@ from collections.abc import AsyncIterable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from snakepit._api.tool import DefinitionError
+from snakepit._tools.shape import UnsafeToolError
 from snakepit._tools.signature import LEFT_OUT
 
 if TYPE_CHECKING:
@@ -45,16 +46,23 @@ def passing_of(
             f"takes {only_by_place[0]!r} only by position"
         )
         raise DefinitionError(msg)
-    if by_name:  # validate_call would check a default
-        return Passing(with_defaults=frozenset(() if shape.validates else shape.parameters))
-    usual = max(shape.by_place, _required_places(shape, signature), key=len)
     from snakepit._tools import freshdefaults, wrapperneeds  # noqa: PLC0415  few tools are decorated
 
     changeable = wrapperneeds.changeable_defaults(shape)
     twin = None
-    if changeable and wrapperneeds.may_hash_arguments(shape):
+    if changeable and not (by_name or shape.validates) and wrapperneeds.may_hash_arguments(shape):
         twin = freshdefaults.below_wrappers(function, shape.chain, changeable)
-    above = changeable if twin is None and not wrapperneeds.is_cached(shape) else frozenset()
+    above = changeable if twin is None else frozenset()
+    if above and wrapperneeds.is_cached(shape):
+        msg = (
+            f"tool {signature.name!r}: all callers would share the default of {min(above)!r}, "
+            "since no copy can pass the function's cache; write None or a tuple there, or make "
+            "data that calls are to share a @resource"
+        )
+        raise UnsafeToolError(msg)
+    if by_name:  # validate_call would check a default
+        return Passing(with_defaults=above if shape.validates else frozenset(shape.parameters))
+    usual = max(shape.by_place, _required_places(shape, signature), key=len)
     if by_name is not None or len(shape.chain) == 1:
         return Passing(usual, above, twin)
     needs = wrapperneeds.Needs(shape, signature)

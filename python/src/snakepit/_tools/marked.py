@@ -13,7 +13,8 @@ Other decorators may stand above or below ``@tool``, and a call runs all of them
 - An argument that the caller has left out is missing for the wrapper too. It gets the default in
   ``args``, for a ``Field``, and for a lookup without a fallback, such as ``kwargs.get("user")``.
   The schema requires a parameter that has no default, even if a wrapper would fill it.
-  The function still gets its own copy of a default such as ``[]``, except below ``lru_cache``.
+  The function still gets its own copy of a default such as ``[]``. Below ``lru_cache`` it
+  can't, so such a default keeps the pool from starting: write ``None`` or a tuple.
 - If no call can satisfy all wrappers, as when one reads ``args[0]`` and another looks that argument
   up in ``kwargs``, the pool doesn't start until the tool states ``by_name``. True passes every
   argument by name, with the defaults, as FastAPI does. False passes the required ones in ``args``.

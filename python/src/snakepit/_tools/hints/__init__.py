@@ -37,9 +37,14 @@ aliases, bounds and ``strict``. So do FastAPI's ``Query`` and ``Body``, while ``
 docstring in the style of Google, numpy or Sphinx.
 
 Each call gets its own copy of the data in a default: lists, dicts, sets and their like, records
-with fields, arrays and frames. Other objects are shared, also inside such data: clients, sentinels,
-generators of random numbers, instances of plain classes, and read-only or memory-mapped arrays.
-Make data that calls are to share a ``@resource``.
+with fields, arrays, frames, and objects of your own classes that hold only data. Make data that
+calls are to share a ``@resource``. Other objects are shared, also inside such data:
+
+- a library's object, such as a logger, a lock, a connection or a generator of random numbers;
+- an object of yours that holds one of those other than a logger, has over 10,000 values, can be
+  called, or defines ``__new__`` or ``__del__``;
+- a sentinel, which is an object without attributes, or a global with only constants in it;
+- a read-only or memory-mapped array.
 
 ``Annotated`` takes ``msgspec.Meta``, the classes of ``annotated_types``, and pydantic's constraints
 and validators. Each parameter is checked by itself, so a validator's ``info`` has no ``data``. A

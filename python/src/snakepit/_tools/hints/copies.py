@@ -1,7 +1,8 @@
 """Copies the data in a default, which a call could change for the next one.
 
-Data is containers, records with fields, arrays and frames. Any other object is shared, also inside
-data: a copy of a client, a sentinel or a generator of random numbers wouldn't do its job.
+Data is containers, records with fields, arrays, frames, and the author's objects that hold only
+data. Any other object is shared, also inside data: a copy of a client, a sentinel or a generator of
+random numbers wouldn't do its job.
 """
 
 from __future__ import annotations
@@ -12,13 +13,17 @@ import copy
 import dataclasses
 import enum
 import functools
+import gc
 import io
+import logging
+import math
 import operator
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
+from snakepit._tools.hints import ownobjects
 from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
@@ -35,6 +40,7 @@ _OF_ATTRIBUTES: Final = (
     SimpleNamespace,
 )
 _OF_PYDANTIC: Final = ("__pydantic_extra__", "__pydantic_private__")
+_MAX_VALUES: Final = 10_000  # an object with more is a model, whose copy would slow each call
 
 
 def copier_of(default: Any) -> Callable[[], Any] | None:
@@ -59,7 +65,62 @@ def _is_data(value: Any) -> bool:
     names = _field_names(value)
     if names and _is_frozen(type(value)):
         return any(_is_data(getattr(value, name, None)) for name in names)
-    return bool(names) or _array_copier(value) is not None
+    return bool(names) or _array_copier(value) is not None or _is_own_data(value)
+
+
+def _is_own_data(value: Any) -> bool:
+    """Reports whether a value is of a plain class, holds only data, and is no sentinel or model."""
+    if not _is_plain_object(value):
+        return False
+    held = list(ownobjects.attributes_of(value).values())
+    if not held or not _are_few_values(held):
+        return False
+    return not (all(map(_is_constant, held)) and ownobjects.is_global(value))
+
+
+def _is_plain_object(value: Any) -> bool:
+    kind: Any = type(value)
+    return ownobjects.is_plain_class(kind)
+
+
+def _are_few_values(held: list[Any]) -> bool:
+    """Reports false for too many values, and for a lock, a connection or the like at any depth."""
+    left, seen, count = list(held), set(), 0
+    while left:
+        part = left.pop()
+        if id(part) in seen or _is_leaf(part):
+            continue
+        seen.add(id(part))
+        if isinstance(part, (*_OF_ITEMS, set, tuple)) and len(part) > _MAX_VALUES:
+            return False
+        if _has_parts(part):
+            parts = gc.get_referents(part)
+            left += parts
+            count += len(parts)
+        elif isinstance(part, _FLAT) or _array_copier(part) is not None:
+            count += math.prod(getattr(part, "shape", ()))
+        else:
+            return False
+        if count > _MAX_VALUES:
+            return False
+    return True
+
+
+def _has_parts(value: Any) -> bool:
+    is_container = isinstance(value, (*_OF_ITEMS, *_OF_ATTRIBUTES, set, tuple))
+    return is_container or bool(_field_names(value)) or _is_plain_object(value)
+
+
+def _is_leaf(value: Any) -> bool:
+    """Reports whether a value is a number, a date, a function, a logger or the like."""
+    if type(value) in _ATOMS or callable(value) or isinstance(value, enum.Enum | logging.Logger):
+        return True
+    is_by_value = type(value).__hash__ not in (None, object.__hash__)
+    return (is_by_value or type(value) is object) and not _has_parts(value)
+
+
+def _is_constant(value: Any) -> bool:
+    return all(map(_is_constant, value)) if isinstance(value, tuple) else _is_leaf(value)
 
 
 def _copy(value: Any, made: dict[int, Any]) -> Any:
@@ -71,6 +132,11 @@ def _copy(value: Any, made: dict[int, Any]) -> Any:
     if isinstance(value, tuple):
         items = [_copy(item, made) for item in value]
         return made.setdefault(id(value), tuple.__new__(type(value), items))
+    if _is_plain_object(value) and not _field_names(value):
+        twin = made[id(value)] = object.__new__(type(value))
+        for name, item in ownobjects.attributes_of(value).items():
+            object.__setattr__(twin, name, _copy(item, made))
+        return twin
     twin = made[id(value)] = _shallow(value)
     if twin is not value:
         _copy_items(twin, made)
