@@ -124,9 +124,9 @@ func TestWithoutTheFilterHTTPAndMCPGiveAllFields(t *testing.T) {
 	}
 }
 
-func TestDefaultLogNamesADroppedFieldOnceForEachTool(t *testing.T) {
+func TestWarningNamesADroppedFieldOnceForEachTool(t *testing.T) {
 	t.Parallel()
-	d := accounts(t)
+	d := accounts(t, "log_level=warn")
 	for range 2 {
 		for _, tool := range []string{"user", "row"} {
 			if err := d.Call(t.Context(), tool, nil, nil, snakepit.Declared()); err != nil {

@@ -459,13 +459,3 @@ def test_field_gives_its_default(dispatches):
         assert tools.call("clean", path="a") == ["a", False]
         with pytest.raises(errors.InvalidArgumentsError, match="missing argument 'path'"):
             tools.call("clean")
-
-
-def test_private_field_of_a_dataclass_is_reported(caplog):
-    @dataclass
-    class Row:
-        _id: int
-
-    with Harness(adapter_with(lambda *_: Row(1))) as tools:
-        assert tools.call("any") == {"_id": 1}
-    assert "differs from the Elixir project in _id" in caplog.text

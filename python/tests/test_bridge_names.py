@@ -1,5 +1,6 @@
 """What adapters of the Elixir project import, and what they are told about the rest."""
 
+import dataclasses
 import importlib
 import json
 import logging
@@ -201,8 +202,14 @@ def test_logging_follows_its_variable_and_has_the_correlation_id():
     assert (ran.stderr.splitlines(), ran.stdout) == (wanted, "c1 True\n")
 
 
-def test_rows_that_to_dict_loses_are_reported(caplog) -> None:
+def test_rows_that_to_dict_would_lose_fail() -> None:
     frame = pd.DataFrame({"n": [1]})
-    assert (serialization.to_plain(frame), caplog.text) == ({"n": {"0": 1}}, "")
-    assert serialization.to_plain(pd.concat([frame, frame + 1])) == {"n": {"0": 2}}
-    assert [r.levelname for r in caplog.records if "repeated label" in r.message] == ["ERROR"]
+    assert serialization.to_plain(frame) == {"n": {"0": 1}}
+    with pytest.raises(errors.InvalidResultError, match="repeated label"):
+        serialization.to_plain(pd.concat([frame, frame + 1]))
+
+
+def test_dataclass_is_sent_with_its_public_attributes() -> None:
+    user = dataclasses.make_dataclass("User", ["name", "_hash"])("ann", "secret")
+    user.age = 30
+    assert serialization.to_plain(user) == {"name": "ann", "age": 30}

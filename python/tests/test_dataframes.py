@@ -14,6 +14,7 @@ import polars as pl
 import pytest
 from msgspec.msgpack import Ext
 
+from snakepit import errors
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.frames import Frame
 from snakepit._values import DecodeError, Marker, codes, decode, encode, frames
@@ -168,10 +169,63 @@ def test_column_of_polars_keeps_its_gaps(cells):
     assert Frame(pl.Series).convert(cells, {}).to_list() == cells
 
 
-def test_the_order_of_categories_is_kept_or_reported_as_lost(caplog) -> None:
+def test_enum_of_polars_keeps_its_order() -> None:
     levels = ["low", "mid", "high"]
     frame = pl.DataFrame({"a": pl.Series(["high", None], dtype=pl.Enum(levels))})
     assert equal(frame, decode(encode(frame, tables=True)))
-    frames._report_categories.cache_clear()
-    decode(encode(pd.Series(pd.Categorical(["high"], levels, ordered=True)), tables=True))
-    assert "the order of the categories" in caplog.text
+
+
+LEVELS = ["low", "mid", "high"]
+DAYS = pd.date_range("2024", periods=3)
+
+
+@pytest.mark.parametrize(
+    "column",
+    [
+        pd.Categorical(["high", None], LEVELS, ordered=True),
+        pd.Categorical(LEVELS, LEVELS),
+        pd.Categorical(["a"], ["a", "b"]),
+        pd.Categorical([], LEVELS),
+        pd.Categorical([BIG, None], [BIG, 1]),
+        pd.Categorical([1.5], [2.5, 1.5]),
+        pd.Categorical([True], [True, False]),
+        pd.Categorical(["7"], list(map(str, range(1000)))),
+        pd.Categorical([DAYS[1], None], DAYS),
+        pd.Categorical(DAYS.tz_localize("Europe/Paris"), ordered=True),
+        pd.Categorical(DAYS - DAYS[0], ordered=True),
+    ],
+)
+def test_categories_and_their_order_survive_in_a_column_and_in_labels(column) -> None:
+    frame = pd.DataFrame({"a": column}, index=pd.CategoricalIndex(column))
+    pd.testing.assert_frame_equal(
+        decode(encode(frame, tables=True, strict=True)), frame, check_freq=False
+    )
+
+
+def test_bins_keep_their_order_as_texts() -> None:
+    got = decode(encode(pd.cut(pd.Series([15, 3]), [2, 10, 20, 30]), tables=True))
+    assert got.sort_values().tolist() == ["(2, 10]", "(10, 20]"]
+    assert got.cat.categories[-1] == "(20, 30]"
+
+
+def test_categories_that_cannot_travel_fail_with_the_path() -> None:
+    days = [dt.date(2024, 1, 1), dt.date(2024, 1, 2)]
+    assert decode(encode(pd.Series(days, dtype="category"), tables=True)).tolist() == days
+    frame = pd.DataFrame({"day": pd.Categorical(days, ordered=True)})
+    with pytest.raises(errors.InvalidResultError, match=r"\$.in: .*'day' would lose"):
+        encode({"in": frame}, tables=True, strict=True)
+
+
+@pytest.mark.parametrize(
+    "about",
+    [
+        "{}",
+        "{",
+        '{"categories": ["b"], "dtype": null, "ordered": true}',
+        '{"categories": ["a", "a"], "dtype": null, "ordered": true}',
+        '{"categories": [["a"]], "dtype": null, "ordered": true}',
+    ],
+)
+def test_value_outside_the_categories_or_a_malformed_type_is_refused(about) -> None:
+    with pytest.raises(ValueError, match=r"categories|Expecting"):
+        frames.read("pandas", [], [["a", "category" + about, ["a"]]])

@@ -7,7 +7,7 @@ import pytest
 from pydantic import BaseModel, Field
 from pydantic.fields import FieldInfo
 
-from snakepit import Adapter, errors, tool
+from snakepit import Adapter, DefinitionError, errors, tool
 from snakepit.testing import Harness
 
 
@@ -52,17 +52,15 @@ def test_bounded_variable_of_a_base_has_the_type_that_the_adapter_gives():
         assert tools.call("show", requests=[{"limit": 3}]) == "[Search(id=0, limit=3)]"
 
 
-def test_header_of_fastapi_is_reported(caplog):
+def test_header_of_fastapi_is_refused():
     class Header(FieldInfo): ...
 
     @tool
     def who(x_user: Annotated[str | None, Header()] = None) -> str | None:
         return x_user
 
-    with Harness(who):
-        (record,) = caplog.records
-    assert record.levelname == "ERROR"
-    assert "nothing fills a Header()" in record.getMessage()
+    with pytest.raises(DefinitionError, match=r"nothing fills the Header\(\) of 'x_user'"):
+        Harness(who)
 
 
 class Query(TypedDict, total=False):

@@ -49,14 +49,6 @@ CASES = {
         @tool
         def f(options: Options): ...
     """,
-    "in a batch 'dry' is a list": """
-        @tool(batch=2)
-        def f(n: list[int] = 1, dry=False): ...
-    """,
-    "the default of 'dry' is each call's item": """
-        @tool(batch=2)
-        def f(tags: list[list[str]] = [], dry: list[bool] = [False]): ...
-    """,
 }
 
 
@@ -68,6 +60,20 @@ def test_the_start_logs_one_error(words, tmp_path, caplog, monkeypatch) -> None:
     Harness(f"{file}:A" if "class A" in CASES[words] else str(file)).close()
     (error,) = (r.message for r in caplog.records if r.levelname == "ERROR")
     assert words in error
+
+
+@pytest.mark.parametrize(
+    ("parameters", "words"),
+    [
+        ("n: list[int] = 1, dry=False", "in a batch 'dry' is a list"),
+        ("tags: list[list[str]] = [], dry: list[bool] = [False]", "'dry' is each call's item"),
+    ],
+)
+def test_a_default_for_the_whole_batch_is_refused(parameters, words, tmp_path, monkeypatch) -> None:
+    monkeypatch.syspath_prepend(tmp_path)
+    (tmp_path / "batched.py").write_text(f"{HEAD}@tool(batch=2)\ndef f({parameters}): ...")
+    with pytest.raises(DefinitionError, match=words):
+        Harness(str(tmp_path / "batched.py"))
 
 
 def test_a_whole_value_in_the_place_of_chunks_is_refused() -> None:

@@ -112,11 +112,11 @@ def report_failed_start(text: str) -> None:
 def report_dropped(text: str) -> None:
     """Tells the host of a field that was dropped. By the logger's name it logs each line once.
 
-    Dropping may be what the author wants, so the line goes to none of the adapter's handlers, which
-    may alert on errors. Without a host it goes nowhere.
+    Dropping is what a return hint is for, so the line is a warning, and goes to none of the
+    adapter's handlers. Without a host it goes nowhere.
     """
     if _host_level is not None:
-        record = logging.LogRecord("snakepit.dropped", logging.ERROR, "", 0, text, None, None)
+        record = logging.LogRecord("snakepit.dropped", logging.WARNING, "", 0, text, None, None)
         _write(2, format_line(record))
 
 

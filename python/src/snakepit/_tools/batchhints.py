@@ -95,9 +95,9 @@ def of_items(shape: Shape) -> Any:
 
 
 def warn(d: Definition, shape: Shape, item_hints: dict[str, Any]) -> None:
-    """Reports what works, but hardly as it was meant."""
+    """Refuses what would give wrong results, and reports a wait that was hardly meant."""
     _refuse_list_code(d.name, of_items(shape))
-    _warn_of_batch_defaults(d.name, shape, item_hints)
+    _refuse_batch_defaults(d.name, shape, item_hints)
     if d.wait >= _LONG_WAIT and d.batch > 1:
         # The default log level hides warnings.
         _logger.error(
@@ -191,12 +191,18 @@ def _refuse_list_code(tool: str, hint: Any) -> None:
         raise UnsafeToolError(msg)
 
 
-def _warn_of_batch_defaults(tool: str, shape: Shape, item_hints: dict[str, Any]) -> None:
-    """Reports defaults that seem to be written for the whole batch: a list of False is true."""
+def _refuse_batch_defaults(tool: str, shape: Shape, item_hints: dict[str, Any]) -> None:
+    """Refuses defaults that seem to be written for the whole batch: a list of False is true."""
     for name, p in shape.parameters.items():
         if name not in item_hints and type(p.default) in _SCALARS:
-            text = "tool %r: in a batch %r is a list, with an item for each call; give it that hint"
-            _logger.error(text, tool, name)
-        elif type(p.default) is list and bare(item_hints.get(name)) in _SCALARS:
-            text = "tool %r: the default of %r is each call's item; write a value, not a list"
-            _logger.error(text, tool, name)
+            msg = (
+                f"tool {tool!r}: in a batch {name!r} is a list, with an item for each call; give "
+                "it that hint, or the hint of one value to make it an option"
+            )
+            raise UnsafeToolError(msg)
+        if type(p.default) is list and bare(item_hints.get(name)) in _SCALARS:
+            msg = (
+                f"tool {tool!r}: the default of {name!r} is each call's item; write a value, not "
+                "a list"
+            )
+            raise UnsafeToolError(msg)

@@ -132,12 +132,6 @@ class _Reader:
 
     def _misread(self) -> Iterator[str]:
         for name, found in self._declared.items():
-            if found.source:
-                yield (
-                    f"{name!r} is an argument like any other, since nothing fills a "
-                    f"{found.source}(); a tool can't read HTTP's headers, so have callers send an "
-                    "argument or metadata; ctx.caller says who calls"
-                )
             if found.default is ... and "ellipsis" not in repr(found.hint):
                 yield (
                     f"{name!r} isn't required, and is Ellipsis if a caller leaves it out; remove "
@@ -179,6 +173,13 @@ class _Reader:
         for why in found.ignored:
             self._ignore(p.name, why)
         self._refuse_unchecked(p.name, found.unchecked)
+        if found.source:
+            msg = (
+                f"tool {self._tool!r}: nothing fills the {found.source}() of {p.name!r}, since a "
+                "tool can't read HTTP's headers; make it a plain argument, or read ctx.metadata; "
+                "ctx.caller says who calls"
+            )
+            raise UnsafeToolError(msg)
         if found.plain and self._shape.copies_defaults:
             found.factory = copier_of(found.default)
         self._declared[p.name] = found

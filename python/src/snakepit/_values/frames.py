@@ -5,14 +5,12 @@ from __future__ import annotations
 import ast
 import contextlib
 import datetime as dt
-import functools
 import importlib
-import logging
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from msgspec.msgpack import Ext
 
-from snakepit._values import codes
+from snakepit._values import categories, codes
 from snakepit._values.convert import POLARS_NUMBERS, polars_elements
 from snakepit._values.libraries import imported
 
@@ -45,10 +43,18 @@ class Frame(NamedTuple):
     columns: list[Column]
 
     def table(self) -> list[Any]:
-        """Gives what the table extension holds, with each column as compact as it gets."""
-        pack = polars_elements if self.kind == POLARS else _packed_pandas
-        index = [[c.name, c.type, pack(c.elements)] for c in self.labels]
-        return [self.kind, index, [[c.name, c.type, pack(c.elements)] for c in self.columns]]
+        """Gives what the table extension holds, with each column as compact as it gets.
+
+        Raises:
+            Unencodable: a column would lose its categories.
+        """
+        return [self.kind, *([*map(self._packed, part)] for part in (self.labels, self.columns))]
+
+    def _packed(self, c: Column) -> list[Any]:
+        if self.kind == POLARS:
+            return [c.name, c.type, polars_elements(c.elements)]
+        dtype = categories.type_of(c.name, c.elements) if c.type == "category" else c.type
+        return [c.name, dtype, _packed_pandas(c.elements)]
 
     def plain(self) -> Any:
         """Gives maps and lists for a reader that doesn't know tables.
@@ -150,7 +156,9 @@ def read(kind: object, index: list[Any], columns: list[Any]) -> Any:
     if make is None:
         raise ValueError("a table of an unknown kind")
     for name, dtype, _ in (*index, *columns):
-        if not isinstance(dtype, str) or len(dtype) > codes.MAX_DTYPE:
+        if not isinstance(dtype, str) or (
+            len(dtype) > codes.MAX_DTYPE and not dtype.startswith(categories.PREFIX)
+        ):
             msg = f"the column {name!r:.64} has no type"
             raise ValueError(msg)
     try:
@@ -192,21 +200,12 @@ def _pandas_column(pd: Any, column: list[Any]) -> Any:
     if dtype.startswith("datetime64[") and ", " in dtype and getattr(elements, "dtype", None):
         zone = dtype[:-1].split(", ", 1)[1]
         return pd.Series(elements).dt.tz_localize("UTC").dt.tz_convert(zone)
-    if dtype == "category":
-        _report_categories()
+    if dtype.startswith(categories.PREFIX):
+        return categories.column_of(pd, dtype, elements)
     try:
         return pd.Series(elements, dtype=dtype)
     except (TypeError, ValueError):  # a type of another version, or of a package that isn't here
         return pd.Series(elements)
-
-
-@functools.cache
-def _report_categories() -> None:
-    logging.getLogger("snakepit").error(
-        "a table has a column of pandas' type category, and carries only its values: the order of "
-        "the categories and the unused ones are lost; set them with astype(CategoricalDtype(…)), "
-        "or send an Arrow table"
-    )
 
 
 def _to_polars(pl: Any, _: list[Any], columns: list[Any]) -> Any:
@@ -220,8 +219,8 @@ def _polars_column(pl: Any, column: list[Any]) -> Any:
         raise ValueError(msg)  # noqa: TRY004  it's data, not a type of ours
     if dtype.startswith(_ENUM):
         with contextlib.suppress(Exception):  # Go may have added a value, which stays a text
-            categories = ast.literal_eval(dtype.removeprefix(_ENUM).removesuffix(")"))
-            return pl.Series(name, elements, dtype=pl.Enum(categories))
+            listed = ast.literal_eval(dtype.removeprefix(_ENUM).removesuffix(")"))
+            return pl.Series(name, elements, dtype=pl.Enum(listed))
     known = getattr(pl, dtype, None) if dtype in _POLARS_TYPES else None
     return pl.Series(name, elements, dtype=known)
 

@@ -6,12 +6,13 @@ import contextlib
 import dataclasses
 import enum
 import functools
-import logging
 import math
 import os
 import re
 import uuid
 from typing import TYPE_CHECKING, Any, Final
+
+from snakepit import errors
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -52,6 +53,7 @@ def is_data(value: object) -> bool:
 
 
 def _simpler(value: Any) -> Any:
+    _refuse_repeated_labels(value)
     for name in _CONVERTERS:
         with contextlib.suppress(Exception):  # the next one may do
             return _converted(value, name, functools.partial(getattr(type(value), name), value))
@@ -69,28 +71,13 @@ def _simpler(value: Any) -> Any:
 
 
 def _fields_of(value: Any) -> dict[str, Any]:
-    """Gives a dataclass's fields. The Elixir project's orjson sends its public attributes."""
-    sent = {f.name: getattr(value, f.name) for f in dataclasses.fields(value)}
-    public = {name for name in (*sent, *getattr(value, "__dict__", ())) if name[:1] != "_"}
-    if public != sent.keys():
-        _report_fields(type(value).__qualname__, ", ".join(sorted(public ^ sent.keys())[:10]))
-    return sent
-
-
-@functools.lru_cache(maxsize=256)
-def _report_fields(kind: str, names: str) -> None:
-    logging.getLogger("snakepit").error(
-        "a %s is sent with its fields, also private ones, and without other attributes; that "
-        "differs from the Elixir project in %s: give the class a method to_dict",
-        kind,
-        names,
-    )
+    """Gives a dataclass's public attributes, as the Elixir project's orjson does."""
+    names = (*(f.name for f in dataclasses.fields(value)), *getattr(value, "__dict__", ()))
+    return {name: getattr(value, name) for name in names if not name.startswith("_")}
 
 
 def _converted(value: object, name: str, convert: Callable[[], Any]) -> Any:
     """Calls a value's converter, and raises OverflowError if tolist gives too many elements."""
-    if name == "to_dict" and _has_repeated_labels(value):
-        _report_labels(type(value).__qualname__)
     if name != "tolist":
         return convert()
     if _fits(math.prod(getattr(value, "shape", ()))):
@@ -100,18 +87,12 @@ def _converted(value: object, name: str, convert: Callable[[], Any]) -> Any:
     raise OverflowError
 
 
-def _has_repeated_labels(value: Any) -> bool:
+def _refuse_repeated_labels(value: Any) -> None:
+    """Refuses a frame or a series whose to_dict would keep one value for each repeated label."""
     is_of_pandas = any(kind.__name__ == "NDFrame" for kind in type(value).__mro__)
-    return is_of_pandas and not all(axis.is_unique for axis in value.axes)
-
-
-@functools.lru_cache(maxsize=256)
-def _report_labels(kind: str) -> None:
-    logging.getLogger("snakepit").error(
-        "a %s is sent by its to_dict, as in the Elixir project, and that keeps one value for each "
-        "repeated label: call reset_index, or rename the columns",
-        kind,
-    )
+    if is_of_pandas and not all(axis.is_unique for axis in value.axes):
+        text = f"a {type(value).__qualname__} with a repeated label would lose values in to_dict"
+        raise errors.InvalidResultError(text, hint="call reset_index, or rename the columns")
 
 
 def _fits(elements: int) -> bool:

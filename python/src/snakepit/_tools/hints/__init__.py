@@ -33,7 +33,7 @@ A tool can't be called if it requires a value that can't travel, such as a socke
 
 pydantic's ``Field`` works as a default and inside ``Annotated``, with its default, factory,
 aliases, bounds and ``strict``. So do FastAPI's ``Query`` and ``Body``, while ``Header`` and
-``Cookie`` are ordinary arguments. A parameter's description comes from the hint, or from a
+``Cookie`` keep the worker from starting. A parameter's description comes from the hint, or from a
 docstring in the style of Google, numpy or Sphinx.
 
 Each call gets its own copy of the data in a default: lists, dicts, sets and their like, records

@@ -8,7 +8,7 @@ fits a list, and an instance of a model isn't validated again.
 
 For tokens and MCP, a result or a chunk has the fields that the return hint declares and no others,
 at any depth, and your serializers for JSON have run. Go callers ask for that with
-``snakepit.Declared()``. The log names each dropped field once. The knob ``filter_results`` turns
+``snakepit.Declared()``. A warning names each dropped field once. The knob ``filter_results`` turns
 the filter off, and ``result_aliases`` gives fields their aliases. A call with an id keeps the form
 that its first caller asked for.
 
