@@ -119,7 +119,7 @@ func (r *routes) withoutLease(c *Call, last error) error {
 
 // noQuorum is the error of a call that has waited in vain for this node to get a lease.
 func noQuorum(last error) error {
-	e := errdefs.New(errdefs.NoQuorum, "this node has no lease, and can't tell who has the call's session (%s)", errdefs.Of(last).Message)
+	e := errdefs.New(errdefs.NoQuorum, "this node has no lease, and can't tell who has the call's session (%s)", errdefs.MessageOf(last))
 	e.Hint = "call another node; this one goes on by itself once it reaches a majority of the others again"
 	return e
 }

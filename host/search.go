@@ -132,6 +132,9 @@ func (r *routes) noNodeError(ctx context.Context, id driver.SessionID, node stri
 	if ctx.Err() != nil {
 		e = errdefs.Ended(ctx, doing)
 	}
+	if errdefs.Of(last).IsPrivate() { // A hint has no private text.
+		return errdefs.New(e.Reason, "%v: %v", errdefs.MessageOf(e), last).Because(e)
+	}
 	e.Hint = errdefs.Of(last).Error()
 	if node != "" && id != "" && errdefs.ReasonOf(last) == errdefs.HostUnreachable {
 		e.Hint += "; a lost node's session waits until another node has room for it (max_sessions, max_session_workers)"

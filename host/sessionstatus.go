@@ -106,14 +106,14 @@ func (h *Host) SessionFullness(ctx context.Context) (count, store sessions.Fulln
 }
 
 // SessionWarnings says which limits of sessions are near, and which replaced workers stay for their sessions. It's for
-// the status of this module.
+// the status of this module, which the role read gets too.
 func (h *Host) SessionWarnings(ctx context.Context) []string {
 	count, store := h.SessionFullness(ctx)
 	all := []string{count.Warning, store.Warning}
 	for _, p := range h.pools.Serving() {
 		if _, err := p.Staying(); err != nil {
 			e := errdefs.Of(err)
-			all = append(all, e.Message+": "+e.Hint)
+			all = append(all, e.PublicText()+": "+e.Hint)
 		}
 	}
 	return slices.DeleteFunc(all, func(text string) bool { return text == "" })

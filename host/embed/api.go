@@ -97,7 +97,7 @@ func (h *Host) serve(ctx context.Context) error {
 
 func (h *Host) newAPI() *rpc.Server {
 	cfg := rpc.Config{
-		Version: h.record.Version, DataDir: h.dirs.Data(), Warnings: h.Warnings, Logger: h.logger.Named("rpc"),
+		Version: h.record.Version, DataDir: h.dirs.Data(), Warnings: h.warnings, Logger: h.logger.Named("rpc"),
 		Upgrade: h.upgradeFunc(), StopTimeout: h.stopTimeout, Settle: h.settleHTTP, ReloadConfig: h.ReloadConfig, Reload: h.reloadWorkers, Overrides: h,
 		MaxClients: h.maxClients(), Credentials: link.Credentials(),
 		MayOperate: func(ctx context.Context) bool { return link.Caller(ctx).MayOperate() },

@@ -16,7 +16,10 @@ import (
 // limits of sessions that are near, replaced workers that stay for their sessions,
 // stored jobs that wait or are paused, backups that fail, pools that can't fork, have too old an SDK or refuse calls, nodes that can't run the deployed version, and the build of an
 // environment that a reload or an upgrade waits for. It reads no file.
-func (h *Host) Warnings() []string {
+func (h *Host) Warnings() []string { return h.warnings(true) }
+
+// warnings has the texts that only operators may read if isWhole is true.
+func (h *Host) warnings(isWhole bool) []string {
 	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.engine.SessionWarnings(context.Background()), h.memoryWarnings(), h.jobs.Warnings())
 	if notice := h.stopNotice(); notice != "" {
 		all = append(all, notice)
@@ -41,7 +44,7 @@ func (h *Host) Warnings() []string {
 			all = append(all, "pool "+p.Name+": "+p.OutdatedSDK)
 		}
 	}
-	all = append(all, h.deploys.Warnings()...)
+	all = append(all, h.deploys.Warnings(isWhole)...)
 	return append(all, h.builds.notices()...)
 }
 

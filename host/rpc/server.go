@@ -44,8 +44,8 @@ const (
 type Config struct {
 	Version string
 	DataDir string
-	// Warnings lists what an operator should see to; nil: nothing is known.
-	Warnings func() []string
+	// Warnings lists what an operator should see to; nil: nothing is known. Only with isWhole do they have private texts.
+	Warnings func(isWhole bool) []string
 	Logger   hclog.Logger // nil: none
 	// Upgrade starts a new process that takes over the host, and returns its pid once
 	// it's prepared. Nil: the host can't be upgraded in place.

@@ -34,7 +34,7 @@ func (a *api) Status(ctx context.Context, _ *snakepitv1.StatusRequest) (*snakepi
 		resp.IsNode = true
 	}
 	if a.cfg.Warnings != nil {
-		resp.Warnings = a.cfg.Warnings()
+		resp.Warnings = a.cfg.Warnings(access.Of(ctx).Has(access.Operate))
 	}
 	if a.cfg.Deploys != nil {
 		resp.Deployed = a.cfg.Deploys.Summary()

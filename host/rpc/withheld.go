@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"strings"
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/events"
@@ -31,21 +30,11 @@ func withholdInStatus(st *snakepitv1.StatusResponse) {
 	for _, p := range st.GetPools() {
 		withhold(&p.LastStartError)
 		for _, e := range p.GetEvents() {
-			if quotesException(e) {
+			if !hasPublicDetail(e) {
 				withhold(&e.Detail)
 			}
 		}
 	}
-	var warnings []string
-	for _, warning := range st.GetWarnings() {
-		for _, n := range st.GetDeployed().GetNodes() {
-			if before, quotes := strings.CutSuffix(warning, n.GetError()); quotes && n.GetError() != "" {
-				warning = before + withheld
-			}
-		}
-		warnings = append(warnings, warning)
-	}
-	st.Warnings = warnings
 	withholdInDeploys(st.GetDeployed())
 }
 
@@ -61,10 +50,16 @@ func withholdInDeploys(state *snakepitv1.DeployState) {
 	}
 }
 
-func quotesException(e *snakepitv1.Event) bool {
-	kind, reason := e.GetKind(), e.GetReason()
-	isOfCode := reason == string(errdefs.StartFailed) || reason == string(errdefs.PythonException)
-	return isOfCode || kind == string(events.WorkerTainted) || kind == string(events.ReloadFailed) || strings.Contains(e.GetDetail(), string(errdefs.StartFailed)+": ")
+// hasPublicDetail lists the events whose details quote no error of the author's code. A new kind is withheld until it's listed.
+func hasPublicDetail(e *snakepitv1.Event) bool {
+	switch events.Kind(e.GetKind()) { //nolint:exhaustive // the others are withheld
+	case events.WorkerDied, events.WorkerKilled, events.WorkerHung:
+		return e.GetReason() == string(errdefs.WorkerCrashed) || e.GetReason() == string(errdefs.WorkerHung)
+	case events.WorkerRecycled, events.PoolGrown, events.PoolShrunk, events.PoolReloaded, events.QueueFull, events.CallRetried,
+		events.BreakerHalfOpen, events.BreakerClosed:
+		return true
+	}
+	return false
 }
 
 func withhold(text *string) {

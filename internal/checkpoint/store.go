@@ -87,7 +87,7 @@ type Stored struct {
 }
 
 // LeftOutText begins the error of a call that has left values in its session's memory that can't be pickled.
-const LeftOutText = "the tool has run, but these keys of the session's memory can't be pickled: "
+const LeftOutText = "the tool has run, but these keys of the session's memory can't be pickled"
 
 // LeftOut is a key that a checkpoint lacks, because its value can't be pickled.
 type LeftOut struct {

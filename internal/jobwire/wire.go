@@ -130,8 +130,17 @@ type Progress struct {
 type Failure struct {
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
-	// IsPublic marks a python_exception whose text is meant for callers. The store keeps it, and no answer has it.
-	IsPublic bool `json:"public,omitempty" msgpack:",omitempty"`
+	// Public is the error's public text, if its reason and message alone don't give that. The store keeps it, and no answer has it.
+	Public string `json:"public_text,omitempty" msgpack:",omitempty"`
+}
+
+// PublicText is [errdefs.Error.PublicText] of the error that f begins. A Python exception without Public is private.
+func (f *Failure) PublicText() string {
+	e := errdefs.Error{Reason: errdefs.Reason(f.Reason), Message: f.Message, Public: f.Public}
+	if e.Reason == errdefs.PythonException && f.Public == "" {
+		return "an exception"
+	}
+	return e.PublicText()
 }
 
 // Page is a part of the list of jobs.

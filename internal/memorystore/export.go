@@ -45,7 +45,7 @@ func (e *export) Pin(ctx context.Context, of checkpoint.Row) error {
 	case localErr == nil:
 		e.local = append(e.local, h)
 	case e.remote == nil:
-		return errdefs.New(errdefs.NotFound, "in %s, %s", e.s.cfg.Dir, errdefs.Of(localErr).Message)
+		return errdefs.New(errdefs.NotFound, "in %s, %s", e.s.cfg.Dir, errdefs.MessageOf(localErr))
 	default:
 		var failed failures
 		holders, failed = e.remote.pin(ctx, h, of.Nodes)

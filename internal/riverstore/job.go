@@ -10,7 +10,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -145,8 +144,11 @@ func failureOf(err error) *jobwire.Failure {
 		return nil
 	}
 	e := errdefs.Of(err)
-	isPublic := e.Reason == errdefs.PythonException && !calls.IsUnexpected(e)
-	return &jobwire.Failure{Reason: string(e.Reason), Message: shorten(e.Message), IsPublic: isPublic}
+	f := &jobwire.Failure{Reason: string(e.Reason), Message: shorten(e.Message)}
+	if public := shorten(e.PublicText()); public != f.PublicText() {
+		f.Public = public
+	}
+	return f
 }
 
 // shorten cuts a text that each look at a job reads.

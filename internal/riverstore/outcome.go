@@ -107,7 +107,7 @@ func encodeOutcome(result []byte, failure error) []byte {
 	encoded, err := proto.Marshal(errdefs.ToProto(failure))
 	if err != nil { // One of its texts isn't UTF-8.
 		e := errdefs.Of(failure)
-		encoded, _ = proto.Marshal(errdefs.ToProto(&errdefs.Error{Reason: e.Reason, Message: shorten(e.Message), MayHaveRun: e.MayHaveRun, Ran: e.Ran}))
+		encoded, _ = proto.Marshal(errdefs.ToProto(&errdefs.Error{Reason: e.Reason, Message: shorten(e.Message), Public: shorten(e.PublicText()), MayHaveRun: e.MayHaveRun, Ran: e.Ran}))
 	}
 	return append([]byte{errorMark}, encoded...)
 }

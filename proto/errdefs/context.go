@@ -87,6 +87,9 @@ func (e *Error) causedBy(ctx context.Context) *Error {
 		text = text[:maxCause] + "…"
 	}
 	out.Message += ": " + strings.ToValidUTF8(text, "")
+	if public, isPrivate := publicQuote(cause); isPrivate {
+		out.Public = e.PublicText() + ": " + public
+	}
 	out.cause = cause
 	if e.cause != nil {
 		out.cause = errors.Join(e.cause, cause)

@@ -26,6 +26,7 @@ type Error struct {
 	Faults     *Faults       // for InvalidArguments; read it with FaultsOf
 	Response   *Response     // what the tool has chosen of an HTTP response
 	Origin     Origin        // what has failed, where Reason doesn't tell
+	Public     string        // what every caller may read of Message; read it with PublicText
 
 	class error // set for reasons that this program doesn't know
 	cause error // stays on this side of the wire
@@ -57,17 +58,23 @@ type Exit struct {
 	Stderr []string // its last lines
 }
 
-// New makes an error of a reason. The verb %q cuts strings of more than 256 bytes.
+// New makes an error of a reason. The verb %q cuts strings of more than 256 bytes. If an error among args has a private
+// text, the new error's [Error.PublicText] leaves that text out.
 func New(r Reason, format string, args ...any) *Error {
 	shorten(args)
-	return &Error{Reason: r, Message: fmt.Sprintf(format, args...)}
+	e := &Error{Reason: r, Message: fmt.Sprintf(format, args...)}
+	if public := withPublic(args); public != nil && r != StartFailed && r != InvalidResult {
+		e.Public = fmt.Sprintf(format, public...)
+	} else if mayQuoteStart(r) {
+		e.Public = e.Message
+	}
+	return e
 }
 
 // Wrap makes an error of a reason with a cause, which errors.Is and errors.As
-// find and which doesn't cross the wire except as text. Strings are cut as by [New].
+// find and which doesn't cross the wire except as text. Its texts are made as by [New].
 func Wrap(r Reason, cause error, format string, args ...any) *Error {
-	shorten(args)
-	return &Error{Reason: r, Message: fmt.Sprintf(format, args...) + ": " + cause.Error(), cause: cause}
+	return New(r, "%v: %v", MessageOf(New(r, format, args...)), cause).Because(cause)
 }
 
 // Because sets the cause of e, and returns e. errors.Is and errors.As find the cause, but its

@@ -87,7 +87,7 @@ func trailerSize(p *snakepitv1.Error, text string) int {
 }
 
 func cutError(p *snakepitv1.Error, size int) {
-	p.Message = cutEnd(p.GetMessage(), size/2)
+	p.Message, p.Public = cutEnd(p.GetMessage(), size/2), cutEnd(p.GetPublic(), size/2)
 	for _, s := range []*string{&p.Reason, &p.Class, &p.Path, &p.Hint} {
 		*s = cutEnd(*s, size/8)
 	}

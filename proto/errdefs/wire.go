@@ -53,6 +53,7 @@ func ToProto(err error) *snakepitv1.Error {
 		Ran:          e.Ran,
 		Response:     e.Response.toProto(),
 		Origin:       string(e.Origin),
+		Public:       e.Public,
 	}
 	e.Faults.addTo(out)
 	if w := e.Where; w != (Where{}) {
@@ -87,6 +88,7 @@ func FromProto(in *snakepitv1.Error) *Error {
 		Faults:     faultsIn(in),
 		Response:   responseOf(in.GetResponse()),
 		Origin:     Origin(in.GetOrigin()),
+		Public:     in.GetPublic(),
 	}
 	if w := in.GetWhere(); w != nil {
 		e.Where = Where{Node: w.GetNode(), Pool: w.GetPool(), Worker: w.GetWorker(), Session: w.GetSession(), Tool: w.GetTool(), Call: w.GetCall()}

@@ -206,7 +206,7 @@ func (r *namedRun) endUnstarted(err error) {
 		return
 	}
 	if calls.Interrupted(err) && !errdefs.MayHaveRun(err) { // Its caller would ask again and again after that error.
-		e := errdefs.New(errdefs.NoWorkers, "the job hasn't run, and won't: %s", errdefs.Of(err).Message)
+		e := errdefs.New(errdefs.NoWorkers, "the job hasn't run, and won't: %s", errdefs.MessageOf(err))
 		e.Hint = "start it again, with a new key if it had one"
 		err = e
 	}

@@ -3,21 +3,17 @@
 package conceal
 
 import (
-	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"regexp"
 	"strings"
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/internal/calls"
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -28,20 +24,10 @@ const (
 	maxRemembered = 4096
 	maxLogged     = 16 << 10
 
-	idMark = "internal error "
-	// quotedStart begins the error of a failed start inside the message of another error, such as no_workers.
-	quotedStart = string(errdefs.StartFailed) + ": "
-	// quotedException begins a hook's exception inside the message of an error of the host.
-	quotedException = string(errdefs.PythonException) + ": "
+	idMark = ": internal error "
 
 	logHint       = "the host's log has the text under this id"
 	exceptionHint = logHint + "; to show its callers a text, a tool raises a class of snakepit.errors"
-)
-
-var (
-	// leadingType finds an exception's type in an error's message, where a hook's name may stand before it.
-	leadingType = regexp.MustCompile(`^(?:on_\w+: )?\*?[\w.]+(?:: |$)`)
-	onlyID      = regexp.MustCompile("^" + idMark + `[0-9a-f]{12}$`)
 )
 
 // Log writes the concealed texts. It's safe for concurrent use. A nil Log conceals, and writes nothing.
@@ -69,25 +55,13 @@ func Of(ctx context.Context) *Log {
 	return l
 }
 
-// Error returns a copy of an error without tracebacks, stacks, a worker's output and concealed texts. An error that
+// Error returns a copy of an error without tracebacks, stacks, a worker's output and private texts. An error that
 // it has returned before stays as it is.
 func (l *Log) Error(err error) *errdefs.Error {
-	e := *errdefs.Of(err)
+	whole := errdefs.Of(err)
+	e := *whole
 	e.Diagnosis, e.Exit = nil, nil
-	kept, isConcealed := withoutQuote(e.Reason, e.Message, e.Path)
-	hint := logHint
-	if e.Reason == errdefs.InvalidResult {
-		hint = strings.TrimPrefix(e.Hint+"; "+logHint, "; ")
-	}
-	if !isConcealed && calls.IsUnexpected(&e) {
-		kept, isConcealed = names.Cut(e.Exception.Type)+": ", true
-		hint = exceptionHint
-	}
-	if before, rest, quotes := strings.Cut(e.Message, quotedException); !isConcealed && quotes && !e.Ran && !onlyID.MatchString(rest) {
-		kept, isConcealed = before+quotedException, true
-	}
-	if !isConcealed {
-		e.Hint, _, _ = strings.Cut(e.Hint, ": "+quotedStart)
+	if !whole.IsPrivate() {
 		e.Exception = withoutCode(e.Exception)
 		return &e
 	}
@@ -96,49 +70,34 @@ func (l *Log) Error(err error) *errdefs.Error {
 		traceback = x.Traceback
 		e.Exception = &errdefs.Exception{Type: x.Type, Bases: x.Bases}
 	}
-	e.Message = kept + idMark + l.write(e.Where, strings.TrimSuffix(e.Message+"; "+e.Hint, "; "), traceback)
-	e.Hint, e.Faults = hint, nil
-	if e.Origin == errdefs.OriginHook {
-		e.Hint += "; the tool hasn't run"
-	}
+	e.Message = whole.PublicText() + idMark + l.write(e.Where, strings.TrimSuffix(e.Message+"; "+e.Hint, "; "), traceback)
+	e.Public, e.Hint, e.Faults = e.Message, hintFor(whole), nil
 	return &e
 }
 
-// Failure returns the error in a stored job's state without its concealed text.
+// hintFor replaces the hint of a private error. Only the hint of an invalid result is known to quote nothing.
+func hintFor(e *errdefs.Error) string {
+	hint := logHint
+	switch {
+	case e.Reason == errdefs.InvalidResult:
+		hint = strings.TrimPrefix(e.Hint+"; "+logHint, "; ")
+	case e.Reason != errdefs.StartFailed && e.IsUnexpected():
+		hint = exceptionHint
+	}
+	if e.Origin == errdefs.OriginHook {
+		hint += "; the tool hasn't run"
+	}
+	return hint
+}
+
+// Failure returns the error in a stored job's state without its private text.
 func (l *Log) Failure(job jobwire.Job) *jobwire.Failure {
 	f := job.Error
-	if f == nil {
-		return nil
-	}
-	kept, isConcealed := withoutQuote(errdefs.Reason(f.Reason), f.Message, "")
-	if !isConcealed && f.Reason == string(errdefs.PythonException) && !f.IsPublic {
-		kept, isConcealed = strings.TrimSuffix(cmp.Or(leadingType.FindString(f.Message), "an exception"), ": ")+": ", true
-	}
-	if !isConcealed {
+	if f == nil || f.PublicText() == f.Message {
 		return f
 	}
 	where := errdefs.Where{Pool: job.Pool, Session: job.Session, Tool: job.Tool, Call: job.ID}
-	return &jobwire.Failure{Reason: f.Reason, Message: kept + idMark + l.write(where, f.Message, "")}
-}
-
-// withoutQuote returns the beginning of a message whose rest may quote an exception. An invalid result quotes that of
-// a validator, a serializer or pickle. A failed start quotes that of an import, or the output of a worker or a build.
-func withoutQuote(reason errdefs.Reason, message, path string) (kept string, hasQuote bool) {
-	before, _, hasQuote := strings.Cut(message, quotedStart)
-	kept = before + quotedStart
-	if reason == errdefs.StartFailed {
-		kept, hasQuote = "a worker couldn't start: ", true
-	}
-	if reason == errdefs.InvalidResult {
-		kept, hasQuote = "the tool's result doesn't fit its hint, or can't be encoded: ", true
-		if path != "" {
-			kept = path + ": " + kept
-		}
-		if strings.HasPrefix(message, checkpoint.LeftOutText) {
-			kept = checkpoint.LeftOutText
-		}
-	}
-	return kept, hasQuote && !onlyID.MatchString(strings.TrimPrefix(message, kept))
+	return &jobwire.Failure{Reason: f.Reason, Message: f.PublicText() + idMark + l.write(where, f.Message, "")}
 }
 
 // withoutCode copies an exception whose text is public. The original error may have other readers.

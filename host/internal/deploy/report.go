@@ -137,12 +137,18 @@ func (r *Reconciler) Summary() *snakepitv1.DeployState {
 }
 
 // Warnings has a sentence for each live node that can't run the version in force.
-func (r *Reconciler) Warnings() (all []string) {
+// Only with isWhole does it give their errors, which may quote the code.
+func (r *Reconciler) Warnings(isWhole bool) (all []string) {
 	s := bundle.Rollout{DeployState: r.State()}
 	for _, n := range s.Live() {
-		if n.GetError() != "" {
-			all = append(all, fmt.Sprintf("node %s can't run the deployed version %d: %s", n.GetName(), s.GetCurrent(), n.GetError()))
+		if n.GetError() == "" {
+			continue
 		}
+		why := "the role operate shows why"
+		if isWhole {
+			why = n.GetError()
+		}
+		all = append(all, fmt.Sprintf("node %s can't run the deployed version %d: %s", n.GetName(), s.GetCurrent(), why))
 	}
 	return all
 }

@@ -250,7 +250,8 @@ func refuseLeftOut(d *dict) error {
 	if len(leftOut) == 0 || !d.settings().Sync {
 		return nil
 	}
-	e := errdefs.New(errdefs.InvalidResult, "%s%s", checkpoint.LeftOutText, describeLeftOut(leftOut))
+	e := errdefs.New(errdefs.InvalidResult, "%s: %s", checkpoint.LeftOutText, describeLeftOut(leftOut))
+	e.Public = checkpoint.LeftOutText
 	e.Hint = "the last complete checkpoint is kept, and no later change is stored until a call has removed these values; keep such objects in a resource of the session"
 	e.MayHaveRun, e.Ran = true, true
 	return e

@@ -20,7 +20,7 @@ func CheckCopy(ctx context.Context, from, to driver.SessionID) error {
 		return err
 	}
 	if err := driver.ValidateSessionID(to); err != nil {
-		return errdefs.New(errdefs.InvalidArguments, "the copy needs another id: %s", errdefs.Of(err).Message)
+		return errdefs.New(errdefs.InvalidArguments, "the copy needs another id: %s", errdefs.MessageOf(err))
 	}
 	if from == to {
 		return errdefs.New(errdefs.Conflict, "session %q can't be copied to its own id", names.Cut(string(from)))

@@ -163,7 +163,7 @@ func (l *Layer) Snapshot(ctx context.Context, path string) (written bool, err er
 	if errdefs.ReasonOf(err) != errdefs.HostUnreachable {
 		return err == nil, err
 	}
-	e := errdefs.New(errdefs.Internal, "no backup is written, because %s can't be copied: %s", jobstore.File, errdefs.Of(err).Message)
+	e := errdefs.New(errdefs.Internal, "no backup is written, because %s can't be copied: %s", jobstore.File, errdefs.MessageOf(err))
 	e.Hint = "if the file is damaged, stop the host and move its folder away, or restore a backup"
 	return false, e
 }

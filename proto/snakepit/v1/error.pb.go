@@ -61,7 +61,10 @@ type Error struct {
 	// What has failed, where the reason doesn't tell: "hook" (one that prepares the call's session), "port" (the HTTP
 	// port, before it served the request) or "host_tool" (whose error's text is only in a log). Mostly empty.
 	// Between nodes, "job" says that a job has followed its session.
-	Origin        string `protobuf:"bytes,18,opt,name=origin,proto3" json:"origin,omitempty"`
+	Origin string `protobuf:"bytes,18,opt,name=origin,proto3" json:"origin,omitempty"`
+	// What a caller that isn't an operator may read of the message, which may quote an exception. If it's empty, the reason
+	// and the exception decide. Who passes an error on keeps this field.
+	Public        string `protobuf:"bytes,19,opt,name=public,proto3" json:"public,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -218,6 +221,13 @@ func (x *Error) GetResponse() *ErrorResponse {
 func (x *Error) GetOrigin() string {
 	if x != nil {
 		return x.Origin
+	}
+	return ""
+}
+
+func (x *Error) GetPublic() string {
+	if x != nil {
+		return x.Public
 	}
 	return ""
 }
@@ -756,7 +766,7 @@ var File_snakepit_v1_error_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_error_proto_rawDesc = "" +
 	"\n" +
-	"\x17snakepit/v1/error.proto\x12\vsnakepit.v1\"\xe7\x04\n" +
+	"\x17snakepit/v1/error.proto\x12\vsnakepit.v1\"\xff\x04\n" +
 	"\x05Error\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12 \n" +
@@ -779,7 +789,8 @@ const file_snakepit_v1_error_proto_rawDesc = "" +
 	"\vmore_faults\x18\x10 \x01(\bR\n" +
 	"moreFaults\x126\n" +
 	"\bresponse\x18\x11 \x01(\v2\x1a.snakepit.v1.ErrorResponseR\bresponse\x12\x16\n" +
-	"\x06origin\x18\x12 \x01(\tR\x06origin\"3\n" +
+	"\x06origin\x18\x12 \x01(\tR\x06origin\x12\x16\n" +
+	"\x06public\x18\x13 \x01(\tR\x06public\"3\n" +
 	"\x05Fault\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\"\xd2\x01\n" +

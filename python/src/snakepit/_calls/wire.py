@@ -49,6 +49,8 @@ _RETRIED_CLASSES: Final = frozenset({"exhausted", "unavailable", "not_leader", "
 NOT_BEGUN: Final = "_not_begun"
 # The attribute of call_not_found: a call that was sent within so many seconds has never run.
 HORIZON: Final = "_horizon"
+# The attribute with what every caller may read of a host's error, for a tool that passes it on.
+_PUBLIC: Final = "_public"
 
 
 def cut(text: str, size: int = MAX_TEXT) -> str:
@@ -250,6 +252,7 @@ def to_proto(e: errors.Error) -> error_pb2.Error:
         ran=e.ran is True,
         response=response.to_proto(e),
         origin=vars(e).get(origins.ATTRIBUTE, ""),
+        public=cut(vars(e).get(_PUBLIC, "")),
     )
     _add_faults(out, e)
     setattr(out, "class", e.class_name)
@@ -336,6 +339,7 @@ def from_proto(p: error_pb2.Error) -> errors.Error:
         "ran": p.ran,
         "more_faults": p.more_faults,
         HORIZON: p.horizon_us / 1e6,
+        _PUBLIC: p.public,
         origins.ATTRIBUTE: p.origin,
     }
     vars(error).update({name: value for name, value in further.items() if value})
@@ -385,7 +389,7 @@ def _trailer_size(p: error_pb2.Error, text: str) -> int:
 def _cut_error(full: error_pb2.Error, size: int) -> error_pb2.Error:
     p = error_pb2.Error()
     p.CopyFrom(full)
-    p.message = _cut_end(p.message, size // 2)
+    p.message, p.public = _cut_end(p.message, size // 2), _cut_end(p.public, size // 2)
     p.hint, p.path = _cut_end(p.hint, size // 8), _cut_end(p.path, size // 8)
     kept = len(_first((fault.path + fault.detail for fault in p.faults), size))
     p.more_faults |= kept < len(p.faults)

@@ -14,7 +14,7 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17snakepit/v1/error.proto\x12\x0bsnakepit.v1\"\xc6\x03\n\x05\x45rror\x12\x0e\n\x06reason\x18\x01 \x01(\t\x12\x0f\n\x07message\x18\x02 \x01(\t\x12\x14\n\x0cmay_have_run\x18\x03 \x01(\x08\x12\x0c\n\x04path\x18\x04 \x01(\t\x12\x0c\n\x04hint\x18\x05 \x01(\t\x12!\n\x05where\x18\x06 \x01(\x0b\x32\x12.snakepit.v1.Where\x12)\n\texception\x18\x07 \x01(\x0b\x32\x16.snakepit.v1.Exception\x12\x1f\n\x04\x65xit\x18\x08 \x01(\x0b\x32\x11.snakepit.v1.Exit\x12\x16\n\x0eretry_after_us\x18\t \x01(\x04\x12\r\n\x05\x63lass\x18\n \x01(\t\x12)\n\tdiagnosis\x18\x0b \x01(\x0b\x32\x16.snakepit.v1.Diagnosis\x12\x12\n\nhorizon_us\x18\x0c \x01(\x04\x12\x11\n\tnot_begun\x18\r \x01(\x08\x12\x0b\n\x03ran\x18\x0e \x01(\x08\x12\"\n\x06\x66\x61ults\x18\x0f \x03(\x0b\x32\x12.snakepit.v1.Fault\x12\x13\n\x0bmore_faults\x18\x10 \x01(\x08\x12,\n\x08response\x18\x11 \x01(\x0b\x32\x1a.snakepit.v1.ErrorResponse\x12\x0e\n\x06origin\x18\x12 \x01(\t\"%\n\x05\x46\x61ult\x12\x0c\n\x04path\x18\x01 \x01(\t\x12\x0e\n\x06\x64\x65tail\x18\x02 \x01(\t\"\xa7\x01\n\rErrorResponse\x12\x0e\n\x06status\x18\x01 \x01(\r\x12\x38\n\x07headers\x18\x02 \x03(\x0b\x32\'.snakepit.v1.ErrorResponse.HeadersEntry\x12\x0e\n\x06\x64\x65tail\x18\x03 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x04 \x01(\t\x1a.\n\x0cHeadersEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"e\n\tDiagnosis\x12&\n\x05stack\x18\x01 \x03(\x0b\x32\x17.snakepit.v1.StackFrame\x12\x0b\n\x03log\x18\x02 \x03(\t\x12\x0e\n\x06memory\x18\x03 \x01(\x04\x12\x13\n\x0brun_time_us\x18\x04 \x01(\x04\":\n\nStackFrame\x12\x0c\n\x04\x66ile\x18\x01 \x01(\t\x12\x0c\n\x04line\x18\x02 \x01(\x03\x12\x10\n\x08\x66unction\x18\x03 \x01(\t\"`\n\x05Where\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x0c\n\x04pool\x18\x02 \x01(\t\x12\x0e\n\x06worker\x18\x03 \x01(\t\x12\x0f\n\x07session\x18\x04 \x01(\t\x12\x0c\n\x04tool\x18\x05 \x01(\t\x12\x0c\n\x04\x63\x61ll\x18\x06 \x01(\t\"\x92\x02\n\tException\x12\x0c\n\x04type\x18\x01 \x01(\t\x12\r\n\x05\x62\x61ses\x18\x02 \x03(\t\x12\x0f\n\x07message\x18\x03 \x01(\t\x12\x11\n\ttraceback\x18\x04 \x01(\t\x12\r\n\x05notes\x18\x05 \x03(\t\x12\x34\n\x07\x64\x65tails\x18\x06 \x03(\x0b\x32#.snakepit.v1.Exception.DetailsEntry\x12&\n\x06\x63\x61uses\x18\x07 \x03(\x0b\x32\x16.snakepit.v1.Exception\x12\'\n\x07members\x18\x08 \x03(\x0b\x32\x16.snakepit.v1.Exception\x1a.\n\x0c\x44\x65tailsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"4\n\x04\x45xit\x12\x0c\n\x04\x63ode\x18\x01 \x01(\x05\x12\x0e\n\x06signal\x18\x02 \x01(\t\x12\x0e\n\x06stderr\x18\x03 \x03(\tB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17snakepit/v1/error.proto\x12\x0bsnakepit.v1\"\xd6\x03\n\x05\x45rror\x12\x0e\n\x06reason\x18\x01 \x01(\t\x12\x0f\n\x07message\x18\x02 \x01(\t\x12\x14\n\x0cmay_have_run\x18\x03 \x01(\x08\x12\x0c\n\x04path\x18\x04 \x01(\t\x12\x0c\n\x04hint\x18\x05 \x01(\t\x12!\n\x05where\x18\x06 \x01(\x0b\x32\x12.snakepit.v1.Where\x12)\n\texception\x18\x07 \x01(\x0b\x32\x16.snakepit.v1.Exception\x12\x1f\n\x04\x65xit\x18\x08 \x01(\x0b\x32\x11.snakepit.v1.Exit\x12\x16\n\x0eretry_after_us\x18\t \x01(\x04\x12\r\n\x05\x63lass\x18\n \x01(\t\x12)\n\tdiagnosis\x18\x0b \x01(\x0b\x32\x16.snakepit.v1.Diagnosis\x12\x12\n\nhorizon_us\x18\x0c \x01(\x04\x12\x11\n\tnot_begun\x18\r \x01(\x08\x12\x0b\n\x03ran\x18\x0e \x01(\x08\x12\"\n\x06\x66\x61ults\x18\x0f \x03(\x0b\x32\x12.snakepit.v1.Fault\x12\x13\n\x0bmore_faults\x18\x10 \x01(\x08\x12,\n\x08response\x18\x11 \x01(\x0b\x32\x1a.snakepit.v1.ErrorResponse\x12\x0e\n\x06origin\x18\x12 \x01(\t\x12\x0e\n\x06public\x18\x13 \x01(\t\"%\n\x05\x46\x61ult\x12\x0c\n\x04path\x18\x01 \x01(\t\x12\x0e\n\x06\x64\x65tail\x18\x02 \x01(\t\"\xa7\x01\n\rErrorResponse\x12\x0e\n\x06status\x18\x01 \x01(\r\x12\x38\n\x07headers\x18\x02 \x03(\x0b\x32\'.snakepit.v1.ErrorResponse.HeadersEntry\x12\x0e\n\x06\x64\x65tail\x18\x03 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x04 \x01(\t\x1a.\n\x0cHeadersEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"e\n\tDiagnosis\x12&\n\x05stack\x18\x01 \x03(\x0b\x32\x17.snakepit.v1.StackFrame\x12\x0b\n\x03log\x18\x02 \x03(\t\x12\x0e\n\x06memory\x18\x03 \x01(\x04\x12\x13\n\x0brun_time_us\x18\x04 \x01(\x04\":\n\nStackFrame\x12\x0c\n\x04\x66ile\x18\x01 \x01(\t\x12\x0c\n\x04line\x18\x02 \x01(\x03\x12\x10\n\x08\x66unction\x18\x03 \x01(\t\"`\n\x05Where\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x0c\n\x04pool\x18\x02 \x01(\t\x12\x0e\n\x06worker\x18\x03 \x01(\t\x12\x0f\n\x07session\x18\x04 \x01(\t\x12\x0c\n\x04tool\x18\x05 \x01(\t\x12\x0c\n\x04\x63\x61ll\x18\x06 \x01(\t\"\x92\x02\n\tException\x12\x0c\n\x04type\x18\x01 \x01(\t\x12\r\n\x05\x62\x61ses\x18\x02 \x03(\t\x12\x0f\n\x07message\x18\x03 \x01(\t\x12\x11\n\ttraceback\x18\x04 \x01(\t\x12\r\n\x05notes\x18\x05 \x03(\t\x12\x34\n\x07\x64\x65tails\x18\x06 \x03(\x0b\x32#.snakepit.v1.Exception.DetailsEntry\x12&\n\x06\x63\x61uses\x18\x07 \x03(\x0b\x32\x16.snakepit.v1.Exception\x12\'\n\x07members\x18\x08 \x03(\x0b\x32\x16.snakepit.v1.Exception\x1a.\n\x0c\x44\x65tailsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"4\n\x04\x45xit\x12\x0c\n\x04\x63ode\x18\x01 \x01(\x05\x12\x0e\n\x06signal\x18\x02 \x01(\t\x12\x0e\n\x06stderr\x18\x03 \x03(\tB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -27,23 +27,23 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_EXCEPTION_DETAILSENTRY']._loaded_options = None
   _globals['_EXCEPTION_DETAILSENTRY']._serialized_options = b'8\001'
   _globals['_ERROR']._serialized_start=41
-  _globals['_ERROR']._serialized_end=495
-  _globals['_FAULT']._serialized_start=497
-  _globals['_FAULT']._serialized_end=534
-  _globals['_ERRORRESPONSE']._serialized_start=537
-  _globals['_ERRORRESPONSE']._serialized_end=704
-  _globals['_ERRORRESPONSE_HEADERSENTRY']._serialized_start=658
-  _globals['_ERRORRESPONSE_HEADERSENTRY']._serialized_end=704
-  _globals['_DIAGNOSIS']._serialized_start=706
-  _globals['_DIAGNOSIS']._serialized_end=807
-  _globals['_STACKFRAME']._serialized_start=809
-  _globals['_STACKFRAME']._serialized_end=867
-  _globals['_WHERE']._serialized_start=869
-  _globals['_WHERE']._serialized_end=965
-  _globals['_EXCEPTION']._serialized_start=968
-  _globals['_EXCEPTION']._serialized_end=1242
-  _globals['_EXCEPTION_DETAILSENTRY']._serialized_start=1196
-  _globals['_EXCEPTION_DETAILSENTRY']._serialized_end=1242
-  _globals['_EXIT']._serialized_start=1244
-  _globals['_EXIT']._serialized_end=1296
+  _globals['_ERROR']._serialized_end=511
+  _globals['_FAULT']._serialized_start=513
+  _globals['_FAULT']._serialized_end=550
+  _globals['_ERRORRESPONSE']._serialized_start=553
+  _globals['_ERRORRESPONSE']._serialized_end=720
+  _globals['_ERRORRESPONSE_HEADERSENTRY']._serialized_start=674
+  _globals['_ERRORRESPONSE_HEADERSENTRY']._serialized_end=720
+  _globals['_DIAGNOSIS']._serialized_start=722
+  _globals['_DIAGNOSIS']._serialized_end=823
+  _globals['_STACKFRAME']._serialized_start=825
+  _globals['_STACKFRAME']._serialized_end=883
+  _globals['_WHERE']._serialized_start=885
+  _globals['_WHERE']._serialized_end=981
+  _globals['_EXCEPTION']._serialized_start=984
+  _globals['_EXCEPTION']._serialized_end=1258
+  _globals['_EXCEPTION_DETAILSENTRY']._serialized_start=1212
+  _globals['_EXCEPTION_DETAILSENTRY']._serialized_end=1258
+  _globals['_EXIT']._serialized_start=1260
+  _globals['_EXIT']._serialized_end=1312
 # @@protoc_insertion_point(module_scope)
