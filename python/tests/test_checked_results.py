@@ -91,7 +91,7 @@ MISFITS = [
     (tuple[int, str], (1, 2), "$[1]"),
     (tuple[int, str], (1,), "$"),
     (dict[str, int], {"a": "1"}, "$[...]"),
-    (dict[str, int], {1: 1}, "$[...]"),
+    (dict[str, int], {1.5: 1}, "$[...]"),
     (Row, {"id": 1}, "$.price"),
     (Row, {"id": 1, "cost": 2.5}, "$.price"),
     (list[Row], [ROW, ROW | {"note": 3}], "$[1].note"),

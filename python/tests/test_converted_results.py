@@ -1,8 +1,11 @@
 """A result that fits its hint by a conversion reaches the caller converted."""
 
+import contextlib
 import dataclasses
 import datetime as dt
+import json
 import math
+import sqlite3
 from decimal import Decimal
 from pathlib import PurePosixPath
 from typing import Annotated, Any
@@ -12,7 +15,9 @@ import msgspec
 import numpy as np
 import pandas as pd
 import pytest
-from pydantic import AfterValidator, BaseModel, Field
+from matplotlib.figure import Figure
+from pydantic import AfterValidator, BaseModel, Field, computed_field
+from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 from typing_extensions import TypedDict
 
 from snakepit import errors, tool
@@ -123,3 +128,120 @@ def test_row_never_gets_the_values_of_the_row_that_a_validator_has_put_in_its_pl
 
     with Harness(rank) as tools:
         assert tools.call("rank") == {"count": 2, "rows": rows}
+
+
+class Profile(BaseModel):
+    user_name: str = Field(alias="userName")
+    plan: str = "free"
+    tags: list[str] = []
+    hidden: str = Field("x", exclude=True)
+
+    @computed_field
+    @property
+    def initial(self) -> str:
+        return self.user_name[0]
+
+
+class Limits(BaseModel):
+    a: int
+    most: int = 3
+
+
+class Team(BaseModel):
+    lead: Limits
+    rest: Annotated[list[Limits], AfterValidator(lambda rows: rows[::-1])] = []
+
+
+@dataclasses.dataclass
+class Quota:
+    a: int
+    most: int = 3
+
+
+class Flagged(TypedDict):
+    a: bool
+
+
+class Base(DeclarativeBase): ...
+
+
+class Stored(Base):
+    __tablename__ = "stored"
+    a: Mapped[int] = mapped_column(primary_key=True)
+    secret: Mapped[str]
+
+
+def row_of_sqlite():
+    with contextlib.closing(sqlite3.connect(":memory:")) as db:
+        db.row_factory = sqlite3.Row
+        return db.execute("select 1 as a").fetchone()
+
+
+ROW = row_of_sqlite()
+STORED = Stored(a=1, secret="s")  # noqa: S106
+OTHER = dataclasses.make_dataclass("Other", ["a"])(1)
+FULL = {"a": 1, "most": 3}
+
+
+@pytest.mark.parametrize("declared", [False, True])
+@pytest.mark.parametrize(
+    ("hint", "value", "expected"),
+    [
+        *(
+            case
+            for hint in (Limits, Quota)
+            for value in ({"a": 1}, ROW, STORED, OTHER, pd.Series({"a": 1}))
+            for case in [
+                (hint, value, FULL),
+                (list[hint], [value, FULL], [FULL, FULL]),
+                (dict[str, hint | None], {"k": value}, {"k": FULL}),
+            ]
+        ),
+        (Team, {"lead": STORED}, {"lead": FULL, "rest": []}),
+        (
+            Team,
+            {"lead": {"a": 1}, "rest": [{"a": 1}, {"a": 2}]},
+            {"lead": FULL, "rest": [{"a": 2, "most": 3}, FULL]},
+        ),
+        (Flagged, ROW, {"a": True}),
+        (Flagged, STORED, {"a": True}),
+        (list[Flagged], [{"a": 0}, {"a": np.int64(1)}], [{"a": False}, {"a": True}]),
+        (bool | int, 1, 1),
+        (dict, ROW, {"a": 1}),
+        (list[dict[str, int]], [ROW], [{"a": 1}]),
+        (list[tuple[int]], [ROW], [[1]]),
+        (dict[str, int], {2024: 1, np.int64(2): 2, "a": 3}, {"2024": 1, "2": 2, "a": 3}),
+    ],
+)
+def test_each_caller_gets_the_same_declared_fields(hint, value, expected, declared):
+    got = sent(hint, value, declared=declared)
+    assert json.dumps(got, sort_keys=True, default=int) == json.dumps(expected, sort_keys=True)
+
+
+def test_whole_result_has_the_declared_fields_beside_its_other_keys():
+    row = {"userName": "ann", "more": 1}
+    fields = {"user_name": "ann", "plan": "free", "tags": [], "initial": "a"}
+    assert sent(Profile, row, declared=True) == fields
+    assert sent(Profile, row) == row | fields
+    assert sent(list[Profile], [row]) == [row | fields]
+
+
+@pytest.mark.parametrize(
+    ("hint", "value", "text"),
+    [
+        (bool, 2, "Expected `bool`"),
+        (str, 1, "Expected `str`"),
+        (dict[str, int], {1: 1, "1": 2}, "Expected `str`"),
+        (dict[str, int], {True: 1}, "Expected `str`"),
+    ],
+)
+def test_conversion_that_would_lose_something_is_refused(hint, value, text):
+    with pytest.raises(errors.InvalidResultError, match=text):
+        sent(hint, value)
+
+
+@pytest.mark.parametrize("hint", [Figure, Any, list[Figure], dict[str, Any]])
+def test_figure_is_a_file_for_each_caller(hint):
+    value = {list[Figure]: [Figure()], dict[str, Any]: {"a": Figure()}}.get(hint) or Figure()
+    assert "PNG" in repr(sent(hint, value))
+    assert sent(hint, value) == sent(hint, value, declared=True)

@@ -405,7 +405,8 @@ class Call:
 
     def _encode(self, value: object, result: Result) -> _values.Parts:
         request = self.request
-        if not self._is_shaped and (type(value) in result.exact_types or result.takes_any):
+        fits = type(value) in result.exact_types or (result.takes_any and not figures.may_exist())
+        if fits and not self._is_shaped:
             return request.codec.encode_parts(value, strict=self.strict)
         return result.encode(
             value,

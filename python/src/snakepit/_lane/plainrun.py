@@ -14,6 +14,7 @@ from snakepit._calls.call import Encoded
 from snakepit._calls.execution import async_result_of, end_child, result_of
 from snakepit._telemetry import tracing
 from snakepit._tools.results.result import DEFAULT_KNOBS
+from snakepit._values import figures
 from snakepit._values.codec import MSGPACK, TABLES
 
 if TYPE_CHECKING:
@@ -97,7 +98,7 @@ def _encoded(plain: PlainCall, value: Any) -> _values.Parts:
             declared=asked.declared,
             pictures=mcpclient.pictures_for(asked.metadata or {}),
         )
-    elif type(value) in result.exact_types or result.takes_any:
+    elif type(value) in result.exact_types or (result.takes_any and not figures.may_exist()):
         parts = _values.encode_parts(value, dispatcher.strict, asked.tables)
     else:
         parts = result.encode_whole(value, dispatcher.strict, asked.tables)

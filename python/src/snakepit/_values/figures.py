@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import io
+import sys
 from typing import Any, Final
 
 from snakepit._values.libraries import imported
@@ -17,6 +18,11 @@ _FORMATS: Final = {
     "image/svg+xml": "svg",
     "application/pdf": "pdf",
 }
+
+
+def may_exist() -> bool:
+    """Tells quickly whether a result may have a figure."""
+    return "matplotlib.figure" in sys.modules
 
 
 def figure_of(value: Any) -> Any:

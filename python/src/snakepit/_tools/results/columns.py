@@ -12,7 +12,7 @@ import contextlib
 import functools
 import operator
 from collections.abc import Callable, Collection
-from itertools import chain
+from itertools import chain, repeat
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
@@ -198,6 +198,7 @@ class _Records:
             for key, is_required, part in fields
         ]
         own = node.fields if isinstance(node, Declared) else ()
+        self._filled = node.defaults if isinstance(node, Declared) else {}
         self._attributes = [operator.attrgetter(f.name) for f in own]
         has_aliases = isinstance(node, Declared) and bool(node.aliases)
         self._has_other_names = has_aliases or any(f.name != f.key for f in own)
@@ -218,6 +219,8 @@ class _Records:
         for key, read, is_required, part in self._fields:
             having = rows if is_required else [row for row in rows if key in row]
             count += len(having)
+            if len(having) < len(rows) and key in self._filled and not fitting.is_dumped:
+                return _each(self._node, rows, fitting)  # a row gets the field's default
             if not part.plain_types.issuperset(map(type, map(read, having))):
                 are_plain = part.test(list(map(read, having)), fitting) and are_plain
         return are_plain and count == sum(map(len, rows))
@@ -232,6 +235,7 @@ class _Records:
 def _model(node: Validated, around: tuple[Node, ...]) -> Test:
     """An instance fits. A dict must pass the model's validation."""
     fields = _plain_fields(node)
+    keys = {name for name, _, _ in fields or ()}
     of_dicts = None if fields is None else _Records(node, fields, around).test
 
     def test(values: Collection[Any], fitting: Fitting) -> bool:
@@ -240,7 +244,7 @@ def _model(node: Validated, around: tuple[Node, ...]) -> Test:
             return False
         if kinds != _ONLY_DICTS:
             return _each(node, values, fitting)
-        if of_dicts is not None:
+        if of_dicts is not None and all(map(operator.ge, map(dict.keys, values), repeat(keys))):
             return of_dicts(values, fitting)
         rows = list(values)
         fitting.note_rows(rows, inputs.instances_of(rows, node.kind), node.kind)

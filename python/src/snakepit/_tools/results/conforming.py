@@ -12,10 +12,16 @@ from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
 from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.scalars import Scalar
 from snakepit._tools.hints.unions import OneOf
-from snakepit._tools.results import forms, sources
-from snakepit._tools.results.containers import items_of
+from snakepit._tools.results import coerced, forms, sources
+from snakepit._tools.results.containers import is_row, items_of
 from snakepit._tools.results.declared import Declared, is_unset
-from snakepit._tools.results.fitting import as_hinted_scalar, fits_by_dtype
+from snakepit._tools.results.fitting import (
+    as_hinted_key,
+    as_hinted_scalar,
+    fits_by_dtype,
+    map_of_row,
+    source_for,
+)
 from snakepit._values.frames import frame_of
 
 if TYPE_CHECKING:
@@ -38,18 +44,26 @@ def conformed(node: Node, value: Any, fitting: Fitting) -> Any:
             return _record(node, value, fitting)
         case Sequence() | FixedTuple():
             return _items(node, value, fitting)
-        case Map() if isinstance(value, Mapping):
-            keys, items = node.parts()
-            made = {
-                conformed(keys, key, fitting): conformed(items, item, fitting)
-                for key, item in value.items()
-            }
-            return value if _same(made, value) and _same(made.values(), value.values()) else made
+        case Map():
+            return _entries(node, value, fitting)
         case Scalar():
             return as_hinted_scalar(node, value)
         case _:
             inner = next(iter(node.alternatives()), None)  # of an alias, or of an Annotated hint
             return value if inner is None else conformed(inner, value, fitting)
+
+
+def _entries(node: Map, value: Any, fitting: Fitting) -> Any:
+    if is_row(value) and hasattr(value, "keys"):
+        value = map_of_row(value)
+    if not isinstance(value, Mapping):
+        return value
+    keys, items = node.parts()
+    made = {
+        conformed(keys, as_hinted_key(keys, key, value), fitting): conformed(items, item, fitting)
+        for key, item in value.items()
+    }
+    return value if _same(made, value) and _same(made.values(), value.values()) else made
 
 
 def _items(node: Sequence | FixedTuple, value: Any, fitting: Fitting) -> Any:
@@ -69,11 +83,20 @@ def _record(node: Declared, value: Any, fitting: Fitting) -> Any:
         pairs = zip(node.fields, value, strict=True)
         return type(value)(conformed(f.node, item, fitting) for f, item in pairs)
     is_map = isinstance(value, Mapping)
+    if not (is_map or node.holds(value) or sources.has_no_fields(value)):
+        return _other_object(node, value, fitting)
     changed = {}
     for f in node.fields:
         name = f.key if is_map and f.key in value else f.name
         item = value.get(name, msgspec.UNSET) if is_map else getattr(value, name, msgspec.UNSET)
         made = item if is_unset(item) else conformed(f.node, item, fitting)
+        if (
+            is_unset(item)
+            and is_map
+            and not fitting.is_dumped
+            and node.key_of(f, aliases=True) not in value
+        ):
+            name, made = node.key_of(f, aliases=fitting.aliases), node.value_of(f, {})
         if made is not item:
             changed[name] = made
     if not changed or not (is_map or node.holds(value)):
@@ -87,6 +110,17 @@ def _record(node: Declared, value: Any, fitting: Fitting) -> Any:
     for name, made in changed.items():
         (msgspec.structs.force_setattr if is_struct else object.__setattr__)(twin, name, made)
     return twin
+
+
+def _other_object(node: Declared, value: Any, fitting: Fitting) -> Any:
+    """Gives a map with the declared fields, and with the others if the object could travel."""
+    row = None if fitting.is_dumped else coerced.as_sent(value)
+    given = source_for(node, value).given
+    fields = {f.key: given[f.name] for f in node.fields if f.name in given}
+    made = _record(node, fields, fitting)
+    if fitting.is_dumped:  # Shaping reads the object itself, and names its dropped fields
+        return value if made is fields else made
+    return {**node.tag, **(row if isinstance(row, Mapping) else {}), **made}
 
 
 def _same(made: Any, given: Any) -> bool:

@@ -23,7 +23,7 @@ from snakepit._tools.hints.instancefields import replaces_check
 from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.reader import Alias
-from snakepit._tools.hints.scalars import Anything, Scalar
+from snakepit._tools.hints.scalars import Anything, Scalar, without_numpy
 from snakepit._tools.hints.shapes import check_shape
 from snakepit._tools.hints.tensors import Tensor
 from snakepit._tools.hints.unions import OneOf
@@ -39,6 +39,7 @@ _OTHER_CLASS: Final = 2
 _NARROWER: Final[dict[Any, type]] = {int: bool, dt.date: dt.datetime}
 """Subclasses whose JSON isn't that of their base."""
 _SENT_AS_THEY_ARE: Final = frozenset({*EXACT, list, dict, tuple, set, frozenset})
+_MAX_KEY: Final = 1 << 64  # str refuses a huge int
 _OF_DTYPE: Final = {"b": bool, "i": int, "u": int, "f": float, "U": str}
 
 
@@ -88,12 +89,19 @@ class Fitting:
     """A part that fits would be sent as another type than its hint's."""
 
     def __init__(
-        self, *, is_check: bool = False, is_dumped: bool = False, has_tables: bool = False
+        self,
+        *,
+        is_check: bool = False,
+        is_dumped: bool = False,
+        has_tables: bool = False,
+        aliases: bool = False,
     ) -> None:
+        self.aliases = aliases
+        """The knob result_aliases."""
         self.keeps_frames = is_dumped or has_tables
         """The caller gets a data frame's rows without a conversion here."""
         self.rows: dict[tuple[Any, int], tuple[object, Any]] = {}
-        """Each dict in a model's place that needs another form, and that form, by model and id."""
+        """Each value in a model's place that needs another form, and that form, by model and id."""
         self.is_dumped = is_dumped
         """A Dumper gets the result next, and validates what stands for a model."""
         self._is_check = is_check  # else it chooses an option, which may take a number as it is
@@ -118,8 +126,8 @@ class Fitting:
             raise
 
     def note_rows(self, rows: list[Any], made: list[Any], kind: Any) -> None:
-        """Takes note of the dicts for a model whose validation has converted a value."""
-        for row, form in coerced.of_rows(rows, made, kind):
+        """Takes note of the dicts for a model whose validation has converted or added a value."""
+        for row, form in coerced.of_rows(rows, made, kind, aliases=self.aliases):
             self.rows[kind, id(row)] = row, form
             self.needs_conversion = True
 
@@ -217,12 +225,17 @@ class Fitting:
         if self._is_check and is_input and isinstance(value, Mapping):
             self.note_rows([value], [inputs.instance_of(value, [node.kind])], node.kind)
             return _OTHER_CLASS
-        if self._is_check and is_input:
-            value = sources.with_none_for_gaps(value, node.kind)
+        is_noted = self._is_check and is_input
+        given = sources.with_none_for_gaps(value, node.kind) if is_noted else value
         try:
-            return _OTHER_CLASS + sources.validated(value, node.kind)[1]
+            made, dropped = sources.validated(given, node.kind)
         except sys.modules["pydantic"].ValidationError as e:
-            raise sources.misfit_in(value, node.kind, e) from None
+            raise sources.misfit_in(given, node.kind, e) from None
+        if is_noted and not self.is_dumped:
+            form = coerced.of_value(value, made, aliases=self.aliases)
+            self.rows[node.kind, id(value)] = value, form
+            self.needs_conversion |= form is not value
+        return _OTHER_CLASS + dropped
 
     def _record(self, node: Declared, value: Any) -> int:
         source = source_for(node, value)
@@ -231,6 +244,9 @@ class Fitting:
             distance += 0 if type(value) is node.kind else _SUBCLASS
         elif not node.is_typed_dict or not isinstance(value, Mapping):
             distance += _OTHER_CLASS
+        if self._is_check and not self.is_dumped and not node.holds(value):
+            lacks_default = not node.defaults.keys() <= source.given.keys()
+            self.needs_conversion |= lacks_default or not isinstance(value, Mapping)
         for key, tag in node.tag.items():
             if source.given.get(key, tag) != tag:
                 msg = f"Expected {tag!r}"
@@ -284,13 +300,18 @@ class Fitting:
         ):
             return 0
         if self._is_check and is_row(value) and hasattr(value, "keys"):
-            value = dict(value)
+            value = map_of_row(value)
+            self.needs_conversion = True
         if not isinstance(value, Mapping):
             raise got(node.name, value)
         distance = 0
         for key, item in value.items():
+            sent = as_hinted_key(keys, key, value) if self._is_check else key
+            if sent is not key:
+                self.needs_conversion = True
+                distance += _OTHER_CLASS
             try:
-                distance += self.distance(keys, key) + self.distance(items, item)
+                distance += self.distance(keys, sent) + self.distance(items, item)
             except Misfit as e:
                 raise e.in_map(key) from None
         return distance
@@ -304,7 +325,32 @@ def as_hinted_scalar(node: Node, value: Any) -> Any:
     if node.hint is int and kind is not int:
         is_whole = isinstance(value, float) and value.is_integer()
         return int(value) if is_whole or kind.__name__ in ("bool", "bool_") else value
+    if node.hint is bool:  # SQLite and MySQL have no other form for it
+        return bool(value) if _is_integer(value) and value in (0, 1) else value
     return str(value) if node.hint is str and isinstance(value, UUID) else value
+
+
+def as_hinted_key(node: Node, key: Any, among: Mapping[Any, Any]) -> Any:
+    """Gives an integer for ``str`` the text that it has in JSON, unless that's another key."""
+    if node.hint is not str or not _is_integer(key) or abs(key) > _MAX_KEY:
+        return key
+    return key if str(key) in among else str(key)
+
+
+def map_of_row(row: Any) -> dict[Any, Any]:
+    """Gives the columns of a sqlite3.Row, or of its like.
+
+    Raises:
+        Misfit: two columns have one name.
+    """
+    found = dict(row)
+    if len(found) < len(row):
+        raise Misfit("Expected `object`, got a row in which two columns have one name")
+    return found
+
+
+def _is_integer(value: Any) -> bool:
+    return type(without_numpy(value)) is int
 
 
 def _has_code(node: Validated) -> bool:

@@ -141,7 +141,6 @@ class Result:
             strict: a value that can't be encoded is an error, not a marker.
             declared: the caller asks for what the schema says.
             pictures: the media type of images as files; empty for any, and None for their pixels.
-                With this or declared, figures are files.
             sent_figures: gets the figures, to be closed later. Without it they are closed at once.
 
         Raises:
@@ -164,7 +163,7 @@ class Result:
         # A model's validators may change the dicts that they get, and those are sent as they are.
         checks_last = needs_check and not filters and self._has_validators
         if needs_check and not checks_last:
-            value, is_plain = self._checked(value, codec, is_dumped=filters)
+            value, is_plain = self._checked(value, codec, knobs, is_dumped=filters)
             is_plain = is_plain and codec is not JSON
             if is_plain and (not filters or self._plan(aliases=knobs.aliases).keeps_plain):
                 data = _values.encode_plain(value)
@@ -172,7 +171,7 @@ class Result:
                     return data
 
         def encoded(value: Any) -> Parts:
-            if not (declared or knobs.aliases or pictures is not None):
+            if not (declared or knobs.aliases or pictures is not None or figures.may_exist()):
                 return codec.encode_parts(value, strict=strict)
             return self._in_form(
                 value,
@@ -184,8 +183,16 @@ class Result:
                 sent_figures=sent_figures,
             )
 
-        parts = encoded(value)
-        converted = self._checked(value, codec, is_dumped=False)[0] if checks_last else value
+        if not checks_last:
+            return encoded(value)
+        try:
+            parts = encoded(value)
+        except errors.InvalidResultError:  # the check may convert what has no encoding
+            converted = self._checked(value, codec, knobs, is_dumped=False)[0]
+            if converted is value:
+                raise
+            return encoded(converted)
+        converted = self._checked(value, codec, knobs, is_dumped=False)[0]
         return parts if converted is value else encoded(converted)
 
     def _in_form(
@@ -208,7 +215,7 @@ class Result:
         sent = [] if sent_figures is None else sent_figures
         as_files = pictures is not None
         media_type = self.media_type or pictures or ""
-        before = wish.set(Wish(as_files, media_type, sent) if declared or as_files else None)
+        before = wish.set(Wish(as_files, media_type, sent))
         validated_before = sources.must_validate.set(knobs.check)
         try:
             if filters:
@@ -260,7 +267,9 @@ class Result:
         nodes = reachable(self.node, through_validators=True)
         return any(isinstance(n, Validated) and not columns.tests_only_types(n) for n in nodes)
 
-    def _checked(self, value: object, codec: Codec, *, is_dumped: bool) -> tuple[Any, bool]:
+    def _checked(
+        self, value: object, codec: Codec, knobs: Knobs, *, is_dumped: bool
+    ) -> tuple[Any, bool]:
         """Gives the value with the hint's types, and whether it's plain, as columns.Test does.
 
         Raises:
@@ -269,7 +278,9 @@ class Result:
         is_plain = self._glance(value)
         if is_plain is not None:
             return value, is_plain
-        fitting = Fitting(is_check=True, is_dumped=is_dumped, has_tables=codec is TABLES)
+        fitting = Fitting(
+            is_check=True, is_dumped=is_dumped, has_tables=codec is TABLES, aliases=knobs.aliases
+        )
         try:
             try:
                 is_plain = self._test((value,), fitting)
