@@ -77,7 +77,9 @@ class Needs:
         return max(needed, usual, key=len) if in_kwargs.keys().isdisjoint(usual) else needed
 
     def _sought_in_args(self, use: Use) -> list[str]:
-        sought = [name for place, name in enumerate(self._order) if place in use.places]
+        # As in `args[0] if args else kwargs["user"]`. A lookup can miss in silence, an index can't.
+        either = use.places_in_branch & {i for i, n in enumerate(self._order) if n in use.looks_up}
+        sought = [name for place, name in enumerate(self._order) if place in use.places - either]
         if use.unpacks:
             sought += [name for name in self._required if name in self._order]
         if use.reads_args and not use.reads_kwargs:

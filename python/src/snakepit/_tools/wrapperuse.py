@@ -53,6 +53,8 @@ class Use:
     """The literal names under which it passes a value on."""
     places: set[int] = field(default_factory=set[int])
     """The places among the tool's parameters that it reads by a literal index."""
+    places_in_branch: set[int] = field(default_factory=set[int])
+    """Those of them that it reads only after a condition."""
     unpacks: bool = False
     """It takes args apart in another way, as by a slice."""
     reads_args: bool = False
@@ -163,7 +165,7 @@ class _Reader:
         self._loads = {_ARGS: 0, _KWARGS: 0}
         self._unexplained = {_ARGS: 0, _KWARGS: 0}
         self._before_statement = dict(self._unexplained)
-        self._passes_args_alone = False
+        self._passes_args_alone = self._statement_unpacks = self._has_branched = False
         self._stack: list[object] = []
         self._keywords: frozenset[str] = frozenset()  # of the next CALL, before Python 3.13
 
@@ -174,6 +176,7 @@ class _Reader:
         for step in dis.get_instructions(code):
             self._stack = _joined([self._stack, *at_target.get(step.offset, ())])
             if step.opcode in dis.hasjrel:
+                self._has_branched |= "_IF_" in step.opname
                 height = len(self._stack) + dis.stack_effect(step.opcode, step.arg, jump=True)
                 at_target.setdefault(step.argval, []).append([*self._stack, None][: max(height, 0)])
             if step.opcode in dis.haslocal or step.opcode in dis.hasfree:
@@ -191,6 +194,7 @@ class _Reader:
                 self.read(inner, {n: v for n, v in variables.items() if n in inner.co_freevars})
 
     def finish(self) -> Use:
+        self._use.unpacks |= self._statement_unpacks
         ignores_args = self._loads[_KWARGS] > 0 and not self._loads[_ARGS]
         self._use.reads_kwargs = self._unexplained[_KWARGS] > 0 or ignores_args
         ignores_kwargs = self._passes_args_alone and not self._use.reads_kwargs
@@ -204,6 +208,9 @@ class _Reader:
         if all(count > self._before_statement[v] for v, count in self._unexplained.items()):
             self._unexplained = dict(self._before_statement)
             self._use.reads_all = True
+        else:
+            self._use.unpacks |= self._statement_unpacks
+        self._statement_unpacks = False
         self._before_statement = dict(self._unexplained)
 
     def _access(
@@ -282,7 +289,7 @@ class _Reader:
                 self._note_lookup(key)
             case "BINARY_SUBSCR" | "[]", [_Name("*", ()), int(index)] if index >= 0:
                 self._unexplained[_ARGS] -= 1
-                self._use.places.add(self._first_place + index)
+                self._note_place(self._first_place + index)
             case "BINARY_SUBSCR" | "[]" | "BINARY_SLICE", [whole, *_]:
                 self._note_unpacked(whole)
             case ("TO_BOOL" | "UNARY_NOT", [_Name("*", ())]) | (
@@ -311,8 +318,13 @@ class _Reader:
         if may_lack:
             self._use.may_lack.add(key)
 
+    def _note_place(self, place: int) -> None:
+        if self._has_branched and place not in self._use.places:
+            self._use.places_in_branch.add(place)
+        self._use.places.add(place)
+
     def _note_unpacked(self, whole: object) -> None:
-        self._use.unpacks |= whole is _ARGS
+        self._statement_unpacks |= whole is _ARGS
 
     def _note_passed(self, passed: list[object]) -> None:
         variables = [value.variable if isinstance(value, _Merged) else value for value in passed]
