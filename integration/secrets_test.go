@@ -231,3 +231,14 @@ func TestOnlyOperatorsReadWhyCodeDoesNotStart(t *testing.T) {
 	d.want(t, reader, "GET /v1/status", "", "200…!"+kept)
 	d.want(t, d.token(t, "shop"), "POST /v1/tools/me", "Snakepit-Timeout: 2s", "50…!"+kept)
 }
+
+func TestOnlyOperatorsReadWhyASaveHookFails(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	d := doors{p, observe(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1", "-o", "json", "--set", "http_listen=0"))}
+	d.must(t, "call", "count", "--session", "unsavable")
+	if reload := d.run(t, "reload"); !strings.Contains(reload.stderr, "not now") {
+		t.Fatalf("the operator's reload: %+v", reload)
+	}
+	d.want(t, d.token(t, "reader", "--role", "read"), "GET /v1/status", "", "200…stays with its old code…ValueError…!not now")
+}

@@ -46,7 +46,7 @@ func (p *Pool) KeepFor(m *Member, id driver.SessionID, cause error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m.stay.refusals++
-	m.stay.cause = fmt.Errorf("session %q: %s", id, errdefs.Of(cause).Message)
+	m.stay.cause = errdefs.New(errdefs.Conflict, "session %q: %v", id, errdefs.MessageOf(cause))
 }
 
 // Staying lists the replaced workers that go on for their sessions. The error says so for the first of them, and is nil
@@ -83,7 +83,7 @@ func stayError(m *Member, further int) error {
 	if further > 0 {
 		who = fmt.Sprintf("worker %s and %d more stay with their old code", m.id, further)
 	}
-	e := errdefs.New(errdefs.Conflict, "%s, for sessions that would lose what on_session_save couldn't give, such as %v", who, m.stay.cause)
+	e := errdefs.New(errdefs.Conflict, "%s, for sessions that would lose what on_session_save couldn't give, such as %v", who, errdefs.MessageOf(m.stay.cause))
 	e.Hint = "the sessions go on there, and move once the hook succeeds; to give their data up, close them, or use `snakepit kill`"
 	return e
 }

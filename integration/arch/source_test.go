@@ -56,6 +56,9 @@ func sourceFaults(path string, src []byte) []string {
 	emptyNames(file, complain)
 	hiddenActions(file, complain)
 	copiedDefaults(file, complain)
+	if strings.Contains(filepath.ToSlash(path), "host/") && !strings.Contains(filepath.ToSlash(path), "cmd/") {
+		quotedMessages(file, complain)
+	}
 	if !strings.HasSuffix(filepath.ToSlash(path), "plugin/shim/init.go") {
 		inits(file, complain)
 	}
