@@ -125,17 +125,22 @@ func (h *Host) TerminateForwarded(ctx context.Context, id driver.SessionID) erro
 
 // endSession ends a session on this node, or on the node that owns it.
 func (h *Host) endSession(ctx context.Context, end ownerRequest) error {
-	id := end.session
+	ctx, cancel := h.sessions.WithCallTimeout(ctx)
+	defer cancel()
+	return h.endJobs(ctx, end.session, h.askOwner(ctx, end))
+}
+
+// askOwner has the session's owner do a request, and follows the session if it moves meanwhile.
+func (h *Host) askOwner(ctx context.Context, q ownerRequest) error {
+	id := q.session
 	if err := driver.ValidateSessionID(id); err != nil {
 		return err
 	}
-	ctx, cancel := h.sessions.WithCallTimeout(ctx)
-	defer cancel()
 	if h.routes == nil {
-		return h.endJobs(ctx, id, h.sessions.At(end.here(ctx, id), id))
+		return h.sessions.At(q.here(ctx, id), id)
 	}
-	try := func() (string, error) { return h.routes.tryAtOwner(ctx, end) }
-	return h.endJobs(ctx, id, h.sessions.At(h.routes.search(ctx, id, new(tries), try, unlessOwnerChanged), id))
+	try := func() (string, error) { return h.routes.tryAtOwner(ctx, q) }
+	return h.sessions.At(h.routes.search(ctx, id, new(tries), try, unlessOwnerChanged), id)
 }
 
 // terminate ends a session of another node with its calls.

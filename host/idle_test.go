@@ -195,6 +195,12 @@ func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
 		if use, err := r.SessionUse(r.Context(), "gone-data"); err != nil || time.Since(use.UsedAt) != 2*day {
 			r.Errorf("a session without a pool was used %+v, error %v", use, err)
 		}
+		for _, idle := range []time.Duration{3 * day, day} {
+			if hasEnded, err := r.CloseIdleSession(r.Context(), "gone-data", idle); hasEnded != (idle == day) || err != nil {
+				r.Errorf("closed as idle for %s: %t, error %v", idle, hasEnded, err)
+			}
+		}
+		r.wantListed("ml-data")
 	})
 }
 

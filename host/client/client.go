@@ -351,6 +351,13 @@ func (c *Client) CloseSession(ctx context.Context, id string) error {
 	return err
 }
 
+// CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended. No call gets in
+// between the check and the end. It needs the role operate. Errors: unimplemented from a node of an earlier version.
+func (c *Client) CloseIdleSession(ctx context.Context, id string, idle time.Duration) (hasEnded bool, _ error) {
+	r, err := c.api.CloseIdleSession(ctx, &snakepitv1.CloseIdleSessionRequest{Session: id, IdleUs: errdefs.Microseconds(idle)})
+	return r.GetClosed(), err
+}
+
 // TerminateSession ends a session and cancels its calls, whether they wait or run. A host of
 // an earlier version waits for the calls instead.
 func (c *Client) TerminateSession(ctx context.Context, id string) error {

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -35,6 +36,13 @@ type Peers interface {
 type SessionTerminator interface {
 	// TerminateSession ends a session that a node owns together with its calls.
 	TerminateSession(ctx context.Context, node string, id SessionID) error
+}
+
+// IdleSessionCloser is an ability of Peers.
+type IdleSessionCloser interface {
+	// CloseIdleSession ends a session that a node owns if it has had no call for the time idle, and reports whether it
+	// has ended. Errors: unimplemented from a node of an earlier version.
+	CloseIdleSession(ctx context.Context, node string, id SessionID, idle time.Duration) (hasEnded bool, _ error)
 }
 
 // SessionObserver is an ability of Peers.

@@ -2,6 +2,7 @@ package embed
 
 import (
 	"context"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host"
 )
@@ -16,6 +17,15 @@ func (h *Host) CloseSession(ctx context.Context, id string) error {
 		return err
 	}
 	return h.engine.CloseSession(ctx, host.SessionID(id))
+}
+
+// CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended. No call
+// gets in between the check and the end. It blocks as CloseSession does.
+func (h *Host) CloseIdleSession(ctx context.Context, id string, idle time.Duration) (hasEnded bool, _ error) {
+	if err := h.refuseEnded(); err != nil {
+		return false, err
+	}
+	return h.engine.CloseIdleSession(ctx, host.SessionID(id), idle)
 }
 
 // TerminateSession ends a session and cancels its calls, those that wait and those that

@@ -3,6 +3,7 @@ package hosttest
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -27,6 +28,17 @@ func (p Peers) CloseSession(ctx context.Context, node string, id driver.SessionI
 // TerminateSession implements driver.SessionTerminator.
 func (p Peers) TerminateSession(ctx context.Context, node string, id driver.SessionID) error {
 	return p.node.closePeerSession(ctx, node, id, withItsCalls)
+}
+
+// CloseIdleSession implements driver.IdleSessionCloser.
+func (p Peers) CloseIdleSession(ctx context.Context, node string, id driver.SessionID, idle time.Duration) (hasEnded bool, _ error) {
+	_, engine, _, err := p.node.reach(ctx, node)
+	if err != nil {
+		return false, err
+	}
+	there, end := detached(ctx)
+	defer end(nil)
+	return engine.CloseIdleForwarded(there, id, idle)
 }
 
 // SessionUse implements driver.SessionObserver.

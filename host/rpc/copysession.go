@@ -78,6 +78,7 @@ func (s *PeerServer) CopySession(ctx context.Context, req *snakepitv1.PeerCopySe
 var _ interface {
 	abilities.SessionAnnouncer
 	abilities.SessionCopier
+	driver.IdleSessionCloser
 	driver.PeerReacher
 	driver.SessionObserver
 	driver.SessionTerminator

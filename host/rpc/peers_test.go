@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/slow"
@@ -391,6 +392,10 @@ func TestSavedSessionsAndEndsReachTheOtherNode(t *testing.T) {
 	}
 	if err := o.peers.HandOver(t.Context(), "n2", host.SavedSession{ID: "t", Epoch: 1, Saved: make([]byte, 9<<20)}); errdefs.ReasonOf(err) != errdefs.PayloadTooLarge {
 		t.Errorf("too much: %v", err)
+	}
+	closer, _ := o.peers.(driver.IdleSessionCloser)
+	if hasEnded, err := closer.CloseIdleSession(t.Context(), "n2", "s", time.Hour); hasEnded || err != nil {
+		t.Errorf("closed as idle: %t, error %v", hasEnded, err)
 	}
 	if err := o.peers.CloseSession(t.Context(), "n2", "s"); err != nil {
 		t.Errorf("close: %v", err)

@@ -145,6 +145,7 @@ func OfLauncher(l driver.Launcher) (can Launcher) {
 type Peers struct {
 	Announcer  SessionAnnouncer
 	Copier     SessionCopier
+	IdleCloser driver.IdleSessionCloser
 	Observer   driver.SessionObserver
 	Reacher    driver.PeerReacher
 	Terminator driver.SessionTerminator
@@ -154,6 +155,7 @@ type Peers struct {
 func OfPeers(p driver.Peers) (can Peers) {
 	can.Announcer, _ = p.(SessionAnnouncer)
 	can.Copier, _ = p.(SessionCopier)
+	can.IdleCloser, _ = p.(driver.IdleSessionCloser)
 	can.Observer, _ = p.(driver.SessionObserver)
 	can.Reacher, _ = p.(driver.PeerReacher)
 	can.Terminator, _ = p.(driver.SessionTerminator)

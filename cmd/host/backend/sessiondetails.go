@@ -12,11 +12,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
-// SessionReader is a host that can show one session.
+// SessionReader is a host that can tell how one session is used.
 type SessionReader interface {
 	// Session gives a session, with what it's doing and its state. Errors:
 	// session_not_found; session_expired.
 	Session(ctx context.Context, id string) (SessionDetails, error)
+	// CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended.
+	CloseIdleSession(ctx context.Context, id string, idle time.Duration) (hasEnded bool, _ error)
 }
 
 var (

@@ -57,9 +57,9 @@ func (p *program) closeIdleSessions(ctx context.Context, e backend.Host, which i
 	group.SetLimit(idleClosesAtOnce)
 	for i := 0; i < len(open) && working.Err() == nil; i++ {
 		group.Go(func() error {
-			state, err := which.close(ctx, e, reader, open[i].ID)
+			state, err := which.close(ctx, reader, open[i].ID)
 			outcomes[i] = closedSession{open[i].ID, state}
-			if errors.Is(err, errUseUnknown) {
+			if errors.Is(err, errUseUnknown) || errdefs.ReasonOf(err) == errdefs.Unimplemented {
 				unknown.Add(1)
 			} else if !isEnded(err) {
 				return err
@@ -69,14 +69,14 @@ func (p *program) closeIdleSessions(ctx context.Context, e backend.Host, which i
 	}
 	err = asCancelled(ctx, cmp.Or(group.Wait(), ctx.Err()))
 	if n := unknown.Load(); n > 0 {
-		_, _ = fmt.Fprintf(p.stderr, "warning: %d of the sessions stay open, since their nodes haven't said when they were used\n", n)
+		_, _ = fmt.Fprintf(p.stderr, "warning: %d of the sessions stay open, since their nodes don't answer, or run an earlier version\n", n)
 	}
 	return cmp.Or(err, p.printClosed(slices.DeleteFunc(outcomes, func(s closedSession) bool { return s.State == "" })))
 }
 
 // close ends one session if it's idle, and returns its closedSession.State, or "" if it stays. It asks about the session
-// only now, since the list may be minutes old.
-func (w idleSessions) close(ctx context.Context, e backend.Host, reader backend.SessionReader, id string) (state string, _ error) {
+// only now, since the list may be minutes old. A call that arrives even later keeps the session too, since its owner decides.
+func (w idleSessions) close(ctx context.Context, reader backend.SessionReader, id string) (state string, _ error) {
 	ctx, cancel := withSessionTimeout(ctx, w.timeout)
 	defer cancel()
 	if isIdle, err := w.isIdle(ctx, reader, id); !isIdle {
@@ -90,9 +90,14 @@ func (w idleSessions) close(ctx context.Context, e backend.Host, reader backend.
 	if w.isDryRun {
 		return "idle", nil
 	}
-	audited := metadata.AppendToOutgoingContext(ctx, "snakepit-command", "sessions close")
-	if err := e.CloseSession(audited, id); err != nil {
+	ctx = metadata.AppendToOutgoingContext(ctx, "snakepit-command", "sessions close")
+	if hasEnded, err := reader.CloseIdleSession(ctx, id, w.idle); !hasEnded {
 		return "", err
+	}
+	for _, companion := range w.companions[id] {
+		if _, err := reader.CloseIdleSession(ctx, companion, w.idle); err != nil {
+			return "closed", err
+		}
 	}
 	return "closed", nil
 }

@@ -90,6 +90,17 @@ func (h *fakeHost) CloseSession(_ context.Context, id string) error {
 	return h.busy[id]
 }
 
+// CloseIdleSession leaves a session that is in busy, as if it had just got a call.
+func (h *fakeHost) CloseIdleSession(_ context.Context, id string, _ time.Duration) (bool, error) {
+	h.askedMu.Lock()
+	defer h.askedMu.Unlock()
+	if err, isBusy := h.busy[id]; isBusy {
+		return false, err
+	}
+	h.asked = append(h.asked, "close "+id)
+	return true, nil
+}
+
 func (h *fakeHost) TerminateSession(_ context.Context, id string) error {
 	h.asked = append(h.asked, "terminate "+id)
 	return nil

@@ -22,6 +22,11 @@ func (t *Table) Close(ctx context.Context, id driver.SessionID) error {
 	if err := s.take(ctx, tk, forItself); err != nil {
 		return unlessEnded(err)
 	}
+	return t.wakeAndClose(ctx, s)
+}
+
+// wakeAndClose is closeAlone for a session whose close hook may need its memory.
+func (t *Table) wakeAndClose(ctx context.Context, s *Entry) error {
 	if err := t.lastWake(ctx, s, nil); err != nil {
 		s.PassUnused()
 		return err

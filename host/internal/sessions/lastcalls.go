@@ -64,10 +64,15 @@ func (s *Entry) inheritUse(c *lastCall) {
 func (s *Entry) lastCallAt(now time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch {
-	case s.holders > 0:
+	if s.holders > 0 {
 		return now
-	case s.earlier != nil && s.earlier.ownedAt.Equal(s.lastUse):
+	}
+	return s.lastCallLocked()
+}
+
+// lastCallLocked is lastCallAt for a session whose turn is free. The session's mutex is held.
+func (s *Entry) lastCallLocked() time.Time {
+	if s.earlier != nil && s.earlier.ownedAt.Equal(s.lastUse) {
 		return s.earlier.at
 	}
 	return s.client.lastHeard(s.lastUse)

@@ -3410,6 +3410,107 @@ func (*CloseSessionResponse) Descriptor() ([]byte, []int) {
 	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{36}
 }
 
+// CloseIdleSessionRequest ends a session if it's idle.
+type CloseIdleSessionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session's id, as ListSessions gives it.
+	Session string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	// For how long the session must have had no call, in microseconds.
+	IdleUs        uint64 `protobuf:"varint,2,opt,name=idle_us,json=idleUs,proto3" json:"idle_us,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CloseIdleSessionRequest) Reset() {
+	*x = CloseIdleSessionRequest{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CloseIdleSessionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CloseIdleSessionRequest) ProtoMessage() {}
+
+func (x *CloseIdleSessionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CloseIdleSessionRequest.ProtoReflect.Descriptor instead.
+func (*CloseIdleSessionRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *CloseIdleSessionRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *CloseIdleSessionRequest) GetIdleUs() uint64 {
+	if x != nil {
+		return x.IdleUs
+	}
+	return 0
+}
+
+// CloseIdleSessionResponse says whether the session has ended.
+type CloseIdleSessionResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False if the session is in use, or isn't open.
+	Closed        bool `protobuf:"varint,1,opt,name=closed,proto3" json:"closed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CloseIdleSessionResponse) Reset() {
+	*x = CloseIdleSessionResponse{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CloseIdleSessionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CloseIdleSessionResponse) ProtoMessage() {}
+
+func (x *CloseIdleSessionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CloseIdleSessionResponse.ProtoReflect.Descriptor instead.
+func (*CloseIdleSessionResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *CloseIdleSessionResponse) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
 // CopySessionRequest copies a session.
 type CopySessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3425,7 +3526,7 @@ type CopySessionRequest struct {
 
 func (x *CopySessionRequest) Reset() {
 	*x = CopySessionRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[37]
+	mi := &file_snakepit_v1_host_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3437,7 +3538,7 @@ func (x *CopySessionRequest) String() string {
 func (*CopySessionRequest) ProtoMessage() {}
 
 func (x *CopySessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[37]
+	mi := &file_snakepit_v1_host_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3450,7 +3551,7 @@ func (x *CopySessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopySessionRequest.ProtoReflect.Descriptor instead.
 func (*CopySessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{37}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CopySessionRequest) GetSession() string {
@@ -3483,7 +3584,7 @@ type CopySessionResponse struct {
 
 func (x *CopySessionResponse) Reset() {
 	*x = CopySessionResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[38]
+	mi := &file_snakepit_v1_host_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3495,7 +3596,7 @@ func (x *CopySessionResponse) String() string {
 func (*CopySessionResponse) ProtoMessage() {}
 
 func (x *CopySessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[38]
+	mi := &file_snakepit_v1_host_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3508,7 +3609,7 @@ func (x *CopySessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopySessionResponse.ProtoReflect.Descriptor instead.
 func (*CopySessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{38}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{40}
 }
 
 // UpgradeRequest asks a host to let a new process take over.
@@ -3520,7 +3621,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[39]
+	mi := &file_snakepit_v1_host_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3532,7 +3633,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[39]
+	mi := &file_snakepit_v1_host_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3545,7 +3646,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{39}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{41}
 }
 
 // UpgradeResponse says who takes over.
@@ -3559,7 +3660,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[40]
+	mi := &file_snakepit_v1_host_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3571,7 +3672,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[40]
+	mi := &file_snakepit_v1_host_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3584,7 +3685,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{40}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UpgradeResponse) GetPid() int32 {
@@ -3605,7 +3706,7 @@ type ReloadRequest struct {
 
 func (x *ReloadRequest) Reset() {
 	*x = ReloadRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[41]
+	mi := &file_snakepit_v1_host_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3617,7 +3718,7 @@ func (x *ReloadRequest) String() string {
 func (*ReloadRequest) ProtoMessage() {}
 
 func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[41]
+	mi := &file_snakepit_v1_host_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3630,7 +3731,7 @@ func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadRequest.ProtoReflect.Descriptor instead.
 func (*ReloadRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{41}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ReloadRequest) GetPool() string {
@@ -3659,7 +3760,7 @@ type ReloadResponse struct {
 
 func (x *ReloadResponse) Reset() {
 	*x = ReloadResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[42]
+	mi := &file_snakepit_v1_host_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3671,7 +3772,7 @@ func (x *ReloadResponse) String() string {
 func (*ReloadResponse) ProtoMessage() {}
 
 func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[42]
+	mi := &file_snakepit_v1_host_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3684,7 +3785,7 @@ func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadResponse.ProtoReflect.Descriptor instead.
 func (*ReloadResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{42}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ReloadResponse) GetPool() string {
@@ -3733,7 +3834,7 @@ type DrainWorkerRequest struct {
 
 func (x *DrainWorkerRequest) Reset() {
 	*x = DrainWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3745,7 +3846,7 @@ func (x *DrainWorkerRequest) String() string {
 func (*DrainWorkerRequest) ProtoMessage() {}
 
 func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3758,7 +3859,7 @@ func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerRequest.ProtoReflect.Descriptor instead.
 func (*DrainWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{43}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DrainWorkerRequest) GetWorker() string {
@@ -3777,7 +3878,7 @@ type DrainWorkerResponse struct {
 
 func (x *DrainWorkerResponse) Reset() {
 	*x = DrainWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3789,7 +3890,7 @@ func (x *DrainWorkerResponse) String() string {
 func (*DrainWorkerResponse) ProtoMessage() {}
 
 func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3802,7 +3903,7 @@ func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerResponse.ProtoReflect.Descriptor instead.
 func (*DrainWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
 }
 
 // KillWorkerRequest says which worker is to go.
@@ -3816,7 +3917,7 @@ type KillWorkerRequest struct {
 
 func (x *KillWorkerRequest) Reset() {
 	*x = KillWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3828,7 +3929,7 @@ func (x *KillWorkerRequest) String() string {
 func (*KillWorkerRequest) ProtoMessage() {}
 
 func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3841,7 +3942,7 @@ func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerRequest.ProtoReflect.Descriptor instead.
 func (*KillWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *KillWorkerRequest) GetWorker() string {
@@ -3860,7 +3961,7 @@ type KillWorkerResponse struct {
 
 func (x *KillWorkerResponse) Reset() {
 	*x = KillWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3872,7 +3973,7 @@ func (x *KillWorkerResponse) String() string {
 func (*KillWorkerResponse) ProtoMessage() {}
 
 func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3885,7 +3986,7 @@ func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerResponse.ProtoReflect.Descriptor instead.
 func (*KillWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
 }
 
 // ReloadConfigRequest asks a host to read its configuration again.
@@ -3897,7 +3998,7 @@ type ReloadConfigRequest struct {
 
 func (x *ReloadConfigRequest) Reset() {
 	*x = ReloadConfigRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +4010,7 @@ func (x *ReloadConfigRequest) String() string {
 func (*ReloadConfigRequest) ProtoMessage() {}
 
 func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +4023,7 @@ func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigRequest.ProtoReflect.Descriptor instead.
 func (*ReloadConfigRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
 }
 
 // ReloadConfigResponse says what came of it.
@@ -3940,7 +4041,7 @@ type ReloadConfigResponse struct {
 
 func (x *ReloadConfigResponse) Reset() {
 	*x = ReloadConfigResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3952,7 +4053,7 @@ func (x *ReloadConfigResponse) String() string {
 func (*ReloadConfigResponse) ProtoMessage() {}
 
 func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3965,7 +4066,7 @@ func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigResponse.ProtoReflect.Descriptor instead.
 func (*ReloadConfigResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ReloadConfigResponse) GetChanges() []*ConfigChange {
@@ -4009,7 +4110,7 @@ type ConfigChange struct {
 
 func (x *ConfigChange) Reset() {
 	*x = ConfigChange{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4021,7 +4122,7 @@ func (x *ConfigChange) String() string {
 func (*ConfigChange) ProtoMessage() {}
 
 func (x *ConfigChange) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4135,7 @@ func (x *ConfigChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigChange.ProtoReflect.Descriptor instead.
 func (*ConfigChange) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ConfigChange) GetPool() string {
@@ -4085,7 +4186,7 @@ type SetPoolOverridesRequest struct {
 
 func (x *SetPoolOverridesRequest) Reset() {
 	*x = SetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[50]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4097,7 +4198,7 @@ func (x *SetPoolOverridesRequest) String() string {
 func (*SetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[50]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4110,7 +4211,7 @@ func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SetPoolOverridesRequest) GetPool() string {
@@ -4140,7 +4241,7 @@ type SetPoolOverridesResponse struct {
 
 func (x *SetPoolOverridesResponse) Reset() {
 	*x = SetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[51]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4152,7 +4253,7 @@ func (x *SetPoolOverridesResponse) String() string {
 func (*SetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[51]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4165,7 +4266,7 @@ func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SetPoolOverridesResponse) GetKnobs() map[string]string {
@@ -4195,7 +4296,7 @@ type UnsetPoolOverridesRequest struct {
 
 func (x *UnsetPoolOverridesRequest) Reset() {
 	*x = UnsetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[52]
+	mi := &file_snakepit_v1_host_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4207,7 +4308,7 @@ func (x *UnsetPoolOverridesRequest) String() string {
 func (*UnsetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[52]
+	mi := &file_snakepit_v1_host_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4220,7 +4321,7 @@ func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *UnsetPoolOverridesRequest) GetPool() string {
@@ -4248,7 +4349,7 @@ type UnsetPoolOverridesResponse struct {
 
 func (x *UnsetPoolOverridesResponse) Reset() {
 	*x = UnsetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[53]
+	mi := &file_snakepit_v1_host_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4260,7 +4361,7 @@ func (x *UnsetPoolOverridesResponse) String() string {
 func (*UnsetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[53]
+	mi := &file_snakepit_v1_host_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4273,7 +4374,7 @@ func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *UnsetPoolOverridesResponse) GetKnobs() []string {
@@ -4292,7 +4393,7 @@ type ListPoolOverridesRequest struct {
 
 func (x *ListPoolOverridesRequest) Reset() {
 	*x = ListPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[54]
+	mi := &file_snakepit_v1_host_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4304,7 +4405,7 @@ func (x *ListPoolOverridesRequest) String() string {
 func (*ListPoolOverridesRequest) ProtoMessage() {}
 
 func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[54]
+	mi := &file_snakepit_v1_host_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4317,7 +4418,7 @@ func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{54}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{56}
 }
 
 // ListPoolOverridesResponse lists it.
@@ -4331,7 +4432,7 @@ type ListPoolOverridesResponse struct {
 
 func (x *ListPoolOverridesResponse) Reset() {
 	*x = ListPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[55]
+	mi := &file_snakepit_v1_host_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4343,7 +4444,7 @@ func (x *ListPoolOverridesResponse) String() string {
 func (*ListPoolOverridesResponse) ProtoMessage() {}
 
 func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[55]
+	mi := &file_snakepit_v1_host_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4356,7 +4457,7 @@ func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{55}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ListPoolOverridesResponse) GetOverrides() []*PoolOverride {
@@ -4389,7 +4490,7 @@ type PoolOverride struct {
 
 func (x *PoolOverride) Reset() {
 	*x = PoolOverride{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[56]
+	mi := &file_snakepit_v1_host_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4401,7 +4502,7 @@ func (x *PoolOverride) String() string {
 func (*PoolOverride) ProtoMessage() {}
 
 func (x *PoolOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[56]
+	mi := &file_snakepit_v1_host_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4414,7 +4515,7 @@ func (x *PoolOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolOverride.ProtoReflect.Descriptor instead.
 func (*PoolOverride) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{56}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *PoolOverride) GetPool() string {
@@ -4770,7 +4871,12 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1c\n" +
 	"\tterminate\x18\x02 \x01(\bR\tterminate\x12\x16\n" +
 	"\x06parent\x18\x03 \x01(\tR\x06parent\"\x16\n" +
-	"\x14CloseSessionResponse\"V\n" +
+	"\x14CloseSessionResponse\"L\n" +
+	"\x17CloseIdleSessionRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x17\n" +
+	"\aidle_us\x18\x02 \x01(\x04R\x06idleUs\"2\n" +
+	"\x18CloseIdleSessionResponse\x12\x16\n" +
+	"\x06closed\x18\x01 \x01(\bR\x06closed\"V\n" +
 	"\x12CopySessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x16\n" +
@@ -4833,7 +4939,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x03own\x18\x04 \x01(\tR\x03own\x12\x19\n" +
 	"\bown_from\x18\x05 \x01(\tR\aownFrom\x12\x14\n" +
 	"\x05holds\x18\x06 \x01(\bR\x05holds\x12\x12\n" +
-	"\x04note\x18\a \x01(\tR\x04note2\xb5\x10\n" +
+	"\x04note\x18\a \x01(\tR\x04note2\xa6\x11\n" +
 	"\x04Host\x12W\n" +
 	"\x04Call\x12\x1c.snakepit.v1.HostCallRequest\x1a\x1d.snakepit.v1.HostCallResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x03\x10\x01\x18\x03 \x02(\x010\x01\x12a\n" +
 	"\x06Stream\x12\x1e.snakepit.v1.HostStreamRequest\x1a\x1f.snakepit.v1.HostStreamResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x03\x10\x01\x18\x03 \x02(\x010\x01(\x010\x01\x12V\n" +
@@ -4847,7 +4953,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\fListSessions\x12 .snakepit.v1.ListSessionsRequest\x1a!.snakepit.v1.ListSessionsResponse\"\"\xaa\xa6\xaa\xbd\f\x1c\b\x02\x10\x01\x18\x01 \x01(\x01B\x10GET /v1/sessions\x12]\n" +
 	"\n" +
 	"GetSession\x12\x1e.snakepit.v1.GetSessionRequest\x1a\x1f.snakepit.v1.GetSessionResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x02 \x01\x12\x84\x01\n" +
-	"\fCloseSession\x12 .snakepit.v1.CloseSessionRequest\x1a!.snakepit.v1.CloseSessionResponse\"/\xaa\xa6\xaa\xbd\f)\b\x03\x10\x03\x18\x01 \x02(\x01B\x1dDELETE /v1/sessions/{session}\x12\x84\x01\n" +
+	"\fCloseSession\x12 .snakepit.v1.CloseSessionRequest\x1a!.snakepit.v1.CloseSessionResponse\"/\xaa\xa6\xaa\xbd\f)\b\x03\x10\x03\x18\x01 \x02(\x01B\x1dDELETE /v1/sessions/{session}\x12o\n" +
+	"\x10CloseIdleSession\x12$.snakepit.v1.CloseIdleSessionRequest\x1a%.snakepit.v1.CloseIdleSessionResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x01 \x02\x12\x84\x01\n" +
 	"\vCopySession\x12\x1f.snakepit.v1.CopySessionRequest\x1a .snakepit.v1.CopySessionResponse\"2\xaa\xa6\xaa\xbd\f,\b\x03\x10\x03\x18\x03 \x02(\x01B POST /v1/sessions/{session}/copy\x12T\n" +
 	"\aUpgrade\x12\x1b.snakepit.v1.UpgradeRequest\x1a\x1c.snakepit.v1.UpgradeResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12c\n" +
 	"\fReloadConfig\x12 .snakepit.v1.ReloadConfigRequest\x1a!.snakepit.v1.ReloadConfigResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12\x87\x01\n" +
@@ -4871,7 +4978,7 @@ func file_snakepit_v1_host_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_host_proto_rawDescData
 }
 
-var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
 var file_snakepit_v1_host_proto_goTypes = []any{
 	(*Invocation)(nil),                 // 0: snakepit.v1.Invocation
 	(*HostCallRequest)(nil),            // 1: snakepit.v1.HostCallRequest
@@ -4910,88 +5017,90 @@ var file_snakepit_v1_host_proto_goTypes = []any{
 	(*SessionValue)(nil),               // 34: snakepit.v1.SessionValue
 	(*CloseSessionRequest)(nil),        // 35: snakepit.v1.CloseSessionRequest
 	(*CloseSessionResponse)(nil),       // 36: snakepit.v1.CloseSessionResponse
-	(*CopySessionRequest)(nil),         // 37: snakepit.v1.CopySessionRequest
-	(*CopySessionResponse)(nil),        // 38: snakepit.v1.CopySessionResponse
-	(*UpgradeRequest)(nil),             // 39: snakepit.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),            // 40: snakepit.v1.UpgradeResponse
-	(*ReloadRequest)(nil),              // 41: snakepit.v1.ReloadRequest
-	(*ReloadResponse)(nil),             // 42: snakepit.v1.ReloadResponse
-	(*DrainWorkerRequest)(nil),         // 43: snakepit.v1.DrainWorkerRequest
-	(*DrainWorkerResponse)(nil),        // 44: snakepit.v1.DrainWorkerResponse
-	(*KillWorkerRequest)(nil),          // 45: snakepit.v1.KillWorkerRequest
-	(*KillWorkerResponse)(nil),         // 46: snakepit.v1.KillWorkerResponse
-	(*ReloadConfigRequest)(nil),        // 47: snakepit.v1.ReloadConfigRequest
-	(*ReloadConfigResponse)(nil),       // 48: snakepit.v1.ReloadConfigResponse
-	(*ConfigChange)(nil),               // 49: snakepit.v1.ConfigChange
-	(*SetPoolOverridesRequest)(nil),    // 50: snakepit.v1.SetPoolOverridesRequest
-	(*SetPoolOverridesResponse)(nil),   // 51: snakepit.v1.SetPoolOverridesResponse
-	(*UnsetPoolOverridesRequest)(nil),  // 52: snakepit.v1.UnsetPoolOverridesRequest
-	(*UnsetPoolOverridesResponse)(nil), // 53: snakepit.v1.UnsetPoolOverridesResponse
-	(*ListPoolOverridesRequest)(nil),   // 54: snakepit.v1.ListPoolOverridesRequest
-	(*ListPoolOverridesResponse)(nil),  // 55: snakepit.v1.ListPoolOverridesResponse
-	(*PoolOverride)(nil),               // 56: snakepit.v1.PoolOverride
-	nil,                                // 57: snakepit.v1.Invocation.MetadataEntry
-	nil,                                // 58: snakepit.v1.ServeCall.MetadataEntry
-	nil,                                // 59: snakepit.v1.StatusResponse.RefusedEntry
-	nil,                                // 60: snakepit.v1.PoolStatus.ErrorsEntry
-	nil,                                // 61: snakepit.v1.PoolStatus.RecycledEntry
-	nil,                                // 62: snakepit.v1.PoolStatus.OverridesEntry
-	nil,                                // 63: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	nil,                                // 64: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	(*Progress)(nil),                   // 65: snakepit.v1.Progress
-	(*Tool)(nil),                       // 66: snakepit.v1.Tool
-	(*Error)(nil),                      // 67: snakepit.v1.Error
-	(*timestamppb.Timestamp)(nil),      // 68: google.protobuf.Timestamp
-	(*DeployState)(nil),                // 69: snakepit.v1.DeployState
+	(*CloseIdleSessionRequest)(nil),    // 37: snakepit.v1.CloseIdleSessionRequest
+	(*CloseIdleSessionResponse)(nil),   // 38: snakepit.v1.CloseIdleSessionResponse
+	(*CopySessionRequest)(nil),         // 39: snakepit.v1.CopySessionRequest
+	(*CopySessionResponse)(nil),        // 40: snakepit.v1.CopySessionResponse
+	(*UpgradeRequest)(nil),             // 41: snakepit.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),            // 42: snakepit.v1.UpgradeResponse
+	(*ReloadRequest)(nil),              // 43: snakepit.v1.ReloadRequest
+	(*ReloadResponse)(nil),             // 44: snakepit.v1.ReloadResponse
+	(*DrainWorkerRequest)(nil),         // 45: snakepit.v1.DrainWorkerRequest
+	(*DrainWorkerResponse)(nil),        // 46: snakepit.v1.DrainWorkerResponse
+	(*KillWorkerRequest)(nil),          // 47: snakepit.v1.KillWorkerRequest
+	(*KillWorkerResponse)(nil),         // 48: snakepit.v1.KillWorkerResponse
+	(*ReloadConfigRequest)(nil),        // 49: snakepit.v1.ReloadConfigRequest
+	(*ReloadConfigResponse)(nil),       // 50: snakepit.v1.ReloadConfigResponse
+	(*ConfigChange)(nil),               // 51: snakepit.v1.ConfigChange
+	(*SetPoolOverridesRequest)(nil),    // 52: snakepit.v1.SetPoolOverridesRequest
+	(*SetPoolOverridesResponse)(nil),   // 53: snakepit.v1.SetPoolOverridesResponse
+	(*UnsetPoolOverridesRequest)(nil),  // 54: snakepit.v1.UnsetPoolOverridesRequest
+	(*UnsetPoolOverridesResponse)(nil), // 55: snakepit.v1.UnsetPoolOverridesResponse
+	(*ListPoolOverridesRequest)(nil),   // 56: snakepit.v1.ListPoolOverridesRequest
+	(*ListPoolOverridesResponse)(nil),  // 57: snakepit.v1.ListPoolOverridesResponse
+	(*PoolOverride)(nil),               // 58: snakepit.v1.PoolOverride
+	nil,                                // 59: snakepit.v1.Invocation.MetadataEntry
+	nil,                                // 60: snakepit.v1.ServeCall.MetadataEntry
+	nil,                                // 61: snakepit.v1.StatusResponse.RefusedEntry
+	nil,                                // 62: snakepit.v1.PoolStatus.ErrorsEntry
+	nil,                                // 63: snakepit.v1.PoolStatus.RecycledEntry
+	nil,                                // 64: snakepit.v1.PoolStatus.OverridesEntry
+	nil,                                // 65: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	nil,                                // 66: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	(*Progress)(nil),                   // 67: snakepit.v1.Progress
+	(*Tool)(nil),                       // 68: snakepit.v1.Tool
+	(*Error)(nil),                      // 69: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),      // 70: google.protobuf.Timestamp
+	(*DeployState)(nil),                // 71: snakepit.v1.DeployState
 }
 var file_snakepit_v1_host_proto_depIdxs = []int32{
-	57, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
+	59, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
 	0,  // 1: snakepit.v1.HostCallRequest.invocation:type_name -> snakepit.v1.Invocation
 	4,  // 2: snakepit.v1.HostStreamRequest.open:type_name -> snakepit.v1.HostStreamOpen
 	0,  // 3: snakepit.v1.HostStreamOpen.invocation:type_name -> snakepit.v1.Invocation
-	65, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
+	67, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
 	7,  // 5: snakepit.v1.ServeRequest.offer:type_name -> snakepit.v1.HostTool
 	8,  // 6: snakepit.v1.ServeRequest.result:type_name -> snakepit.v1.ServeResult
-	66, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
-	67, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
+	68, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
+	69, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
 	11, // 9: snakepit.v1.ServeResponse.call:type_name -> snakepit.v1.ServeCall
 	10, // 10: snakepit.v1.ServeResponse.refused:type_name -> snakepit.v1.OfferRefused
-	67, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
-	58, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
-	68, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
+	69, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
+	60, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
+	70, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
 	16, // 14: snakepit.v1.StatusResponse.pools:type_name -> snakepit.v1.PoolStatus
-	59, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
-	69, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
-	60, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
+	61, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
+	71, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
+	62, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
 	17, // 18: snakepit.v1.PoolStatus.queue_time:type_name -> snakepit.v1.Histogram
 	17, // 19: snakepit.v1.PoolStatus.run_time:type_name -> snakepit.v1.Histogram
 	19, // 20: snakepit.v1.PoolStatus.breaker:type_name -> snakepit.v1.Breaker
-	61, // 21: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
+	63, // 21: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
 	20, // 22: snakepit.v1.PoolStatus.events:type_name -> snakepit.v1.Event
-	62, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
+	64, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
 	18, // 24: snakepit.v1.Histogram.buckets:type_name -> snakepit.v1.HistogramBucket
-	68, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
-	68, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
+	70, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
+	70, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
 	0,  // 27: snakepit.v1.ListToolsRequest.for_call:type_name -> snakepit.v1.Invocation
 	23, // 28: snakepit.v1.ListToolsResponse.tools:type_name -> snakepit.v1.OfferedTool
-	66, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
+	68, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
 	26, // 30: snakepit.v1.ListWorkersResponse.workers:type_name -> snakepit.v1.WorkerStatus
-	68, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
+	70, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
 	29, // 32: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
-	68, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
-	68, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
+	70, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
+	70, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
 	30, // 35: snakepit.v1.SessionStatus.memory:type_name -> snakepit.v1.SessionMemoryStatus
-	68, // 36: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
+	70, // 36: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
 	29, // 37: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
 	33, // 38: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
 	34, // 39: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
-	68, // 40: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
-	68, // 41: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
-	49, // 42: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
-	67, // 43: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
-	63, // 44: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	64, // 45: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	56, // 46: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
+	70, // 40: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
+	70, // 41: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
+	51, // 42: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
+	69, // 43: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
+	65, // 44: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	66, // 45: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	58, // 46: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
 	1,  // 47: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
 	3,  // 48: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
 	6,  // 49: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
@@ -5002,36 +5111,38 @@ var file_snakepit_v1_host_proto_depIdxs = []int32{
 	27, // 54: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
 	31, // 55: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
 	35, // 56: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
-	37, // 57: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
-	39, // 58: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
-	47, // 59: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
-	50, // 60: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
-	52, // 61: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
-	54, // 62: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
-	41, // 63: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
-	43, // 64: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
-	45, // 65: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
-	2,  // 66: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
-	5,  // 67: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
-	9,  // 68: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
-	13, // 69: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
-	15, // 70: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
-	22, // 71: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
-	25, // 72: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
-	28, // 73: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
-	32, // 74: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
-	36, // 75: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
-	38, // 76: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
-	40, // 77: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
-	48, // 78: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
-	51, // 79: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
-	53, // 80: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
-	55, // 81: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
-	42, // 82: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
-	44, // 83: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
-	46, // 84: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
-	66, // [66:85] is the sub-list for method output_type
-	47, // [47:66] is the sub-list for method input_type
+	37, // 57: snakepit.v1.Host.CloseIdleSession:input_type -> snakepit.v1.CloseIdleSessionRequest
+	39, // 58: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
+	41, // 59: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
+	49, // 60: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
+	52, // 61: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
+	54, // 62: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
+	56, // 63: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
+	43, // 64: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
+	45, // 65: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
+	47, // 66: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
+	2,  // 67: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
+	5,  // 68: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
+	9,  // 69: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
+	13, // 70: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
+	15, // 71: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
+	22, // 72: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
+	25, // 73: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
+	28, // 74: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
+	32, // 75: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
+	36, // 76: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
+	38, // 77: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
+	40, // 78: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
+	42, // 79: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
+	50, // 80: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
+	53, // 81: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
+	55, // 82: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
+	57, // 83: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
+	44, // 84: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
+	46, // 85: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
+	48, // 86: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
+	67, // [67:87] is the sub-list for method output_type
+	47, // [47:67] is the sub-list for method input_type
 	47, // [47:47] is the sub-list for extension type_name
 	47, // [47:47] is the sub-list for extension extendee
 	0,  // [0:47] is the sub-list for field type_name
@@ -5076,7 +5187,7 @@ func file_snakepit_v1_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_host_proto_rawDesc), len(file_snakepit_v1_host_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   65,
+			NumMessages:   67,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

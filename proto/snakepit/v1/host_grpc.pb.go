@@ -29,6 +29,7 @@ const (
 	Host_ListSessions_FullMethodName       = "/snakepit.v1.Host/ListSessions"
 	Host_GetSession_FullMethodName         = "/snakepit.v1.Host/GetSession"
 	Host_CloseSession_FullMethodName       = "/snakepit.v1.Host/CloseSession"
+	Host_CloseIdleSession_FullMethodName   = "/snakepit.v1.Host/CloseIdleSession"
 	Host_CopySession_FullMethodName        = "/snakepit.v1.Host/CopySession"
 	Host_Upgrade_FullMethodName            = "/snakepit.v1.Host/Upgrade"
 	Host_ReloadConfig_FullMethodName       = "/snakepit.v1.Host/ReloadConfig"
@@ -70,6 +71,9 @@ type HostClient interface {
 	GetSession(ctx context.Context, in *GetSessionRequest, opts ...grpc.CallOption) (*GetSessionResponse, error)
 	// CloseSession ends a session and lets its worker forget it.
 	CloseSession(ctx context.Context, in *CloseSessionRequest, opts ...grpc.CallOption) (*CloseSessionResponse, error)
+	// CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
+	// in between. Errors: unimplemented, also if the owner is of an earlier version.
+	CloseIdleSession(ctx context.Context, in *CloseIdleSessionRequest, opts ...grpc.CallOption) (*CloseIdleSessionResponse, error)
 	// CopySession opens a session with the state and the memory of another, once that
 	// session's earlier calls have ended. It must not be repeated after an error with
 	// may_have_run. Errors: session_not_found; session_expired; exists; session_quota.
@@ -218,6 +222,16 @@ func (c *hostClient) CloseSession(ctx context.Context, in *CloseSessionRequest, 
 	return out, nil
 }
 
+func (c *hostClient) CloseIdleSession(ctx context.Context, in *CloseIdleSessionRequest, opts ...grpc.CallOption) (*CloseIdleSessionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CloseIdleSessionResponse)
+	err := c.cc.Invoke(ctx, Host_CloseIdleSession_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *hostClient) CopySession(ctx context.Context, in *CopySessionRequest, opts ...grpc.CallOption) (*CopySessionResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CopySessionResponse)
@@ -347,6 +361,9 @@ type HostServer interface {
 	GetSession(context.Context, *GetSessionRequest) (*GetSessionResponse, error)
 	// CloseSession ends a session and lets its worker forget it.
 	CloseSession(context.Context, *CloseSessionRequest) (*CloseSessionResponse, error)
+	// CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
+	// in between. Errors: unimplemented, also if the owner is of an earlier version.
+	CloseIdleSession(context.Context, *CloseIdleSessionRequest) (*CloseIdleSessionResponse, error)
 	// CopySession opens a session with the state and the memory of another, once that
 	// session's earlier calls have ended. It must not be repeated after an error with
 	// may_have_run. Errors: session_not_found; session_expired; exists; session_quota.
@@ -418,6 +435,9 @@ func (UnimplementedHostServer) GetSession(context.Context, *GetSessionRequest) (
 }
 func (UnimplementedHostServer) CloseSession(context.Context, *CloseSessionRequest) (*CloseSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseSession not implemented")
+}
+func (UnimplementedHostServer) CloseIdleSession(context.Context, *CloseIdleSessionRequest) (*CloseIdleSessionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CloseIdleSession not implemented")
 }
 func (UnimplementedHostServer) CopySession(context.Context, *CopySessionRequest) (*CopySessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CopySession not implemented")
@@ -625,6 +645,24 @@ func _Host_CloseSession_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Host_CloseIdleSession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CloseIdleSessionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServer).CloseIdleSession(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Host_CloseIdleSession_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServer).CloseIdleSession(ctx, req.(*CloseIdleSessionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Host_CopySession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CopySessionRequest)
 	if err := dec(in); err != nil {
@@ -818,6 +856,10 @@ var Host_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CloseSession",
 			Handler:    _Host_CloseSession_Handler,
+		},
+		{
+			MethodName: "CloseIdleSession",
+			Handler:    _Host_CloseIdleSession_Handler,
 		},
 		{
 			MethodName: "CopySession",

@@ -910,6 +910,107 @@ func (*PeerCloseSessionResponse) Descriptor() ([]byte, []int) {
 	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
+// PeerCloseIdleSessionRequest is CloseIdleSessionRequest for the session's owner.
+type PeerCloseIdleSessionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session's id.
+	Session string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	// For how long the session must have had no call, in microseconds.
+	IdleUs        uint64 `protobuf:"varint,2,opt,name=idle_us,json=idleUs,proto3" json:"idle_us,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerCloseIdleSessionRequest) Reset() {
+	*x = PeerCloseIdleSessionRequest{}
+	mi := &file_snakepit_v1_peer_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerCloseIdleSessionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerCloseIdleSessionRequest) ProtoMessage() {}
+
+func (x *PeerCloseIdleSessionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_peer_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerCloseIdleSessionRequest.ProtoReflect.Descriptor instead.
+func (*PeerCloseIdleSessionRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *PeerCloseIdleSessionRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *PeerCloseIdleSessionRequest) GetIdleUs() uint64 {
+	if x != nil {
+		return x.IdleUs
+	}
+	return 0
+}
+
+// PeerCloseIdleSessionResponse says whether the session has ended.
+type PeerCloseIdleSessionResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False if the session is in use, or isn't open.
+	Closed        bool `protobuf:"varint,1,opt,name=closed,proto3" json:"closed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerCloseIdleSessionResponse) Reset() {
+	*x = PeerCloseIdleSessionResponse{}
+	mi := &file_snakepit_v1_peer_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerCloseIdleSessionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerCloseIdleSessionResponse) ProtoMessage() {}
+
+func (x *PeerCloseIdleSessionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_peer_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerCloseIdleSessionResponse.ProtoReflect.Descriptor instead.
+func (*PeerCloseIdleSessionResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *PeerCloseIdleSessionResponse) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
 // PeerCopySessionRequest copies a session.
 type PeerCopySessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -923,7 +1024,7 @@ type PeerCopySessionRequest struct {
 
 func (x *PeerCopySessionRequest) Reset() {
 	*x = PeerCopySessionRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[12]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -935,7 +1036,7 @@ func (x *PeerCopySessionRequest) String() string {
 func (*PeerCopySessionRequest) ProtoMessage() {}
 
 func (x *PeerCopySessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[12]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -948,7 +1049,7 @@ func (x *PeerCopySessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerCopySessionRequest.ProtoReflect.Descriptor instead.
 func (*PeerCopySessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PeerCopySessionRequest) GetSession() string {
@@ -974,7 +1075,7 @@ type PeerCopySessionResponse struct {
 
 func (x *PeerCopySessionResponse) Reset() {
 	*x = PeerCopySessionResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[13]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -986,7 +1087,7 @@ func (x *PeerCopySessionResponse) String() string {
 func (*PeerCopySessionResponse) ProtoMessage() {}
 
 func (x *PeerCopySessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[13]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -999,7 +1100,7 @@ func (x *PeerCopySessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerCopySessionResponse.ProtoReflect.Descriptor instead.
 func (*PeerCopySessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 // PeerGetSessionUseRequest asks about a session.
@@ -1013,7 +1114,7 @@ type PeerGetSessionUseRequest struct {
 
 func (x *PeerGetSessionUseRequest) Reset() {
 	*x = PeerGetSessionUseRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[14]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1025,7 +1126,7 @@ func (x *PeerGetSessionUseRequest) String() string {
 func (*PeerGetSessionUseRequest) ProtoMessage() {}
 
 func (x *PeerGetSessionUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[14]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1038,7 +1139,7 @@ func (x *PeerGetSessionUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerGetSessionUseRequest.ProtoReflect.Descriptor instead.
 func (*PeerGetSessionUseRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PeerGetSessionUseRequest) GetSession() string {
@@ -1059,7 +1160,7 @@ type PeerGetSessionUseResponse struct {
 
 func (x *PeerGetSessionUseResponse) Reset() {
 	*x = PeerGetSessionUseResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[15]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1071,7 +1172,7 @@ func (x *PeerGetSessionUseResponse) String() string {
 func (*PeerGetSessionUseResponse) ProtoMessage() {}
 
 func (x *PeerGetSessionUseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[15]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1084,7 +1185,7 @@ func (x *PeerGetSessionUseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerGetSessionUseResponse.ProtoReflect.Descriptor instead.
 func (*PeerGetSessionUseResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PeerGetSessionUseResponse) GetUse() *SessionUse {
@@ -1109,7 +1210,7 @@ type PeerHandOverRequest struct {
 
 func (x *PeerHandOverRequest) Reset() {
 	*x = PeerHandOverRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1121,7 +1222,7 @@ func (x *PeerHandOverRequest) String() string {
 func (*PeerHandOverRequest) ProtoMessage() {}
 
 func (x *PeerHandOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1134,7 +1235,7 @@ func (x *PeerHandOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerHandOverRequest.ProtoReflect.Descriptor instead.
 func (*PeerHandOverRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PeerHandOverRequest) GetSaved() *PeerSaved {
@@ -1171,7 +1272,7 @@ type PeerSaved struct {
 
 func (x *PeerSaved) Reset() {
 	*x = PeerSaved{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1183,7 +1284,7 @@ func (x *PeerSaved) String() string {
 func (*PeerSaved) ProtoMessage() {}
 
 func (x *PeerSaved) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1196,7 +1297,7 @@ func (x *PeerSaved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerSaved.ProtoReflect.Descriptor instead.
 func (*PeerSaved) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PeerSaved) GetSession() string {
@@ -1222,7 +1323,7 @@ type PeerHandOverResponse struct {
 
 func (x *PeerHandOverResponse) Reset() {
 	*x = PeerHandOverResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1234,7 +1335,7 @@ func (x *PeerHandOverResponse) String() string {
 func (*PeerHandOverResponse) ProtoMessage() {}
 
 func (x *PeerHandOverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1247,7 +1348,7 @@ func (x *PeerHandOverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerHandOverResponse.ProtoReflect.Descriptor instead.
 func (*PeerHandOverResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 // PeerMoveSessionRequest says which session is to go where.
@@ -1265,7 +1366,7 @@ type PeerMoveSessionRequest struct {
 
 func (x *PeerMoveSessionRequest) Reset() {
 	*x = PeerMoveSessionRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1277,7 +1378,7 @@ func (x *PeerMoveSessionRequest) String() string {
 func (*PeerMoveSessionRequest) ProtoMessage() {}
 
 func (x *PeerMoveSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1290,7 +1391,7 @@ func (x *PeerMoveSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMoveSessionRequest.ProtoReflect.Descriptor instead.
 func (*PeerMoveSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PeerMoveSessionRequest) GetSession() string {
@@ -1323,7 +1424,7 @@ type PeerMoveSessionResponse struct {
 
 func (x *PeerMoveSessionResponse) Reset() {
 	*x = PeerMoveSessionResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1335,7 +1436,7 @@ func (x *PeerMoveSessionResponse) String() string {
 func (*PeerMoveSessionResponse) ProtoMessage() {}
 
 func (x *PeerMoveSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1348,7 +1449,7 @@ func (x *PeerMoveSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMoveSessionResponse.ProtoReflect.Descriptor instead.
 func (*PeerMoveSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 // PeerRoomRequest asks for room.
@@ -1362,7 +1463,7 @@ type PeerRoomRequest struct {
 
 func (x *PeerRoomRequest) Reset() {
 	*x = PeerRoomRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1374,7 +1475,7 @@ func (x *PeerRoomRequest) String() string {
 func (*PeerRoomRequest) ProtoMessage() {}
 
 func (x *PeerRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1387,7 +1488,7 @@ func (x *PeerRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerRoomRequest.ProtoReflect.Descriptor instead.
 func (*PeerRoomRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PeerRoomRequest) GetArriving() string {
@@ -1411,7 +1512,7 @@ type PeerRoomResponse struct {
 
 func (x *PeerRoomResponse) Reset() {
 	*x = PeerRoomResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1423,7 +1524,7 @@ func (x *PeerRoomResponse) String() string {
 func (*PeerRoomResponse) ProtoMessage() {}
 
 func (x *PeerRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1436,7 +1537,7 @@ func (x *PeerRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerRoomResponse.ProtoReflect.Descriptor instead.
 func (*PeerRoomResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PeerRoomResponse) GetPools() map[string]uint32 {
@@ -1525,7 +1626,12 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x17PeerCloseSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1c\n" +
 	"\tterminate\x18\x02 \x01(\bR\tterminate\"\x1a\n" +
-	"\x18PeerCloseSessionResponse\"B\n" +
+	"\x18PeerCloseSessionResponse\"P\n" +
+	"\x1bPeerCloseIdleSessionRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x17\n" +
+	"\aidle_us\x18\x02 \x01(\x04R\x06idleUs\"6\n" +
+	"\x1cPeerCloseIdleSessionResponse\x12\x16\n" +
+	"\x06closed\x18\x01 \x01(\bR\x06closed\"B\n" +
 	"\x16PeerCopySessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\"\x19\n" +
@@ -1555,11 +1661,12 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"PoolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x012\xb0\x05\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x012\x99\x06\n" +
 	"\x04Peer\x12G\n" +
 	"\x04Open\x12\x1c.snakepit.v1.PeerOpenRequest\x1a\x1d.snakepit.v1.PeerOpenResponse(\x010\x01\x12V\n" +
 	"\tServeTool\x12!.snakepit.v1.PeerServeToolRequest\x1a\".snakepit.v1.PeerServeToolResponse(\x010\x01\x12[\n" +
-	"\fCloseSession\x12$.snakepit.v1.PeerCloseSessionRequest\x1a%.snakepit.v1.PeerCloseSessionResponse\x12X\n" +
+	"\fCloseSession\x12$.snakepit.v1.PeerCloseSessionRequest\x1a%.snakepit.v1.PeerCloseSessionResponse\x12g\n" +
+	"\x10CloseIdleSession\x12(.snakepit.v1.PeerCloseIdleSessionRequest\x1a).snakepit.v1.PeerCloseIdleSessionResponse\x12X\n" +
 	"\vCopySession\x12#.snakepit.v1.PeerCopySessionRequest\x1a$.snakepit.v1.PeerCopySessionResponse\x12^\n" +
 	"\rGetSessionUse\x12%.snakepit.v1.PeerGetSessionUseRequest\x1a&.snakepit.v1.PeerGetSessionUseResponse\x12Q\n" +
 	"\bHandOver\x12 .snakepit.v1.PeerHandOverRequest\x1a!.snakepit.v1.PeerHandOverResponse(\x01\x12X\n" +
@@ -1578,69 +1685,73 @@ func file_snakepit_v1_peer_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_peer_proto_rawDescData
 }
 
-var file_snakepit_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_snakepit_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_snakepit_v1_peer_proto_goTypes = []any{
-	(*PeerOpenRequest)(nil),           // 0: snakepit.v1.PeerOpenRequest
-	(*PeerCall)(nil),                  // 1: snakepit.v1.PeerCall
-	(*PeerCaller)(nil),                // 2: snakepit.v1.PeerCaller
-	(*PeerOpenResponse)(nil),          // 3: snakepit.v1.PeerOpenResponse
-	(*PeerChunk)(nil),                 // 4: snakepit.v1.PeerChunk
-	(*PeerResult)(nil),                // 5: snakepit.v1.PeerResult
-	(*PeerPlace)(nil),                 // 6: snakepit.v1.PeerPlace
-	(*PeerServeToolRequest)(nil),      // 7: snakepit.v1.PeerServeToolRequest
-	(*PeerInvocation)(nil),            // 8: snakepit.v1.PeerInvocation
-	(*PeerServeToolResponse)(nil),     // 9: snakepit.v1.PeerServeToolResponse
-	(*PeerCloseSessionRequest)(nil),   // 10: snakepit.v1.PeerCloseSessionRequest
-	(*PeerCloseSessionResponse)(nil),  // 11: snakepit.v1.PeerCloseSessionResponse
-	(*PeerCopySessionRequest)(nil),    // 12: snakepit.v1.PeerCopySessionRequest
-	(*PeerCopySessionResponse)(nil),   // 13: snakepit.v1.PeerCopySessionResponse
-	(*PeerGetSessionUseRequest)(nil),  // 14: snakepit.v1.PeerGetSessionUseRequest
-	(*PeerGetSessionUseResponse)(nil), // 15: snakepit.v1.PeerGetSessionUseResponse
-	(*PeerHandOverRequest)(nil),       // 16: snakepit.v1.PeerHandOverRequest
-	(*PeerSaved)(nil),                 // 17: snakepit.v1.PeerSaved
-	(*PeerHandOverResponse)(nil),      // 18: snakepit.v1.PeerHandOverResponse
-	(*PeerMoveSessionRequest)(nil),    // 19: snakepit.v1.PeerMoveSessionRequest
-	(*PeerMoveSessionResponse)(nil),   // 20: snakepit.v1.PeerMoveSessionResponse
-	(*PeerRoomRequest)(nil),           // 21: snakepit.v1.PeerRoomRequest
-	(*PeerRoomResponse)(nil),          // 22: snakepit.v1.PeerRoomResponse
-	nil,                               // 23: snakepit.v1.PeerInvocation.MetadataEntry
-	nil,                               // 24: snakepit.v1.PeerRoomResponse.PoolsEntry
-	(*Invocation)(nil),                // 25: snakepit.v1.Invocation
-	(*Progress)(nil),                  // 26: snakepit.v1.Progress
-	(*SessionUse)(nil),                // 27: snakepit.v1.SessionUse
+	(*PeerOpenRequest)(nil),              // 0: snakepit.v1.PeerOpenRequest
+	(*PeerCall)(nil),                     // 1: snakepit.v1.PeerCall
+	(*PeerCaller)(nil),                   // 2: snakepit.v1.PeerCaller
+	(*PeerOpenResponse)(nil),             // 3: snakepit.v1.PeerOpenResponse
+	(*PeerChunk)(nil),                    // 4: snakepit.v1.PeerChunk
+	(*PeerResult)(nil),                   // 5: snakepit.v1.PeerResult
+	(*PeerPlace)(nil),                    // 6: snakepit.v1.PeerPlace
+	(*PeerServeToolRequest)(nil),         // 7: snakepit.v1.PeerServeToolRequest
+	(*PeerInvocation)(nil),               // 8: snakepit.v1.PeerInvocation
+	(*PeerServeToolResponse)(nil),        // 9: snakepit.v1.PeerServeToolResponse
+	(*PeerCloseSessionRequest)(nil),      // 10: snakepit.v1.PeerCloseSessionRequest
+	(*PeerCloseSessionResponse)(nil),     // 11: snakepit.v1.PeerCloseSessionResponse
+	(*PeerCloseIdleSessionRequest)(nil),  // 12: snakepit.v1.PeerCloseIdleSessionRequest
+	(*PeerCloseIdleSessionResponse)(nil), // 13: snakepit.v1.PeerCloseIdleSessionResponse
+	(*PeerCopySessionRequest)(nil),       // 14: snakepit.v1.PeerCopySessionRequest
+	(*PeerCopySessionResponse)(nil),      // 15: snakepit.v1.PeerCopySessionResponse
+	(*PeerGetSessionUseRequest)(nil),     // 16: snakepit.v1.PeerGetSessionUseRequest
+	(*PeerGetSessionUseResponse)(nil),    // 17: snakepit.v1.PeerGetSessionUseResponse
+	(*PeerHandOverRequest)(nil),          // 18: snakepit.v1.PeerHandOverRequest
+	(*PeerSaved)(nil),                    // 19: snakepit.v1.PeerSaved
+	(*PeerHandOverResponse)(nil),         // 20: snakepit.v1.PeerHandOverResponse
+	(*PeerMoveSessionRequest)(nil),       // 21: snakepit.v1.PeerMoveSessionRequest
+	(*PeerMoveSessionResponse)(nil),      // 22: snakepit.v1.PeerMoveSessionResponse
+	(*PeerRoomRequest)(nil),              // 23: snakepit.v1.PeerRoomRequest
+	(*PeerRoomResponse)(nil),             // 24: snakepit.v1.PeerRoomResponse
+	nil,                                  // 25: snakepit.v1.PeerInvocation.MetadataEntry
+	nil,                                  // 26: snakepit.v1.PeerRoomResponse.PoolsEntry
+	(*Invocation)(nil),                   // 27: snakepit.v1.Invocation
+	(*Progress)(nil),                     // 28: snakepit.v1.Progress
+	(*SessionUse)(nil),                   // 29: snakepit.v1.SessionUse
 }
 var file_snakepit_v1_peer_proto_depIdxs = []int32{
 	1,  // 0: snakepit.v1.PeerOpenRequest.call:type_name -> snakepit.v1.PeerCall
-	25, // 1: snakepit.v1.PeerCall.invocation:type_name -> snakepit.v1.Invocation
+	27, // 1: snakepit.v1.PeerCall.invocation:type_name -> snakepit.v1.Invocation
 	2,  // 2: snakepit.v1.PeerCall.callers:type_name -> snakepit.v1.PeerCaller
 	6,  // 3: snakepit.v1.PeerOpenResponse.opened:type_name -> snakepit.v1.PeerPlace
-	26, // 4: snakepit.v1.PeerOpenResponse.progress:type_name -> snakepit.v1.Progress
+	28, // 4: snakepit.v1.PeerOpenResponse.progress:type_name -> snakepit.v1.Progress
 	4,  // 5: snakepit.v1.PeerOpenResponse.chunk:type_name -> snakepit.v1.PeerChunk
 	5,  // 6: snakepit.v1.PeerOpenResponse.result:type_name -> snakepit.v1.PeerResult
 	8,  // 7: snakepit.v1.PeerServeToolRequest.invocation:type_name -> snakepit.v1.PeerInvocation
-	23, // 8: snakepit.v1.PeerInvocation.metadata:type_name -> snakepit.v1.PeerInvocation.MetadataEntry
+	25, // 8: snakepit.v1.PeerInvocation.metadata:type_name -> snakepit.v1.PeerInvocation.MetadataEntry
 	2,  // 9: snakepit.v1.PeerInvocation.callers:type_name -> snakepit.v1.PeerCaller
-	27, // 10: snakepit.v1.PeerGetSessionUseResponse.use:type_name -> snakepit.v1.SessionUse
-	17, // 11: snakepit.v1.PeerHandOverRequest.saved:type_name -> snakepit.v1.PeerSaved
-	24, // 12: snakepit.v1.PeerRoomResponse.pools:type_name -> snakepit.v1.PeerRoomResponse.PoolsEntry
+	29, // 10: snakepit.v1.PeerGetSessionUseResponse.use:type_name -> snakepit.v1.SessionUse
+	19, // 11: snakepit.v1.PeerHandOverRequest.saved:type_name -> snakepit.v1.PeerSaved
+	26, // 12: snakepit.v1.PeerRoomResponse.pools:type_name -> snakepit.v1.PeerRoomResponse.PoolsEntry
 	0,  // 13: snakepit.v1.Peer.Open:input_type -> snakepit.v1.PeerOpenRequest
 	7,  // 14: snakepit.v1.Peer.ServeTool:input_type -> snakepit.v1.PeerServeToolRequest
 	10, // 15: snakepit.v1.Peer.CloseSession:input_type -> snakepit.v1.PeerCloseSessionRequest
-	12, // 16: snakepit.v1.Peer.CopySession:input_type -> snakepit.v1.PeerCopySessionRequest
-	14, // 17: snakepit.v1.Peer.GetSessionUse:input_type -> snakepit.v1.PeerGetSessionUseRequest
-	16, // 18: snakepit.v1.Peer.HandOver:input_type -> snakepit.v1.PeerHandOverRequest
-	19, // 19: snakepit.v1.Peer.MoveSession:input_type -> snakepit.v1.PeerMoveSessionRequest
-	21, // 20: snakepit.v1.Peer.Room:input_type -> snakepit.v1.PeerRoomRequest
-	3,  // 21: snakepit.v1.Peer.Open:output_type -> snakepit.v1.PeerOpenResponse
-	9,  // 22: snakepit.v1.Peer.ServeTool:output_type -> snakepit.v1.PeerServeToolResponse
-	11, // 23: snakepit.v1.Peer.CloseSession:output_type -> snakepit.v1.PeerCloseSessionResponse
-	13, // 24: snakepit.v1.Peer.CopySession:output_type -> snakepit.v1.PeerCopySessionResponse
-	15, // 25: snakepit.v1.Peer.GetSessionUse:output_type -> snakepit.v1.PeerGetSessionUseResponse
-	18, // 26: snakepit.v1.Peer.HandOver:output_type -> snakepit.v1.PeerHandOverResponse
-	20, // 27: snakepit.v1.Peer.MoveSession:output_type -> snakepit.v1.PeerMoveSessionResponse
-	22, // 28: snakepit.v1.Peer.Room:output_type -> snakepit.v1.PeerRoomResponse
-	21, // [21:29] is the sub-list for method output_type
-	13, // [13:21] is the sub-list for method input_type
+	12, // 16: snakepit.v1.Peer.CloseIdleSession:input_type -> snakepit.v1.PeerCloseIdleSessionRequest
+	14, // 17: snakepit.v1.Peer.CopySession:input_type -> snakepit.v1.PeerCopySessionRequest
+	16, // 18: snakepit.v1.Peer.GetSessionUse:input_type -> snakepit.v1.PeerGetSessionUseRequest
+	18, // 19: snakepit.v1.Peer.HandOver:input_type -> snakepit.v1.PeerHandOverRequest
+	21, // 20: snakepit.v1.Peer.MoveSession:input_type -> snakepit.v1.PeerMoveSessionRequest
+	23, // 21: snakepit.v1.Peer.Room:input_type -> snakepit.v1.PeerRoomRequest
+	3,  // 22: snakepit.v1.Peer.Open:output_type -> snakepit.v1.PeerOpenResponse
+	9,  // 23: snakepit.v1.Peer.ServeTool:output_type -> snakepit.v1.PeerServeToolResponse
+	11, // 24: snakepit.v1.Peer.CloseSession:output_type -> snakepit.v1.PeerCloseSessionResponse
+	13, // 25: snakepit.v1.Peer.CloseIdleSession:output_type -> snakepit.v1.PeerCloseIdleSessionResponse
+	15, // 26: snakepit.v1.Peer.CopySession:output_type -> snakepit.v1.PeerCopySessionResponse
+	17, // 27: snakepit.v1.Peer.GetSessionUse:output_type -> snakepit.v1.PeerGetSessionUseResponse
+	20, // 28: snakepit.v1.Peer.HandOver:output_type -> snakepit.v1.PeerHandOverResponse
+	22, // 29: snakepit.v1.Peer.MoveSession:output_type -> snakepit.v1.PeerMoveSessionResponse
+	24, // 30: snakepit.v1.Peer.Room:output_type -> snakepit.v1.PeerRoomResponse
+	22, // [22:31] is the sub-list for method output_type
+	13, // [13:22] is the sub-list for method input_type
 	13, // [13:13] is the sub-list for extension type_name
 	13, // [13:13] is the sub-list for extension extendee
 	0,  // [0:13] is the sub-list for field type_name
@@ -1666,7 +1777,7 @@ func file_snakepit_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_peer_proto_rawDesc), len(file_snakepit_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

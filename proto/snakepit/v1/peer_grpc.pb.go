@@ -19,14 +19,15 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Peer_Open_FullMethodName          = "/snakepit.v1.Peer/Open"
-	Peer_ServeTool_FullMethodName     = "/snakepit.v1.Peer/ServeTool"
-	Peer_CloseSession_FullMethodName  = "/snakepit.v1.Peer/CloseSession"
-	Peer_CopySession_FullMethodName   = "/snakepit.v1.Peer/CopySession"
-	Peer_GetSessionUse_FullMethodName = "/snakepit.v1.Peer/GetSessionUse"
-	Peer_HandOver_FullMethodName      = "/snakepit.v1.Peer/HandOver"
-	Peer_MoveSession_FullMethodName   = "/snakepit.v1.Peer/MoveSession"
-	Peer_Room_FullMethodName          = "/snakepit.v1.Peer/Room"
+	Peer_Open_FullMethodName             = "/snakepit.v1.Peer/Open"
+	Peer_ServeTool_FullMethodName        = "/snakepit.v1.Peer/ServeTool"
+	Peer_CloseSession_FullMethodName     = "/snakepit.v1.Peer/CloseSession"
+	Peer_CloseIdleSession_FullMethodName = "/snakepit.v1.Peer/CloseIdleSession"
+	Peer_CopySession_FullMethodName      = "/snakepit.v1.Peer/CopySession"
+	Peer_GetSessionUse_FullMethodName    = "/snakepit.v1.Peer/GetSessionUse"
+	Peer_HandOver_FullMethodName         = "/snakepit.v1.Peer/HandOver"
+	Peer_MoveSession_FullMethodName      = "/snakepit.v1.Peer/MoveSession"
+	Peer_Room_FullMethodName             = "/snakepit.v1.Peer/Room"
 )
 
 // PeerClient is the client API for Peer service.
@@ -50,6 +51,9 @@ type PeerClient interface {
 	ServeTool(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PeerServeToolRequest, PeerServeToolResponse], error)
 	// CloseSession ends a session that the node owns. One that isn't there is no error.
 	CloseSession(ctx context.Context, in *PeerCloseSessionRequest, opts ...grpc.CallOption) (*PeerCloseSessionResponse, error)
+	// CloseIdleSession ends a session that the node owns, unless it has had a call within a time. It isn't a field of
+	// CloseSession, because a node of an earlier version would ignore the field and close the session.
+	CloseIdleSession(ctx context.Context, in *PeerCloseIdleSessionRequest, opts ...grpc.CallOption) (*PeerCloseIdleSessionResponse, error)
 	// CopySession copies a session that the node owns. It's never handed on.
 	CopySession(ctx context.Context, in *PeerCopySessionRequest, opts ...grpc.CallOption) (*PeerCopySessionResponse, error)
 	// GetSessionUse says how a session that the node owns is used. It's never handed on.
@@ -102,6 +106,16 @@ func (c *peerClient) CloseSession(ctx context.Context, in *PeerCloseSessionReque
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PeerCloseSessionResponse)
 	err := c.cc.Invoke(ctx, Peer_CloseSession_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peerClient) CloseIdleSession(ctx context.Context, in *PeerCloseIdleSessionRequest, opts ...grpc.CallOption) (*PeerCloseIdleSessionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PeerCloseIdleSessionResponse)
+	err := c.cc.Invoke(ctx, Peer_CloseIdleSession_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -182,6 +196,9 @@ type PeerServer interface {
 	ServeTool(grpc.BidiStreamingServer[PeerServeToolRequest, PeerServeToolResponse]) error
 	// CloseSession ends a session that the node owns. One that isn't there is no error.
 	CloseSession(context.Context, *PeerCloseSessionRequest) (*PeerCloseSessionResponse, error)
+	// CloseIdleSession ends a session that the node owns, unless it has had a call within a time. It isn't a field of
+	// CloseSession, because a node of an earlier version would ignore the field and close the session.
+	CloseIdleSession(context.Context, *PeerCloseIdleSessionRequest) (*PeerCloseIdleSessionResponse, error)
 	// CopySession copies a session that the node owns. It's never handed on.
 	CopySession(context.Context, *PeerCopySessionRequest) (*PeerCopySessionResponse, error)
 	// GetSessionUse says how a session that the node owns is used. It's never handed on.
@@ -212,6 +229,9 @@ func (UnimplementedPeerServer) ServeTool(grpc.BidiStreamingServer[PeerServeToolR
 }
 func (UnimplementedPeerServer) CloseSession(context.Context, *PeerCloseSessionRequest) (*PeerCloseSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseSession not implemented")
+}
+func (UnimplementedPeerServer) CloseIdleSession(context.Context, *PeerCloseIdleSessionRequest) (*PeerCloseIdleSessionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CloseIdleSession not implemented")
 }
 func (UnimplementedPeerServer) CopySession(context.Context, *PeerCopySessionRequest) (*PeerCopySessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CopySession not implemented")
@@ -277,6 +297,24 @@ func _Peer_CloseSession_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(PeerServer).CloseSession(ctx, req.(*PeerCloseSessionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Peer_CloseIdleSession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PeerCloseIdleSessionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).CloseIdleSession(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_CloseIdleSession_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).CloseIdleSession(ctx, req.(*PeerCloseIdleSessionRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -370,6 +408,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CloseSession",
 			Handler:    _Peer_CloseSession_Handler,
+		},
+		{
+			MethodName: "CloseIdleSession",
+			Handler:    _Peer_CloseIdleSession_Handler,
 		},
 		{
 			MethodName: "CopySession",

@@ -607,6 +607,20 @@ class CloseSessionResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class CloseIdleSessionRequest(_message.Message):
+    __slots__ = ("session", "idle_us")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    IDLE_US_FIELD_NUMBER: _ClassVar[int]
+    session: str
+    idle_us: int
+    def __init__(self, session: _Optional[str] = ..., idle_us: _Optional[int] = ...) -> None: ...
+
+class CloseIdleSessionResponse(_message.Message):
+    __slots__ = ("closed",)
+    CLOSED_FIELD_NUMBER: _ClassVar[int]
+    closed: bool
+    def __init__(self, closed: bool = ...) -> None: ...
+
 class CopySessionRequest(_message.Message):
     __slots__ = ("session", "to", "parent")
     SESSION_FIELD_NUMBER: _ClassVar[int]

@@ -91,6 +91,11 @@ class HostStub(object):
                 request_serializer=snakepit_dot_v1_dot_host__pb2.CloseSessionRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_host__pb2.CloseSessionResponse.FromString,
                 _registered_method=True)
+        self.CloseIdleSession = channel.unary_unary(
+                '/snakepit.v1.Host/CloseIdleSession',
+                request_serializer=snakepit_dot_v1_dot_host__pb2.CloseIdleSessionRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_host__pb2.CloseIdleSessionResponse.FromString,
+                _registered_method=True)
         self.CopySession = channel.unary_unary(
                 '/snakepit.v1.Host/CopySession',
                 request_serializer=snakepit_dot_v1_dot_host__pb2.CopySessionRequest.SerializeToString,
@@ -211,6 +216,14 @@ class HostServicer(object):
 
     def CloseSession(self, request, context):
         """CloseSession ends a session and lets its worker forget it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CloseIdleSession(self, request, context):
+        """CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
+        in between. Errors: unimplemented, also if the owner is of an earlier version.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -345,6 +358,11 @@ def add_HostServicer_to_server(servicer, server):
                     servicer.CloseSession,
                     request_deserializer=snakepit_dot_v1_dot_host__pb2.CloseSessionRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_host__pb2.CloseSessionResponse.SerializeToString,
+            ),
+            'CloseIdleSession': grpc.unary_unary_rpc_method_handler(
+                    servicer.CloseIdleSession,
+                    request_deserializer=snakepit_dot_v1_dot_host__pb2.CloseIdleSessionRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_host__pb2.CloseIdleSessionResponse.SerializeToString,
             ),
             'CopySession': grpc.unary_unary_rpc_method_handler(
                     servicer.CopySession,
@@ -664,6 +682,33 @@ class Host(object):
             '/snakepit.v1.Host/CloseSession',
             snakepit_dot_v1_dot_host__pb2.CloseSessionRequest.SerializeToString,
             snakepit_dot_v1_dot_host__pb2.CloseSessionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CloseIdleSession(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Host/CloseIdleSession',
+            snakepit_dot_v1_dot_host__pb2.CloseIdleSessionRequest.SerializeToString,
+            snakepit_dot_v1_dot_host__pb2.CloseIdleSessionResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -16,7 +16,7 @@ from snakepit.v1 import host_pb2 as snakepit_dot_v1_dot_host__pb2
 from snakepit.v1 import lane_pb2 as snakepit_dot_v1_dot_lane__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16snakepit/v1/peer.proto\x12\x0bsnakepit.v1\x1a\x16snakepit/v1/host.proto\x1a\x16snakepit/v1/lane.proto\"e\n\x0fPeerOpenRequest\x12#\n\x04\x63\x61ll\x18\x01 \x01(\x0b\x32\x15.snakepit.v1.PeerCall\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x0c\n\x04more\x18\x03 \x01(\x08\x12\x0e\n\x06\x63\x61ncel\x18\x04 \x01(\x08\"\xa9\x02\n\x08PeerCall\x12+\n\ninvocation\x18\x01 \x01(\x0b\x32\x17.snakepit.v1.Invocation\x12\x0e\n\x06stream\x18\x02 \x01(\x08\x12\r\n\x05input\x18\x03 \x01(\x08\x12\n\n\x02id\x18\x04 \x01(\t\x12\x0c\n\x04\x66rom\x18\x05 \x01(\t\x12\r\n\x05\x65poch\x18\x06 \x01(\x04\x12\x11\n\tancestors\x18\x07 \x03(\t\x12(\n\x07\x63\x61llers\x18\x08 \x03(\x0b\x32\x17.snakepit.v1.PeerCaller\x12\x18\n\x10\x61nnounces_cancel\x18\t \x01(\x08\x12\x0e\n\x06\x64igest\x18\n \x01(\x06\x12\x15\n\x08identity\x18\x0b \x01(\tH\x00\x88\x01\x01\x12\x0b\n\x03job\x18\x0c \x01(\t\x12\x10\n\x08max_jobs\x18\r \x01(\x03\x42\x0b\n\t_identity\"*\n\nPeerCaller\x12\x0e\n\x06worker\x18\x01 \x01(\t\x12\x0c\n\x04\x63\x61ll\x18\x02 \x01(\t\"\xe2\x01\n\x10PeerOpenResponse\x12(\n\x06opened\x18\x01 \x01(\x0b\x32\x16.snakepit.v1.PeerPlaceH\x00\x12)\n\x08progress\x18\x02 \x01(\x0b\x32\x15.snakepit.v1.ProgressH\x00\x12\'\n\x05\x63hunk\x18\x03 \x01(\x0b\x32\x16.snakepit.v1.PeerChunkH\x00\x12)\n\x06result\x18\x04 \x01(\x0b\x32\x17.snakepit.v1.PeerResultH\x00\x12\x0f\n\x07payload\x18\x05 \x01(\x0c\x12\x0c\n\x04more\x18\x06 \x01(\x08\x42\x06\n\x04kind\"\x0b\n\tPeerChunk\"\x0c\n\nPeerResult\"S\n\tPeerPlace\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x0e\n\x06worker\x18\x02 \x01(\t\x12\r\n\x05\x65poch\x18\x03 \x01(\x04\x12\x0c\n\x04home\x18\x04 \x01(\x08\x12\x0b\n\x03run\x18\x05 \x01(\x06\"f\n\x14PeerServeToolRequest\x12/\n\ninvocation\x18\x01 \x01(\x0b\x32\x1b.snakepit.v1.PeerInvocation\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x0c\n\x04more\x18\x03 \x01(\x08\"\xf5\x01\n\x0ePeerInvocation\x12\n\n\x02id\x18\x01 \x01(\t\x12\x0c\n\x04tool\x18\x02 \x01(\t\x12\x0f\n\x07session\x18\x03 \x01(\t\x12\r\n\x05\x65poch\x18\x04 \x01(\x04\x12;\n\x08metadata\x18\x05 \x03(\x0b\x32).snakepit.v1.PeerInvocation.MetadataEntry\x12\x11\n\tancestors\x18\x06 \x03(\t\x12(\n\x07\x63\x61llers\x18\x07 \x03(\x0b\x32\x17.snakepit.v1.PeerCaller\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"6\n\x15PeerServeToolResponse\x12\x0f\n\x07payload\x18\x01 \x01(\x0c\x12\x0c\n\x04more\x18\x02 \x01(\x08\"=\n\x17PeerCloseSessionRequest\x12\x0f\n\x07session\x18\x01 \x01(\t\x12\x11\n\tterminate\x18\x02 \x01(\x08\"\x1a\n\x18PeerCloseSessionResponse\"5\n\x16PeerCopySessionRequest\x12\x0f\n\x07session\x18\x01 \x01(\t\x12\n\n\x02to\x18\x02 \x01(\t\"\x19\n\x17PeerCopySessionResponse\"+\n\x18PeerGetSessionUseRequest\x12\x0f\n\x07session\x18\x01 \x01(\t\"A\n\x19PeerGetSessionUseResponse\x12$\n\x03use\x18\x01 \x01(\x0b\x32\x17.snakepit.v1.SessionUse\"[\n\x13PeerHandOverRequest\x12%\n\x05saved\x18\x01 \x01(\x0b\x32\x16.snakepit.v1.PeerSaved\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x0c\n\x04more\x18\x03 \x01(\x08\"+\n\tPeerSaved\x12\x0f\n\x07session\x18\x01 \x01(\t\x12\r\n\x05\x65poch\x18\x02 \x01(\x04\"\x16\n\x14PeerHandOverResponse\"L\n\x16PeerMoveSessionRequest\x12\x0f\n\x07session\x18\x01 \x01(\t\x12\x0c\n\x04node\x18\x02 \x01(\t\x12\x13\n\x0bincarnation\x18\x03 \x01(\x04\"\x19\n\x17PeerMoveSessionResponse\"#\n\x0fPeerRoomRequest\x12\x10\n\x08\x61rriving\x18\x01 \x01(\t\"\x8b\x01\n\x10PeerRoomResponse\x12\x37\n\x05pools\x18\x01 \x03(\x0b\x32(.snakepit.v1.PeerRoomResponse.PoolsEntry\x12\x10\n\x08\x65xpected\x18\x02 \x01(\x08\x1a,\n\nPoolsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\r:\x02\x38\x01\x32\xb0\x05\n\x04Peer\x12G\n\x04Open\x12\x1c.snakepit.v1.PeerOpenRequest\x1a\x1d.snakepit.v1.PeerOpenResponse(\x01\x30\x01\x12V\n\tServeTool\x12!.snakepit.v1.PeerServeToolRequest\x1a\".snakepit.v1.PeerServeToolResponse(\x01\x30\x01\x12[\n\x0c\x43loseSession\x12$.snakepit.v1.PeerCloseSessionRequest\x1a%.snakepit.v1.PeerCloseSessionResponse\x12X\n\x0b\x43opySession\x12#.snakepit.v1.PeerCopySessionRequest\x1a$.snakepit.v1.PeerCopySessionResponse\x12^\n\rGetSessionUse\x12%.snakepit.v1.PeerGetSessionUseRequest\x1a&.snakepit.v1.PeerGetSessionUseResponse\x12Q\n\x08HandOver\x12 .snakepit.v1.PeerHandOverRequest\x1a!.snakepit.v1.PeerHandOverResponse(\x01\x12X\n\x0bMoveSession\x12#.snakepit.v1.PeerMoveSessionRequest\x1a$.snakepit.v1.PeerMoveSessionResponse\x12\x43\n\x04Room\x12\x1c.snakepit.v1.PeerRoomRequest\x1a\x1d.snakepit.v1.PeerRoomResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16snakepit/v1/peer.proto\x12\x0bsnakepit.v1\x1a\x16snakepit/v1/host.proto\x1a\x16snakepit/v1/lane.proto\"e\n\x0fPeerOpenRequest\x12#\n\x04\x63\x61ll\x18\x01 \x01(\x0b\x32\x15.snakepit.v1.PeerCall\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x0c\n\x04more\x18\x03 \x01(\x08\x12\x0e\n\x06\x63\x61ncel\x18\x04 \x01(\x08\"\xa9\x02\n\x08PeerCall\x12+\n\ninvocation\x18\x01 \x01(\x0b\x32\x17.snakepit.v1.Invocation\x12\x0e\n\x06stream\x18\x02 \x01(\x08\x12\r\n\x05input\x18\x03 \x01(\x08\x12\n\n\x02id\x18\x04 \x01(\t\x12\x0c\n\x04\x66rom\x18\x05 \x01(\t\x12\r\n\x05\x65poch\x18\x06 \x01(\x04\x12\x11\n\tancestors\x18\x07 \x03(\t\x12(\n\x07\x63\x61llers\x18\x08 \x03(\x0b\x32\x17.snakepit.v1.PeerCaller\x12\x18\n\x10\x61nnounces_cancel\x18\t \x01(\x08\x12\x0e\n\x06\x64igest\x18\n \x01(\x06\x12\x15\n\x08identity\x18\x0b \x01(\tH\x00\x88\x01\x01\x12\x0b\n\x03job\x18\x0c \x01(\t\x12\x10\n\x08max_jobs\x18\r \x01(\x03\x42\x0b\n\t_identity\"*\n\nPeerCaller\x12\x0e\n\x06worker\x18\x01 \x01(\t\x12\x0c\n\x04\x63\x61ll\x18\x02 \x01(\t\"\xe2\x01\n\x10PeerOpenResponse\x12(\n\x06opened\x18\x01 \x01(\x0b\x32\x16.snakepit.v1.PeerPlaceH\x00\x12)\n\x08progress\x18\x02 \x01(\x0b\x32\x15.snakepit.v1.ProgressH\x00\x12\'\n\x05\x63hunk\x18\x03 \x01(\x0b\x32\x16.snakepit.v1.PeerChunkH\x00\x12)\n\x06result\x18\x04 \x01(\x0b\x32\x17.snakepit.v1.PeerResultH\x00\x12\x0f\n\x07payload\x18\x05 \x01(\x0c\x12\x0c\n\x04more\x18\x06 \x01(\x08\x42\x06\n\x04kind\"\x0b\n\tPeerChunk\"\x0c\n\nPeerResult\"S\n\tPeerPlace\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\x0e\n\x06worker\x18\x02 \x01(\t\x12\r\n\x05\x65poch\x18\x03 \x01(\x04\x12\x0c\n\x04home\x18\x04 \x01(\x08\x12\x0b\n\x03run\x18\x05 \x01(\x06\"f\n\x14PeerServeToolRequest\x12/\n\ninvocation\x18\x01 \x01(\x0b\x32\x1b.snakepit.v1.PeerInvocation\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x0c\n\x04more\x18\x03 \x01(\x08\"\xf5\x01\n\x0ePeerInvocation\x12\n\n\x02id\x18\x01 \x01(\t\x12\x0c\n\x04tool\x18\x02 \x01(\t\x12\x0f\n\x07session\x18\x03 \x01(\t\x12\r\n\x05\x65poch\x18\x04 \x01(\x04\x12;\n\x08metadata\x18\x05 \x03(\x0b\x32).snakepit.v1.PeerInvocation.MetadataEntry\x12\x11\n\tancestors\x18\x06 \x03(\t\x12(\n\x07\x63\x61llers\x18\x07 \x03(\x0b\x32\x17.snakepit.v1.PeerCaller\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"6\n\x15PeerServeToolResponse\x12\x0f\n\x07payload\x18\x01 \x01(\x0c\x12\x0c\n\x04more\x18\x02 \x01(\x08\"=\n\x17PeerCloseSessionRequest\x12\x0f\n\x07session\x18\x01 \x01(\t\x12\x11\n\tterminate\x18\x02 \x01(\x08\"\x1a\n\x18PeerCloseSessionResponse\"?\n\x1bPeerCloseIdleSessionRequest\x12\x0f\n\x07session\x18\x01 \x01(\t\x12\x0f\n\x07idle_us\x18\x02 \x01(\x04\".\n\x1cPeerCloseIdleSessionResponse\x12\x0e\n\x06\x63losed\x18\x01 \x01(\x08\"5\n\x16PeerCopySessionRequest\x12\x0f\n\x07session\x18\x01 \x01(\t\x12\n\n\x02to\x18\x02 \x01(\t\"\x19\n\x17PeerCopySessionResponse\"+\n\x18PeerGetSessionUseRequest\x12\x0f\n\x07session\x18\x01 \x01(\t\"A\n\x19PeerGetSessionUseResponse\x12$\n\x03use\x18\x01 \x01(\x0b\x32\x17.snakepit.v1.SessionUse\"[\n\x13PeerHandOverRequest\x12%\n\x05saved\x18\x01 \x01(\x0b\x32\x16.snakepit.v1.PeerSaved\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x0c\n\x04more\x18\x03 \x01(\x08\"+\n\tPeerSaved\x12\x0f\n\x07session\x18\x01 \x01(\t\x12\r\n\x05\x65poch\x18\x02 \x01(\x04\"\x16\n\x14PeerHandOverResponse\"L\n\x16PeerMoveSessionRequest\x12\x0f\n\x07session\x18\x01 \x01(\t\x12\x0c\n\x04node\x18\x02 \x01(\t\x12\x13\n\x0bincarnation\x18\x03 \x01(\x04\"\x19\n\x17PeerMoveSessionResponse\"#\n\x0fPeerRoomRequest\x12\x10\n\x08\x61rriving\x18\x01 \x01(\t\"\x8b\x01\n\x10PeerRoomResponse\x12\x37\n\x05pools\x18\x01 \x03(\x0b\x32(.snakepit.v1.PeerRoomResponse.PoolsEntry\x12\x10\n\x08\x65xpected\x18\x02 \x01(\x08\x1a,\n\nPoolsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\r:\x02\x38\x01\x32\x99\x06\n\x04Peer\x12G\n\x04Open\x12\x1c.snakepit.v1.PeerOpenRequest\x1a\x1d.snakepit.v1.PeerOpenResponse(\x01\x30\x01\x12V\n\tServeTool\x12!.snakepit.v1.PeerServeToolRequest\x1a\".snakepit.v1.PeerServeToolResponse(\x01\x30\x01\x12[\n\x0c\x43loseSession\x12$.snakepit.v1.PeerCloseSessionRequest\x1a%.snakepit.v1.PeerCloseSessionResponse\x12g\n\x10\x43loseIdleSession\x12(.snakepit.v1.PeerCloseIdleSessionRequest\x1a).snakepit.v1.PeerCloseIdleSessionResponse\x12X\n\x0b\x43opySession\x12#.snakepit.v1.PeerCopySessionRequest\x1a$.snakepit.v1.PeerCopySessionResponse\x12^\n\rGetSessionUse\x12%.snakepit.v1.PeerGetSessionUseRequest\x1a&.snakepit.v1.PeerGetSessionUseResponse\x12Q\n\x08HandOver\x12 .snakepit.v1.PeerHandOverRequest\x1a!.snakepit.v1.PeerHandOverResponse(\x01\x12X\n\x0bMoveSession\x12#.snakepit.v1.PeerMoveSessionRequest\x1a$.snakepit.v1.PeerMoveSessionResponse\x12\x43\n\x04Room\x12\x1c.snakepit.v1.PeerRoomRequest\x1a\x1d.snakepit.v1.PeerRoomResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -54,30 +54,34 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_PEERCLOSESESSIONREQUEST']._serialized_end=1344
   _globals['_PEERCLOSESESSIONRESPONSE']._serialized_start=1346
   _globals['_PEERCLOSESESSIONRESPONSE']._serialized_end=1372
-  _globals['_PEERCOPYSESSIONREQUEST']._serialized_start=1374
-  _globals['_PEERCOPYSESSIONREQUEST']._serialized_end=1427
-  _globals['_PEERCOPYSESSIONRESPONSE']._serialized_start=1429
-  _globals['_PEERCOPYSESSIONRESPONSE']._serialized_end=1454
-  _globals['_PEERGETSESSIONUSEREQUEST']._serialized_start=1456
-  _globals['_PEERGETSESSIONUSEREQUEST']._serialized_end=1499
-  _globals['_PEERGETSESSIONUSERESPONSE']._serialized_start=1501
-  _globals['_PEERGETSESSIONUSERESPONSE']._serialized_end=1566
-  _globals['_PEERHANDOVERREQUEST']._serialized_start=1568
-  _globals['_PEERHANDOVERREQUEST']._serialized_end=1659
-  _globals['_PEERSAVED']._serialized_start=1661
-  _globals['_PEERSAVED']._serialized_end=1704
-  _globals['_PEERHANDOVERRESPONSE']._serialized_start=1706
-  _globals['_PEERHANDOVERRESPONSE']._serialized_end=1728
-  _globals['_PEERMOVESESSIONREQUEST']._serialized_start=1730
-  _globals['_PEERMOVESESSIONREQUEST']._serialized_end=1806
-  _globals['_PEERMOVESESSIONRESPONSE']._serialized_start=1808
-  _globals['_PEERMOVESESSIONRESPONSE']._serialized_end=1833
-  _globals['_PEERROOMREQUEST']._serialized_start=1835
-  _globals['_PEERROOMREQUEST']._serialized_end=1870
-  _globals['_PEERROOMRESPONSE']._serialized_start=1873
-  _globals['_PEERROOMRESPONSE']._serialized_end=2012
-  _globals['_PEERROOMRESPONSE_POOLSENTRY']._serialized_start=1968
-  _globals['_PEERROOMRESPONSE_POOLSENTRY']._serialized_end=2012
-  _globals['_PEER']._serialized_start=2015
-  _globals['_PEER']._serialized_end=2703
+  _globals['_PEERCLOSEIDLESESSIONREQUEST']._serialized_start=1374
+  _globals['_PEERCLOSEIDLESESSIONREQUEST']._serialized_end=1437
+  _globals['_PEERCLOSEIDLESESSIONRESPONSE']._serialized_start=1439
+  _globals['_PEERCLOSEIDLESESSIONRESPONSE']._serialized_end=1485
+  _globals['_PEERCOPYSESSIONREQUEST']._serialized_start=1487
+  _globals['_PEERCOPYSESSIONREQUEST']._serialized_end=1540
+  _globals['_PEERCOPYSESSIONRESPONSE']._serialized_start=1542
+  _globals['_PEERCOPYSESSIONRESPONSE']._serialized_end=1567
+  _globals['_PEERGETSESSIONUSEREQUEST']._serialized_start=1569
+  _globals['_PEERGETSESSIONUSEREQUEST']._serialized_end=1612
+  _globals['_PEERGETSESSIONUSERESPONSE']._serialized_start=1614
+  _globals['_PEERGETSESSIONUSERESPONSE']._serialized_end=1679
+  _globals['_PEERHANDOVERREQUEST']._serialized_start=1681
+  _globals['_PEERHANDOVERREQUEST']._serialized_end=1772
+  _globals['_PEERSAVED']._serialized_start=1774
+  _globals['_PEERSAVED']._serialized_end=1817
+  _globals['_PEERHANDOVERRESPONSE']._serialized_start=1819
+  _globals['_PEERHANDOVERRESPONSE']._serialized_end=1841
+  _globals['_PEERMOVESESSIONREQUEST']._serialized_start=1843
+  _globals['_PEERMOVESESSIONREQUEST']._serialized_end=1919
+  _globals['_PEERMOVESESSIONRESPONSE']._serialized_start=1921
+  _globals['_PEERMOVESESSIONRESPONSE']._serialized_end=1946
+  _globals['_PEERROOMREQUEST']._serialized_start=1948
+  _globals['_PEERROOMREQUEST']._serialized_end=1983
+  _globals['_PEERROOMRESPONSE']._serialized_start=1986
+  _globals['_PEERROOMRESPONSE']._serialized_end=2125
+  _globals['_PEERROOMRESPONSE_POOLSENTRY']._serialized_start=2081
+  _globals['_PEERROOMRESPONSE_POOLSENTRY']._serialized_end=2125
+  _globals['_PEER']._serialized_start=2128
+  _globals['_PEER']._serialized_end=2921
 # @@protoc_insertion_point(module_scope)

@@ -60,6 +60,11 @@ class PeerStub(object):
                 request_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionResponse.FromString,
                 _registered_method=True)
+        self.CloseIdleSession = channel.unary_unary(
+                '/snakepit.v1.Peer/CloseIdleSession',
+                request_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseIdleSessionRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseIdleSessionResponse.FromString,
+                _registered_method=True)
         self.CopySession = channel.unary_unary(
                 '/snakepit.v1.Peer/CopySession',
                 request_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCopySessionRequest.SerializeToString,
@@ -121,6 +126,14 @@ class PeerServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def CloseIdleSession(self, request, context):
+        """CloseIdleSession ends a session that the node owns, unless it has had a call within a time. It isn't a field of
+        CloseSession, because a node of an earlier version would ignore the field and close the session.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def CopySession(self, request, context):
         """CopySession copies a session that the node owns. It's never handed on.
         """
@@ -175,6 +188,11 @@ def add_PeerServicer_to_server(servicer, server):
                     servicer.CloseSession,
                     request_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionResponse.SerializeToString,
+            ),
+            'CloseIdleSession': grpc.unary_unary_rpc_method_handler(
+                    servicer.CloseIdleSession,
+                    request_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseIdleSessionRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseIdleSessionResponse.SerializeToString,
             ),
             'CopySession': grpc.unary_unary_rpc_method_handler(
                     servicer.CopySession,
@@ -289,6 +307,33 @@ class Peer(object):
             '/snakepit.v1.Peer/CloseSession',
             snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionRequest.SerializeToString,
             snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CloseIdleSession(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Peer/CloseIdleSession',
+            snakepit_dot_v1_dot_peer__pb2.PeerCloseIdleSessionRequest.SerializeToString,
+            snakepit_dot_v1_dot_peer__pb2.PeerCloseIdleSessionResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -1,0 +1,44 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended. The session's
+// owner decides, and lets no call in between. The session's companions stay. It's for the doors of this module.
+//
+// Errors: unimplemented if the owner is of an earlier version; those of CloseSession.
+func (h *Host) CloseIdleSession(ctx context.Context, id driver.SessionID, idle time.Duration) (hasEnded bool, _ error) {
+	end := ownerRequest{session: id}
+	end.here = func(ctx context.Context, id driver.SessionID) (err error) {
+		hasEnded, err = h.sessions.EndIfIdle(ctx, id, idle)
+		return err
+	}
+	end.there = func(ctx context.Context, node string, id driver.SessionID) (err error) {
+		peers := h.routes.peersCan.IdleCloser
+		if peers == nil {
+			return errdefs.New(errdefs.Unimplemented, "other nodes can't be asked to close their idle sessions")
+		}
+		hasEnded, err = peers.CloseIdleSession(ctx, node, id, idle)
+		return err
+	}
+	ctx, cancel := h.sessions.WithCallTimeout(ctx)
+	defer cancel()
+	if err := h.askOwner(ctx, end); err != nil || !hasEnded {
+		return false, err
+	}
+	return true, h.endJobs(ctx, id, nil)
+}
+
+// CloseIdleForwarded is CloseForwarded for CloseIdleSession.
+func (h *Host) CloseIdleForwarded(ctx context.Context, id driver.SessionID, idle time.Duration) (hasEnded bool, _ error) {
+	err := h.sessions.AsOwner(ctx, id, func(ctx context.Context, id driver.SessionID) (err error) {
+		hasEnded, err = h.sessions.EndIfIdle(ctx, id, idle)
+		return err
+	})
+	return hasEnded, err
+}
