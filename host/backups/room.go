@@ -16,8 +16,8 @@ const (
 	// twice what the store of checkpoints leaves free, so on a shared disk they go before a call fails.
 	reserveShare = 5
 	maxReserve   = 1 << 30
-	// A backup fails rather than take what the store of checkpoints leaves free. If other files have taken that already,
-	// it leaves half of the rest.
+	// A backup fails rather than take what the store of checkpoints leaves free. Where little is free anyway, it may
+	// still take a tenth of that.
 	floorShare = 10
 	maxFloor   = 512 << 20
 	// roomStep is how many bytes are written between two looks at the disk.
@@ -34,10 +34,7 @@ type roomyWriter struct {
 
 func (s *Schedule) newRoomyWriter(to io.Writer) *roomyWriter {
 	free, size := s.Disk(s.Dir)
-	floor := min(size/floorShare, maxFloor)
-	if free < floor+roomStep {
-		floor = free / 2
-	}
+	floor := min(size/floorShare, maxFloor, free-free/floorShare)
 	return &roomyWriter{to: to, schedule: s, floor: floor}
 }
 

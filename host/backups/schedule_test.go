@@ -158,3 +158,22 @@ func TestBackupBeforeTheLastGoesOnceTheLastIsWhole(t *testing.T) {
 		wantAfter(t, onDisk(t, &each, 40), 90*time.Minute, "snakepit-a-20000101T010000Z.backup")
 	})
 }
+
+func TestMoreFreeSpaceNeverRefusesABackupThatLessAllows(t *testing.T) {
+	for _, freeMiB := range []uint64{50, 200, 500, 513, 520, 600} {
+		synctest.Test(t, func(t *testing.T) {
+			s := hourly(t)
+			s.Disk = func(string) (free, size uint64) { return freeMiB << 20, 100 << 30 }
+			s.Write = func(_ context.Context, w io.Writer) error {
+				_, err := w.Write(make([]byte, 10<<20))
+				return err
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			s.Run(ctx)
+			if fits := s.Err() == nil; fits != (freeMiB > 100) {
+				t.Errorf("10 MiB with %d MiB free: %v", freeMiB, s.Err())
+			}
+		})
+	}
+}
