@@ -17,17 +17,23 @@ func (s *Store) AddForJob(key replicated.ClaimKey, r *Result, keep time.Duration
 
 // MarkDelivered says that a caller has got a result, which may give way to a job's from now on.
 func (s *Store) MarkDelivered(key replicated.ClaimKey) {
+	if s.markDelivered(key) {
+		s.journal.Load().addDelivery(key, s.Expiry(key))
+	}
+}
+
+func (s *Store) markDelivered(key replicated.ClaimKey) (isNews bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.rows[key]
 	if r.charge == 0 || r.isCopy || r.isDelivered {
-		return
+		return false
 	}
-	s.hasDelivered.Store(true)
 	r.isDelivered = true
 	s.rows[key] = r
 	s.delivered = append(s.delivered, key)
 	s.deliveredBytes += r.charge
+	return true
 }
 
 // Delivered lists the results that may give way, in that order.
@@ -65,6 +71,7 @@ func (s *Store) drop(key replicated.ClaimKey, r row) {
 	_ = proto.Unmarshal(r.data, whole)         // Add has encoded it
 	data, _ := proto.Marshal(droppedOf(whole)) // It has no field that wasn't encoded before.
 	s.release(r)
+	s.hasGivenWay.Store(true)
 	s.rows[key] = row{data: data, expires: r.expires}
 }
 

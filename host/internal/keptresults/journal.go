@@ -22,9 +22,11 @@ const (
 	filesPerTTL = 8
 	// slack is what the files may have beyond the store's results before they are compacted.
 	slack = 1 << 20
+	// sameExpiryMs is how far two entries may differ in a result's time of expiry, since each has read the clock anew.
+	sameExpiryMs = 1000
 )
 
-// Journal appends a store's results to files, and removes a file when all its results have expired. Results that give
+// Journal appends a store's results and their deliveries to files, and removes a file when all its results have expired. Results that give
 // way in the store would pile up there, so it also compacts the files when they have grown by what the store can hold. It
 // doesn't sync: a result that is lost with the machine's power only makes its call's outcome unknown.
 type Journal struct {
@@ -45,8 +47,24 @@ type Journal struct {
 // file is open before the first result. Call [Journal.Run] next.
 func (s *Store) OpenJournal(dir string, ttl time.Duration, log hclog.Logger) *Journal {
 	j := &Journal{store: s, dir: dir, ttl: ttl, log: log, hasGrown: make(chan struct{}, 1), room: s.bytes + slack}
-	for _, path := range filesIn(dir) {
-		if err := s.readFile(path); err != nil {
+	paths, deliveredUntil := filesIn(dir), map[replicated.ClaimKey]int64{}
+	for _, path := range paths { // A delivery may be in any file, so all are known before the first result takes room.
+		size, _ := readFile(path, func(r *Result) { // The second reading reports the error.
+			if key := replicated.ClaimKey(r.GetKey()); r.GetDeliveredUntilMs() > deliveredUntil[key] {
+				deliveredUntil[key] = r.GetDeliveredUntilMs()
+			}
+		})
+		j.room -= size
+	}
+	for _, path := range paths {
+		nowMs := time.Now().UnixMilli()
+		_, err := readFile(path, func(r *Result) {
+			r.Delivered = r.GetDelivered() || r.GetKeepMs() <= deliveredUntil[replicated.ClaimKey(r.GetKey())]+sameExpiryMs
+			if !isSaidByClaim(r) {
+				s.restore(r, nowMs)
+			}
+		})
+		if err != nil {
 			log.Warn("some results can't be read: calls that repeat their ids get outcome_unknown", "file", path, "error", err)
 		}
 	}
@@ -73,12 +91,15 @@ func filesIn(dir string) (paths []string) {
 	return paths
 }
 
-func (s *Store) readFile(path string) error {
+// readFile is readList for a file. It returns how many bytes it has read.
+func readFile(path string, take func(*Result)) (size int64, _ error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	return errors.Join(s.read(f, time.Now().UnixMilli(), isSaidByClaim), f.Close())
+	err = readList(f, take)
+	size, _ = f.Seek(0, io.SeekCurrent) // Without it, the next compaction only comes later.
+	return size, errors.Join(err, f.Close())
 }
 
 // isSaidByClaim reports whether r says only that a claimed call's result is lost. To the next host the claim says so too,
@@ -100,7 +121,7 @@ func (j *Journal) Run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 		isLast := ctx.Err() != nil
-		if isLast && j.store.hasDelivered.Load() { // The files don't say which results have given way, or may.
+		if isLast && j.store.hasGivenWay.Load() { // The files don't say which of the delivered results are left.
 			j.compact()
 		}
 		j.closeFile(isLast)
@@ -181,21 +202,31 @@ func (j *Journal) removeExpired() {
 	}
 }
 
-// add does nothing for a nil journal.
+// add writes a result. It does nothing for a nil journal.
 func (j *Journal) add(key replicated.ClaimKey, data []byte, keep time.Duration) {
-	if j == nil {
-		return
+	if j != nil {
+		j.addFrame(frame(data, &Result{Key: key[:], KeepMs: time.Now().Add(keep).UnixMilli()}))
 	}
+}
+
+// addDelivery writes that a caller has got a result. It does nothing for a nil journal.
+func (j *Journal) addDelivery(key replicated.ClaimKey, expiry time.Time) {
+	if j != nil {
+		j.addFrame(frame(nil, &Result{Key: key[:], DeliveredUntilMs: expiry.UnixMilli()}))
+	}
+}
+
+func (j *Journal) addFrame(b []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.failed {
 		return
 	}
-	if err := j.write(frame(data, &Result{Key: key[:], KeepMs: time.Now().Add(keep).UnixMilli()})); err != nil {
+	if err := j.write(b); err != nil {
 		j.failed = true
 		j.log.Warn("results can't be written, so for a while they don't outlive a stop", "for", j.ttl/filesPerTTL, "error", err)
 	}
-	j.room -= int64(headerSize + len(key) + len(data))
+	j.room -= int64(len(b))
 	if j.room < 0 {
 		select {
 		case j.hasGrown <- struct{}{}:

@@ -52,7 +52,7 @@ func (s *Store) write(to io.Writer, keys []replicated.ClaimKey, asCopies bool, n
 // Import adds what Export has written. It fails with draining if the store's own host has ended, since
 // the store may have been exported already.
 func (s *Store) Import(from io.Reader) error {
-	if err := s.read(from, 0, nil); err != nil {
+	if err := readList(from, func(r *Result) { s.restore(r, 0) }); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -73,9 +73,24 @@ func frame(data []byte, more *Result) []byte {
 	return b
 }
 
-// read adds the results of a list that haven't expired, and that are news to the store. nowMs is the present
-// in the list's times. It leaves out the results for which skips is true; skips may be nil.
-func (s *Store) read(from io.Reader, nowMs int64, skips func(*Result) bool) error {
+// restore adds a result of a list, unless it has expired or is no news to the store. nowMs is the present in the list's
+// times. Delivered results give way to the others, so in whatever order a list has them, those that nobody has got fit again.
+func (s *Store) restore(r *Result, nowMs int64) {
+	key, keep := replicated.ClaimKey(r.GetKey()), time.Duration(r.GetKeepMs()-nowMs)*time.Millisecond
+	isDelivered := r.GetDelivered()
+	r.Key, r.KeepMs, r.Delivered = nil, 0, false
+	if keep <= 0 || !replaces(r, s.Find(key)) {
+		return
+	}
+	makesRoom := !isDelivered && !r.GetCopy() && !r.GetDropped()
+	s.add(key, r, keep, makesRoom)
+	if isDelivered {
+		s.MarkDelivered(key)
+	}
+}
+
+// readList calls take for each entry of a list.
+func readList(from io.Reader, take func(*Result)) error {
 	buffered := bufio.NewReaderSize(from, bufferSize)
 	var scratch bytes.Buffer
 	for {
@@ -86,16 +101,7 @@ func (s *Store) read(from io.Reader, nowMs int64, skips func(*Result) bool) erro
 		if err != nil {
 			return err
 		}
-		key, keep := replicated.ClaimKey(r.GetKey()), time.Duration(r.GetKeepMs()-nowMs)*time.Millisecond
-		isDelivered := r.GetDelivered()
-		r.Key, r.KeepMs, r.Delivered = nil, 0, false
-		if keep <= 0 || (skips != nil && skips(r)) || !replaces(r, s.Find(key)) {
-			continue
-		}
-		s.Add(key, r, keep)
-		if isDelivered {
-			s.MarkDelivered(key)
-		}
+		take(r)
 	}
 }
 

@@ -38,7 +38,7 @@ type Store struct {
 	copyRoom atomic.Int64 // copies from other nodes never take the room of this node's results
 	journal  atomic.Pointer[Journal]
 
-	hasDelivered atomic.Bool // at any time since New
+	hasGivenWay atomic.Bool // any result, since New
 
 	mu       sync.Mutex // guards all below
 	rows     map[replicated.ClaimKey]row

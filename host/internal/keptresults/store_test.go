@@ -95,6 +95,15 @@ func TestJournalIsReadByTheNextStoreAndRemovedInTime(t *testing.T) {
 	}
 }
 
+func bytesIn(dir string) (used int64) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		info, _ := e.Info()
+		used += info.Size()
+	}
+	return used
+}
+
 func TestJournalDoesNotGrowWithResultsThatHaveGivenWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const room, size, count = 1 << 20, 256 << 10, 100
@@ -112,13 +121,7 @@ func TestJournalDoesNotGrowWithResultsThatHaveGivenWay(t *testing.T) {
 		}
 		stop()
 		running.Wait()
-		var used int64
-		entries, _ := os.ReadDir(dir)
-		for _, e := range entries {
-			info, _ := e.Info()
-			used += info.Size()
-		}
-		if used > 5*room {
+		if used := bytesIn(dir); used > 5*room {
 			t.Errorf("the journal has %d bytes for a store of %d", used, room)
 		}
 		next := keptresults.New(room)
@@ -132,27 +135,64 @@ func TestJournalDoesNotGrowWithResultsThatHaveGivenWay(t *testing.T) {
 
 func TestDeliveredResultsStillGiveWayAfterARestart(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	addJob := func(s *keptresults.Store, id string) bool {
 		return s.AddForJob(replicated.ClaimKeyOf(id), &keptresults.Result{Result: []byte(id)}, time.Hour)
 	}
-	first, next := keptresults.New(6), keptresults.New(6)
-	defer first.Stop()
-	defer next.Stop()
-	journal := first.OpenJournal(dir, time.Hour, hclog.NewNullLogger())
-	for _, id := range []string{"one", "two"} {
-		addJob(first, id)
-		first.MarkDelivered(replicated.ClaimKeyOf(id))
-	}
-	addJob(first, "new")
-	journal.Run(ended)
+	for _, isOrderly := range []bool{true, false} {
+		dir := t.TempDir()
+		first, next := keptresults.New(6), keptresults.New(6)
+		defer first.Stop()
+		defer next.Stop()
+		journal := first.OpenJournal(dir, time.Hour, hclog.NewNullLogger())
+		defer journal.Run(ended)
+		for _, id := range []string{"one", "two"} {
+			addJob(first, id)
+			first.MarkDelivered(replicated.ClaimKeyOf(id))
+		}
+		addJob(first, "new")
+		if isOrderly {
+			journal.Run(ended)
+		}
 
-	defer next.OpenJournal(dir, time.Hour, hclog.NewNullLogger()).Run(ended)
-	if fits := addJob(next, "end"); !fits || string(next.Find(replicated.ClaimKeyOf("new")).GetResult()) != "new" {
-		t.Errorf("a further result fits: %t; the one that nobody has got is %v", fits, next.Find(replicated.ClaimKeyOf("new")))
+		defer next.OpenJournal(dir, time.Hour, hclog.NewNullLogger()).Run(ended)
+		if fits := addJob(next, "end"); !fits || string(next.Find(replicated.ClaimKeyOf("new")).GetResult()) != "new" {
+			t.Errorf("orderly %t: a further result fits: %t; the one that nobody has got is %v", isOrderly, fits, next.Find(replicated.ClaimKeyOf("new")))
+		}
+		if addJob(next, "six") {
+			t.Errorf("orderly %t: a result that nobody has got has given way", isOrderly)
+		}
 	}
+}
+
+func TestJournalOfAHostThatKeepsCrashingStaysSmall(t *testing.T) {
+	t.Parallel()
+	const room, size = 1 << 20, 256 << 10
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer cancel()
+		for start := range 20 { // Earlier journals stay open, as after a crash.
+			s := keptresults.New(room)
+			defer s.Stop()
+			journal := s.OpenJournal(dir, time.Hour, hclog.NewNullLogger())
+			running.Go(func() { journal.Run(ctx) })
+			for i := range 4 {
+				key := replicated.ClaimKeyOf(strconv.Itoa(4*start + i))
+				if !s.AddForJob(key, &keptresults.Result{Result: make([]byte, size)}, time.Hour) {
+					t.Fatalf("start %d has no room for result %d", start, i)
+				}
+				s.MarkDelivered(key)
+				synctest.Wait()
+			}
+		}
+		if used := bytesIn(dir); used > 5*room {
+			t.Errorf("the journal has %d bytes for a store of %d", used, room)
+		}
+	})
 }
 
 func TestResultOfALaterRunReplacesThatOfAnEarlierOne(t *testing.T) {

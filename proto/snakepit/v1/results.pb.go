@@ -138,9 +138,12 @@ type KeptResult struct {
 	// Its caller has asked for declared fields. With neither this nor whole, that is not known.
 	Declared bool `protobuf:"varint,15,opt,name=declared,proto3" json:"declared,omitempty"`
 	// Only in a list: a caller has got it, so it may give way to the result of a job.
-	Delivered     bool `protobuf:"varint,16,opt,name=delivered,proto3" json:"delivered,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Delivered bool `protobuf:"varint,16,opt,name=delivered,proto3" json:"delivered,omitempty"`
+	// Only in a file, and only beside key: a caller has got the result that is kept until this time, in Unix milliseconds.
+	// Such an entry has no keep_ms, so a program that doesn't know the field skips it.
+	DeliveredUntilMs int64 `protobuf:"varint,17,opt,name=delivered_until_ms,json=deliveredUntilMs,proto3" json:"delivered_until_ms,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *KeptResult) Reset() {
@@ -285,6 +288,13 @@ func (x *KeptResult) GetDelivered() bool {
 	return false
 }
 
+func (x *KeptResult) GetDeliveredUntilMs() int64 {
+	if x != nil {
+		return x.DeliveredUntilMs
+	}
+	return 0
+}
+
 var File_snakepit_v1_results_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_results_proto_rawDesc = "" +
@@ -292,7 +302,7 @@ const file_snakepit_v1_results_proto_rawDesc = "" +
 	"\x19snakepit/v1/results.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\"(\n" +
 	"\x12ResultsTakeRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"\x15\n" +
-	"\x13ResultsTakeResponse\"\xa0\x03\n" +
+	"\x13ResultsTakeResponse\"\xce\x03\n" +
 	"\n" +
 	"KeptResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x17\n" +
@@ -312,7 +322,8 @@ const file_snakepit_v1_results_proto_rawDesc = "" +
 	"\x03run\x18\r \x01(\x06R\x03run\x12\x14\n" +
 	"\x05whole\x18\x0e \x01(\bR\x05whole\x12\x1a\n" +
 	"\bdeclared\x18\x0f \x01(\bR\bdeclared\x12\x1c\n" +
-	"\tdelivered\x18\x10 \x01(\bR\tdelivered2V\n" +
+	"\tdelivered\x18\x10 \x01(\bR\tdelivered\x12,\n" +
+	"\x12delivered_until_ms\x18\x11 \x01(\x03R\x10deliveredUntilMs2V\n" +
 	"\aResults\x12K\n" +
 	"\x04Take\x12\x1f.snakepit.v1.ResultsTakeRequest\x1a .snakepit.v1.ResultsTakeResponse(\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 

@@ -15,7 +15,7 @@ _sym_db = _symbol_database.Default()
 from snakepit.v1 import error_pb2 as snakepit_dot_v1_dot_error__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x19snakepit/v1/results.proto\x12\x0bsnakepit.v1\x1a\x17snakepit/v1/error.proto\"\"\n\x12ResultsTakeRequest\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\"\x15\n\x13ResultsTakeResponse\"\xa1\x02\n\nKeptResult\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\x0f\n\x07keep_ms\x18\x02 \x01(\x03\x12\x0c\n\x04tool\x18\x03 \x01(\t\x12\x0f\n\x07session\x18\x04 \x01(\x06\x12\x0e\n\x06\x64igest\x18\x05 \x01(\x06\x12\x0e\n\x06stream\x18\x06 \x01(\x08\x12\x13\n\x0b\x66irst_chunk\x18\x07 \x01(\x04\x12\x0e\n\x06\x63hunks\x18\x08 \x03(\x0c\x12\x0e\n\x06result\x18\t \x01(\x0c\x12!\n\x05\x65rror\x18\n \x01(\x0b\x32\x12.snakepit.v1.Error\x12\x0f\n\x07\x64ropped\x18\x0b \x01(\x08\x12\x0c\n\x04\x63opy\x18\x0c \x01(\x08\x12\x0b\n\x03run\x18\r \x01(\x06\x12\r\n\x05whole\x18\x0e \x01(\x08\x12\x10\n\x08\x64\x65\x63lared\x18\x0f \x01(\x08\x12\x11\n\tdelivered\x18\x10 \x01(\x08\x32V\n\x07Results\x12K\n\x04Take\x12\x1f.snakepit.v1.ResultsTakeRequest\x1a .snakepit.v1.ResultsTakeResponse(\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x19snakepit/v1/results.proto\x12\x0bsnakepit.v1\x1a\x17snakepit/v1/error.proto\"\"\n\x12ResultsTakeRequest\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\"\x15\n\x13ResultsTakeResponse\"\xbd\x02\n\nKeptResult\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\x0f\n\x07keep_ms\x18\x02 \x01(\x03\x12\x0c\n\x04tool\x18\x03 \x01(\t\x12\x0f\n\x07session\x18\x04 \x01(\x06\x12\x0e\n\x06\x64igest\x18\x05 \x01(\x06\x12\x0e\n\x06stream\x18\x06 \x01(\x08\x12\x13\n\x0b\x66irst_chunk\x18\x07 \x01(\x04\x12\x0e\n\x06\x63hunks\x18\x08 \x03(\x0c\x12\x0e\n\x06result\x18\t \x01(\x0c\x12!\n\x05\x65rror\x18\n \x01(\x0b\x32\x12.snakepit.v1.Error\x12\x0f\n\x07\x64ropped\x18\x0b \x01(\x08\x12\x0c\n\x04\x63opy\x18\x0c \x01(\x08\x12\x0b\n\x03run\x18\r \x01(\x06\x12\r\n\x05whole\x18\x0e \x01(\x08\x12\x10\n\x08\x64\x65\x63lared\x18\x0f \x01(\x08\x12\x11\n\tdelivered\x18\x10 \x01(\x08\x12\x1a\n\x12\x64\x65livered_until_ms\x18\x11 \x01(\x03\x32V\n\x07Results\x12K\n\x04Take\x12\x1f.snakepit.v1.ResultsTakeRequest\x1a .snakepit.v1.ResultsTakeResponse(\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -28,7 +28,7 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_RESULTSTAKERESPONSE']._serialized_start=103
   _globals['_RESULTSTAKERESPONSE']._serialized_end=124
   _globals['_KEPTRESULT']._serialized_start=127
-  _globals['_KEPTRESULT']._serialized_end=416
-  _globals['_RESULTS']._serialized_start=418
-  _globals['_RESULTS']._serialized_end=504
+  _globals['_KEPTRESULT']._serialized_end=444
+  _globals['_RESULTS']._serialized_start=446
+  _globals['_RESULTS']._serialized_end=532
 # @@protoc_insertion_point(module_scope)

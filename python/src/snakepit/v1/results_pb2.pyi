@@ -17,7 +17,7 @@ class ResultsTakeResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class KeptResult(_message.Message):
-    __slots__ = ("key", "keep_ms", "tool", "session", "digest", "stream", "first_chunk", "chunks", "result", "error", "dropped", "copy", "run", "whole", "declared", "delivered")
+    __slots__ = ("key", "keep_ms", "tool", "session", "digest", "stream", "first_chunk", "chunks", "result", "error", "dropped", "copy", "run", "whole", "declared", "delivered", "delivered_until_ms")
     KEY_FIELD_NUMBER: _ClassVar[int]
     KEEP_MS_FIELD_NUMBER: _ClassVar[int]
     TOOL_FIELD_NUMBER: _ClassVar[int]
@@ -34,6 +34,7 @@ class KeptResult(_message.Message):
     WHOLE_FIELD_NUMBER: _ClassVar[int]
     DECLARED_FIELD_NUMBER: _ClassVar[int]
     DELIVERED_FIELD_NUMBER: _ClassVar[int]
+    DELIVERED_UNTIL_MS_FIELD_NUMBER: _ClassVar[int]
     key: bytes
     keep_ms: int
     tool: str
@@ -50,4 +51,5 @@ class KeptResult(_message.Message):
     whole: bool
     declared: bool
     delivered: bool
-    def __init__(self, key: _Optional[bytes] = ..., keep_ms: _Optional[int] = ..., tool: _Optional[str] = ..., session: _Optional[int] = ..., digest: _Optional[int] = ..., stream: bool = ..., first_chunk: _Optional[int] = ..., chunks: _Optional[_Iterable[bytes]] = ..., result: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., dropped: bool = ..., copy: bool = ..., run: _Optional[int] = ..., whole: bool = ..., declared: bool = ..., delivered: bool = ...) -> None: ...
+    delivered_until_ms: int
+    def __init__(self, key: _Optional[bytes] = ..., keep_ms: _Optional[int] = ..., tool: _Optional[str] = ..., session: _Optional[int] = ..., digest: _Optional[int] = ..., stream: bool = ..., first_chunk: _Optional[int] = ..., chunks: _Optional[_Iterable[bytes]] = ..., result: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., dropped: bool = ..., copy: bool = ..., run: _Optional[int] = ..., whole: bool = ..., declared: bool = ..., delivered: bool = ..., delivered_until_ms: _Optional[int] = ...) -> None: ...
