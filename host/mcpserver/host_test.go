@@ -117,6 +117,8 @@ func (h *fakeHost) Run(ctx context.Context, r driver.Request, each func(driver.M
 		e := errdefs.New(errdefs.InvalidArguments, "n is too large")
 		e.Hint = "try a smaller one"
 		return e
+	case "reads_session":
+		return &errdefs.Error{Reason: errdefs.PythonException, Message: "AttributeError: internal error", Exception: &errdefs.Exception{Type: "AttributeError"}}
 	case "expire":
 		return driver.SessionExpired(r.Session)
 	case "pass_on":

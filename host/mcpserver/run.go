@@ -56,7 +56,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcptool.Jo
 		}
 		payload, err := n.runInTurn(ctx, withSecondTries(run, in), job, in.tool.Tool, req)
 		if err != nil {
-			return mcptool.Failed(n.replaceExpired(ctx, c, req, err))
+			return mcptool.Failed(withSessionHint(req, n.replaceExpired(ctx, c, req, err)))
 		}
 		return &mcptool.End{Payload: payload}
 	})

@@ -2,6 +2,7 @@ package mcpserver
 
 import (
 	"encoding/json"
+	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
@@ -32,6 +33,20 @@ func checkSessionName(name driver.SessionID) error {
 	e := errdefs.New(errdefs.InvalidArguments, "%s has a name that the host hasn't made, and the tool hasn't run", sessionArgument)
 	e.Hint = `pass "` + askForSession + `" to begin a session, and then exactly the name that its result gives`
 	return e
+}
+
+// withSessionHint tells a model how to get a session, if its call had none and has failed as a tool does that needs one.
+// Such a tool reads an attribute of ctx.session, which is None, or refuses the call without naming an argument.
+func withSessionHint(req driver.Request, err error) error {
+	e := *errdefs.Of(err)
+	isOfNone := e.Exception != nil && e.Exception.Type == "AttributeError"
+	isRefused := e.Reason == errdefs.InvalidArguments && e.Path == ""
+	if req.Session != "" || req.Pool == "" || (!isOfNone && !isRefused) || strings.Contains(e.Hint, sessionArgument) {
+		return err
+	}
+	advice := `this call had no session: if the tool needs one, call it again with "` + sessionArgument + `": "` + askForSession + `"`
+	e.Hint = strings.TrimPrefix(e.Hint+"; "+advice, "; ")
+	return &e
 }
 
 // withSessionName tells the caller the name of the session that its call has begun, also after an error. Some clients give

@@ -55,3 +55,22 @@ func TestFailedCallNamesItsNewSessionAndEveryHostKnowsThatName(t *testing.T) {
 		}
 	})
 }
+
+func TestCallThatMayLackASessionIsToldHowToGetOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const advice = `"snakepit_session": "new"`
+		h := newHost()
+		h.offer(offered("ml", "fail"), offered("ml", "reads_session"), offered("ml", "pass_on"))
+		c := newEndpoint(t, h).connect(caller("agent"), stateless)
+		name := c.newSession("fail")
+		for tool, mayLack := range map[string]bool{"fail": true, "reads_session": true, "pass_on": false} {
+			if got := textOf(c.call(tool, "{}")); strings.Contains(got, advice) != mayLack {
+				t.Errorf("%s without a session: %s", tool, got)
+			}
+			if got := textOf(c.call(tool, inSession(name))); strings.Contains(got, advice) {
+				t.Errorf("%s in a session: %s", tool, got)
+			}
+		}
+	})
+}

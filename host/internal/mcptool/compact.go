@@ -26,14 +26,15 @@ var encodedData = regexp.MustCompile(`(\{"\$array":\{[^{}]*"data":|\{"\$arrow":|
 // CompactResult returns a result as blocks. It adds structured content, unless the result is meant for blocks alone. In that
 // content the URIs of the blocks stand for their bytes.
 func CompactResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
-	result, err := UnstructuredResult(t, payload)
-	if err != nil || showsMedia(t) {
-		return result, err
+	b := builder{tool: t.Name}
+	if err := b.addResult(t, payload); err != nil {
+		return nil, err
 	}
-	if !IsStructured(t) && slices.ContainsFunc(result.Content, isAttachment) {
+	result := &mcp.CallToolResult{Content: b.blocks}
+	if showsMedia(t) || (!IsStructured(t) && slices.ContainsFunc(b.blocks, isAttachment)) {
 		return result, nil
 	}
-	same := builder{tool: t.Name}
+	same := builder{tool: t.Name, last: b.last}
 	structured, err := same.jsonOf(payload)
 	result.StructuredContent = map[string]json.RawMessage{"result": structured}
 	return result, err
@@ -71,7 +72,7 @@ func (b *builder) jsonOf(value []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := jsontool.Result(value)
+	text, err := b.convert(value)
 	hasForm := func(form string) bool { return bytes.Contains(text, []byte(form)) }
 	if err != nil || !slices.ContainsFunc([]string{`{"$array":`, `{"$arrow":`, `{"$ext":`}, hasForm) {
 		return text, err

@@ -1,6 +1,7 @@
 package mcptool
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"net/url"
@@ -25,11 +26,11 @@ func Result(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 	if block := onlyBlockOf(t, payload); block != nil {
 		return &mcp.CallToolResult{Content: []mcp.Content{withBlob(block)}}, nil
 	}
-	structured, err := jsontool.Result(payload)
+	b := builder{tool: t.Name}
+	structured, err := b.convert(payload)
 	if err != nil {
 		return nil, err
 	}
-	b := builder{tool: t.Name}
 	if err := b.add(withoutBundles(t, payload)); err != nil {
 		return nil, err
 	}
@@ -41,17 +42,23 @@ func Result(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 
 // UnstructuredResult returns a result only as blocks, which have each file once.
 func UnstructuredResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
-	if block := onlyBlockOf(t, payload); block != nil {
-		return &mcp.CallToolResult{Content: []mcp.Content{block}}, nil
-	}
-	if _, err := jsontool.Result(payload); err != nil { // The builder needs a well-formed value.
-		return nil, err
-	}
 	b := builder{tool: t.Name}
-	if err := b.add(withoutBundles(t, payload)); err != nil {
+	if err := b.addResult(t, payload); err != nil {
 		return nil, err
 	}
 	return &mcp.CallToolResult{Content: b.blocks}, nil
+}
+
+// addResult adds the blocks of a tool's whole result.
+func (b *builder) addResult(t driver.Tool, payload []byte) error {
+	if block := onlyBlockOf(t, payload); block != nil {
+		b.blocks = append(b.blocks, block)
+		return nil
+	}
+	if _, err := b.convert(payload); err != nil { // The builder needs a well-formed value.
+		return err
+	}
+	return b.add(withoutBundles(t, payload))
 }
 
 // onlyBlockOf returns the block of a result that is just a picture or a file, or nil.
@@ -180,6 +187,24 @@ type builder struct {
 	blocks []mcp.Content
 	files  int
 	data   int // how many values have had their encoded data attached
+
+	last conversion
+}
+
+// conversion is a value and its JSON.
+type conversion struct{ value, text []byte }
+
+// convert returns a value as JSON, which mustn't be changed. The check, the text and the structured content of most
+// results are of the same value, so it keeps the last conversion.
+func (b *builder) convert(value []byte) ([]byte, error) {
+	if b.last.text == nil || !bytes.Equal(value, b.last.value) {
+		text, err := jsontool.Result(value)
+		if err != nil {
+			return nil, err
+		}
+		b.last = conversion{value, text}
+	}
+	return b.last.text, nil
 }
 
 // add adds the blocks of a value. A list with a file among its items gives blocks in the order of its items.
