@@ -65,6 +65,7 @@ type Type struct {
 	Fields  []Field  `json:"fields,omitempty"`
 	Rest    *Type    `json:"rest,omitempty"`    // of a struct's other keys; nil: it has none
 	Ordered bool     `json:"ordered,omitempty"` // the struct may come as a tuple
+	Closed  bool     `json:"closed,omitempty"`  // in Signature.Input: a chunk with an unknown key is refused
 	Members []Member `json:"members,omitempty"`
 
 	target *Type // what Ref leads to

@@ -14,13 +14,15 @@ from pathlib import Path
 from typing import Annotated, Any, Generic, Literal, NamedTuple, TypeVar
 
 import attrs
+import jsonschema
 import msgspec
 import pydantic
 import pytest
 from pydantic import BaseModel, ConfigDict, Field, RootModel, create_model
 from typing_extensions import TypedDict
 
-from snakepit import errors, tool
+from snakepit import Input, errors, tool
+from snakepit._tools.wiretypes import types_of
 from snakepit._values import encode
 from snakepit.client._payloads import Decoder
 from snakepit.testing import Harness
@@ -243,7 +245,10 @@ class Sentinel:
         self.name = "missing"
 
 
-@pytest.mark.parametrize("default", [object(), Sentinel(), threading.Lock(), len, Path("a"), json])
+MISSING = Sentinel()
+
+
+@pytest.mark.parametrize("default", [object(), MISSING, threading.Lock(), len, Path("a"), json])
 def test_what_has_an_identity_or_cannot_change_is_shared(default):
     with Harness(tool(name="same")(lambda x=default: x is default)) as tools:
         assert tools.call("same") is True
@@ -341,3 +346,69 @@ def test_type_that_a_class_gives_to_its_generic_base_is_checked():
 
     with Harness(Tools) as tools:
         assert tools.call("names", items=[{"table": "t"}]) == ["Plain"]
+
+
+@dataclasses.dataclass
+class Line:
+    n: int
+
+
+class Entry(TypedDict):
+    n: int
+
+
+@pydantic.with_config(str_strip_whitespace=True)
+class Stripped(TypedDict):
+    n: int
+
+
+def holding(hint, **config):
+    return create_model("Holder", __config__=ConfigDict(**config), part=(hint, ...))
+
+
+@pytest.mark.parametrize(
+    "hint",
+    [
+        *(holding(kind) for kind in (Line, Entry, Stripped, Line | None)),
+        holding(Line, extra="allow"),
+        holding(Entry, extra="ignore"),
+        holding(Annotated[Line, pydantic.BeforeValidator(lambda value: value)]),
+        holding(create_model("Inner", n=(int, ...))),
+        dict[str, Stripped],
+        dict[str, Annotated[Line, pydantic.AfterValidator(lambda line: line)]],
+    ],
+)
+def test_schema_refuses_an_unknown_key_just_where_the_check_does(hint):
+    value = {"part": {"n": 1, "other": 2}}
+    with Harness(taking(hint, [])) as tools:
+        schema = json.loads(tools._toolbox.tools["take"].signature.input_schema)
+        is_valid = jsonschema.Draft202012Validator(schema).is_valid
+        assert is_valid({"x": {"part": {"n": 1}}})
+        try:
+            tools.call("take", x=value)
+        except errors.InvalidArgumentsError:
+            assert not is_valid({"x": value})
+        else:
+            assert is_valid({"x": value})
+
+
+@pytest.mark.parametrize(
+    ("hint", "is_closed"),
+    [
+        (Line, True),
+        (Stripped, True),
+        (holding(int, extra="forbid"), True),
+        (holding(int), False),
+        (int, False),
+    ],
+)
+def test_type_of_an_input_says_whether_its_chunks_are_closed(hint, is_closed):
+    with Harness(taking(Input[hint], [])) as tools:
+        types = types_of(tools._toolbox.tools["take"].signature, aliases=False)
+    assert json.loads(types)["input"].get("closed", False) == is_closed
+
+
+def test_path_of_an_empty_key_has_brackets():
+    with pytest.raises(errors.InvalidArgumentsError) as refused:
+        got(list[Line], [{"n": 1, "": 2}])
+    assert refused.value.path == "$.x[0]['']"

@@ -138,9 +138,12 @@ func chunkSchema(chunk *tooltypes.Type, schemas object) object {
 	for _, name := range []string{chunk.Resolved().Name, chunk.Resolved().Name + "-" + string(asArgument)} {
 		class, _ := schemas[name].(object)
 		theirs, exists := class["properties"].(object)
-		if isClass && exists && maps.EqualFunc(fields, theirs, mayBeSame) {
+		if isClass && exists && (!chunk.Closed || class[furtherKeys] == false) && maps.EqualFunc(fields, theirs, mayBeSame) {
 			return refTo(name)
 		}
+	}
+	if isClass && chunk.Closed {
+		own[furtherKeys] = false
 	}
 	return own
 }

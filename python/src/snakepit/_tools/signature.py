@@ -257,7 +257,7 @@ class Signature:
     def _unexpected(self, name: object) -> errors.InvalidArgumentsError:
         if not isinstance(name, str):
             return errors.InvalidArgumentsError("argument names are strings", path="$")
-        path = f"$.{name[:64]}"
+        path = f"$.{name[:64]}" if name else "$['']"
         text = f"unexpected argument {name[:64]!r} at {path}"
         return errors.InvalidArgumentsError(text, path=path, hint=suggest(name, self.checkers))
 

@@ -1,13 +1,17 @@
-"""Gives pydantic the JSON Schemas of the arrays, tensors and images in a model's fields."""
+"""Gives pydantic the JSON Schemas of the arrays, tensors and images in a model's fields.
+
+An argument's schema also says which classes in there refuse unknown keys.
+"""
 
 from __future__ import annotations
 
 import importlib
-from typing import TYPE_CHECKING, get_origin
+from typing import TYPE_CHECKING, Any, get_origin
 
 from snakepit._tools.hints.coreschema import with_children
 from snakepit._tools.hints.instancefields import is_made
 from snakepit._tools.hints.node import Definitions, reachable
+from snakepit._tools.hints.unknownkeys import closed_classes
 
 if TYPE_CHECKING:
     from snakepit._tools.hints.coreschema import Core
@@ -17,7 +21,24 @@ if TYPE_CHECKING:
 def argument_schema(core: Core, root: Node, ref_template: str) -> Schema:
     """Gives the validation schema. It raises what pydantic raises."""
     generator = importlib.import_module("pydantic.json_schema").GenerateJsonSchema
-    return dict(generator(ref_template=ref_template).generate(described(core, root, output=False)))
+    core = _closing(described(core, root, output=False), closed_classes(root))
+    return dict(generator(ref_template=ref_template).generate(core))
+
+
+def _closing(core: Core, closed: set[Any]) -> Core:
+    """Copies a core schema, and says of the closed classes that they take no further keys."""
+    core = with_children(core, lambda child: _closing(child, closed))
+    if core["type"] not in ("dataclass", "typed-dict") or core.get("cls") not in closed:
+        return core
+    metadata = core.get("metadata", {})
+    functions = [*metadata.get("pydantic_js_functions", ()), _without_further_keys]
+    return core | {"metadata": metadata | {"pydantic_js_functions": functions}}
+
+
+def _without_further_keys(core: Core, handler: Any) -> Any:
+    schema = handler(core)
+    handler.resolve_ref_schema(schema)["additionalProperties"] = False
+    return schema
 
 
 def described(core: Core, root: Node, *, output: bool) -> Core:

@@ -42,7 +42,7 @@ from snakepit._tools.hints.preparation import Preparation
 from snakepit._tools.hints.scalars import KINDS, Anything, Scalar
 from snakepit._tools.hints.strictfields import has_strict_part, strictness, with_numbers_as_sent
 from snakepit._tools.hints.tensors import with_dtype
-from snakepit._tools.hints.unknownkeys import KeysInModel
+from snakepit._tools.hints.unknownkeys import KeysInModel, closed_classes
 from snakepit._tools.hints.unquoting import copied
 from snakepit._values.annotations import read_signature
 
@@ -149,6 +149,10 @@ class Validated(Node):
     @override
     def part_at(self, key: object) -> Node | None:
         return self._fields.get(self._field_at(key))
+
+    @override
+    def field_keys(self) -> Iterable[object]:
+        return self._keys
 
     @override
     def reads_key(self, key: object) -> bool:
@@ -378,7 +382,7 @@ class Validated(Node):
         return _with_definitions(write, defs) or {}
 
     def _argument_schema(self, ref_template: str) -> Schema:
-        if has_made(self):
+        if has_made(self) or closed_classes(self):
             return argument_schema(core_schema_of(self.hint), self, ref_template)
         return dict(self._adapter.json_schema(ref_template=ref_template))
 

@@ -74,7 +74,7 @@ class Misfit(Exception):  # noqa: N818  the caller sees an InvalidArgumentsError
 
     def in_field(self, name: str) -> Misfit:
         """Says that the value is a field of an object."""
-        return self._inside(f".{name[:64]}")
+        return self._inside(f".{name[:64]}" if name else "['']")
 
     def in_map(self, key: object) -> Misfit:
         """Says that the value is in a map; the message names the key, and the path doesn't."""
@@ -256,6 +256,10 @@ class Node(ABC):
     def part_at(self, key: object) -> Node | None:  # noqa: ARG002
         """Gives the hint of what a value has under a key or an index; None if it has none."""
         return None
+
+    def field_keys(self) -> Iterable[object]:
+        """Gives the keys that fill the fields of a class that pydantic checks."""
+        return ()
 
     def reads_key(self, key: object) -> bool:
         """Reports whether a class declares a field for a map's key."""

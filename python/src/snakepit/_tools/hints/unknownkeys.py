@@ -21,6 +21,20 @@ def has_closed_class(node: Node) -> bool:
     return any(part.is_closed for part in reachable(node, through_validators=True))
 
 
+def closed_classes(root: Node) -> set[Any]:
+    """Gives the classes in a hint whose unknown keys KeysInModel refuses."""
+    left, seen, found = [root], set(), set()
+    while left:
+        for node in options_in(left.pop()):
+            if id(node) in seen or node.reads_text or node.decides_on_keys:
+                continue
+            seen.add(id(node))
+            found |= {getattr(node, "kind", None)} if node.is_closed else set()
+            raw = {id(node.part_at(key)) for key in node.field_keys() if node.reads_raw_at(key)}
+            left += (part for part in node.parts() if id(part) not in raw)
+    return found
+
+
 def outline(node: Node, around: tuple[Node, ...] = ()) -> Any:
     """Gives a hint by which msgspec refuses the unknown keys in a value, and looks at nothing else.
 

@@ -6,7 +6,7 @@ import json
 import logging
 from typing import TYPE_CHECKING, Any, Final, get_args
 
-from snakepit._tools.hints import MISSING, classes, containers, descriptions, models
+from snakepit._tools.hints import MISSING, Definitions, classes, containers, descriptions, models
 from snakepit._tools.hints.configured import Configured
 from snakepit._tools.hints.constraints import Constrained
 from snakepit._tools.hints.coreschema import has_own_dump, is_root_model
@@ -54,7 +54,7 @@ def types_of(signature: Signature, *, aliases: bool) -> str:
     try:
         found = {
             "args": sent.arguments(signature, properties),
-            "input": sent.type(signature.item.node) if signature.input else None,
+            "input": sent.chunk(signature.item.node) if signature.input else None,
             "result": _Writer(structs, output=True, aliases=aliases).result(signature),
             "structs": structs,
         }
@@ -87,6 +87,14 @@ class _Writer:
             found.append(members.Member(name, key, checker.node, default, doc))
         rest = self.type(signature.extra.node) if signature.extra else None
         return {"kind": "struct", "fields": self._fields(found, {}), "rest": rest}
+
+    def chunk(self, node: Node) -> Type:
+        """Gives the type of an input's chunks. They have no JSON Schema that says it's closed."""
+        defs = Definitions(output=False)
+        schema = node.schema(defs)
+        own = defs.schemas.get(schema.get("$ref", "").rpartition("/")[2], schema)
+        is_closed = own.get("additionalProperties") is False
+        return self.type(node) | ({"closed": True} if is_closed else {})
 
     def result(self, signature: Signature) -> Type:
         found = self.type(signature.result.node)
