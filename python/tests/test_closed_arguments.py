@@ -412,3 +412,22 @@ def test_path_of_an_empty_key_has_brackets():
     with pytest.raises(errors.InvalidArgumentsError) as refused:
         got(list[Line], [{"n": 1, "": 2}])
     assert refused.value.path == "$.x[0]['']"
+
+
+@dataclasses.dataclass
+class Priced:
+    n: int
+    price: int = 0
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        [{"n": 1, "prize": 2}],
+        [{"n": 1, "prize": 2}, {}],
+        [{"n": 1, "price": 2}, {"n": 1, "prize": 2}],
+    ],
+)
+def test_unknown_key_is_found_whatever_the_count_of_keys(rows):
+    with pytest.raises(errors.InvalidArgumentsError, match="unknown field `prize`"):
+        got(list[Priced], rows)

@@ -203,6 +203,8 @@ FULL = {"a": 1, "most": 3}
             {"lead": {"a": 1}, "rest": [{"a": 1}, {"a": 2}]},
             {"lead": FULL, "rest": [{"a": 2, "most": 3}, FULL]},
         ),
+        (list[Limits], [{"a": 1, "most": 5}, {"a": "1"}], [{"a": 1, "most": 5}, FULL]),
+        (list[Limits], [{"a": True, "most": 3}], [FULL]),
         (Flagged, ROW, {"a": True}),
         (Flagged, STORED, {"a": True}),
         (list[Flagged], [{"a": 0}, {"a": np.int64(1)}], [{"a": False}, {"a": True}]),

@@ -15,6 +15,7 @@ from snakepit._calls import threadlimit, wire
 from snakepit._calls.call import Call, stopped
 from snakepit._sessions import memorytools
 from snakepit._sessions.memory import layout, plain
+from snakepit._sessions.memory.askers import Read
 from snakepit._sessions.memory.memory import renew_trials
 from snakepit._sessions.memory.save import save
 from snakepit._sessions.memory.store import Connection
@@ -106,15 +107,9 @@ class MemoryRequests:
         if stay is None:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
             raise errors.make("session_not_found", text)
-        askers = stay.askers
-        if askers is None:
-            return self._write(call, stay, arguments, lambda: None)
-        if not askers.begin_read(call):
-            return _IN_USE
-        try:
-            return self._write(call, stay, arguments, partial(askers.end_read, call))
-        finally:
-            askers.end_read(call)
+        read = Read(stay.askers)
+        with read as is_free:
+            return self._write(call, stay, arguments, read.end) if is_free else _IN_USE
 
     def _write(
         self, call: Call, stay: Stay, arguments: _Arguments, on_taken: Callable[[], None]
@@ -134,15 +129,12 @@ class MemoryRequests:
         stay = self._stay_of(arguments)
         if stay is None or not arguments.small or arguments.is_last or self._memories.keeper:
             return False
-        if stay.askers is not None and not stay.askers.begin_read(link):
-            link.end(_IN_USE, None)
-            return True
-        try:
+        with Read(stay.askers) as is_free:
+            if not is_free:
+                link.end(_IN_USE, None)
+                return True
             self._begin_save(stay, arguments)
             taken = plain.take(stay, arguments.small)
-        finally:
-            if stay.askers is not None:
-                stay.askers.end_read(link)
         if taken is not None:
             link.end(_result_with(stay, taken), None)
         return taken is not None

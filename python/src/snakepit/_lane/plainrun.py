@@ -101,7 +101,13 @@ def _encoded(plain: PlainCall, value: Any) -> _values.Parts:
     elif type(value) in result.exact_types or (result.takes_any and not figures.may_exist()):
         parts = _values.encode_parts(value, dispatcher.strict, asked.tables)
     else:
-        parts = result.encode_whole(value, dispatcher.strict, asked.tables)
+        parts = result.encode(
+            value,
+            TABLES if asked.tables else MSGPACK,
+            DEFAULT_KNOBS,
+            strict=dispatcher.strict,
+            declared=False,
+        )
     # A result is kept after it's sent, when the host may use the arguments' memory again.
     if asked.keep and plain.tool.in_place:
         return _values.joined(parts)

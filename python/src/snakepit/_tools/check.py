@@ -22,6 +22,7 @@ from snakepit._tools.hints import (
     reaches_user_code,
     readings,
 )
+from snakepit._tools.hints.unknownkeys import known_keys_test
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -32,7 +33,16 @@ if TYPE_CHECKING:
 class Checker:
     """Checks values against one hint, and makes of them what the hint asks for."""
 
-    __slots__ = ("_defaults", "_hint", "_outline", "has_times", "native", "node", "user_code")
+    __slots__ = (
+        "_defaults",
+        "_has_known_keys",
+        "_hint",
+        "_outline",
+        "has_times",
+        "native",
+        "node",
+        "user_code",
+    )
 
     def __init__(self, node: Node) -> None:
         """Finds out whether msgspec can do the whole check by itself.
@@ -47,6 +57,7 @@ class Checker:
         self._outline = Any if self._hint is NOT_NATIVE else outline(node)
         if self._outline is NOT_NATIVE or not msgspec_knows(self._outline):
             self._hint = NOT_NATIVE
+        self._has_known_keys = known_keys_test(node)
         needs_more = self._defaults.is_needed or self._outline is not Any
         self.native = NOT_NATIVE if needs_more else self._hint
         """The hint for msgspec; NOT_NATIVE where that alone wouldn't give the right value."""
@@ -70,7 +81,7 @@ class Checker:
     def _converted(self, value: object, path: str) -> Any:
         if self._hint is not NOT_NATIVE:
             try:
-                if self._outline is not Any:
+                if self._outline is not Any and not self._has_known_keys(value):
                     msgspec.convert(value, self._outline, dec_hook=as_it_is)
                 return msgspec.convert(value, self._hint, dec_hook=as_it_is)
             except (msgspec.ValidationError, UnicodeEncodeError):

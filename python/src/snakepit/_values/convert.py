@@ -12,6 +12,7 @@ import dataclasses
 import datetime as dt
 import decimal
 import enum
+import functools
 import gc
 import io
 import math
@@ -228,9 +229,15 @@ def _from_struct(value: Any) -> Any:
 
 
 def _from_dataclass(value: Any) -> Any:
+    kind: Any = type(value)
     if not dataclasses.is_dataclass(value):
         return _NO
-    return {f.name: getattr(value, f.name) for f in dataclasses.fields(value)}
+    return {name: getattr(value, name) for name in _field_names(kind)}
+
+
+@functools.lru_cache(maxsize=1024)  # an adapter may make a class in each call
+def _field_names(kind: Any) -> tuple[str, ...]:
+    return tuple(field.name for field in dataclasses.fields(kind))
 
 
 def _from_attrs(value: Any) -> Any:

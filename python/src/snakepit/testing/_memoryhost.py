@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from snakepit import errors
 from snakepit._sessions.memory import layout, snapshot
+from snakepit._sessions.memory.askers import Read
 from snakepit._sessions.memory.image import Image
 from snakepit._sessions.memory.memory import renew_trials
 
@@ -82,17 +83,12 @@ class MemoryRecord:
 
         Beside another call that has asked for the memory, it leaves the checkpoint to that call.
         """
-        reader = object()
-        if stay.askers is not None and not stay.askers.begin_read(reader):
-            return None
         try:
-            left_out = self.save(stay, state_version)
+            with Read(stay.askers) as is_free:
+                left_out = self.save(stay, state_version) if is_free else {}
         except Exception as e:  # noqa: BLE001  a value's own code may raise anything
             text = f"the tool has run, but the session's memory isn't stored: {e!r}"
             return _after_run(errors.ToolFailedError(text))
-        finally:
-            if stay.askers is not None:
-                stay.askers.end_read(reader)
         if not left_out:
             return None
         keys = ", ".join(f"{key} ({reason})" for key, reason in left_out.items())

@@ -32,30 +32,49 @@ class Askers:
     then looks for the other.
     """
 
-    __slots__ = ("_calls", "_readers")
+    __slots__ = ("calls", "reads")
 
     def __init__(self) -> None:
-        self._calls: set[Asker] = set()
-        self._readers: set[object] = set()  # a cancelled checkpoint may outlast the next one
+        self.calls: set[Asker] = set()
+        self.reads: set[Read] = set()  # a cancelled checkpoint may outlast the next one
 
     def add(self, calls: Sequence[Asker]) -> None:
         """Counts calls until their ends, and waits while a checkpoint reads the dict."""
         for call in calls:
             call.has_asked_for_memory = True
-            self._calls.add(call)
-        while calls and self._readers:
+            self.calls.add(call)
+        while calls and self.reads:
             calls[0].raise_if_stopped()
             time.sleep(_LOOK_INTERVAL)
 
-    def begin_read(self, reader: object) -> bool:
-        """Holds new askers back until end_read; False, and holds none, if an asker is running."""
-        self._readers.add(reader)
-        self._calls.difference_update([call for call in self._calls.copy() if call.ended])
-        if self._calls:
-            self.end_read(reader)
+
+class Read:
+    """A checkpoint's read of a dict, which holds new askers back within ``with``.
+
+    Entering gives False, and holds none back, if an asker is running.
+    """
+
+    __slots__ = ("_askers",)
+
+    def __init__(self, askers: Askers | None) -> None:
+        """Takes None for a dict whose askers aren't counted."""
+        self._askers = askers
+
+    def __enter__(self) -> bool:
+        askers = self._askers
+        if askers is None:
+            return True
+        askers.reads.add(self)
+        askers.calls.difference_update([call for call in askers.calls.copy() if call.ended])
+        if askers.calls:
+            self.end()
             return False
         return True
 
-    def end_read(self, reader: object) -> None:
+    def __exit__(self, *_: object) -> None:
+        self.end()
+
+    def end(self) -> None:
         """Lets calls have the dict again. It may be repeated."""
-        self._readers.discard(reader)
+        if self._askers is not None:
+            self._askers.reads.discard(self)

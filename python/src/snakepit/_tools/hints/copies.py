@@ -115,7 +115,8 @@ def _is_leaf(value: Any) -> bool:
     """Reports whether a value is a number, a date, a function, a logger or the like."""
     if type(value) in _ATOMS or callable(value) or isinstance(value, enum.Enum | logging.Logger):
         return True
-    is_by_value = type(value).__hash__ not in (None, object.__hash__)
+    hashes: object = type(value).__hash__
+    is_by_value = hashes is not None and hashes is not object.__hash__
     return (is_by_value or type(value) is object) and not _has_parts(value)
 
 

@@ -206,7 +206,8 @@ class Validated(Node):
         if self.holds(value):
             return value
         try:
-            self._keys_inside.refuse_unknown(value)
+            if self._keys_inside.is_needed:
+                self._keys_inside.refuse_unknown(value)
             prepared = self._int_lists.exact(self._for_pydantic(value, tried))
             value = self._instance_fields.made(prepared, tried)
         except Misfit as e:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import operator
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -13,7 +14,12 @@ from snakepit._tools.hints.instancefields import options_in
 from snakepit._tools.hints.node import NOT_NATIVE, Misfit, reachable
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from snakepit._tools.hints.node import Node
+
+_ONLY_DICTS: Final = frozenset({dict})
+_flat: Final = itertools.chain.from_iterable
 
 
 def has_closed_class(node: Node) -> bool:
@@ -65,6 +71,26 @@ def outline(node: Node, around: tuple[Node, ...] = ()) -> Any:
     return functools.reduce(operator.or_, options)
 
 
+def known_keys_test(node: Node) -> Callable[[Any], bool]:
+    """Makes a test that spares a list of flat records its outline; it's false if it can't tell.
+
+    It holds for a value that msgspec then converts: rows with just as many keys as they require
+    have no other.
+    """
+    record: Any = node.item if type(node) is Sequence else node
+    fields = getattr(record, "fields", None) if record is not node and record.drops_keys else None
+    if not fields or any(has_closed_class(field.node) for field in fields):
+        return lambda _: False
+    keys, required = frozenset(f.key for f in fields), sum(f.required for f in fields)
+
+    def test(rows: Any) -> bool:
+        if type(rows) is not list or not _ONLY_DICTS.issuperset(map(type, rows)):
+            return False
+        return sum(map(len, rows)) == required * len(rows) or keys.issuperset(_flat(rows))
+
+    return test
+
+
 def _struct_for(record: Any, parts: list[Any]) -> Any:
     config = getattr(record.kind, "__struct_config__", None)
     keys = {f"field{i}": field.key for i, field in enumerate(record.fields)}
@@ -87,6 +113,7 @@ class KeysInModel:
         self._root = root
         nodes = reachable(root, through_validators=True) if has_closed_class(root) else ()
         self._leading = {id(node) for node in nodes if has_closed_class(node)}
+        self.is_needed = bool(self._leading)
 
     def refuse_unknown(self, value: Any) -> None:
         """Looks at a value as it was sent, as far as no validator may read it first.

@@ -235,7 +235,7 @@ class _Records:
 def _model(node: Validated, around: tuple[Node, ...]) -> Test:
     """An instance fits. A dict must pass the model's validation."""
     fields = _plain_fields(node)
-    keys = {name for name, _, _ in fields or ()}
+    optional = [name for name, is_required, _ in fields or () if not is_required]
     of_dicts = None if fields is None else _Records(node, fields, around).test
 
     def test(values: Collection[Any], fitting: Fitting) -> bool:
@@ -244,13 +244,50 @@ def _model(node: Validated, around: tuple[Node, ...]) -> Test:
             return False
         if kinds != _ONLY_DICTS:
             return _each(node, values, fitting)
-        if of_dicts is not None and all(map(operator.ge, map(dict.keys, values), repeat(keys))):
-            return of_dicts(values, fitting)
+        if of_dicts is not None and all(_is_in_all(key, values) for key in optional):
+            are_plain = of_dicts(values, fitting)
+            if not fitting.needs_conversion:
+                return are_plain
         rows = list(values)
         fitting.note_rows(rows, inputs.instances_of(rows, node.kind), node.kind)
         return False
 
     return test
+
+
+def _is_in_all(key: str, rows: Iterable[Any]) -> bool:
+    return all(map(operator.contains, rows, repeat(key)))
+
+
+def filler_of(root: Node) -> Callable[[Any], Any]:
+    """Makes what gives a list of dicts their class's constant defaults, without a step per row.
+
+    Any other value stays as it is, and gets its defaults by the walk that converts it.
+    """
+    defaults, count = _constant_defaults(root.item) if type(root) is Sequence else ({}, 0)
+
+    def fill(value: Any) -> Any:
+        if not defaults or type(value) is not list or set(map(type, value)) != _ONLY_DICTS:
+            return value
+        is_whole = min(map(len, value)) >= count
+        return value if is_whole else [{**row, **defaults, **row} for row in value]
+
+    return fill
+
+
+def _constant_defaults(node: Node) -> tuple[dict[str, Any], int]:
+    """Gives the defaults that are numbers, texts or None, and the number of all fields."""
+    fields: list[tuple[str, bool, Any]] = []
+    if isinstance(node, Declared) and not (node.aliases or node.omitted_if):
+        fields = [(f.key, f.required, f.default) for f in node.fields if f.name == f.key]
+        fields = [field for field in fields if field[1] or field[0] in node.defaults]
+    elif isinstance(node, Validated) and tests_only_types(node):
+        infos = node.kind.model_fields.items()
+        fields = [(name, f.is_required(), f.default) for name, f in infos if not f.exclude]
+    if not any(is_required for _, is_required, _ in fields):  # a row may be another thing
+        return {}, 0
+    defaults = {key: d for key, is_required, d in fields if not is_required and type(d) in SCALARS}
+    return defaults, len(fields)
 
 
 def tests_only_types(node: Validated) -> bool:

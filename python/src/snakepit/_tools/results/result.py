@@ -22,11 +22,13 @@ from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
 from snakepit._values import figures
-from snakepit._values.codec import JSON, MSGPACK, TABLES
+from snakepit._values.codec import JSON, TABLES
 from snakepit._values.libraries import imported
 from snakepit._values.pictures import Wish, wish
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from snakepit._values import Parts
     from snakepit._values.codec import Codec
 
@@ -112,15 +114,6 @@ class Result:
             return ""
         return defs.written(schema) if schema else ""
 
-    def encode_whole(self, value: Any, strict: bool, tables: bool) -> Parts:
-        """Does what encode does with the default knobs, for a caller who asks for no other form."""
-        is_plain = self._glance(value)
-        if is_plain is None:
-            codec = TABLES if tables else MSGPACK
-            return self.encode(value, codec, DEFAULT_KNOBS, strict=strict, declared=False)
-        data = _values.encode_plain(value) if is_plain else None
-        return data or _values.encode_parts(value, strict, tables)
-
     def encode(
         self,
         value: Any,
@@ -147,6 +140,10 @@ class Result:
             InvalidResultError: the value doesn't fit.
         """
         needs_check = knobs.check and not (self.takes_any or type(value) in self.exact_types)
+        is_plain = self._glance(value) if needs_check else None
+        if is_plain is not None and not (declared or knobs.aliases) and pictures is None:
+            data = _values.encode_plain(value) if is_plain and codec is not JSON else None
+            return data or codec.encode_parts(value, strict=strict)
         if declared and not needs_check and self._stays(value, aliases=knobs.aliases):
             return codec.encode_parts(value, strict=strict)
         filters = declared and not knobs.whole
@@ -161,9 +158,10 @@ class Result:
         ):
             value = tuple(value)  # the check and the filter would each run it
         # A model's validators may change the dicts that they get, and those are sent as they are.
-        checks_last = needs_check and not filters and self._has_validators
+        checks_last = needs_check and is_plain is None and not filters and self._has_validators
         if needs_check and not checks_last:
-            value, is_plain = self._checked(value, codec, knobs, is_dumped=filters)
+            if is_plain is None:
+                value, is_plain = self._checked(value, codec, knobs, is_dumped=filters)
             is_plain = is_plain and codec is not JSON
             if is_plain and (not filters or self._plan(aliases=knobs.aliases).keeps_plain):
                 data = _values.encode_plain(value)
@@ -263,6 +261,10 @@ class Result:
         return columns.test_of(self.node)
 
     @functools.cached_property
+    def _with_defaults(self) -> Callable[[Any], Any]:
+        return columns.filler_of(self.node)
+
+    @functools.cached_property
     def _has_validators(self) -> bool:
         nodes = reachable(self.node, through_validators=True)
         return any(isinstance(n, Validated) and not columns.tests_only_types(n) for n in nodes)
@@ -275,9 +277,9 @@ class Result:
         Raises:
             InvalidResultError: the value doesn't fit.
         """
-        is_plain = self._glance(value)
-        if is_plain is not None:
-            return value, is_plain
+        if not (is_dumped or knobs.aliases):
+            value = self._with_defaults(value)
+        is_plain = False
         fitting = Fitting(
             is_check=True, is_dumped=is_dumped, has_tables=codec is TABLES, aliases=knobs.aliases
         )
@@ -292,7 +294,7 @@ class Result:
             raise self._refusal(e) from e.__cause__
         except RecursionError:
             raise self._refusal(Misfit("it contains itself, or is nested too deep")) from None
-        return value, bool(is_plain)
+        return value, is_plain
 
     def _refusal(self, misfit: Misfit) -> errors.InvalidResultError:
         path = f"${misfit.path}"
