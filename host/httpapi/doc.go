@@ -1,8 +1,6 @@
 // Package httpapi (not for users) has the routes under /v1, and their OpenAPI document. Calls go straight to
 // the engine. The routes of operators are methods of host/rpc in JSON, so they have its rules and its audit log.
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Calls
 //
 // A client that closes only the sending half of its connection cancels its call too. Snakepit-Timeout also

@@ -1,8 +1,6 @@
 // Package rpc (not for users) serves a host's API, snakepit.v1.Host, over gRPC, and connects the engines of a
 // cluster's nodes. It translates messages to the engine's values and back. The engine makes all decisions.
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Concurrency
 //
 // A [Server] and a [PeerServer] are safe for concurrent use. [Server.Serve] owns its

@@ -13,13 +13,13 @@ import (
 )
 
 // HTTP serves gRPC in an HTTP/2 server, instead of Serve, and lists its methods. Each request must have
-// an access.Principal. Batch and Mux aren't served, because their calls would pass a token's limits as one request.
+// an access.Principal. Mux isn't served, because its calls would pass a token's limits as one request.
 func (s *Server) HTTP() (h http.Handler, methods []string) {
 	g := grpc.NewServer(grpc.MaxRecvMsgSize(maxMessage), grpc.MaxSendMsgSize(maxMessage), grpc.UnaryInterceptor(s.api.unary), grpc.StreamInterceptor(s.api.stream))
 	s.api.register(g)
 	for name, service := range g.GetServiceInfo() {
 		for _, m := range service.Methods {
-			if name != snakepitv1.Batch_ServiceDesc.ServiceName && name != snakepitv1.Mux_ServiceDesc.ServiceName {
+			if name != snakepitv1.Mux_ServiceDesc.ServiceName {
 				methods = append(methods, "/"+name+"/"+m.Name)
 			}
 		}

@@ -11,7 +11,6 @@ import (
 
 	"google.golang.org/grpc/peer"
 
-	"github.com/snakepit-go/snakepit/host/direct"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
 )
@@ -178,11 +177,7 @@ func (c *pendingConn) Read(p []byte) (int, error) {
 	}
 	c.begun = true
 	n, err := io.ReadFull(c.Conn, p[:min(len(p), prefaceSize)])
-	ticket := mux.TicketOf(p[:n])
-	if ticket == nil && c.from.client.isUnix() {
-		ticket = direct.TicketOf(p[:n])
-	}
-	if ticket != nil {
+	if ticket := mux.TicketOf(p[:n]); ticket != nil {
 		c.isDirect.Store(c.l.tickets.redeem(ticket, c.from.client))
 		return 0, io.EOF
 	}

@@ -184,7 +184,6 @@ func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 
 func (a *api) register(g grpc.ServiceRegistrar) {
 	snakepitv1.RegisterHostServer(g, a)
-	snakepitv1.RegisterBatchServer(g, sharedStreams{api: a})
 	snakepitv1.RegisterMuxServer(g, muxServer{Server: &mux.Server{Run: a.runMuxed, Go: a.readers.Go, Socket: a.offerSocket, Stopping: a.draining}})
 	snakepitv1.RegisterClusterServer(g, &clusterServer{engine: a.engine, cluster: a.cfg.Cluster})
 	snakepitv1.RegisterDebugServer(g, debugServer{engine: a.engine})

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/direct"
+	"github.com/snakepit-go/snakepit/host/internal/mux"
 )
 
-// tickets holds the tickets that streams of Mux and Batch have given out, and that no connection has shown yet.
+// tickets holds the tickets that streams of Mux have given out, and that no connection has shown yet.
 type tickets struct {
 	mu      sync.Mutex // guards waiting
 	waiting map[string]chan<- *clientConn
@@ -18,7 +18,7 @@ type tickets struct {
 
 // issue makes a ticket. The connection that shows it arrives on the channel.
 func (t *tickets) issue() (ticket []byte, arrived chan *clientConn) {
-	ticket = make([]byte, direct.TicketSize)
+	ticket = make([]byte, mux.TicketSize)
 	arrived = make(chan *clientConn, 1)
 	_, _ = rand.Read(ticket) // never fails
 	t.mu.Lock()

@@ -2,8 +2,6 @@
 // headers Host and Origin are checked, then its token and role, the token's limits, and the size and speed of its body.
 // Other packages provide the routes. After an upgrade, a request goes to the next process instead (relay.go).
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Proxies
 //
 // The public address stands in OpenAPI, Location, tickets, OAuth's metadata and the page's sign-in link. Its

@@ -35,7 +35,7 @@ func layers() []layer {
 			// The ways into a host, with their clients and their configuration.
 			name: "doors", uses: []string{"wire", "contracts", "engine", "backends"},
 			folders: []string{
-				"host/access", "host/client", "host/config", "host/direct", "host/discover", "host/httpapi",
+				"host/access", "host/client", "host/config", "host/discover", "host/httpapi",
 				"host/inprocess", "host/jsontool", "host/mcpserver", "host/page", "host/rpc", "host/web",
 				"host/internal/activity", "host/internal/arrival", "host/internal/edge", "host/internal/httptool",
 				"host/internal/mcptool", "host/internal/mux", "host/internal/policy", "host/internal/probes", "host/internal/quota",

@@ -9,7 +9,7 @@
 // A [Dialer] opens streams, and [Serve] runs them. A mux lives within a gRPC stream, which gives it
 // its identity, its rights and its end.
 //
-// A client's second connection to a host begins with a [Magic] and a ticket, which each side writes. They are
+// A client's second connection to a host begins with a magic word and a ticket, which each side writes. They are
 // as long as HTTP/2's preface, in whose place they stand.
 //
 // # Concurrency

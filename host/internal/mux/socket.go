@@ -17,8 +17,6 @@ import (
 )
 
 const (
-	// magic begins with the same letter as HTTP/2's preface, by which a node's port knows the connections of clients.
-	magic = Magic("PITMUX/1")
 	// socketHeader is the gRPC header by which a client asks for a ticket.
 	socketHeader = "snakepit-mux-socket"
 	// localWait bounds the wait for a host's answer to a ticket on a Unix socket. During an upgrade the
@@ -27,9 +25,6 @@ const (
 	// linger is how long a socket is still read after its gRPC stream has ended, for frames that are on their way.
 	linger = 100 * time.Millisecond
 )
-
-// TicketOf returns the ticket in the first bytes of a connection, or nil if it isn't a mux's.
-func TicketOf(first []byte) []byte { return magic.TicketOf(first) }
 
 // socketCarrier carries frames over a connection of their own.
 type socketCarrier struct {
@@ -92,11 +87,11 @@ func (d *Dialer) dialSocket(ctx context.Context, ticket []byte) (*conn, net.Conn
 
 // showTicket returns the arenas that come with the host's answer. There are none behind a proxy.
 func showTicket(socket net.Conn, ticket []byte) (*arenas, error) {
-	if _, err := socket.Write(magic.With(ticket)); err != nil {
+	if _, err := socket.Write(preface(ticket)); err != nil {
 		return nil, err
 	}
 	answer := &sockets.FileReader{Conn: socket, Most: 2}
-	err := magic.Await(answer, ticket)
+	err := awaitPreface(answer, ticket)
 	defer closeFiles(answer.Files)
 	return mapArenas(answer.Files), err
 }
@@ -109,9 +104,9 @@ func acceptSocket(socket net.Conn, ticket []byte, mayShare bool) (*conn, error) 
 		a, files, _ = newArenas() // without them large messages take the socket
 		defer closeFiles(files)
 	}
-	err := sockets.WriteWithFiles(socket, magic.With(ticket), files)
+	err := sockets.WriteWithFiles(socket, preface(ticket), files)
 	if err != nil && len(files) > 0 { // the system may refuse only the files
-		_, err = socket.Write(magic.With(ticket))
+		_, err = socket.Write(preface(ticket))
 	}
 	if err != nil {
 		a.close()

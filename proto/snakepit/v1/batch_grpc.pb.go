@@ -26,7 +26,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Batch is served beside Host, for the small calls of earlier Go clients. Mux replaces it.
+// Batch is served by no host: Mux replaces it. A client that asks for it gets unimplemented, and uses Host.Call.
 type BatchClient interface {
 	// Calls does what Host.Call does for any number of calls, of which at most 1024 are
 	// unanswered. The host's first message answers none, and says that it takes calls. The
@@ -65,7 +65,7 @@ type Batch_CallsClient = grpc.BidiStreamingClient[CallsRequest, CallsResponse]
 // All implementations must embed UnimplementedBatchServer
 // for forward compatibility.
 //
-// Batch is served beside Host, for the small calls of earlier Go clients. Mux replaces it.
+// Batch is served by no host: Mux replaces it. A client that asks for it gets unimplemented, and uses Host.Call.
 type BatchServer interface {
 	// Calls does what Host.Call does for any number of calls, of which at most 1024 are
 	// unanswered. The host's first message answers none, and says that it takes calls. The

@@ -31,7 +31,7 @@ if _version_not_supported:
 
 
 class BatchStub(object):
-    """Batch is served beside Host, for the small calls of earlier Go clients. Mux replaces it.
+    """Batch is served by no host: Mux replaces it. A client that asks for it gets unimplemented, and uses Host.Call.
     """
 
     def __init__(self, channel):
@@ -48,7 +48,7 @@ class BatchStub(object):
 
 
 class BatchServicer(object):
-    """Batch is served beside Host, for the small calls of earlier Go clients. Mux replaces it.
+    """Batch is served by no host: Mux replaces it. A client that asks for it gets unimplemented, and uses Host.Call.
     """
 
     def Calls(self, request_iterator, context):
@@ -83,7 +83,7 @@ def add_BatchServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class Batch(object):
-    """Batch is served beside Host, for the small calls of earlier Go clients. Mux replaces it.
+    """Batch is served by no host: Mux replaces it. A client that asks for it gets unimplemented, and uses Host.Call.
     """
 
     @staticmethod
