@@ -242,3 +242,11 @@ func TestOnlyOperatorsReadWhyASaveHookFails(t *testing.T) {
 	}
 	d.want(t, d.token(t, "reader", "--role", "read"), "GET /v1/status", "", "200…stays with its old code…ValueError…!not now")
 }
+
+func TestModelLearnsOfSessionsAlthoughItsErrorIsConcealed(t *testing.T) {
+	t.Parallel()
+	d, _ := serveSecrets(t)
+	if got := d.byMCP(t, d.token(t, "agent"), "recall"); !errorID.MatchString(got) || !strings.Contains(got, `\"snakepit_session\": \"new\"`) {
+		t.Errorf("the model gets %s", got)
+	}
+}

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 import pydantic
-from snakepit import errors, tool
+from snakepit import Context, errors, tool
 
 SECRET = "hunter2"
 
@@ -96,3 +96,8 @@ def refuses() -> None:
 @tool
 def fails() -> None:
     raise errors.ToolFailedError("no such order")
+
+
+@tool
+def recall(ctx: Context) -> str:
+    return ctx.session.memory.get("name", "nobody")
