@@ -27,7 +27,7 @@ func (h *Host) SessionDetails(ctx context.Context, id driver.SessionID) (Session
 	if err != nil {
 		return SessionDetails{}, err
 	}
-	d := SessionDetails{SessionStatus: h.sessionStatus(ctx, record, time.Now())}
+	d := SessionDetails{SessionStatus: h.sessionStatus(record)}
 	if r := h.registryCan.States; r != nil {
 		if d.State, err = r.State(ctx, id); err != nil {
 			return SessionDetails{}, err
@@ -36,12 +36,12 @@ func (h *Host) SessionDetails(ctx context.Context, id driver.SessionID) (Session
 	use, err := h.useOf(ctx, d.SessionStatus)
 	if err != nil {
 		h.log.Debug("how a session is used isn't known", "session", id, "node", d.Node, "error", err)
+		d.TTL = h.sessions.TTLOf(ctx, record)
 		return d, nil
 	}
-	d.Use = &use
-	d.ExpiresAt = use.ExpiresAt
-	if use.ExpiresAt.IsZero() {
-		d.TTL = 0
+	d.Use, d.ExpiresAt, d.TTL = &use, use.ExpiresAt, 0
+	if !use.ExpiresAt.IsZero() {
+		d.TTL = h.sessions.TTLWithoutData(ctx, record)
 	}
 	return d, nil
 }

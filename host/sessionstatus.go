@@ -56,7 +56,11 @@ func (h *Host) SessionPage(ctx context.Context, q replicated.SessionQuery) ([]Se
 	list := make([]SessionStatus, len(records))
 	now := time.Now()
 	for i, r := range records {
-		list[i] = h.sessionStatus(ctx, r, now)
+		list[i] = h.sessionStatus(r)
+		list[i].TTL = h.sessions.TTLOf(ctx, r)
+		if !list[i].Away && list[i].TTL > 0 {
+			list[i].ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
+		}
 	}
 	return list, counts, nil
 }
@@ -70,14 +74,11 @@ func (h *Host) findSessions(ctx context.Context, q replicated.SessionQuery) ([]d
 	return page, counts, err
 }
 
-func (h *Host) sessionStatus(ctx context.Context, r driver.Session, now time.Time) SessionStatus {
+// sessionStatus leaves the time to live as it's recorded, and the expiry out, since those may need the store of jobs.
+func (h *Host) sessionStatus(r driver.Session) SessionStatus {
 	s := SessionStatus{Session: r, Node: cmp.Or(r.Owner.Node, h.cfg.Node), Away: h.sessions.OwnsElsewhere(r.Owner)}
 	if h.sessions.IsNobody(r.Owner) {
 		s.Node = ""
-	}
-	s.TTL = h.sessions.TTLOf(ctx, r)
-	if !s.Away && s.TTL > 0 {
-		s.ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
 	}
 	if memory, ok := h.sessions.Memory.Status(r, h.sessions.OwnsElsewhere(r.Owner)); ok {
 		s.Memory = new(SessionMemory(memory))

@@ -62,6 +62,11 @@ func (t *Table) TTLOf(ctx context.Context, record driver.Session) time.Duration 
 	return t.ttlUnless(ctx, record, t.hasData)
 }
 
+// TTLWithoutData is TTLOf for a session that is known to have no data. It asks no store.
+func (t *Table) TTLWithoutData(ctx context.Context, record driver.Session) time.Duration {
+	return t.ttlUnless(ctx, record, func(context.Context, driver.SessionID) bool { return false })
+}
+
 // ttlUnless is TTLOf with the given test for data.
 func (t *Table) ttlUnless(ctx context.Context, record driver.Session, hasData func(context.Context, driver.SessionID) bool) time.Duration {
 	if t.engine.Pool(record.Pool) == nil && t.OwnsElsewhere(record.Owner) && record.TTL == 0 {
