@@ -22,6 +22,9 @@ type Origin struct {
 	Line int    // in the file
 }
 
+// IsDefault reports whether the user has set neither the knob, nor one that its value is derived from.
+func (o Origin) IsDefault() bool { return o.Kind == "" || o.Kind == FromDefault }
+
 // String is "default", "snakepit.yaml:3", "SNAKEPIT_POOL_SIZE", "--set" or "override".
 func (o Origin) String() string {
 	switch o.Kind {

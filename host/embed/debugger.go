@@ -19,13 +19,13 @@ func withTimeForBreakpoints(src config.Sources) config.Sources {
 	if err != nil {
 		return src // the caller's own Load reports it
 	}
-	if loaded.Origin("timeout_profile") != (config.Origin{}) {
+	if !loaded.Origin("timeout_profile").IsDefault() {
 		return src
 	}
 	if !choosesCallTimeout(loaded) {
 		src.Flags = append(src.Flags, config.Flag{Name: "Debugger", Pair: "call_timeout=" + atBreakpoint})
 	}
-	if loaded.Origin("stream_timeout") == (config.Origin{}) {
+	if loaded.Origin("stream_timeout").IsDefault() {
 		src.Flags = append(src.Flags, config.Flag{Name: "Debugger", Pair: "stream_timeout=" + atBreakpoint})
 	}
 	return src

@@ -62,10 +62,7 @@ func (h *Host) defaultTLSDir() string { return h.dirs.InData("tls") }
 
 // hasName reports whether the configuration names the host. The default name is the
 // same on all hosts, so a node of a cluster can't use it.
-func (h *Host) hasName() bool {
-	kind := h.set.loaded.Origin("node").Kind
-	return kind != config.FromDefault && kind != ""
-}
+func (h *Host) hasName() bool { return !h.set.loaded.Origin("node").IsDefault() }
 
 func (h *Host) machine() driver.MachineID {
 	return driver.MachineID{

@@ -40,18 +40,18 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 		Breaker:   host.Breaker{Threshold: k.BreakerThreshold, Reset: k.BreakerReset, Probes: k.BreakerProbes},
 		Heartbeat: heartbeat(k),
 		Memory: checkpoint.Settings{
-			Sync: k.SessionDurability == "sync", LocalAsync: p.Origin("session_durability") == (config.Origin{}), Interval: k.CheckpointInterval,
+			Sync: k.SessionDurability == "sync", LocalAsync: p.Origin("session_durability").IsDefault(), Interval: k.CheckpointInterval,
 			SleepAfter: unbounded(k.SleepAfter, config.Forever, -1), MoveAfter: unbounded(k.MoveAfter, config.Forever, -1), Limit: k.MaxSessionMemory,
-			KeepPartial: isInterpreter && p.Origin("sleep_after") == (config.Origin{}),
+			KeepPartial: isInterpreter && p.Origin("sleep_after").IsDefault(),
 		},
 		SessionWorkers: sessionWorkers(p), HostTools: hostTools(k),
-		Interpreter: isInterpreter, DefaultCPUTime: isInterpreter && p.Origin("sandbox_cpu_time") == (config.Origin{}),
+		Interpreter: isInterpreter, DefaultCPUTime: isInterpreter && p.Origin("sandbox_cpu_time").IsDefault(),
 	}
 }
 
 // sessionTTL is zero unless the user has set the knob, since only then does it delete data.
 func sessionTTL(p config.Pool) time.Duration {
-	if p.Origin("session_ttl") == (config.Origin{}) {
+	if p.Origin("session_ttl").IsDefault() {
 		return 0
 	}
 	return unbounded(p.Settings.SessionTTL, config.Forever, -1)
@@ -59,7 +59,7 @@ func sessionTTL(p config.Pool) time.Duration {
 
 func sessionWorkers(p config.Pool) pool.SessionWorkers {
 	k := p.Settings
-	allSleep := p.Origin("sleep_after") != (config.Origin{}) && k.SleepAfter != config.Forever
+	allSleep := !p.Origin("sleep_after").IsDefault() && k.SleepAfter != config.Forever
 	return pool.SessionWorkers{Max: k.MaxSessionWorkers, MaxPerCaller: k.MaxSessionWorkersPerToken, AllSleep: allSleep && k.WorkerPerSession}
 }
 
@@ -87,7 +87,7 @@ func workerSettings(p config.Pool) host.WorkerSettings {
 	}
 	return host.WorkerSettings{
 		StrictResults: k.StrictResults, ResultAliases: k.ResultAliases, CheckResults: k.CheckResults, WholeResults: !k.FilterResults,
-		DefaultStrict: p.Origin("strict_results") == (config.Origin{}), DefaultCheck: p.Origin("check_results") == (config.Origin{}),
+		DefaultStrict: p.Origin("strict_results").IsDefault(), DefaultCheck: p.Origin("check_results").IsDefault(),
 		MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
 		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
 		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs), Edition: edition(p),
@@ -101,7 +101,7 @@ func workerSettings(p config.Pool) host.WorkerSettings {
 
 // edition is zero unless the user has set the knob, since a worker's digest has only a stated edition.
 func edition(p config.Pool) int {
-	if p.Origin("edition") == (config.Origin{}) {
+	if p.Origin("edition").IsDefault() {
 		return 0
 	}
 	return p.Settings.Edition
@@ -109,7 +109,7 @@ func edition(p config.Pool) int {
 
 // threads is zero, the engine's default, unless the user or the pool's profile has set blas_threads.
 func threads(p config.Pool) int {
-	if p.Origin("blas_threads") == (config.Origin{}) {
+	if p.Origin("blas_threads").IsDefault() {
 		return 0
 	}
 	return p.Settings.BLASThreads

@@ -205,7 +205,7 @@ func fileError(name string, err error) error {
 // choosesCallTimeout reports whether the operator has set call_timeout, also by a timeout_profile.
 func choosesCallTimeout(c *config.Config) bool {
 	origin := c.Origin("call_timeout")
-	return origin != (config.Origin{}) && origin != (config.Origin{Kind: config.Derived, Name: "queue_timeout"})
+	return !origin.IsDefault() && origin != (config.Origin{Kind: config.Derived, Name: "queue_timeout"})
 }
 
 // engineConfig translates the settings into the engine's.

@@ -75,10 +75,7 @@ func (r *reader) text(name string) string { return strings.TrimSpace(r.getenv(na
 
 func (r *reader) word(name string) string { return strings.ToLower(r.text(name)) }
 
-func (r *reader) isSet(knob string) bool {
-	kind := r.config.Origin(knob).Kind
-	return kind != config.FromDefault && kind != ""
-}
+func (r *reader) isSet(knob string) bool { return !r.config.Origin(knob).IsDefault() }
 
 func (r *reader) warn(text string) {
 	if !slices.Contains(r.out.Warnings, text) {
