@@ -75,7 +75,7 @@ func clientTLS(t *testing.T, files link.Files, protocol string) *tls.Config {
 // signedClient writes the files of a client.
 func signedClient(t *testing.T, a *link.Authority, name string) link.Files {
 	t.Helper()
-	files, err := a.IssueClient(t.TempDir(), name)
+	files, err := a.IssueClientAs(t.TempDir(), name, link.RoleOperator)
 	if err != nil {
 		t.Fatal(err)
 	}

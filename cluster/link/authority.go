@@ -127,11 +127,6 @@ func (a *Authority) Sign(request []byte, node string) ([]byte, error) {
 	})
 }
 
-// SignClient is [Authority.SignClientAs] for an operator.
-func (a *Authority) SignClient(request []byte, name string) ([]byte, error) {
-	return a.SignClientAs(request, name, RoleOperator)
-}
-
 // SignClientAs makes the certificate of a client with a role. It opens the API only.
 // Otherwise it's like [Authority.Sign].
 func (a *Authority) SignClientAs(request []byte, name string, role Role) ([]byte, error) {

@@ -101,7 +101,7 @@ func TestClientFilesFallBackToTheNodes(t *testing.T) {
 	if got := link.ClientFiles(dir); got != link.NodeFiles(dir) {
 		t.Errorf("it has %v", got)
 	}
-	want, err := a.IssueClient(dir, "cli")
+	want, err := a.IssueClientAs(dir, "cli", link.RoleOperator)
 	if err != nil {
 		t.Fatal(err)
 	}

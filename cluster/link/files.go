@@ -40,6 +40,12 @@ func NodeFiles(dir string) Files {
 	return Files{Certificate: filepath.Join(dir, nodeFile), Key: filepath.Join(dir, nodeKeyFile), Authority: filepath.Join(dir, authorityFile)}
 }
 
+// AuthorityFiles are the paths of the authority's own certificate and key in a folder of certificates.
+func AuthorityFiles(dir string) Files {
+	certificate := filepath.Join(dir, authorityFile)
+	return Files{Certificate: certificate, Key: filepath.Join(dir, authorityKeyFile), Authority: certificate}
+}
+
 // ClientFiles are the paths of a client's files in a folder of certificates. If the
 // folder has a node's certificate and none of a client, ClientFiles returns the node's paths.
 func ClientFiles(dir string) Files {

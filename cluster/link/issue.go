@@ -80,11 +80,6 @@ func (a *Authority) IssueNode(dir, node string, hosts []string) (Files, error) {
 	return NodeFiles(dir), a.issue(NodeFiles(dir), hosts, func(request []byte) ([]byte, error) { return a.Sign(request, node) })
 }
 
-// IssueClient is [Authority.IssueClientAs] for an operator.
-func (a *Authority) IssueClient(dir, name string) (Files, error) {
-	return a.IssueClientAs(dir, name, RoleOperator)
-}
-
 // IssueClientAs is like [Authority.IssueNode], for a client with a role.
 func (a *Authority) IssueClientAs(dir, name string, role Role) (Files, error) {
 	f := NodeFiles(dir)

@@ -446,7 +446,7 @@ func TestBadRequestsAreNotSigned(t *testing.T) {
 		if _, err := a.Sign(good, id); errdefs.ReasonOf(err) != errdefs.InvalidArguments {
 			t.Errorf("node %q: %v", id, err)
 		}
-		if _, err := a.SignClient(good, id); errdefs.ReasonOf(err) != errdefs.InvalidArguments {
+		if _, err := a.SignClientAs(good, id, link.RoleOperator); errdefs.ReasonOf(err) != errdefs.InvalidArguments {
 			t.Errorf("client %q: %v", id, err)
 		}
 	}

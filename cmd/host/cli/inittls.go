@@ -130,7 +130,8 @@ func (m *tlsResult) authority(mayExist bool) (*link.Authority, error) {
 	a, err := link.NewAuthority(m.Dir, "snakepit cluster")
 	if err == nil {
 		m.Authority = true
-		m.Files = append(m.Files, filepath.Join(m.Dir, "ca.pem"), filepath.Join(m.Dir, "ca-key.pem"))
+		made := link.AuthorityFiles(m.Dir)
+		m.Files = append(m.Files, made.Certificate, made.Key)
 		return a, nil
 	}
 	if errdefs.ReasonOf(err) == errdefs.Exists && mayExist {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/pem"
 	"os"
-	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/link"
@@ -39,7 +38,7 @@ func (n *Node) SharedSeed() []byte {
 	if dir == "" || !link.HasAuthority(dir) {
 		return nil
 	}
-	key, _ := os.ReadFile(filepath.Join(dir, "ca-key.pem")) // The node has read it to make its own certificate.
+	key, _ := os.ReadFile(link.AuthorityFiles(dir).Key) // The node has read it to make its own certificate.
 	if block, _ := pem.Decode(key); block != nil {
 		return block.Bytes
 	}
