@@ -104,13 +104,16 @@ func TestNodeThatCannotCatchUpStopsAnsweringWithOtherCode(t *testing.T) {
 				r.Run(ctx)
 			}
 			run()
-			if r.runs.IsWithheld() != peer.Serves() || len(r.Warnings()) != 1 {
-				t.Errorf("with a %s peer it runs %+v, and warns of %q", peer.ID, r.runs, r.Warnings())
+			if r.runs.IsWithheld() != peer.Serves() || len(r.Warnings(true)) != 1 {
+				t.Errorf("with a %s peer it runs %+v, and warns of %q", peer.ID, r.runs, r.Warnings(true))
+			}
+			if public := r.Warnings(false); len(public) != 1 || !strings.HasSuffix(public[0], ": the role operate shows why") {
+				t.Errorf("the role read gets %q", public)
 			}
 			failure = nil
 			run()
-			if r.runs.Dir == "" || len(r.Warnings()) > 0 {
-				t.Errorf("once it can build, it runs %+v, and warns of %q", r.runs, r.Warnings())
+			if r.runs.Dir == "" || len(r.Warnings(true)) > 0 {
+				t.Errorf("once it can build, it runs %+v, and warns of %q", r.runs, r.Warnings(true))
 			}
 		})
 	}
