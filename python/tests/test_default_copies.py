@@ -362,3 +362,15 @@ def test_default_that_cannot_be_copied_below_a_cache_is_refused(default, by_name
 
     with pytest.raises(DefinitionError, match=r"default of 'history'.*None.*@resource"):
         Harness(tool(by_name=by_name)(chat))
+
+
+def test_default_that_pydantic_would_share_is_refused():
+    class Order(pydantic.BaseModel, arbitrary_types_allowed=True):
+        mark: Cart = MISSING
+        own: Cart = pydantic.Field(default_factory=Cart)
+        cart: Cart = Cart([])
+
+    def buy(orders: list[Order]) -> None: ...
+
+    with pytest.raises(DefinitionError, match=r"default of Order\.cart.*default_factory"):
+        Harness(tool(buy))

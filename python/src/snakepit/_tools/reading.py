@@ -27,6 +27,7 @@ from snakepit._tools.hints import (
     descriptions,
     unaliased,
 )
+from snakepit._tools.hints.models import shared_defaults
 from snakepit._tools.results.result import Result
 from snakepit._tools.shape import Shape, UnsafeToolError, shape_of
 from snakepit._tools.signature import LEFT_OUT, Signature, Unfillable
@@ -196,6 +197,13 @@ class _Reader:
             )
             raise DefinitionError(msg) from e
         self._refuse_unchecked(parameter, self._reader.unchecked)
+        for field in shared_defaults(node) if self._shape.copies_defaults else ():
+            msg = (
+                f"tool {self._tool!r}: all callers would share the default of {field}, since "
+                "pydantic doesn't copy it; write Field(default_factory=…), or make data that "
+                "calls are to share a @resource"
+            )
+            raise UnsafeToolError(msg)
         for why in self._reader.take_ignored():
             self._ignore(parameter, why)
         return checker

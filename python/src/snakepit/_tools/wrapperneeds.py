@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from snakepit._tools.hints import copier_of
+from snakepit._tools.hints.copies import copier_of, is_hashed_by_identity
 from snakepit._tools.shape import UnsafeToolError
 from snakepit._tools.wrapperuse import uses_of
 
@@ -121,14 +121,10 @@ def changeable_defaults(shape: Shape) -> frozenset[str]:
     defaults = {n: p.default for n, p in shape.parameters.items() if n in shape.left_out}
     names = {name for name, default in defaults.items() if copier_of(default) is not None}
     if shape.validates:  # it would check a copy, and copies a default itself unless that has a hash
-        names = {name for name in names if _has_identity(defaults[name])}
+        names = {name for name in names if is_hashed_by_identity(defaults[name])}
     if not names:
         return frozenset()
     return frozenset(names.difference(*(use.sets for use in uses_of(shape.chain, shape.bound))))
-
-
-def _has_identity(value: object) -> bool:
-    return type(value).__hash__ is object.__hash__
 
 
 def is_cached(shape: Shape) -> bool:

@@ -46,6 +46,9 @@ calls are to share a ``@resource``. Other objects are shared, also inside such d
 - a sentinel, which is an object without attributes, or a global with only constants in it;
 - a read-only or memory-mapped array.
 
+In a pydantic model, an object of your plain class needs ``Field(default_factory=…)``. As a plain
+default it keeps the worker from starting, since pydantic would share it.
+
 ``Annotated`` takes ``msgspec.Meta``, the classes of ``annotated_types``, and pydantic's constraints
 and validators. Each parameter is checked by itself, so a validator's ``info`` has no ``data``. A
 constraint on a union applies only to the types that it can test, and a bound on an array to each

@@ -18,6 +18,7 @@ import io
 import logging
 import math
 import operator
+from collections.abc import Hashable
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
@@ -49,6 +50,12 @@ def copier_of(default: Any) -> Callable[[], Any] | None:
     if kind in (list, dict, set):
         return lambda: _copy(default, {}) if default else kind()
     return functools.partial(_whole, default) if _is_data(default) else None
+
+
+def is_hashed_by_identity(value: object) -> bool:
+    """Reports whether a value has a hash although it may change."""
+    hashes: object = type(value).__hash__
+    return hashes is object.__hash__
 
 
 def _whole(default: Any) -> Any:
@@ -115,8 +122,7 @@ def _is_leaf(value: Any) -> bool:
     """Reports whether a value is a number, a date, a function, a logger or the like."""
     if type(value) in _ATOMS or callable(value) or isinstance(value, enum.Enum | logging.Logger):
         return True
-    hashes: object = type(value).__hash__
-    is_by_value = hashes is not None and hashes is not object.__hash__
+    is_by_value = isinstance(value, Hashable) and not is_hashed_by_identity(value)
     return (is_by_value or type(value) is object) and not _has_parts(value)
 
 

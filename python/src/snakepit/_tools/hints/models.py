@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 from typing_extensions import override
 
 from snakepit._tools.hints.clashes import Clashes
+from snakepit._tools.hints.copies import copier_of, is_hashed_by_identity
 from snakepit._tools.hints.coreschema import (
     Core,
     has_own_core_schema,
@@ -392,6 +393,17 @@ class Validated(Node):
         if has_made(self):
             core = described(core, self, output=True)
         return dump_schema(core, ref_template, aliases=aliases)
+
+
+def shared_defaults(root: Node) -> list[str]:
+    """Names the fields whose default is data with a hash, which pydantic takes for a constant."""
+    nodes = (n for n in reachable(root, through_validators=True) if isinstance(n, Validated))
+    return [
+        f"{node.kind.__name__}.{name}"
+        for node in nodes
+        for name, field, _ in node.declarations()
+        if is_hashed_by_identity(field.default) and copier_of(field.default) is not None
+    ]
 
 
 def config_of(kind: Any) -> Mapping[str, Any]:
