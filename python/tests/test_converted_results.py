@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import datetime as dt
+import enum
 import json
 import math
 import sqlite3
@@ -11,16 +12,19 @@ from pathlib import PurePosixPath
 from typing import Annotated, Any
 from uuid import UUID
 
+import jsonschema
 import msgspec
 import numpy as np
 import pandas as pd
 import pytest
 from matplotlib.figure import Figure
-from pydantic import AfterValidator, BaseModel, Field, computed_field
+from pydantic import AfterValidator, BaseModel, Field, computed_field, create_model
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 from typing_extensions import TypedDict
 
 from snakepit import errors, tool
+from snakepit._tools.results.result import DEFAULT_KNOBS, Result
+from snakepit._values.codec import JSON
 from snakepit.testing import Harness
 
 SERIES = pd.Series([1.0])
@@ -77,6 +81,8 @@ def sent(hint, value, *, declared=False):
         (int | bool, True, True),
         (Annotated[int, msgspec.Meta(ge=1)], True, 1),
         (float, Decimal("1.5"), 1.5),
+        (Decimal, sum([]), Decimal(0)),
+        (Decimal | int, 1, 1),
         (list[int | None], [1.0, math.nan], [1, None]),
         (Count, Count(ID, True), {"name": str(ID), "n": 1}),
     ],
@@ -247,3 +253,26 @@ def test_figure_is_a_file_for_each_caller(hint):
     value = {list[Figure]: [Figure()], dict[str, Any]: {"a": Figure()}}.get(hint) or Figure()
     assert "PNG" in repr(sent(hint, value))
     assert sent(hint, value) == sent(hint, value, declared=True)
+
+
+class Level(enum.IntEnum):
+    ONE = 1
+
+
+NUMBERS = [0, True, 1.0, "1", Decimal(1), 1j, Level.ONE, np.int64(1), np.float32(1), 1 << 60]
+
+
+@pytest.mark.parametrize("declared", [False, True])
+@pytest.mark.parametrize("hint", [int, float, bool, Decimal, Decimal | None, complex, Level])
+def test_number_that_fits_a_hint_arrives_in_the_form_of_its_schema(hint, declared):
+    record = dataclasses.make_dataclass("Record", [("a", hint)])
+    model = create_model("Model", a=(hint, ...))
+    for whole, pack in (hint, lambda v: v), (record, record), (model, lambda v: {"a": v}):
+        result, fitting = Result("give", whole, {}), []
+        schema = jsonschema.Draft202012Validator(json.loads(result.schema(aliases=False)))
+        for value in map(pack, NUMBERS):
+            with contextlib.suppress(errors.InvalidResultError):
+                data = result.encode(value, JSON, DEFAULT_KNOBS, strict=True, declared=declared)
+                fitting.append(json.loads(data))
+        assert fitting
+        assert [value for value in fitting if not schema.is_valid(value)] == []

@@ -3,9 +3,9 @@
 A result or a chunk that doesn't fit the return hint, or can't be encoded, fails the call with
 ``invalid_result`` and the value's path. A value that converts without loss also fits, and the
 caller gets that: a bool or 3.0 for ``int``, 0 or 1 for ``bool``, a ``UUID`` or a ``Path`` for
-``str``, an integer for a key that is a ``str``, a series for a list. So does what a pydantic model
-converts in a dict, such as ``"1"`` for its ``int``. An array fits a list, and an instance of a
-model isn't validated again.
+``str``, an integer for a ``Decimal`` or for a key that is a ``str``, a series for a list. So does
+what a pydantic model converts in a dict, such as ``"1"`` for its ``int``. An array fits a list, and
+an instance of a model isn't validated again.
 
 Every caller gets all declared fields. A dict or another object in a class's place gets those that
 it lacks: defaults, computed fields, and the names of aliases. An object that can't travel by

@@ -7,8 +7,10 @@ a declared field that the dict lacks, such as one with a default, must be there.
 from __future__ import annotations
 
 import datetime as dt
+import enum
 import functools
 import itertools
+import numbers
 import operator
 from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
@@ -77,6 +79,10 @@ def of_value(given: Any, made: Any, *, aliases: bool) -> Any:
         return given
     if type(made) in _LEAVES:
         return given if _travels_as(given, type(made)) else made
+    if isinstance(made, enum.Enum):
+        return given if type(given) is type(made.value) and given == made.value else made
+    if isinstance(made, numbers.Number):  # a complex or a Fraction
+        return made
     if getattr(made, "__pydantic_root_model__", False):
         return _of_field(given, made.root, type(made), aliases=aliases)
     if fields_of(type(made)):

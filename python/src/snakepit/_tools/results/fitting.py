@@ -40,6 +40,7 @@ _NARROWER: Final[dict[Any, type]] = {int: bool, dt.date: dt.datetime}
 """Subclasses whose JSON isn't that of their base."""
 _SENT_AS_THEY_ARE: Final = frozenset({*EXACT, list, dict, tuple, set, frozenset})
 _MAX_KEY: Final = 1 << 64  # str refuses a huge int
+_MAX_EXACT: Final = 1 << 53  # a float has each int up to this
 _OF_DTYPE: Final = {"b": bool, "i": int, "u": int, "f": float, "U": str}
 
 
@@ -164,8 +165,8 @@ class Fitting:
             case Scalar() if self._is_check and as_hinted_scalar(node, value) is not value:
                 self.needs_conversion = True
                 return _OTHER_CLASS
-            case Scalar() if self._is_check and Decimal in (node.hint, type(value)):
-                return _decimal(node, value)
+            case Scalar() if self._is_check and {node.hint, type(value)} & {Decimal, complex}:
+                return _number(node, value)
             case _:
                 array = node.array if isinstance(node, Tensor) else node
                 if self._is_check and isinstance(array, NumpyArray):
@@ -325,6 +326,11 @@ def as_hinted_scalar(node: Node, value: Any) -> Any:
     if node.hint is int and kind is not int:
         is_whole = isinstance(value, float) and value.is_integer()
         return int(value) if is_whole or kind.__name__ in ("bool", "bool_") else value
+    if node.hint is Decimal and _is_integer(value):  # as sum gives for no items
+        return Decimal(int(value))
+    if node.hint is complex:
+        is_exact = _is_integer(value) and abs(int(value)) <= _MAX_EXACT
+        return complex(value) if is_exact or type(without_numpy(value)) is float else value
     if node.hint is bool:  # SQLite and MySQL have no other form for it
         return bool(value) if _is_integer(value) and value in (0, 1) else value
     return str(value) if node.hint is str and isinstance(value, UUID) else value
@@ -332,9 +338,10 @@ def as_hinted_scalar(node: Node, value: Any) -> Any:
 
 def as_hinted_key(node: Node, key: Any, among: Mapping[Any, Any]) -> Any:
     """Gives an integer for ``str`` the text that it has in JSON, unless that's another key."""
-    if node.hint is not str or not _is_integer(key) or abs(key) > _MAX_KEY:
+    if node.hint is not str or not _is_integer(key) or abs(int(key)) > _MAX_KEY:
         return key
-    return key if str(key) in among else str(key)
+    text = str(int(key))
+    return key if text in among else text
 
 
 def map_of_row(row: Any) -> dict[Any, Any]:
@@ -350,7 +357,8 @@ def map_of_row(row: Any) -> dict[Any, Any]:
 
 
 def _is_integer(value: Any) -> bool:
-    return type(without_numpy(value)) is int
+    plain = without_numpy(value)
+    return isinstance(plain, int) and type(plain) is not bool
 
 
 def _has_code(node: Validated) -> bool:
@@ -371,10 +379,10 @@ def _as_sent(value: Any) -> Any:
         return value
 
 
-def _decimal(node: Scalar, value: Any) -> int:
-    """Checks a Decimal, or a value for that hint. A float isn't exact enough to stand for one."""
+def _number(node: Scalar, value: Any) -> int:
+    """Checks a Decimal or a complex, or a value for those hints that has no exact conversion."""
     number = forms.as_number(node, value) if type(value) is Decimal else value
-    if not isinstance(number, node.hint) and (node.hint, type(number)) != (Decimal, int):
+    if not isinstance(number, node.hint):
         raise got(node.name, value)
     return 0
 
