@@ -169,7 +169,8 @@ func callEachOnce(ctx context.Context, c *client.Client, o order, out *printer) 
 		calling.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(names)); i = next.Add(1) - 1 {
 				a := answer{Session: names[i], N: 1, Begin: bootTime()}
-				err := c.Call(ctx, "keep", map[string]any{"size": o.Bytes}, &a.Result, snakepit.Session(a.Session), snakepit.Timeout(o.Timeout))
+				options := []snakepit.CallOption{snakepit.Session(a.Session), snakepit.Timeout(o.Timeout), snakepit.AllowZeros()} // keep gives a part of added.
+				err := c.Call(ctx, "keep", map[string]any{"size": o.Bytes}, &a.Result, options...)
 				if a.End = bootTime(); err != nil {
 					a.failed(err)
 				}
