@@ -44,6 +44,7 @@ type Config struct {
 	SessionTTL      time.Duration    // how long an unused session lives; zero: 1 h, and for ever with data; negative: for ever
 	MaxSessions     int              // open at once; zero: 100,000
 	SaveTimeout     time.Duration    // how long a worker may take to save a session before its move; zero: 5 s
+	SaveWait        time.Duration    // how long the save hooks and last checkpoints of a stop may take beyond ShutdownTimeout
 	MaxSaved        int              // bytes that a worker may save of one session; zero: 1 MiB; negative: none
 	QuorumWait      time.Duration    // how long a session's call waits on a node without a lease before it fails with no_quorum; zero: 2 s
 	LaunchLimit     int              // workers that start at once; zero: one for each CPU, at least 2

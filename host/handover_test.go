@@ -142,7 +142,7 @@ func TestSessionWhoseHookFailsToSaveMovesAllTheSame(t *testing.T) {
 			d := newDiaries(2)
 			bubbleOfOwners(t, 2, func(id string, c *host.Config, l *hosttest.Launcher) {
 				d.hooked("save", "restore")(id, c, l)
-				if id == "n1" {
+				if id == "n1" || name == "large" { // n2 refuses the bytes, and there is no store of checkpoints.
 					change(d[id], c)
 				}
 			}, func(n *owners) {

@@ -98,7 +98,7 @@ func New(cfg Config) (*Host, error) {
 	h.sessions = sessions.NewLifecycle(sessions.Config{
 		Node: cfg.Node, Log: h.log, Registry: cfg.Registry, RegistryCan: h.registryCan, Owners: owners, Peers: cfg.Peers, Catalog: h.catalog,
 		Reattacher: h.launcherCan.Reattacher, Adopt: cfg.Adopt, Retires: cfg.Retires, MaxSessions: cfg.MaxSessions, MaxSaved: cfg.MaxSaved,
-		SaveTimeout: cfg.SaveTimeout, CallTimeout: cfg.CallTimeout, ShutdownTimeout: cfg.ShutdownTimeout, ResumeWait: cfg.ResumeWait,
+		SaveTimeout: cfg.SaveTimeout, CallTimeout: cfg.CallTimeout, ShutdownTimeout: cfg.ShutdownTimeout, ResumeWait: cfg.ResumeWait, SaveWait: cfg.SaveWait,
 		Offers: h.tools.Exposes, LacksMemory: cfg.LacksMemory, IDsInMemory: cfg.IDsInMemory, MoveWithoutSave: cfg.MoveWithoutSave,
 		HasDueJob: h.hasDueJob, MayHaveJob: h.mayHaveJob, SharePerToken: cfg.SessionSharePerToken,
 	}, h.life)
@@ -241,6 +241,9 @@ func (h *Host) closePools() (grace time.Duration) {
 	}
 	return grace
 }
+
+// NoteStop says that a stop has begun, although Run's context ends later. Config.SaveWait counts from now on.
+func (h *Host) NoteStop() { h.sessions.NoteStop() }
 
 // Leave tells Run not to stop the workers that can go on without the host.
 // Calls under way may finish for LeaveWait, and the next host finds the workers with what

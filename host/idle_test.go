@@ -257,7 +257,7 @@ func (w *waitingJobs) MayHaveJob(_ context.Context, id host.SessionID) bool {
 	return id == "planned" && !w.hasRun.Load()
 }
 
-func TestIdleSessionIsKeptWhileAJobWaitsForIt(t *testing.T) {
+func TestIdleSessionIsKeptWhileAStopWaitsForIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		stored := &waitingJobs{}

@@ -2,9 +2,9 @@ package config
 
 import "time"
 
-// JobWait is how long a stop goes on serving while it waits for running jobs. It's zero if the user has set
-// shutdown_timeout, which jobs then get as all calls do.
-func (c *Config) JobWait() time.Duration {
+// StopWait is how long a stop waits for what it would lose otherwise: running jobs, and the saves of sessions. It's zero if
+// the user has set shutdown_timeout, which those then get as all calls do.
+func (c *Config) StopWait() time.Duration {
 	if !c.Origin("shutdown_timeout").IsDefault() {
 		return 0
 	}

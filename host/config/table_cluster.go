@@ -67,12 +67,12 @@ func clusterKnobs() []Knob {
 		},
 		{
 			Name: "save_timeout", Kind: Duration, Default: written(defaults.SaveTimeout), Min: "1ms", Max: "1h", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How long the adapter's on_session_save may take when a session moves or sleeps, or its host stops.",
+			Text: "How long the adapter's on_session_save may take when a session moves or sleeps. In a stop it gets at least a minute, unless you set `shutdown_timeout`.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SaveTimeout }),
 		},
 		{
 			Name: "max_saved", Kind: Bytes, Default: formatBytes(defaults.MaxSaved), Min: "0", Max: "64MiB", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How much on_session_save may return for one session. With 0, nothing is saved, and a session moves with only its replicated state.",
+			Text: "How much on_session_save may return for one session. In a worker that has to end it may return 64 MiB. With 0, nothing is saved, and a session moves with only its replicated state.",
 			slot: in(func(s *Settings) *int64 { return &s.MaxSaved }),
 		},
 		{

@@ -156,7 +156,7 @@ func hostKnobs() []Knob {
 		},
 		{
 			Name: "shutdown_timeout", Kind: Duration, Default: written(defaults.ShutdownTimeout), Min: "1ms", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How long running calls may take to finish when the host stops. Unless you set this knob, the host first waits for running stored jobs that have no further attempt, for up to `stream_timeout`, and serves meanwhile.",
+			Text: "How long running calls may take to finish when the host stops. Unless you set this knob, the host first waits for running stored jobs that have no further attempt, and serves meanwhile. Those jobs and the saves of sessions then get `stream_timeout` together.",
 			slot: in(func(s *Settings) *time.Duration { return &s.ShutdownTimeout }),
 		},
 		{

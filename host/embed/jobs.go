@@ -57,7 +57,7 @@ func (h *Host) awaitRunningJobs(ctx context.Context) {
 	}
 	h.logger.Error(notice) // Only the level Error is logged by default.
 	h.recordStopping(notice)
-	ctx, cancel := context.WithTimeout(ctx, h.set.loaded.JobWait())
+	ctx, cancel := context.WithTimeout(ctx, h.set.loaded.StopWait())
 	defer cancel()
 	awaitFact(ctx, func() bool { return h.jobs.Awaited() == "" })
 }
@@ -71,7 +71,7 @@ func (h *Host) stopNotice() string {
 	if awaited == "" {
 		return ""
 	}
-	longest := cmp.Or(h.set.loaded.JobWait(), h.set.host.ShutdownTimeout)
+	longest := cmp.Or(h.set.loaded.StopWait(), h.set.host.ShutdownTimeout)
 	return fmt.Sprintf("the host stops when its running jobs have ended, or after %s: %s; a second signal or `snakepit stop --force` cuts them off", longest, awaited)
 }
 

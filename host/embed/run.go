@@ -94,6 +94,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	select {
 	case <-h.quit:
 		h.recordStopping("")
+		h.engine.NoteStop()
 		if h.Heir() == 0 {
 			h.jobs.AwaitRescues(forced)
 		}

@@ -220,7 +220,7 @@ func (h *Host) engineConfig(l host.Launcher) host.Config {
 		ResumeWait: h.resumeWait(), ResultTTL: k.ResultTTL, ResultMemory: k.ResultMemory, OnCall: h.cfg.OnCall,
 		MaxCallIDs: k.MaxCallIDs, IDsInMemory: k.CallIDs == "memory",
 		LaunchLimit: k.LaunchLimit, HostToolLimit: k.HostToolLimit,
-		Machine: h.machine(), SaveTimeout: k.SaveTimeout, MaxSaved: orNone(int(k.MaxSaved)), MoveWithoutSave: k.MoveWithoutSave,
+		Machine: h.machine(), SaveTimeout: k.SaveTimeout, SaveWait: h.set.loaded.StopWait(), MaxSaved: orNone(int(k.MaxSaved)), MoveWithoutSave: k.MoveWithoutSave,
 		DefaultCallTimeout: !choosesCallTimeout(h.set.loaded),
 		LacksMemory:        func() bool { return memory().IsShort() },
 	}

@@ -111,7 +111,7 @@ const stopMargin = 15 * time.Second
 
 // stopTime is how long a host may take to stop.
 func stopTime(c *config.Config) time.Duration {
-	return c.JobWait() + c.ShutdownTimeout + cancelGrace(c) + checkpoint.SealTime(c.ShutdownTimeout) + stopMargin
+	return c.StopWait() + c.ShutdownTimeout + cancelGrace(c) + checkpoint.SealTime(c.ShutdownTimeout) + stopMargin
 }
 
 // startTime is how long a host may take to start, if its workers start one after the other.

@@ -27,8 +27,8 @@ func (p *program) stopCommand() *cobra.Command {
 		Short: "Stop the running host",
 		Long: `Stop the running host of the data directory, as Ctrl-C in its terminal would, and wait until its
 process has ended. Running calls may finish first, for up to the time of the knob shutdown_timeout.
-Unless that knob is set, the host first waits for running stored jobs that aren't idempotent, for up
-to stream_timeout. It serves meanwhile, and starts no further job.
+Unless that knob is set, the host first waits for running stored jobs that aren't idempotent. It serves
+meanwhile, and starts no further job. Those jobs and the saves of sessions get stream_timeout together.
 
 If no host is running, the exit code is still 0. The command doesn't stop a host that is embedded in
 another program, because that would end the whole program.`,

@@ -24,8 +24,8 @@ const (
 )
 
 // SealAll seals the memory of all sessions when the host stops. It blocks until that's done or ctx ends. The caller passes
-// WorkerEnds if the workers stop too, instead of being taken over by a later host.
-func (k *Keeper) SealAll(ctx context.Context, workers WorkerFate) {
+// WorkerEnds if the workers stop too, instead of being taken over by a later host. onSealed is called after each success.
+func (k *Keeper) SealAll(ctx context.Context, workers WorkerFate, onSealed func()) {
 	err := forEach(unsavedFirst(k.openDicts()), func(d *dict) error {
 		d.isEnding.Store(workers == WorkerEnds)
 		s := d.session()
@@ -34,7 +34,11 @@ func (k *Keeper) SealAll(ctx context.Context, workers WorkerFate) {
 			return err
 		}
 		defer s.PassUnused()
-		return k.seal(ctx, s, nil, "")
+		if err := k.seal(ctx, s, nil, ""); err != nil {
+			return err
+		}
+		onSealed()
+		return nil
 	})
 	if err != nil {
 		k.log.Error("the host stops without the last checkpoints of sessions", "error", err, "hint", timeHint)

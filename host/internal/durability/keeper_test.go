@@ -111,7 +111,7 @@ func TestFailedSaveHookKeepsASessionAwakeUntilItsNextCall(t *testing.T) {
 func TestStopSavesCallsWhoseCheckpointIsNotDue(t *testing.T) {
 	inBubble(t, checkpoint.Settings{Interval: time.Hour}, func(r *rig) {
 		r.mustCall()
-		r.SealAll(r.Context(), durability.WorkerEnds)
+		r.SealAll(r.Context(), durability.WorkerEnds, func() {})
 		if got := r.record(); got.Manifest.IsZero() || !got.Asleep {
 			r.Errorf("the record is %+v", got)
 		}

@@ -25,7 +25,7 @@ func (n *Node) HandOverSessions(ctx context.Context) {
 	moved, left, err := n.engine.HandOver(ctx)
 	switch {
 	case ctx.Err() != nil && left > 0:
-		n.cfg.Logger.Error("shutdown_timeout is over before all sessions were handed over; the rest move without a save hook", "moved", moved, "left", left)
+		n.cfg.Logger.Warn("shutdown_timeout is over before all sessions were handed over; the rest are saved, and move when this node has stopped", "moved", moved, "left", left)
 	case err != nil && left > 0:
 		n.cfg.Logger.Warn("not every session could be handed over", "moved", moved, "left", left, "error", err)
 	default:

@@ -2,10 +2,9 @@ package sessions
 
 import (
 	"context"
-	"sync"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
@@ -19,13 +18,7 @@ func (l *Lifecycle) saveBeforeMajorityEnds(ctx context.Context) {
 		if !l.Memory.IsMajorityEnding() {
 			continue
 		}
-		var homes sync.WaitGroup
-		for m := range l.membersOf(l.pools.Workers("")) {
-			if m.Pool().Hooked(m, driver.HookSave) {
-				homes.Go(func() { l.saveIdle(ctx, l.AtHome(m)) })
-			}
-		}
-		homes.Wait()
+		l.atSavingHomes(l.pools.Workers(""), func(m *pool.Member) { l.saveIdle(ctx, l.AtHome(m)) })
 	}
 }
 

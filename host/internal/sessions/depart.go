@@ -236,14 +236,15 @@ func (d *departure) mayQueueAgain(ctx context.Context, err error) bool {
 // save runs the save hook, and keeps its result in d.saved. It returns the verdict departed if the departure may continue.
 func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, error) {
 	l := d.lifecycle
-	bounded, cancel := context.WithTimeout(ctx, l.cfg.SaveTimeout)
+	timeout, most := l.limitsOfSave(d.rules)
+	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	result, _, err := d.runHook(bounded, s, hook)
 	if !d.session.State().IsAt(d.home) {
 		return overtaken, nil
 	}
 	if err == nil {
-		d.saved, err = decodeSaved(result, l.cfg.MaxSaved)
+		d.saved, err = decodeSaved(result, most)
 	}
 	why := errdefs.ReasonOf(err)
 	switch {

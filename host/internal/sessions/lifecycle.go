@@ -3,6 +3,7 @@ package sessions
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -45,6 +46,7 @@ type Config struct {
 
 	MaxSessions, MaxSaved                                 int
 	SaveTimeout, CallTimeout, ShutdownTimeout, ResumeWait time.Duration
+	SaveWait                                              time.Duration
 }
 
 // Calls is the part of callids.Table that this package uses; the methods are documented there. callids.Table tracks the
@@ -78,6 +80,8 @@ type Lifecycle struct {
 	stuck    stuckCalls
 	emptying sync.Once     // makes EmptyEndingWorkers run only once
 	emptied  chan struct{} // closed when EmptyEndingWorkers has finished
+
+	stopAsked atomic.Pointer[time.Time] // nil: no stop has begun
 }
 
 // NewLifecycle returns a Lifecycle, and starts nothing. The caller then creates the pools and the Calls, which both need

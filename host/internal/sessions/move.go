@@ -187,7 +187,9 @@ func (m *move) prepare(ctx context.Context, s State) error {
 			m.wouldLose = true
 			return refusal
 		}
-		m.lifecycle.logStateLost(m.from.ID, s.Record.Home, err)
+		if !m.session.UsesMemory() { // Otherwise its checkpoint has the bytes.
+			m.lifecycle.logStateLost(m.from.ID, s.Record.Home, err)
+		}
 		return nil
 	}
 	return err

@@ -141,7 +141,7 @@ const (
 )
 
 // saveRule says whether the save hook runs, and what happens if the hook fails. Under every rule, the worker is killed if
-// the hook doesn't stop after save_timeout.
+// the hook doesn't stop after its time; see limitsOfSave.
 type saveRule int
 
 const (

@@ -18,6 +18,7 @@ const minStopHookRun = 5 * time.Second
 
 // EndResources runs the save hooks and the stop hooks of the sessions whose homes are about to end with their pool or host.
 func (l *Lifecycle) EndResources(ctx context.Context, workers []pool.WorkerStatus, timeLeft time.Duration) {
+	l.saveAhead(ctx, workers)
 	ctx, cancel := context.WithTimeout(ctx, max(timeLeft, minStopHookRun))
 	defer cancel()
 	var homes sync.WaitGroup
@@ -42,7 +43,11 @@ func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
 		if !at.IsAt(m) || l.Owns(at.Record) != nil { // The session has left m meanwhile, or this node may no longer write to it.
 			continue
 		}
-		if _, err := l.Depart(ctx, s.id, ForStop); err != nil {
+		why := ForStop
+		if s.hasSavedForStop() {
+			why.save = saveSkipped
+		}
+		if _, err := l.Depart(ctx, s.id, why); err != nil {
 			l.noteSkippedStop(s, m, err)
 		}
 		if ctx.Err() != nil {
@@ -94,10 +99,11 @@ func (l *Lifecycle) Evacuate(ctx context.Context, workers []pool.WorkerStatus) {
 	l.Memory.EvacuateAll(ctx, l.membersOf(workers))
 }
 
-// SealMemory takes the last checkpoints of a host that stops.
-// If the time runs out, the remaining sessions go on from their earlier checkpoints, as after a lost machine.
+// SealMemory takes the last checkpoints of a host that stops. It goes beyond their usual time while they succeed, as far as
+// timeForSaves allows. If the time runs out, the remaining sessions go on from their earlier checkpoints, as after a lost machine.
 func (l *Lifecycle) SealMemory(ctx context.Context) {
-	ctx, cancel := l.withSealTime(ctx)
+	sealTime := checkpoint.SealTime(l.cfg.ShutdownTimeout)
+	ctx, cancel := context.WithTimeout(ctx, sealTime+l.timeForSaves())
 	defer cancel()
 	workers := durability.WorkerEnds
 	if l.life.IsLeaving() {
@@ -105,61 +111,9 @@ func (l *Lifecycle) SealMemory(ctx context.Context) {
 	} else {
 		l.saveTheRest(ctx, l.pools.Workers(""))
 	}
-	l.Memory.SealAll(ctx, workers)
-}
-
-// saveTheRest runs the save hooks that EndResources has left out, because the session was in a call or the time was
-// over. It repeats the hook for a session that has had a call since. The hooks get half of the time, and the checkpoints need
-// the rest.
-func (l *Lifecycle) saveTheRest(ctx context.Context, workers []pool.WorkerStatus) {
-	ctx, cancel := context.WithTimeout(ctx, checkpoint.SealTime(l.cfg.ShutdownTimeout)/2)
-	defer cancel()
-	var homes sync.WaitGroup
-	defer homes.Wait()
-	for m := range l.membersOf(workers) {
-		if !m.Pool().Hooked(m, driver.HookSave) {
-			continue
-		}
-		homes.Go(func() {
-			for _, s := range l.AtHome(m) {
-				l.saveForStop(ctx, s, m)
-			}
-		})
-	}
-}
-
-func (l *Lifecycle) saveForStop(ctx context.Context, s *Entry, home *pool.Member) {
-	if s.hasSavedForStop() || l.Owns(s.State().Record) != nil {
-		return
-	}
-	err := l.takeTurn(ctx, s, ForStop.turn)
-	if err == nil {
-		defer s.PassUnused()
-		d := departure{lifecycle: l, rules: ForStop.rules(), session: s, home: home, skipsEndHook: true, isAfterClose: true}
-		d.rules.wait = waitBriefly
-		var v verdict
-		v, err = d.run(ctx)
-		if v == departed && d.saves {
-			d.keepForLastCheckpoint(ctx)
-		}
-	}
-	if err != nil {
-		l.logStateLost(s.id, home.ID(), err)
-		l.Memory.NoteLastHook(Durable(s), durability.HookMissed)
-	}
-}
-
-// hasSavedForStop reports whether the save hook has run for a stop, and no call has begun since.
-func (s *Entry) hasSavedForStop() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.isSavedForStop
-}
-
-func (s *Entry) noteSavedForStop() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.isSavedForStop = true
+	stalled := time.AfterFunc(sealTime, cancel)
+	defer stalled.Stop()
+	l.Memory.SealAll(ctx, workers, func() { stalled.Reset(sealTime) })
 }
 
 // withSealTime returns a context with the time limit for one round of last checkpoints.

@@ -91,7 +91,7 @@ func TestJobsLeaveHalfOfTheSlotsToCallers(t *testing.T) {
 	r.wantError(late.Result(t.Context(), nil), errdefs.Deadline, "plan")
 }
 
-func TestJobThatWaitsForItsSessionKeepsNoOtherJobWaiting(t *testing.T) {
+func TestJobThatWaitsForItsSessionKeepsNoOtherStopWaiting(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "queue_timeout=1h").start()
 	called := make(chan error)
@@ -294,7 +294,7 @@ func TestJobsBelongToTheirSession(t *testing.T) {
 	r.wantError(bound.Result(t.Context(), nil), errdefs.SessionNotFound, "a later one")
 }
 
-func TestJobWaitsForItsHostTool(t *testing.T) {
+func TestStopWaitsForItsHostTool(t *testing.T) {
 	t.Parallel()
 	r := newRig(t).start()
 	offer := func() {

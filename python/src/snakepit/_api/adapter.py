@@ -103,7 +103,8 @@ class Adapter:
 
         The knobs ``save_timeout`` (5 s) and ``max_saved`` (1 MiB) limit it. If it raises or exceeds
         them, the session stays in this worker, and a reload or a move fails, unless the knob
-        ``move_without_save`` is set. A worker that has to end, as in a stop, passes None on.
+        ``move_without_save`` is set. A worker that has to end passes None on instead, so there it
+        may return 64 MiB. In a stop it may also take a minute, unless ``shutdown_timeout`` is set.
         """
 
     def on_session_close(self, session: Session, moved: bool) -> Awaitable[None] | None:
