@@ -19,6 +19,12 @@ func (n NaiveTime) String() string { return n.Time.Format("2006-01-02T15:04:05.9
 // MarshalText is String.
 func (n NaiveTime) MarshalText() ([]byte, error) { return []byte(n.String()), nil }
 
+// UnmarshalText reads what MarshalText writes.
+func (n *NaiveTime) UnmarshalText(text []byte) (err error) {
+	n.Time, err = time.Parse(localLayout, string(text))
+	return err
+}
+
 // Date is a calendar date.
 type Date struct {
 	Year  int
@@ -35,6 +41,12 @@ func (d Date) String() string { return fmt.Sprintf("%04d-%02d-%02d", d.Year, d.M
 // MarshalText is String.
 func (d Date) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
+// UnmarshalText reads what MarshalText writes.
+func (d *Date) UnmarshalText(text []byte) (err error) {
+	*d, err = parseDate(string(text))
+	return err
+}
+
 // Clock is a time of day.
 type Clock struct {
 	Hour, Minute, Second, Nanosecond int
@@ -49,6 +61,12 @@ func (c Clock) String() string {
 
 // MarshalText is String.
 func (c Clock) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
+
+// UnmarshalText reads what MarshalText writes.
+func (c *Clock) UnmarshalText(text []byte) (err error) {
+	*c, err = parseClock(string(text))
+	return err
+}
 
 const localLayout = "2006-01-02T15:04:05"
 
