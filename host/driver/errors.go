@@ -22,7 +22,7 @@ func SessionExpired(id SessionID) error {
 // SessionQuota refuses a session beyond the limit.
 func SessionQuota(limit int) error {
 	e := errdefs.New(errdefs.SessionQuota, "%d sessions are open already", limit)
-	e.Hint = "close some, as with `snakepit sessions close --idle 720h` or by setting session_ttl, or raise max_sessions"
+	e.Hint = "close some, as with `snakepit sessions close --idle 30d` or by setting session_ttl, or raise max_sessions"
 	return e
 }
 

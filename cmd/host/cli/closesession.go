@@ -34,13 +34,11 @@ stored jobs. A session's idle time begins anew when it moves to another node, an
 unless that is a single host after an orderly stop.`,
 		Example: `  snakepit sessions close user-1 user-2
   snakepit sessions close user-1 --force
-  snakepit sessions close --idle 720h --dry-run`,
+  snakepit sessions close --idle 30d --dry-run`,
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: p.completeSessions,
 	}, func(ctx context.Context, ids []string) error {
 		switch {
-		case idle < 0:
-			return output.Usagef("--idle takes a time above zero, such as 720h")
 		case idle > 0 && (len(ids) > 0 || force):
 			return output.Usagef("--idle chooses the sessions itself: leave their names and --force out")
 		case idle > 0:
@@ -54,7 +52,7 @@ unless that is a single host after an orderly stop.`,
 		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.closeSessions(ctx, e, ids, force, timeout) })
 	})
 	cmd.Flags().BoolVar(&force, "force", false, "cancel the sessions' calls instead of waiting for them")
-	cmd.Flags().DurationVar(&idle, "idle", 0, "end the sessions that have had no call for the time `D`")
+	cmd.Flags().Var(&withUnit{seconds{&idle}}, "idle", "end the sessions that have had no call for the time `D`")
 	cmd.Flags().StringVar(&pool, "pool", "", "with --idle, only the sessions of pool `P`")
 	cmd.Flags().BoolVar(&isDryRun, "dry-run", false, "with --idle, list the sessions, and end none")
 	complete(cmd, "pool", p.completePool)

@@ -73,7 +73,7 @@ func TestOnlySessionsThatAreKnownToBeIdleAreClosedAsIdle(t *testing.T) {
 	if o = runOn(t, h, "sessions", "close", "--idle", "24h", "--dry-run"); o.code != 0 || strings.Count(o.stdout, "idle session=") != 3 || len(closes(h)) != 0 {
 		t.Errorf("%+v, asked %q", o, closes(h))
 	}
-	for _, wrong := range [][]string{{"--idle", "0s"}, {"--idle", "-1h"}, {"--idle", "1h", "idle"}, {"--idle", "1h", "--force"}, {"idle", "--dry-run"}} {
+	for _, wrong := range [][]string{{"--idle", "0s"}, {"--idle", "-1h"}, {"--idle", "30"}, {"--idle", "1h", "idle"}, {"--idle", "1h", "--force"}, {"idle", "--dry-run"}} {
 		if o = runOn(t, h, append([]string{"sessions", "close"}, wrong...)...); o.code != 2 || len(closes(h)) != 0 {
 			t.Errorf("%q: %+v, asked %q", wrong, o, closes(h))
 		}

@@ -2,7 +2,9 @@ package cli
 
 import (
 	"errors"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/spf13/pflag"
 
@@ -29,5 +31,15 @@ func (s *seconds) Set(text string) error {
 		return errors.New("want a duration above 0, like 30s, 2m or 1.5")
 	}
 	*s.value = d
+	return nil
+}
+
+// withUnit is a flag like seconds that refuses a plain number, where a mistaken unit would delete data.
+type withUnit struct{ seconds }
+
+func (w *withUnit) Set(text string) error {
+	if !strings.ContainsFunc(text, unicode.IsLetter) || w.seconds.Set(text) != nil {
+		return errors.New("want a duration above 0 with its unit, like 30d or 12h")
+	}
 	return nil
 }

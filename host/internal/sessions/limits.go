@@ -12,7 +12,7 @@ import (
 // warnAt is the part of a limit from which the status warns.
 const warnAt = 0.8
 
-const closeHint = "close sessions, as with `snakepit sessions close --idle 720h` or by setting session_ttl"
+const closeHint = "close sessions, as with `snakepit sessions close --idle 30d` or by setting session_ttl"
 
 // perToken returns how many sessions one token or JWT subject may have.
 func (t *Table) perToken() int64 { return max(int64(t.sharePerToken*float64(t.max)), 1) }
