@@ -2,10 +2,12 @@ package embed
 
 import (
 	"io"
+	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
+	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
@@ -36,7 +38,8 @@ type RegistryReport struct {
 // the existing registry, and past; zero: no later one is known.
 //
 // Sessions get their memory back if the backup includes it. Existing checkpoints are
-// renamed too, since the new registry's host would remove them.
+// renamed too, since the new registry's host would remove them. The results of calls with ids are removed, since the
+// backup may lack what those calls have done.
 //
 // If the backup has stored jobs, an existing store is renamed; otherwise it stays. Either way the next host pauses
 // the jobs, since some may have run since the backup.
@@ -59,7 +62,10 @@ func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, err
 		}
 		store := memorystore.New(memorystore.Config{Dir: next.Memory, Registry: checkpoint.NewLocal(0).Memories()})
 		made, err = cluster.RestoreWith(old.Registry, next.Registry, backup, past, store)
-		return err
+		if err != nil {
+			return err
+		}
+		return keptresults.RemoveJournal(filepath.Join(dataDir, resultsFolder))
 	})
 	return RegistryReport{
 		DataDir: dataDir, Node: made.Node, Cluster: made.Cluster, From: made.From, Generation: made.Generation, Sessions: made.Sessions,

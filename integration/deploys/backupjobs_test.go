@@ -89,7 +89,7 @@ func TestBackupWithoutJobsHasTheOldFormatAndLeavesAStorePaused(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	h := s.jobHost()
-	h.want("cluster backup before", "exit 0")
+	h.want("cluster backup --memory=false before", "exit 0")
 	h.want("submit shout word=tea --id later --after 1h", "exit 0")
 	h.want("cluster backup after", "exit 0")
 	h.stop()
