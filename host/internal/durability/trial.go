@@ -36,7 +36,7 @@ const (
 // only a copy.
 type Trial struct {
 	sessions  []driver.SessionID // those with a checkpoint on any node, in the order of their loads
-	endsMarks bool // a successful Load clears the session's mark as unloadable; see ChooseUnloadable
+	endsMarks bool               // a successful Load clears the session's mark as unloadable; see ChooseUnloadable
 	keeper    *Keeper
 	others    driver.ToolServer // serves the host tools that need no session
 	loading   atomic.Pointer[trialLoad]
