@@ -294,14 +294,14 @@ class Holder:
 
 
 MISSING = Cart("missing")
-EMPTY = Cart([])
+STORE = Cart([])
+APP = Cart(Cart({}))
 
 
 @pytest.mark.parametrize(
     "default",
     [
         Cart([]),
-        EMPTY,
         SlottedCart([]),
         Delegating([]),
         LoggingCart([]),
@@ -329,6 +329,8 @@ def test_so_is_one_without_a_container_and_one_inside_another():
     [
         object(),
         MISSING,
+        STORE,
+        APP.item,
         Holder.UNSET,
         logging.getLogger("shop"),
         asyncio.Semaphore(),
@@ -339,14 +341,14 @@ def test_so_is_one_without_a_container_and_one_inside_another():
         Closing([]),
     ],
 )
-def test_sentinel_client_or_large_model_is_shared(default):
+def test_global_sentinel_client_or_large_model_is_shared(default):
     assert [value is default for value in received(default)] == [True, True]
 
 
 def test_validate_call_gets_the_copy_that_it_would_not_make():
     @tool
     @pydantic.validate_call(config={"arbitrary_types_allowed": True})
-    def add(text: str, cart: Cart = EMPTY) -> list[str]:
+    def add(text: str, cart: Cart = Cart([])) -> list[str]:  # noqa: B008
         cart.item.append(text)
         return cart.item
 
@@ -355,13 +357,24 @@ def test_validate_call_gets_the_copy_that_it_would_not_make():
 
 
 @pytest.mark.parametrize("by_name", [None, False, True])
-@pytest.mark.parametrize("default", [[], EMPTY])
+@pytest.mark.parametrize("default", [[], Cart([])])
 def test_default_that_cannot_be_copied_below_a_cache_is_refused(default, by_name):
     @functools.lru_cache
     def chat(text: str, history=default) -> None: ...
 
     with pytest.raises(DefinitionError, match=r"default of 'history'.*None.*@resource"):
         Harness(tool(by_name=by_name)(chat))
+
+
+def test_global_store_gets_what_calls_write_also_below_a_cache():
+    @tool
+    @functools.lru_cache
+    def put(key: str, store=APP.item) -> None:
+        store.item[key] = 1
+
+    with Harness(put) as tools:
+        tools.call("put", key="a")
+    assert APP.item.item.pop("a") == 1
 
 
 def test_default_that_pydantic_would_share_is_refused():

@@ -43,11 +43,12 @@ calls are to share a ``@resource``. Other objects are shared, also inside such d
 - a library's object, such as a logger, a lock, a connection or a generator of random numbers;
 - an object of yours that holds one of those other than a logger, has over 10,000 values, can be
   called, or defines ``__new__`` or ``__del__``;
-- a sentinel, which is an object without attributes, or a global with only constants in it;
+- an object of your plain class that is a global or a global's attribute, as in ``db=DB`` or
+  ``db=app.db``, or that has no attributes;
 - a read-only or memory-mapped array.
 
-In a pydantic model, an object of your plain class needs ``Field(default_factory=…)``. As a plain
-default it keeps the worker from starting, since pydantic would share it.
+In a pydantic model, write ``Field(default_factory=Cart)``. The default ``Cart()`` keeps the worker
+from starting, since pydantic would share it.
 
 ``Annotated`` takes ``msgspec.Meta``, the classes of ``annotated_types``, and pydantic's constraints
 and validators. Each parameter is checked by itself, so a validator's ``info`` has no ``data``. A

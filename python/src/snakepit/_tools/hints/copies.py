@@ -1,8 +1,8 @@
 """Copies the data in a default, which a call could change for the next one.
 
 Data is containers, records with fields, arrays, frames, and the author's objects that hold only
-data. Any other object is shared, also inside data: a copy of a client, a sentinel or a generator of
-random numbers wouldn't do its job.
+data and are no globals. Any other object is shared, also inside data: a copy of a store, a client,
+a sentinel or a generator of random numbers wouldn't do its job.
 """
 
 from __future__ import annotations
@@ -76,13 +76,11 @@ def _is_data(value: Any) -> bool:
 
 
 def _is_own_data(value: Any) -> bool:
-    """Reports whether a value is of a plain class, holds only data, and is no sentinel or model."""
-    if not _is_plain_object(value):
+    """Reports whether a value is of a plain class, holds only data, and is no global or model."""
+    if not _is_plain_object(value) or ownobjects.is_global(value):
         return False
     held = list(ownobjects.attributes_of(value).values())
-    if not held or not _are_few_values(held):
-        return False
-    return not (all(map(_is_constant, held)) and ownobjects.is_global(value))
+    return bool(held) and _are_few_values(held)
 
 
 def _is_plain_object(value: Any) -> bool:
@@ -124,10 +122,6 @@ def _is_leaf(value: Any) -> bool:
         return True
     is_by_value = isinstance(value, Hashable) and not is_hashed_by_identity(value)
     return (is_by_value or type(value) is object) and not _has_parts(value)
-
-
-def _is_constant(value: Any) -> bool:
-    return all(map(_is_constant, value)) if isinstance(value, tuple) else _is_leaf(value)
 
 
 def _copy(value: Any, made: dict[int, Any]) -> Any:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import abc
+import dataclasses
 import functools
 import sys
 from typing import Any, Final, Generic, Protocol
@@ -34,7 +35,7 @@ def attributes_of(value: object) -> dict[str, Any]:
 
 
 def is_global(value: object) -> bool:
-    """Reports whether one of the author's modules, or a class in it, has a name for an object."""
+    """Reports whether an object is a global of the author's, or an attribute of such a global."""
     kind: Any = type(value)
     return id(value) in _globals_of(kind)
 
@@ -44,8 +45,17 @@ def _globals_of(kind: type) -> dict[int, object]:
     modules = [module for name, module in sys.modules.copy().items() if _is_own(name)]
     values = [v for m in modules for v in object.__getattribute__(m, "__dict__").copy().values()]
     classes = [value for value in values if issubclass(type(value), type)]
+    values += [
+        part for value in values if _is_holder(value) for part in attributes_of(value).values()
+    ]
     values += [value for owner in (kind, *classes) for value in vars(owner).values()]
     return {id(value): value for value in values if type(value) is kind}
+
+
+def _is_holder(value: object) -> bool:
+    """Reports false for a dataclass, whose fields are copied with it."""
+    kind: Any = type(value)
+    return is_plain_class(kind) and not dataclasses.is_dataclass(kind)
 
 
 def _is_own(module: str) -> bool:
