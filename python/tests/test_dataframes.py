@@ -184,13 +184,12 @@ DAYS = pd.date_range("2024", periods=3)
     [
         pd.Categorical(["high", None], LEVELS, ordered=True),
         pd.Categorical(LEVELS, LEVELS),
-        pd.Categorical(["a"], ["a", "b"]),
-        pd.Categorical([], LEVELS),
-        pd.Categorical([BIG, None], [BIG, 1]),
-        pd.Categorical([1.5], [2.5, 1.5]),
-        pd.Categorical([True], [True, False]),
-        pd.Categorical(["7"], list(map(str, range(1000)))),
-        pd.Categorical([DAYS[1], None], DAYS),
+        pd.Categorical([], LEVELS, ordered=True),
+        pd.Categorical([BIG, None, 1], [BIG, 1]),
+        pd.Categorical([1.5, 2.5], [2.5, 1.5]),
+        pd.Categorical([True, False], [True, False]),
+        pd.Categorical(["7"], list(map(str, range(1000))), ordered=True),
+        pd.Categorical([DAYS[1], None], DAYS, ordered=True),
         pd.Categorical(DAYS.tz_localize("Europe/Paris"), ordered=True),
         pd.Categorical(DAYS - DAYS[0], ordered=True),
     ],
@@ -200,6 +199,22 @@ def test_categories_and_their_order_survive_in_a_column_and_in_labels(column) ->
     pd.testing.assert_frame_equal(
         decode(encode(frame, tables=True, strict=True)), frame, check_freq=False
     )
+
+
+@pytest.mark.parametrize("users", [["ann", "bob", "eve"], ["eve", "bob", "ann"]])
+def test_filtered_frame_does_not_show_the_values_of_other_rows(users) -> None:
+    column = pd.Categorical(users, users)
+    frame = pd.DataFrame({"user": column}, index=pd.CategoricalIndex(column))
+    data = encode(frame[frame.user != "bob"], tables=True, strict=True)
+    assert b"bob" not in data
+    assert decode(data).user.cat.categories.tolist() == users[::2]
+
+
+@pytest.mark.parametrize("step", [1, -1])
+def test_unordered_categories_of_any_class_travel(step) -> None:
+    days = [dt.date(2024, 1, day) for day in (1, 2, 3)][::step]
+    column = pd.Series(pd.Categorical(days[:2], days))
+    assert decode(encode(column, tables=True, strict=True)).tolist() == days[:2]
 
 
 def test_bins_keep_their_order_as_texts() -> None:

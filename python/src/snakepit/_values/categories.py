@@ -16,20 +16,27 @@ _SENT_AS_TEXT: Final = ("IntervalIndex", "PeriodIndex")
 def type_of(name: Any, elements: Any) -> str:
     """Gives the type of a categorical series or index; the bare word if its values say it all.
 
+    An unordered column's unused categories stay behind: they're the values of the rows that a
+    filter has kept from the caller.
+
     Raises:
-        Unencodable: the categories can't be written.
+        Unencodable: the ordered categories can't be written.
     """
-    categories, is_ordered = elements.dtype.categories, bool(elements.dtype.ordered)
-    are_texts = type(categories).__name__ in _SENT_AS_TEXT
-    is_sorted = categories.is_monotonic_increasing and not are_texts
-    if is_sorted and not is_ordered and elements.nunique() == len(categories):
+    is_ordered = bool(elements.dtype.ordered)
+    categories = (
+        elements if is_ordered else elements.array.remove_unused_categories()
+    ).dtype.categories
+    if not is_ordered and categories.is_monotonic_increasing:
         return _BARE
+    are_texts = type(categories).__name__ in _SENT_AS_TEXT
     listed = categories.tolist()
     if are_texts or categories.dtype.kind in "mM":
         listed = list(map(str, listed))
     elif not _OF_JSON.issuperset(map(type, listed)):
+        if not is_ordered:
+            return _BARE
         msg = (
-            f"the column {name!r:.64} would lose its categories or their order; make them texts "
+            f"the column {name!r:.64} would lose the order of its categories; make them texts "
             "or numbers, or drop them with astype(object)"
         )
         raise Unencodable(msg)
