@@ -276,3 +276,30 @@ def test_number_that_fits_a_hint_arrives_in_the_form_of_its_schema(hint, declare
                 fitting.append(json.loads(data))
         assert fitting
         assert [value for value in fitting if not schema.is_valid(value)] == []
+
+
+@pytest.mark.parametrize("hint", [Decimal, Decimal | None])
+def test_number_as_the_default_of_a_decimal_is_a_text_in_the_declared_form(hint):
+    model = create_model("Model", a=(hint, 0), b=(hint, 0.1), c=(hint, 0), d=(Decimal | int, 0))
+    for value in model(c="1.50"), {"c": "1.50"}:
+        result = Result("give", model, {})
+        data = result.encode(value, JSON, DEFAULT_KNOBS, strict=True, declared=True)
+        assert json.loads(data) == {"a": "0", "b": "0.1", "c": "1.50", "d": 0}
+
+
+@pytest.mark.parametrize(
+    "kind",
+    [
+        create_model("Model", a=(int, ...), name=(str, None), n=(int, 0)),
+        dataclasses.make_dataclass("Record", [("a", int), ("name", str, None), ("n", int, 0)]),
+    ],
+)
+def test_default_that_does_not_fit_its_hint_fails_no_list_of_dicts(kind):
+    assert sent(list[kind], [{"a": 1}]) == [{"a": 1, "name": None, "n": 0}]
+
+
+def test_whole_result_keeps_further_keys_below_a_validator():
+    item = create_model("Item", a=(int, ...), n=(int, 0))
+    page = create_model("Page", items=(Annotated[list[item], AfterValidator(list)], ...))
+    assert sent(page, {"items": [{"a": 1}]}) == {"items": [{"a": 1, "n": 0}]}
+    assert sent(page, {"items": [{"a": 1, "more": 2}]})["items"][0]["more"] == 2

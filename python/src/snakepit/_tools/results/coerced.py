@@ -121,7 +121,10 @@ def _of_field(given: Any, made: Any, owner: Any, *, aliases: bool) -> Any:
         return of_value(given, made, aliases=aliases)
     kinds: set[Any] = set(map(type, _items_in(made)))
     keys = {key for k in kinds if fields_of(k) for key in _sent_names(k, aliases=aliases)}
-    rows = (item for item in _items_in(given) if type(item) not in kinds) if keys else ()
+    rows = [item for item in _items_in(given) if type(item) not in kinds] if keys else []
+    known = {key for k in kinds if fields_of(k) for key in _keys_of(k)}
+    if any(type(row) is dict and not known.issuperset(row) for row in rows):
+        return given  # the instances have dropped those keys
     return given if all(type(row) is dict and row.keys() >= keys for row in rows) else made
 
 

@@ -27,7 +27,7 @@ from snakepit._tools.hints.scalars import Anything
 from snakepit._tools.hints.unions import OneOf
 from snakepit._tools.results import inputs
 from snakepit._tools.results.declared import Declared
-from snakepit._tools.results.fitting import exact_types, is_set
+from snakepit._tools.results.fitting import Fitting, exact_types, is_set
 from snakepit._tools.results.flat import plain_types
 from snakepit._tools.results.traits import traits_of
 from snakepit._values.build import is_plain
@@ -36,9 +36,7 @@ from snakepit._values.exact import SCALARS
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from snakepit._tools.results.fitting import Fitting
-
-Test: TypeAlias = Callable[[Collection[Any], "Fitting"], bool]
+Test: TypeAlias = Callable[[Collection[Any], Fitting], bool]
 """Takes a column, and tells whether it's plain: of exact types, with just the declared keys.
 
 It raises Misfit if a value doesn't fit, with a path that may be incomplete.
@@ -287,7 +285,18 @@ def _constant_defaults(node: Node) -> tuple[dict[str, Any], int]:
     if not any(is_required for _, is_required, _ in fields):  # a row may be another thing
         return {}, 0
     defaults = {key: d for key, is_required, d in fields if not is_required and type(d) in SCALARS}
-    return defaults, len(fields)
+    return {key: d for key, d in defaults.items() if _fits(node.part_at(key), d)}, len(fields)
+
+
+def _fits(node: Node | None, default: Any) -> bool:
+    """Reports false for a default such as that of ``name: str = None``, which a check refuses."""
+    if node is None:
+        return False
+    try:
+        test_of(node)((default,), Fitting(is_check=True))
+    except Misfit:
+        return False
+    return True
 
 
 def tests_only_types(node: Validated) -> bool:

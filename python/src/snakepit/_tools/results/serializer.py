@@ -12,6 +12,7 @@ import functools
 import operator
 import sys
 from collections.abc import Iterable, Iterator, Mapping
+from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
@@ -85,6 +86,10 @@ def _through(function: Callable[[Any], Any], then: Core = _ANY) -> Core:
     """Makes a schema that applies a function, and serializes its result by another schema."""
     serialization = {"type": "function-plain", "function": function, "return_schema": then}
     return _ANY | {"serialization": serialization}
+
+
+def _as_decimal(value: Any) -> Any:
+    return Decimal(repr(value)) if type(value) in (int, float) else value
 
 
 def _reloaded(value: Any) -> Any:
@@ -214,7 +219,15 @@ class _Rewriter:
             return self._union(schema)
         if kind in WRAPPERS:
             return with_children(schema, self._as_given)
-        return self._container(schema)
+        made = self._container(schema)
+        if self._is_decimal_with_number(schema):
+            return with_children(made, functools.partial(_through, _as_decimal))
+        return made
+
+    def _is_decimal_with_number(self, schema: Core) -> bool:
+        """Reports a field such as ``total: Decimal = 0``, whose default stays a number."""
+        is_number = schema["type"] == "default" and type(schema.get("default")) in (int, float)
+        return is_number and {o["type"] for o in self._options(schema["schema"])} == {"decimal"}
 
     def _union(self, schema: Core) -> Core:
         classes = list(self._classes_in(schema, set()))
