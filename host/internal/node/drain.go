@@ -149,10 +149,23 @@ func (n *Node) passSessions(ctx context.Context) *string {
 	case left != before:
 		return nil
 	case err != nil:
-		return new(fmt.Sprintf("%d of its sessions can't be moved: %s", left, errdefs.Of(err).Message))
+		return new(n.reportUnmoved(left, errdefs.Of(err)))
 	default:
 		return new(fmt.Sprintf("%d of its sessions have the availability local, and stay until they are closed", left))
 	}
+}
+
+// reportUnmoved says why sessions stay. The role read gets the cluster's status, so a private text goes only to the log.
+func (n *Node) reportUnmoved(left uint64, cause *errdefs.Error) string {
+	text := fmt.Sprintf("%d of its sessions can't be moved: %s", left, cause.PublicText())
+	if !cause.IsPrivate() {
+		return text
+	}
+	text += "; the node's log has the text"
+	if last := n.drainTrouble.Load(); last == nil || *last != text {
+		n.cfg.Logger.Error("the drain can't move sessions", "sessions", left, "error", cause)
+	}
+	return text
 }
 
 // drainReports has what only this node knows of its drain.
