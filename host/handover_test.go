@@ -406,6 +406,30 @@ func TestHandOverEndsWithItsContext(t *testing.T) {
 	})
 }
 
+func TestEndOfAHandOverKillsNoWorkerForASlowSaveHook(t *testing.T) {
+	bubbleOfOwners(t, 2, func(_ string, c *host.Config, l *hosttest.Launcher) {
+		c.SaveWait = 15 * time.Minute
+		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
+			"session_save": func(context.Context, *hosttest.Call) ([]byte, error) {
+				time.Sleep(30 * time.Second)
+				return []byte{0xc0}, nil // None
+			},
+		}
+	}, func(n *owners) {
+		n.opened("s", "n1")
+		home := n.rigs["n1"].launcher.Worker(n.rigs["n1"].sessionsOf()[0].Home)
+		ctx, cancel := within(time.Second)
+		defer cancel()
+		_, _, err := n.rigs["n1"].HandOver(ctx)
+		n.rigs["n1"].wantReason(err, errdefs.Deadline)
+		select {
+		case <-home.Done():
+			n.Error("the worker has ended with the data of its sessions")
+		default:
+		}
+	})
+}
+
 func TestOnlyTheOwnerHandsASessionOver(t *testing.T) {
 	bubbleOfOwners(t, 2, nil, func(n *owners) {
 		n.opened("s", "n1")

@@ -26,9 +26,9 @@ func (h *Host) CheckCheckpointRoom(ctx context.Context, pool string) error {
 	return h.sessions.Memory.CheckRoom(ctx, pool)
 }
 
-// NodesYetToSave lists the nodes whose sessions may have data that only a save hook can store. It's for package embed.
-func (h *Host) NodesYetToSave(ctx context.Context) map[string]bool {
-	return h.sessions.NodesYetToSave(ctx)
+// SaveBacklog says what the cluster's nodes have yet to save. It's for package embed.
+func (h *Host) SaveBacklog(ctx context.Context) checkpoint.Backlog {
+	return h.sessions.SaveBacklog(ctx)
 }
 
 // offerSessionTools adds the built-in tools by which workers reach the state and the memory of their sessions.

@@ -125,7 +125,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	err = errors.Join(err, <-engineDone)
 	if h.node != nil && h.Heir() == 0 {
 		h.node.HandOverResults(forced)
-		h.memory.store.AwaitLastCheckpoints(forced, h.engine.NodesYetToSave)
+		h.memory.store.AwaitLastCheckpoints(forced, h.engine.SaveBacklog)
 	}
 	if h.node != nil {
 		err = errors.Join(err, h.node.EndMembership(forced))

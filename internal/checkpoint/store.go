@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"context"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 )
@@ -84,6 +85,14 @@ type Stored struct {
 	Size     int64
 	Written  int64     // bytes of the chunks that were new
 	LeftOut  []LeftOut // at most 32
+}
+
+// Backlog is what a node that stops knows of the saves that the cluster's nodes have yet to make.
+type Backlog struct {
+	Hooks      map[string]int  // by node: the sessions of which only a save hook may have data
+	HasWorkers map[string]bool // by node
+	HookTime   time.Duration   // how long a save hook usually takes at most
+	TimeLeft   time.Duration   // how much longer this node's stop may wait for saves
 }
 
 // LeftOutText begins the error of a call that has left values in its session's memory that can't be pickled.

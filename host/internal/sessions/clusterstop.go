@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
@@ -28,15 +30,28 @@ func (l *Lifecycle) saveIdle(ctx context.Context, all []*Entry) {
 			continue
 		}
 		const hasData = false // so a session without saved bytes stays
-		if l.giveUpWorker(ctx, s, hasData) == isEmpty {
+		if l.giveUpWorker(ctx, s, forLastMajority, hasData) == isEmpty {
 			s.noteSavedForStop()
 		}
 	}
 }
 
-// NodesYetToSave lists the nodes that have sessions of which only a save hook may have data. It knows that only of the
-// pools that this node has.
-func (l *Lifecycle) NodesYetToSave(ctx context.Context) map[string]bool {
+// SaveBacklog says what the cluster's nodes have yet to save.
+func (l *Lifecycle) SaveBacklog(ctx context.Context) checkpoint.Backlog {
+	b := checkpoint.Backlog{Hooks: l.hooksByNode(ctx), HasWorkers: map[string]bool{}, HookTime: l.cfg.SaveTimeout, TimeLeft: l.timeForSaves()}
+	registry, hasProcesses := l.registry.(driver.ProcessRegistry)
+	if !hasProcesses {
+		return b
+	}
+	processes, _ := registry.Processes(ctx) // Without the registry, no node can save anything.
+	for _, p := range processes {
+		b.HasWorkers[p.Owner.Node] = true
+	}
+	return b
+}
+
+// hooksByNode counts the sessions of which only a save hook may have data. It knows that only of the pools that this node has.
+func (l *Lifecycle) hooksByNode(ctx context.Context) map[string]int {
 	saving := map[string]bool{}
 	for _, p := range l.pools.All() {
 		if tools := p.Tools(); tools != nil && tools.HasSaveHook() {
@@ -46,11 +61,11 @@ func (l *Lifecycle) NodesYetToSave(ctx context.Context) map[string]bool {
 	if len(saving) == 0 || l.can.Memories == nil {
 		return nil
 	}
-	nodes := map[string]bool{}
+	nodes := map[string]int{}
 	records, _ := l.registry.Sessions(ctx) // Without the registry, no node can save anything.
 	for _, r := range records {
 		if row, _ := l.can.Memories.Row(r.ID); saving[r.Pool] && r.Home != "" && !r.Local() && !row.Exists() {
-			nodes[r.Owner.Node] = true
+			nodes[r.Owner.Node]++
 		}
 	}
 	return nodes

@@ -236,15 +236,17 @@ func (d *departure) mayQueueAgain(ctx context.Context, err error) bool {
 // save runs the save hook, and keeps its result in d.saved. It returns the verdict departed if the departure may continue.
 func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, error) {
 	l := d.lifecycle
-	timeout, most := l.limitsOfSave(d.rules)
-	bounded, cancel := context.WithTimeout(ctx, timeout)
+	bounded, cancel := l.withSaveTime(ctx, d.rules)
 	defer cancel()
 	result, _, err := d.runHook(bounded, s, hook)
 	if !d.session.State().IsAt(d.home) {
 		return overtaken, nil
 	}
 	if err == nil {
-		d.saved, err = decodeSaved(result, most)
+		d.saved, err = decodeSaved(result, l.maxSaved(d.rules))
+	}
+	if err == nil && ctx.Err() != nil && !d.rules.homeEnds && !d.rules.takesOff { // The hook has outlasted its move.
+		err = errdefs.Ended(ctx, "while the hook ran")
 	}
 	why := errdefs.ReasonOf(err)
 	switch {
@@ -277,7 +279,7 @@ func (d *departure) refusal(cause error) error {
 	why := errdefs.ReasonOf(cause)
 	cfg := &d.lifecycle.cfg
 	switch {
-	case d.rules.save == saveRequired:
+	case d.rules.save == saveRequired, d.rules.save == saveLastRequired:
 		return cause
 	case d.rules.save != saveUnlessWaived, cfg.MaxSaved <= 0, cfg.MoveWithoutSave:
 		return nil
@@ -305,11 +307,12 @@ func (d *departure) beginMemory(ctx context.Context, s *slot, record driver.Sess
 	if !d.lifecycle.Memory.HasStore() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, d.lifecycle.cfg.SaveTimeout)
+	bounded, cancel := context.WithTimeout(ctx, d.lifecycle.cfg.SaveTimeout)
 	defer cancel()
 	const restores = false
-	err := s.run(ctx, Hook{Name: loadHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local(), Payload: flag("restores", restores)})
-	if err != nil && errdefs.ReasonOf(err) != errdefs.ToolNotFound { // That worker's SDK has no memory.
+	err := s.run(bounded, Hook{Name: loadHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local(), Payload: flag("restores", restores)})
+	isCalledOff := ctx.Err() != nil && !d.rules.homeEnds // The session stays, and a stop saves it again.
+	if err != nil && !isCalledOff && errdefs.ReasonOf(err) != errdefs.ToolNotFound { // That worker's SDK has no memory.
 		d.lifecycle.log.Error("what a session's on_session_save has given can't be stored, and ends with this host", "session", record.ID, "error", err)
 	}
 }

@@ -109,7 +109,7 @@ func (t *Table) keepIdle(ctx context.Context, s *Entry) bool {
 	case !hasData && !s.mayGiveSaved():
 		outcome = isEmpty
 	case t.rest != nil:
-		outcome = t.rest(ctx, s, hasData)
+		outcome = t.rest(ctx, s, forRest, hasData)
 	}
 	if outcome == isEmpty {
 		s.noteEmpty(lastUse)
@@ -127,7 +127,7 @@ func (t *Table) keepIdle(ctx context.Context, s *Entry) bool {
 // giveUpWorker takes an idle session off its home, as for a sleep. If hasData is false, the session leaves only if its
 // save hook gives bytes. A session whose hook or checkpoint fails stays, and so does a strict session that can't be restored,
 // unless it has a worker of its own. A local session never leaves, since its next call must work without the registry.
-func (l *Lifecycle) giveUpWorker(ctx context.Context, s *Entry, hasData bool) restOutcome {
+func (l *Lifecycle) giveUpWorker(ctx context.Context, s *Entry, why Reason, hasData bool) restOutcome {
 	isLocal := s.State().Record.Local()
 	if isLocal && hasData {
 		return isKept
@@ -140,13 +140,13 @@ func (l *Lifecycle) giveUpWorker(ctx context.Context, s *Entry, hasData bool) re
 		return isDelayed
 	}
 	defer l.life.Exit()
-	if l.takeTurn(ctx, s, forRest.turn) != nil {
+	if l.takeTurn(ctx, s, why.turn) != nil {
 		return isDelayed
 	}
 	defer s.PassUnused()
-	d := departure{lifecycle: l, rules: forRest.rules(), session: s, home: s.State().home, needsSaved: !hasData}
+	d := departure{lifecycle: l, rules: why.rules(), session: s, home: s.State().home, needsSaved: !hasData}
 	if isLocal { // Only the save hook runs, to tell whether the session has data.
-		d.rules, d.skipsEndHook = rules{wait: forRest.wait, save: forRest.save}, true
+		d.rules, d.skipsEndHook = rules{wait: why.wait, save: why.save}, true
 	}
 	v, err := d.run(ctx)
 	switch v {

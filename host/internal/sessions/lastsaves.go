@@ -18,18 +18,26 @@ const (
 	maxLastSaved    = 64 << 20
 )
 
-// limitsOfSave returns how long a save hook may run under some rules, and how many bytes it may return. Only a stop with
-// timeForSaves gives more time. Elsewhere a hook that hangs would use up the time of the other sessions.
-func (l *Lifecycle) limitsOfSave(r rules) (timeout time.Duration, most int) {
-	timeout, most = l.cfg.SaveTimeout, l.cfg.MaxSaved
-	if r.save != saveMayFail || most <= 0 {
-		return timeout, most
+// withSaveTime returns the context of a save hook under some rules. Only a stop with timeForSaves gives more than SaveTimeout.
+// Elsewhere a hook that hangs would use up the time of the other sessions. In such a stop the hook also outlasts ctx: a hook
+// that doesn't stop when it's cancelled gets its worker killed, with the data of all its sessions.
+func (l *Lifecycle) withSaveTime(ctx context.Context, r rules) (context.Context, context.CancelFunc) {
+	left := l.timeForSaves()
+	if !r.isLastChance() || !r.stores || left == 0 {
+		return context.WithTimeout(ctx, l.cfg.SaveTimeout)
 	}
-	if r.stores && l.timeForSaves() > 0 {
-		timeout = max(timeout, lastSaveTimeout)
-	}
-	return timeout, max(most, maxLastSaved)
+	return context.WithTimeout(context.WithoutCancel(ctx), max(l.cfg.SaveTimeout, min(lastSaveTimeout, left)))
 }
+
+// maxSaved returns how many bytes a save hook may return under some rules.
+func (l *Lifecycle) maxSaved(r rules) int {
+	if !r.isLastChance() || l.cfg.MaxSaved <= 0 {
+		return l.cfg.MaxSaved
+	}
+	return max(l.cfg.MaxSaved, maxLastSaved)
+}
+
+func (r rules) isLastChance() bool { return r.save == saveMayFail || r.save == saveLastRequired }
 
 // NoteStop says that the host has been asked to stop. Config.SaveWait counts from now on.
 func (l *Lifecycle) NoteStop() { l.stopAsked.Store(new(time.Now())) }

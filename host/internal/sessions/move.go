@@ -206,8 +206,6 @@ func (m *move) depart(ctx context.Context, d *departure) error {
 		m.lifecycle.logStateLost(m.from.ID, d.home.ID(), err)
 		return nil
 	}
-	// Log the error too: a node that moves its sessions because it stops has no caller to report to.
-	m.lifecycle.log.Error("a session isn't moved, because its worker has no free slot for its hooks", "session", m.from.ID, "worker", d.home.ID(), "error", err)
 	return errdefs.Wrap(errdefs.ReasonOf(err), err, "the session stays, since its worker has had no free slot for its hooks")
 }
 

@@ -41,6 +41,8 @@ var (
 	forDetach = Reason{turn: turnUnlessInCall, wait: waitAsACall, save: saveSkipped, homeEnds: true, keepsHome: true}
 	// forRest applies when a session that keeps its data has been idle for its time to live.
 	forRest = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveRequired, stores: true, freesOwnWorker: true}
+	// forLastMajority applies instead of forRest when the cluster is about to lose its majority.
+	forLastMajority = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveLastRequired, stores: true, freesOwnWorker: true}
 )
 
 // A moveReason is why a session leaves this node. Only a move accepts a moveReason, and Depart doesn't, since the saved
@@ -141,7 +143,7 @@ const (
 )
 
 // saveRule says whether the save hook runs, and what happens if the hook fails. Under every rule, the worker is killed if
-// the hook doesn't stop after its time; see limitsOfSave.
+// the hook doesn't stop after its time; see withSaveTime.
 type saveRule int
 
 const (
@@ -149,4 +151,5 @@ const (
 	saveMayFail               // after a failure, the session leaves without the hook's data
 	saveUnlessWaived          // like saveRequired, unless move_without_save or a max_saved of 0 says otherwise
 	saveRequired              // after a failure, the session stays
+	saveLastRequired          // like saveRequired, with the wider limits of saveMayFail
 )

@@ -41,7 +41,7 @@ type Table struct {
 	hasDueJob  func(context.Context, driver.SessionID) bool // may be nil
 	mayHaveJob func(context.Context, driver.SessionID) bool // may be nil
 	// rest is Lifecycle.giveUpWorker; nil: an idle session with data stays at its home.
-	rest func(ctx context.Context, s *Entry, hasData bool) restOutcome
+	rest func(ctx context.Context, s *Entry, why Reason, hasData bool) restOutcome
 
 	sharePerToken float64
 	byOwner       tokenshare.Tally
