@@ -2,6 +2,7 @@ package host_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,7 +37,7 @@ func TestStopKeepsWhatSlowAndLargeSavesGive(t *testing.T) {
 		text        string
 	}{
 		"many hooks":          {sessions: 100, hook: time.Second, text: "a"},
-		"many checkpoints":    {sessions: 100, store: 10 * time.Second, text: "a"},
+		"many checkpoints":    {sessions: 200, store: 3 * time.Second, text: "a"},
 		"beyond save_timeout": {sessions: 2, hook: 40 * time.Second, text: "a"},
 		"beyond max_saved":    {sessions: 1, text: strings.Repeat("a", 2<<20)},
 	} {
@@ -61,6 +62,23 @@ func TestStopKeepsWhatSlowAndLargeSavesGive(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStopStoresEachSaveBeforeTheNextHookHasEnded(t *testing.T) {
+	registry := checkpoint.NewLocal(0)
+	limit := func(c *host.Config) { c.SaveWait = 5 * time.Minute }
+	inBubble(t, keptIn(registry, slowSaves(10*time.Second, 0), limit), func(r *rig) {
+		for i := range 5 {
+			r.carries(host.SessionID(fmt.Sprint(i)), "a", "a")
+		}
+		stopped := make(chan error)
+		go func() { stopped <- r.stop() }()
+		time.Sleep(31 * time.Second)
+		stored := slices.DeleteFunc(registry.Memories().Rows(), func(row checkpoint.Row) bool { return row.Manifest.IsZero() })
+		if err := <-stopped; err != nil || len(stored) != 3 {
+			r.Errorf("%d saves were stored after three hooks, and the stop ends with %v", len(stored), err)
+		}
+	})
 }
 
 func TestSavesOfAStopShareTheirTimeWithTheWaitForJobs(t *testing.T) {

@@ -45,6 +45,24 @@ func (k *Keeper) KeepSaved(ctx context.Context, s Session, saved []byte) {
 	}
 }
 
+// StoreSaved takes a checkpoint with the bytes of KeepSaved at once, if there are any and no call uses the session.
+func (k *Keeper) StoreSaved(ctx context.Context, s Session) error {
+	d := k.dictOfSession(s)
+	if d == nil || !s.TakeIfFree() {
+		return nil
+	}
+	defer s.PassUnused()
+	m, err := k.lockAfterInherited(ctx, d)
+	if m == nil {
+		return err
+	}
+	defer m.unlock()
+	if len(d.savedForMove) == 0 {
+		return nil
+	}
+	return m.saveAtRest(ctx, d, staysInWorker)
+}
+
 // checkKeys returns an error if the checkpoint of a sealed session lacks keys that couldn't be pickled.
 func (k *Keeper) checkKeys(s Session) error {
 	d := k.dictOfSession(s)

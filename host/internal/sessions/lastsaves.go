@@ -62,12 +62,21 @@ func (l *Lifecycle) saveAhead(ctx context.Context, workers []pool.WorkerStatus) 
 	const notice = "workers stop when on_session_save has run for their sessions; a second signal or `snakepit stop --force` cuts that off"
 	defer time.AfterFunc(l.cfg.ShutdownTimeout, func() { l.log.Error(notice, "at_most", wait.Round(time.Second)) }).Stop()
 	l.atSavingHomes(workers, func(m *pool.Member) {
+		canStore := true // After a failure, each further checkpoint might take as long, so they are left to SealMemory.
 		for _, s := range l.AtHome(m) {
 			if err := l.saveForStop(ctx, s, m); err != nil && !errors.Is(err, errTooBusy) {
 				return
 			}
+			canStore = canStore && l.storeSaved(ctx, s) == nil
 		}
 	})
+}
+
+// storeSaved stores what a session's save hook has given, so that it outlives a stop that is cut off.
+func (l *Lifecycle) storeSaved(ctx context.Context, s *Entry) error {
+	ctx, cancel := l.withSealTime(ctx)
+	defer cancel()
+	return l.Memory.StoreSaved(ctx, Durable(s))
 }
 
 // saveTheRest runs the save hooks that EndResources has left out, because the session was in a call or the time was
