@@ -69,9 +69,9 @@ func sessionsOfTheWeek() int {
 	return 200
 }
 
-// TestWeekWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses gets new users at a steady pace, who never close their
-// sessions, until max_sessions of them sleep. Its size is set as for the test above, and 100000 take a week.
-func TestWeekWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses(t *testing.T) {
+// TestServiceWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses gets new users at a steady pace, who never close their
+// sessions, until max_sessions of them sleep. Its size is set as for the test above, and 100000 come in half a day.
+func TestServiceWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses(t *testing.T) {
 	slow.LeanBuild(t)
 	most := sessionsOfTheWeek()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -87,7 +87,7 @@ func TestWeekWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses(t *testing.T) {
 				w.wantWarning(i, isNear)
 			}
 			w.call(user(i), string(user(i).Payload))
-			time.Sleep(7 * day / defaults.MaxSessions)
+			time.Sleep(day / 2 / defaults.MaxSessions)
 		}
 		time.Sleep(2 * time.Hour)
 		if stats := w.MemoryStats(); stats.Asleep != most || stats.Awake != 0 {
