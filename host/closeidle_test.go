@@ -10,6 +10,7 @@ import (
 )
 
 func TestOwnerClosesASessionOnlyIfItIsStillIdle(t *testing.T) {
+	t.Parallel()
 	for _, asked := range []string{"n1", "n2"} {
 		t.Run(asked, func(t *testing.T) {
 			bubbleOf(t, 2, nil, func(n *nodes) {

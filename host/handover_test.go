@@ -410,7 +410,7 @@ func TestEndOfAHandOverKillsNoWorkerForASlowSaveHook(t *testing.T) {
 	bubbleOfOwners(t, 2, func(_ string, c *host.Config, l *hosttest.Launcher) {
 		c.SaveWait = 15 * time.Minute
 		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
-			"session_save": func(context.Context, *hosttest.Call) ([]byte, error) {
+			"session_save": func(context.Context, *hosttest.Call) ([]byte, error) { //nolint:unparam // A hook has this type.
 				time.Sleep(30 * time.Second)
 				return []byte{0xc0}, nil // None
 			},

@@ -44,11 +44,11 @@ func mayQuoteStart(r Reason) bool { return r == NoWorkers || r == PoolStarting |
 
 // MessageOf stands for the message of err among the arguments of [New] and [Wrap]. Unlike the message as a string, it keeps
 // a private text private.
-func MessageOf(err error) error { return bareMessage{Of(err)} }
+func MessageOf(err error) error { return messageError{Of(err)} }
 
-type bareMessage struct{ of *Error }
+type messageError struct{ of *Error }
 
-func (m bareMessage) Error() string { return m.of.Message }
+func (m messageError) Error() string { return m.of.Message }
 
 // withPublic returns a copy of args in which each error that has a private text is replaced by its public text. It returns
 // nil if there is no such error.
@@ -70,7 +70,7 @@ func withPublic(args []any) (public []any) {
 // publicQuote returns what stands for an error inside another's public text, if it or an error that it wraps is private.
 func publicQuote(err error) (text string, isPrivate bool) {
 	switch e := err.(type) { //nolint:errorlint // it walks the tree itself, since an Error decides for its causes
-	case bareMessage:
+	case messageError:
 		return e.of.PublicText(), e.of.IsPrivate()
 	case *Error:
 		if e != nil && e.IsPrivate() {

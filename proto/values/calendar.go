@@ -9,7 +9,7 @@ import (
 )
 
 // NaiveTime is a datetime without a zone. Its Time is in UTC, which means nothing.
-type NaiveTime struct {
+type NaiveTime struct { //nolint:recvcheck // only reading text changes it
 	Time time.Time
 }
 
@@ -26,7 +26,7 @@ func (n *NaiveTime) UnmarshalText(text []byte) (err error) {
 }
 
 // Date is a calendar date.
-type Date struct {
+type Date struct { //nolint:recvcheck // only reading text changes it
 	Year  int
 	Month time.Month
 	Day   int
@@ -48,7 +48,7 @@ func (d *Date) UnmarshalText(text []byte) (err error) {
 }
 
 // Clock is a time of day.
-type Clock struct {
+type Clock struct { //nolint:recvcheck // only reading text changes it
 	Hour, Minute, Second, Nanosecond int
 	Zone                             string // "+01:00", "[Europe/Berlin]", or empty
 }

@@ -110,7 +110,7 @@ func (h embedded) Status(context.Context) (Status, error) {
 	rec := h.Record()
 	out := Status{
 		Node: st.Node, PID: rec.PID, Version: rec.Version, State: string(st.State),
-		StartedAt: st.StartedAt, DataDir: h.dataDir, SessionCount: st.Sessions, Refused: byName(st.Refused), Warnings: h.Warnings(),
+		StartedAt: st.StartedAt, DataDir: h.dataDir, SessionCount: st.Sessions, Refused: byName(st.Refused), Warnings: h.Warnings(), //nolint:contextcheck // It reads only memory.
 	}
 	for _, p := range st.Pools {
 		out.Pools = append(out.Pools, poolOf(p))

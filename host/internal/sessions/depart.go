@@ -311,7 +311,7 @@ func (d *departure) beginMemory(ctx context.Context, s *slot, record driver.Sess
 	defer cancel()
 	const restores = false
 	err := s.run(bounded, Hook{Name: loadHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local(), Payload: flag("restores", restores)})
-	isCalledOff := ctx.Err() != nil && !d.rules.homeEnds // The session stays, and a stop saves it again.
+	isCalledOff := ctx.Err() != nil && !d.rules.homeEnds                             // The session stays, and a stop saves it again.
 	if err != nil && !isCalledOff && errdefs.ReasonOf(err) != errdefs.ToolNotFound { // That worker's SDK has no memory.
 		d.lifecycle.log.Error("what a session's on_session_save has given can't be stored, and ends with this host", "session", record.ID, "error", err)
 	}

@@ -110,7 +110,7 @@ func (l *Lifecycle) atSavingHomes(workers []pool.WorkerStatus, save func(*pool.M
 // that the hook hasn't begun.
 func (l *Lifecycle) saveForStop(ctx context.Context, s *Entry, home *pool.Member) error {
 	if s.hasSavedForStop() || l.Owns(s.State().Record) != nil {
-		return nil //nolint:nilerr // This node may no longer write to the session.
+		return nil
 	}
 	if err := l.takeTurn(ctx, s, ForStop.turn); err != nil {
 		return err
