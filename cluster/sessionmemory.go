@@ -67,6 +67,21 @@ func (r memoryRegistry) SetMemory(ctx context.Context, id driver.SessionID, epoc
 	return err
 }
 
+// KeepsPatches implements checkpoint.Registry.
+func (r memoryRegistry) KeepsPatches() bool {
+	level, _ := r.node.machine.Level()
+	return level >= replicated.PatchRules
+}
+
+// PatchMemory implements checkpoint.Registry.
+func (r memoryRegistry) PatchMemory(ctx context.Context, id driver.SessionID, epoch uint64, from checkpoint.Version, change checkpoint.Patch, next checkpoint.Record) error {
+	if err := firstOf(driver.ValidateSessionID(id), next.Validate()); err != nil {
+		return err
+	}
+	_, err := r.propose(ctx, tables.PatchMemory(id, epoch, from, change, next))
+	return err
+}
+
 // SetNodes implements checkpoint.Registry.
 func (r memoryRegistry) SetNodes(ctx context.Context, id driver.SessionID, manifest checkpoint.Hash, nodes []string) error {
 	if err := firstOf(driver.ValidateSessionID(id), checkpoint.Record{Nodes: nodes}.Validate()); err != nil {

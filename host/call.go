@@ -70,6 +70,8 @@ type attempt struct {
 	checkpoint *durability.Pending // what the answer waits for; set by release; nil: nothing
 	span       *tracing.Span       // of a run on a worker; nil: none
 
+	checkpointSpan *tracing.Span // set with checkpoint, if the call is sampled
+
 	sparedUntil time.Time // see callids.Resumed
 
 	whole       context.Context          //nolint:containedctx // the call's, for a watch that starts late
@@ -403,7 +405,7 @@ func (a *attempt) release() { a.released.Do(a.free) }
 func (a *attempt) free() {
 	if a.grant != nil {
 		if s := a.session(); s.UsesMemory() {
-			a.checkpoint = a.call.host.sessions.Memory.Ended(sessions.Durable(s), durability.EndedCall{Grant: a.grant, Run: a.run, Tool: a.call.req.Tool, Deadline: a.call.ctx.deadline, HasOpened: a.turn.HasOpened()})
+			a.checkpoint = a.endInMemory(s)
 		}
 		a.grant.CheckOutcome(a.run, a.call.probe.Swap(0))
 		a.countRun()

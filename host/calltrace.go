@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
@@ -64,7 +65,7 @@ func (a *attempt) finishSpan() {
 		err = ender.End()
 	}
 	if !errors.Is(err, driver.ErrRevoked) {
-		a.span.Finish(errdefs.Where{Worker: string(a.grant.Member().ID())}, err)
+		a.span.FinishAt(time.Now().Add(-a.checkpoint.TimeInWorker()), errdefs.Where{Worker: string(a.grant.Member().ID())}, err)
 	}
 }
 

@@ -62,6 +62,20 @@ func (a *attempt) session() *sessions.Entry {
 	return a.call.host.sessions.Find(a.call.req.Session) // The call is one of an earlier host.
 }
 
+// endInMemory counts the attempt's end in its session's memory. It returns the checkpoint that the answer waits for, or nil.
+func (a *attempt) endInMemory(s *sessions.Entry) *durability.Pending {
+	c, h := a.call, a.call.host
+	took, _ := a.grant.SlotTime(a.began, h.clock(), h.epoch)
+	p := h.sessions.Memory.Ended(sessions.Durable(s), durability.EndedCall{
+		Grant: a.grant, Run: a.run, Tool: c.req.Tool, Deadline: c.ctx.deadline, ArrivedAt: h.epoch.Add(c.arrived), Took: took, HasOpened: a.turn.HasOpened(),
+	})
+	if p != nil && c.span != nil {
+		a.checkpointSpan = c.span.Child("checkpoint")
+		a.checkpointSpan.Start = a.checkpointSpan.Start.Add(-p.TimeInWorker())
+	}
+	return p
+}
+
 // awaitCheckpoint holds the end of a call back until its session's memory is stored, if the session asks for
 // that. A tool's own error goes before that of the checkpoint.
 func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended error) (driver.Message, error) {
@@ -70,6 +84,10 @@ func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended e
 	}
 	a.release()
 	err := a.checkpoint.Wait(ctx)
+	if span := a.checkpointSpan; span != nil {
+		a.checkpointSpan = nil
+		span.Finish(errdefs.Where{}, err)
+	}
 	if err == nil || ended != nil {
 		return m, ended
 	}

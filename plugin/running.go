@@ -78,6 +78,9 @@ func (r *running) End() error {
 // MayHaveAskedForMemory implements checkpoint.Asker.
 func (r *running) MayHaveAskedForMemory() bool { return r.call.MayHaveAskedForMemory() }
 
+// Checkpoint implements checkpoint.Asker.
+func (r *running) Checkpoint() []byte { return r.call.Checkpoint() }
+
 // Done implements driver.Running.
 func (r *running) Done() <-chan struct{} { return r.call.Done() }
 

@@ -32,10 +32,13 @@ func EncodeEntry(origin string, answered uint64, commands []*snakepitv1.Registry
 
 // RulesFor is the version of the rules that has a command. Fields and commands that came
 // with version 2 have numbers from 30 on, but for two fields of a session. The numbers of version 3
-// begin at 60, those of version 4 at 90, those of version 5 at 120, and those of version 6 at 150.
+// begin at 60, those of version 4 at 90, those of version 5 at 120, those of version 6 at 150, and those
+// of version 7 at 180.
 func RulesFor(c *snakepitv1.RegistryCommand) uint32 {
 	s := c.GetOpenSession().GetSession()
 	switch highest := highest(c.ProtoReflect()); {
+	case highest >= 180:
+		return 7
 	case highest >= 150:
 		return 6
 	case highest >= 120:
@@ -202,11 +205,13 @@ func memberSubject(c *snakepitv1.RegistryCommand) string {
 	return memorySubject(c)
 }
 
-// memorySubject is the subject of a command of version 6.
+// memorySubject is the subject of a command of version 6 or 7.
 func memorySubject(c *snakepitv1.RegistryCommand) string {
 	switch c := c.GetCommand().(type) {
 	case *snakepitv1.RegistryCommand_SetMemory:
 		return "session " + c.SetMemory.GetId()
+	case *snakepitv1.RegistryCommand_PatchMemory:
+		return "session " + c.PatchMemory.GetId()
 	case *snakepitv1.RegistryCommand_SetMemoryNodes:
 		return "session " + c.SetMemoryNodes.GetId()
 	case *snakepitv1.RegistryCommand_OpenCopy:

@@ -11,7 +11,8 @@ import (
 func Grows(c *snakepitv1.RegistryCommand) bool {
 	switch c := c.GetCommand().(type) {
 	case *snakepitv1.RegistryCommand_OpenSession, *snakepitv1.RegistryCommand_RestoreSession, *snakepitv1.RegistryCommand_OpenCopy,
-		*snakepitv1.RegistryCommand_StoreTools, *snakepitv1.RegistryCommand_AddToken, *snakepitv1.RegistryCommand_WriteClaims:
+		*snakepitv1.RegistryCommand_StoreTools, *snakepitv1.RegistryCommand_AddToken, *snakepitv1.RegistryCommand_WriteClaims,
+		*snakepitv1.RegistryCommand_PatchMemory:
 		return true
 	case *snakepitv1.RegistryCommand_SetPoolOverride:
 		return len(c.SetPoolOverride.GetKnobs()) > 0

@@ -8,12 +8,14 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// runMemory runs the commands that came with version 6.
+// runMemory runs the commands that came with versions 6 and 7.
 func (s *state) runMemory(c *snakepitv1.RegistryCommand, at position) (o Outcome, ok bool) {
 	var err error
 	switch c := c.GetCommand().(type) {
 	case *snakepitv1.RegistryCommand_SetMemory:
 		err = s.setMemory(c.SetMemory)
+	case *snakepitv1.RegistryCommand_PatchMemory:
+		err = s.patchMemory(c.PatchMemory)
 	case *snakepitv1.RegistryCommand_SetMemoryNodes:
 		err = s.setMemoryNodes(c.SetMemoryNodes)
 	case *snakepitv1.RegistryCommand_OpenCopy:
@@ -27,24 +29,57 @@ func (s *state) runMemory(c *snakepitv1.RegistryCommand, at position) (o Outcome
 	return o, true
 }
 
+// recordCommand is what SetMemory and PatchMemory have in common.
+type recordCommand interface {
+	GetId() string
+	GetEpoch() uint64
+	GetFromManifest() []byte
+	GetMemory() *snakepitv1.MemoryRecord
+}
+
+// recordChange is a recordCommand, decoded.
+type recordChange struct {
+	session    *Session
+	from       checkpoint.Hash
+	last, next checkpoint.Record
+}
+
+func (s *state) readChange(c recordCommand) (change recordChange, err error) {
+	if change.session, err = s.findAt(driver.SessionID(c.GetId()), c.GetEpoch()); err != nil {
+		return change, err
+	}
+	if change.from, err = tables.HashFromWire(c.GetFromManifest()); err != nil {
+		return change, err
+	}
+	change.last = tables.MemoryOrZero(change.session.Memory)
+	change.next, err = tables.MemoryFromWire(c.GetMemory())
+	return change, err
+}
+
 func (s *state) setMemory(c *snakepitv1.SetMemory) error {
-	known, err := s.findAt(driver.SessionID(c.GetId()), c.GetEpoch())
+	change, err := s.readChange(c)
 	if err != nil {
 		return err
 	}
-	from, err := tables.HashFromWire(c.GetFromManifest())
+	record, err := change.last.Replace(change.session.ID, change.from, change.next)
 	if err != nil {
 		return err
 	}
-	next, err := tables.MemoryFromWire(c.GetMemory())
+	s.putMemory(change.session, &record)
+	return nil
+}
+
+func (s *state) patchMemory(c *snakepitv1.PatchMemory) error {
+	change, err := s.readChange(c)
 	if err != nil {
 		return err
 	}
-	record, err := tables.MemoryOrZero(known.Memory).Replace(known.ID, from, next)
+	from := checkpoint.Version{Manifest: change.from, Patch: c.GetFromPatch()}
+	record, err := change.last.Amend(change.session.ID, from, checkpoint.Patch(c.GetChange()), change.next)
 	if err != nil {
 		return err
 	}
-	s.putMemory(known, &record)
+	s.putMemory(change.session, &record)
 	return nil
 }
 

@@ -80,9 +80,6 @@ func (h *Host) memoryWarnings() (all []string) {
 	if census.Short > 0 {
 		all = append(all, fmt.Sprintf("the memory of %d of the sessions has fewer than %d live copies: see `snakepit cluster status`", census.Short, census.Wanted))
 	}
-	if text := h.memory.store.JournalWarning(); text != "" {
-		all = append(all, text)
-	}
 	if text := h.strandedWarning(); text != "" {
 		all = append(all, text)
 	}

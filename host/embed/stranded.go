@@ -43,7 +43,7 @@ func (h *Host) strandedSessions() []strandedSession {
 func (h *Host) strandedWarning() string {
 	for _, s := range h.strandedSessions() {
 		row, _ := h.registry.Memories().Row(s.row.Session)
-		if s.bundle == h.applied.Load().deployed.Bundle && row.Manifest == s.row.Manifest {
+		if s.bundle == h.applied.Load().deployed.Bundle && row.TakenAt.Equal(s.row.TakenAt) {
 			return "the deployed code of pool " + row.Pool + " couldn't load the memory of sessions in its trial: " + s.wayBack()
 		}
 	}

@@ -89,11 +89,7 @@ func (h *Host) startSuccessor(ctx context.Context) (*upgrade.Successor, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = next.CheckRules(h.registry.Overview().Level)
-	if err == nil && !next.ReadsJournal() {
-		err = h.memory.store.EndJournal(ctx)
-	}
-	if err != nil {
+	if err := next.CheckRules(h.registry.Overview().Level); err != nil {
 		next.End()
 		return nil, err
 	}

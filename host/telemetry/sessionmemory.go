@@ -86,8 +86,18 @@ func sessionMemoryCounters() []Metric {
 		},
 		{
 			Name: "snakepit_memory_written_bytes_total", Type: Counter, Unit: "By",
-			Help: "Bytes of the new chunks that this host's workers have sent.",
+			Help: "Bytes of the new chunks and patches that this host's workers have sent.",
 			read: ofHost(func(s *Snapshot) uint64 { return s.Memory.WrittenBytes }),
+		},
+		{
+			Name: "snakepit_memory_checkpoint_seconds_total", Type: Counter, Unit: "s",
+			Help: "Time for which answers have waited for their checkpoints, from the end of their tools.",
+			read: ofHost(func(s *Snapshot) float64 { return s.Memory.CheckpointTime.Seconds() }),
+		},
+		{
+			Name: "snakepit_memory_tool_seconds_total", Type: Counter, Unit: "s",
+			Help: "Time that the same calls have spent in their tools.",
+			read: ofHost(func(s *Snapshot) float64 { return s.Memory.ToolTime.Seconds() }),
 		},
 		{
 			Name: "snakepit_memory_damaged_chunks_total", Type: Counter, Unit: "{chunk}",

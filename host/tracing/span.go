@@ -46,8 +46,11 @@ func (s *Span) InjectForWorker(metadata map[string]string) map[string]string {
 }
 
 // Finish ends the span, and queues it with the parts of where that are set.
-func (s *Span) Finish(where errdefs.Where, err error) {
-	s.End = time.Now()
+func (s *Span) Finish(where errdefs.Where, err error) { s.FinishAt(time.Now(), where, err) }
+
+// FinishAt is Finish for a span that has ended earlier.
+func (s *Span) FinishAt(end time.Time, where errdefs.Where, err error) {
+	s.End = end
 	if where.Tool != "" {
 		s.Attributes = append(s.Attributes, attribute.String("rpc.system.name", "snakepit"))
 	}

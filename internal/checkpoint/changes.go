@@ -25,6 +25,8 @@ func (r Record) Validate() error {
 		return errdefs.New(errdefs.InvalidArguments, "a checkpoint can't be of the year %d", year)
 	case len(r.Worker) > names.MaxID || !utf8.ValidString(string(r.Worker)):
 		return errdefs.New(errdefs.InvalidArguments, "a worker's id must be at most %d bytes of UTF-8", names.MaxID)
+	case len(r.Patch) > MaxPatch || (r.Patch != "" && r.Manifest.IsZero()):
+		return errdefs.New(errdefs.InvalidArguments, "a patch needs a manifest, and has at most %d bytes", MaxPatch)
 	case len(r.Nodes) > MaxNodes:
 		return errdefs.New(errdefs.InvalidArguments, "a checkpoint is on %d nodes, and %d is the limit", len(r.Nodes), MaxNodes)
 	}
@@ -57,6 +59,19 @@ func (r Record) Replace(id driver.SessionID, from Hash, next Record) (Record, er
 		next.Nodes = r.Nodes // SetNodes may have changed them since the caller read the record
 	}
 	return next.Clone(), nil
+}
+
+// Amend returns the record of the session id after [Registry.PatchMemory], or why that is refused.
+func (r Record) Amend(id driver.SessionID, from Version, change Patch, next Record) (Record, error) {
+	if r.Version() != from {
+		return Record{}, errdefs.New(errdefs.Conflict, "the memory of session %q has another checkpoint than the one that the patch is for", names.Cut(string(id)))
+	}
+	patch, err := r.Patch.Then(change)
+	if err != nil {
+		return Record{}, err
+	}
+	next.Manifest, next.Patch = r.Manifest, patch
+	return r.Replace(id, from.Manifest, next)
 }
 
 // WithNodes returns the record of the session id after [Registry.SetNodes], or why that is refused.

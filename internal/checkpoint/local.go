@@ -102,12 +102,24 @@ func (localMemories) Consistent(context.Context) error { return nil }
 
 // SetMemory implements Registry.
 func (l localMemories) SetMemory(ctx context.Context, id driver.SessionID, epoch uint64, from Hash, next Record) error {
+	return l.change(ctx, id, epoch, func(r Record) (Record, error) { return r.Replace(id, from, next) })
+}
+
+// KeepsPatches implements Registry.
+func (localMemories) KeepsPatches() bool { return true }
+
+// PatchMemory implements Registry.
+func (l localMemories) PatchMemory(ctx context.Context, id driver.SessionID, epoch uint64, from Version, change Patch, next Record) error {
+	return l.change(ctx, id, epoch, func(r Record) (Record, error) { return r.Amend(id, from, change, next) })
+}
+
+func (l localMemories) change(ctx context.Context, id driver.SessionID, epoch uint64, next func(Record) (Record, error)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if _, err := l.sessionAt(ctx, id, epoch); err != nil {
 		return err
 	}
-	record, err := l.records[id].Replace(id, from, next)
+	record, err := next(l.records[id])
 	if err != nil {
 		return err
 	}

@@ -39,6 +39,7 @@ type Record struct {
 
 	// The last checkpoint.
 	Manifest    Hash      // zero: there is none, and the memory is empty
+	Patch       Patch     // makes the last checkpoint from that of Manifest, if they differ
 	Size        int64     // in bytes
 	TakenAt     time.Time // for display only
 	Nodes       []string  // ids of the nodes that have it; empty on a host without other nodes
@@ -59,6 +60,15 @@ type Record struct {
 
 // Exists reports whether the session has used its memory.
 func (r Record) Exists() bool { return r.Number != 0 }
+
+// Version names a checkpoint: a manifest, and the digest of its patch.
+type Version struct {
+	Manifest Hash
+	Patch    uint64
+}
+
+// Version returns the name of the last checkpoint. The same content may have several.
+func (r Record) Version() Version { return Version{r.Manifest, r.Patch.Digest()} }
 
 // IsUnloadable reports whether the last attempt to load the checkpoint has failed.
 func (r Record) IsUnloadable() bool { return r.Worker == NoWorker }

@@ -27,6 +27,11 @@ type Registry interface {
 	// Errors: fenced for another epoch than the session's; conflict if the record has another manifest than
 	// from, or a Number that isn't below that of next; invalid_arguments for what Record.Validate refuses.
 	SetMemory(ctx context.Context, id driver.SessionID, epoch uint64, from Hash, next Record) error
+	// KeepsPatches reports whether a record may have a Patch. It's false while a node runs an older program.
+	KeepsPatches() bool
+	// PatchMemory is SetMemory for a checkpoint that change makes from the record's last one, and writes only that change. It
+	// ignores the Manifest and the Patch of next. It fails with conflict unless the record has the checkpoint from.
+	PatchMemory(ctx context.Context, id driver.SessionID, epoch uint64, from Version, change Patch, next Record) error
 	// SetNodes changes only the Nodes of a record. It fails with conflict if the record has another manifest.
 	SetNodes(ctx context.Context, id driver.SessionID, manifest Hash, nodes []string) error
 	// CopySession opens the session to, without a home. It gets the owner, the settings, the state and the

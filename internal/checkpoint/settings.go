@@ -49,6 +49,8 @@ func (s Settings) For(isLocal bool) Settings {
 // run is done, and only if the worker has said that it tracks the dict's askers. proto/MEMORY.md has the rules.
 type Asker interface {
 	MayHaveAskedForMemory() bool
+	// Checkpoint returns the checkpoint that has come with the run's end, as the worker has encoded it; nil: none has.
+	Checkpoint() []byte
 }
 
 // SealTime is what the last checkpoints of a host that stops may take.

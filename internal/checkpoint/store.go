@@ -18,6 +18,11 @@ type Store interface {
 	// Errors: that of Upload.Ask; payload_too_large above Upload.Limit; disk_full, also above the store's
 	// own limit; protocol for a chunk that doesn't have its hash; those of ctx.
 	Receive(ctx context.Context, u Upload) (Stored, error)
+	// MayPatch reports whether a row's checkpoint is as safe with its patch in the record as it would be in the store: its
+	// manifest is whole here and has its copies, and the store would have room. It reads no file.
+	MayPatch(of Row) bool
+	// Fold applies a row's patch, and blocks until the result is a checkpoint on this node's disk. Its errors are those of Receive.
+	Fold(ctx context.Context, of Row, as Origin, limit int64) (Stored, error)
 	// Replicate blocks until the checkpoint has all its copies on the disks of other nodes, or no node takes a further
 	// one. It fails if no other node has taken any. It prefers the nodes of the row, and then nodes that have the
 	// row's pool. It returns the value for Record.Nodes, also with an error. A cluster's only member needs no copy.
@@ -49,13 +54,7 @@ type Ticket struct {
 	Secret []byte
 	// IsUnreadable reports whether the store has told the worker that it can't send the checkpoint. Only Offer sets it.
 	IsUnreadable func() bool
-	// TakeSmall takes a checkpoint of one chunk that the worker has sent in its answer, in the place of a
-	// connection. Only Receive sets it, and only for an Upload that IsAwaited.
-	TakeSmall func(layout, chunk []byte)
 }
-
-// MaxSmall is the size in bytes of the largest chunk for Ticket.TakeSmall.
-const MaxSmall = 32 << 10
 
 // Origin is the one write by which a checkpoint can enter the registry. It's part of the manifest.
 type Origin struct {
@@ -69,8 +68,6 @@ type Upload struct {
 	Origin Origin
 	Base   Hash  // the session's last checkpoint. The worker must send all chunks but those of Base
 	Limit  int64 // bytes
-	// IsAwaited says that a call waits for the checkpoint, so that the next call is likely to replace it soon.
-	IsAwaited bool
 	// To is the id of another node, whose disk takes the checkpoint in the place of this node's; empty: none.
 	To string
 	// Ask has the worker send the checkpoint, and blocks until the worker has ended that.

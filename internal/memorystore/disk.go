@@ -74,11 +74,11 @@ func (d *disk) checkFormat() error {
 	format, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || format < 1 {
 		e := errdefs.New(errdefs.InvalidConfig, "%s doesn't have the number of a format", path)
-		e.Hint = fmt.Sprintf("if this program has written the folder, write %d into that file", journalFormat)
+		e.Hint = fmt.Sprintf("if this program has written the folder, write %d into that file", folderFormat)
 		return e
 	}
-	if format > journalFormat {
-		e := errdefs.New(errdefs.VersionMismatch, "the memory of sessions in %s has format %d, and this program knows format %d", d.dir, format, journalFormat)
+	if format > folderFormat {
+		e := errdefs.New(errdefs.VersionMismatch, "the memory of sessions in %s has format %d, and this program knows format %d", d.dir, format, folderFormat)
 		e.Hint = "run the newer program that has written it; this one leaves the folder alone"
 		return e
 	}
@@ -98,14 +98,16 @@ func (d *disk) create() error {
 	if err := errors.Join(d.syncFolder(""), d.syncFolder("..")); err != nil {
 		return err
 	}
-	if _, err := os.Stat(d.journal.path()); err == nil {
-		return d.setFormat(journalFormat)
-	}
-	return d.setFormat(Format)
+	return d.raiseFormat()
 }
 
-func (d *disk) setFormat(format int) error {
-	if err := d.write(filepath.Join(d.dir, formatFile), fmt.Appendln(nil, format)); err != nil {
+// raiseFormat gives the folder this program's format, durably.
+func (d *disk) raiseFormat() error {
+	path, text := filepath.Join(d.dir, formatFile), fmt.Appendln(nil, folderFormat)
+	if has, _ := os.ReadFile(path); bytes.Equal(has, text) { // After an error, the write says what is wrong.
+		return nil
+	}
+	if err := d.write(path, text); err != nil {
 		return err
 	}
 	return d.syncFolder("")

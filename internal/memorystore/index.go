@@ -32,6 +32,7 @@ type entry struct {
 	origin      checkpoint.Origin
 	chunks      []hash
 	bytes       int64 // of the manifest's file; zero: the file is damaged, and origin and chunks are unknown
+	size        int64 // of the checkpoint
 	pins        int32 // transfers that use it
 	isStored    bool
 	isDoubted   bool // it may lack chunks: a fetch has begun, or the last look has missed one
@@ -85,6 +86,7 @@ func (x *index) add(m *manifest) *entry {
 		x.manifests[m.hash] = e
 	}
 	e.origin, e.bytes, e.chunks = m.origin, blocksOf(len(m.encoded))*blockSize, make([]hash, len(m.distinct))
+	e.size = m.size
 	x.bytes += e.bytes
 	for i, r := range m.distinct {
 		e.chunks[i] = r.hash

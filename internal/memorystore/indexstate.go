@@ -83,13 +83,19 @@ func (x *index) copiedAfter(h hash) (starts uint64) {
 
 // isSound reports whether a manifest is stored, and none of its files may be missing or damaged.
 func (x *index) isSound(h hash) bool {
+	_, isSound := x.sizeIfSound(h)
+	return isSound
+}
+
+// sizeIfSound is isSound, and also returns the size of the checkpoint.
+func (x *index) sizeIfSound(h hash) (size int64, isSound bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	e := x.manifests[h]
 	if e == nil || !e.isStored || e.isDoubted || e.bytes == 0 {
-		return false
+		return 0, false
 	}
-	return len(x.damaged) == 0 || !slices.ContainsFunc(e.chunks, func(chunk hash) bool { return x.damaged[chunk] })
+	return e.size, len(x.damaged) == 0 || !slices.ContainsFunc(e.chunks, func(chunk hash) bool { return x.damaged[chunk] })
 }
 
 // idleExcept returns the origins of the manifests that are neither pinned nor in named.

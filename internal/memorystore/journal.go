@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -13,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -38,7 +36,7 @@ type journal struct {
 	file      *os.File   // nil: the next append writes a new file
 	end, size int64      // of its records, and of the zeros behind them
 	rewritten time.Time
-	exists    bool // the folder may have a journal, or its format
+	exists    bool // the folder may have a journal
 	isClosed  bool
 
 	naming sync.RWMutex // shared while a record gets its file, and held while one is forgotten
@@ -69,8 +67,6 @@ func (j *journal) replay() (damaged int, err error) {
 	defer j.writing.Unlock()
 	rest, err := j.readDurably()
 	if errors.Is(err, fs.ErrNotExist) {
-		format, _ := os.ReadFile(filepath.Join(j.disk.dir, formatFile)) // checkFormat has read it
-		j.exists = string(format) == fmt.Sprintln(journalFormat)
 		return 0, nil
 	}
 	if err != nil {
@@ -121,7 +117,7 @@ func cutRecord(b []byte) (n fileName, data, rest []byte) {
 	if b[0] == manifestsFolder[0] {
 		n.folder = manifestsFolder
 	}
-	data, rest, isWhole := cutBlock(b[head:], checkpoint.MaxSmall)
+	data, rest, isWhole := cutBlock(b[head:], maxSmall)
 	if !isWhole || sha256.Sum256(data) != n.hash {
 		return n, nil, nil
 	}
@@ -177,7 +173,7 @@ func (j *journal) rewrite(encoded []byte) (err error) {
 	if err := j.disk.create(); err != nil {
 		return err
 	}
-	if err := j.disk.setFormat(journalFormat); err != nil {
+	if err := j.disk.raiseFormat(); err != nil {
 		return err
 	}
 	for name, r := range j.all() {

@@ -16,11 +16,9 @@ const (
 	// flushAge is how long a record stays in the journal at least before it gets its file.
 	flushAge   = 30 * time.Second
 	flushEvery = 2 * time.Second
-	// lastFlushWait bounds the flush at the end of Run. The rest stays in the journal.
-	lastFlushWait = time.Second
 )
 
-// keepFlushing gives old records their files, and learns which nodes read journals, until ctx ends.
+// keepFlushing gives old records their files until ctx ends.
 func (s *Store) keepFlushing(ctx context.Context) {
 	trouble := s.troubleLog("small checkpoints stay in the journal")
 	for {
@@ -29,13 +27,9 @@ func (s *Store) keepFlushing(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if s.peers != nil {
-			s.peers.askAboutJournals(ctx)
-			s.updateJournalWarning()
-		}
 		err := s.writeError(s.disk.journal.flush(ctx, flushAge))
 		trouble(ctx, err)
-		if err != nil || s.disk.journal.used() > 0 || s.JournalWarning() != "" {
+		if err != nil || s.disk.journal.used() > 0 {
 			s.noteSmall()
 		}
 		sleep.For(ctx, flushEvery)
@@ -45,26 +39,12 @@ func (s *Store) keepFlushing(ctx context.Context) {
 // noteSmall wakes keepFlushing. It doesn't block.
 func (s *Store) noteSmall() { signal(s.hasSmall) }
 
-// EndJournal leaves a folder of format 1, which earlier programs open. Later checkpoints get files.
-func (s *Store) EndJournal(ctx context.Context) error {
-	j := s.disk.journal
+// close ends the appends. The records stay in the file for the next process.
+func (j *journal) close() {
 	j.writing.Lock()
+	defer j.writing.Unlock()
 	j.isClosed = true
 	j.closeFile()
-	j.writing.Unlock()
-	if err := j.flush(ctx, 0); err != nil {
-		return s.writeError(err)
-	}
-	return ctx.Err()
-}
-
-// closeJournal ends the journal, if that takes little time.
-func (s *Store) closeJournal(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastFlushWait)
-	defer cancel()
-	if err := s.EndJournal(ctx); err != nil {
-		s.log.Info("small checkpoints stay in the journal until the next start", "error", err)
-	}
 }
 
 // flush gives the records that are due their files, until ctx ends or one fails. It then tidies the journal.
@@ -154,16 +134,13 @@ func (j *journal) tidy(age time.Duration) error {
 	switch {
 	case !j.exists:
 		return nil
-	case j.used() > 0 && (j.isClosed || j.isInPlace() && time.Since(j.rewritten) < age):
+	case j.used() > 0 && j.isInPlace() && time.Since(j.rewritten) < age:
 		return nil
 	case j.used() > 0:
 		return j.rewrite(nil)
 	}
 	j.closeFile()
-	if err := ignoreMissing(os.Remove(j.path())); err != nil {
-		return err
-	}
-	err := j.disk.setFormat(Format)
+	err := ignoreMissing(os.Remove(j.path()))
 	j.exists = err != nil
 	return err
 }

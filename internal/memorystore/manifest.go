@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// Format is the number of the format of manifests, and of a folder without a journal.
+	// Format is the number of the format of manifests.
 	Format = 1
-	// journalFormat is that of a folder while it has a journal.
-	journalFormat = 2
+	// folderFormat is that of the store's folder. Format 1 has no journal.
+	folderFormat = 2
 )
 
 const (
@@ -48,6 +48,11 @@ type ref struct {
 // matches reports whether data is the chunk.
 func (r ref) matches(data []byte) bool {
 	return len(data) == int(r.size) && sha256.Sum256(data) == r.hash
+}
+
+// appendTo appends the chunk to a list of chunks.
+func (r ref) appendTo(list []byte) []byte {
+	return binary.BigEndian.AppendUint32(append(list, r.hash[:]...), r.size)
 }
 
 // manifest describes a checkpoint. It never changes.

@@ -41,11 +41,7 @@ func (s *Store) serveRead(ctx context.Context, w wire, of checkpoint.Row) error 
 		return nil // The connection closes with ctx.
 	}
 	defer s.reads.release()
-	r, err := s.openReader(ctx, of.Manifest, of.Nodes)
-	if err == nil {
-		defer r.close()
-		err = r.sendTo(ctx, w)
-	}
+	err := s.send(ctx, w, of)
 	if err == nil || errors.Is(err, errConnection) || ctx.Err() != nil {
 		return nil
 	}
@@ -53,7 +49,20 @@ func (s *Store) serveRead(ctx context.Context, w wire, of checkpoint.Row) error 
 	return err
 }
 
-func (r *reader) sendTo(ctx context.Context, w wire) error {
+func (s *Store) send(ctx context.Context, w wire, of checkpoint.Row) error {
+	if of.Patch != "" {
+		p, err := s.openPatched(ctx, of)
+		if err != nil {
+			return err
+		}
+		defer p.close()
+		return p.sendTo(ctx, w)
+	}
+	r, err := s.openReader(ctx, of.Manifest, of.Nodes)
+	if err != nil {
+		return err
+	}
+	defer r.close()
 	if err := w.writeManifest(r.m); err != nil {
 		return err
 	}

@@ -57,14 +57,14 @@ type peers struct {
 
 	patience time.Duration // hedgeAfter, except in tests
 
-	mu         sync.Mutex        // guards all below
-	broken     map[string]uint64 // the incarnations of the nodes whose last request has failed, and not merely stalled
-	failedAt   map[string]time.Time
-	smallLinks map[string]smallLink // to the nodes that have said whether they read journals
+	mu        sync.Mutex        // guards all below
+	broken    map[string]uint64 // the incarnations of the nodes whose last request has failed, and not merely stalled
+	failedAt  map[string]time.Time
+	smallPuts map[string]*batcher // by node
 }
 
 func newPeers(c Cluster) *peers {
-	return &peers{Cluster: c, patience: hedgeAfter, failedAt: map[string]time.Time{}, broken: map[string]uint64{}}
+	return &peers{Cluster: c, patience: hedgeAfter, failedAt: map[string]time.Time{}, broken: map[string]uint64{}, smallPuts: map[string]*batcher{}}
 }
 
 // members returns this node, the other nodes that can be asked, and a failure for each that is down.

@@ -38,9 +38,6 @@ func (s *Store) Receive(ctx context.Context, u checkpoint.Upload) (checkpoint.St
 		return checkpoint.Stored{}, err
 	}
 	up.taken()
-	if up.chunk != nil {
-		return up.commitSmall(ctx)
-	}
 	return up.commit()
 }
 
@@ -61,9 +58,6 @@ func (up *upload) exchange(ctx context.Context) error {
 	defer up.s.tickets.redeem(secret)
 
 	ticket := checkpoint.Ticket{Socket: up.s.cfg.Socket, Secret: secret}
-	if up.IsAwaited && up.To == "" {
-		ticket.TakeSmall = func(layout, chunk []byte) { up.layout, up.chunk = layout, chunk }
-	}
 	var askErr error
 	answered := make(chan struct{})
 	var asker sync.WaitGroup
@@ -113,9 +107,6 @@ func (up *upload) readFirst(ctx context.Context, arrived <-chan net.Conn, answer
 			defer closeWith(ctx, conn)()
 			return up.read(ctx, wire{conn})
 		case <-answered: // A checkpoint without chunks needs no reply, so the answer can overtake it.
-			if up.chunk != nil {
-				return nil
-			}
 			answered, late = nil, time.After(settleWait)
 		case <-late:
 			return errdefs.New(errdefs.Protocol, "the worker says that it has written a checkpoint, and hasn't connected")

@@ -2,17 +2,16 @@ package memorystore
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// maxBatch is how many small checkpoints one message has at most.
-const maxBatch = 32
+const (
+	// maxSmall is the size in bytes of the largest chunk, and of the largest manifest, that the journal takes.
+	maxSmall = 32 << 10
+	// maxBatch is how many small checkpoints one message has at most.
+	maxBatch = 32
+)
 
 // small is a whole checkpoint of one chunk, which matches its manifest.
 type small struct {
@@ -20,43 +19,16 @@ type small struct {
 	chunk []byte
 }
 
-// commitSmall stores the checkpoint that has come with the worker's answer, and returns when it's durable.
-func (up *upload) commitSmall(ctx context.Context) (_ checkpoint.Stored, err error) {
-	if up.m != nil || len(up.chunk) > checkpoint.MaxSmall {
-		return checkpoint.Stored{}, errdefs.New(errdefs.Protocol, "the worker's answer has a second checkpoint, or one that is too large")
-	}
-	sum := sha256.Sum256(up.chunk)
-	list := binary.BigEndian.AppendUint32(sum[:], uint32(len(up.chunk))) //nolint:gosec // it's at most MaxSmall
-	if up.m, err = newManifest(up.Origin, up.layout, list); err != nil {
-		return checkpoint.Stored{}, errdefs.Wrap(errdefs.Protocol, err, "the worker's checkpoint")
-	}
-	if err := up.checkSize(); err != nil {
-		return checkpoint.Stored{}, err
-	}
-	if up.isUnchanged(up.readBase()) {
-		return checkpoint.Stored{Manifest: up.m.hash, Size: up.m.size}, nil
-	}
-	if err := up.s.uploads.take(ctx); err != nil {
-		return checkpoint.Stored{}, err
-	}
-	defer up.s.uploads.release()
-	if err := up.s.storeSmall(ctx, small{up.m, up.chunk}); err != nil {
-		return checkpoint.Stored{}, err
-	}
-	return checkpoint.Stored{Manifest: up.m.hash, Size: up.m.size, Written: int64(len(up.chunk))}, nil
-}
-
 // storeSmall returns when the checkpoints are durable, in the journal if that can take them.
 func (s *Store) storeSmall(ctx context.Context, all ...small) error {
-	s.hasHadSmall.Store(true)
 	defer s.noteSmall()
-	fits := s.disk.journal.used() < maxJournal && !s.cfg.NoSync && (s.peers == nil || s.peers.allReadJournals())
+	fits := s.disk.journal.used() < maxJournal && !s.cfg.NoSync
 	for _, one := range all {
 		if _, err := s.reserve(ctx, one.m, func(m *manifest) []ref { return m.distinct }); err != nil {
 			return err
 		}
 		defer s.unpin(one.m.hash)
-		fits = fits && len(one.m.encoded) <= checkpoint.MaxSmall
+		fits = fits && len(one.m.encoded) <= maxSmall
 	}
 	if !fits {
 		return s.writeFiles(all)

@@ -3,22 +3,11 @@ package memorystore
 import (
 	"context"
 	"errors"
-	"slices"
-	"time"
+	"maps"
 
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
-
-// askWait bounds the question whether a node reads journals.
-const askWait = time.Second
-
-// smallLink is what one start of a node has said about PutSmall.
-type smallLink struct {
-	incarnation uint64
-	puts        *batcher // nil: its program lacks that call, and reads no journal
-}
 
 // PutSmall implements snakepitv1.MemoryServer.
 func (v *Server) PutSmall(ctx context.Context, request *snakepitv1.MemoryPutSmallRequest) (*snakepitv1.MemoryPutSmallResponse, error) {
@@ -39,7 +28,7 @@ func (s *Store) takeSmallCopies(ctx context.Context, sent []*snakepitv1.SmallChe
 	defer s.copiesIn.release()
 	all := make([]small, len(sent))
 	for i, c := range sent {
-		if i == maxBatch || len(c.GetHash()) != len(hash{}) || len(c.GetChunk()) > checkpoint.MaxSmall {
+		if i == maxBatch || len(c.GetHash()) != len(hash{}) || len(c.GetChunk()) > maxSmall {
 			return errdefs.New(errdefs.Protocol, "small checkpoints are too many, too large or without a hash")
 		}
 		m, err := decodeFromNode(hash(c.GetHash()), c.GetManifest())
@@ -62,11 +51,10 @@ type smallSource struct {
 }
 
 func (s smallSource) put(ctx context.Context, c call, base hash) error {
-	if link := s.peers.smallLinkTo(c.node); link != nil {
-		// A node without room for the whole batch may have it for this checkpoint.
-		if err := link.share(ctx, s.small); errdefs.ReasonOf(errdefs.FromStatus(err)) != errdefs.DiskFull {
-			return err
-		}
+	// A node without room for the whole batch may have it for this checkpoint. A node of an earlier release may lack PutSmall.
+	err := s.peers.smallPutsTo(c.node.ID).share(ctx, s.small)
+	if cause := errdefs.FromStatus(err); errdefs.ReasonOf(cause) != errdefs.DiskFull && !errors.Is(cause, errdefs.ErrUnimplemented) {
+		return err
 	}
 	return sender{s.m, s.each}.put(ctx, c, base)
 }
@@ -93,50 +81,15 @@ func (p *peers) putSmall(ctx context.Context, node string, all []small) error {
 	return err
 }
 
-// askAboutJournals asks each start of a node once. A node that is down keeps the answer of its last start.
-func (p *peers) askAboutJournals(ctx context.Context) {
-	links := map[string]smallLink{}
-	for _, m := range p.Members() {
-		link, isKnown := p.linkTo(m)
-		if !isKnown && m.ID != p.ID() && m.State != Down {
-			link, isKnown = p.ask(ctx, m)
-		}
-		if isKnown {
-			links[m.ID] = link
-		}
-	}
+// smallPutsTo returns the batcher of the small checkpoints that go to a node.
+func (p *peers) smallPutsTo(node string) *batcher {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.smallLinks = links
-}
-
-func (p *peers) ask(ctx context.Context, m Member) (link smallLink, hasAnswered bool) {
-	ctx, cancel := context.WithTimeout(ctx, askWait)
-	defer cancel()
-	link.incarnation = m.Incarnation
-	if err := p.putSmall(ctx, m.ID, nil); err != nil {
-		return link, errors.Is(errdefs.FromStatus(err), errdefs.ErrUnimplemented)
+	if puts := p.smallPuts[node]; puts != nil {
+		return puts
 	}
-	link.puts = newBatcher(func(ctx context.Context, all []small) error { return p.putSmall(ctx, m.ID, all) })
-	return link, true
-}
-
-func (p *peers) linkTo(m Member) (_ smallLink, isKnown bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	link, isKnown := p.smallLinks[m.ID]
-	return link, isKnown && link.incarnation == m.Incarnation
-}
-
-// smallLinkTo returns nil unless a node is known to have PutSmall.
-func (p *peers) smallLinkTo(m Member) *batcher {
-	if link, isKnown := p.linkTo(m); isKnown {
-		return link.puts
-	}
-	return nil
-}
-
-// allReadJournals is false during an upgrade from a program that doesn't, so that each node can still go back.
-func (p *peers) allReadJournals() bool {
-	return !slices.ContainsFunc(p.Members(), func(m Member) bool { return m.ID != p.ID() && p.smallLinkTo(m) == nil })
+	members := p.Members()
+	maps.DeleteFunc(p.smallPuts, func(id string, _ *batcher) bool { return !hasNode(members, id) })
+	p.smallPuts[node] = newBatcher(func(ctx context.Context, all []small) error { return p.putSmall(ctx, node, all) })
+	return p.smallPuts[node]
 }

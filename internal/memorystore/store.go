@@ -47,16 +47,14 @@ type Store struct {
 	loaded  chan struct{} // closed when each manifest was read, or tried, once
 	backlog backlog       // set before opened is closed; then only the collector's goroutine uses it
 
-	collecting     slots         // capacity 1: held during a collection
-	changed        chan struct{} // capacity 1: there may be something new to collect
-	hasSmall       chan struct{} // capacity 1: the journal may have records
-	unreplicated   atomic.Int64
-	damagedChunks  atomic.Uint64
-	journalWarning atomic.Pointer[string] // nil: none
-	hasHadSmall    atomic.Bool            // a small checkpoint has come since the start
-	lastCensus     atomic.Pointer[census]
-	greeted        sync.Map    // the set of the ids of the nodes that have answered this newcomer
-	isNewcomer     atomic.Bool // see newcomer.go
+	collecting    slots         // capacity 1: held during a collection
+	changed       chan struct{} // capacity 1: there may be something new to collect
+	hasSmall      chan struct{} // capacity 1: the journal may have records
+	unreplicated  atomic.Int64
+	damagedChunks atomic.Uint64
+	lastCensus    atomic.Pointer[census]
+	greeted       sync.Map    // the set of the ids of the nodes that have answered this newcomer
+	isNewcomer    atomic.Bool // see newcomer.go
 }
 
 var _ checkpoint.Store = (*Store)(nil)
@@ -101,7 +99,7 @@ func (s *Store) Run(ctx context.Context) {
 	s.socket.serve(ctx, s.tickets)
 	duties.Wait()
 	s.tickets.revokeAll()
-	s.closeJournal(ctx)
+	s.disk.journal.close()
 }
 
 // Usage is what a store holds. Right after a start, the figures grow while the manifests are read.

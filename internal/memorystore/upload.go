@@ -21,8 +21,6 @@ type upload struct {
 	s     *Store
 	taken func() // calls Upload.Taken once
 
-	layout, chunk []byte // of a checkpoint that has come with the worker's answer
-
 	m       *manifest // the base itself, if nothing has changed
 	leftOut []checkpoint.LeftOut
 	writer  *writer  // nil: nothing is to be written
@@ -71,19 +69,19 @@ func (up *upload) readManifest(ctx context.Context, w wire) error {
 	if err != nil {
 		return errdefs.Wrap(errdefs.Protocol, err, "the worker's checkpoint")
 	}
-	return up.checkSize()
+	return checkSize(up.m, up.Limit)
 }
 
 // checkSize refuses a checkpoint above the session's limit, or whose small chunks take far more than that on disk.
-func (up *upload) checkSize() error {
-	size := up.m.size
-	if stored := up.m.storedSize(); size <= up.Limit && stored-up.Limit > up.Limit/paddingShare+minPadding {
+func checkSize(m *manifest, limit int64) error {
+	size := m.size
+	if stored := m.storedSize(); size <= limit && stored-limit > limit/paddingShare+minPadding {
 		size = stored
 	}
-	if size <= up.Limit {
+	if size <= limit {
 		return nil
 	}
-	e := errdefs.New(errdefs.PayloadTooLarge, "the session's memory has %s, and may have %s", sizeText(size), sizeText(up.Limit))
+	e := errdefs.New(errdefs.PayloadTooLarge, "the session's memory has %s, and may have %s", sizeText(size), sizeText(limit))
 	e.Hint = "keep less in ctx.session.memory, or in an interpreter's variables and files, or raise the pool's max_session_memory"
 	return e
 }

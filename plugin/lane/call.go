@@ -23,6 +23,7 @@ type Call struct {
 	read atomic.Bool // Recv gave the result, so nothing changes any more; set under Lane.mu
 	// skippedMemory says that the call's end has come, uncancelled and without End.asked_for_memory.
 	skippedMemory atomic.Bool
+	checkpoint    atomic.Pointer[[]byte] // End.checkpoint; nil: the end had none
 
 	// record may become nil along with read, unless sendsChunks. So only Recv, and Send of such a call, use it
 	// without Lane.mu.
@@ -233,3 +234,11 @@ func (c *Call) End() error {
 // MayHaveAskedForMemory is false if the call has ended, and the other side hasn't said that it asked for its session's
 // memory. It's true for a cancelled call, whose end may be cut short.
 func (c *Call) MayHaveAskedForMemory() bool { return !c.skippedMemory.Load() }
+
+// Checkpoint returns the checkpoint of the session's memory that has come with the call's end, or nil.
+func (c *Call) Checkpoint() []byte {
+	if encoded := c.checkpoint.Load(); encoded != nil {
+		return *encoded
+	}
+	return nil
+}

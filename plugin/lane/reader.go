@@ -326,6 +326,9 @@ func (l *Lane) onEnd(f *snakepitv1.Frame, payload []byte) (arrival, error) {
 	if c.call.session != "" && !f.GetEnd().GetAskedForMemory() {
 		c.call.skippedMemory.Store(true)
 	}
+	if encoded := f.GetEnd().GetCheckpoint(); len(encoded) > 0 {
+		c.call.checkpoint.Store(new(encoded))
+	}
 	switch end := f.GetEnd(); {
 	case end.GetRevoked() && c.revocable:
 		c.result, c.err = nil, l.whyRevoked(c)

@@ -83,14 +83,8 @@ def update_lock(r: Request, needs: Needs, record: Record) -> None:
     path, heading = Path(r.lock), HEADING + needs.digest()
     first, _, rest = (text_of(path) if path.exists() and not r.upgrade else "").partition("\n")
     lines = rest.split()
-    if lines and not moved(lines, record.packages):
-        if first == heading:
-            return
-        # An earlier version has to go on reading its lock, in case of a rollback.
-        if first == HEADING + needs.former_digest():
-            if set(record.pins) <= set(lines):
-                return
-            heading = first
+    if lines and first == heading and not moved(lines, record.packages):
+        return
     path.write_text("".join(f"{line}\n" for line in [heading, *record.pins]))
 
 

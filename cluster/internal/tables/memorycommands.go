@@ -20,6 +20,16 @@ func SetMemory(id driver.SessionID, epoch uint64, from checkpoint.Hash, next che
 	}}
 }
 
+// PatchMemory is the command of checkpoint.Registry.PatchMemory.
+func PatchMemory(id driver.SessionID, epoch uint64, from checkpoint.Version, change checkpoint.Patch, next checkpoint.Record) *snakepitv1.RegistryCommand {
+	next.Manifest, next.Patch, next.Nodes = checkpoint.Hash{}, "", nil
+	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_PatchMemory{
+		PatchMemory: &snakepitv1.PatchMemory{
+			Id: string(id), Epoch: epoch, FromManifest: hashToWire(from.Manifest), FromPatch: from.Patch, Change: []byte(change), Memory: MemoryToWire(&next),
+		},
+	}}
+}
+
 // SetMemoryNodes is the command of checkpoint.Registry.SetNodes.
 func SetMemoryNodes(id driver.SessionID, manifest checkpoint.Hash, nodes []string) *snakepitv1.RegistryCommand {
 	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_SetMemoryNodes{

@@ -27,6 +27,9 @@ func MemoryToWire(r *checkpoint.Record) *snakepitv1.MemoryRecord {
 		Worker: string(r.Worker), Stay: r.Stay, Asleep: r.Asleep, Sync: r.Sync, Lost: r.Lost, LostUnknown: r.LostUnknown,
 		Failing: r.Failing,
 	}
+	if r.Patch != "" {
+		w.Patch = []byte(r.Patch)
+	}
 	if !r.TakenAt.IsZero() {
 		w.TakenAt = timestamppb.New(r.TakenAt)
 	}
@@ -42,7 +45,7 @@ func MemoryFromWire(w *snakepitv1.MemoryRecord) (checkpoint.Record, error) {
 	r := checkpoint.Record{
 		Number: w.GetNumber(), Manifest: manifest, Size: w.GetSize(), Nodes: w.GetNodes(), StateDigest: w.GetStateDigest(), LeftOut: w.GetLeftOut(),
 		Worker: driver.WorkerID(w.GetWorker()), Stay: w.GetStay(), Asleep: w.GetAsleep(), Sync: w.GetSync(), Lost: w.GetLost(), LostUnknown: w.GetLostUnknown(),
-		Failing: w.GetFailing(),
+		Failing: w.GetFailing(), Patch: checkpoint.Patch(w.GetPatch()),
 	}
 	if w.GetTakenAt() != nil {
 		r.TakenAt = w.GetTakenAt().AsTime()

@@ -144,7 +144,7 @@ func (k *Keeper) saveBesideCalls(ctx context.Context, d *dict, made progress) er
 		return errInUse
 	}
 	ended := d.askers.nextEnd()
-	err = m.save(ctx, d, staysInWorker, nil)
+	err = m.save(ctx, d, upload{})
 	if errors.Is(err, errInUse) {
 		d.askers.noteRefusal(ended)
 	}

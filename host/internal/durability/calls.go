@@ -19,6 +19,15 @@ type Pending struct {
 	err  error // set before done is closed
 
 	concurrent Session // nil: the session runs one call at a time
+	inWorker   time.Duration
+}
+
+// TimeInWorker returns how much of the call's run its worker has spent on the checkpoint. It's zero for a nil Pending.
+func (p *Pending) TimeInWorker() time.Duration {
+	if p == nil {
+		return 0
+	}
+	return p.inWorker
 }
 
 // Wait blocks until the checkpoint is stored, has failed, or ctx ends. Any error that Wait returns tells the caller that
@@ -91,7 +100,9 @@ type EndedCall struct {
 	Run       driver.Running
 	Tool      string
 	Deadline  time.Time
-	HasOpened bool // the open hook has run for the call, so the memory may have changed even if the tool hasn't begun
+	ArrivedAt time.Time
+	Took      time.Duration // the run
+	HasOpened bool          // the open hook has run for the call, so the memory may have changed even if the tool hasn't begun
 }
 
 // Ended counts a call as a change of its session's memory, and starts a checkpoint if one is due. The call still has the
@@ -114,11 +125,25 @@ func (k *Keeper) Ended(s Session, c EndedCall) *Pending {
 		d.noteChange(0, now)
 		return nil
 	}
-	made := d.noteChange(1, now)
+	made, previous := d.noteChangeAfter(1, now)
+	p, isNested := &Pending{}, g.Lineage().Has(s.ID())
+	if s.State().Record.Concurrent {
+		p.concurrent = s
+	}
+	if attached := attachedTo(c); attached != nil {
+		covers := made.changes
+		if isNested || (p.concurrent != nil && !previous.Before(c.ArrivedAt)) {
+			covers = 0 // A call that overlaps this one may have ended after the checkpoint, and yet have been counted first.
+		}
+		d.noteAttached(attached, covers, isNested)
+		p.inWorker = attached.tookAtMost(c.Took)
+	}
 	// A call that is nested in another call of the same session can't wait for a checkpoint, because the checkpoint needs
 	// the outer call to end first. The outer call waits for the checkpoint instead.
-	if (settings.Sync || d.holdsAnswers()) && !g.Lineage().Has(s.ID()) {
-		return k.saveForAnswer(s, d, made, c.Deadline)
+	if (settings.Sync || d.holdsAnswers()) && !isNested {
+		k.count.toolTime.Add(int64(c.Took - p.inWorker))
+		k.saveForAnswer(s, d, made, c.Deadline, p)
+		return p
 	}
 	if !d.askers.areTracked.Load() && d.isDue(now, settings.Interval) && !d.hasJob.Swap(true) {
 		k.saveInGap(s, d, g)
@@ -143,14 +168,11 @@ func mayHaveChanged(run driver.Running) bool {
 	return !errors.Is(err, driver.ErrRevoked) && !calls.NeverReached(err) && !errdefs.Of(err).NotBegun
 }
 
-// saveForAnswer starts a checkpoint that includes all changes counted in made. It returns the Pending that the call's
-// answer waits for.
-func (k *Keeper) saveForAnswer(s Session, d *dict, made progress, deadline time.Time) *Pending {
-	p := &Pending{done: make(chan struct{})}
+// saveForAnswer starts a checkpoint that includes all changes counted in made. The call's answer waits for p.
+func (k *Keeper) saveForAnswer(s Session, d *dict, made progress, deadline time.Time, p *Pending) {
+	p.done = make(chan struct{})
+	began := time.Now().Add(-p.inWorker)
 	var save func(context.Context) error
-	if s.State().Record.Concurrent {
-		p.concurrent = s
-	}
 	if p.concurrent != nil && d.askers.areTracked.Load() {
 		pass := s.ShareTurn()
 		save = func(ctx context.Context) error {
@@ -164,13 +186,13 @@ func (k *Keeper) saveForAnswer(s Session, d *dict, made progress, deadline time.
 	finish := func(ctx context.Context) {
 		defer close(p.done)
 		p.err = save(ctx)
+		k.count.checkpointTime.Add(int64(time.Since(began)))
 	}
 	if !k.lifetime.Background(func() { finish(k.life) }) {
 		ended, cancel := context.WithCancelCause(k.life)
 		cancel(driver.Draining())
 		finish(ended)
 	}
-	return p
 }
 
 // turnWait is a reservation of a session's turn, with the deadline for getting the turn.

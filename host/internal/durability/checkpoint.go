@@ -57,17 +57,17 @@ func (k *Keeper) saveInTurn(ctx context.Context, s Session, d *dict) error {
 		return nil
 	}
 	if d.isRefused() && len(m.relayTargets(checkpoint.Row{})) > 0 {
-		return m.save(ctx, d, staysInWorker, nil)
+		return m.save(ctx, d, upload{})
 	}
-	return m.save(ctx, d, staysInWorker, pass)
+	return m.save(ctx, d, upload{taken: pass})
 }
 
 // saveAtRest takes a checkpoint, with up to maxTries attempts. The caller makes sure that no call uses the dict
 // meanwhile.
 func (m *memory) saveAtRest(ctx context.Context, d *dict, f fate) error {
-	err := m.save(ctx, d, f, nil)
+	err := m.save(ctx, d, upload{fate: f, isAtRest: true})
 	for try := 1; try < maxTries && mayTryAgain(err); try++ {
-		err = m.save(ctx, d, f, nil)
+		err = m.save(ctx, d, upload{fate: f, isAtRest: true})
 	}
 	return err
 }
@@ -81,22 +81,23 @@ func mayTryAgain(err error) bool {
 }
 
 // save takes a checkpoint and records it in the registry. The caller must block the session's calls until save calls the
-// function taken. If taken is nil, the caller must block them until save returns.
+// function u.taken. If that is nil, the caller must block them until save returns.
 //
 // A checkpoint doesn't occupy one of the worker's call slots. If it did, another session's long call on a single-slot
 // worker could delay it indefinitely, and a move between two workers would have to wait for a slot on each.
-func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error {
+func (m *memory) save(ctx context.Context, d *dict, u upload) error {
 	ctx, cancel := context.WithTimeout(ctx, writeWait)
 	defer cancel()
 	w, err := d.worker(ctx)
 	if err != nil {
 		return err
 	}
-	isSync := d.settings().Sync
 	d.countRestore()
-	has := d.beginCheckpoint(isSync)
+	u.isSync = d.settings().Sync
+	u.has = d.beginCheckpoint(u.isSync)
+	u.isAttached = d.hasAttached(u)
 	d.saves++
-	leftOut, err := m.receiveAndRecord(ctx, d, w, upload{has: has, fate: f, isSync: isSync, taken: taken})
+	leftOut, err := m.receiveAndRecord(ctx, d, w, u)
 	if errors.Is(err, errInUse) {
 		d.callOffCheckpoint()
 		return err
@@ -109,9 +110,14 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 		}
 		return err
 	}
-	d.endCheckpoint(has, isSync, leftOut)
+	d.endCheckpoint(u.has, u.isSync, leftOut)
 	m.keeper.settleDoubt(d, refuseLeftOut(d))
-	if len(leftOut) == 0 {
+	switch {
+	case len(leftOut) > 0:
+		d.changes.forget() // The record may have kept its last checkpoint.
+	case u.isAttached:
+		d.unconfirmed.Store(d.recordedSerial) // A message for each would double the exchanges with the worker.
+	default:
 		m.keeper.confirm(ctx, d, w)
 	}
 	m.keeper.count.checkpoints.Add(1)
@@ -143,10 +149,29 @@ func (m *memory) recordFailure(ctx context.Context, d *dict, err error) {
 
 // upload holds the parameters of one checkpoint.
 type upload struct {
-	has    progress
-	fate   fate
-	isSync bool
-	taken  func()
+	fate     fate
+	isAtRest bool // the dict may leave its worker, which therefore reads all of it
+	taken    func()
+
+	// memory.save sets these.
+	has        progress
+	isSync     bool
+	isAttached bool // the checkpoint has come with the calls' results
+}
+
+// obtain gets a checkpoint from the worker, unless that has sent it already.
+func (m *memory) obtain(ctx context.Context, d *dict, w driver.Worker, row checkpoint.Row, u upload, as checkpoint.Origin) (newCheckpoint, error) {
+	request := checkpoint.Upload{Origin: as, Base: row.Manifest, Limit: d.settings().Limit, Taken: u.taken}
+	if !u.isAttached {
+		request.Ask = func(ctx context.Context, t checkpoint.Ticket) error { return d.save(ctx, w, t, u.isAtRest) }
+		stored, storedAt, err := m.receiveAnywhere(ctx, d, row, request)
+		if !errors.Is(err, errPatched) {
+			return newCheckpoint{Stored: stored, storedAt: storedAt}, err
+		}
+	} else if u.taken != nil {
+		u.taken()
+	}
+	return m.applyChanges(ctx, d, row, request)
 }
 
 func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker, u upload) ([]checkpoint.LeftOut, error) {
@@ -168,21 +193,19 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	}
 	origin := checkpoint.Origin{Session: m.id, Epoch: row.Epoch, Number: m.nextNumber(row)}
 	takenAt := time.Now()
-	stored, storedAt, err := m.receiveAnywhere(ctx, d, w, row, checkpoint.Upload{
-		Origin: origin, Base: row.Manifest, Limit: d.settings().Limit, Taken: u.taken, IsAwaited: u.isSync,
-	})
+	stored, err := m.obtain(ctx, d, w, row, u, origin)
 	if err != nil {
 		return nil, err
 	}
 	m.keeper.count.writtenBytes.Add(uint64(max(stored.Written, 0)))
-	next.Manifest, next.Size = stored.Manifest, stored.Size
+	next.Manifest, next.Patch, next.Size = stored.Manifest, stored.patch, stored.Size
 	next.LeftOut = uint32(len(stored.LeftOut)) //nolint:gosec // at most 32
 	if next.LeftOut > 0 && u.isSync && (row.Sync || row.Failing) {
 		next = m.keepLast(row.Record, next)
 	}
 	done, err := m.keeper.reserveShare(ctx, d.session(), row, next.Size)
 	if err != nil {
-		m.keeper.store.Discard(next.Manifest)
+		m.discard(next, row.Record)
 		return nil, err
 	}
 	defer done()
@@ -190,17 +213,17 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 		return stored.LeftOut, nil
 	}
 	next.Number = origin.Number
-	if next.Manifest == stored.Manifest {
+	if next.Manifest == stored.Manifest && next.Patch == stored.patch {
 		next.TakenAt = takenAt
 	}
 	if next.Manifest != row.Manifest {
-		next.Nodes, err = m.replicate(ctx, d, row, next, storedAt)
+		next.Nodes, err = m.replicate(ctx, d, row, next, stored.storedAt)
 		if err != nil {
 			return nil, err
 		}
 	}
 	d.failedWrite = &failedWrite{number: next.Number, has: u.has}
-	if err := m.keeper.records.SetMemory(ctx, m.id, row.Epoch, row.Manifest, next); err != nil {
+	if err := m.record(ctx, row, next, stored); err != nil {
 		return nil, err
 	}
 	d.failedWrite = nil
@@ -210,13 +233,18 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 // keepLast discards a sync checkpoint that lacks keys, and returns the record that names the last checkpoint instead.
 // The calls since then have failed, while a key that was left out may hold what answered calls have written.
 func (m *memory) keepLast(last, lacking checkpoint.Record) checkpoint.Record {
-	if lacking.Manifest != last.Manifest {
-		m.keeper.store.Discard(lacking.Manifest)
-	}
+	m.discard(lacking, last)
 	next := lacking
-	next.Manifest, next.Size, next.StateDigest = last.Manifest, last.Size, last.StateDigest
+	next.Manifest, next.Patch, next.Size, next.StateDigest = last.Manifest, last.Patch, last.Size, last.StateDigest
 	next.Lost, next.LostUnknown = last.Lost, true // Hooks, and calls that haven't asked for the memory, may have changed it.
 	return next
+}
+
+// discard removes the files of a checkpoint that won't be recorded, unless they are those of the last one.
+func (m *memory) discard(refused, last checkpoint.Record) {
+	if refused.Manifest != last.Manifest {
+		m.keeper.store.Discard(refused.Manifest)
+	}
 }
 
 // settledRow returns the session's row, after making sure that no failed write to it can still take effect. The registry
@@ -237,7 +265,7 @@ func (m *memory) settledRow(ctx context.Context, d *dict) (checkpoint.Row, error
 
 // receive has the worker send a checkpoint to the store. It calls u.Taken, unless that is nil, before it returns.
 // isRefusal is true if the error comes from the store, and false if it comes from the worker.
-func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkpoint.Upload) (_ checkpoint.Stored, isRefusal bool, _ error) {
+func (m *memory) receive(ctx context.Context, d *dict, u checkpoint.Upload) (_ checkpoint.Stored, isRefusal bool, _ error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	tooSlow := time.AfterFunc(takeWait, func() {
@@ -252,8 +280,9 @@ func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkp
 	})
 	defer u.Taken()
 	var ofWorker error
+	ask := u.Ask
 	u.Ask = func(ctx context.Context, t checkpoint.Ticket) error {
-		ofWorker = d.save(ctx, w, t)
+		ofWorker = ask(ctx, t)
 		return ofWorker
 	}
 	stored, err := m.keeper.store.Receive(ctx, u)

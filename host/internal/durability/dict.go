@@ -33,13 +33,18 @@ type dict struct {
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
 	parked   sync.Map                   // a set of *pool.Grant: the calls that are blocked in awaitMove
 
-	askers askers
+	askers  askers
+	changes changes
 
-	// The session's lock guards the next four fields.
-	failedWrite  *failedWrite // the last checkpoint, if writing it to the registry has failed; otherwise nil
-	savedForMove []byte       // the save hook's result for a move; cleared when calls use the dict again
-	saves        uint64       // counts the checkpoints that this host has asked for
-	reported     string       // the problem that was logged last, so that it isn't logged again
+	// unconfirmed is the serial of a recorded checkpoint that has come with a result, until the worker is told; else zero.
+	unconfirmed atomic.Uint64
+
+	// The session's lock guards the next five fields.
+	failedWrite    *failedWrite // the last checkpoint, if writing it to the registry has failed; otherwise nil
+	savedForMove   []byte       // the save hook's result for a move; cleared when calls use the dict again
+	saves          uint64       // counts the checkpoints that this host has asked for
+	recordedSerial uint64       // of the last patch that went to the registry or the store
+	reported       string       // the problem that was logged last, so that it isn't logged again
 
 	awaySince time.Time // when lookAt first found the session gone from this node; only lookAt uses it
 	checkedAt time.Time // when checkForLoss last read the session's record; only lookAt uses it
@@ -51,6 +56,7 @@ type dict struct {
 	made         progress
 	saved        progress      // the value of made that the last recorded checkpoint includes
 	changedAt    time.Time     // when the oldest change outside any finished or running checkpoint was made; zero if none
+	lastChangeAt time.Time     // when the newest change was counted
 	unsavedSince time.Time     // when the oldest change outside any recorded checkpoint was made; see unsavedFor
 	notBefore    time.Time     // the earliest time at which a failed job is tried again
 	pause        time.Duration // the backoff after the last failed job
@@ -128,8 +134,17 @@ func (d *dict) markInherited() {
 
 // noteChange counts one change of the dict, and adds calls to the number of ended calls. It returns the new counts.
 func (d *dict) noteChange(calls uint64, now time.Time) progress {
+	made, _ := d.noteChangeAfter(calls, now)
+	return made
+}
+
+// noteChangeAfter is noteChange, and also returns when the change before this one was counted.
+func (d *dict) noteChangeAfter(calls uint64, now time.Time) (_ progress, previous time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if previous = d.lastChangeAt; now.After(previous) {
+		d.lastChangeAt = now
+	}
 	if d.made.changes == d.saved.changes {
 		d.unsavedSince = now
 	}
@@ -139,7 +154,7 @@ func (d *dict) noteChange(calls uint64, now time.Time) progress {
 	if d.changedAt.IsZero() {
 		d.changedAt = now
 	}
-	return d.made
+	return d.made, previous
 }
 
 // countRestore counts the restore hook's writes as a change of the dict, unless they're counted already. It must be called
@@ -169,6 +184,12 @@ func (d *dict) counted() progress {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.made
+}
+
+func (d *dict) savedProgress() progress {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.saved
 }
 
 // isSaved reports whether a recorded checkpoint includes all changes counted in p.
@@ -283,6 +304,7 @@ func (d *dict) failCheckpoint(err error) {
 	if reason := errdefs.ReasonOf(err); reason == errdefs.PayloadTooLarge || reason == errdefs.SessionQuota {
 		result = checkpointTooLarge
 	}
+	d.changes.forget()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.changedAt = time.Now().Add(-d.settings().Interval)

@@ -31,7 +31,8 @@ type opening struct {
 	Stay     uint64 `msgpack:"stay"`
 	Manifest []byte `msgpack:"manifest"` // the version id from basisOf that Open has returned to the worker
 	// TracksAskers says that the worker tells which calls have asked for this dict; see askers.
-	TracksAskers bool `msgpack:"tracks_askers"`
+	TracksAskers bool   `msgpack:"tracks_askers"`
+	Serial       uint64 `msgpack:"serial"` // by which the worker knows the checkpoint that it has loaded; see changes
 
 	id      driver.SessionID
 	epoch   uint64
@@ -48,6 +49,12 @@ type opened struct {
 	Ticket   []byte `msgpack:"ticket"`
 	Loss     *loss  `msgpack:"loss"`
 	IsSync   bool   `msgpack:"is_sync,omitempty"`
+}
+
+// held is the result of HoldTool.
+type held struct {
+	MaxPatch int  `msgpack:"max_patch"`
+	Attaches bool `msgpack:"attaches"`
 }
 
 // loss tells a worker what may be missing from the checkpoint that it loads.
@@ -111,6 +118,7 @@ func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 		if !d.isWanted() {
 			o.session.SetMemoryAt(o.grant.Member())
 		}
+		return msgpack.Marshal(held{MaxPatch: d.maxPatch(), Attaches: d.takesAttached()})
 	}
 	return msgpack.Marshal(nil)
 }
@@ -211,7 +219,7 @@ func (m *memory) open(ctx context.Context, o opening) (opened, error) {
 // basisOf returns an id for the version of the memory that a worker loads. It changes with each checkpoint, and whenever
 // another worker has had the memory. Hold compares it to detect an outdated load.
 func basisOf(row checkpoint.Row) []byte {
-	return binary.BigEndian.AppendUint64(row.Manifest[:], row.Stay)
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(row.Manifest[:], row.Patch.Digest()), row.Stay)
 }
 
 // lossOf returns the loss to report to a worker that loads the row's checkpoint, or nil if nothing is missing. To find out
@@ -307,6 +315,9 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 		m.keeper.warnOfAsync(member.Pool().Name(), m.id)
 	}
 	d := newDict(o.session, member, next)
+	if !row.Manifest.IsZero() {
+		d.changes.startFrom(o.Serial, false)
+	}
 	if lost != nil {
 		// Force a checkpoint, so that the notice of the loss is stored until a tool has read it.
 		d.noteChange(0, time.Now())

@@ -57,6 +57,7 @@ type Keeper struct {
 	offers   sync.Map         // a set of offer: the dicts that workers were told to load, and haven't confirmed
 	doubts   sync.Map         // doubtKey to *Doubt, for the Doubts that aren't settled
 	count    counters
+	patches  patchUse
 
 	loadCrashes  sync.Map // Session to *loadCrashes
 	asyncPools   sync.Map // the set of the names of the pools that warnOfAsync has warned about
@@ -92,7 +93,7 @@ func (k *Keeper) HasStore() bool { return k.store != nil && k.records != nil }
 func (k *Keeper) IsMajorityEnding() bool { return k.store.IsMajorityEnding() }
 
 // Run does the Keeper's background work until ctx ends: it takes checkpoints of idle sessions, puts sessions to sleep, and
-// drops the dicts of sessions that have ended. It doesn't poll while no session is awake.
+// drops the dicts of sessions that have ended. It doesn't poll while no session is awake, and no patch is to be folded.
 func (k *Keeper) Run(ctx context.Context) {
 	defer k.end()
 	for {
@@ -105,7 +106,8 @@ func (k *Keeper) Run(ctx context.Context) {
 		for sleep.For(ctx, lookEvery) {
 			awake := k.dicts()
 			k.look(ctx, awake)
-			if hasOffers := k.dropUnclaimed(ctx); !hasOffers && len(awake) == 0 {
+			k.foldIfDue(ctx)
+			if hasOffers := k.dropUnclaimed(ctx); !hasOffers && len(awake) == 0 && !k.patches.areMany() {
 				break
 			}
 		}
@@ -129,6 +131,9 @@ func (k *Keeper) Adopt(s Session) checkpoint.Record {
 	row, _ := k.records.Row(s.ID())
 	if !row.Exists() {
 		return row.Record
+	}
+	if k.patches.add(len(row.Patch)); k.patches.areMany() {
+		k.wake()
 	}
 	if d := k.dictOf(s.ID()); d != nil && d.stay == row.Stay {
 		d.setSession(s)

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -42,8 +41,8 @@ func (d *dict) mayRelay(err error) bool { return mayBeOfStore(err) && d.lastStor
 // receiveAnywhere has the worker send a checkpoint to this node's store. If the store refuses it, the worker sends it
 // again to another node with room, and receiveAnywhere also returns that node's id. No call may change the dict between
 // the attempts, so other nodes are tried only if u.Taken is nil, which means that the session's calls are still blocked.
-func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, row checkpoint.Row, u checkpoint.Upload) (checkpoint.Stored, string, error) {
-	stored, isRefusal, refusal := m.receive(ctx, d, w, u)
+func (m *memory) receiveAnywhere(ctx context.Context, d *dict, row checkpoint.Row, u checkpoint.Upload) (checkpoint.Stored, string, error) {
+	stored, isRefusal, refusal := m.receive(ctx, d, u)
 	if refusal == nil {
 		d.noteStorage(storedHere)
 	}
@@ -55,8 +54,9 @@ func (m *memory) receiveAnywhere(ctx context.Context, d *dict, w driver.Worker, 
 		d.noteStorage(relayDue)
 		return stored, "", refusal
 	}
+	d.changes.demandUpload()
 	for _, u.To = range nodes {
-		stored, isRefusal, err := m.receive(ctx, d, w, u)
+		stored, isRefusal, err := m.receive(ctx, d, u)
 		if err == nil {
 			d.noteStorage(storedElsewhere)
 			return stored, u.To, nil

@@ -166,11 +166,13 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 		return err
 	}
 	m.keeper.noteMissingFiles(d)
-	if d.is(dictSealed) && row.Asleep && d.isClean() && f == staysInWorker && !d.changesBetweenCalls() {
+	m.keeper.confirmAttached(ctx, d)
+	mayLack := !d.isClean() || d.changesBetweenCalls() || d.changes.needsReading()
+	if d.is(dictSealed) && row.Asleep && !mayLack && f == staysInWorker {
 		return nil
 	}
 	d.transition(dictSealed)
-	if !d.isClean() || d.changesBetweenCalls() {
+	if mayLack {
 		return m.saveAtRest(ctx, d, f)
 	}
 	return m.recordAsleep(ctx, row, f)
@@ -181,6 +183,7 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 func (k *Keeper) noteMissingFiles(d *dict) {
 	row, _ := k.records.Row(d.id)
 	if d.isClean() && !row.Manifest.IsZero() && !k.store.Has(row.Manifest) {
+		d.changes.demandUpload()
 		d.noteChange(0, time.Now())
 	}
 }

@@ -10,6 +10,8 @@ import (
 // counters are the totals since the host's start.
 type counters struct {
 	checkpoints, failedCheckpoints, writtenBytes, wakes, movesFromBusyHomes, lostCalls, uncountedLosses atomic.Uint64
+
+	toolTime, checkpointTime atomic.Int64 // nanoseconds
 }
 
 // MemoryStats has statistics about the sessions of this node that use session memory.
@@ -22,11 +24,14 @@ type MemoryStats struct {
 
 	Checkpoints       uint64
 	FailedCheckpoints uint64 // excludes failures that are retried at once, and those of a lost worker
-	WrittenBytes      uint64 // the total size of the new chunks that checkpoints have written
+	WrittenBytes      uint64 // the total size of the new chunks and patches that checkpoints have written
 	Wakes             uint64 // loads of a session's memory into a worker, apart from its first use
 	Moves             uint64 // moves of sessions from their busy home worker to a free worker
 	LostCalls         uint64
 	UncountedLosses   uint64 // loads of a checkpoint that may lack an unknown number of calls
+
+	// Of the calls whose answers have waited for a checkpoint: the time in their tools, and that of the checkpoints.
+	ToolTime, CheckpointTime time.Duration
 }
 
 // Stats returns the current MemoryStats. It reads the record of each session that uses its memory, and doesn't wait for
@@ -36,6 +41,7 @@ func (k *Keeper) Stats() MemoryStats {
 		Checkpoints: k.count.checkpoints.Load(), FailedCheckpoints: k.count.failedCheckpoints.Load(), WrittenBytes: k.count.writtenBytes.Load(),
 		Wakes: k.count.wakes.Load(), Moves: k.count.movesFromBusyHomes.Load(),
 		LostCalls: k.count.lostCalls.Load(), UncountedLosses: k.count.uncountedLosses.Load(),
+		ToolTime: time.Duration(k.count.toolTime.Load()), CheckpointTime: time.Duration(k.count.checkpointTime.Load()),
 	}
 	if k.records == nil {
 		return s

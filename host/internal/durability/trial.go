@@ -61,7 +61,7 @@ func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolSe
 		return cmp.Or(b.TakenAt.Compare(a.TakenAt), cmp.Compare(a.Session, b.Session))
 	})
 	// Copies of a session share one checkpoint, which needs to be loaded only once.
-	rows = slices.CompactFunc(rows, func(a, b checkpoint.Row) bool { return a.Manifest == b.Manifest })
+	rows = slices.CompactFunc(rows, func(a, b checkpoint.Row) bool { return a.Manifest == b.Manifest && a.Patch == b.Patch })
 	// In the order of their hashes, the older checkpoints that get loaded in time are a sample of all ages.
 	slices.SortFunc(rows[min(len(rows), trialCheckpoints):], func(a, b checkpoint.Row) int {
 		return bytes.Compare(a.Manifest[:], b.Manifest[:])

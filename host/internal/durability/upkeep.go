@@ -50,6 +50,7 @@ func (k *Keeper) look(ctx context.Context, awake []*dict) {
 func (k *Keeper) lookAt(ctx context.Context, member *pool.Member, dicts []*dict) {
 	isDead := poolset.WorkerHasEnded(member)
 	for _, d := range dicts {
+		k.confirmAttached(ctx, d)
 		if work := k.jobFor(d, time.Now(), isDead); work != nil {
 			k.runJob(ctx, d, work)
 		}

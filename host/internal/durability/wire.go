@@ -42,15 +42,24 @@ type dictRequest struct {
 	IsUnused bool             `msgpack:"is_unused,omitempty"`
 	IsSync   bool             `msgpack:"is_sync,omitempty"`
 	Call     string           `msgpack:"call,omitempty"`
-	Small    int              `msgpack:"small,omitempty"`
+
+	MaxPatch int    `msgpack:"max_patch,omitempty"`
+	Base     uint64 `msgpack:"base,omitempty"`
+	Attaches bool   `msgpack:"attaches,omitempty"`
+	ReadsAll bool   `msgpack:"reads_all,omitempty"`
+	Serial   uint64 `msgpack:"serial,omitempty"`
 }
 
-// saveResult is the result of saveTool.
-type saveResult struct {
-	IsPartial bool   `msgpack:"is_partial"`
-	IsInUse   bool   `msgpack:"is_in_use"` // a call that has asked for the dict is running, so no checkpoint was taken
-	Layout    []byte `msgpack:"layout"`
-	Chunk     []byte `msgpack:"chunk"`
+// takenCheckpoint is the result of saveTool, and the checkpoint that comes with a call's result.
+type takenCheckpoint struct {
+	IsInUse      bool   `msgpack:"is_in_use"` // a call that has asked for the dict is running, so no checkpoint was taken
+	IsPartial    bool   `msgpack:"is_partial"`
+	IsUnread     bool   `msgpack:"is_unread"`
+	IsPatch      bool   `msgpack:"is_patch"`
+	Serial       uint64 `msgpack:"serial"`
+	Base         uint64 `msgpack:"base"`
+	Patch        []byte `msgpack:"patch"`
+	Microseconds uint64 `msgpack:"microseconds"`
 }
 
 // worker returns the dict's worker. If the worker is still being reattached, the method first waits until it's ready.
@@ -68,35 +77,52 @@ func (d *dict) worker(ctx context.Context) (driver.Worker, error) {
 	return nil, errdefs.New(errdefs.WorkerCrashed, "worker %s, which had the session's memory, has ended", d.member.ID())
 }
 
-// save has the worker send a checkpoint to the store.
-func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) error {
-	saved := d.savedForMove
-	if saved == nil {
-		saved = d.session().Saved()
+// savedForRestore returns the save hook's result that the next checkpoint must have, or nil.
+func (d *dict) savedForRestore() []byte {
+	if d.savedForMove != nil {
+		return d.savedForMove
 	}
-	r := dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved, Number: d.saves}
+	return d.session().Saved()
+}
+
+// save has the worker send a checkpoint to the store. It returns errPatched if the worker has answered with a patch instead.
+func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket, readsAll bool) error {
+	r := dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: d.savedForRestore(), Number: d.saves}
 	unsaved, _ := d.unsaved()
 	r.IsLast, r.IsUnused, r.HasLoss = d.isEnding.Load(), d.isUnused(), unsaved.missedHooks > 0
-	r.IsSync = d.settings().Sync
-	if t.TakeSmall != nil {
-		r.Small = checkpoint.MaxSmall
-	}
+	r.IsSync, r.ReadsAll = d.settings().Sync, readsAll
+	r.MaxPatch, r.Base, r.Attaches = d.maxPatch(), d.changes.base(), d.takesAttached()
 	answer, err := ask(ctx, w, saveTool, r)
-	if err == nil {
-		var result saveResult
-		_ = msgpack.Unmarshal(answer, &result) // The answer is empty if a complete checkpoint went over the socket.
-		if result.IsInUse {
-			return errInUse
-		}
-		d.isPartial.Store(result.IsPartial)
-		if result.Chunk != nil && t.TakeSmall != nil {
-			t.TakeSmall(result.Layout, result.Chunk)
-		}
-	}
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
 		d.transition(dictMissing)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	var result takenCheckpoint
+	_ = msgpack.Unmarshal(answer, &result) // The answer may be empty if a complete checkpoint went over the socket.
+	if result.IsInUse {
+		return errInUse
+	}
+	d.isPartial.Store(result.IsPartial)
+	if !result.IsPatch {
+		d.changes.startFrom(result.Serial, result.IsUnread)
+		return nil
+	}
+	if r.MaxPatch == 0 {
+		return errdefs.New(errdefs.Protocol, "the worker has answered with a patch, where the host takes none")
+	}
+	if !d.changes.add(&result, 0) {
+		d.changes.forget() // A checkpoint that has come with a result meanwhile needn't have what this one has.
+	}
+	return errPatched
+}
+
+// confirmAttached tells the worker that the checkpoint which has come with its last result is recorded, unless it knows.
+func (k *Keeper) confirmAttached(ctx context.Context, d *dict) {
+	if serial, w := d.unconfirmed.Swap(0), d.member.Worker(); serial != 0 && w != nil {
+		k.tell(ctx, w, confirmTool, dictRequest{Session: d.id, Stay: d.stay, Serial: serial})
+	}
 }
 
 // confirm tells the worker that the dict's last checkpoint is recorded, and doesn't wait for an answer. A lost message is

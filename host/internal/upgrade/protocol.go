@@ -20,8 +20,6 @@ const (
 	// the place of goLine. A block with the sessions that have left their homes then comes before the kept results.
 	takesSessionsWord  = "+sessions"
 	goWithSessionsLine = "go with sessions\n"
-	// readsJournalWord is another such word: the successor opens a memory store that has a journal.
-	readsJournalWord = "+journal"
 	// maxPoolsLine is room for some 80,000 pools, in bytes.
 	maxPoolsLine = 1 << 20
 	// unstatedRules is the newest version that a program without that line knows.

@@ -93,9 +93,6 @@ func (s *Successor) TakesPort() bool { return s.takesPort }
 // Lacks reports whether the successor has stated its pools, and this word isn't among them.
 func (s *Successor) Lacks(pool string) bool { return s.pools != nil && !slices.Contains(s.pools, pool) }
 
-// ReadsJournal reports whether the successor opens a memory store that has a journal.
-func (s *Successor) ReadsJournal() bool { return slices.Contains(s.pools, readsJournalWord) }
-
 // CheckRules fails with version_mismatch if the successor can't open a registry with this version of the rules.
 func (s *Successor) CheckRules(level uint32) error {
 	if level <= s.rules {

@@ -950,8 +950,10 @@ type End struct {
 	Revoked bool `protobuf:"varint,4,opt,name=revoked,proto3" json:"revoked,omitempty"`
 	// The call has asked for its session's memory, and the worker tracks that (proto/MEMORY.md).
 	AskedForMemory bool `protobuf:"varint,5,opt,name=asked_for_memory,json=askedForMemory,proto3" json:"asked_for_memory,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The checkpoint of that memory after the call, in msgpack (proto/MEMORY.md); empty: the host has to ask for it.
+	Checkpoint    []byte `protobuf:"bytes,6,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *End) Reset() {
@@ -1017,6 +1019,13 @@ func (x *End) GetAskedForMemory() bool {
 		return x.AskedForMemory
 	}
 	return false
+}
+
+func (x *End) GetCheckpoint() []byte {
+	if x != nil {
+		return x.Checkpoint
+	}
+	return nil
 }
 
 // Cancel asks the callee to stop.
@@ -1439,13 +1448,16 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x04idle\x18\x02 \x01(\bR\x04idle\" \n" +
 	"\x04Data\x12\x18\n" +
 	"\apayload\x18\x01 \x01(\fR\apayload\"\v\n" +
-	"\tHalfClose\"\xb4\x01\n" +
+	"\tHalfClose\"\xd4\x01\n" +
 	"\x03End\x12\x18\n" +
 	"\apayload\x18\x01 \x01(\fR\apayload\x12(\n" +
 	"\x05error\x18\x02 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\x12%\n" +
 	"\x04loan\x18\x03 \x01(\v2\x11.snakepit.v1.LoanR\x04loan\x12\x18\n" +
 	"\arevoked\x18\x04 \x01(\bR\arevoked\x12(\n" +
-	"\x10asked_for_memory\x18\x05 \x01(\bR\x0easkedForMemory\" \n" +
+	"\x10asked_for_memory\x18\x05 \x01(\bR\x0easkedForMemory\x12\x1e\n" +
+	"\n" +
+	"checkpoint\x18\x06 \x01(\fR\n" +
+	"checkpoint\" \n" +
 	"\x06Cancel\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\"\x1e\n" +
 	"\x06Credit\x12\x14\n" +

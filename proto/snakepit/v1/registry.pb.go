@@ -203,6 +203,7 @@ type RegistryCommand struct {
 	//	*RegistryCommand_SetMemory
 	//	*RegistryCommand_SetMemoryNodes
 	//	*RegistryCommand_OpenCopy
+	//	*RegistryCommand_PatchMemory
 	Command       isRegistryCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -504,6 +505,15 @@ func (x *RegistryCommand) GetOpenCopy() *OpenCopy {
 	return nil
 }
 
+func (x *RegistryCommand) GetPatchMemory() *PatchMemory {
+	if x != nil {
+		if x, ok := x.Command.(*RegistryCommand_PatchMemory); ok {
+			return x.PatchMemory
+		}
+	}
+	return nil
+}
+
 type isRegistryCommand_Command interface {
 	isRegistryCommand_Command()
 }
@@ -648,6 +658,11 @@ type RegistryCommand_OpenCopy struct {
 	OpenCopy *OpenCopy `protobuf:"bytes,152,opt,name=open_copy,json=openCopy,proto3,oneof"`
 }
 
+type RegistryCommand_PatchMemory struct {
+	// Records a small change of a session's memory.
+	PatchMemory *PatchMemory `protobuf:"bytes,180,opt,name=patch_memory,json=patchMemory,proto3,oneof"`
+}
+
 func (*RegistryCommand_OpenSession) isRegistryCommand_Command() {}
 
 func (*RegistryCommand_BindSession) isRegistryCommand_Command() {}
@@ -703,6 +718,8 @@ func (*RegistryCommand_SetMemory) isRegistryCommand_Command() {}
 func (*RegistryCommand_SetMemoryNodes) isRegistryCommand_Command() {}
 
 func (*RegistryCommand_OpenCopy) isRegistryCommand_Command() {}
+
+func (*RegistryCommand_PatchMemory) isRegistryCommand_Command() {}
 
 // OpenSession records a session, unless one of its id is there already.
 type OpenSession struct {
@@ -4451,7 +4468,9 @@ type MemoryRecord struct {
 	// Further calls may be lost, which no host has counted.
 	LostUnknown bool `protobuf:"varint,13,opt,name=lost_unknown,json=lostUnknown,proto3" json:"lost_unknown,omitempty"`
 	// For people: the last attempt at a checkpoint of the worker's memory has failed.
-	Failing       bool `protobuf:"varint,14,opt,name=failing,proto3" json:"failing,omitempty"`
+	Failing bool `protobuf:"varint,14,opt,name=failing,proto3" json:"failing,omitempty"`
+	// Makes the last checkpoint from that of the manifest, as proto/MEMORY.md says; at most 32 KiB.
+	Patch         []byte `protobuf:"bytes,180,opt,name=patch,proto3" json:"patch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4584,6 +4603,13 @@ func (x *MemoryRecord) GetFailing() bool {
 	return false
 }
 
+func (x *MemoryRecord) GetPatch() []byte {
+	if x != nil {
+		return x.Patch
+	}
+	return nil
+}
+
 // SetMemory replaces the record of a session's memory. The session keeps its epoch.
 type SetMemory struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4657,6 +4683,97 @@ func (x *SetMemory) GetMemory() *MemoryRecord {
 	return nil
 }
 
+// PatchMemory replaces the record of a session's memory by one whose patch has a further change.
+type PatchMemory struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The epoch that the session must have.
+	Epoch uint64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The manifest that the present record must have.
+	FromManifest []byte `protobuf:"bytes,3,opt,name=from_manifest,json=fromManifest,proto3" json:"from_manifest,omitempty"`
+	// The XXH64 that the present record's patch must have.
+	FromPatch uint64 `protobuf:"fixed64,4,opt,name=from_patch,json=fromPatch,proto3" json:"from_patch,omitempty"`
+	// Makes the new checkpoint from the last one.
+	Change []byte `protobuf:"bytes,5,opt,name=change,proto3" json:"change,omitempty"`
+	// The new record, with a higher number, and without manifest, patch and nodes.
+	Memory        *MemoryRecord `protobuf:"bytes,6,opt,name=memory,proto3" json:"memory,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PatchMemory) Reset() {
+	*x = PatchMemory{}
+	mi := &file_snakepit_v1_registry_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PatchMemory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PatchMemory) ProtoMessage() {}
+
+func (x *PatchMemory) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_registry_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PatchMemory.ProtoReflect.Descriptor instead.
+func (*PatchMemory) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *PatchMemory) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *PatchMemory) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *PatchMemory) GetFromManifest() []byte {
+	if x != nil {
+		return x.FromManifest
+	}
+	return nil
+}
+
+func (x *PatchMemory) GetFromPatch() uint64 {
+	if x != nil {
+		return x.FromPatch
+	}
+	return 0
+}
+
+func (x *PatchMemory) GetChange() []byte {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *PatchMemory) GetMemory() *MemoryRecord {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
 // SetMemoryNodes says which nodes have a session's checkpoint.
 type SetMemoryNodes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4672,7 +4789,7 @@ type SetMemoryNodes struct {
 
 func (x *SetMemoryNodes) Reset() {
 	*x = SetMemoryNodes{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[52]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4684,7 +4801,7 @@ func (x *SetMemoryNodes) String() string {
 func (*SetMemoryNodes) ProtoMessage() {}
 
 func (x *SetMemoryNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[52]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4697,7 +4814,7 @@ func (x *SetMemoryNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetMemoryNodes.ProtoReflect.Descriptor instead.
 func (*SetMemoryNodes) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{52}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SetMemoryNodes) GetId() string {
@@ -4741,7 +4858,7 @@ type OpenCopy struct {
 
 func (x *OpenCopy) Reset() {
 	*x = OpenCopy{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[53]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4753,7 +4870,7 @@ func (x *OpenCopy) String() string {
 func (*OpenCopy) ProtoMessage() {}
 
 func (x *OpenCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[53]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4766,7 +4883,7 @@ func (x *OpenCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenCopy.ProtoReflect.Descriptor instead.
 func (*OpenCopy) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{53}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *OpenCopy) GetSource() string {
@@ -4813,7 +4930,7 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x1a\n" +
 	"\banswered\x18\x03 \x01(\x04R\banswered\x128\n" +
-	"\bcommands\x18\x04 \x03(\v2\x1c.snakepit.v1.RegistryCommandR\bcommands\"\xbb\x0e\n" +
+	"\bcommands\x18\x04 \x03(\v2\x1c.snakepit.v1.RegistryCommandR\bcommands\"\xfb\x0e\n" +
 	"\x0fRegistryCommand\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12=\n" +
 	"\fopen_session\x18\x02 \x01(\v2\x18.snakepit.v1.OpenSessionH\x00R\vopenSession\x12=\n" +
@@ -4850,7 +4967,8 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\n" +
 	"set_memory\x18\x96\x01 \x01(\v2\x16.snakepit.v1.SetMemoryH\x00R\tsetMemory\x12H\n" +
 	"\x10set_memory_nodes\x18\x97\x01 \x01(\v2\x1b.snakepit.v1.SetMemoryNodesH\x00R\x0esetMemoryNodes\x125\n" +
-	"\topen_copy\x18\x98\x01 \x01(\v2\x15.snakepit.v1.OpenCopyH\x00R\bopenCopyB\t\n" +
+	"\topen_copy\x18\x98\x01 \x01(\v2\x15.snakepit.v1.OpenCopyH\x00R\bopenCopy\x12>\n" +
+	"\fpatch_memory\x18\xb4\x01 \x01(\v2\x18.snakepit.v1.PatchMemoryH\x00R\vpatchMemoryB\t\n" +
 	"\acommand\"q\n" +
 	"\vOpenSession\x124\n" +
 	"\asession\x18\x01 \x01(\v2\x1a.snakepit.v1.SessionRecordR\asession\x12\x14\n" +
@@ -5137,7 +5255,7 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x0eSnapshotClaims\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\x06R\x05start\x12\x12\n" +
-	"\x04rows\x18\x03 \x01(\fR\x04rows\"\x8a\x03\n" +
+	"\x04rows\x18\x03 \x01(\fR\x04rows\"\xa1\x03\n" +
 	"\fMemoryRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x1a\n" +
 	"\bmanifest\x18\x02 \x01(\fR\bmanifest\x12\x12\n" +
@@ -5153,12 +5271,21 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x04sync\x18\v \x01(\bR\x04sync\x12\x12\n" +
 	"\x04lost\x18\f \x01(\x04R\x04lost\x12!\n" +
 	"\flost_unknown\x18\r \x01(\bR\vlostUnknown\x12\x18\n" +
-	"\afailing\x18\x0e \x01(\bR\afailing\"\x89\x01\n" +
+	"\afailing\x18\x0e \x01(\bR\afailing\x12\x15\n" +
+	"\x05patch\x18\xb4\x01 \x01(\fR\x05patch\"\x89\x01\n" +
 	"\tSetMemory\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12#\n" +
 	"\rfrom_manifest\x18\x03 \x01(\fR\ffromManifest\x121\n" +
-	"\x06memory\x18\x04 \x01(\v2\x19.snakepit.v1.MemoryRecordR\x06memory\"R\n" +
+	"\x06memory\x18\x04 \x01(\v2\x19.snakepit.v1.MemoryRecordR\x06memory\"\xc2\x01\n" +
+	"\vPatchMemory\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12#\n" +
+	"\rfrom_manifest\x18\x03 \x01(\fR\ffromManifest\x12\x1d\n" +
+	"\n" +
+	"from_patch\x18\x04 \x01(\x06R\tfromPatch\x12\x16\n" +
+	"\x06change\x18\x05 \x01(\fR\x06change\x121\n" +
+	"\x06memory\x18\x06 \x01(\v2\x19.snakepit.v1.MemoryRecordR\x06memory\"R\n" +
 	"\x0eSetMemoryNodes\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bmanifest\x18\x02 \x01(\fR\bmanifest\x12\x14\n" +
@@ -5191,7 +5318,7 @@ func file_snakepit_v1_registry_proto_rawDescGZIP() []byte {
 }
 
 var file_snakepit_v1_registry_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_snakepit_v1_registry_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_snakepit_v1_registry_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_snakepit_v1_registry_proto_goTypes = []any{
 	(NodeStatus)(0),               // 0: snakepit.v1.NodeStatus
 	(*RegistryEntry)(nil),         // 1: snakepit.v1.RegistryEntry
@@ -5246,14 +5373,15 @@ var file_snakepit_v1_registry_proto_goTypes = []any{
 	(*SnapshotClaims)(nil),        // 50: snakepit.v1.SnapshotClaims
 	(*MemoryRecord)(nil),          // 51: snakepit.v1.MemoryRecord
 	(*SetMemory)(nil),             // 52: snakepit.v1.SetMemory
-	(*SetMemoryNodes)(nil),        // 53: snakepit.v1.SetMemoryNodes
-	(*OpenCopy)(nil),              // 54: snakepit.v1.OpenCopy
-	nil,                           // 55: snakepit.v1.SetPoolOverride.KnobsEntry
-	nil,                           // 56: snakepit.v1.SetPoolOverride.FormerEntry
-	nil,                           // 57: snakepit.v1.SessionRecord.MetadataEntry
-	(*durationpb.Duration)(nil),   // 58: google.protobuf.Duration
-	(*OfferedTool)(nil),           // 59: snakepit.v1.OfferedTool
-	(*timestamppb.Timestamp)(nil), // 60: google.protobuf.Timestamp
+	(*PatchMemory)(nil),           // 53: snakepit.v1.PatchMemory
+	(*SetMemoryNodes)(nil),        // 54: snakepit.v1.SetMemoryNodes
+	(*OpenCopy)(nil),              // 55: snakepit.v1.OpenCopy
+	nil,                           // 56: snakepit.v1.SetPoolOverride.KnobsEntry
+	nil,                           // 57: snakepit.v1.SetPoolOverride.FormerEntry
+	nil,                           // 58: snakepit.v1.SessionRecord.MetadataEntry
+	(*durationpb.Duration)(nil),   // 59: google.protobuf.Duration
+	(*OfferedTool)(nil),           // 60: snakepit.v1.OfferedTool
+	(*timestamppb.Timestamp)(nil), // 61: google.protobuf.Timestamp
 }
 var file_snakepit_v1_registry_proto_depIdxs = []int32{
 	2,  // 0: snakepit.v1.RegistryEntry.commands:type_name -> snakepit.v1.RegistryCommand
@@ -5283,61 +5411,63 @@ var file_snakepit_v1_registry_proto_depIdxs = []int32{
 	40, // 24: snakepit.v1.RegistryCommand.write_record:type_name -> snakepit.v1.WriteRecord
 	42, // 25: snakepit.v1.RegistryCommand.write_claims:type_name -> snakepit.v1.WriteClaims
 	52, // 26: snakepit.v1.RegistryCommand.set_memory:type_name -> snakepit.v1.SetMemory
-	53, // 27: snakepit.v1.RegistryCommand.set_memory_nodes:type_name -> snakepit.v1.SetMemoryNodes
-	54, // 28: snakepit.v1.RegistryCommand.open_copy:type_name -> snakepit.v1.OpenCopy
-	30, // 29: snakepit.v1.OpenSession.session:type_name -> snakepit.v1.SessionRecord
-	31, // 30: snakepit.v1.ClaimProcess.process:type_name -> snakepit.v1.WorkerProcess
-	29, // 31: snakepit.v1.RegisterNode.node:type_name -> snakepit.v1.NodeRecord
-	0,  // 32: snakepit.v1.SetNodeStatus.status:type_name -> snakepit.v1.NodeStatus
-	14, // 33: snakepit.v1.Rehome.moves:type_name -> snakepit.v1.MoveSession
-	16, // 34: snakepit.v1.SetState.changes:type_name -> snakepit.v1.StateChange
-	58, // 35: snakepit.v1.PauseNode.within:type_name -> google.protobuf.Duration
-	58, // 36: snakepit.v1.SetRehomeAfter.after:type_name -> google.protobuf.Duration
-	58, // 37: snakepit.v1.SetLeaseLength.length:type_name -> google.protobuf.Duration
-	30, // 38: snakepit.v1.RestoreSession.session:type_name -> snakepit.v1.SessionRecord
-	59, // 39: snakepit.v1.ToolSet.tools:type_name -> snakepit.v1.OfferedTool
-	55, // 40: snakepit.v1.SetPoolOverride.knobs:type_name -> snakepit.v1.SetPoolOverride.KnobsEntry
-	56, // 41: snakepit.v1.SetPoolOverride.former:type_name -> snakepit.v1.SetPoolOverride.FormerEntry
-	0,  // 42: snakepit.v1.NodeRecord.status:type_name -> snakepit.v1.NodeStatus
-	58, // 43: snakepit.v1.NodeRecord.rehome_after:type_name -> google.protobuf.Duration
-	58, // 44: snakepit.v1.NodeRecord.pause:type_name -> google.protobuf.Duration
-	58, // 45: snakepit.v1.NodeRecord.lease_length:type_name -> google.protobuf.Duration
-	58, // 46: snakepit.v1.SessionRecord.ttl:type_name -> google.protobuf.Duration
-	57, // 47: snakepit.v1.SessionRecord.metadata:type_name -> snakepit.v1.SessionRecord.MetadataEntry
-	60, // 48: snakepit.v1.SessionRecord.opened_at:type_name -> google.protobuf.Timestamp
-	28, // 49: snakepit.v1.SessionRecord.state:type_name -> snakepit.v1.StateEntry
-	51, // 50: snakepit.v1.SessionRecord.memory:type_name -> snakepit.v1.MemoryRecord
-	30, // 51: snakepit.v1.RegistryOutcome.session:type_name -> snakepit.v1.SessionRecord
-	31, // 52: snakepit.v1.RegistryOutcome.process:type_name -> snakepit.v1.WorkerProcess
-	29, // 53: snakepit.v1.RegistryOutcome.node:type_name -> snakepit.v1.NodeRecord
-	46, // 54: snakepit.v1.RegistryOutcome.claims:type_name -> snakepit.v1.ClaimRefusals
-	36, // 55: snakepit.v1.RegistryRecord.header:type_name -> snakepit.v1.SnapshotHeader
-	30, // 56: snakepit.v1.RegistryRecord.session:type_name -> snakepit.v1.SessionRecord
-	31, // 57: snakepit.v1.RegistryRecord.process:type_name -> snakepit.v1.WorkerProcess
-	37, // 58: snakepit.v1.RegistryRecord.origin:type_name -> snakepit.v1.SnapshotOrigin
-	39, // 59: snakepit.v1.RegistryRecord.end:type_name -> snakepit.v1.SnapshotEnd
-	29, // 60: snakepit.v1.RegistryRecord.node:type_name -> snakepit.v1.NodeRecord
-	34, // 61: snakepit.v1.RegistryRecord.offer:type_name -> snakepit.v1.SnapshotOffer
-	35, // 62: snakepit.v1.RegistryRecord.token:type_name -> snakepit.v1.SnapshotToken
-	27, // 63: snakepit.v1.RegistryRecord.override:type_name -> snakepit.v1.SetPoolOverride
-	41, // 64: snakepit.v1.RegistryRecord.shared:type_name -> snakepit.v1.SnapshotRecord
-	49, // 65: snakepit.v1.RegistryRecord.claim_clock:type_name -> snakepit.v1.SnapshotClaimClock
-	50, // 66: snakepit.v1.RegistryRecord.claims:type_name -> snakepit.v1.SnapshotClaims
-	38, // 67: snakepit.v1.SnapshotOrigin.outcomes:type_name -> snakepit.v1.SnapshotOutcome
-	32, // 68: snakepit.v1.SnapshotOutcome.outcome:type_name -> snakepit.v1.RegistryOutcome
-	43, // 69: snakepit.v1.WriteClaims.advance:type_name -> snakepit.v1.AdvanceClaimClock
-	45, // 70: snakepit.v1.WriteClaims.ends:type_name -> snakepit.v1.EndClaim
-	44, // 71: snakepit.v1.WriteClaims.claims:type_name -> snakepit.v1.NewClaim
-	47, // 72: snakepit.v1.ClaimRefusals.refusals:type_name -> snakepit.v1.ClaimRefusal
-	48, // 73: snakepit.v1.ClaimRefusal.held:type_name -> snakepit.v1.HeldClaim
-	60, // 74: snakepit.v1.MemoryRecord.taken_at:type_name -> google.protobuf.Timestamp
-	51, // 75: snakepit.v1.SetMemory.memory:type_name -> snakepit.v1.MemoryRecord
-	60, // 76: snakepit.v1.OpenCopy.opened_at:type_name -> google.protobuf.Timestamp
-	77, // [77:77] is the sub-list for method output_type
-	77, // [77:77] is the sub-list for method input_type
-	77, // [77:77] is the sub-list for extension type_name
-	77, // [77:77] is the sub-list for extension extendee
-	0,  // [0:77] is the sub-list for field type_name
+	54, // 27: snakepit.v1.RegistryCommand.set_memory_nodes:type_name -> snakepit.v1.SetMemoryNodes
+	55, // 28: snakepit.v1.RegistryCommand.open_copy:type_name -> snakepit.v1.OpenCopy
+	53, // 29: snakepit.v1.RegistryCommand.patch_memory:type_name -> snakepit.v1.PatchMemory
+	30, // 30: snakepit.v1.OpenSession.session:type_name -> snakepit.v1.SessionRecord
+	31, // 31: snakepit.v1.ClaimProcess.process:type_name -> snakepit.v1.WorkerProcess
+	29, // 32: snakepit.v1.RegisterNode.node:type_name -> snakepit.v1.NodeRecord
+	0,  // 33: snakepit.v1.SetNodeStatus.status:type_name -> snakepit.v1.NodeStatus
+	14, // 34: snakepit.v1.Rehome.moves:type_name -> snakepit.v1.MoveSession
+	16, // 35: snakepit.v1.SetState.changes:type_name -> snakepit.v1.StateChange
+	59, // 36: snakepit.v1.PauseNode.within:type_name -> google.protobuf.Duration
+	59, // 37: snakepit.v1.SetRehomeAfter.after:type_name -> google.protobuf.Duration
+	59, // 38: snakepit.v1.SetLeaseLength.length:type_name -> google.protobuf.Duration
+	30, // 39: snakepit.v1.RestoreSession.session:type_name -> snakepit.v1.SessionRecord
+	60, // 40: snakepit.v1.ToolSet.tools:type_name -> snakepit.v1.OfferedTool
+	56, // 41: snakepit.v1.SetPoolOverride.knobs:type_name -> snakepit.v1.SetPoolOverride.KnobsEntry
+	57, // 42: snakepit.v1.SetPoolOverride.former:type_name -> snakepit.v1.SetPoolOverride.FormerEntry
+	0,  // 43: snakepit.v1.NodeRecord.status:type_name -> snakepit.v1.NodeStatus
+	59, // 44: snakepit.v1.NodeRecord.rehome_after:type_name -> google.protobuf.Duration
+	59, // 45: snakepit.v1.NodeRecord.pause:type_name -> google.protobuf.Duration
+	59, // 46: snakepit.v1.NodeRecord.lease_length:type_name -> google.protobuf.Duration
+	59, // 47: snakepit.v1.SessionRecord.ttl:type_name -> google.protobuf.Duration
+	58, // 48: snakepit.v1.SessionRecord.metadata:type_name -> snakepit.v1.SessionRecord.MetadataEntry
+	61, // 49: snakepit.v1.SessionRecord.opened_at:type_name -> google.protobuf.Timestamp
+	28, // 50: snakepit.v1.SessionRecord.state:type_name -> snakepit.v1.StateEntry
+	51, // 51: snakepit.v1.SessionRecord.memory:type_name -> snakepit.v1.MemoryRecord
+	30, // 52: snakepit.v1.RegistryOutcome.session:type_name -> snakepit.v1.SessionRecord
+	31, // 53: snakepit.v1.RegistryOutcome.process:type_name -> snakepit.v1.WorkerProcess
+	29, // 54: snakepit.v1.RegistryOutcome.node:type_name -> snakepit.v1.NodeRecord
+	46, // 55: snakepit.v1.RegistryOutcome.claims:type_name -> snakepit.v1.ClaimRefusals
+	36, // 56: snakepit.v1.RegistryRecord.header:type_name -> snakepit.v1.SnapshotHeader
+	30, // 57: snakepit.v1.RegistryRecord.session:type_name -> snakepit.v1.SessionRecord
+	31, // 58: snakepit.v1.RegistryRecord.process:type_name -> snakepit.v1.WorkerProcess
+	37, // 59: snakepit.v1.RegistryRecord.origin:type_name -> snakepit.v1.SnapshotOrigin
+	39, // 60: snakepit.v1.RegistryRecord.end:type_name -> snakepit.v1.SnapshotEnd
+	29, // 61: snakepit.v1.RegistryRecord.node:type_name -> snakepit.v1.NodeRecord
+	34, // 62: snakepit.v1.RegistryRecord.offer:type_name -> snakepit.v1.SnapshotOffer
+	35, // 63: snakepit.v1.RegistryRecord.token:type_name -> snakepit.v1.SnapshotToken
+	27, // 64: snakepit.v1.RegistryRecord.override:type_name -> snakepit.v1.SetPoolOverride
+	41, // 65: snakepit.v1.RegistryRecord.shared:type_name -> snakepit.v1.SnapshotRecord
+	49, // 66: snakepit.v1.RegistryRecord.claim_clock:type_name -> snakepit.v1.SnapshotClaimClock
+	50, // 67: snakepit.v1.RegistryRecord.claims:type_name -> snakepit.v1.SnapshotClaims
+	38, // 68: snakepit.v1.SnapshotOrigin.outcomes:type_name -> snakepit.v1.SnapshotOutcome
+	32, // 69: snakepit.v1.SnapshotOutcome.outcome:type_name -> snakepit.v1.RegistryOutcome
+	43, // 70: snakepit.v1.WriteClaims.advance:type_name -> snakepit.v1.AdvanceClaimClock
+	45, // 71: snakepit.v1.WriteClaims.ends:type_name -> snakepit.v1.EndClaim
+	44, // 72: snakepit.v1.WriteClaims.claims:type_name -> snakepit.v1.NewClaim
+	47, // 73: snakepit.v1.ClaimRefusals.refusals:type_name -> snakepit.v1.ClaimRefusal
+	48, // 74: snakepit.v1.ClaimRefusal.held:type_name -> snakepit.v1.HeldClaim
+	61, // 75: snakepit.v1.MemoryRecord.taken_at:type_name -> google.protobuf.Timestamp
+	51, // 76: snakepit.v1.SetMemory.memory:type_name -> snakepit.v1.MemoryRecord
+	51, // 77: snakepit.v1.PatchMemory.memory:type_name -> snakepit.v1.MemoryRecord
+	61, // 78: snakepit.v1.OpenCopy.opened_at:type_name -> google.protobuf.Timestamp
+	79, // [79:79] is the sub-list for method output_type
+	79, // [79:79] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_registry_proto_init() }
@@ -5375,6 +5505,7 @@ func file_snakepit_v1_registry_proto_init() {
 		(*RegistryCommand_SetMemory)(nil),
 		(*RegistryCommand_SetMemoryNodes)(nil),
 		(*RegistryCommand_OpenCopy)(nil),
+		(*RegistryCommand_PatchMemory)(nil),
 	}
 	file_snakepit_v1_registry_proto_msgTypes[15].OneofWrappers = []any{}
 	file_snakepit_v1_registry_proto_msgTypes[32].OneofWrappers = []any{
@@ -5399,7 +5530,7 @@ func file_snakepit_v1_registry_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_registry_proto_rawDesc), len(file_snakepit_v1_registry_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   57,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

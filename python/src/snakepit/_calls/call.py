@@ -203,6 +203,10 @@ class Call:
     """The empty memory of a close hook whose worker doesn't have the session's."""
     has_asked_for_memory = False
     """It counts among the askers of its session's dict, and its end says so."""
+    end_asker: Callable[[Call, bytes], None]
+    """Sends the result of such a call; the dispatcher sets it when the call asks."""
+    checkpoint = b""
+    """The encoded checkpoint that goes with its end."""
     host_time = 0.0
     """The seconds that its calls of host tools took."""
     _under_way: Context | None = None
@@ -479,7 +483,12 @@ class Call:
             asked.abandon()
         if self._scratch is not None:  # before the end is sent: the caller finds it gone
             self._remove_scratch(self._scratch)
-        self.link.end(payload, None if failure is None else self._error(failure))
+        if failure is not None:
+            self.link.end(payload, self._error(failure))
+        elif self.has_asked_for_memory:
+            self.end_asker(self, payload)
+        else:
+            self.link.end(payload, None)
         if self._children is not None:
             self._children.end()
 

@@ -167,7 +167,10 @@ class Dispatcher:
                 self._memory_requests()  # the first checkpoint would wait for these imports
         stay, asker = self.memories().find(call)
         if stay.askers is not None and not call.in_child():
-            stay.askers.add(self._begun_in(call.request.session) if asker.ended else [asker])
+            askers = self._begun_in(call.request.session) if asker.ended else [asker]
+            for each in askers:
+                each.end_asker = self.memories().end_asker
+            stay.askers.add(askers)
         return stay
 
     def _begun_in(self, session: str) -> list[Call]:

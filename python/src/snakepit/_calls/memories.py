@@ -15,6 +15,7 @@ import msgspec
 from snakepit import errors
 from snakepit._api.adapter import Adapter
 from snakepit._api.context import Context, running
+from snakepit._calls import attached
 from snakepit._calls.batchport import BatchPort
 from snakepit._calls.call import IN_CHILD, Call
 from snakepit._calls.migration import Migration
@@ -70,6 +71,11 @@ class _Opened(msgspec.Struct):
     is_sync: bool = False
 
 
+class _Held(msgspec.Struct):
+    max_patch: int = 0
+    attaches: bool = False
+
+
 @dataclass(slots=True, eq=False)
 class _Turn:
     """One thread's right to go through the steps for a session."""
@@ -97,6 +103,8 @@ class _Rereader:
 
 class Memories:
     """The dicts of a worker's sessions."""
+
+    end_asker: Final = staticmethod(attached.end)
 
     def __init__(
         self,
@@ -241,8 +249,11 @@ class Memories:
             with self._lock:
                 self.stays[session] = stay
         stay.is_sync = opened.is_sync
-        held = {"stay": opened.stay, "manifest": opened.manifest or b""}
-        call.ask(memorytools.HOLD, {**held, "tracks_askers": stay.askers is not None})
+        held: dict[str, object] = {"stay": opened.stay, "manifest": opened.manifest or b""}
+        held |= {"tracks_askers": stay.askers is not None, "serial": stay.tracker.baseline.serial}
+        terms = msgspec.convert(call.ask(memorytools.HOLD, held) or {}, _Held)
+        if call.link.max_payload >= 2 * terms.max_patch:
+            stay.max_patch, stay.attaches = terms.max_patch, terms.attaches
         stay.epoch = stay.held_epoch = call.request.epoch
         return stay
 
@@ -260,6 +271,7 @@ class Memories:
         stay = Stay(
             opened.stay, memory, combined(image.layout.loss, loss), size=image.layout.size()
         )
+        stay.tracker.note(*image.as_read)
         stay.folder = self.folder_of(call.request.session)
         if self._has_restore_hook and image.saved and image.saved.session == call.request.session:
             stay.saved = image.saved

@@ -14,11 +14,12 @@ from snakepit import errors
 from snakepit._calls import threadlimit, wire
 from snakepit._calls.call import Call, stopped
 from snakepit._sessions import memorytools
-from snakepit._sessions.memory import layout, plain
 from snakepit._sessions.memory.askers import Read
-from snakepit._sessions.memory.memory import renew_trials
-from snakepit._sessions.memory.save import save
+from snakepit._sessions.memory.costs import largest_key
+from snakepit._sessions.memory.layout import Saved
+from snakepit._sessions.memory.save import Terms, save
 from snakepit._sessions.memory.store import Connection
+from snakepit._sessions.memory.tracker import Taken
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -26,14 +27,12 @@ if TYPE_CHECKING:
     from snakepit._calls.call import Link
     from snakepit._calls.memories import Memories
     from snakepit._calls.request import Request
-    from snakepit._sessions.memory.snapshot import Snapshot
     from snakepit._sessions.memory.stay import Stay
 
 _SAVE_THREADS: Final = 16
 _LINGER: Final = 0.1  # seconds for which a thread waits for the next job, which spares a start
 _MAX_WAITING: Final = 1024  # as many as a lane may have open
-_PARTIAL: Final = msgspec.msgpack.encode({"is_partial": True})
-_IN_USE: Final = msgspec.msgpack.encode({"is_in_use": True})
+_IN_USE: Final = msgspec.msgpack.encode(Taken(is_in_use=True))
 
 
 class _Arguments(msgspec.Struct):
@@ -48,7 +47,11 @@ class _Arguments(msgspec.Struct):
     has_loss: bool = False
     is_sync: bool = False
     call: str = ""
-    small: int = 0
+    max_patch: int = 0
+    base: int = 0
+    attaches: bool = False
+    reads_all: bool = False
+    serial: int = 0
 
 
 _decode_arguments: Final = msgspec.msgpack.Decoder(_Arguments).decode
@@ -84,11 +87,7 @@ class MemoryRequests:
             self._note_withheld(arguments)
             link.end(b"", None)
             return None
-        if link.max_payload < 2 * arguments.small:  # the answer needs room for the layout too
-            arguments.small = 0
         is_save = request.tool == memorytools.SAVE
-        if is_save and self._save_at_once(arguments, link):
-            return None
         call = link.call = Call(request, self._memories.load_tool, link, strict=True)
         queue, work = (self._saves, self._save) if is_save else (self._drops, self._drop)
         trouble = queue.add(partial(_answer, call, partial(work, call, arguments)))
@@ -113,52 +112,41 @@ class MemoryRequests:
 
     def _write(
         self, call: Call, stay: Stay, arguments: _Arguments, on_taken: Callable[[], None]
-    ) -> bytes | None:
+    ) -> bytes:
+        began = time.monotonic()
         self._begin_save(stay, arguments)
+        if call.link.max_payload < 2 * stay.max_patch:  # the answer needs some more room
+            stay.max_patch, stay.attaches = 0, False
+        keeper, terms = self._memories.keeper, Terms(arguments.base, arguments.reads_all)
         with Connection(partial(_check, call)) as store:
             store.on_taken = on_taken
             connect = partial(store.open, arguments.socket, arguments.ticket)
-            if self._memories.keeper is None:
-                small = save(stay, store, connect, arguments.small)
-                return None if small is None else _result_with(stay, small)
-            connect()
-            return _PARTIAL if self._memories.keeper.save_memory(store) else None
-
-    def _save_at_once(self, arguments: _Arguments, link: Link) -> bool:
-        """Answers for a small memory of built-in values, for which a thread would cost the most."""
-        stay = self._stay_of(arguments)
-        if stay is None or not arguments.small or arguments.is_last or self._memories.keeper:
-            return False
-        with Read(stay.askers) as is_free:
-            if not is_free:
-                link.end(_IN_USE, None)
-                return True
-            self._begin_save(stay, arguments)
-            taken = plain.take(stay, arguments.small)
-        if taken is not None:
-            link.end(_result_with(stay, taken), None)
-        return taken is not None
+            if keeper is not None:
+                connect()
+                return msgspec.msgpack.encode(Taken(is_partial=keeper.save_memory(store)))
+            taken = save(stay, store, connect, terms)
+        seconds = time.monotonic() - began
+        if stay.is_sync and stay.costs.note_checkpoint(seconds, is_patch=taken.is_patch):
+            stay.costs.report(seconds, largest_key(stay.memory, store.check))
+        return msgspec.msgpack.encode(taken)
 
     def _begin_save(self, stay: Stay, arguments: _Arguments) -> None:
-        """Notes what the host says about a checkpoint. It may be repeated."""
-        renew_trials(stay.memory)
+        """Notes what the host says about a checkpoint."""
         stay.last_save = arguments.number, time.monotonic()
         stay.is_sync = arguments.is_sync
+        stay.max_patch, stay.attaches = arguments.max_patch, arguments.attaches
         if arguments.has_loss or (arguments.is_last and self._awaits_end(arguments.session)):
             stay.note_unknown_loss()
-        if not arguments.is_unused:
-            stay.restored_with = None
-        if arguments.saved is not None:
-            stay.keep_saved(arguments.session, arguments.saved)
-        elif not stay.awaits_restore:  # a later host lacks the bytes that the hook is to get
-            stay.newly_saved = stay.restored_with
+        saved = None if arguments.saved is None else Saved(arguments.session, arguments.saved)
+        stay.begin_checkpoint(saved, is_unused=arguments.is_unused)
 
     def _confirm(self, arguments: _Arguments) -> None:
         stay = self._stay_of(arguments)
-        if stay is not None:
-            number, began = stay.last_save
-            if number == arguments.number:
-                stay.stored_until = began
+        if stay is None:
+            return
+        known, at = stay.last_attached if arguments.serial else stay.last_save
+        if known == (arguments.serial or arguments.number):
+            stay.stored_until = max(stay.stored_until, at)
 
     def _note_withheld(self, arguments: _Arguments) -> None:
         stay = self._stay_of(arguments)
@@ -167,11 +155,6 @@ class MemoryRequests:
 
     def _drop(self, _call: Call, arguments: _Arguments) -> None:
         self._memories.drop(arguments.session, arguments.stay)
-
-
-def _result_with(stay: Stay, small: Snapshot) -> bytes:
-    stay.size = small.layout.size()
-    return msgspec.msgpack.encode({"layout": layout.encode(small.layout), "chunk": small.parts[0]})
 
 
 def _check(call: Call) -> None:

@@ -184,7 +184,8 @@ class LocalLane(Lane):
     def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
         loan = self.lend(inbound, [payload])
         if loan is not None:
-            payload, end = b"", lane_pb2.End(loan=loan, asked_for_memory=end.asked_for_memory)
+            payload = b""
+            end.loan.CopyFrom(loan)
         super().finish(inbound, payload, end)
 
     @override

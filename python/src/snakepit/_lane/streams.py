@@ -295,8 +295,8 @@ class Inbound(Stream, Link):
             end.error.diagnosis.stack.extend(self.call.stack)
         if self._revoked:
             end.revoked = True
-        if has_asked:
-            end.asked_for_memory = True
+        if has_asked and self.call is not None:
+            end.asked_for_memory, end.checkpoint = True, self.call.checkpoint
         self.lane.finish(self, payload, end)
 
     @override

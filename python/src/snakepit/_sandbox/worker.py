@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final
 from snakepit._lane.listener import bind_beside
 from snakepit._sandbox import layers, readable
 from snakepit._sandbox.policy import SandboxError
-from snakepit._sessions.memory import clone, files, store
+from snakepit._sessions.memory import clone, files, store, watch
 
 if TYPE_CHECKING:
     from snakepit._sandbox.policy import Policy
@@ -40,6 +40,7 @@ def confine(policy: Policy, adapter_file: Path | None) -> None:
     needs = layers.Needs(code, os.environ["PLUGIN_UNIX_SOCKET_DIR"])
     layers.apply(policy, needs)
     files.folder_limit = policy.folder_size
+    watch.is_allowed = False
     clone.can_kill_children = layers.scopes_signals(policy)
 
 

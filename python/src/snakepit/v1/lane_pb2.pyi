@@ -158,18 +158,20 @@ class HalfClose(_message.Message):
     def __init__(self) -> None: ...
 
 class End(_message.Message):
-    __slots__ = ("payload", "error", "loan", "revoked", "asked_for_memory")
+    __slots__ = ("payload", "error", "loan", "revoked", "asked_for_memory", "checkpoint")
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     LOAN_FIELD_NUMBER: _ClassVar[int]
     REVOKED_FIELD_NUMBER: _ClassVar[int]
     ASKED_FOR_MEMORY_FIELD_NUMBER: _ClassVar[int]
+    CHECKPOINT_FIELD_NUMBER: _ClassVar[int]
     payload: bytes
     error: _error_pb2.Error
     loan: Loan
     revoked: bool
     asked_for_memory: bool
-    def __init__(self, payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revoked: bool = ..., asked_for_memory: bool = ...) -> None: ...
+    checkpoint: bytes
+    def __init__(self, payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revoked: bool = ..., asked_for_memory: bool = ..., checkpoint: _Optional[bytes] = ...) -> None: ...
 
 class Cancel(_message.Message):
     __slots__ = ("reason",)

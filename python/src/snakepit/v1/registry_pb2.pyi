@@ -37,7 +37,7 @@ class RegistryEntry(_message.Message):
     def __init__(self, version: _Optional[int] = ..., origin: _Optional[str] = ..., answered: _Optional[int] = ..., commands: _Optional[_Iterable[_Union[RegistryCommand, _Mapping]]] = ...) -> None: ...
 
 class RegistryCommand(_message.Message):
-    __slots__ = ("number", "open_session", "bind_session", "forget_session", "claim_process", "release_process", "raise_generation", "register_node", "set_node_status", "forget_node", "set_feature_level", "rehome", "move_session", "set_state", "pause_node", "set_rehome_after", "store_tools", "offer_tools", "add_token", "drop_token", "spend_token", "set_pool_override", "set_lease_length", "restore_session", "write_record", "write_claims", "set_memory", "set_memory_nodes", "open_copy")
+    __slots__ = ("number", "open_session", "bind_session", "forget_session", "claim_process", "release_process", "raise_generation", "register_node", "set_node_status", "forget_node", "set_feature_level", "rehome", "move_session", "set_state", "pause_node", "set_rehome_after", "store_tools", "offer_tools", "add_token", "drop_token", "spend_token", "set_pool_override", "set_lease_length", "restore_session", "write_record", "write_claims", "set_memory", "set_memory_nodes", "open_copy", "patch_memory")
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     OPEN_SESSION_FIELD_NUMBER: _ClassVar[int]
     BIND_SESSION_FIELD_NUMBER: _ClassVar[int]
@@ -67,6 +67,7 @@ class RegistryCommand(_message.Message):
     SET_MEMORY_FIELD_NUMBER: _ClassVar[int]
     SET_MEMORY_NODES_FIELD_NUMBER: _ClassVar[int]
     OPEN_COPY_FIELD_NUMBER: _ClassVar[int]
+    PATCH_MEMORY_FIELD_NUMBER: _ClassVar[int]
     number: int
     open_session: OpenSession
     bind_session: BindSession
@@ -96,7 +97,8 @@ class RegistryCommand(_message.Message):
     set_memory: SetMemory
     set_memory_nodes: SetMemoryNodes
     open_copy: OpenCopy
-    def __init__(self, number: _Optional[int] = ..., open_session: _Optional[_Union[OpenSession, _Mapping]] = ..., bind_session: _Optional[_Union[BindSession, _Mapping]] = ..., forget_session: _Optional[_Union[ForgetSession, _Mapping]] = ..., claim_process: _Optional[_Union[ClaimProcess, _Mapping]] = ..., release_process: _Optional[_Union[ReleaseProcess, _Mapping]] = ..., raise_generation: _Optional[_Union[RaiseGeneration, _Mapping]] = ..., register_node: _Optional[_Union[RegisterNode, _Mapping]] = ..., set_node_status: _Optional[_Union[SetNodeStatus, _Mapping]] = ..., forget_node: _Optional[_Union[ForgetNode, _Mapping]] = ..., set_feature_level: _Optional[_Union[SetFeatureLevel, _Mapping]] = ..., rehome: _Optional[_Union[Rehome, _Mapping]] = ..., move_session: _Optional[_Union[MoveSession, _Mapping]] = ..., set_state: _Optional[_Union[SetState, _Mapping]] = ..., pause_node: _Optional[_Union[PauseNode, _Mapping]] = ..., set_rehome_after: _Optional[_Union[SetRehomeAfter, _Mapping]] = ..., store_tools: _Optional[_Union[StoreTools, _Mapping]] = ..., offer_tools: _Optional[_Union[OfferTools, _Mapping]] = ..., add_token: _Optional[_Union[AddToken, _Mapping]] = ..., drop_token: _Optional[_Union[DropToken, _Mapping]] = ..., spend_token: _Optional[_Union[SpendToken, _Mapping]] = ..., set_pool_override: _Optional[_Union[SetPoolOverride, _Mapping]] = ..., set_lease_length: _Optional[_Union[SetLeaseLength, _Mapping]] = ..., restore_session: _Optional[_Union[RestoreSession, _Mapping]] = ..., write_record: _Optional[_Union[WriteRecord, _Mapping]] = ..., write_claims: _Optional[_Union[WriteClaims, _Mapping]] = ..., set_memory: _Optional[_Union[SetMemory, _Mapping]] = ..., set_memory_nodes: _Optional[_Union[SetMemoryNodes, _Mapping]] = ..., open_copy: _Optional[_Union[OpenCopy, _Mapping]] = ...) -> None: ...
+    patch_memory: PatchMemory
+    def __init__(self, number: _Optional[int] = ..., open_session: _Optional[_Union[OpenSession, _Mapping]] = ..., bind_session: _Optional[_Union[BindSession, _Mapping]] = ..., forget_session: _Optional[_Union[ForgetSession, _Mapping]] = ..., claim_process: _Optional[_Union[ClaimProcess, _Mapping]] = ..., release_process: _Optional[_Union[ReleaseProcess, _Mapping]] = ..., raise_generation: _Optional[_Union[RaiseGeneration, _Mapping]] = ..., register_node: _Optional[_Union[RegisterNode, _Mapping]] = ..., set_node_status: _Optional[_Union[SetNodeStatus, _Mapping]] = ..., forget_node: _Optional[_Union[ForgetNode, _Mapping]] = ..., set_feature_level: _Optional[_Union[SetFeatureLevel, _Mapping]] = ..., rehome: _Optional[_Union[Rehome, _Mapping]] = ..., move_session: _Optional[_Union[MoveSession, _Mapping]] = ..., set_state: _Optional[_Union[SetState, _Mapping]] = ..., pause_node: _Optional[_Union[PauseNode, _Mapping]] = ..., set_rehome_after: _Optional[_Union[SetRehomeAfter, _Mapping]] = ..., store_tools: _Optional[_Union[StoreTools, _Mapping]] = ..., offer_tools: _Optional[_Union[OfferTools, _Mapping]] = ..., add_token: _Optional[_Union[AddToken, _Mapping]] = ..., drop_token: _Optional[_Union[DropToken, _Mapping]] = ..., spend_token: _Optional[_Union[SpendToken, _Mapping]] = ..., set_pool_override: _Optional[_Union[SetPoolOverride, _Mapping]] = ..., set_lease_length: _Optional[_Union[SetLeaseLength, _Mapping]] = ..., restore_session: _Optional[_Union[RestoreSession, _Mapping]] = ..., write_record: _Optional[_Union[WriteRecord, _Mapping]] = ..., write_claims: _Optional[_Union[WriteClaims, _Mapping]] = ..., set_memory: _Optional[_Union[SetMemory, _Mapping]] = ..., set_memory_nodes: _Optional[_Union[SetMemoryNodes, _Mapping]] = ..., open_copy: _Optional[_Union[OpenCopy, _Mapping]] = ..., patch_memory: _Optional[_Union[PatchMemory, _Mapping]] = ...) -> None: ...
 
 class OpenSession(_message.Message):
     __slots__ = ("session", "limit", "reopen")
@@ -709,7 +711,7 @@ class SnapshotClaims(_message.Message):
     def __init__(self, node: _Optional[str] = ..., start: _Optional[int] = ..., rows: _Optional[bytes] = ...) -> None: ...
 
 class MemoryRecord(_message.Message):
-    __slots__ = ("number", "manifest", "size", "taken_at", "nodes", "state_digest", "left_out", "worker", "stay", "asleep", "sync", "lost", "lost_unknown", "failing")
+    __slots__ = ("number", "manifest", "size", "taken_at", "nodes", "state_digest", "left_out", "worker", "stay", "asleep", "sync", "lost", "lost_unknown", "failing", "patch")
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     MANIFEST_FIELD_NUMBER: _ClassVar[int]
     SIZE_FIELD_NUMBER: _ClassVar[int]
@@ -724,6 +726,7 @@ class MemoryRecord(_message.Message):
     LOST_FIELD_NUMBER: _ClassVar[int]
     LOST_UNKNOWN_FIELD_NUMBER: _ClassVar[int]
     FAILING_FIELD_NUMBER: _ClassVar[int]
+    PATCH_FIELD_NUMBER: _ClassVar[int]
     number: int
     manifest: bytes
     size: int
@@ -738,7 +741,8 @@ class MemoryRecord(_message.Message):
     lost: int
     lost_unknown: bool
     failing: bool
-    def __init__(self, number: _Optional[int] = ..., manifest: _Optional[bytes] = ..., size: _Optional[int] = ..., taken_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., state_digest: _Optional[int] = ..., left_out: _Optional[int] = ..., worker: _Optional[str] = ..., stay: _Optional[int] = ..., asleep: bool = ..., sync: bool = ..., lost: _Optional[int] = ..., lost_unknown: bool = ..., failing: bool = ...) -> None: ...
+    patch: bytes
+    def __init__(self, number: _Optional[int] = ..., manifest: _Optional[bytes] = ..., size: _Optional[int] = ..., taken_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., state_digest: _Optional[int] = ..., left_out: _Optional[int] = ..., worker: _Optional[str] = ..., stay: _Optional[int] = ..., asleep: bool = ..., sync: bool = ..., lost: _Optional[int] = ..., lost_unknown: bool = ..., failing: bool = ..., patch: _Optional[bytes] = ...) -> None: ...
 
 class SetMemory(_message.Message):
     __slots__ = ("id", "epoch", "from_manifest", "memory")
@@ -751,6 +755,22 @@ class SetMemory(_message.Message):
     from_manifest: bytes
     memory: MemoryRecord
     def __init__(self, id: _Optional[str] = ..., epoch: _Optional[int] = ..., from_manifest: _Optional[bytes] = ..., memory: _Optional[_Union[MemoryRecord, _Mapping]] = ...) -> None: ...
+
+class PatchMemory(_message.Message):
+    __slots__ = ("id", "epoch", "from_manifest", "from_patch", "change", "memory")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    EPOCH_FIELD_NUMBER: _ClassVar[int]
+    FROM_MANIFEST_FIELD_NUMBER: _ClassVar[int]
+    FROM_PATCH_FIELD_NUMBER: _ClassVar[int]
+    CHANGE_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    epoch: int
+    from_manifest: bytes
+    from_patch: int
+    change: bytes
+    memory: MemoryRecord
+    def __init__(self, id: _Optional[str] = ..., epoch: _Optional[int] = ..., from_manifest: _Optional[bytes] = ..., from_patch: _Optional[int] = ..., change: _Optional[bytes] = ..., memory: _Optional[_Union[MemoryRecord, _Mapping]] = ...) -> None: ...
 
 class SetMemoryNodes(_message.Message):
     __slots__ = ("id", "manifest", "nodes")

@@ -84,7 +84,9 @@ def _to_store(
     def send(packed: Packed) -> None:
         parts = [list(map(pickle.PickleBuffer, p)) for p in (packed.pieces, packed.buffers)]
         memory = Memory({_KEY: (packed.header, *parts)})
-        store.write(snapshot.take(Stay(memory=memory, files=files), _go_on))
+        stay = Stay(memory=memory, files=files)
+        cut = stay.tracker.cut(snapshot.take(stay, _go_on), _go_on, watches=False)
+        stay.tracker.upload(cut, store)
 
     return send
 

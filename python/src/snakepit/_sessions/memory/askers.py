@@ -40,6 +40,7 @@ class Askers:
 
     def add(self, calls: Sequence[Asker]) -> None:
         """Counts calls until their ends, and waits while a checkpoint reads the dict."""
+        calls = [call for call in calls if not call.ended]  # its own checkpoint may be what asks
         for call in calls:
             call.has_asked_for_memory = True
             self.calls.add(call)

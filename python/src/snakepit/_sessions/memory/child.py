@@ -10,12 +10,13 @@ import resource
 import socket
 import time
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
+from typing import TYPE_CHECKING, Any, BinaryIO, Final, NoReturn, Self
 
 import msgspec
 
 from snakepit import errors
 from snakepit._sessions.memory import clone, snapshot
+from snakepit._sessions.memory.digests import Baseline
 from snakepit._sessions.memory.mappings import SharedMappings
 from snakepit._sessions.pickling import failures
 
@@ -70,13 +71,17 @@ class Child:
             OSError: the kernel refuses.
         """
         self._store = store
+        # The child writes its baseline there, which may be too large for a message.
+        self._written = open(os.memfd_create("snakepit-baseline"), "w+b")  # noqa: SIM115, PTH123
         self._line, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with theirs:
             theirs.settimeout(None)
             try:
-                job = _Job(stay, taken, store, theirs)
-                self._pid = clone.fork(job.run, keep=(store.fileno(), theirs.fileno()))
+                job = _Job(stay, taken, store, theirs, self._written)
+                keep = store.fileno(), theirs.fileno(), self._written.fileno()
+                self._pid = clone.fork(job.run, keep=keep)
             except BaseException:
+                self._written.close()
                 self._line.close()
                 raise
 
@@ -85,6 +90,7 @@ class Child:
 
     def __exit__(self, *_raised: object) -> None:
         clone.end(self._pid)
+        self._written.close()
         self._line.close()
 
     def finish(self, check: Callable[[], None]) -> Report:
@@ -108,6 +114,11 @@ class Child:
                 looks, used = 0, now
         return Report(trouble="it hangs, probably for a library's threads, which a fork lacks")
 
+    def baseline(self) -> Baseline:
+        """Gives that of the checkpoint which the child has written."""
+        self._written.seek(0)
+        return msgspec.msgpack.decode(self._written.read(), type=Baseline)
+
     def _receive(self) -> bytes | None:
         """Gives the next message; b"" if the child has ended without one, None if none has come."""
         has_ended = clone.has_ended(self._pid)  # a tool's own child may hold the line open
@@ -123,8 +134,14 @@ class _Job:
     """What the child does."""
 
     def __init__(
-        self, stay: Stay, taken: Snapshot | None, store: Connection, line: socket.socket
+        self,
+        stay: Stay,
+        taken: Snapshot | None,
+        store: Connection,
+        line: socket.socket,
+        written: BinaryIO,
     ) -> None:
+        self._written = written
         self._stay = stay
         self._taken = taken
         self._store = store
@@ -163,7 +180,10 @@ class _Job:
         seconds = time.thread_time() - began
         if not is_frozen and taken.freeze(shared.overlap):
             self._store.tell_taken()
-        self._store.write(taken)
+        tracker = self._stay.tracker
+        tracker.upload(tracker.cut(taken, self._give_sign, watches=False), self._store)
+        self._written.write(msgspec.msgpack.encode(tracker.baseline))
+        self._written.flush()
         return Report(size=taken.layout.size(), seconds=seconds)
 
     def _pickle(self) -> Snapshot:

@@ -19,6 +19,7 @@ from snakepit._sessions.memory.unpickler import Unpickler
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
+    from snakepit._sessions.memory.digests import Known
     from snakepit._sessions.memory.layout import Layout
     from snakepit._sessions.memory.memory import Memory
 
@@ -39,6 +40,8 @@ class Image:
         self.layout = layout
         self.adapter: object | None = None
         """What the memory's references to the adapter's instance lead to."""
+        self.as_read: tuple[bytes, list[Known]] = b"", []
+        """Its encoded layout, and its chunks as far as they were read from a store."""
         self.has_file_times = True
         """False if the restored files couldn't get their old times of modification."""
         self._pickle = allocate(layout.whole_pickle())

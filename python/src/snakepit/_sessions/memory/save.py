@@ -1,4 +1,7 @@
-"""Writes a checkpoint in the way that holds the session's calls up for the shortest time.
+"""Takes a checkpoint that the host has asked for.
+
+With sync, the session's calls wait for it anyway, so the worker reads the memory where it is, and
+answers with a patch if it can. Otherwise it holds the calls up for the shortest time:
 
 | the memory                | is pickled    | is frozen | is hashed and sent |
 |---------------------------|---------------|-----------|--------------------|
@@ -13,12 +16,13 @@ from __future__ import annotations
 import contextlib
 import logging
 import threading
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from snakepit import errors
 from snakepit._sessions.memory import clone, snapshot
 from snakepit._sessions.memory.child import Child, Report
 from snakepit._sessions.memory.files import Files
+from snakepit._sessions.memory.tracker import Taken
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -39,63 +43,81 @@ _children: Final = threading.BoundedSemaphore(_MAX_CHILDREN)
 _copies: Final = threading.BoundedSemaphore(_MAX_COPIES)
 
 
-def save(stay: Stay, store: Connection, connect: Callable[[], None], small: int) -> Snapshot | None:
-    """Writes a checkpoint to the store, after connect has opened that.
+class Terms(NamedTuple):
+    """What the host says about one checkpoint."""
 
-    Returns:
-        The checkpoint instead, if it's whole and one chunk of at most small bytes.
+    base: int = 0
+    """The serial of the checkpoint on which a patch may build."""
+    reads_all: bool = False
+
+
+def save(stay: Stay, store: Connection, connect: Callable[[], None], terms: Terms) -> Taken:
+    """Gives a checkpoint as a patch, or writes it to the store after connect has opened that.
 
     Raises:
-        ExhaustedError: worker_busy. A child has failed or a file has changed, and the next save
-            goes another way.
+        ExhaustedError: worker_busy. A child has failed, or a file or buffer has changed, and the
+            next save goes another way.
         Exception: the store's errors, and a failure to pickle that no key is at fault for.
     """
-    if stay.folder is None:
-        taken = _take(stay, store.check)
-        if taken is not None and taken.is_within(small):
-            return taken
-        connect()
-        _save_beside_calls(stay, taken, store)
-        return None
-    connect()
-    stay.files = Files(stay.folder, store.check)
+    stay.files = None if stay.folder is None else Files(stay.folder, store.check)
     try:
-        _save_with_files(stay, stay.files, store)
+        if stay.is_sync and not stay.needs_freezing:
+            return _save_in_place(stay, store, connect, terms)
+        connect()
+        if stay.files is None:
+            return _save_beside_calls(stay, _take(stay, store.check), store)
+        return _save_with_files(stay, stay.files, store)
     finally:
         stay.files = None
-    return None
 
 
-def _save_with_files(stay: Stay, files: Files, store: Connection) -> None:
+def _save_in_place(
+    stay: Stay, store: Connection, connect: Callable[[], None], terms: Terms
+) -> Taken:
+    tracker = stay.tracker
+    cut = tracker.cut(snapshot.take(stay, store.check), store.check, reads_all=terms.reads_all)
+    taken = tracker.patch(cut, terms.base, stay.max_patch, store.check)
+    if taken is None:
+        connect()
+        try:
+            taken = tracker.upload(cut, store)
+        except errors.Error as e:
+            stay.needs_freezing = e.reason == "worker_busy"
+            raise
+    stay.size = cut.snapshot.layout.size()
+    return taken
+
+
+def _save_with_files(stay: Stay, files: Files, store: Connection) -> Taken:
     calls_wait, stay.calls_await_files = stay.calls_await_files, False
     try:
         if calls_wait or not files.freeze():
-            _write(stay, snapshot.take(stay, store.check), store)
-        else:
-            _save_beside_calls(stay, _take(stay, store.check), store)
+            return _write(stay, snapshot.take(stay, store.check), store)
+        return _save_beside_calls(stay, _take(stay, store.check), store)
     except errors.Error as e:
         stay.calls_await_files = e.reason == "worker_busy"
         raise
 
 
-def _save_beside_calls(stay: Stay, taken: Snapshot | None, store: Connection) -> None:
+def _save_beside_calls(stay: Stay, taken: Snapshot | None, store: Connection) -> Taken:
     if taken is not None and taken.changeable_size() <= snapshot.MAX_COPY:
-        _write_copy(stay, taken, store)
-    elif not (_can_fork(stay) and _write_in_child(stay, taken, store)):
-        _write(stay, taken or snapshot.take(stay, store.check), store)
+        return _write_copy(stay, taken, store)
+    written = _write_in_child(stay, taken, store) if _can_fork(stay) else None
+    return written or _write(stay, taken or snapshot.take(stay, store.check), store)
 
 
-def _write_copy(stay: Stay, taken: Snapshot, store: Connection) -> None:
+def _write_copy(stay: Stay, taken: Snapshot, store: Connection) -> Taken:
     is_small = taken.changeable_size() <= _SMALL_COPY
     with contextlib.nullcontext() if is_small else _place(_copies, store.check):
         if taken.freeze():
             store.tell_taken()
-        _write(stay, taken, store)
+        return _write(stay, taken, store)
 
 
-def _write(stay: Stay, taken: Snapshot, store: Connection) -> None:
-    store.write(taken)
+def _write(stay: Stay, taken: Snapshot, store: Connection) -> Taken:
+    written = stay.tracker.upload(stay.tracker.cut(taken, store.check, watches=False), store)
     stay.size = taken.layout.size()
+    return written
 
 
 def _can_fork(stay: Stay) -> bool:
@@ -114,19 +136,20 @@ def _take(stay: Stay, check: Callable[[], None]) -> Snapshot | None:
         return None
 
 
-def _write_in_child(stay: Stay, taken: Snapshot | None, store: Connection) -> bool:
-    """Returns False if the fork has failed, and nothing is written."""
+def _write_in_child(stay: Stay, taken: Snapshot | None, store: Connection) -> Taken | None:
+    """Returns None if the fork has failed, and nothing is written."""
     with _place(_children, store.check):
         try:
             child = Child(stay, taken, store)
         except OSError:
-            return False
+            return None
         with child:
             if taken is not None:
                 taken.parts.clear()  # calls couldn't resize a bytearray that has a view
             report = child.finish(store.check)
-    _conclude(stay, report, has_pickled=taken is None)
-    return True
+            _conclude(stay, report, has_pickled=taken is None)
+            sent = child.baseline()
+    return Taken(stay.tracker.note(sent.layout, sent.chunks))
 
 
 @contextlib.contextmanager

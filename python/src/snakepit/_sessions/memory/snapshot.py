@@ -11,7 +11,6 @@ from snakepit._sessions.memory import picklers
 from snakepit._sessions.memory.layout import (
     FORMAT,
     FORMAT_WITH_FILES,
-    MAX_CHUNK,
     MIN_PART,
     Layout,
     is_payload,
@@ -63,10 +62,6 @@ class Snapshot:
             lost = MemoryLoss(keys=tuple(files.left_out[:MAX_KEYS]))
             self.layout.loss = combined(self.layout.loss, lost)
 
-    def is_within(self, size: int) -> bool:
-        """Tells whether it lacks no key, and is only a pickle of at most so many bytes."""
-        return len(self.parts) == 1 and not self.left_out and len(self.parts[0]) <= size
-
     def changeable_size(self) -> int:
         """Counts the bytes of the parts that calls can change."""
         return sum(len(part) for part in self.parts if isinstance(part, memoryview))
@@ -83,15 +78,6 @@ class Snapshot:
         for i, view in views.items():
             self.parts[i] = bytes(view)
         return True
-
-    def chunks(self) -> list[memoryview]:
-        """Cuts the parts into chunks. Those of the files follow them.
-
-        The cuts are at fixed offsets. So a change in place makes few new chunks, and removing an
-        array's first row makes all of that array's chunks new.
-        """
-        views = [memoryview(part) for part in self.parts]
-        return [v[at : at + MAX_CHUNK] for v in views for at in range(0, len(v), MAX_CHUNK)]
 
 
 def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> Snapshot:

@@ -7,9 +7,11 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
+from snakepit._sessions.memory.costs import Costs
 from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.loss import MemoryLoss, combined
-from snakepit._sessions.memory.memory import Memory
+from snakepit._sessions.memory.memory import Memory, renew_trials
+from snakepit._sessions.memory.tracker import Tracker
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -46,6 +48,14 @@ class Stay:
     """What that hook has got. It stays true until a call or a save hook runs."""
     is_sync: bool = False
     """The host holds each result until a checkpoint has its call."""
+    max_patch: int = 0
+    """The bytes of the largest patch that the host takes."""
+    attaches: bool = False
+    """The host takes a patch with a call's result."""
+    tracker: Tracker = field(default_factory=Tracker)
+    costs: Costs = field(default_factory=Costs)
+    needs_freezing: bool = False
+    """A thread has changed the dict during a checkpoint, so those that are uploaded freeze it."""
     askers: Askers | None = None
     """The calls that have asked for the dict; None if the host takes every call for one."""
     withheld_calls: list[str] = field(default_factory=list[str])
@@ -62,9 +72,21 @@ class Stay:
     """A call has changed a large file during the last checkpoint, so the next holds calls up."""
     last_save: tuple[int, float] = (0, 0.0)
     """The host's number for its last checkpoint, and when that began on the monotonic clock."""
+    last_attached: tuple[int, float] = (0, 0.0)
+    """The serial of the last checkpoint that went with a result, and when that call had ended."""
     stored_until: float = field(default_factory=time.monotonic)
     """A call that has ended before this time has left no change that only the dict has."""
     _lock: threading.Lock = field(default_factory=threading.Lock)
+
+    def begin_checkpoint(self, saved: Saved | None, *, is_unused: bool) -> None:
+        """Takes what the host has of on_session_save. It may be repeated."""
+        renew_trials(self.memory)
+        if not is_unused:
+            self.restored_with = None
+        if saved is not None:
+            self.newly_saved = saved
+        elif not self.awaits_restore:  # a later host lacks the bytes that the hook is to get
+            self.newly_saved = self.restored_with
 
     def keep_saved(self, session: str, data: bytes) -> None:
         """Keeps what on_session_save has just returned, in the place of earlier bytes."""

@@ -12,15 +12,17 @@ import msgspec
 
 from snakepit import errors
 from snakepit._sessions.memory import layout, restorefiles
+from snakepit._sessions.memory.digests import MAX_WITH_BLOCKS, digest_of, known_of
 from snakepit._sessions.memory.image import Image
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
+    from snakepit._sessions.memory.digests import Chunk, Known
     from snakepit._sessions.memory.restorefiles import Restore
-    from snakepit._sessions.memory.snapshot import Snapshot
+    from snakepit._sessions.memory.tracker import Cut
 
 T = TypeVar("T")
 
@@ -50,8 +52,9 @@ class Connection:
         """Is called once calls can't change the checkpoint any more."""
         self._socket: socket.socket  # is set by open
         self._is_open = False
-        self._sizes: list[int] = []  # of the chunks that are still to be read, the next one last
-        self._left = 0  # bytes of the chunk that is being read
+        self._chunks: list[Known] = []  # those that were read
+        self._entries: list[tuple[bytes, int]] = []  # the name and the size of each chunk to read
+        self._partial = bytearray()  # what has been read of the next chunk
 
     def __enter__(self) -> Self:
         return self
@@ -89,24 +92,38 @@ class Connection:
         self.on_taken()
         self._send(b"T")
 
-    def write(self, snapshot: Snapshot) -> None:
-        """Sends the list of chunks, and then the chunks that the store asks for."""
-        chunks: list[Callable[[], bytes | memoryview]] = [
-            chunk.toreadonly for chunk in snapshot.chunks()
-        ]
-        if snapshot.files is not None:
-            chunks += snapshot.files.chunks()
-        entries = []
-        for read in chunks:
-            self.check()
-            chunk = read()
-            entries.append(_ENTRY.pack(hashlib.sha256(chunk).digest(), len(chunk)))
-        left_out = [(left.key, left.reason) for left in snapshot.left_out[:_MAX_LEFT_OUT]]
-        blocks = layout.encode(snapshot.layout), b"".join(entries), msgspec.msgpack.encode(left_out)
+    def write(self, cut: Cut, last: list[Known]) -> list[Known]:
+        """Sends the list of chunks, and then the chunks that the store asks for.
+
+        Args:
+            cut: the checkpoint.
+            last: the chunks of an earlier one, whose names needn't be computed again.
+
+        Raises:
+            ExhaustedError: worker_busy. A thread has changed a chunk meanwhile.
+        """
+        named = list(self._named(cut.chunks, last))
+        entries = b"".join([_ENTRY.pack(known.name, known.size) for known in named])
+        left_out = [(left.key, left.reason) for left in cut.snapshot.left_out[:_MAX_LEFT_OUT]]
+        blocks = cut.layout, entries, msgspec.msgpack.encode(left_out)
         self._send(b"M" + b"".join(len(block).to_bytes(4) + block for block in blocks))
-        for read, is_wanted in zip(chunks, self._take(len(chunks)), strict=True):
+        for i, is_wanted in enumerate(self._take(len(named))):
             if is_wanted:
-                self._send(read())
+                self._send(_unchanged(cut.chunks[i].read(), named[i]))
+        return named
+
+    def _named(self, chunks: list[Chunk], last: list[Known]) -> Iterator[Known]:
+        by_digest = {known.digest: known for known in last if known.name}
+        new = 0
+        for chunk in chunks:
+            known = by_digest.get(chunk.digest)
+            if known is None:
+                self.check()
+                data, new = chunk.read(), new + 1
+                known = known_of(data, with_blocks=new <= MAX_WITH_BLOCKS)
+                known.name = hashlib.sha256(data).digest()
+                by_digest[known.digest] = known
+            yield known
 
     def _send(self, data: bytes | memoryview) -> None:
         rest = memoryview(data)
@@ -118,11 +135,13 @@ class Connection:
     def read(self, folder: Path | None = None, restore: Restore = restorefiles.restore) -> Image:
         """Reads a checkpoint, and writes its files into the session's folder."""
         self._expect(b"M")
-        found = layout.decode(self._block())
-        self._sizes = [size for _, size in _ENTRY.iter_unpack(self._block())][::-1]
-        if sum(self._sizes) != found.size():
+        encoded = bytes(self._block())
+        found = layout.decode(encoded)
+        self._entries = list(_ENTRY.iter_unpack(self._block()))
+        if sum(size for _, size in self._entries) != found.size():
             raise errors.make("protocol", "the checkpoint's chunks don't fit its layout")
         image = Image(found, self._fill_from_chunks)
+        image.as_read = encoded, self._chunks
         if found.files is msgspec.UNSET:
             return image
         index_size, size = found.files
@@ -134,13 +153,23 @@ class Connection:
 
     def _fill_from_chunks(self, place: memoryview) -> None:
         while place:
-            if not self._left:
+            name, size = self._entries[len(self._chunks)]
+            if not self._partial:
                 self._expect(b"C")
-                self._left = self._sizes.pop()
-            size = min(self._left, len(place))
-            self._fill(place[:size])
-            self._left -= size
-            place = place[size:]
+            part = place[: size - len(self._partial)]
+            self._fill(part)
+            place = place[len(part) :]
+            if len(part) < size:
+                self._partial += part
+            if size in (len(part), len(self._partial)):
+                self._remember(self._partial or part, name)
+                self._partial = bytearray()
+
+    def _remember(self, chunk: bytearray | memoryview, name: bytes) -> None:
+        is_patched = not any(name)
+        known = known_of(chunk, with_blocks=is_patched or len(self._chunks) < MAX_WITH_BLOCKS)
+        known.name = b"" if is_patched else name
+        self._chunks.append(known)
 
     def _expect(self, wanted: bytes) -> None:
         got = self._take(1)
@@ -180,3 +209,10 @@ class Connection:
             except (ConnectionError, FileNotFoundError, PermissionError, TimeoutError) as e:
                 text = f"the connection to the store of checkpoints has failed: {e}"
                 raise StoreError(text) from None
+
+
+def _unchanged(data: bytes, known: Known) -> bytes:
+    if digest_of(data) != known.digest:
+        text = "a thread has changed the session's memory during its checkpoint"
+        raise errors.make("worker_busy", text, hint="ask again; the worker then freezes the memory")
+    return data

@@ -1,0 +1,62 @@
+"""Ends a call together with the checkpoint of its session's memory, if that is quick to take."""
+
+from __future__ import annotations
+
+import contextvars
+import time
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from snakepit._sessions.memory import costs, snapshot
+from snakepit._sessions.memory.askers import Read
+
+if TYPE_CHECKING:
+    from snakepit._calls.call import Call
+    from snakepit._sessions.memory.stay import Stay
+    from snakepit._sessions.memory.tracker import Taken
+
+_encode: Final = msgspec.msgpack.Encoder().encode
+
+
+def end(call: Call, payload: bytes) -> None:
+    """Sends the result of a call that has asked for the memory. The call still has its slot."""
+    stay = call.stays.get(call.request.session)
+    if stay is None or stay.epoch != call.request.epoch or call.tool.name.startswith("snakepit."):
+        call.link.end(payload, None)
+        return
+    stay.costs.note_tool(call.tool.name, time.monotonic() - call.started)
+    if not stay.attaches or not stay.costs.is_quick or stay.folder is not None or call.link.closed:
+        call.link.end(payload, None)
+        return
+    with Read(stay.askers) as is_free:
+        # A value's own code gets none of the call's context variables, as in a requested checkpoint.
+        taken = contextvars.Context().run(_take, stay) if is_free else None
+        if taken is not None:
+            call.checkpoint = _encode(taken)
+        call.link.end(payload, None)
+        if taken is not None:
+            stay.last_attached = taken.serial, time.monotonic()
+
+
+def _take(stay: Stay) -> Taken | None:
+    """Gives None if the host has to ask. That request has a thread, and reports what fails."""
+    began = time.monotonic()
+
+    def check() -> None:
+        if time.monotonic() - began > costs.MAX_IN_SLOT:
+            raise snapshot.OverBudget
+
+    stay.begin_checkpoint(None, is_unused=False)
+    tracker = stay.tracker
+    try:
+        cut = tracker.cut(snapshot.take(stay, check), check)
+        taken = tracker.patch(cut, tracker.baseline.serial, stay.max_patch, check)
+    except BaseException:  # noqa: BLE001  a value's own code may raise anything
+        taken = None
+    if taken is None:
+        stay.costs.is_quick = False
+        return None
+    stay.size = cut.snapshot.layout.size()
+    taken.microseconds = int((time.monotonic() - began) * 1e6)
+    return taken
