@@ -10,6 +10,7 @@ import msgspec
 
 from snakepit._sessions.memory import costs, snapshot
 from snakepit._sessions.memory.askers import Read
+from snakepit._sessions.memory.save import files_of
 
 if TYPE_CHECKING:
     from snakepit._calls.call import Call
@@ -26,7 +27,7 @@ def end(call: Call, payload: bytes) -> None:
         call.link.end(payload, None)
         return
     stay.costs.note_tool(call.tool.name, time.monotonic() - call.started)
-    if not stay.attaches or not stay.costs.is_quick or stay.folder is not None or call.link.closed:
+    if not stay.attaches or not stay.costs.is_quick or call.link.closed:
         call.link.end(payload, None)
         return
     with Read(stay.askers) as is_free:
@@ -50,7 +51,10 @@ def _take(stay: Stay) -> Taken | None:
     stay.begin_checkpoint(None, is_unused=False)
     tracker = stay.tracker
     try:
-        cut = tracker.cut(snapshot.take(stay, check), check)
+        files, pickled = files_of(stay, check), snapshot.take(stay, check)
+        if files is not None:
+            pickled.add_files(files)
+        cut = tracker.cut(pickled, check)
         taken = tracker.patch(cut, tracker.baseline.serial, stay.max_patch, check)
     except BaseException:  # noqa: BLE001  a value's own code may raise anything
         taken = None

@@ -77,7 +77,7 @@ def _to_store(
 ) -> Callable[[Packed], None]:
     """Lets the calls go on, and gives the function that writes the checkpoint."""
     store = _Store(link)
-    files = Files(folder, _go_on)
+    files = Files(folder, _go_on, {})
     if not request.holds_calls and files.freeze(openfiles.mapped_inodes):
         store.tell_taken()
 

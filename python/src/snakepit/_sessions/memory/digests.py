@@ -52,6 +52,8 @@ class Baseline(msgspec.Struct):
     serial: int = 0
     layout: bytes = b""
     chunks: list[Known] = []
+    files: dict[bytes, bytes] = {}
+    """What Files.digests had."""
 
 
 def known_of(data: bytes | bytearray | memoryview, *, with_blocks: bool) -> Known:

@@ -1,7 +1,10 @@
 """Lists the files of a session's folder for a checkpoint, and reads them as its chunks.
 
-A fork doesn't freeze files. So the newest ones are copied while no call runs. The others are read
-beside the calls, and the checkpoint fails if a call has changed one of them meanwhile.
+Files that surely are as at the last checkpoint aren't read; filestamps has the rule.
+
+A fork doesn't freeze files. So if calls are to go on, the newest ones are copied while no call
+runs. The others are read beside the calls, and the checkpoint fails if a call has changed one of
+them meanwhile.
 """
 
 from __future__ import annotations
@@ -9,14 +12,16 @@ from __future__ import annotations
 import os
 import stat
 import time
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from snakepit import errors
+from snakepit._sessions.memory import filestamps
 from snakepit._sessions.memory.accesstimes import open_unrecorded
-from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
+from snakepit._sessions.memory.digests import Chunk, digest_of
+from snakepit._sessions.memory.filechunks import Source, chunks_of
+from snakepit._sessions.memory.filestamps import TICK, Writers
+from snakepit._sessions.memory.layout import MAX_CHUNK
 from snakepit._sessions.memory.mappings import mapped_inodes
 
 if TYPE_CHECKING:
@@ -25,8 +30,6 @@ if TYPE_CHECKING:
 
 MAX_ENTRIES: Final = 100_000
 _MAX_COPY: Final = 8 << 20
-# Two writes within one tick of the kernel's clock give a file the same time; in nanoseconds.
-TICK: Final = 10_000_000
 MIN_SIZE: Final = 4 << 10
 """The host counts each file and folder as so many bytes at least."""
 OVERHEAD: Final = 5 * MIN_SIZE
@@ -52,53 +55,31 @@ class Entry(msgspec.Struct, array_like=True):
     target: bytes = b""
 
 
-class _Source:
-    """A regular file as it was listed."""
-
-    def __init__(self, path: bytes, listed: os.stat_result) -> None:
-        self.path = path
-        self.size = listed.st_size
-        self.changed = listed.st_ctime_ns
-        self.copy: bytes | None = None
-        self.inode = listed.st_ino
-
-    def read(self, offset: int, size: int, *, must_be_unchanged: bool) -> bytes:
-        if self.copy is not None:
-            return self.copy[offset : offset + size]
-        try:
-            descriptor = open_unrecorded(self.path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
-        except FileNotFoundError:
-            raise self._has_changed() from None
-        try:
-            data = os.pread(descriptor, size, offset)
-            now = os.fstat(descriptor)
-        finally:
-            os.close(descriptor)
-        is_same = (now.st_ino, now.st_ctime_ns) == (self.inode, self.changed)
-        if len(data) != size or (must_be_unchanged and not is_same):
-            raise self._has_changed()
-        return data
-
-    def _has_changed(self) -> errors.Error:
-        name = os.fsdecode(os.path.basename(self.path))  # noqa: PTH119  it's bytes
-        text = f"the file {name!r} of the session has changed during its checkpoint"
-        return errors.make("worker_busy", text, hint="ask again; the session's calls then wait")
-
-
-_Piece = tuple[_Source, int, int]
-
-
 class Files:
     """A session's folder at one moment between two calls."""
 
-    def __init__(self, folder: Path, check: Callable[[], None]) -> None:
-        """Lists the folder, and follows no link. check raises to stop the work."""
+    def __init__(
+        self,
+        folder: Path,
+        check: Callable[[], None],
+        known: dict[bytes, bytes],
+        writers: Writers | None = None,
+    ) -> None:
+        """Lists the folder, and follows no link.
+
+        Args:
+            folder: the session's folder.
+            check: raises to stop the work.
+            known: what digests had at an earlier checkpoint; empty to read all files.
+            writers: those of the files; None if they are this worker and its children.
+        """
+        writers = writers or Writers(time.time_ns(), filestamps.writers_of_worker)
         self.left_out: list[str] = []
         """The names of what can't be kept."""
-        self.calls_go_on = False
         self._top = os.fsencode(folder)
+        self._user = os.geteuid()
         self._entries: list[Entry] = []
-        self._sources: list[_Source] = []
+        self._sources: list[Source] = []
         folders = [b""]
         while folders:
             check()
@@ -107,6 +88,13 @@ class Files:
         self.index: Final = msgspec.msgpack.encode(self._entries)
         self.size: Final = sum(source.size for source in self._sources)
         """The bytes of all regular files."""
+        self._chunks = list(chunks_of(self._sources))
+        self.digests: Final = {c.key: known[c.key] for c in self._chunks if c.key in known}
+        """Those of the chunks whose files have settled, by their keys. chunks adds to them."""
+        self.has_skipped: Final = bool(self.digests)
+        """Whether a file is taken for unchanged without being read."""
+        self._unknown = list({s for c in self._chunks if c.key not in known for s in c.sources})
+        self._settled = filestamps.settled(self._top, self._unknown, writers)
 
     def freeze(self, find_mapped: Callable[[], set[int]] = mapped_inodes) -> bool:
         """Makes sure that no later call changes the checkpoint unnoticed; False if it can't.
@@ -115,25 +103,38 @@ class Files:
             find_mapped: gives the inodes of the files that the calls may write through a mapping.
         """
         room = _MAX_COPY
-        for source in sorted(self._sources, key=lambda source: -source.changed):
+        for source in sorted(self._unknown, key=lambda source: -source.changed):
             if source.size <= room:
-                source.copy = source.read(0, source.size, must_be_unchanged=False)
+                source.copy = source.read(0, source.size)
                 room -= source.size
-        left = [source for source in self._sources if source.copy is None]
+        left = [source for source in self._unknown if source.copy is None]
         # A write through a mapping, as of numpy.memmap, needn't change a file's times.
         if left and not find_mapped().isdisjoint(source.inode for source in left):
             return False
         newest = max((source.changed for source in left), default=0)
         time.sleep(min(max(newest + TICK - time.time_ns(), 0), TICK) / 1e9)
-        self.calls_go_on = True
+        for source in self._sources:
+            source.must_be_unchanged = True
         return True
 
-    def chunks(self) -> Iterator[Callable[[], bytes]]:
-        """Gives a function for each chunk, which reads it."""
+    def chunks(self, check: Callable[[], None]) -> Iterator[Chunk]:
+        """Gives those of the list, and then those of the files. check raises to stop the work."""
         for start in range(0, len(self.index), MAX_CHUNK):
-            yield partial(bytes, memoryview(self.index)[start : start + MAX_CHUNK])
-        for pieces in self._pieces():
-            yield partial(self._read, pieces)
+            piece = memoryview(self.index)[start : start + MAX_CHUNK]
+            yield Chunk(len(piece), digest_of(piece), piece.tobytes)
+        for chunk in self._chunks:
+            digest = self.digests.get(chunk.key)
+            if digest is None:
+                check()
+                digest = digest_of(chunk.read())
+                if self._settled.issuperset(chunk.sources):
+                    self.digests[chunk.key] = digest
+            yield Chunk(chunk.size, digest, chunk.read)
+
+    def largest(self) -> tuple[str, int]:
+        """Gives the name and the size of the largest file."""
+        found = max(self._sources, key=lambda source: source.size, default=None)
+        return ("", 0) if found is None else (found.name.decode(errors="replace"), found.size)
 
     def _list(self, folder: bytes) -> list[bytes]:
         """Adds the entries of one folder, and gives the folders among them."""
@@ -163,12 +164,11 @@ class Files:
             if excess <= 0:
                 break
             excess -= counted(source.size)
-            names.add(source.path.removeprefix(self._top + b"/"))
+            names.add(source.name)
         for name in sorted(names):
             self._leave_out(name)
-        paths = {self._top + b"/" + name for name in names}
         self._entries = [entry for entry in self._entries if entry.path not in names]
-        self._sources = [source for source in self._sources if source.path not in paths]
+        self._sources = [source for source in self._sources if source.name not in names]
 
     def _target_of(self, link: bytes) -> bytes:
         """Makes a link into the folder relative, since the folder will have another path."""
@@ -186,9 +186,10 @@ class Files:
             if stat.S_ISLNK(found.st_mode):
                 entry.target = self._target_of(path)
             elif stat.S_ISREG(found.st_mode):
-                os.close(open_unrecorded(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK))
+                if found.st_uid != self._user or not found.st_mode & stat.S_IRUSR:
+                    os.close(open_unrecorded(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK))
                 entry.size = found.st_size
-                self._sources.append(_Source(path, found))
+                self._sources.append(Source(name, path, found))
             elif not stat.S_ISDIR(found.st_mode):
                 return None  # a socket or a pipe holds no data
         except FileNotFoundError:
@@ -201,28 +202,3 @@ class Files:
 
     def _leave_out(self, name: bytes) -> None:
         self.left_out.append("./" + name.decode(errors="replace")[:200])
-
-    def _pieces(self) -> Iterator[list[_Piece]]:
-        """Gives the pieces of each chunk: the small files first, and then the large ones."""
-        shared: list[_Piece] = []
-        size = 0
-        for source in self._sources:
-            if not 0 < source.size < MIN_PART:
-                continue
-            if size + source.size > MAX_CHUNK:
-                yield shared
-                shared, size = [], 0
-            shared.append((source, 0, source.size))
-            size += source.size
-        if shared:
-            yield shared
-        for source in self._sources:
-            if source.size >= MIN_PART:
-                for offset in range(0, source.size, MAX_CHUNK):
-                    yield [(source, offset, min(MAX_CHUNK, source.size - offset))]
-
-    def _read(self, pieces: list[_Piece]) -> bytes:
-        return b"".join(
-            source.read(offset, size, must_be_unchanged=self.calls_go_on)
-            for source, offset, size in pieces
-        )

@@ -59,31 +59,39 @@ def save(stay: Stay, store: Connection, connect: Callable[[], None], terms: Term
             next save goes another way.
         Exception: the store's errors, and a failure to pickle that no key is at fault for.
     """
-    stay.files = None if stay.folder is None else Files(stay.folder, store.check)
+    files = stay.files = files_of(stay, store.check, reads_all=terms.reads_all)
     try:
         if stay.is_sync and not stay.needs_freezing:
             return _save_in_place(stay, store, connect, terms)
         connect()
-        if stay.files is None:
+        if files is None:
             return _save_beside_calls(stay, _take(stay, store.check), store)
-        return _save_with_files(stay, stay.files, store)
+        return _save_with_files(stay, files, store)
     finally:
-        stay.files = None
+        if stay.files is files:  # a cancelled checkpoint may outlast the start of the next
+            stay.files = None
+
+
+def files_of(stay: Stay, check: Callable[[], None], *, reads_all: bool = False) -> Files | None:
+    """Lists the session's folder, if it has one."""
+    known = {} if reads_all else stay.tracker.baseline.files
+    return None if stay.folder is None else Files(stay.folder, check, known)
 
 
 def _save_in_place(
     stay: Stay, store: Connection, connect: Callable[[], None], terms: Terms
 ) -> Taken:
     tracker = stay.tracker
-    cut = tracker.cut(snapshot.take(stay, store.check), store.check, reads_all=terms.reads_all)
-    taken = tracker.patch(cut, terms.base, stay.max_patch, store.check)
-    if taken is None:
-        connect()
-        try:
+    pickled = snapshot.take(stay, store.check)
+    try:
+        cut = tracker.cut(pickled, store.check, reads_all=terms.reads_all)
+        taken = tracker.patch(cut, terms.base, stay.max_patch, store.check)
+        if taken is None:
+            connect()
             taken = tracker.upload(cut, store)
-        except errors.Error as e:
-            stay.needs_freezing = e.reason == "worker_busy"
-            raise
+    except errors.Error as e:
+        stay.needs_freezing = e.reason == "worker_busy"
+        raise
     stay.size = cut.snapshot.layout.size()
     return taken
 
@@ -149,7 +157,8 @@ def _write_in_child(stay: Stay, taken: Snapshot | None, store: Connection) -> Ta
             report = child.finish(store.check)
             _conclude(stay, report, has_pickled=taken is None)
             sent = child.baseline()
-    return Taken(stay.tracker.note(sent.layout, sent.chunks))
+    is_unread = stay.files is not None and stay.files.has_skipped
+    return Taken(stay.tracker.note(sent.layout, sent.chunks, sent.files), is_unread=is_unread)
 
 
 @contextlib.contextmanager

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from snakepit._sessions import journals
-from snakepit._sessions.memory import files
+from snakepit._sessions.memory import filestamps
 
 _LOGS: Final = (*journals.OF_SQLITE, ".wal")
 
@@ -21,7 +21,7 @@ class Restored:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self._before = _stamps(folder)
-        time.sleep(files.TICK / 1e9)  # so that each write gives its file another time
+        time.sleep(filestamps.TICK / 1e9)  # so that each write gives its file another time
 
     def changes(self) -> tuple[list[Path], list[Path]]:
         """Gives what is changed or gone, and the new files.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from snakepit._sessions.memory import layout, patch
-from snakepit._sessions.memory.digests import Baseline, Chunk, digest_of
+from snakepit._sessions.memory.digests import Baseline, Chunk
 from snakepit._sessions.memory.layout import MAX_CHUNK
 from snakepit._sessions.memory.watch import Watch
 
@@ -42,6 +42,7 @@ class Cut(msgspec.Struct):
     layout: bytes
     chunks: list[Chunk]
     is_unread: bool
+    files: dict[bytes, bytes] = {}
 
 
 class Tracker:
@@ -52,10 +53,12 @@ class Tracker:
         self._serials = itertools.count(1)
         self._watch: Watch | None = None
 
-    def note(self, encoded_layout: bytes, chunks: list[Known]) -> int:
+    def note(
+        self, encoded_layout: bytes, chunks: list[Known], files: dict[bytes, bytes] | None = None
+    ) -> int:
         """Takes a checkpoint that was loaded or sent as the baseline, and gives its serial."""
         serial = next(self._serials)
-        self.baseline = Baseline(serial, encoded_layout, chunks)
+        self.baseline = Baseline(serial, encoded_layout, chunks, files or {})
         return serial
 
     def cut(
@@ -84,13 +87,13 @@ class Tracker:
             is_pickle = type(part) is bytearray  # it has a new address each time
             digests = watch.digests(view) if watches and not is_pickle else watch.read(view)
             chunks += map(Chunk, map(len, pieces), digests, [piece.tobytes for piece in pieces])
-        for read in () if taken.files is None else taken.files.chunks():
-            check()
-            data = read()
-            chunks.append(Chunk(len(data), digest_of(data), read))
         watch.end()
         self._watch = watch
-        return Cut(taken, layout.encode(taken.layout), chunks, watch.has_skipped)
+        cut = Cut(taken, layout.encode(taken.layout), chunks, watch.has_skipped)
+        if taken.files is not None:
+            chunks += taken.files.chunks(check)
+            cut.files, cut.is_unread = taken.files.digests, cut.is_unread or taken.files.has_skipped
+        return cut
 
     def patch(self, cut: Cut, base: int, most: int, check: Callable[[], None]) -> Taken | None:
         """Gives a checkpoint as a patch of at most so many bytes, if it lacks no key and fits.
@@ -109,10 +112,10 @@ class Tracker:
             made = patch.make(last, cut.layout, cut.chunks, most, check)
         if made is None:
             return None
-        serial, base = self.note(cut.layout, made.chunks), base if made.needs_base else 0
+        serial, base = self.note(cut.layout, made.chunks, cut.files), base if made.needs_base else 0
         return Taken(serial, is_patch=True, base=base, patch=made.data, is_unread=cut.is_unread)
 
     def upload(self, cut: Cut, store: Connection) -> Taken:
         """Writes a checkpoint to an open connection."""
         chunks = store.write(cut, self.baseline.chunks)
-        return Taken(self.note(cut.layout, chunks), is_unread=cut.is_unread)
+        return Taken(self.note(cut.layout, chunks, cut.files), is_unread=cut.is_unread)
