@@ -310,9 +310,10 @@ func editLog(t *testing.T, r ruin, edit func(log *raftboltdb.BoltStore, first, l
 	if err != nil {
 		t.Fatal(err)
 	}
+	err0 := cluster.RecoverTail(r.dir, log)
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
-	if err := errors.Join(err1, err2, edit(log, first, last), log.Close()); err != nil {
+	if err := errors.Join(err0, err1, err2, edit(log, first, last), log.Close()); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -22,6 +22,7 @@ const keepSnaps = 2
 //
 //	node.json         the identity
 //	raft.db           Raft's log, term and vote
+//	raft.tail         the log's newest entries, while the node runs and after a crash
 //	snapshots/        the registry at some index of the log, two of them
 //	tokens.json       how old join tokens are; without it their day begins anew
 //	*.torn*, *.bad    what was damaged and set aside
@@ -54,6 +55,7 @@ type logStore interface {
 //
 //	raft.db torn, with a hole, or beginning     generation raised, log set aside: the registry is
 //	after the newest good snapshot ends         what that snapshot holds, or empty
+//	raft.tail damaged, or missing after a crash the same
 //	raft.db missing or empty beside node.json   the same, with nothing to set aside
 //	raft.db ends before the snapshot does       its entries are dropped: the snapshot has them
 //	newest snapshot damaged                     set aside: the one before and the log give the same

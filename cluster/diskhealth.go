@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/boltfile"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -86,6 +87,11 @@ func (n *Node) outlastDisk(bolt *store) {
 		return
 	}
 	bolt.ending = n.ending
+	// An earlier program would overlook the tail. It refuses a log in which the level was raised.
+	bolt.hasTail = func() bool {
+		level, _ := n.machine.Level()
+		return level >= replicated.PatchRules
+	}
 	bolt.raft.Store(n.raft)
 }
 

@@ -23,7 +23,7 @@ const (
 // currentTerm is the key under which Raft keeps its term.
 const currentTerm = "CurrentTerm"
 
-// openLog opens the log. If the file is torn, openLog leaves it closed, and damage says why. The log
+// openLog opens the log. If the file or its tail is torn, damage says why. The log
 // is opened before all else in the directory, since its lock keeps other processes out.
 func (d *disk) openLog() (damage, err error) {
 	err = boltfile.Check(d.path(logFile))
@@ -33,7 +33,17 @@ func (d *disk) openLog() (damage, err error) {
 	if err != nil {
 		return nil, d.inUse(err)
 	}
-	return nil, d.openBolt()
+	if err := d.openBolt(); err != nil {
+		return nil, err
+	}
+	err = d.bolt.guarded(d.bolt.tail.recover)
+	if errors.Is(err, errTailDamaged) || errors.Is(err, boltfile.ErrTorn) {
+		return err, nil
+	}
+	if err != nil {
+		return nil, firstOf(err, d.close())
+	}
+	return nil, nil
 }
 
 // mendLog begins a new log in place of a damaged log, and makes the log fit the snapshot. known says
@@ -78,7 +88,7 @@ func (d *disk) openBolt() error {
 		return d.inUse(err)
 	}
 	d.size = newLogSize()
-	d.bolt = &store{bolt: bolt, file: file, fail: d.fail, health: &d.health, room: boltfile.NewReserve(file, logRoom)}
+	d.bolt = &store{bolt: bolt, file: file, tail: &logTail{path: d.path(tailFileName), bolt: bolt}, fail: d.fail, health: &d.health, room: boltfile.NewReserve(file, logRoom)}
 	return nil
 }
 

@@ -15,12 +15,19 @@ import (
 // that is closed before that needs forget instead, which gives the file's lock back.
 func refuseWrites(t *testing.T, n *Node) (allow, forget func()) {
 	t.Helper()
-	fd := int(n.disk.bolt.file.Fd())
+	allowTail, forgetTail := refuseWritesTo(t, n.disk.bolt.tail.file.file)
+	allowBolt, forgetBolt := refuseWritesTo(t, n.disk.bolt.file)
+	return func() { allowTail(); allowBolt() }, func() { forgetTail(); forgetBolt() }
+}
+
+func refuseWritesTo(t *testing.T, file *os.File) (allow, forget func()) {
+	t.Helper()
+	fd := int(file.Fd())
 	kept, err := unix.Dup(fd)
 	if err != nil {
 		t.Fatal(err)
 	}
-	readOnly, err := os.Open(n.disk.path(logFile))
+	readOnly, err := os.Open(file.Name())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -36,7 +37,9 @@ const (
 // the callers that wait, and nothing after them runs.
 type store struct {
 	bolt    *raftboltdb.BoltStore
-	file    *os.File    // bolt's own
+	file    *os.File // bolt's own
+	tail    *logTail
+	hasTail func() bool // reports whether entries may go to the tail; set before raft is
 	fail    func(error) // doesn't block
 	health  *diskHealth
 	ending  <-chan struct{}           // closed when the node is to end
@@ -50,7 +53,10 @@ type store struct {
 
 // StoreLogs implements [raft.LogStore].
 func (s *store) StoreLogs(logs []*raft.Log) error {
-	write := func() error { return s.bolt.StoreLogs(logs) }
+	write := func() error { return s.tail.appendToBolt(logs) }
+	if s.raft.Load() != nil && s.hasTail() && s.health.trouble() == nil {
+		write = func() error { return s.tail.append(logs) }
+	}
 	if r := s.raft.Load(); r != nil && r.State() == raft.Leader { // only a leader's own entries may fail
 		err := s.write(write)
 		if boltfile.Refused(err) {
@@ -89,6 +95,9 @@ func (s *store) GetLog(index uint64, log *raft.Log) error {
 
 // readEntry reads an entry. absent says that the entry is missing since it lies outside the log.
 func (s *store) readEntry(index uint64, log *raft.Log) (absent bool, err error) {
+	if s.tail.read(index, log) {
+		return false, nil
+	}
 	err = s.guarded(func() error { return s.bolt.GetLog(index, log) })
 	return errors.Is(err, raft.ErrLogNotFound) && s.outside(index), err
 }
@@ -104,15 +113,19 @@ func (s *store) outside(index uint64) bool {
 
 // FirstIndex implements [raft.LogStore].
 func (s *store) FirstIndex() (first uint64, err error) {
+	ofTail, _ := s.tail.bounds()
 	err = s.guarded(func() error {
 		first, err = s.bolt.FirstIndex()
 		return err
 	})
-	return first, err
+	return cmp.Or(first, ofTail), err
 }
 
 // LastIndex implements [raft.LogStore].
 func (s *store) LastIndex() (last uint64, err error) {
+	if _, last = s.tail.bounds(); last != 0 {
+		return last, nil
+	}
 	err = s.guarded(func() error {
 		last, err = s.bolt.LastIndex()
 		return err
@@ -123,7 +136,12 @@ func (s *store) LastIndex() (last uint64, err error) {
 // DeleteRange implements [raft.LogStore]. Raft copes with its errors, and tries again later.
 // A damaged file ends the node all the same.
 func (s *store) DeleteRange(first, last uint64) error {
-	err := s.write(func() error { return s.bolt.DeleteRange(first, last) })
+	err := s.write(func() error {
+		if err := s.tail.empty(); err != nil {
+			return err
+		}
+		return s.bolt.DeleteRange(first, last)
+	})
 	if err != nil && !boltfile.Refused(err) {
 		s.fail(diskError("compact", err))
 	}
@@ -174,7 +192,14 @@ func (s *store) close() error {
 	if s.faulted.Load() {
 		return boltfile.ErrTorn
 	}
-	return s.guarded(s.bolt.Close)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.guarded(func() error {
+		if s.tail.file != nil && s.settle() == nil {
+			_ = s.tail.remove() // If bolt refuses the entries, the next start finds them in the tail's file.
+		}
+		return errors.Join(s.tail.close(), s.bolt.Close())
+	})
 }
 
 // guarded runs do on the file, and remembers a fault: bbolt reads through memory, where a file that

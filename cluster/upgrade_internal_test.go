@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
@@ -178,6 +179,20 @@ func TestSessionMemoryWaitsForTheLastNodesUpgrade(t *testing.T) {
 				r.Errorf("%s, after the upgrade: %v", what, err)
 			}
 		}
+	})
+}
+
+func TestPatchesWaitForTheLastNodesUpgrade(t *testing.T) {
+	t.Parallel()
+	inPreparedBubble(t, 3, func(r *rig) { r.nodes["n1"].rules = replicated.PatchRules - 1 }, func(r *rig) {
+		r.voters(3)
+		memories := r.nodes["n2"].Memories()
+		err := memories.PatchMemory(r.Context(), "s", 1, checkpoint.Version{}, checkpointtest.Appending(0, "text"), checkpointtest.Sample(1))
+		if memories.KeepsPatches() || errdefs.ReasonOf(err) != errdefs.VersionMismatch {
+			r.Errorf("beside an older node, a patch gives %v", err)
+		}
+		r.upgrade("n1")
+		r.eventually(5*time.Second, "the registry keeps patches", memories.KeepsPatches)
 	})
 }
 

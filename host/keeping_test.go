@@ -328,6 +328,12 @@ func (s *checkpointStore) Offer(of checkpoint.Row) (checkpoint.Ticket, error) {
 	return checkpoint.Ticket{Secret: of.Manifest[:], IsUnreadable: s.isUnreadable.Load}, nil
 }
 
+func (*checkpointStore) Fold(context.Context, checkpoint.Row, checkpoint.Origin, int64) (checkpoint.Stored, error) {
+	return checkpoint.Stored{}, errdefs.New(errdefs.Unimplemented, "the fake workers send no patches")
+}
+
+func (*checkpointStore) MayPatch(checkpoint.Row) bool { return false }
+
 func (*checkpointStore) Replicate(context.Context, checkpoint.Hash, checkpoint.Row) ([]string, error) {
 	return nil, nil
 }

@@ -60,6 +60,23 @@ func TestSnapshotOfFormat4HasItsRecordsOfMemory(t *testing.T) {
 	}
 }
 
+// The file was written by the first program of format 5. It's never written anew.
+func TestSnapshotOfFormat5HasItsPatches(t *testing.T) {
+	t.Parallel()
+	saved, err := os.ReadFile("testdata/level7.snapshot")
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := newBench()
+	b.restored(t, saved)
+	if s, missing := b.Session("a"); missing != nil || checkpointtest.Apply(t, "base", s.Memory.Patch) != "basemore" {
+		t.Errorf("the session is %+v (%v)", s, missing)
+	}
+	if !bytes.Equal(saved, b.written(t)) {
+		t.Error("this program writes it otherwise")
+	}
+}
+
 type closer struct{ *bytes.Reader }
 
 func (closer) Close() error { return nil }

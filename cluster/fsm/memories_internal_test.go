@@ -77,6 +77,21 @@ func TestOnlyWhatConcernsMemoryNeedsItsRules(t *testing.T) {
 	}
 }
 
+func TestOnlyPatchesNeedTheirRules(t *testing.T) {
+	t.Parallel()
+	patched := checkpointtest.Sample(1)
+	patched.Patch = checkpointtest.Appending(4, "more")
+	patch := tables.PatchMemory("a", 1, checkpoint.Version{}, patched.Patch, checkpoint.Record{})
+	for _, c := range []*snakepitv1.RegistryCommand{patch, tables.SetMemory("a", 1, patched.Manifest, patched), RestoreSession(&Session{Memory: &patched}, 1, true)} {
+		if got := RulesFor(c); got != replicated.PatchRules {
+			t.Errorf("%v needs version %d", c, got)
+		}
+	}
+	if !Grows(patch) {
+		t.Error("a full disk takes patches")
+	}
+}
+
 func TestFullDiskLetsSessionsWakeAndSleep(t *testing.T) {
 	t.Parallel()
 	record := checkpointtest.Sample(1)

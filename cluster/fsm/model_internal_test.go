@@ -158,6 +158,8 @@ func (m *registryModel) check(rt *rapid.T, c *snakepitv1.RegistryCommand, got Ou
 		m.raiseGeneration(c.RaiseGeneration)
 	case *snakepitv1.RegistryCommand_SetMemory:
 		want = m.setMemory(rt, c.SetMemory)
+	case *snakepitv1.RegistryCommand_PatchMemory:
+		want = m.patchMemory(rt, c.PatchMemory)
 	case *snakepitv1.RegistryCommand_SetMemoryNodes:
 		want = m.setNodes(c.SetMemoryNodes)
 	case *snakepitv1.RegistryCommand_OpenCopy:

@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -20,12 +21,17 @@ func drawMemoryCommand(rt *rapid.T, m *registryModel, id driver.SessionID) *snak
 	has := tables.MemoryOrZero(m.memories[id])
 	has.Manifest[0] += seldom.Draw(rt, "stale manifest")
 	nodes := rapid.SliceOfN(rapid.SampledFrom([]string{"n1", "n2"}), 0, 2).Draw(rt, "nodes")
-	switch rapid.IntRange(0, 3).Draw(rt, "memory verb") {
+	switch rapid.IntRange(0, 4).Draw(rt, "memory verb") {
 	case 0:
 		return tables.SetMemoryNodes(id, has.Manifest, nodes)
 	case 1:
 		to := driver.SessionID(rapid.SampledFrom([]string{"a", "b", "c", "d"}).Draw(rt, "to"))
 		return tables.OpenCopy(id, epoch, to, rapid.IntRange(2, 4).Draw(rt, "limit"), time.Unix(1, 0))
+	case 2:
+		from := has.Version()
+		from.Patch += uint64(seldom.Draw(rt, "stale patch"))
+		change := checkpointtest.Appending(0, rapid.SampledFrom([]string{"x", "y"}).Draw(rt, "text"))
+		return tables.PatchMemory(id, epoch, from, change, checkpoint.Record{Number: has.Number + rapid.Uint64Range(0, 3).Draw(rt, "step")})
 	}
 	return tables.SetMemory(id, epoch, has.Manifest, checkpoint.Record{
 		Number: has.Number + rapid.Uint64Range(0, 3).Draw(rt, "step"), Manifest: checkpoint.Hash{rapid.ByteRange(0, 2).Draw(rt, "manifest")},
@@ -64,6 +70,30 @@ func (m *registryModel) setMemory(rt *rapid.T, c *snakepitv1.SetMemory) errdefs.
 	return ""
 }
 
+// patchMemory knows only changes that copy nothing, and so replace the patch.
+func (m *registryModel) patchMemory(rt *rapid.T, c *snakepitv1.PatchMemory) errdefs.Reason {
+	id := driver.SessionID(c.GetId())
+	has := tables.MemoryOrZero(m.memories[id])
+	next, err := tables.MemoryFromWire(c.GetMemory())
+	switch {
+	case err != nil:
+		rt.Fatal(err)
+	case m.missing(id) != "":
+		return m.missing(id)
+	case m.sessions[id].Epoch != c.GetEpoch():
+		return errdefs.Fenced
+	case has.Manifest != hashOf(c.GetFromManifest()), has.Patch.Digest() != c.GetFromPatch():
+		return errdefs.Conflict
+	case has.Manifest.IsZero():
+		return errdefs.InvalidArguments
+	case has.Number >= next.Number:
+		return errdefs.Conflict
+	}
+	next.Manifest, next.Nodes, next.Patch = has.Manifest, has.Nodes, checkpoint.Patch(c.GetChange())
+	m.memories[id] = &next
+	return ""
+}
+
 func (m *registryModel) setNodes(c *snakepitv1.SetMemoryNodes) errdefs.Reason {
 	id := driver.SessionID(c.GetId())
 	switch {
@@ -97,7 +127,7 @@ func (m *registryModel) openCopy(c *snakepitv1.OpenCopy, epoch uint64) errdefs.R
 		m.values[to][key] = Value{Bytes: v.Bytes, Version: epoch}
 	}
 	if r := m.memories[from]; r != nil {
-		m.memories[to] = &checkpoint.Record{Number: 1, Manifest: r.Manifest, Nodes: r.Nodes, Asleep: true, Lost: r.Lost, LostUnknown: r.LostUnknown}
+		m.memories[to] = &checkpoint.Record{Number: 1, Manifest: r.Manifest, Patch: r.Patch, Nodes: r.Nodes, Asleep: true, Lost: r.Lost, LostUnknown: r.LostUnknown}
 	}
 	delete(m.expired, to)
 	return ""

@@ -34,7 +34,7 @@ type disk struct {
 }
 
 func newDisk(dir string, noSync bool) *disk {
-	d := &disk{dir: dir, fsync: (*os.File).Sync, fdatasync: syncData, space: diskSpace}
+	d := &disk{dir: dir, fsync: (*os.File).Sync, fdatasync: files.SyncData, space: diskSpace}
 	d.journal = newJournal(d)
 	if noSync {
 		d.fsync = func(*os.File) error { return nil }

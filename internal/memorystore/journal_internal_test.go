@@ -8,18 +8,15 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/internal/sleep"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -30,12 +27,9 @@ func (r *rig) withJournal() *rig {
 }
 
 func (r *rig) receiveSmall(id driver.SessionID, chunk string) (checkpoint.Stored, error) {
-	u := r.upload(id, func(_ context.Context, t checkpoint.Ticket) error {
-		t.TakeSmall([]byte("layout"), []byte(chunk))
-		return nil
-	})
-	u.IsAwaited = true
-	return r.Receive(r.tb.Context(), u)
+	row := r.registry.row(r.tb, id)
+	row.Patch = checkpointtest.Appending(0, chunk)
+	return r.fold(row)
 }
 
 func (r *rig) saveSmall(id driver.SessionID, chunk string) {
@@ -49,28 +43,19 @@ func (r *rig) saveSmall(id driver.SessionID, chunk string) {
 
 func (r *rig) wantFormat(want string) {
 	r.tb.Helper()
-	got, err := os.ReadFile(filepath.Join(r.cfg.Dir, formatFile))
-	_, missing := os.Stat(r.disk.journal.path())
-	if err != nil || string(got) != want+"\n" || (missing == nil) != (want == "2") {
-		r.tb.Fatalf("the format is %q, %v, and the journal gives %v; want %s", got, err, missing, want)
+	if got, err := os.ReadFile(filepath.Join(r.cfg.Dir, formatFile)); err != nil || string(got) != want+"\n" {
+		r.tb.Fatalf("the format is %q, %v; want %s", got, err, want)
 	}
 }
 
-func TestFolderKeepsFormatOneAfterTheJournalsEnd(t *testing.T) {
+func TestFolderOfFormatOneGetsFormatTwoBeforeItsJournal(t *testing.T) {
 	t.Parallel()
-	r := newRig(t).withJournal()
-	r.saveSmall("a", "before")
-	must(t, r.EndJournal(t.Context()))
-	r.saveSmall("b", "after")
-	r.wantFormat("1")
-	r.wantFiles(2, 2)
-}
-
-func TestFolderGoesFromFormatOneToTwoAndBack(t *testing.T) {
-	t.Parallel()
-	r := newRig(t).withJournal()
+	r := newRig(t)
 	r.save("old", dict("in files"))
-	r.wantFormat("1")
+	r.wantFormat("2")
+	must(t, os.WriteFile(filepath.Join(r.cfg.Dir, formatFile), []byte("1\n"), 0o600))
+	r = r.restart().withJournal()
+	must(t, r.load(t.Context()))
 	for i := range 10 {
 		r.saveSmall("s", fmt.Sprint("call ", i))
 	}
@@ -79,9 +64,9 @@ func TestFolderGoesFromFormatOneToTwoAndBack(t *testing.T) {
 	r = r.restart()
 	must(t, r.load(t.Context()))
 	r.collectNow()
-	r.closeJournal(t.Context())
-	r.wantFormat("1")
+	must(t, r.disk.journal.flush(t.Context(), 0))
 	r.wantFiles(2, 2)
+	r.wantFormat("2")
 	r = r.restart()
 	r.wantMemory("old", "in files")
 	r.wantMemory("s", "call 9")
@@ -156,7 +141,7 @@ func TestJournalFollowsWhatIsKeptAndNotWhatWasWritten(t *testing.T) {
 	r := newRig(t).withJournal()
 	r.saveSmall("quiet", "kept")
 	for i := range 200 {
-		r.saveSmall("busy", fmt.Sprintf("%0*d", checkpoint.MaxSmall, i))
+		r.saveSmall("busy", fmt.Sprintf("%0*d", maxSmall, i))
 		r.collectNow()
 	}
 	if st, err := os.Stat(r.disk.journal.path()); err != nil || st.Size() > 2*journalSlack {
@@ -171,11 +156,6 @@ func TestFullJournalLeavesCheckpointsToFiles(t *testing.T) {
 	r.disk.journal.add(chunkName(hash{}), make([]byte, maxJournal))
 	r.saveSmall("s", "text")
 	r.wantFiles(1, 1)
-	for _, chunk := range []string{"", strings.Repeat("x", checkpoint.MaxSmall+1)} {
-		if _, err := r.receiveSmall("s", chunk); errdefs.ReasonOf(err) != errdefs.Protocol {
-			t.Errorf("a chunk of %d bytes gives %v", len(chunk), err)
-		}
-	}
 }
 
 func TestOldRecordsGetFilesOnceTheyAreHalfOfAllOrTheJournalIsHalfFull(t *testing.T) {
@@ -211,89 +191,17 @@ func TestRemovedJournalIsWrittenAgainBeforeTheNextAnswer(t *testing.T) {
 	r.wantMemory("b", "after")
 }
 
-func TestNoJournalIsWrittenUntilAllNodesReadIt(t *testing.T) {
+func TestNodeThatIsDownKeepsNobodyFromTheJournal(t *testing.T) {
 	t.Parallel()
 	n, a, b, c := newNetwork(t)
-	ask := func() {
-		a.withJournal().peers.askAboutJournals(t.Context())
-		b.withJournal().peers.askAboutJournals(t.Context())
-	}
-	c.setFault(func(context.Context) error { return errdefs.New(errdefs.Unimplemented, "an earlier program") })
-	ask()
-	a.saveSmall("s", "mixed")
-	a.wantFormat("1")
-	b.wantFormat("1")
-
-	c.setFault(nil)
-	n.change(func() { c.member.Incarnation++ })
-	ask()
-	a.saveSmall("s", "upgraded")
+	a.withJournal()
+	b.withJournal()
+	c.setState(Down)
+	a.saveSmall("s", "text")
 	n.wantNodes("s", "a", "b")
-	a.wantFormat("2")
-	b.wantFiles(1, 1)
-	c.wantMemory("s", "upgraded")
-	b.restart().wantMemory("s", "upgraded")
-}
-
-func TestANodeSaysOnceThatAPeerKeepsItFromItsJournal(t *testing.T) {
-	t.Parallel()
-	_, a, _, c := newNetwork(t)
-	var log bytes.Buffer
-	a.withJournal().log = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error}) // the default of log_level
-	ctx, cancel := context.WithCancel(t.Context())
-	var flushing sync.WaitGroup
-	defer flushing.Wait()
-	defer cancel()
-	awaitWarning := func(isWanted bool) {
-		for giveUp := time.Now().Add(time.Minute); (a.JournalWarning() != "") != isWanted; sleep.For(ctx, time.Millisecond) {
-			if time.Now().After(giveUp) {
-				t.Fatalf("the warning stays %q", a.JournalWarning())
-			}
-		}
-	}
-
-	c.setState(Down)
-	flushing.Go(func() { a.keepFlushing(ctx) })
-	a.saveSmall("s", "first")
-	awaitWarning(true)
-	a.updateJournalWarning() // as after further calls
-	warning := a.JournalWarning()
-	a.wantFormat("1")
-
-	c.setState(Up)
-	awaitWarning(false) // without a further call
-	a.saveSmall("s", "back")
-	a.wantFormat("2")
-	cancel()
-	flushing.Wait()
-	if !strings.Contains(warning, "node c is down") || strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), warning) {
-		t.Errorf("the warning was %q, and the log is %q", warning, &log)
-	}
-}
-
-func TestANodeWithoutSyncCallsDoesNotWarnOfItsJournal(t *testing.T) {
-	t.Parallel()
-	_, a, _, c := newNetwork(t)
-	c.setState(Down)
-	a.withJournal().peers.askAboutJournals(t.Context())
-	a.updateJournalWarning()
-	if warning := a.JournalWarning(); warning != "" {
-		t.Error(warning)
-	}
-}
-
-func TestAPeerThatHasAnsweredMayBeDownWithoutAWarning(t *testing.T) {
-	t.Parallel()
-	_, a, _, c := newNetwork(t)
-	a.withJournal().peers.askAboutJournals(t.Context())
-	c.setState(Down)
-	a.peers.askAboutJournals(t.Context())
-	a.updateJournalWarning()
-	a.saveSmall("s", "one")
-	a.wantFormat("2")
-	if warning := a.JournalWarning(); warning != "" {
-		t.Error(warning)
-	}
+	a.wantFiles(0, 0)
+	b.wantFiles(0, 0)
+	b.restart().wantMemory("s", "text")
 }
 
 func TestCallersShareABatchAndOutliveItsFirst(t *testing.T) {
@@ -325,16 +233,6 @@ func TestCallersShareABatchAndOutliveItsFirst(t *testing.T) {
 			t.Errorf("two writes have taken %d checkpoints, with the errors %v", written, errs)
 		}
 	})
-}
-
-func TestFormatOfAJournalThatWasNeverWrittenIsTakenBack(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	must(t, r.open())
-	must(t, r.disk.setFormat(journalFormat))
-	r = r.restart()
-	must(t, r.disk.journal.flush(t.Context(), flushAge))
-	r.wantFormat("1")
 }
 
 func TestClosedSessionLeavesAJournalThatIsInUse(t *testing.T) {

@@ -6,7 +6,7 @@ const (
 	// MemoryRules is the version that has the records of sessions' memory, and copies of sessions. What it
 	// stores is format 4.
 	MemoryRules = 6
-	// PatchRules is the version that has patches in those records. What it stores is format 5.
+	// PatchRules is the version that has patches in those records, and a tail of the log beside bolt. What it stores is format 5.
 	PatchRules = 7
 	// LatestRules is the version that this program knows. It grows with each command, field or limit that a
 	// program of the version before doesn't know.

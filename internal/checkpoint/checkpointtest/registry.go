@@ -37,6 +37,8 @@ func TestRegistry(t *testing.T, open func(t *testing.T, maxSessions int) Session
 		"StaleWriteConflicts":                 staleWriteConflicts,
 		"OneOfManyWritesOfARecordWins":        oneOfManyWritesOfARecordWins,
 		"NodesBelongToTheManifest":            nodesBelongToTheManifest,
+		"PatchesAddUpInTheRecord":             patchesAddUpInTheRecord,
+		"PatchForAnotherCheckpointIsRefused":  patchForAnotherCheckpointIsRefused,
 		"EveryFieldIsBounded":                 everyFieldIsBounded,
 		"RecordEndsWithItsSession":            recordEndsWithItsSession,
 		"NodesAreNotSharedWithCallers":        nodesAreNotSharedWithCallers,
@@ -54,7 +56,7 @@ func TestRegistry(t *testing.T, open func(t *testing.T, maxSessions int) Session
 	}
 }
 
-// Sample returns a record in which every field but Asleep is set. Its manifest follows from its number.
+// Sample returns a record in which every field but Asleep and Patch is set. Its manifest follows from its number.
 func Sample(number uint8) checkpoint.Record {
 	return checkpoint.Record{
 		Number: uint64(number), Manifest: checkpoint.Hash{number}, Size: 5 << 30, TakenAt: time.Unix(1_700_000_000, 123).UTC(),
