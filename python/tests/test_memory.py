@@ -255,8 +255,8 @@ def test_objects_stay_shared_and_arrays_keep_their_flags(notes):
 def chunks_of(**items):
     stay = Stay()
     stay.memory.update(items)
-    taken = snapshot.take(stay, lambda: None)
-    return layout.encode(taken.layout), [bytes(chunk) for chunk in taken.chunks()]
+    cut = stay.tracker.cut(snapshot.take(stay, lambda: None), lambda: None)
+    return cut.layout, [chunk.read() for chunk in cut.chunks]
 
 
 def test_shift_before_large_values_rewrites_one_chunk():

@@ -121,7 +121,7 @@ class Host:
         self.listener.settimeout(PATIENCE)
         self.chunks, self.checkpoint, self.ends = {}, None, {}
         self.epoch, self.stay, self.last_stay = 1, 0, 0
-        self.asked = []
+        self.asked, self.is_sync = [], False
         self.answers = {"open": [], "hold": []}  # in the place of the next real ones
         self.serve = self.send_checkpoint
 
@@ -170,12 +170,14 @@ class Host:
             return {"stay": stay}
         self.last_stay += 1
         if self.checkpoint is None:
-            return {"stay": self.last_stay}
+            return {"stay": self.last_stay, "is_sync": self.is_sync}
         threading.Thread(target=self.offer).start()
-        return {"stay": self.last_stay, "socket": self.path, "ticket": b"t" * 16}
+        where = {"socket": self.path, "ticket": b"t" * 16}
+        return {"stay": self.last_stay, "is_sync": self.is_sync, **where}
 
     def hold(self, stay):
         self.stay = stay
+        return {"max_patch": 32 << 10, "attaches": True} if self.is_sync else None
 
     def offer(self):
         with self.accept() as connection, suppress(ConnectionError):
@@ -191,8 +193,20 @@ class Host:
         arguments = {"session": self.session, "stay": self.stay} | more
         return self.lane.open(f"snakepit.memory.{name}", arguments, stream=True)
 
-    def begin_save(self):
-        return Upload(self, self.request("save", socket=self.path, ticket=b"t" * 16))
+    def begin_save(self, **more):
+        return Upload(self, self.request("save", socket=self.path, ticket=b"t" * 16, **more))
+
+    def store_whole(self, taken):
+        """Keeps a patch that copies nothing."""
+        patch = taken["patch"]
+        end = 4 + int.from_bytes(patch[:4])
+        key = hashlib.sha256(patch[end + 5 :]).digest()
+        self.chunks[key] = patch[end + 5 :]
+        self.checkpoint = patch[4:end], struct.pack(">32sI", key, len(self.chunks[key]))
+
+    def attached(self, code):
+        end = self.end(self.start("run", code=code))
+        return msgspec.msgpack.decode(end.checkpoint) if end.checkpoint else None
 
     def save(self):
         upload = self.begin_save()
@@ -264,10 +278,7 @@ def test_worker_asks_once_for_each_epoch_and_at_each_load(host):
 )
 def test_small_checkpoint_comes_in_the_answer_and_loads(host, code, check):
     host.run(code)
-    sent = host.result(host.request("save", small=1000))
-    key = hashlib.sha256(sent["chunk"]).digest()
-    host.chunks[key] = sent["chunk"]
-    host.checkpoint = sent["layout"], struct.pack(">32sI", key, len(sent["chunk"]))
+    host.store_whole(host.result(host.request("save", is_sync=True, max_patch=1000)))
     host.drop()
     assert host.run(f"result = {check}") is True
 
@@ -275,9 +286,57 @@ def test_small_checkpoint_comes_in_the_answer_and_loads(host, code, check):
 @pytest.mark.parametrize("value", ["'x' * 1000", "bytes(1 << 20)", "threading.Lock()"])
 def test_checkpoint_that_is_large_or_lacks_a_key_takes_the_socket(host, value):
     host.run(f"m['a'] = []; m['a'].append({value})")
-    upload = Upload(host, host.request("save", socket=host.path, ticket=b"t" * 16, small=1000))
+    upload = host.begin_save(is_sync=True, max_patch=1000)
+    assert not upload.is_taken
+    assert host.children() == []
     assert upload.finish() == ""
     assert upload.sent > 1000 or list(upload.left_out) == ["a"]
+
+
+def test_checkpoint_comes_with_the_result_and_a_read_changes_nothing(own_host):
+    host = own_host
+    host.is_sync = True
+    host.run("m['a'] = 1")  # its imports may take too long
+    host.result(host.request("save", is_sync=True, max_patch=1000, attaches=True))
+    changed = host.attached("m['a'] = 2")
+    read = host.attached("m['a']")
+    assert (read["base"], read["is_patch"], "patch" in read) == (changed["serial"], True, False)
+    host.store_whole(changed)
+    host.drop()
+    assert "patch" not in host.attached("assert m == {'a': 2}")
+
+
+@pytest.mark.parametrize(
+    "code", ["m['a'] = [Slow(), Slow(), bytes(70_000)]", "m['a'] = []; m['a'].append(threading.Lock())", "1 / 0"]
+)
+def test_host_has_to_ask_for_a_checkpoint_that_is_slow_or_fails(host, code):
+    host.is_sync = True
+    assert host.attached(code) is None
+
+
+def test_log_names_the_largest_key_once_if_checkpoints_take_most_of_the_time(own_host):
+    own_host.run("m['small'] = Slow(); m['large'] = 'x' * 3000")
+    for _ in range(25):
+        own_host.result(own_host.request("save", is_sync=True, max_patch=9000))
+    assert "checkpoints take most" not in own_host.worker.stderr()  # no call has waited
+    own_host.is_sync = True
+    own_host.drop()
+    own_host.run("m['small'] = Slow(); m['large'] = 'x' * 3000")
+    for _ in range(25):
+        own_host.run("m")
+        own_host.result(own_host.request("save", is_sync=True, max_patch=9000))
+    (line,) = [line for line in own_host.worker.stderr().splitlines() if "take most" in line]
+    assert "of run" in line
+    assert "'large'" in line
+    assert "session_durability: async" in line
+
+
+@forks
+def test_child_tells_the_worker_the_names_of_its_chunks(host):
+    host.run("m['a'] = np.arange(3 << 20)")
+    assert host.save().sent > 24 << 20
+    taken = host.result(host.request("save", is_sync=True, max_patch=1000, base=1))
+    assert (taken["base"], "patch" in taken) == (1, False)
 
 
 def test_conflict_begins_again_and_another_error_keeps_the_dict(host):

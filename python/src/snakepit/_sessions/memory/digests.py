@@ -3,27 +3,26 @@
 from __future__ import annotations
 
 import os
-from functools import partial
+import struct
+from itertools import repeat
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
-import xxhash
+from xxhash import xxh3_128_digest
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 BLOCK: Final = 2 << 10
 """The bytes that one digest of Known.blocks stands for."""
-DIGEST: Final = 16
 ANCHOR: Final = 32
 """So many of a block's first bytes are kept, by which it's found at another offset."""
-# Blocks take a fortieth of their chunk, so only so many new chunks of a checkpoint get them.
+# Blocks take a twentieth of their chunk, so only so many new chunks of a checkpoint get them.
 MAX_WITH_BLOCKS: Final = 64
 
 # With a secret seed, callers can't prepare two values that have one digest.
-digest_of: Final[Callable[[bytes | bytearray | memoryview], bytes]] = partial(
-    xxhash.xxh3_128_digest, seed=int.from_bytes(os.urandom(8))
-)
+_SEED: Final = int.from_bytes(os.urandom(8))
+_BLOCK: Final = struct.Struct(f"{BLOCK}s")
 
 
 class Chunk(NamedTuple):
@@ -40,8 +39,9 @@ class Known(msgspec.Struct, array_like=True, gc=False):
 
     size: int
     digest: bytes
-    blocks: bytes = b""
-    """The digest and the anchor of each whole block; empty if they aren't kept."""
+    blocks: list[bytes] = []
+    """The digest of each whole block; empty if they aren't kept."""
+    anchors: bytes = b""
     name: bytes = b""
     """Its SHA-256; empty until that was needed."""
 
@@ -56,11 +56,16 @@ class Baseline(msgspec.Struct):
     """What Files.digests had."""
 
 
+def digest_of(data: bytes | bytearray | memoryview) -> bytes:
+    """Gives the XXH3-128 of some bytes."""
+    return xxh3_128_digest(data, _SEED)
+
+
 def known_of(data: bytes | bytearray | memoryview, *, with_blocks: bool) -> Known:
     """Describes the bytes of a chunk."""
-    if not with_blocks:
-        return Known(len(data), digest_of(data))
-    view, pairs = memoryview(data), list[bytes | memoryview]()
-    for at in range(0, len(view) - BLOCK + 1, BLOCK):
-        pairs += digest_of(view[at : at + BLOCK]), view[at : at + ANCHOR]
-    return Known(len(data), digest_of(data), b"".join(pairs))
+    size = len(data)
+    if not with_blocks or size < BLOCK:
+        return Known(size, digest_of(data))
+    blocks = [block for (block,) in _BLOCK.iter_unpack(memoryview(data)[: size - size % BLOCK])]
+    anchors = b"".join([block[:ANCHOR] for block in blocks])
+    return Known(size, digest_of(data), list(map(xxh3_128_digest, blocks, repeat(_SEED))), anchors)

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import struct
 from bisect import bisect_left
-from itertools import accumulate
+from itertools import accumulate, compress, count
+from operator import ne
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from snakepit._sessions.memory.digests import ANCHOR, BLOCK, DIGEST, digest_of, known_of
+from snakepit._sessions.memory.digests import ANCHOR, BLOCK, digest_of, known_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -19,13 +20,10 @@ if TYPE_CHECKING:
     from snakepit._sessions.memory.digests import Baseline, Chunk, Known
 
 _COPY: Final = struct.Struct(">cQQ")
-_PAIR: Final = struct.Struct(f"{DIGEST}s{ANCHOR}s")
 # In a text that repeats itself an anchor is everywhere, so it gets only so many tries.
 _TRIES: Final = 8
 # After so many blocks in a row that aren't there, the rest of a chunk counts as new.
 _MAX_MISSES: Final = 32
-
-_Block = tuple[int, bytes, bytes]  # its offset in the last checkpoint, its digest and its anchor
 
 
 class Patch(NamedTuple):
@@ -133,46 +131,82 @@ class _Comparison:
 
     def _compare(self, changed: list[Chunk], replaced: range) -> None:
         """Adds the steps for chunks that stand where others stood."""
-        blocks: list[_Block] = [
-            (self._offsets[place] + i * BLOCK, digest, anchor)
-            for place in replaced
-            for i, (digest, anchor) in enumerate(_PAIR.iter_unpack(self._old[place].blocks))
-        ]
-        rest, following = b"", 0
+        blocks = _Blocks(self._steps)
+        for place in replaced:
+            blocks.add(self._old[place], self._offsets[place])
+        rest = b""
         for chunk in changed:
             self._check()
             data = chunk.read()  # what is sent and what is remembered come from this one copy
-            rest, following = self._copy_blocks(rest + data, blocks, following)
+            known = known_of(data, with_blocks=True)
+            rest = blocks.copy_from(rest + data, known.blocks, len(rest))
             if len(rest) > self._steps.room:
                 raise _TooLargeError
-            self._new.append(known_of(data, with_blocks=True))
+            self._new.append(known)
         self._steps.add(rest)
 
-    def _copy_blocks(self, data: bytes, blocks: list[_Block], first: int) -> tuple[bytes, int]:
-        """Gives the bytes after the last block that data has, and the block after that one."""
-        view, steps, at = memoryview(data), self._steps, 0
-        tried = first
-        while tried < min(len(blocks), first + _MAX_MISSES):
-            offset, digest, anchor = blocks[tried]
-            tried += 1
-            if digest_of(view[at : at + BLOCK]) != digest:
-                found = _search(data, range(at + 1, at + steps.room), digest, anchor)
-                if found is None:
-                    continue
-                steps.add(data[at:found])
-                at = found
-            steps.copy(offset, BLOCK)
-            at, first = at + BLOCK, tried
-        return data[at:], first
 
+class _Blocks:
+    """The blocks of the chunks that are replaced. Each is copied once at most, and in their order."""
 
-def _search(data: bytes, starts: range, digest: bytes, anchor: bytes) -> int | None:
-    start = starts.start
-    for _ in range(_TRIES):
-        start = data.find(anchor, start, starts.stop + ANCHOR)
-        if start < 0:
+    def __init__(self, steps: _Steps) -> None:
+        self._steps = steps
+        self._digests: list[bytes] = []
+        self._offsets: list[int] = []  # in the last checkpoint
+        self._anchors = bytearray()
+        self._next = 0  # the block after the last one that was copied
+
+    def add(self, known: Known, offset: int) -> None:
+        end = offset + len(known.blocks) * BLOCK
+        self._digests += known.blocks
+        self._offsets += range(offset, end, BLOCK)
+        self._anchors += known.anchors
+        if end < offset + known.size:  # no run of blocks goes over the bytes that aren't in one
+            self._digests.append(b"")
+            self._offsets.append(end)
+            self._anchors += bytes(ANCHOR)
+
+    def copy_from(self, data: bytes, digests: list[bytes], start: int) -> bytes:
+        """Adds the steps for data up to the last block that it has, and gives the bytes after that.
+
+        Args:
+            data: new bytes.
+            digests: those of the blocks of data.
+            start: where the first of these blocks begins.
+        """
+        at, tried = 0, self._next
+        while tried < min(len(self._digests), self._next + _MAX_MISSES):
+            found = self._search(data, at, tried)
+            if found is None:
+                tried += 1
+                continue
+            run = 1
+            place, shift = divmod(found - start, BLOCK)
+            if place >= 0 and not shift:  # the digests of the following ones are at hand
+                following = digests[place:]
+                old = self._digests[tried : tried + len(following)]
+                run = next(compress(count(), map(ne, old, following)), len(old))
+            self._steps.add(data[at:found])
+            self._steps.copy(self._offsets[tried], run * BLOCK)
+            at = found + run * BLOCK
+            tried = self._next = tried + run
+        return data[at:]
+
+    def _search(self, data: bytes, at: int, block: int) -> int | None:
+        """Finds a block from an offset on: where it would stand, behind that, or before that."""
+        digest = self._digests[block]
+        if not digest:
             return None
-        if digest_of(data[start : start + BLOCK]) == digest:
-            return start
-        start += 1
-    return None
+        expected = at + self._offsets[block] - self._offsets[self._next]
+        if digest_of(data[expected : expected + BLOCK]) == digest:
+            return expected
+        anchor = self._anchors[block * ANCHOR : (block + 1) * ANCHOR]
+        for start, stop in (expected + 1, at + self._steps.room), (at, expected):
+            found = start - 1
+            for _ in range(_TRIES):
+                found = data.find(anchor, found + 1, stop + ANCHOR)
+                if found < 0:
+                    break
+                if digest_of(data[found : found + BLOCK]) == digest:
+                    return found
+        return None

@@ -1,0 +1,174 @@
+"""A checkpoint as a change of the last one: what a patch has, and that it gives the same bytes."""
+
+import hashlib
+import random
+import struct
+import threading
+
+import numpy as np
+import pytest
+
+from snakepit import errors
+from snakepit._sessions.memory import snapshot
+from snakepit._sessions.memory.stay import Stay
+from snakepit._sessions.memory.store import Connection
+
+MAX_PATCH = 32 << 10
+
+
+def go_on():
+    pass
+
+
+def applied(base, patch):
+    at = 4 + int.from_bytes(patch[:4])
+    parts, end = [], 0
+    while at < len(patch):
+        if patch[at : at + 1] == b"C":
+            offset, size = struct.unpack_from(">QQ", patch, at + 1)
+            assert end <= offset < offset + size <= len(base)
+            parts.append(base[offset : offset + size])
+            at, end = at + 17, offset + size
+        else:
+            size = int.from_bytes(patch[at + 1 : at + 5])
+            parts.append(patch[at + 5 : at + 5 + size])
+            at += 5 + size
+    return b"".join(parts)
+
+
+class Store(Connection):
+    """Keeps chunks as a host does, without a socket."""
+
+    def __init__(self):
+        super().__init__(go_on)
+        self.chunks, self.names, self.sent, self.before_chunks = {}, [], 0, go_on
+
+    def _send(self, data):
+        if not self.sent:
+            start = 9 + int.from_bytes(data[1:5])
+            listed = data[start : start + int.from_bytes(data[start - 4 : start])]
+            self.names = [name for name, _ in struct.iter_unpack(">32sI", listed)]
+        else:
+            self.chunks[hashlib.sha256(data).digest()] = data
+        self.sent += len(data)
+
+    def _take(self, size):
+        self.before_chunks()
+        return bytearray(name not in self.chunks for name in self.names)
+
+
+class Session:
+    """A dict, and the bytes that its host has."""
+
+    def __init__(self, **items):
+        self.stay, self.store, self.stored, self.serial = Stay(), Store(), b"", 0
+        self.memory = self.stay.memory
+        self.memory.update(items)
+        self.save()
+
+    def save(self):
+        """Gives the bytes that were sent, and checks what the host then has."""
+        tracker, pickled = self.stay.tracker, snapshot.take(self.stay, go_on)
+        cut = tracker.cut(pickled, go_on)
+        self.taken = tracker.patch(cut, self.serial, MAX_PATCH, go_on)
+        if self.taken is None:
+            self.store.sent = 0
+            self.taken = tracker.upload(cut, self.store)
+            self.stored = b"".join(self.store.chunks[name] for name in self.store.names)
+        elif self.taken.patch:
+            assert self.taken.base in (0, self.serial)
+            self.stored = applied(self.stored if self.taken.base else b"", self.taken.patch)
+        self.serial = self.taken.serial
+        assert self.stored == b"".join(pickled.parts)
+        return len(self.taken.patch) if self.taken.is_patch else self.store.sent
+
+
+def messages(count):
+    return [{"role": "user", "text": f"message {n} " * 20} for n in range(count)]
+
+
+@pytest.mark.parametrize("count", [4, 150, 4000, 40_000])
+def test_appended_message_takes_a_few_kib_and_a_read_nothing(count):
+    s = Session(note="", count=250, history=messages(count), array=np.arange(1 << 19))
+    sizes = []
+    for n in range(10):
+        s.memory["count"] += 1  # it gets a second byte, which moves all that follows
+        s.memory["history"].append({"role": "user", "text": f"one more {n}"})
+        sizes.append(s.save())
+        assert s.save() == 0
+    assert max(sizes) < 12 << 10
+
+
+def test_values_that_grow_at_several_places_are_one_patch():
+    s = Session(last="", first=list(range(5000)), text="é" * 3000, second=list(range(5000, 9000)))
+    s.memory["last"] = "a longer text"
+    s.memory["first"].insert(2500, -1)
+    s.memory["second"].append(7)
+    assert s.save() < 12 << 10
+    assert s.taken.is_patch
+
+
+def test_unchanged_chunks_get_no_second_sha256(monkeypatch):
+    s = Session(array=np.random.default_rng(1).integers(0, 255, 8 << 20, np.uint8))
+    hashed, sha256 = [], hashlib.sha256
+    monkeypatch.setattr("hashlib.sha256", lambda data: hashed.append(len(data)) or sha256(data))
+    s.memory["array"][3 << 20 : 4 << 20] = 1
+    assert s.save() < (1 << 20) + 1000
+    assert hashed == [1 << 20] * 2  # by the worker, and by this store
+
+
+def test_patch_builds_only_on_the_checkpoint_that_the_host_names():
+    s = Session(history=messages(20))
+    s.memory["history"].append("lost on its way")
+    before = s.stored, s.serial
+    s.save()
+    s.stored, s.serial = before
+    s.memory["history"].append("next")
+    s.save()
+    assert (s.taken.is_patch, s.taken.base) == (True, 0)
+
+
+def test_memory_that_lacks_a_key_is_no_patch():
+    s = Session(a=[])
+    s.memory["a"].append(threading.Lock())
+    s.save()
+    assert not s.taken.is_patch
+
+
+def test_chunk_that_a_thread_changes_before_it_is_sent_fails_the_upload():
+    s = Session()
+    array = s.memory["array"] = np.arange(1 << 18)
+    s.store.before_chunks = lambda: array.fill(1)
+    with pytest.raises(errors.Error, match="a thread has changed") as caught:
+        s.save()
+    assert caught.value.reason == "worker_busy"
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_any_changes_give_the_same_bytes(seed):
+    dice = random.Random(seed)
+    s = Session()
+    makers = [
+        lambda: dice.randbytes(dice.choice([10, 3000, 70_000, 1_200_000])),
+        lambda: "the same " * dice.randrange(20_000),
+        lambda: messages(dice.randrange(600)),
+        lambda: np.zeros(dice.choice([100, 70_000, 3 << 20]), np.uint8),
+        lambda: bytearray(dice.randbytes(80_000)),
+    ]
+    patches = 0
+    for _ in range(60):
+        key = dice.randrange(5)
+        value = s.memory.get(key)
+        if dice.random() < 0.1:
+            s.memory.pop(key, None)
+        elif value is None or not len(value) or isinstance(value, str | bytes):
+            s.memory[key] = dice.choice(makers)()
+        elif isinstance(value, np.ndarray) or dice.random() < 0.3:
+            value[dice.randrange(len(value))] = dice.randrange(256)
+        elif dice.random() < 0.5:
+            value.insert(dice.randrange(len(value)), dice.randrange(256))
+        else:
+            del value[dice.randrange(len(value))]
+        s.save()
+        patches += s.taken.is_patch and s.taken.base != 0
+    assert patches > 10
