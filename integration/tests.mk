@@ -21,7 +21,7 @@ CALLERS ?= 16
 MIB ?= 2048
 # The parts of `make bench`, or "all". Each is a target with "measure-" before its name.
 PARTS ?= calls growth mixed
-ALL_PARTS := calls growth mixed workers memory interpreter failover durable ids jobs backlog packs models
+ALL_PARTS := calls growth mixed workers memory remembered interpreter failover durable ids jobs backlog packs models
 # Not empty: `make bench` installs Ray, or etcd, and measures it beside the part calls.
 RAY ?=
 ETCD ?=
@@ -282,6 +282,10 @@ measure-workers: build dev
 
 measure-memory: build dev
 	$(call measure,Memory,1,hostbench)
+
+measure-remembered: build
+	@$(call installs,$(BIN)/models/.ready,torch) || exit 0; \
+	SNAKEPIT_TEST_PYTHON=$(BIN)/models/bin/python $(call measure,Remembered,1,hostbench)
 
 measure-interpreter: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
 measure-interpreter:

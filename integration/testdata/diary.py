@@ -100,6 +100,11 @@ class Diary(Adapter):
         ctx.session.memory["filling"] = np.frombuffer(bytearray(os.urandom(size)), dtype=np.uint8)
 
     @tool
+    def begin_with(self, ctx: Context, size: int) -> None:
+        self.fill(ctx, size)
+        ctx.session.memory.update(entries=[], array=np.zeros(20_000, dtype=np.int64))
+
+    @tool
     def fill_with_text(self, ctx: Context, size: int) -> None:
         ctx.session.memory.update(entries=[size], text="x" * size)
 

@@ -19,6 +19,7 @@ func parts() []part {
 		)}, []bound{never("mixed-failed")}},
 		{"workers", []table{workerTable()}, nil},
 		{"memory", []table{memoryTable()}, []bound{memoryGrowsByAtMostAQuarter("sleepers-workers")}},
+		{"remembered", rememberedTables(), nil},
 		{"interpreter", []table{list(
 			row{"first-cell", "a new session's first answer with pandas, to a new ipykernel's", ""},
 			row{"small-cell", "a small cell, to ipykernel's", ""},
@@ -116,6 +117,28 @@ func memoryTable() table {
 		row{"sleeper-KiB", "the host's memory for a sleeping session", "KiB"},
 		row{"sleepers-start-s", "a start with 10,000 sleeping sessions", "s"},
 	)
+}
+
+func rememberedTables() []table {
+	return []table{
+		list(
+			row{"small/by-hand", "a change in 1 KiB, to storing that by hand", ""},
+			row{"messages/by-hand", "a change in 1 MiB of messages, to storing those by hand", ""},
+			row{"large/small", "beside an array of 100 MiB, to 1 KiB", ""},
+			row{"huge/small", "beside an array of 1 GiB, to 1 KiB", ""},
+			row{"unwatched/pass", "beside 1 GiB where `userfaultfd` is refused, to one pass of XXH3", ""},
+		),
+		{"the session holds", []column{{"-change-ms", "a call that appends a message"}, {"-read-ms", "a call that only reads"}}, []row{
+			{"small", "1 KiB", "ms"},
+			{"messages", "1 MiB of messages", "ms"},
+			{"huge", "an array of 1 GiB", "ms"},
+			{"small-arrays", "1,000 arrays of 8 KiB", "ms"},
+			{"pandas", "a frame of pandas with a text column, 100 MiB", "ms"},
+			{"polars", "the same frame of polars", "ms"},
+			{"forest", "a fitted forest of scikit-learn, 100 MiB", "ms"},
+			{"tensor", "a tensor of torch, 100 MiB", "ms"},
+		}},
+	}
 }
 
 // jobTables returns the tables about jobs. The names of figures here and in backlogTable must match those that

@@ -96,7 +96,7 @@ def own_ranges() -> list[range]:
     ranges: list[range] = []
     for line in Path("/proc/self/maps").read_bytes().splitlines():
         addresses, mode, _, _, inode, *path = line.split(maxsplit=5)
-        if path and _is_device(path[0]):
+        if path and _may_pin(path[0]):
             return []
         if mode.endswith(b"p") and inode == b"0":
             start, stop = (int(number, 16) for number in addresses.split(b"-"))
@@ -106,5 +106,7 @@ def own_ranges() -> list[range]:
     return ranges
 
 
-def _is_device(path: bytes) -> bool:
-    return path.startswith(b"/dev/") and not path.startswith((b"/dev/shm/", b"/dev/zero"))
+def _may_pin(path: bytes) -> bool:
+    """Tells the mapping of a device or of an io_uring. VmPin doesn't count all that these pin."""
+    is_device = path.startswith(b"/dev/") and not path.startswith((b"/dev/shm/", b"/dev/zero"))
+    return is_device or b"[io_uring]" in path

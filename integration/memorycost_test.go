@@ -1,0 +1,108 @@
+//go:build integration
+
+package integration_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/snakepit-go/snakepit/internal/slow"
+)
+
+// contentsOf returns a digest of the files in some folders of a data directory.
+func contentsOf(t *testing.T, dataDir string, folders ...string) string {
+	t.Helper()
+	digest := sha256.New()
+	for _, folder := range folders {
+		err := filepath.WalkDir(filepath.Join(dataDir, folder), func(path string, e fs.DirEntry, err error) error {
+			if err != nil || e.IsDir() {
+				return err
+			}
+			content, err := os.ReadFile(path)
+			fmt.Fprint(digest, path, sha256.Sum256(content))
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return string(digest.Sum(nil))
+}
+
+func TestReadStoresNothingAndAChangeOneSmallEntry(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	h := &diaryHost{place: p}
+	h.server = p.serve(t, p.adapter(t, "diary.py"), append(knobs(), "--data-dir", h.dataDir(), "-o", "json")...)
+	o := observe(t, h.server)
+	h.client = o.Client
+	const size, calls = 8 << 20, 20
+	d := h.session(t, "ann")
+	d.do("begin_with", map[string]any{"size": size})
+	files := contentsOf(t, h.dataDir(), "memory")
+	var entries []int
+	for entry := range calls {
+		d.add(entry)
+		entries = append(entries, entry)
+	}
+	o.wantMemoryMetrics(t, map[string][2]float64{
+		"written_bytes_total": {size, size + 200e3 + calls*6e3}, "tool_seconds_total": {1e-6, 60}, "checkpoint_seconds_total": {1e-6, 60},
+	})
+	if contentsOf(t, h.dataDir(), "memory") != files {
+		t.Error("small changes have written to the store")
+	}
+
+	all := contentsOf(t, h.dataDir(), "memory", "registry")
+	for range calls {
+		d.want(entries...)
+	}
+	if contentsOf(t, h.dataDir(), "memory", "registry") != all {
+		t.Error("calls that only read have written to the disk")
+	}
+	killWorker(t, d.read().PID)
+	d.want(entries...)
+}
+
+func TestOldPatchesLeaveTheRegistry(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	const sessions, size = 700, 30_000 // Together that is more than half of what a node's patches may take.
+	h := newPlace(t).diaryHost(t, "orphan_grace=0")
+	forAll := func(do func(d diarist) error) {
+		t.Helper()
+		var callers errgroup.Group
+		callers.SetLimit(8)
+		for i := range sessions {
+			callers.Go(func() error { return do(h.session(t, fmt.Sprint("s", i))) })
+		}
+		if err := callers.Wait(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, size := range []int{1, size} {
+		forAll(func(d diarist) error { return d.try("fill_with_text", map[string]any{"size": size}) })
+	}
+	backup := filepath.Join(h.place.dir, "backup")
+	eventually(t, "the registry keeps all patches", func() bool {
+		_ = os.Remove(backup) // There is none at first.
+		h.place.must(t, "cluster", "backup", backup, "--memory=false", "--data-dir", h.dataDir())
+		registry, err := os.Stat(backup)
+		return err == nil && registry.Size() < 16<<20
+	})
+	h.stop(t, syscall.SIGKILL)
+	h.start(t)
+	forAll(func(d diarist) error {
+		if got := d.read(); !slices.Equal(got.Entries, []int{size}) || got.Loss != nil {
+			return fmt.Errorf("session %s has %+v", d.session, got)
+		}
+		return nil
+	})
+}
