@@ -23,7 +23,7 @@ import pytest
 
 import snakepit
 from snakepit import Adapter, Context, MemoryLoss, Session, errors, tool
-from snakepit._sessions.memory import layout, snapshot
+from snakepit._sessions.memory import snapshot
 from snakepit._sessions.memory.stay import Stay
 from snakepit.testing import Harness
 

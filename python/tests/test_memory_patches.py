@@ -1,15 +1,20 @@
 """A checkpoint as a change of the last one: what a patch has, and that it gives the same bytes."""
 
 import hashlib
+import io
 import random
 import struct
 import threading
 
 import numpy as np
+import pandas as pd
 import pytest
 
 from snakepit import errors
 from snakepit._sessions.memory import snapshot
+from snakepit._sessions.memory.image import Image
+from snakepit._sessions.memory.mappings import address_of
+from snakepit._sessions.memory.save import Terms, save
 from snakepit._sessions.memory.stay import Stay
 from snakepit._sessions.memory.store import Connection
 
@@ -52,7 +57,7 @@ class Store(Connection):
             self.chunks[hashlib.sha256(data).digest()] = data
         self.sent += len(data)
 
-    def _take(self, size):
+    def _take(self, _size):
         self.before_chunks()
         return bytearray(name not in self.chunks for name in self.names)
 
@@ -61,19 +66,18 @@ class Session:
     """A dict, and the bytes that its host has."""
 
     def __init__(self, **items):
-        self.stay, self.store, self.stored, self.serial = Stay(), Store(), b"", 0
+        self.stay = Stay(is_sync=True, max_patch=MAX_PATCH)
+        self.store, self.stored, self.serial = Store(), b"", 0
         self.memory = self.stay.memory
         self.memory.update(items)
         self.save()
 
     def save(self):
         """Gives the bytes that were sent, and checks what the host then has."""
-        tracker, pickled = self.stay.tracker, snapshot.take(self.stay, go_on)
-        cut = tracker.cut(pickled, go_on)
-        self.taken = tracker.patch(cut, self.serial, MAX_PATCH, go_on)
-        if self.taken is None:
-            self.store.sent = 0
-            self.taken = tracker.upload(cut, self.store)
+        pickled, self.store.sent = snapshot.take(self.stay, go_on), 0
+        self.layout, self.addresses = pickled.layout, set(map(address_of, pickled.parts[1:]))
+        self.taken = save(self.stay, self.store, go_on, Terms(self.serial))
+        if not self.taken.is_patch:
             self.stored = b"".join(self.store.chunks[name] for name in self.store.names)
         elif self.taken.patch:
             assert self.taken.base in (0, self.serial)
@@ -81,6 +85,9 @@ class Session:
         self.serial = self.taken.serial
         assert self.stored == b"".join(pickled.parts)
         return len(self.taken.patch) if self.taken.is_patch else self.store.sent
+
+    def load(self):
+        return Image(self.layout, io.BytesIO(self.stored).readinto).unpickle()
 
 
 def messages(count):
@@ -106,6 +113,40 @@ def test_values_that_grow_at_several_places_are_one_patch():
     s.memory["second"].append(7)
     assert s.save() < 12 << 10
     assert s.taken.is_patch
+
+
+@pytest.mark.parametrize("history", [4, 4000])
+def test_key_that_grows_is_soon_pickled_last_and_keeps_its_place(history):
+    arrays = [np.full(100, n) for n in range(500)]
+    s = Session(history=messages(history), arrays=arrays, last=arrays[0])
+    sizes = []
+    for n in range(8):
+        s.memory["history"].append({"role": "user", "text": f"one more {n}"})
+        sizes.append(s.save())
+    assert sizes[0] > 100_000
+    assert max(sizes[3:]) < 12 << 10
+    loaded = s.load()
+    assert list(loaded) == ["history", "arrays", "last"]
+    assert loaded["last"] is loaded["arrays"][0]
+
+    s.memory["history"].append(threading.Lock())
+    s.save()
+    assert list(s.load()) == ["arrays", "last"]
+
+
+@pytest.mark.arrow
+@pytest.mark.parametrize("rows", [slice(None), slice(5, 20), slice(0)])
+def test_text_column_of_pandas_is_pickled_without_a_copy_unless_it_is_a_slice(rows):
+    half = pd.Series([f"text {n}" for n in range(20_000)] + [None], dtype="string[pyarrow]")
+    frame = pd.DataFrame({"text": pd.concat([half, half], ignore_index=True)}).iloc[rows]
+    s = Session(frame=frame)
+    pd.testing.assert_frame_equal(s.load()["frame"], frame)
+    if len(frame) < 100:
+        assert len(s.stored) < 3000
+    else:
+        own = {buffer.address for buffer in half.array.__arrow_array__().chunk(0).buffers()}
+        assert s.addresses
+        assert s.addresses <= own
 
 
 def test_unchanged_chunks_get_no_second_sha256(monkeypatch):
@@ -146,7 +187,7 @@ def test_chunk_that_a_thread_changes_before_it_is_sent_fails_the_upload():
 
 @pytest.mark.parametrize("seed", range(8))
 def test_any_changes_give_the_same_bytes(seed):
-    dice = random.Random(seed)
+    dice = random.Random(seed)  # noqa: S311  a test
     s = Session()
     makers = [
         lambda: dice.randbytes(dice.choice([10, 3000, 70_000, 1_200_000])),

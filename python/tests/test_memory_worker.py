@@ -307,7 +307,12 @@ def test_checkpoint_comes_with_the_result_and_a_read_changes_nothing(own_host):
 
 
 @pytest.mark.parametrize(
-    "code", ["m['a'] = [Slow(), Slow(), bytes(70_000)]", "m['a'] = []; m['a'].append(threading.Lock())", "1 / 0"]
+    "code",
+    [
+        "m['a'] = [Slow(), Slow(), bytes(70_000)]",
+        "m['a'] = []; m['a'].append(threading.Lock())",
+        "1 / 0",
+    ],
 )
 def test_host_has_to_ask_for_a_checkpoint_that_is_slow_or_fails(host, code):
     host.is_sync = True

@@ -4,6 +4,7 @@ import os
 import pickle
 import sys
 import time
+from importlib import import_module
 from pathlib import Path
 
 import numpy as np
@@ -27,20 +28,19 @@ def columns(size: int) -> dict:
 
 
 def forest(size: int) -> object:
-    from sklearn.ensemble import ExtraTreesRegressor
-
+    trees = import_module("sklearn.ensemble").ExtraTreesRegressor(random_state=1)
     rows = size // 100 // 144  # a row makes two nodes in each of 100 trees
-    return ExtraTreesRegressor(random_state=1).fit(dice.random((rows, 4)), dice.random(rows))
+    return trees.fit(dice.random((rows, 4)), dice.random(rows))
 
 
 SHAPES = {
     "nothing": lambda _: None,
     "array": lambda size: dice.integers(1 << 62, size=size // 8),
     "small-arrays": lambda size: [dice.random(size // 8000) for _ in range(1000)],
-    "pandas": lambda size: __import__("pandas").DataFrame(columns(size)),
-    "polars": lambda size: __import__("polars").DataFrame(columns(size)),
+    "pandas": lambda size: import_module("pandas").DataFrame(columns(size)),
+    "polars": lambda size: import_module("polars").DataFrame(columns(size)),
     "forest": forest,
-    "tensor": lambda size: __import__("torch").rand(size // 4),
+    "tensor": lambda size: import_module("torch").rand(size // 4),
 }
 
 

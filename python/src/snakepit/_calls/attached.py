@@ -31,7 +31,7 @@ def end(call: Call, payload: bytes) -> None:
         call.link.end(payload, None)
         return
     with Read(stay.askers) as is_free:
-        # A value's own code gets none of the call's context variables, as in a requested checkpoint.
+        # A value's own code gets none of the call's context variables, as in any checkpoint.
         taken = contextvars.Context().run(_take, stay) if is_free else None
         if taken is not None:
             call.checkpoint = _encode(taken)

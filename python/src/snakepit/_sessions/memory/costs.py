@@ -5,11 +5,10 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._sessions.memory import picklers
+from snakepit._sessions.memory.keyorder import survey
 from snakepit._sessions.pickling import failures
 
 if TYPE_CHECKING:
-    import pickle
     from collections.abc import Callable
 
 MAX_IN_SLOT: Final = 0.020
@@ -48,7 +47,7 @@ class Costs:
         _reported.add(self._tool)
         logging.getLogger("snakepit").error(  # the default log_level shows only errors
             "checkpoints take most of the time of %s: %.0f ms beside %.0f ms in the tool; %s; "
-            "keep less there or keep it as arrays, or set session_durability: async",
+            "keep less there, or set session_durability: async",
             self._tool,
             seconds * 1e3,
             self._tool_seconds * 1e3,
@@ -56,30 +55,9 @@ class Costs:
         )
 
 
-class _Counter:
-    def __init__(self, check: Callable[[], None]) -> None:
-        self.size = 0
-        self._check = check
-
-    def write(self, data: Any, /) -> None:
-        self._check()
-        self.size += memoryview(data).nbytes
-
-    def take_buffer(self, buffer: pickle.PickleBuffer, /) -> bool:
-        self.size += len(buffer.raw())
-        return False
-
-
 def largest_key(memory: dict[Any, Any], check: Callable[[], None]) -> str:
     """Names the key whose value has the largest pickle."""
-    dump, most, largest = picklers.dumper(memory), 0, None
-    for key, value in dict(memory).items():
-        counter = _Counter(check)
-        try:
-            dump({key: value}, counter)
-        except Exception:  # noqa: BLE001, S112  the checkpoint has reported it
-            continue
-        if counter.size > most:
-            most, largest = counter.size, key
-    name = failures.name_of(largest)
-    return f"the largest key of the session's memory is {name!r}, with {most / (1 << 20):.1f} MiB"
+    sizes = {key: found.size + found.buffers for key, found in survey(memory, check).items()}
+    largest = max(sizes, key=sizes.__getitem__, default=None)
+    name, mebibytes = failures.name_of(largest), sizes.get(largest, 0) / (1 << 20)
+    return f"the largest key of the session's memory is {name!r}, with {mebibytes:.1f} MiB"

@@ -62,6 +62,8 @@ class Layout(_Numbered):
     saved: int = 0
     files: tuple[int, int] | msgspec.UnsetType = msgspec.UNSET
     """The sizes of the list of files, and of all files."""
+    places: list[int] | msgspec.UnsetType = msgspec.UNSET
+    """For each item of the pickle its place in the memory, if the two orders differ."""
 
     def size(self) -> int:
         """Gives the bytes of all parts."""

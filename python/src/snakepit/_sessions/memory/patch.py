@@ -1,7 +1,7 @@
 """Describes a checkpoint by its difference from the last one. proto/MEMORY.md has the encoding.
 
-Chunks with a known digest are copied whole. In the chunks between them, the last checkpoint's blocks
-are looked for in their order, also at other offsets, since a longer value moves all that follows it.
+Chunks with a known digest are copied whole. In the chunks between them, the last checkpoint's
+blocks are looked for in their order, also at other offsets: a longer value moves all that follows.
 """
 
 from __future__ import annotations
@@ -147,7 +147,7 @@ class _Comparison:
 
 
 class _Blocks:
-    """The blocks of the chunks that are replaced. Each is copied once at most, and in their order."""
+    """The blocks of the chunks that are replaced. Each is copied once at most, in their order."""
 
     def __init__(self, steps: _Steps) -> None:
         self._steps = steps

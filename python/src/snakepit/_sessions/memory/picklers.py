@@ -25,6 +25,7 @@ from snakepit._sessions.memory import (
     shapes,
     symbolic,
     tables,
+    tensors,
     wrappers,
 )
 from snakepit._sessions.pickling import cloud
@@ -54,7 +55,7 @@ class _Reducers(dict[type, Any]):
     def __missing__(self, kind: type) -> Any:
         if issubclass(kind, type):  # the pickler names classes itself
             raise KeyError(kind)
-        self[kind] = reducer_of(kind)
+        self[kind] = tensors.reducer_of(kind) or reducer_of(kind)
         if not ofworker.is_of_adapter(kind):  # no pickle names that class
             self.found.append(kind)
         return self[kind]

@@ -22,14 +22,17 @@ from snakepit import errors
 from snakepit._sessions.memory import clone, snapshot
 from snakepit._sessions.memory.child import Child, Report
 from snakepit._sessions.memory.files import Files
+from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
 from snakepit._sessions.memory.tracker import Taken
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from snakepit._sessions.memory.digests import Baseline
     from snakepit._sessions.memory.snapshot import Snapshot
     from snakepit._sessions.memory.stay import Stay
     from snakepit._sessions.memory.store import Connection
+    from snakepit._sessions.memory.tracker import Cut
 
 # For so many seconds of CPU time the worker pickles, before it leaves that to a child.
 _BUDGET: Final = 0.012
@@ -88,12 +91,22 @@ def _save_in_place(
         taken = tracker.patch(cut, terms.base, stay.max_patch, store.check)
         if taken is None:
             connect()
+            has_moved = _has_much_new_pickle(tracker.baseline, cut)
             taken = tracker.upload(cut, store)
+            if has_moved and stay.max_patch:
+                stay.key_order.learn(stay.memory, store.check)
     except errors.Error as e:
         stay.needs_freezing = e.reason == "worker_busy"
         raise
     stay.size = cut.snapshot.layout.size()
     return taken
+
+
+def _has_much_new_pickle(last: Baseline, cut: Cut) -> bool:
+    """Tells whether the pickle, whose chunks come first, may be why a checkpoint is no patch."""
+    size = cut.snapshot.layout.pickle
+    pairs = zip(last.chunks, cut.chunks[: -(-size // MAX_CHUNK)], strict=False)
+    return size >= MIN_PART and any(old.digest != new.digest for old, new in pairs)
 
 
 def _save_with_files(stay: Stay, files: Files, store: Connection) -> Taken:

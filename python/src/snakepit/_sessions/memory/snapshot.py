@@ -94,7 +94,8 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
     """
     dump = picklers.dumper(stay.memory, with_shapes=True)
     end = None if budget is None else time.thread_time() + budget
-    items = dict(stay.memory)
+    whole = dict(stay.memory)
+    items, places = stay.key_order.arranged(whole)
     left_out: list[LeftOut] = []
     while True:
         sink = _Parts(check, end)
@@ -107,10 +108,13 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
             if not found:
                 raise
             left_out += found
+            items, places = stay.key_order.arranged({k: v for k, v in whole.items() if k in items})
         else:
             keys = tuple(left.key for left in left_out[:MAX_KEYS])
             loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
             taken = sink.snapshot(loss, left_out, stay.newly_saved or stay.saved)
+            if places:
+                taken.layout.places = places
             if stay.files is not None:
                 taken.add_files(stay.files)
             return taken

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from snakepit._sessions.memory.costs import Costs
+from snakepit._sessions.memory.keyorder import KeyOrder
 from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.memory import Memory, renew_trials
@@ -53,6 +54,7 @@ class Stay:
     attaches: bool = False
     """The host takes a patch with a call's result."""
     tracker: Tracker = field(default_factory=Tracker)
+    key_order: KeyOrder = field(default_factory=KeyOrder)
     costs: Costs = field(default_factory=Costs)
     needs_freezing: bool = False
     """A thread has changed the dict during a checkpoint, so those that are uploaded freeze it."""

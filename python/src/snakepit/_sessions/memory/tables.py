@@ -5,6 +5,8 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, Any
 
+from snakepit._sessions.memory.layout import MIN_PART
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -13,6 +15,9 @@ def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
     """Chooses how the objects of a class are pickled. Gives None where their own way is right."""
     if issubclass(kind, getattr(sys.modules.get("pandas.core.generic"), "NDFrame", ())):
         return reduce_frame
+    of_arrow = getattr(sys.modules.get("pandas.arrays"), "ArrowExtensionArray", None)
+    if of_arrow and issubclass(kind, of_arrow) and kind.__getstate__ is of_arrow.__getstate__:
+        return _reduce_column
     numpy = sys.modules.get("numpy")
     if not issubclass(kind, getattr(numpy, "ndarray", ())) or kind.__module__ == "numpy":
         return None
@@ -41,6 +46,24 @@ def reduce_frame(frame: Any) -> Any:
             return make, arguments, {**state, "_mgr": whole}, *rest
         case _:  # a subclass pickles itself in its own way
             return reduced
+
+
+def _reduce_column(column: Any) -> Any:
+    """Pickles a column that pandas keeps in Arrow, such as one of texts, without a copy.
+
+    pandas joins its chunks into a new array, since the pickle of a slice has all of its buffers.
+    """
+    whole = column.__arrow_array__()
+    pickled = sum(chunk.get_total_buffer_size() for chunk in whole.chunks)
+    if not MIN_PART * max(whole.num_chunks, 1) <= pickled <= whole.nbytes * 9 // 8:
+        return column.__reduce_ex__(5)
+    make, arguments, state, *_ = column[:0].__reduce_ex__(5)
+    array = sys.modules["pyarrow"].Array
+    return (
+        make,
+        arguments,
+        {k: whole.chunks if isinstance(v, array) else v for k, v in state.items()},
+    )
 
 
 def _reduce_array(array: Any) -> Any:

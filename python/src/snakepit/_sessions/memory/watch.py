@@ -1,9 +1,9 @@
 """Gives the digests of a large buffer's chunks without reading those that nothing has written.
 
-A chunk's digest is *trusted* if it was computed while all its pages were protected, and none of them
-has been doubtful since. That is a fact about addresses, whichever object has them now, and whether
-or not a checkpoint was stored. A chunk is protected only once it has stayed the same, since a write
-to protected pages is about nine times as slow.
+A chunk's digest is *trusted* if it was computed while all its pages were protected, and none of
+them has been doubtful since. That is a fact about addresses, whichever object has them now, and
+whether or not a checkpoint was stored. A chunk is protected only once it has stayed the same, since
+a write to protected pages is about nine times as slow.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 _MIN_WATCHED: Final = MAX_CHUNK
 # Each may split a mapping into three, and a process may have only some 65,000.
 _MAX_WATCHED: Final = 4096
-# A buffer that is claimed so often without one chunk being skipped is a copy that each pickle makes.
+# A buffer that is claimed so often without a chunk being skipped is a copy that each pickle makes.
 _MAX_CLAIMS: Final = 8
 
 is_allowed = True

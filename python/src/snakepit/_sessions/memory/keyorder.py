@@ -1,0 +1,94 @@
+"""Chooses the order in which the keys of a memory are pickled.
+
+A pickle numbers its objects, and refers to a repeated one, such as a class or a dict's key, by that
+number. So a value that grows changes the bytes of all later values. The keys that change go last.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+import xxhash
+
+from snakepit._sessions.memory import picklers
+from snakepit._sessions.memory.layout import MIN_PART
+
+if TYPE_CHECKING:
+    import pickle
+    from collections.abc import Callable
+
+# A survey costs a pickler for each key.
+_MAX_KEYS: Final = 256
+
+
+class Measure(NamedTuple):
+    """The pickle of one key."""
+
+    size: int
+    """Its own bytes, without those of the buffers."""
+    digest: int
+    buffers: int
+    """The bytes of those."""
+
+
+class _Measurer:
+    def __init__(self, check: Callable[[], None]) -> None:
+        self.size = self.buffers = 0
+        self.digest = xxhash.xxh3_64()
+        self._check = check
+
+    def write(self, data: Any, /) -> None:
+        self._check()
+        self.size += memoryview(data).nbytes
+        self.digest.update(data)
+
+    def take_buffer(self, buffer: pickle.PickleBuffer, /) -> bool:
+        size = len(buffer.raw())
+        self.buffers += size if size >= MIN_PART else 0
+        return size < MIN_PART
+
+
+def survey(memory: dict[Any, Any], check: Callable[[], None]) -> dict[Any, Measure]:
+    """Pickles each key alone. It leaves out those that fail, which their checkpoint reports."""
+    dump, found = picklers.dumper(memory), {}
+    for key, value in dict(memory).items():
+        sink = _Measurer(check)
+        try:
+            dump({key: value}, sink)
+        except Exception:  # noqa: BLE001, S112  a value's own code may raise anything
+            continue
+        found[key] = Measure(sink.size, sink.digest.intdigest(), sink.buffers)
+    return found
+
+
+class KeyOrder:
+    """Learns from the checkpoints that were too large for a patch."""
+
+    def __init__(self) -> None:
+        self.ranks: dict[Any, int] = {}
+        """Keys with a lower rank are pickled earlier, and those without one last."""
+        self._last: dict[Any, Measure] = {}
+        self._pause = self._skips = 0
+
+    def arranged(self, items: dict[Any, Any]) -> tuple[dict[Any, Any], list[int]]:
+        """Gives items in their order for a pickle, and the place of each in the order they have."""
+        ranks, keys = self.ranks, list(items) if self.ranks and len(items) <= _MAX_KEYS else []
+        places = sorted(range(len(keys)), key=lambda i: ranks.get(keys[i], _MAX_KEYS))
+        if places == sorted(places):
+            return items, []
+        return {keys[i]: items[keys[i]] for i in places}, places
+
+    def learn(self, memory: dict[Any, Any], check: Callable[[], None]) -> None:
+        """Puts the keys first that are as they were, and the larger ones first among equals.
+
+        It pickles the memory once more, so it pauses for twice as long each time.
+        """
+        if self._skips or not 1 < len(memory) <= _MAX_KEYS:
+            self._skips = max(self._skips - 1, 0)
+            return
+        last, now = self._last, survey(memory, check)
+        has_changed = {key: key not in last or last[key].digest != now[key].digest for key in now}
+        order = sorted(now, key=lambda key: (has_changed[key], -now[key].size))
+        if last:
+            self._skips = self._pause = 2 * self._pause + 1
+        self.ranks, self._last = {key: rank for rank, key in enumerate(order)}, now
