@@ -53,6 +53,43 @@ func (h *host) timesOfJupyter() (first, small []time.Duration) {
 	return times.First, times.Small
 }
 
+// BenchmarkInterpreterDurable compares a small cell, whose answer waits for its checkpoint, with one whose answer doesn't.
+// Beside a large frame, it compares that cell with one pass of the hash that finds changes.
+func BenchmarkInterpreterDurable(b *testing.B) {
+	const onePass = "began = time.perf_counter_ns(); xxhash.xxh3_128_digest(df.values.T); time.perf_counter_ns() - began"
+	size := program.Shrunk(gib)
+	program.NeedMemory(b, int64(3*size))
+	durable, async := newHost(b), newHost(b, "session_durability=async")
+	durable.run("small", firstCell)
+	async.run("small", firstCell)
+	durable.run("large", firstCell+fmt.Sprintf(`
+import time, xxhash
+df = pd.DataFrame(np.random.default_rng(1).random((8, %d)).T, copy=False)`, size/64))
+	var small, unsaved, large, passes []time.Duration
+	for range program.Shrunk(5) {
+		small = append(small, durable.timesOfSmallCells("small")...)
+		unsaved = append(unsaved, async.timesOfSmallCells("small")...)
+		large = append(large, durable.timesOfSmallCells("large")...)
+		pass, err := strconv.ParseInt(durable.run("large", onePass).Value, 10, 64)
+		durable.must(err)
+		passes = append(passes, time.Duration(pass))
+	}
+	b.ReportMetric(program.Median(small).Seconds()/program.Median(unsaved).Seconds(), "durable-cell")
+	b.ReportMetric(program.Median(large).Seconds()/program.Median(passes).Seconds(), "durable-cell-beside-frame")
+	b.Logf("a small cell takes %s, with async %s, and beside the frame %s; one pass takes %s",
+		program.Median(small), program.Median(unsaved), program.Median(large), program.Median(passes))
+}
+
+// timesOfSmallCells runs cells without a pause, so each also waits for what the one before it has left to do.
+func (h *host) timesOfSmallCells(id string) (times []time.Duration) {
+	h.tb.Helper()
+	h.run(id, smallCell)
+	for range 9 {
+		times = append(times, h.timed(id, smallCell))
+	}
+	return times
+}
+
 // BenchmarkInterpreterRollback times a cell's death until the answer of the next cell, which reads the data.
 func BenchmarkInterpreterRollback(b *testing.B) {
 	h := newHost(b, "checkpoint_interval=1h")

@@ -69,14 +69,28 @@ type host struct {
 
 func newHost(tb testing.TB, knobs ...string) *host {
 	tb.Helper()
+	h := newFolder(tb)
+	h.serve(interpreter.Adapter, knobs...)
+	return h
+}
+
+// newFolder returns a host that doesn't run yet.
+func newFolder(tb testing.TB) *host {
+	tb.Helper()
 	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // tb.TempDir is too long for the sockets below it
 	h := &host{tb: tb, dir: dir}
 	h.must(err)
 	tb.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return h
+}
+
+func (h *host) serve(adapter string, knobs ...string) {
+	tb, dir := h.tb, h.dir
+	tb.Helper()
 	user, err := plainUser(tb)
 	h.must(err)
 	h.must(os.Chown(dir, user.UID, -1))
-	args := []string{"serve", interpreter.Adapter, "--data-dir", filepath.Join(dir, "data"), "-o", "json"}
+	args := []string{"serve", adapter, "--data-dir", filepath.Join(dir, "data"), "-o", "json"}
 	for _, knob := range append([]string{"python=" + user.Python, "call_timeout=" + patience.String(), "queue_timeout=2m"}, knobs...) {
 		args = append(args, "--set", knob)
 	}
@@ -100,7 +114,6 @@ func newHost(tb testing.TB, knobs ...string) *host {
 	h.must(json.Unmarshal(line, &ready))
 	h.Client, err = client.Dial(tb.Context(), ready.Socket)
 	h.must(err)
-	return h
 }
 
 func (h *host) stop(cmd *exec.Cmd) {

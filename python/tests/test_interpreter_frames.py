@@ -30,6 +30,9 @@ VALID = [
     messages.Status(1, [], misses_threads=False, had_threads=False),
     messages.Unpacked(1, messages.News(not_kept=["a"])),
     messages.Done(),
+    messages.Arrived(b"b"),
+    messages.NeedsStore(),
+    messages.Saved(b"b", b"p", largest=("file", "f", 1)),
     messages.Refusal("worker_crashed", "repeat the call"),
 ]
 # The headers of the largest array, map, text, bytes and extension; nesting; and what isn't UTF-8.

@@ -54,10 +54,10 @@ def test_save_says_whether_the_checkpoint_lacks_a_variable():
         end = nb.end
         with patch.object(nb, "end", lambda number: ends.append(end(number)) or ends[-1]):
             nb.save()
-        return ends[-1].payload and msgspec.msgpack.decode(ends[-1].payload)
+        return msgspec.msgpack.decode(ends[-1].payload).get("is_partial")
 
     with notebook(LANDLOCK) as nb:
         nb.run("g = (n for n in [1])")
-        assert result_of_save(nb) == {"is_partial": True}
+        assert result_of_save(nb)
         nb.run("del g")
         assert not result_of_save(nb)

@@ -106,7 +106,9 @@ class Upload:
     def close(self):
         self.file.close()
         self.connection.close()
-        return self.host.end(self.number).error.reason
+        end = self.host.end(self.number)
+        self.answer = end.payload
+        return end.error.reason
 
 
 class Host:

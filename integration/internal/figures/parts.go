@@ -23,6 +23,8 @@ func parts() []part {
 		{"interpreter", []table{list(
 			row{"first-cell", "a new session's first answer with pandas, to a new ipykernel's", ""},
 			row{"small-cell", "a small cell, to ipykernel's", ""},
+			row{"durable-cell", "a small cell, to one with `session_durability: async`", ""},
+			row{"durable-cell-beside-frame", "a small cell beside a frame of 1 GiB, to one pass of XXH3", ""},
 			row{"rollback-ms", "the answer after a crash, with 1 GiB of data", "ms"},
 			row{"live-GiB@3.11", "500 live sessions with pandas (PSS), Python 3.11", "GiB"},
 			row{"live-GiB@later", "500 live sessions with pandas (PSS), later Pythons", "GiB"},

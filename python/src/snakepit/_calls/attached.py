@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextvars
 import time
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -33,11 +34,20 @@ def end(call: Call, payload: bytes) -> None:
     with Read(stay.askers) as is_free:
         # A value's own code gets none of the call's context variables, as in any checkpoint.
         taken = contextvars.Context().run(_take, stay) if is_free else None
-        if taken is not None:
-            call.checkpoint = _encode(taken)
-        call.link.end(payload, None)
-        if taken is not None:
-            stay.last_attached = taken.serial, time.monotonic()
+        _end_with(stay, taken, call, payload)
+
+
+def attach(call: Call, stay: Stay, taken: Taken) -> None:
+    """Lets a Keeper's checkpoint go with the result of a call that changes nothing any more."""
+    call.end_asker, call.has_asked_for_memory = partial(_end_with, stay, taken), True
+
+
+def _end_with(stay: Stay, taken: Taken | None, call: Call, payload: bytes) -> None:
+    if taken is not None:
+        call.checkpoint = _encode(taken)
+    call.link.end(payload, None)
+    if taken is not None:
+        stay.last_attached = taken.serial, time.monotonic()
 
 
 def _take(stay: Stay) -> Taken | None:

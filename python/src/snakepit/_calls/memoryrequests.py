@@ -15,9 +15,9 @@ from snakepit._calls import threadlimit, wire
 from snakepit._calls.call import Call, stopped
 from snakepit._sessions import memorytools
 from snakepit._sessions.memory.askers import Read
-from snakepit._sessions.memory.costs import largest_key
+from snakepit._sessions.memory.costs import describe, largest_key
 from snakepit._sessions.memory.layout import Saved
-from snakepit._sessions.memory.save import Terms, save
+from snakepit._sessions.memory.save import Terms, files_of, save
 from snakepit._sessions.memory.store import Connection
 from snakepit._sessions.memory.tracker import Taken
 
@@ -122,12 +122,11 @@ class MemoryRequests:
             store.on_taken = on_taken
             connect = partial(store.open, arguments.socket, arguments.ticket)
             if keeper is not None:
-                connect()
-                return msgspec.msgpack.encode(Taken(is_partial=keeper.save_memory(store)))
+                return msgspec.msgpack.encode(keeper.save_memory(store, connect, terms))
             taken = save(stay, store, connect, terms)
         seconds = time.monotonic() - began
         if stay.is_sync and stay.costs.note_checkpoint(seconds, is_patch=taken.is_patch):
-            stay.costs.report(seconds, largest_key(stay.memory, store.check))
+            stay.costs.report(seconds, _largest_part(stay, store.check))
         return msgspec.msgpack.encode(taken)
 
     def _begin_save(self, stay: Stay, arguments: _Arguments) -> None:
@@ -155,6 +154,14 @@ class MemoryRequests:
 
     def _drop(self, _call: Call, arguments: _Arguments) -> None:
         self._memories.drop(arguments.session, arguments.stay)
+
+
+def _largest_part(stay: Stay, check: Callable[[], None]) -> str:
+    files = files_of(stay, check)
+    parts = [largest_key(stay.memory, check)] if stay.memory or files is None else []
+    if files is not None:
+        parts.append(describe("the largest file", *files.largest()))
+    return "; ".join(parts)
 
 
 def _check(call: Call) -> None:

@@ -21,8 +21,10 @@ from snakepit._interpreter import description, launch, messages, notes, output
 from snakepit._interpreter.results import FileEntry, Result, Variable, file_entry
 from snakepit._interpreter.session import Session
 from snakepit._sessions.memory.keeper import Keeper
+from snakepit._sessions.memory.save import Terms
 from snakepit._sessions.memory.stay import Stay
 from snakepit._sessions.memory.store import Connection
+from snakepit._sessions.memory.tracker import Taken
 
 # What a result of get_file needs beside the content, in bytes.
 _ENVELOPE: Final = 8 << 10
@@ -186,8 +188,8 @@ class Interpreter(Adapter, Keeper):
         self._session.load(self._call(), stay, store, check)
 
     @override
-    def save_memory(self, store: Connection) -> bool:
-        return self._session.save(store)
+    def save_memory(self, store: Connection, connect: Callable[[], None], terms: Terms) -> Taken:
+        return self._session.save(store, connect, terms)
 
     def _call(self) -> Call:
         """Gives the running call, and refuses it if this worker has served another caller."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import select
 import time
 from typing import TYPE_CHECKING, Final, Self, TypeVar
@@ -9,7 +10,7 @@ from typing import TYPE_CHECKING, Final, Self, TypeVar
 import msgspec
 
 from snakepit import errors
-from snakepit._interpreter import messages
+from snakepit._interpreter import messages, packets
 
 if TYPE_CHECKING:
     import socket
@@ -56,28 +57,47 @@ class Exchange:
         self._outputs = outputs
         self._received = bytearray()
         self._unsent = memoryview(b"")
+        self._peeked: messages.Reply | None = None
         self._has_ended = False
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_raised: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Gives the request up, unless it's answered."""
         self._channel.close()
 
     def detach(self) -> None:
         """Goes on with a child of the kernel, while other requests use the kernel."""
         self._deaths, self._outputs = None, ()
 
-    def send(self, message: messages.Order) -> None:
-        """Begins to send a message; receive sends the rest.
+    def send(self, message: messages.Order, then: messages.Order | None = None) -> None:
+        """Begins to send one message or two; receive sends the rest.
 
         Raises:
             KernelGoneError: the kernel hasn't read the message before.
         """
         if self._unsent:
             raise KernelGoneError("it doesn't read its answers")
-        self._unsent = memoryview(messages.frame(message))
+        data = messages.frame(message)
+        self._unsent = memoryview(data if then is None else messages.frame(then, after=data))
         self._write()
+
+    def send_descriptor(self, fd: int) -> None:
+        """Sends a descriptor.
+
+        Raises:
+            KernelGoneError: the kernel hasn't read the message before, or has gone.
+        """
+        if self._unsent:
+            raise KernelGoneError("it doesn't read its answers")
+        try:
+            packets.send(self._channel, b"d", fd)
+        except OSError:
+            raise KernelGoneError from None
 
     def receive(self, check: Callable[[], None]) -> messages.Reply:
         """Waits for a message. check is called at least every TICK, and raises to end the wait.
@@ -116,7 +136,20 @@ class Exchange:
             raise KernelGoneError("it has sent an unexpected message")
         return message
 
+    def peek(self, seconds: float) -> messages.Reply | None:
+        """Waits a short while for a message, and leaves that or any failure to receive."""
+        end = time.monotonic() + seconds
+        with contextlib.suppress(KernelGoneError):
+            self._peeked = self._take()
+            while self._peeked is None and not self._has_ended and time.monotonic() < end:
+                self._wait()
+                self._peeked = self._take()
+        return self._peeked
+
     def _take(self) -> messages.Reply | None:
+        if self._peeked is not None:
+            peeked, self._peeked = self._peeked, None
+            return peeked
         if len(self._received) < 4:
             return None
         size = int.from_bytes(self._received[:4])

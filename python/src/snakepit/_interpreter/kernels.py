@@ -113,8 +113,10 @@ class Kernels:
             while True:
                 os.wait()
 
-    def open(self, request: messages.Request, *fds: int) -> Exchange:
-        """Sends a request with some descriptors.
+    def open(
+        self, request: messages.Request, *fds: int, then: messages.Order | None = None
+    ) -> Exchange:
+        """Sends a request with some descriptors, and maybe a further message.
 
         Raises:
             KernelGoneError: the kernel takes none.
@@ -130,7 +132,7 @@ class Kernels:
                 raise KernelGoneError from None
         exchange = Exchange(ours, self._supervisor.fileno(), self.outputs)
         try:
-            exchange.send(request)
+            exchange.send(request, then)
         except BaseException:
             ours.close()  # the kernel would wait for the request
             raise

@@ -57,8 +57,11 @@ class Lineage:
 
     def forget_news(self) -> None:
         """Notes that a result has told the news."""
-        self.news = News(told_calls=self.news.told_calls + self.news.lost_calls)
-        self.files = []
+        self.news, self.files = self.news_after_result(), []
+
+    def news_after_result(self) -> News:
+        """Gives what forget_news will leave."""
+        return News(told_calls=self.news.told_calls + self.news.lost_calls)
 
     def note_unanswered(self, *, is_undone: bool) -> None:
         """Takes a cell that has given no result. It's the previous cell from now on."""
@@ -161,23 +164,23 @@ class Lineage:
 
     def restore(
         self, read: messages.Read, fd: int, check: Callable[[], None]
-    ) -> list[tuple[bytes, int]]:
+    ) -> tuple[list[tuple[bytes, int]], bytes]:
         """Lets a new kernel read variables from a socket, and unpickle them.
 
         Returns:
-            What News.output has.
+            What News.output has, and the baseline.
 
         Raises:
             Error: the kernel can't read them.
             KernelGoneError: it has died, and no attempt is left. The text may say how.
         """
         with self.kernels.open(read, fd) as exchange:
-            exchange.expect(messages.Done, check, _LONG_PATIENCE)
+            arrived = exchange.expect(messages.Arrived, check, _LONG_PATIENCE)
         unpacked = self._unpack(check)
         self.cells = unpacked.cells
         self.news.add(unpacked.news)
         self.news.is_restored = True
-        return unpacked.news.output
+        return unpacked.news.output, arrived.baseline
 
     def _unpack(self, check: Callable[[], None]) -> messages.Unpacked:
         cause = ""

@@ -32,6 +32,7 @@ _Untold = Annotated[bytes, msgspec.Meta(max_length=1 << 20)]
 # Unlike Count it has no bound, since a program may write between two cells for ever.
 _Size = Annotated[int, msgspec.Meta(ge=0)]
 Files = Annotated[list[FileEntry], msgspec.Meta(max_length=MAX_NAMES)]
+Largest = tuple[Literal["variable", "file"], Name, Count]
 
 # The supervisor's socket has packets: FRESH or PROMOTE with the next kernel's socket, answered by
 # ANSWER. Between them it sends DIED when a kernel has ended. Before all that, it sends the target
@@ -168,10 +169,6 @@ class ListVariables(_Message):
     """Is answered by Variables."""
 
 
-class Ping(_Message):
-    """Is answered by Done, and so only after the fork of the standby with the last cell."""
-
-
 class Report(_Message):
     """Is answered by Status."""
 
@@ -180,19 +177,39 @@ class Report(_Message):
 
 
 class Save(_Message):
-    """Comes with a socket to write to. Is answered by Ready after the fork, and then by Done."""
+    """Precedes Baseline. Is answered by Ready after the fork, and then by NeedsStore or Saved.
+
+    With to_kernel it comes with a socket instead. Ready then means that all is pickled.
+    """
 
     news: News
-    to_kernel: bool = False
-    """Another kernel reads the socket, not the store. Ready then means that all is pickled."""
-    holds_calls: bool = False
-    """A file has changed during the last checkpoint, so the calls wait for this one."""
     session: str = ""
     """A digest of the session's id. Cells of a copy mustn't learn the id itself."""
+    to_kernel: bool = False
+    calls_wait: bool = False
+    """No cell runs until the checkpoint has ended."""
+    freezes_files: bool = False
+    is_suspect: bool = False
+    """A variable has killed the last checkpoint's first packer."""
+    base: int = 0
+    """The serial of the baseline if the host has that checkpoint, or else 0."""
+    max_patch: int = 0
+    reads_all: bool = False
+    names_largest: bool = False
+
+    def has_writer(self) -> bool:
+        """Tells whether a process must keep the variables for a further attempt to pickle them."""
+        return self.is_suspect or not self.calls_wait
+
+
+class Baseline(_Message):
+    """What the last Saved or Arrived has had."""
+
+    data: bytes
 
 
 class Read(_Message):
-    """Comes with a socket to read from. Is answered by Done."""
+    """Comes with a socket to read from. Is answered by Arrived."""
 
     from_kernel: bool = False
     with_files: bool = False
@@ -209,6 +226,11 @@ class Unpack(_Message):
 
 class Proceed(_Message):
     """Lets a cell begin, and later keeps what it has done. The socket's end means no."""
+
+    is_sync: bool = False
+    """Asks for Done after the fork of the standby with this cell."""
+    saves_first: bool = False
+    """A Save waits already, and precedes the fork of the next standby."""
 
 
 class HostAnswer(_Message):
@@ -313,8 +335,30 @@ class Unpacked(_Message):
 class Done(_Message):
     """The request has succeeded."""
 
+
+class Arrived(_Message):
+    """The variables are read."""
+
+    baseline: bytes = b""
+
+
+class NeedsStore(_Message):
+    """Is answered by the descriptor of a connection to the store. Saved follows."""
+
+
+class Saved(_Message):
+    """A checkpoint is taken."""
+
+    baseline: bytes
+    """Describes it for the next one. Only confined processes decode it."""
+    patch: bytes | None = None
+    """None if it has gone to the store."""
+    needs_base: bool = False
     is_partial: bool = False
-    """A checkpoint lacks a variable that the kernel can still use."""
+    """It lacks a variable that the kernel can still use."""
+    is_unread: bool = False
+    has_lost_packer: bool = False
+    largest: Largest | None = None
 
 
 class Refusal(_Message):
@@ -326,7 +370,6 @@ class Refusal(_Message):
 
 Request = (
     Run
-    | Ping
     | PutFile
     | GetFile
     | ListFiles
@@ -337,17 +380,18 @@ Request = (
     | Read
     | Unpack
 )
-Order = Request | Proceed | HostAnswer
+Order = Request | Proceed | HostAnswer | Baseline
 OfCell = Shown | HostCall
-Reply = Ready | OfCell | Ended | Listing | Content | Variables | Status | Unpacked | Done | Refusal
+_OfTool = Ready | OfCell | Ended | Listing | Content | Variables
+Reply = _OfTool | Status | NeedsStore | Saved | Arrived | Unpacked | Done | Refusal
 
 requests: Final = msgspec.msgpack.Decoder(Order)
 replies: Final = msgspec.msgpack.Decoder(Reply)
 
 
-def frame(message: Order | Reply) -> bytearray:
-    """Encodes a message with its length."""
-    data = bytearray(4)
-    msgspec.msgpack.Encoder().encode_into(message, data, 4)
-    data[:4] = (len(data) - 4).to_bytes(4)
+def frame(message: Order | Reply, after: bytes | bytearray = b"") -> bytearray:
+    """Encodes a message with its length, behind some earlier frames."""
+    data, start = bytearray(after) + bytes(4), len(after) + 4
+    msgspec.msgpack.Encoder().encode_into(message, data, start)
+    data[start - 4 : start] = (len(data) - start).to_bytes(4)
     return data

@@ -13,22 +13,27 @@ from typing import TYPE_CHECKING, Final, TypeVar
 import msgspec
 
 from snakepit import errors
+from snakepit._calls import attached
 from snakepit._interpreter import delivery, messages, notes
 from snakepit._interpreter.cellrun import CellRun
 from snakepit._interpreter.exchange import TICK, KernelGoneError
 from snakepit._interpreter.lineage import PATIENCE, Lineage
 from snakepit._interpreter.messages import News
 from snakepit._interpreter.output import await_output
+from snakepit._interpreter.saves import PackerDiedError, Saves
 from snakepit._interpreter.sentresults import Sent, SentResults
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from snakepit._calls.call import Call, Encoded
+    from snakepit._interpreter.exchange import Exchange
     from snakepit._interpreter.kernels import Kernels
     from snakepit._interpreter.lineage import Occasion
+    from snakepit._sessions.memory.save import Terms
     from snakepit._sessions.memory.stay import Stay
     from snakepit._sessions.memory.store import Connection
+    from snakepit._sessions.memory.tracker import Taken
 
 T = TypeVar("T")
 
@@ -57,6 +62,7 @@ class Session:
         self._lineage = Lineage(kernels)
         self._rollback: threading.Thread | None = None
         self._stay: Stay | None = None
+        self._saves: Saves | None = None  # of that stay
         self._sent = SentResults()
         # The number of a cell that has ended without a result. Once no rollback runs, the next
         # turn finds out whether that cell is undone. Its call sets this without the lock.
@@ -64,7 +70,6 @@ class Session:
         # A result has left without the news, so the cell that those call the previous one isn't.
         self._has_answered_early = False
         self._is_used = False
-        self._holds_calls = False
         self._reader: threading.Thread | None = None
         self._is_closed = False
 
@@ -79,6 +84,9 @@ class Session:
             if cell.number:  # it has begun
                 self._unanswered = cell.number
             raise
+        finally:
+            if self._stay is not None:
+                self._stay.costs.note_tool(call.tool.name, time.monotonic() - call.started)
 
     def ask(self, call: Call, request: messages.Request, kind: type[T]) -> T:
         """Sends a request that can be repeated, and gives its answer."""
@@ -117,6 +125,7 @@ class Session:
         """Ends all confined processes, once no rollback is replacing them."""
         with self._turn(lambda: None):
             self._is_closed = True
+            self._drop_ahead()
             self._kernels.close()
 
     def load(
@@ -125,8 +134,9 @@ class Session:
         """Goes on with a checkpoint's variables, or with none."""
         with self._turn(check):
             self._lineage.session = hashlib.sha256(call.request.session.encode()).hexdigest()
+            self._drop_ahead()
             try:
-                self._load(store, check)
+                baseline = self._load(store, check)
             except KernelGoneError as e:
                 text = "the interpreter has died while it loaded the session's checkpoint"
                 if cause := str(e) or self._kernels.excess():
@@ -142,46 +152,39 @@ class Session:
                 news.previous_rolled_back = False  # a lost call may have told it
                 news.discount(delivery.read_told_calls(call))
             self._stay, self._lineage.is_lost = stay, False
+            self._saves = Saves(self._kernels, stay, baseline)
 
-    def save(self, store: Connection) -> bool:
-        """Lets a child of the kernel write a checkpoint. Calls go on once that child is forked.
+    def save(self, store: Connection, connect: Callable[[], None], terms: Terms) -> Taken:
+        """Lets a child of the kernel take a checkpoint. Calls go on once that child is forked."""
+        try:
+            return self._save(store, connect, terms)
+        except PackerDiedError:
+            return self._save(store, connect, terms)
 
-        Returns:
-            Whether the checkpoint lacks a variable.
-        """
-        with contextlib.ExitStack() as stack:
-            with self._turn(store.check):
-                if self._lineage.is_lost:
-                    self._give_up_stay()
-                    raise errors.make("session_not_found", "the session's interpreter has died")
-                request = messages.Save(
-                    self._news_to_save(),
-                    holds_calls=self._holds_calls,
-                    session=self._lineage.session,
-                )
-                self._holds_calls = False
-                try:
-                    exchange = stack.enter_context(self._kernels.open(request, store.fileno()))
-                    exchange.expect(messages.Ready, store.check, PATIENCE)
-                except KernelGoneError as e:
-                    self._begin_rollback("idle", str(e))
-                    raise errors.make("worker_busy", "the interpreter is being replaced") from None
-            exchange.detach()
+    def _save(self, store: Connection, connect: Callable[[], None], terms: Terms) -> Taken:
+        with self._turn(store.check):
+            saves, lineage = self._saves, self._lineage
+            if lineage.is_lost or saves is None:
+                self._give_up_stay()
+                raise errors.make("session_not_found", "the session's interpreter has died")
+            news = self._news_to_save(lineage.news, lineage.untold_names())
             try:
-                return exchange.expect(messages.Done, store.check, None).is_partial
-            except KernelGoneError:
-                raise errors.InternalError("the writer of the checkpoint has died") from None
-            except errors.ConflictError as e:
-                self._holds_calls = True
-                raise errors.make("worker_busy", e.message) from None
+                begun = saves.begin(saves.request(news, lineage.session, terms), store.check)
+            except KernelGoneError as e:
+                self._begin_rollback("idle", str(e))
+                raise errors.make("worker_busy", "the interpreter is being replaced") from None
+        return saves.finish(begun, store, connect)
 
-    def _news_to_save(self) -> News:
+    def _news_to_save(self, news: News, files: list[str]) -> News:
         """Adds what the next result would have without a restore."""
         for output in self._kernels.outputs:
             output.drain()
         texts = [output.untold() for output in self._kernels.outputs]
-        files = self._lineage.untold_names()
-        return msgspec.structs.replace(self._lineage.news, output=texts, files=files)
+        return msgspec.structs.replace(news, output=texts, files=files)
+
+    def _drop_ahead(self) -> None:
+        if self._saves is not None:
+            self._saves.drop_ahead()
 
     def _serve(
         self, call: Call, work: Callable[[], T], check: Callable[[], None] | None = None
@@ -193,6 +196,7 @@ class Session:
                 call.stay()  # it calls load if that's needed
             with self._turn(check or call.raise_if_stopped):
                 self._is_used = True
+                self._drop_ahead()
                 self._sent.forget(call.request.id)
                 if self._lineage.is_lost:
                     self._give_up_stay()
@@ -266,30 +270,43 @@ class Session:
             if result is None:
                 self._begin_rollback("timeout" if cell.has_timed_out else "cell")
                 return None
-            with contextlib.suppress(KernelGoneError):  # the next request finds the kernel gone
-                exchange.send(messages.Proceed())
-            if (
-                self._stay is not None
-                and self._stay.is_sync
-                and not self._await_standby(call, cell)
-            ):
+            if not self._keep(call, cell, exchange):
                 return None
             self._note_told(call, cell)
             self._lineage.cells += 1
             if call.request.session:
                 self._start_reader()
+            self._attach_checkpoint(call)
             return result
 
-    def _await_standby(self, call: Call, cell: CellRun) -> bool:
-        """Waits for the fork of the standby with the cell; False if a death has begun a rollback.
+    def _attach_checkpoint(self, call: Call) -> None:
+        taken = None if self._saves is None else self._saves.take_ahead()
+        if taken is not None and self._stay is not None:
+            attached.attach(call, self._stay, taken)
+
+    def _keep(self, call: Call, cell: CellRun, exchange: Exchange) -> bool:
+        """Lets the kernel keep a cell; False if its death has begun a rollback.
+
+        With sync this begins the checkpoint for which the host will hold the result, and waits for
+        the fork of the standby with the cell.
 
         Raises:
             Cancelled: it has come too late, so the cell is kept.
         """
+        saves, lineage = self._saves, self._lineage
+        if saves is None or self._stay is None or not self._stay.is_sync:
+            with contextlib.suppress(KernelGoneError):  # the next request finds the kernel gone
+                exchange.send(messages.Proceed())
+            return True
+        has_asked = saves.open_ahead(
+            self._news_to_save(lineage.news_after_result(), []), lineage.session
+        )
         try:
-            with self._kernels.open(messages.Ping()) as exchange:
-                exchange.expect(messages.Done, call.raise_if_stopped, PATIENCE)
+            exchange.send(messages.Proceed(is_sync=True, saves_first=has_asked))
+            saves.await_ahead(call.raise_if_stopped)
+            exchange.expect(messages.Done, call.raise_if_stopped, PATIENCE)
         except errors.Cancelled:
+            saves.drop_ahead()
             self._lineage.cells, self._lineage.files = cell.number, cell.files
             self._lineage.news.add(cell.news_of_files())
             raise
@@ -353,6 +370,7 @@ class Session:
 
     def _begin_rollback(self, occasion: Occasion, fault: str = "", ended_cell: int = 0) -> None:
         """ended_cell is the number of a cell without a result that the standby may have."""
+        self._drop_ahead()
         self._lineage.stack = ""
         work = partial(self._roll_back, occasion, fault, ended_cell)
         self._rollback = threading.Thread(target=work, name="interpreter-rollback", daemon=True)
@@ -386,7 +404,8 @@ class Session:
         self._lineage.is_lost = False
         self._lineage.news.add(News(is_lost=cells > 0, lost_calls=cells))
 
-    def _load(self, store: Connection | None, check: Callable[[], None]) -> None:
+    def _load(self, store: Connection | None, check: Callable[[], None]) -> bytes:
+        """Gives the checkpoint's baseline."""
         # When only the variables are lost, the folder is newer than any checkpoint.
         keeps_files = self._lineage.is_lost and self._stay is not None
         was_used, self._is_used = self._is_used, True
@@ -396,9 +415,9 @@ class Session:
         news = self._lineage.news if keeps_files else News()
         # The checkpoint and the host's count have the lost calls, also those that were told.
         self._lineage.news = msgspec.structs.replace(news, lost_calls=0, told_calls=0)
-        texts = []
+        texts, baseline = list[tuple[bytes, int]](), b""
         if store is not None:
-            texts = self._lineage.restore(
+            texts, baseline = self._lineage.restore(
                 messages.Read(with_files=not keeps_files), store.fileno(), check
             )
         elif was_used and not keeps_files:
@@ -407,6 +426,7 @@ class Session:
         self._drop_output()  # what the imports of the variables have written
         for output, (data, left_out) in zip(self._kernels.outputs, texts, strict=False):
             output.add(data, left_out)
+        return baseline
 
 
 def _check(call: Call, cell: CellRun) -> None:

@@ -13,7 +13,7 @@ import zlib
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
 STALL: float = 10.0
 """After so many seconds without progress, SIGALRM ends an attempt."""
@@ -28,8 +28,17 @@ _STEP_BITS: Final = 32  # the higher bits tell the step's code
 class Blame:
     """Is made before the forks whose attempts it follows. Steps are numbers other than 0."""
 
-    def __init__(self) -> None:
-        """Begins without an attempt."""
+    def __init__(
+        self, check: Callable[[], None] = lambda: None, *, is_suspect: bool = False
+    ) -> None:
+        """Begins without an attempt.
+
+        Args:
+            check: is called at each sign of progress, and may end the process.
+            is_suspect: an attempt that this object doesn't know of has died.
+        """
+        self._check = check
+        self._is_suspect = is_suspect
         self._cells = memoryview(mmap.mmap(-1, 8 * (_FATAL + MAX_ATTEMPTS))).cast("q")
         self._fatal: set[int] = set()
         self.is_first = True
@@ -42,7 +51,7 @@ class Blame:
         self._cells[_FATAL + earlier] = self._cells[_STEP]
         self._cells[_ATTEMPTS], self._cells[_STEP] = earlier + 1, _NO_STEP
         self._fatal = set(self._cells[_FATAL:]) - {_NO_STEP}
-        self.is_first = earlier == 0
+        self.is_first = earlier == 0 and not self._is_suspect
         signal.signal(signal.SIGALRM, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGALRM])
         self.progress()
@@ -69,7 +78,12 @@ class Blame:
 
     def progress(self) -> None:
         """Tells that the attempt doesn't hang."""
+        self._check()
         signal.setitimer(signal.ITIMER_REAL, STALL)
+
+    def has_met_death(self) -> bool:
+        """Tells whether one of the attempts that this object has followed has died."""
+        return self._cells[_ATTEMPTS] > 1
 
     def end_step(self) -> None:
         """Notes that no single step is to blame for a death from now on."""

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import os
+import select
 import socket
 from typing import Self
 
 from snakepit import errors
-from snakepit._interpreter import messages
+from snakepit._interpreter import messages, packets
 from snakepit._interpreter.plain import cut
 
 
@@ -55,6 +57,24 @@ class Channel:
         except (EOFError, ConnectionError):
             return None
         return message
+
+    def receive_descriptor(self) -> int:
+        """Waits for what Exchange.send_descriptor sends.
+
+        Raises:
+            EOFError: the worker has given the request up.
+        """
+        _, fds = packets.receive(self._socket)
+        if not fds:
+            raise EOFError
+        return fds[0]
+
+    def exit_if_given_up(self) -> None:
+        """Ends a child of the kernel whose answer the worker doesn't want any more."""
+        poll = select.poll()
+        poll.register(self._socket, 0)
+        if poll.poll(0):
+            os._exit(0)
 
     def _take(self, size: int) -> bytearray:
         data = bytearray(size)

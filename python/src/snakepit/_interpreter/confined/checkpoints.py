@@ -1,37 +1,35 @@
-"""Writes the variables and files to the store or to another kernel, and reads them from there."""
+"""The forms in which variables and files reach the store or another kernel, and come back."""
 
 from __future__ import annotations
 
-import contextlib
-import gc
 import os
 import pickle
-import select
 import socket
+from bisect import bisect_left
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, NoReturn
+from itertools import accumulate
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
 
 from snakepit import errors
 from snakepit._interpreter import messages
-from snakepit._interpreter.confined import openfiles, packing, processes, readonly
-from snakepit._interpreter.confined.blame import MAX_ATTEMPTS, Blame
+from snakepit._interpreter.confined import packing
+from snakepit._interpreter.confined.blame import Blame
 from snakepit._interpreter.confined.packing import Packed
-from snakepit._sessions.memory import snapshot
-from snakepit._sessions.memory.files import Files
+from snakepit._sessions.memory.digests import Baseline
 from snakepit._sessions.memory.image import allocate
 from snakepit._sessions.memory.memory import Memory
-from snakepit._sessions.memory.stay import Stay
 from snakepit._sessions.memory.store import Connection
 
 if TYPE_CHECKING:
     import io
-    from collections.abc import Callable
     from pathlib import Path
 
-    from snakepit._interpreter.confined.channel import Channel
     from snakepit._interpreter.confined.reimports import Reimports
-    from snakepit._interpreter.confined.standby import Standby
     from snakepit._interpreter.confined.workspace import Workspace
+    from snakepit._sessions.memory.digests import Known
 
 # The one key of the checkpoint's memory. A later format gets another key.
 _KEY: Final = "builtin:interpreter 1"
@@ -42,113 +40,57 @@ _LOST_FILES: Final = (
 _NEW_TIMES: Final = (
     "Files have new times of modification, which are in the order of their old ones."
 )
+# A baseline goes to the worker and back at each checkpoint, so it has the blocks of at most so many
+# bytes: of the pickle, which takes far longer to make than that, and of the arrays and files.
+_BLOCKS_OF_PICKLE: Final = 256 << 20
+_OTHER_BLOCKS: Final = 8 << 20
 
 
-class _Store(Connection):
+class Store(Connection):
     """A connection that the worker has opened."""
 
     def __init__(self, link: socket.socket) -> None:
+        """Takes its socket."""
         super().__init__(_go_on)
         self._use(link)
 
 
-def write(
-    request: messages.Save, channel: Channel, fd: int, workspace: Workspace, kernel: Standby
-) -> NoReturn:
-    """Answers a request to save, in a child of the kernel."""
-    try:
-        gc.disable()  # a collection would copy pages, and run finalizers that touch files
-        kernel.become_writer()
-        link = socket.socket(fileno=fd)
-        link.settimeout(None)
-        if request.to_kernel:
-            _pack_and_send(request, workspace, channel, _to_kernel(link, channel))
-        else:
-            channel.send(messages.Ready())
-            _pack_and_send(request, workspace, channel, _to_store(link, request, workspace.folder))
-    except Exception as e:  # noqa: BLE001  the worker tells the host
-        channel.refuse(_for_worker(e))
-    finally:
-        os._exit(0)
+def memory_of(packed: Packed) -> Memory:
+    """Gives the dict that the store has."""
+    parts = [list(map(pickle.PickleBuffer, p)) for p in (packed.pieces, packed.buffers)]
+    return Memory({_KEY: (packed.header, *parts)})
 
 
-def _to_store(
-    link: socket.socket, request: messages.Save, folder: Path
-) -> Callable[[Packed], None]:
-    """Lets the calls go on, and gives the function that writes the checkpoint."""
-    store = _Store(link)
-    files = Files(folder, _go_on, {})
-    if not request.holds_calls and files.freeze(openfiles.mapped_inodes):
-        store.tell_taken()
-
-    def send(packed: Packed) -> None:
-        parts = [list(map(pickle.PickleBuffer, p)) for p in (packed.pieces, packed.buffers)]
-        memory = Memory({_KEY: (packed.header, *parts)})
-        stay = Stay(memory=memory, files=files)
-        cut = stay.tracker.cut(snapshot.take(stay, _go_on), _go_on, watches=False)
-        stay.tracker.upload(cut, store)
-
-    return send
+def encode_baseline(baseline: Baseline, before: Baseline, packed: Packed) -> bytes:
+    """Leaves out the blocks of the chunks that are least likely to change."""
+    pickled = len(packed.header) + sum(memoryview(piece).nbytes for piece in packed.pieces)
+    starts = accumulate((known.size for known in baseline.chunks), initial=0)
+    count = bisect_left(list(starts), pickled)
+    _keep_first_blocks(baseline.chunks[:count], _BLOCKS_OF_PICKLE)
+    old = {known.digest for known in before.chunks}
+    others = [known for known in baseline.chunks[count:] if known.blocks]
+    changed = [known for known in others if known.digest not in old]
+    # An upload gives blocks to its first chunks, so the later ones have theirs from a change.
+    same = [known for known in reversed(others) if known.digest in old]
+    by_size = attrgetter("size")  # a file that grows ends in a short chunk
+    _keep_first_blocks(sorted(changed, key=by_size) + sorted(same, key=by_size), _OTHER_BLOCKS)
+    return msgspec.msgpack.encode(baseline)
 
 
-def _to_kernel(link: socket.socket, channel: Channel) -> Callable[[Packed], None]:
-    def send(packed: Packed) -> None:
-        channel.send(messages.Ready())
-        for parts in ([packed.header], packed.pieces, packed.buffers):
-            link.sendall(len(parts).to_bytes(8))
-            for part in parts:
-                link.sendall(len(part).to_bytes(8))
-                link.sendall(part)
-
-    return send
+def _keep_first_blocks(chunks: list[Known], room: int) -> None:
+    for known in chunks:
+        room -= known.size
+        if room < 0:
+            known.blocks, known.anchors = [], b""
 
 
-def _pack_and_send(
-    request: messages.Save, workspace: Workspace, channel: Channel, send: Callable[[Packed], None]
-) -> None:
-    """Pickles in a further child, which a variable may kill, and repeats that without it."""
-    blame = Blame()
-    for _ in range(MAX_ATTEMPTS):
-        has_packed, tell = os.pipe()
-        child = processes.fork()
-        if child == 0:
-            try:
-                processes.end_with_parent()
-                readonly.enter()
-                packed = packing.pack(workspace, request.news, blame)
-                os.write(tell, b".")
-                send(packed)
-                channel.send(messages.Done(packed.is_partial))
-            except Exception as e:  # noqa: BLE001  as above
-                os.write(tell, b".")
-                channel.refuse(_for_worker(e))
-            finally:
-                os._exit(0)
-        os.close(tell)
-        if _await_packer(child, has_packed, channel):
-            return
-    raise errors.InternalError("too many variables crash or hang when they are pickled")
-
-
-def _await_packer(child: int, has_packed: int, channel: Channel) -> bool:
-    """Tells whether the child has come to the end of its pickle. Exits if the worker gives up."""
-    poll = select.poll()
-    poll.register(has_packed, select.POLLIN)
-    poll.register(channel, select.POLLIN)
-    if has_packed not in dict(poll.poll()):
-        os._exit(0)
-    is_packed = bool(os.read(has_packed, 1))
-    os.close(has_packed)
-    with contextlib.suppress(ChildProcessError):  # a cell may ignore SIGCHLD
-        os.waitpid(child, 0)
-    return is_packed
-
-
-def _for_worker(failure: Exception) -> Exception:
-    """Marks a file that has changed. The worker lets no kernel say worker_busy itself."""
-    if isinstance(failure, errors.Error) and failure.reason == "worker_busy":
-        return errors.ConflictError(failure.message)
-    return failure
+def send_to_kernel(packed: Packed, link: socket.socket) -> None:
+    """Writes what read takes from another kernel."""
+    for parts in ([packed.header], packed.pieces, packed.buffers):
+        link.sendall(len(parts).to_bytes(8))
+        for part in parts:
+            link.sendall(len(part).to_bytes(8))
+            link.sendall(part)
 
 
 @dataclass(slots=True)
@@ -172,14 +114,18 @@ class Arrival:
         return news
 
 
-def read(request: messages.Read, fd: int, folder: Path) -> Arrival:
-    """Reads the variables, and writes the files if the request asks for that."""
+def read(request: messages.Read, fd: int, folder: Path) -> tuple[Arrival, bytes]:
+    """Reads the variables, and writes the files if the request asks for that.
+
+    Returns:
+        The variables, and the encoded baseline of a checkpoint from the store.
+    """
     with socket.socket(fileno=os.dup(fd)) as link:
         if request.from_kernel:
             with link.makefile("rb") as file:
                 (header,), pieces, buffers = (_read_parts(file) for _ in range(3))
-            return Arrival(Packed(header, pieces, buffers), [], Blame())
-        image = _Store(link).read(folder if request.with_files else None)
+            return Arrival(Packed(header, pieces, buffers), [], Blame()), b""
+        image = Store(link).read(folder if request.with_files else None)
     try:
         packed = Packed(*image.unpickle()[_KEY])
     except Exception:  # noqa: BLE001  another adapter's classes are missing here
@@ -187,7 +133,8 @@ def read(request: messages.Read, fd: int, folder: Path) -> Arrival:
         raise errors.make("version_mismatch", text, hint="close the session") from None
     loss = image.layout.loss
     lost_files = list(loss.keys) if loss and request.with_files else []
-    return Arrival(packed, lost_files, Blame(), image.has_file_times)
+    baseline = encode_baseline(Baseline(1, *image.as_read), Baseline(), packed)
+    return Arrival(packed, lost_files, Blame(), image.has_file_times), baseline
 
 
 def _read_parts(file: io.BufferedReader) -> list[Any]:

@@ -8,6 +8,7 @@ import faulthandler
 import os
 import select
 import signal
+import time
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit._interpreter import messages, packets
@@ -23,9 +24,11 @@ from snakepit._interpreter.confined.cell import Cells
 from snakepit._interpreter.confined.channel import Channel
 from snakepit._interpreter.confined.folder import Folder
 from snakepit._interpreter.confined.reimports import Reimports
+from snakepit._interpreter.confined.saving import Saving
 from snakepit._interpreter.confined.standby import Standby
 from snakepit._interpreter.confined.workspace import Workspace
 from snakepit._interpreter.plain import cut
+from snakepit._sessions.memory import filestamps
 
 if TYPE_CHECKING:
     import socket
@@ -83,13 +86,17 @@ class _Kernel:
     def serve(self) -> NoReturn:
         self._standby.renew()
         while True:
-            fd, *more = self._next_request()
-            with Channel(fd) as channel:
-                has_changed = self._handle(channel, more)
-            for fd in more:
-                os.close(fd)
-            if has_changed:
+            if self._serve_next():
                 self._standby.renew()
+
+    def _serve_next(self, *, follows_cell: bool = False) -> bool:
+        """Answers one request, and tells whether the standby is out of date."""
+        fd, *more = self._next_request()
+        with Channel(fd) as channel:
+            has_changed = self._handle(channel, more, follows_cell=follows_cell)
+        for fd in more:
+            os.close(fd)
+        return has_changed
 
     def _next_request(self) -> list[int]:
         self._limit_cpu(self._cpu_seconds)  # for the threads that cells have left
@@ -113,8 +120,7 @@ class _Kernel:
             # A cell can stop this timer. The host then kills the kernel at twice the time.
             signal.setitimer(signal.ITIMER_PROF, seconds)
 
-    def _handle(self, channel: Channel, fds: list[int]) -> bool:
-        """Answers one request, and tells whether the standby is out of date."""
+    def _handle(self, channel: Channel, fds: list[int], *, follows_cell: bool) -> bool:
         try:
             request = channel.receive()
         except MemoryError:
@@ -125,7 +131,7 @@ class _Kernel:
         try:
             with reserve.in_use():
                 if isinstance(request, messages.Save):
-                    self._save(request, channel, fds[0])
+                    self._save(request, channel, fds, follows_cell=follows_cell)
                 elif isinstance(request, messages.Report):
                     status = self._status(request)
                     channel.send(status)
@@ -150,9 +156,27 @@ class _Kernel:
         ended = self._cells.run(request, channel)
         ended.file_notes = self._folder.end_uploads()
         channel.send(ended)
-        if not isinstance(channel.receive(), messages.Proceed):
+        proceed = channel.receive()
+        if not isinstance(proceed, messages.Proceed):
             os._exit(0)
-        return True
+        if not proceed.is_sync:
+            return True
+        if proceed.saves_first:  # the packer then works while the standby is forked
+            self._standby.duck_threads.stop()
+            self._serve_next(follows_cell=True)
+        self._renew_and_tell(channel)
+        return False
+
+    def _renew_and_tell(self, channel: Channel) -> None:
+        waiting = {os.getpid()}  # a standby that takes over has no part in this request
+
+        def tell() -> None:
+            if os.getpid() in waiting:
+                waiting.clear()
+                channel.send(messages.Done())
+
+        self._standby.renew(tell)
+        tell()  # no fork may have succeeded
 
     def _answer(self, request: messages.Order, fds: list[int]) -> messages.Reply:
         match request:
@@ -167,9 +191,10 @@ class _Kernel:
             case messages.ListVariables():
                 return messages.Variables(self._workspace.listing())
             case messages.Read():
-                self._arrival = checkpoints.read(request, fds[0], self._folder.path)
+                self._arrival, baseline = checkpoints.read(request, fds[0], self._folder.path)
                 self._folder.changes()
                 self._standby.renew()  # it takes over if the unpickling kills this process
+                return messages.Arrived(baseline)
             case messages.Unpack(gives_up, session):
                 self._workspace.session = session
                 return self._unpack(gives_up=gives_up)
@@ -192,10 +217,13 @@ class _Kernel:
             has_unnamed_files=self._folder.lacks_names(changed),
         )
 
-    def _save(self, request: messages.Save, channel: Channel, fd: int) -> None:
+    def _save(
+        self, request: messages.Save, channel: Channel, fds: list[int], *, follows_cell: bool
+    ) -> None:
         self._standby.buffers.flush()
-        if background.has_python_threads() or self._standby.has_programs():
-            request.news.has_ended_background = True  # for the kernel that loads this checkpoint
+        now, has_programs = time.time_ns(), self._standby.has_programs()
+        has_background = has_programs or background.has_python_threads()
+        request.news.has_ended_background |= has_background  # for the kernel that loads this
         if self._workspace.has_tasks():
             request.news.add(messages.News(explanations=[_ENDED_TASKS]))
         self._workspace.session = request.session
@@ -203,15 +231,21 @@ class _Kernel:
         pid = processes.fork_group()
         if pid == 0:
             with contextlib.suppress(Exception):  # this child mustn't go on as the kernel
-                self._folder.forget(request.news.files)
-                changed = self._folder.changes()
-                request.news.files = [cut(f.name, 1024) for f in changed[: messages.MAX_NAMES]]
-                request.news.has_unnamed_files |= self._folder.lacks_names(changed)
-                request.news.add(self._news_of_open_files())
-                request.news.add(messages.News(explanations=self._folder.end_uploads()))
-            checkpoints.write(request, channel, fd, self._workspace, self._standby)
+                self._add_news_of_files(request.news, are_named=follows_cell and not has_background)
+            find = (lambda: None) if has_programs else filestamps.own_writers
+            saving = Saving(request, channel, self._workspace)
+            saving.run(self._standby, fds, filestamps.Writers(now, find))
         self._writers.append(pid)
         self._standby.note_writer(pid)
+
+    def _add_news_of_files(self, news: messages.News, *, are_named: bool) -> None:
+        """are_named says that a cell's result has just named all files that have changed."""
+        self._folder.forget(news.files)
+        changed = [] if are_named else self._folder.changes()
+        news.files = [cut(file.name, 1024) for file in changed[: messages.MAX_NAMES]]
+        news.has_unnamed_files |= self._folder.lacks_names(changed)
+        news.add(self._news_of_open_files())
+        news.add(messages.News(explanations=self._folder.end_uploads()))
 
     def _news_of_open_files(self) -> messages.News:
         names = filter(None, map(self._folder.name_of, openfiles.inodes(only_writable=True)))

@@ -42,9 +42,10 @@ if TYPE_CHECKING:
 
 # An import may take so many times as long as another step.
 _IMPORT_STALLS: Final = 3
-# The step after the pickle. Those of the variables count from 1.
+# The steps after the pickle. Those of the variables count from 1.
 _SEARCH: Final = -1
-# That of a setting: after those of any imports, and after the search.
+_WEIGHING: Final = -2
+# That of a setting: after those of any imports, and after these two.
 _FIRST_SETTING: Final = -(1 << 20)
 _FILES: Final = (
     io.TextIOWrapper,
@@ -77,10 +78,14 @@ class Packed:
     buffers: list[Any] = field(default_factory=list)
     is_partial: bool = False
     """It lacks a variable that is of use."""
+    has_lost_packer: bool = False
+    """An earlier attempt has died."""
+    largest: tuple[str, int] = ("", 0)
+    """The variable with the largest pickle, and its bytes, if that was asked for."""
 
 
-def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
-    """Pickles a workspace, with the news that its next result is to have."""
+def pack(workspace: Workspace, news: News, blame: Blame, *, weighs: bool = False) -> Packed:
+    """Pickles a workspace, with the news for its next result. weighs asks for Packed.largest."""
     dump = picklers.dumper(Memory(), reducers.RULES, stand_in=reducers.stand_in)
     items = workspace.variables()
     packed = None
@@ -100,6 +105,9 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
             news.add(caveats.of_pickled(items))
         else:
             news.add(News(explanations=[caveats.NOT_SEARCHED]))
+        if weighs and blame.begin(_WEIGHING):
+            packed.largest = _largest(dump, items, blame)
+    packed.has_lost_packer = blame.has_met_death()
     if "duckdb" in workspace.imports:
         news.add(News(explanations=[caveats.DEFAULT_CONNECTION]))
     names = [cut(name, 256) for name in items]
@@ -108,6 +116,15 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
     )
     packed.header = msgspec.msgpack.encode(header)
     return packed
+
+
+def _largest(dump: Callable[..., None], items: dict[str, Any], blame: Blame) -> tuple[str, int]:
+    sizes = {"": 0}
+    for name, value in items.items():
+        with contextlib.suppress(BaseException):  # a variable's own code may raise anything
+            alone = _dumped(dump, {name: value}, blame)
+            sizes[name] = sum(memoryview(part).nbytes for part in (*alone.pieces, *alone.buffers))
+    return max(sizes.items(), key=lambda item: item[1])
 
 
 def _is_closed(value: Any) -> bool:

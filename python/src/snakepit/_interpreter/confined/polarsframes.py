@@ -1,7 +1,8 @@
 """Pickles the frames of polars without its threads. Checkpoints name this module's functions.
 
 Its own way waits for a thread pool, which a forked process lacks, and checkpoints are written by
-such a process. Converting a series to a list needs no thread.
+such a process. Converting a series to a list needs no thread, and neither does a view of its
+numbers.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from typing import Any, Final
 from typing_extensions import override
 
 from snakepit._interpreter.confined import stalls
+from snakepit._sessions.pickling.deferred import Call
 
 _ROWS: Final = 1 << 16
 _HOLDS_DATA: Final = "it's over data in memory; keep the frame itself, and call lazy() on that"
@@ -36,11 +38,26 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
     if kind is polars.DataFrame:
         return polars.DataFrame, (value.get_columns(),)
     if kind is polars.Series:
-        slices = [_Slice(value, start) for start in range(0, len(value), _ROWS)]
+        starts = range(0, len(value), _ROWS)
+        slices = _views_of(value) or [_Slice(value, start) for start in starts]
         return make_series, (value.name, value.dtype, slices)
     if issubclass(kind, polars.Expr | polars.LazyFrame):
         return _reduce_plan(value)
     return None
+
+
+def _views_of(series: Any) -> list[Any]:
+    """Gives the parts of a long series of numbers or times without a copy, if numpy can do that."""
+    polars, dtype = sys.modules["polars"], series.dtype
+    is_time = dtype in (polars.Date, polars.Datetime, polars.Duration)
+    is_plain = is_time or dtype.is_integer() or dtype.is_float()
+    if not is_plain or len(series) < _ROWS or series.null_count() or "numpy" not in sys.modules:
+        return []
+    try:
+        arrays = [part.to_numpy(allow_copy=False) for part in series.to_physical().get_chunks()]
+    except Exception:  # noqa: BLE001  numpy lacks some types, such as Int128
+        return []
+    return [Call(polars.Series, "", array) for array in arrays]
 
 
 def _reduce_plan(plan: Any) -> tuple[Any, ...]:

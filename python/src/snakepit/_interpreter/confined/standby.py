@@ -27,6 +27,8 @@ from snakepit._interpreter.confined import (
 )
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from snakepit._interpreter.confined.folder import Folder
 
 _DISMISS: Final = b"x"
@@ -70,15 +72,19 @@ class Standby:
         self._moment = Moment()
         self._time_of_threads = 0
 
-    def renew(self) -> None:
-        """Replaces the standby by a fork of this moment. If no fork succeeds, the old one stays."""
+    def renew(self, on_forked: Callable[[], None] = lambda: None) -> None:
+        """Replaces the standby by a fork of this moment. If no fork succeeds, the old one stays.
+
+        Args:
+            on_forked: is called once the new one can take over, and before the old one has ended.
+        """
         self._is_current = False
         self.duck_threads.stop()
         opened = self.buffers.flush()
         fds = [fd for fd, identity in opened.items() if self._inherited.get(fd) != identity]
         with contextlib.suppress(OSError), reserve.in_use():
             while processes.IS_LINUX and not self._is_current:
-                self._fork(takeover.record(fds))
+                self._fork(takeover.record(fds), on_forked)
 
     def ensure(self) -> bool:
         """Renews a standby that has died or may be out of date; False if that has failed."""
@@ -108,7 +114,7 @@ class Standby:
         for number in (1, 2):
             os.dup2(null, number)
 
-    def _fork(self, files: list[takeover.OpenFile]) -> None:
+    def _fork(self, files: list[takeover.OpenFile], on_forked: Callable[[], None]) -> None:
         moment = Moment(
             background.has_python_threads(), background.has_signal_handlers(), self.has_programs()
         )
@@ -132,6 +138,7 @@ class Standby:
             packets.send(ours, background.NEEDED_THREADS if needed else background.native_threads())
             packets.send(self._line, supervisor.STANDBY + pid.to_bytes(3))
             link = socket.socket(fileno=ours.detach())
+        on_forked()
         self._dismiss()
         self._pid, self._link, self._moment, self._is_current = pid, link, moment, True
 

@@ -59,5 +59,10 @@ def largest_key(memory: dict[Any, Any], check: Callable[[], None]) -> str:
     """Names the key whose value has the largest pickle."""
     sizes = {key: found.size + found.buffers for key, found in survey(memory, check).items()}
     largest = max(sizes, key=sizes.__getitem__, default=None)
-    name, mebibytes = failures.name_of(largest), sizes.get(largest, 0) / (1 << 20)
-    return f"the largest key of the session's memory is {name!r}, with {mebibytes:.1f} MiB"
+    what = "the largest key of the session's memory"
+    return describe(what, failures.name_of(largest), sizes.get(largest, 0))
+
+
+def describe(what: str, name: str, size: int) -> str:
+    """Says what is largest. The name may be any text that a caller has chosen."""
+    return f"{what} is {name[:256]!r}, with {size / (1 << 20):.1f} MiB"

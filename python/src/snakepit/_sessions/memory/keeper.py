@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from snakepit._sessions.memory.save import Terms
     from snakepit._sessions.memory.stay import Stay
     from snakepit._sessions.memory.store import Connection
+    from snakepit._sessions.memory.tracker import Taken
 
 
 class Keeper(abc.ABC):
@@ -26,5 +28,5 @@ class Keeper(abc.ABC):
         """
 
     @abc.abstractmethod
-    def save_memory(self, store: Connection) -> bool:
-        """Writes a checkpoint to an open connection, and tells whether it lacks a variable."""
+    def save_memory(self, store: Connection, connect: Callable[[], None], terms: Terms) -> Taken:
+        """Gives a checkpoint as a patch, or writes it to the store once connect has opened it."""
