@@ -71,6 +71,23 @@ func TestReadStoresNothingAndAChangeOneSmallEntry(t *testing.T) {
 	d.want(entries...)
 }
 
+func TestPatchedMemoryGetsItsLostFilesAgainBeforeItLeavesItsWorker(t *testing.T) {
+	t.Parallel()
+	h := newPlace(t).diaryHost(t)
+	d := h.session(t, "ann")
+	d.add(1, 2)
+	for _, file := range storedFiles(h.dataDir()) {
+		if err := os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d.add(3)
+	if err := h.client.Reload(t.Context(), "", nil); err != nil {
+		t.Fatal(err)
+	}
+	d.want(1, 2, 3)
+}
+
 func TestOldPatchesLeaveTheRegistry(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -458,7 +458,7 @@ func awaitSeals(t *testing.T, data string) {
 	t.Helper()
 	quietAt := time.Now().Add(15 * time.Second)
 	eventuallyWithin(t, time.Minute, "the idle sessions aren't sealed", func() bool {
-		log, err := os.Stat(filepath.Join(data, "registry", "raft.db"))
+		log, err := os.Stat(filepath.Join(data, "registry", "raft.tail"))
 		return err == nil && log.ModTime().After(quietAt) && time.Since(log.ModTime()) > 2*time.Second
 	})
 }

@@ -44,9 +44,12 @@ func (c *changes) add(t *takenCheckpoint, covers uint64) bool {
 	if t.Base == 0 {
 		earlier, fits = checkpoint.NewPatch("", nil), next != ""
 	}
+	if len(next) > checkpoint.MaxPatch {
+		next, fits = "", false
+	}
 	patch, err := earlier.Then(next)
 	c.serial, c.covers, c.isUnread = t.Serial, covers, t.IsUnread
-	c.patch, c.isKnown = patch, fits && err == nil && len(next) <= checkpoint.MaxPatch && len(patch) <= maxUnrecorded
+	c.patch, c.isKnown = patch, fits && err == nil && len(patch) <= maxUnrecorded
 	if !c.isKnown {
 		c.patch, c.covers = "", 0
 	}

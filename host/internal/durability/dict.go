@@ -39,10 +39,11 @@ type dict struct {
 	// unconfirmed is the serial of a recorded checkpoint that has come with a result, until the worker is told; else zero.
 	unconfirmed atomic.Uint64
 
-	// The session's lock guards the next five fields.
+	// The session's lock guards the next six fields.
 	failedWrite    *failedWrite // the last checkpoint, if writing it to the registry has failed; otherwise nil
 	savedForMove   []byte       // the save hook's result for a move; cleared when calls use the dict again
 	saves          uint64       // counts the checkpoints that this host has asked for
+	hadFilesAt     time.Time    // when hasFiles last found all files
 	recordedSerial uint64       // of the last patch that went to the registry or the store
 	reported       string       // the problem that was logged last, so that it isn't logged again
 

@@ -14,6 +14,9 @@ import (
 // errPatched ends an upload whose worker has answered with a patch, and won't connect.
 var errPatched = errors.New("the worker has answered with a patch")
 
+// lookForFilesEvery is how long patches go on without a look whether the files below them are still there.
+const lookForFilesEvery = time.Second
+
 // newCheckpoint is a checkpoint that is ready for the record: one in the store, or a change of the record's patch.
 type newCheckpoint struct {
 	checkpoint.Stored
@@ -83,10 +86,10 @@ func (m *memory) applyChanges(ctx context.Context, d *dict, row checkpoint.Row, 
 	}
 	kept := newCheckpoint{Stored: checkpoint.Stored{Manifest: row.Manifest, Size: next.Size}, patch: patch}
 	switch {
-	case patch == row.Patch && m.keeper.isWhole(row):
-		return kept, nil
-	case patch == "":
+	case !m.hasFiles(d, row.Manifest):
 		return newCheckpoint{}, d.needsUploadAfter(errdefs.New(errdefs.NotFound, "this node lacks files of the last checkpoint"))
+	case patch == row.Patch:
+		return kept, nil
 	case next.Size <= u.Limit && m.keeper.keepsInRecord(next):
 		kept.change, kept.Written = change, int64(len(change))
 		return kept, nil
@@ -105,18 +108,21 @@ func (d *dict) needsUploadAfter(cause error) error {
 	return errdefs.New(errdefs.WorkerBusy, "the patch of a checkpoint can't be stored: %s", errdefs.MessageOf(cause))
 }
 
-// isWhole reports whether this node has all files of a row's checkpoint. It mostly reads none.
-func (k *Keeper) isWhole(row checkpoint.Row) bool {
-	return k.store.MayPatch(row) || k.store.Has(row.Manifest)
+// hasFiles reports whether this node has all files of the dict's manifest, or had them a moment ago.
+func (m *memory) hasFiles(d *dict, manifest checkpoint.Hash) bool {
+	if manifest.IsZero() || time.Since(d.hadFilesAt) < lookForFilesEvery {
+		return true
+	}
+	if !m.keeper.store.Has(manifest) {
+		return false
+	}
+	d.hadFilesAt = time.Now()
+	return true
 }
 
 // keepsInRecord reports whether a row's patch may go to the registry.
 func (k *Keeper) keepsInRecord(row checkpoint.Row) bool {
-	if len(row.Patch) > checkpoint.MaxPatch || row.Manifest.IsZero() || !k.records.KeepsPatches() || k.patches.isFull() {
-		return false
-	}
-	// The store doubts the files that it has fetched until it has looked for them.
-	return k.store.MayPatch(row) || (k.store.Has(row.Manifest) && k.store.MayPatch(row))
+	return len(row.Patch) <= checkpoint.MaxPatch && k.records.KeepsPatches() && !k.patches.isFull() && k.store.MayPatch(row)
 }
 
 // record writes next, which names the new checkpoint c, in the place of the row's record.

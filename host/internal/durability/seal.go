@@ -178,12 +178,15 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 	return m.recordAsleep(ctx, row, f)
 }
 
-// noteMissingFiles marks a clean dict as changed if this node lacks files of its checkpoint. The dict may be the last
-// copy of the data, and the next checkpoint writes the files again.
+// noteMissingFiles makes the dict's next checkpoint an upload, and due, if this node lacks files of its last one. The dict
+// may be the last copy of the data, and the upload writes the files again.
 func (k *Keeper) noteMissingFiles(d *dict) {
 	row, _ := k.records.Row(d.id)
-	if d.isClean() && !row.Manifest.IsZero() && !k.store.Has(row.Manifest) {
-		d.changes.demandUpload()
+	if row.Manifest.IsZero() || k.store.Has(row.Manifest) {
+		return
+	}
+	d.changes.demandUpload()
+	if d.isClean() {
 		d.noteChange(0, time.Now())
 	}
 }
