@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
@@ -69,6 +70,21 @@ func TestReadStoresNothingAndAChangeOneSmallEntry(t *testing.T) {
 	}
 	killWorker(t, d.read().PID)
 	d.want(entries...)
+}
+
+func TestTraceTellsACheckpointFromItsTool(t *testing.T) {
+	t.Parallel()
+	p, c := newPlace(t), newCollector(t)
+	h := p.diaryHost(t, "trace_ratio=1", "otlp_interval=100ms", "otlp_endpoint="+c.httpURL)
+	h.session(t, "ann").add(1)
+	call := c.await(t, "the call's span", spanNamed("add"))
+	childNamed := func(name string) exportedSpan {
+		return c.await(t, name, func(s exportedSpan) bool { return s.GetName() == name && bytes.Equal(s.GetParentSpanId(), call.GetSpanId()) })
+	}
+	run, checkpoint := childNamed("run"), childNamed("checkpoint")
+	if checkpoint.GetStartTimeUnixNano() < run.GetStartTimeUnixNano() || checkpoint.GetEndTimeUnixNano() < run.GetEndTimeUnixNano() {
+		t.Errorf("the run is %v, and its checkpoint %v", run, checkpoint)
+	}
 }
 
 func TestPatchedMemoryGetsItsLostFilesAgainBeforeItLeavesItsWorker(t *testing.T) {

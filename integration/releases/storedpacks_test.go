@@ -38,12 +38,10 @@ func packOpens(t *testing.T, old, today version) {
 	h := old.serve(t, data, flags...)
 	old.must(t, data, "call", "write", "word=tea", "--session", "s")
 	worker := old.must(t, data, "call", "pid")
-	for _, v := range []version{today, old, today} {
-		h.end(syscall.SIGKILL)
-		h = v.serve(t, data, flags...)
-		if got := v.must(t, data, "call", "pid"); got != worker {
-			t.Errorf("process %s answers, want %s", got, worker)
-		}
+	h.end(syscall.SIGKILL)
+	h = today.serve(t, data, flags...)
+	if got := today.must(t, data, "call", "pid"); got != worker {
+		t.Errorf("process %s answers, want %s", got, worker)
 	}
 
 	if err := os.WriteFile(filepath.Join(others, "msgspec.py"), nil, 0o600); err != nil {

@@ -10,7 +10,7 @@ import resource
 import socket
 import time
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, BinaryIO, Final, NoReturn, Self
+from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
 
 import msgspec
 
@@ -36,6 +36,7 @@ _MIN_CPU_TIME: Final = 0.005
 _SIGN_INTERVAL: Final = 0.25
 _SIGN: Final = b"."
 _TAKEN: Final = b"T"
+_BASELINE: Final = b"B"  # and a part of it
 _MAX_MESSAGE: Final = 16 << 10
 
 # With any other failure, a value may only miss a file or a device of the worker.
@@ -71,17 +72,14 @@ class Child:
             OSError: the kernel refuses.
         """
         self._store = store
-        # The child writes its baseline there, which may be too large for a message.
-        self._written = open(os.memfd_create("snakepit-baseline"), "w+b")  # noqa: SIM115, PTH123
+        self._baseline = bytearray()
         self._line, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with theirs:
             theirs.settimeout(None)
             try:
-                job = _Job(stay, taken, store, theirs, self._written)
-                keep = store.fileno(), theirs.fileno(), self._written.fileno()
-                self._pid = clone.fork(job.run, keep=keep)
+                job = _Job(stay, taken, store, theirs)
+                self._pid = clone.fork(job.run, keep=(store.fileno(), theirs.fileno()))
             except BaseException:
-                self._written.close()
                 self._line.close()
                 raise
 
@@ -90,7 +88,6 @@ class Child:
 
     def __exit__(self, *_raised: object) -> None:
         clone.end(self._pid)
-        self._written.close()
         self._line.close()
 
     def finish(self, check: Callable[[], None]) -> Report:
@@ -104,6 +101,9 @@ class Child:
             message = self._receive()
             if message == b"":
                 return Report(trouble="it has died", has_died=True)
+            if message is not None and message.startswith(_BASELINE):
+                self._baseline += message[len(_BASELINE) :]
+                continue
             if message == _TAKEN:
                 self._store.on_taken()
             elif message is not None and message != _SIGN:
@@ -116,8 +116,7 @@ class Child:
 
     def baseline(self) -> Baseline:
         """Gives that of the checkpoint which the child has written."""
-        self._written.seek(0)
-        return msgspec.msgpack.decode(self._written.read(), type=Baseline)
+        return msgspec.msgpack.decode(self._baseline, type=Baseline)
 
     def _receive(self) -> bytes | None:
         """Gives the next message; b"" if the child has ended without one, None if none has come."""
@@ -134,14 +133,8 @@ class _Job:
     """What the child does."""
 
     def __init__(
-        self,
-        stay: Stay,
-        taken: Snapshot | None,
-        store: Connection,
-        line: socket.socket,
-        written: BinaryIO,
+        self, stay: Stay, taken: Snapshot | None, store: Connection, line: socket.socket
     ) -> None:
-        self._written = written
         self._stay = stay
         self._taken = taken
         self._store = store
@@ -182,8 +175,9 @@ class _Job:
             self._store.tell_taken()
         tracker = self._stay.tracker
         tracker.upload(tracker.cut(taken, self._give_sign, watches=False), self._store)
-        self._written.write(msgspec.msgpack.encode(tracker.baseline))
-        self._written.flush()
+        baseline, step = msgspec.msgpack.encode(tracker.baseline), _MAX_MESSAGE - len(_BASELINE)
+        for at in range(0, len(baseline), step):
+            self._line.send(_BASELINE + baseline[at : at + step])
         return Report(size=taken.layout.size(), seconds=seconds)
 
     def _pickle(self) -> Snapshot:

@@ -7,7 +7,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._sessions.memory import picklers
+from snakepit._sessions.memory import picklers, plain
 from snakepit._sessions.memory.layout import (
     FORMAT,
     FORMAT_WITH_FILES,
@@ -92,32 +92,45 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
         OverBudget: it takes longer.
         Exception: a failure that no key is at fault for.
     """
-    dump = picklers.dumper(stay.memory, with_shapes=True)
     end = None if budget is None else time.thread_time() + budget
     whole = dict(stay.memory)
     items, places = stay.key_order.arranged(whole)
     left_out: list[LeftOut] = []
+    sink = _Parts(check, end)
+    stay.is_plain = stay.is_plain and plain.dump(stay.memory, items, sink)
+    if not stay.is_plain:
+        sink, left_out = _dump_what_can_be(stay, items, lambda: _Parts(check, end))
+    if left_out:
+        _, places = stay.key_order.arranged({key: whole[key] for key in whole if key in items})
+    keys = tuple(left.key for left in left_out[:MAX_KEYS])
+    loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
+    taken = sink.snapshot(loss, left_out, stay.newly_saved or stay.saved)
+    if places:
+        taken.layout.places = places
+    if stay.files is not None:
+        taken.add_files(stay.files)
+    return taken
+
+
+def _dump_what_can_be(
+    stay: Stay, items: dict[Any, Any], new_sink: Callable[[], _Parts]
+) -> tuple[_Parts, list[LeftOut]]:
+    """Pickles items, after it has removed those that fail."""
+    dump = picklers.dumper(stay.memory, with_shapes=True)
+    left_out: list[LeftOut] = []
     while True:
-        sink = _Parts(check, end)
+        sink = new_sink()
         try:
             dump(items, sink)
         except Exception as e:
             if failures.is_passing(e):
                 raise
-            found = _remove_faulty(items, lambda item: dump(item, _Parts(check, end)))
+            found = _remove_faulty(items, lambda item: dump(item, new_sink()))
             if not found:
                 raise
             left_out += found
-            items, places = stay.key_order.arranged({k: v for k, v in whole.items() if k in items})
         else:
-            keys = tuple(left.key for left in left_out[:MAX_KEYS])
-            loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
-            taken = sink.snapshot(loss, left_out, stay.newly_saved or stay.saved)
-            if places:
-                taken.layout.places = places
-            if stay.files is not None:
-                taken.add_files(stay.files)
-            return taken
+            return sink, left_out
 
 
 def _remove_faulty(items: dict[Any, Any], dump: Callable[[dict[Any, Any]], None]) -> list[LeftOut]:

@@ -1,0 +1,37 @@
+"""Pickles a memory of built-in values. The rules for other values cost more than a small pickle."""
+
+from __future__ import annotations
+
+import pickle
+from typing import TYPE_CHECKING, Any
+
+from typing_extensions import override
+
+from snakepit._sessions.memory.memory import Memory
+
+if TYPE_CHECKING:
+    from snakepit._sessions.pickling.pickler import Sink
+
+
+class _Pickler(pickle.Pickler):
+    memory: Memory
+
+    @override
+    def reducer_override(self, value: Any, /) -> Any:
+        """Isn't called for numbers, texts, bytes, and the built-in collections."""
+        if value is self.memory:
+            return Memory, ()
+        if value is Memory:
+            return NotImplemented
+        raise pickle.PicklingError
+
+
+def dump(memory: Memory, items: dict[Any, Any], sink: Sink) -> bool:
+    """Does what picklers.dumper's function does; False if there is a value of another type."""
+    pickler = _Pickler(sink, 5, buffer_callback=sink.take_buffer)
+    pickler.memory = memory
+    try:
+        pickler.dump((memory, items))
+    except Exception:  # noqa: BLE001  the other pickler knows what a failure means
+        return False
+    return True
