@@ -120,6 +120,7 @@ func (p *place) outlastStore(t *testing.T, durability string) {
 	full := nodes[2]
 	addUnstored := func(d diarist) {
 		d.add(2)
+		d.do("fill", map[string]any{"size": 100 << 10}) // A smaller change of a sync memory needs no file.
 		p.awaitFullStores(t, 1)
 	}
 	openOnFull := func(id string) diarist {

@@ -16,7 +16,7 @@ const maxDeadBytes = 2 * checkpoint.MaxPatch
 // MayPatch implements [checkpoint.Store].
 func (s *Store) MayPatch(of checkpoint.Row) bool {
 	storedSize, isSound := s.index.sizeIfSound(of.Manifest)
-	if !isSound || storedSize > of.Size+maxDeadBytes {
+	if !isSound || s.Trouble() != nil || storedSize > of.Size+maxDeadBytes {
 		return false
 	}
 	used, limit := s.Room()

@@ -321,6 +321,19 @@ def test_host_has_to_ask_for_a_checkpoint_that_is_slow_or_fails(host, code):
     assert host.attached(code) is None
 
 
+def test_class_that_is_new_to_a_memory_is_not_pickled_in_the_slot(own_host):
+    host = own_host
+    host.is_sync = True
+    assert host.attached("m['a'] = Node()") is None
+    host.result(host.request("save", is_sync=True, max_patch=1000, attaches=True))
+    host.result(host.request("save", is_sync=True, max_patch=1000, attaches=True))  # it's warm
+    assert host.attached("m['b'] = Node()")
+    stuck = (
+        "class Stuck:\n def __reduce__(self): time.sleep(1000)\nm['c'] = []; m['c'].append(Stuck())"
+    )
+    assert host.attached(stuck) is None
+
+
 def test_log_names_the_largest_key_once_if_checkpoints_take_most_of_the_time(own_host):
     own_host.run("m['small'] = Slow(); m['large'] = 'x' * 3000")
     for _ in range(25):

@@ -58,10 +58,14 @@ def _take(stay: Stay) -> Taken | None:
         if time.monotonic() - began > costs.MAX_IN_SLOT:
             raise snapshot.OverBudget
 
+    def meet(kind: type) -> None:
+        if kind not in stay.costs.classes:
+            raise snapshot.OverBudget
+
     stay.begin_checkpoint(None, is_unused=False)
     tracker = stay.tracker
     try:
-        files, pickled = files_of(stay, check), snapshot.take(stay, check)
+        files, pickled = files_of(stay, check), snapshot.take(stay, check, meet=meet)
         if files is not None:
             pickled.add_files(files)
         cut = tracker.cut(pickled, check)

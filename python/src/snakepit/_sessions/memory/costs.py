@@ -27,6 +27,8 @@ class Costs:
     def __init__(self) -> None:
         self.is_quick = True
         """The last checkpoint was a patch, and took little time."""
+        self.classes = set[type]()
+        """Those of its objects. The code of any other may take long, and nothing can stop it."""
         self._tool = ""
         self._tool_seconds = 0.0
         self._dominated = 0

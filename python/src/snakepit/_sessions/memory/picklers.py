@@ -43,8 +43,9 @@ _REDUCE: Final = operator.methodcaller("__reduce_ex__", 5)
 class _Reducers(dict[type, Any]):
     """A pickler's dispatch table. It looks at each further class once."""
 
-    def __init__(self, known: Mapping[type, Any]) -> None:
+    def __init__(self, known: Mapping[type, Any], meet: Callable[[type], None] | None) -> None:
         super().__init__(known)
+        self._meet = meet
         self.found: list[type] = []
         """The further classes that the present pickle has objects of."""
 
@@ -55,6 +56,8 @@ class _Reducers(dict[type, Any]):
     def __missing__(self, kind: type) -> Any:
         if issubclass(kind, type):  # the pickler names classes itself
             raise KeyError(kind)
+        if self._meet is not None:
+            self._meet(kind)
         self[kind] = tensors.reducer_of(kind) or reducer_of(kind)
         if not ofworker.is_of_adapter(kind):  # no pickle names that class
             self.found.append(kind)
@@ -178,9 +181,13 @@ def dumper(
     *,
     stand_in: Callable[[object], object] | None = None,
     with_shapes: bool = False,
+    meet: Callable[[type], None] | None = None,
 ) -> Callable[[dict[Any, Any], Sink], None]:
-    """Makes a function that pickles some items of a memory. Pickler explains the arguments."""
-    reducers = _Reducers({**cloud.REDUCERS, **copies.reducers()})
+    """Makes a function that pickles some items of a memory. Pickler explains most arguments.
+
+    meet gets each class before the first of its objects is reduced.
+    """
+    reducers = _Reducers({**cloud.REDUCERS, **copies.reducers()}, meet)
     reducers.pop(io.TextIOWrapper, None)  # cloudpickle would turn an open file into a StringIO
     reducers.pop(memoryview, None)  # and a view into bytes
 

@@ -85,7 +85,9 @@ def _save_in_place(
     stay: Stay, store: Connection, connect: Callable[[], None], terms: Terms
 ) -> Taken:
     tracker = stay.tracker
-    pickled = snapshot.take(stay, store.check)
+    classes = set[type]()
+    pickled = snapshot.take(stay, store.check, meet=classes.add)
+    stay.costs.classes = classes
     try:
         cut = tracker.cut(pickled, store.check, reads_all=terms.reads_all)
         taken = tracker.patch(cut, terms.base, stay.max_patch, store.check)

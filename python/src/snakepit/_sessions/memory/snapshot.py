@@ -80,13 +80,19 @@ class Snapshot:
         return True
 
 
-def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> Snapshot:
+def take(
+    stay: Stay,
+    check: Callable[[], None],
+    budget: float | None = None,
+    meet: Callable[[type], None] | None = None,
+) -> Snapshot:
     """Pickles a memory without the keys that can't be pickled.
 
     Args:
         stay: has the memory.
         check: is called often, and raises to stop the work.
         budget: how many seconds of CPU time it may take.
+        meet: gets the class of each value that isn't built in, before that class's code runs.
 
     Raises:
         OverBudget: it takes longer.
@@ -99,7 +105,7 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
     sink = _Parts(check, end)
     stay.is_plain = stay.is_plain and plain.dump(stay.memory, items, sink)
     if not stay.is_plain:
-        sink, left_out = _dump_what_can_be(stay, items, lambda: _Parts(check, end))
+        sink, left_out = _dump_what_can_be(stay, items, lambda: _Parts(check, end), meet)
     if left_out:
         _, places = stay.key_order.arranged({key: whole[key] for key in whole if key in items})
     keys = tuple(left.key for left in left_out[:MAX_KEYS])
@@ -113,10 +119,13 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
 
 
 def _dump_what_can_be(
-    stay: Stay, items: dict[Any, Any], new_sink: Callable[[], _Parts]
+    stay: Stay,
+    items: dict[Any, Any],
+    new_sink: Callable[[], _Parts],
+    meet: Callable[[type], None] | None,
 ) -> tuple[_Parts, list[LeftOut]]:
     """Pickles items, after it has removed those that fail."""
-    dump = picklers.dumper(stay.memory, with_shapes=True)
+    dump = picklers.dumper(stay.memory, with_shapes=True, meet=meet)
     left_out: list[LeftOut] = []
     while True:
         sink = new_sink()
