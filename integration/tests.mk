@@ -21,7 +21,7 @@ CALLERS ?= 16
 MIB ?= 2048
 # The parts of `make bench`, or "all". Each is a target with "measure-" before its name.
 PARTS ?= calls growth mixed
-ALL_PARTS := calls growth mixed workers memory remembered interpreter failover durable ids jobs backlog packs models
+ALL_PARTS := calls doors growth mixed workers memory remembered interpreter failover durable ids jobs backlog packs models
 # Not empty: `make bench` installs Ray, or etcd, and measures it beside the part calls.
 RAY ?=
 ETCD ?=
@@ -270,6 +270,9 @@ measure-calls: build $(BENCH_VENV)/.ready
 	mkdir -p out; go run ./integration/bench --python $(BENCH_VENV)/bin/python --metrics --out out/bench.json $$peers
 	$(BENCH_VENV)/bin/python integration/bench/chart.py out/bench.json out/bench.png
 	$(if $(SNAKEPIT_TEST_SHRINK),,$(if $(and $(RAY),$(ETCD)),cp out/bench.png docs/images/performance.png))
+
+measure-doors: build $(BENCH_VENV)/.ready
+	go run ./integration/bench --python $(BENCH_VENV)/bin/python --metrics --only ratio/door --rounds 7 --each 70ms
 
 measure-growth: setup
 	go run ./integration/bench --python $(VENV)/bin/python --metrics --only ratio/growth

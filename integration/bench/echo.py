@@ -74,6 +74,12 @@ def repeat(data: bytes, times: int) -> Iterator[bytes]:
 
 
 @tool
+def repeat_text(data: str) -> Iterator[str]:
+    for _ in range(200):  # as doorChunks in doors.go
+        yield data
+
+
+@tool
 def sleep(ctx: Context, seconds: float) -> None:
     time.sleep(seconds)
     _count_in_memory(ctx)

@@ -25,13 +25,22 @@ func (s *systems) startFastAPI(ctx context.Context) (system, error) {
 	token := rand.Text()
 	var addresses []string
 	for range workers {
-		p, err := s.process(ctx, s.python, folder+"twin.py", token)
+		address, err := s.startTwin(ctx, fastAPI, token)
 		if err != nil {
 			return nil, err
 		}
-		addresses = append(addresses, p.ready)
+		addresses = append(addresses, address)
 	}
 	return postsTo(addresses, token), nil
+}
+
+// startTwin starts a server of FastAPI or FastMCP, and returns its address.
+func (s *systems) startTwin(ctx context.Context, name, token string) (string, error) {
+	p, err := s.process(ctx, s.python, folder+"twin.py", name, token, s.dir)
+	if err != nil {
+		return "", err
+	}
+	return p.ready, nil
 }
 
 // exchange is the HTTP request that one connection sends repeatedly, with the expected body of the answer.

@@ -55,7 +55,7 @@ func ratios() []ratio {
 		{"growth-embedded-sessions", cpu, rowName{manySessions, embedded}, rowName{fewSessions, embedded}},
 		{"growth-client-sessions", cpu, rowName{manySessions, client}, rowName{fewSessions, client}},
 		{"cold", latency, rowName{cold, command}, rowName{cold, bareImport}},
-	}, durableRatios())
+	}, durableRatios(), doorRatios())
 }
 
 // String describes what the ratio compares. If both rows have the same workload or system, that name appears only once.

@@ -61,8 +61,8 @@ func newReport(o options) (*report, error) {
 	return r, nil
 }
 
-// runs reports whether the options allow a stage to be measured: durableStage needs --etcd, and the stages that measure
-// growth need --only.
+// runs reports whether the options allow a stage to be measured: durableStage needs --etcd, and the stages from
+// scaleStage on need --only.
 func (o options) runs(s stage) bool {
 	if s == durableStage {
 		return o.etcd != ""

@@ -39,6 +39,19 @@ func (s *systems) grpcServer(ctx context.Context, name string) (string, error) {
 	return "127.0.0.1:" + p.ready, nil
 }
 
+// dialGRPC starts a Python gRPC server for the named system, and connects to it.
+func (s *systems) dialGRPC(ctx context.Context, name string) (*grpc.ClientConn, error) {
+	target, err := s.grpcServer(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := grpc.NewClient(target, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30)))
+	if err == nil {
+		s.closers = append(s.closers, conn.Close)
+	}
+	return conn, err
+}
+
 // pipeline lets several callers share one connection whose answers arrive in the order of the requests. A caller sends its
 // request without waiting for the answers to earlier requests.
 type pipeline struct {
@@ -112,15 +125,11 @@ func framesOn(conn net.Conn) *pipeline {
 func (s *systems) startGRPC(ctx context.Context, name string) (system, error) {
 	var conns [workers]*grpc.ClientConn
 	for i := range conns {
-		target, err := s.grpcServer(ctx, name)
+		conn, err := s.dialGRPC(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		conns[i], err = grpc.NewClient(target, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30)))
-		if err != nil {
-			return nil, err
-		}
-		s.closers = append(s.closers, conns[i].Close)
+		conns[i] = conn
 	}
 	if name == grpcBidi {
 		return overStreams(conns), nil

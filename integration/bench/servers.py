@@ -1,13 +1,15 @@
 """Echo servers for callers in Go: servers.py framed SOCKET, or servers.py grpc SOCKET|HOST:PORT."""
 
+import os
 import socket
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
+import byhand
 import grpc
 import msgspec
-from google.protobuf.wrappers_pb2 import BytesValue
+from google.protobuf.wrappers_pb2 import BytesValue, StringValue
 
 
 class Arguments(msgspec.Struct):
@@ -42,7 +44,17 @@ def serve_grpc(address: str) -> None:
 
         return grpc.stream_stream_rpc_method_handler(stream, *codec)
 
+    def by_hand(operation: str) -> grpc.RpcMethodHandler:
+        def stream(requests: Iterator[StringValue], _context: object) -> Iterator[StringValue]:
+            for request in requests:
+                for answer in byhand.answers(operation, os.path.dirname(address), request.value):
+                    yield StringValue(value=answer)
+
+        text_codec = (StringValue.FromString, StringValue.SerializeToString)
+        return grpc.stream_stream_rpc_method_handler(stream, *text_codec)
+
     methods = {f"Times{n}": times(n) for n in (1, 1000)}
+    methods |= {operation: by_hand(operation) for operation in byhand.OPERATIONS}
     methods["Unary"] = grpc.unary_unary_rpc_method_handler(unary, *codec)
     server = grpc.server(
         ThreadPoolExecutor(4),

@@ -30,6 +30,9 @@ func (o options) knobs(w workload, more ...string) []string {
 	if w.durable != "" {
 		knobs = append(knobs, "queue_size=5000")
 	}
+	if w.durability != "" {
+		knobs = append(knobs, "session_durability="+w.durability)
+	}
 	return slices.Concat(knobs, more, o.set)
 }
 
@@ -127,7 +130,7 @@ func echoBy(sp snakepit.Caller, w workload, value any) func(context.Context, int
 			got, err := snakepit.Call[values.Array](ctx, sp, "echo_array", arguments{value})
 			return len(got.Data), err
 		case w.chunks > 0:
-			return streamBy(ctx, sp, map[string]any{"data": value, "times": w.chunks})
+			return streamBy[[]byte](ctx, sp, "repeat", map[string]any{"data": value, "times": w.chunks})
 		}
 		got, err := snakepit.Call[[]byte](ctx, sp, tool, arguments{value})
 		return len(got), err
@@ -145,8 +148,8 @@ func echoInPlace(ctx context.Context, sp snakepit.Caller, w workload, value any)
 	return len(got.Data), err
 }
 
-func streamBy(ctx context.Context, sp snakepit.Caller, args any) (size int, _ error) {
-	for chunk, err := range snakepit.Stream[[]byte](ctx, sp, "repeat", args) {
+func streamBy[T []byte | string](ctx context.Context, sp snakepit.Caller, tool string, args any) (size int, _ error) {
+	for chunk, err := range snakepit.Stream[T](ctx, sp, tool, args) {
 		if err != nil {
 			return 0, err
 		}

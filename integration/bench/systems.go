@@ -30,14 +30,17 @@ type systems struct {
 	dir     string // a temporary folder for sockets and data
 	running map[instance]system
 	closers []func() error
+
+	behindDoors *servedHost // the host of doorStage; nil until a door is started
 }
 
-// instance is the key of a running system. Workloads share a running system unless they need a different number of slots,
-// or hosts of their own.
+// instance is the key of a running system. Workloads share a running system unless they need a different number of slots
+// or durability, or hosts of their own.
 type instance struct {
-	system string
-	slots  int
-	only   string // the name of the only workload that uses this instance; empty if the instance is shared
+	system     string
+	slots      int
+	durability string
+	only       string // the name of the only workload that uses this instance; empty if the instance is shared
 }
 
 func newSystems(o options) (*systems, error) {
@@ -50,7 +53,7 @@ func newSystems(o options) (*systems, error) {
 }
 
 func (s *systems) started(ctx context.Context, name string, w workload) (_ system, err error) {
-	key := instance{system: name, slots: w.slots}
+	key := instance{system: name, slots: w.slots, durability: w.durability}
 	if w.apart {
 		key.only = w.Name
 	}
@@ -61,6 +64,9 @@ func (s *systems) started(ctx context.Context, name string, w workload) (_ syste
 }
 
 func (s *systems) start(ctx context.Context, name string, w workload) (system, error) {
+	if w.stage == doorStage {
+		return s.startDoor(ctx, name, w)
+	}
 	switch name {
 	case embedded, unobserved:
 		if w.apart && s.child == "" {

@@ -1,22 +1,28 @@
-"""The tool echo_text as a FastAPI application on uvicorn: twin.py TOKEN."""
+"""The tools of byhand.py on uvicorn: twin.py FastAPI|FastMCP TOKEN FOLDER."""
 
+import json
 import secrets
 import socket
 import sys
-from typing import Annotated
+from collections.abc import AsyncIterator
+from typing import Annotated, Any
 
+import byhand
 import uvicorn
 from fastapi import Depends, FastAPI, HTTPException
+from fastapi.responses import StreamingResponse
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 from pydantic import BaseModel
 
-TOKEN = sys.argv[1]
-
-app = FastAPI()
+SYSTEM, TOKEN, FOLDER = sys.argv[1:]
 
 
 class Arguments(BaseModel):
     data: str
+
+
+class Submission(BaseModel):
+    arguments: Arguments
 
 
 async def check_token(sent: Annotated[HTTPAuthorizationCredentials, Depends(HTTPBearer())]) -> None:
@@ -24,12 +30,51 @@ async def check_token(sent: Annotated[HTTPAuthorizationCredentials, Depends(HTTP
         raise HTTPException(401)
 
 
-@app.post("/v1/tools/echo_text", dependencies=[Depends(check_token)])
-async def echo_text(arguments: Arguments) -> str:
-    return arguments.data
+def with_fastapi() -> Any:
+    app = FastAPI(dependencies=[Depends(check_token)])
+
+    @app.post("/v1/tools/echo_text")
+    async def echo_text(arguments: Arguments) -> str:
+        return arguments.data
+
+    @app.post("/v1/tools/keep")
+    def keep(arguments: Arguments) -> str:
+        return byhand.keep(FOLDER, arguments.data)
+
+    @app.post("/v1/tools/repeat_text")
+    async def repeat_text(arguments: Arguments) -> StreamingResponse:
+        async def lines() -> AsyncIterator[str]:
+            for chunk in byhand.repeat_text(FOLDER, arguments.data):
+                yield json.dumps({"chunk": chunk}) + "\n"
+
+        return StreamingResponse(lines())
+
+    @app.post("/v1/jobs", status_code=202)
+    def submit(submission: Submission) -> None:
+        byhand.submit(FOLDER, submission.arguments.data)
+
+    return app
+
+
+def with_fastmcp() -> Any:
+    import fastmcp  # noqa: PLC0415  it takes seconds
+    from fastmcp.server.auth import StaticTokenVerifier  # noqa: PLC0415  as above
+
+    server = fastmcp.FastMCP("twin", auth=StaticTokenVerifier({TOKEN: {"client_id": "bench"}}))
+
+    @server.tool
+    async def echo_text(data: str) -> str:
+        return data
+
+    @server.tool
+    def keep(data: str) -> str:
+        return byhand.keep(FOLDER, data)
+
+    return server.http_app()
 
 
 def main() -> None:
+    app = {"FastAPI": with_fastapi, "FastMCP": with_fastmcp}[SYSTEM]()
     # Named, so that it fails instead of falling back to the slower loop and parser.
     config = uvicorn.Config(
         app, loop="uvloop", http="httptools", log_level="warning", access_log=False

@@ -45,7 +45,8 @@ const (
 	fewSessions   = "scale: 1,000 sessions"
 	manySessions  = "scale: 10,000 sessions"
 	cold          = "a cold start"
-	memoryChanges = "changes of memory, 64 sessions"
+	asyncChanges  = "changes of an async memory, 64 sessions"
+	syncChanges   = "changes of a sync memory, 64 sessions"
 	oneMoreWorker = "one more worker"
 )
 
@@ -59,11 +60,12 @@ const (
 	httpStage
 	coldStage
 	durableStage // needs etcd
-	// The stages from here on measure how costs grow with the load, and run only if --only selects them.
+	// The stages from here on run only if --only selects them. All but the last measure how costs grow with the load.
 	scaleStage
 	stateScaleStage
 	idsScaleStage
 	memoryScaleStage
+	doorStage
 	stages
 )
 
@@ -79,23 +81,25 @@ func (s stage) stretch() int {
 
 // workload describes the calls of a measurement: the payload, the number of callers, and what the tool does.
 type workload struct {
-	Name      string `json:"name"`
-	Size      int    `json:"size"` // of the payload, in bytes
-	Callers   int    `json:"callers"`
-	Array     bool   `json:"array"` // the payload is an array of float64 instead of plain bytes
-	chunks    int    // if not zero, the tool streams the payload back this many times
-	sessions  int    // the number of sessions; each caller cycles through an equal share of them
-	async     bool   // the tool is an async def
-	counts    bool   // nothing is sent: the tool increments a counter in its session's state
-	remembers bool   // the tool keeps a new text in its session's memory
-	durable   string // the tool for durable calls, which gets a new text each time; without sessions, calls have ids
-	put       bool   // the payload is put into shared memory once, and the tool returns only its length
-	inPlace   bool   // the tool reads its arguments, and the caller reads the result, in shared memory without a copy
-	slots     int    // the number of call slots of each worker; zero: the default
-	apart     bool   // the workload gets its own host processes, and their memory use is measured
-	planted   bool   // calls are slowed down on purpose; see plantSlowdown
-	stage     stage
-	systems   []string
+	Name       string `json:"name"`
+	Size       int    `json:"size"` // of the payload, in bytes
+	Callers    int    `json:"callers"`
+	Array      bool   `json:"array"` // the payload is an array of float64 instead of plain bytes
+	chunks     int    // if not zero, the tool streams the payload back this many times
+	sessions   int    // the number of sessions; each caller cycles through an equal share of them
+	async      bool   // the tool is an async def
+	counts     bool   // nothing is sent: the tool increments a counter in its session's state
+	remembers  bool   // the tool keeps a new text in its session's memory
+	durable    string // the tool for durable calls, which gets a new text each time; without sessions, calls have ids
+	put        bool   // the payload is put into shared memory once, and the tool returns only its length
+	inPlace    bool   // the tool reads its arguments, and the caller reads the result, in shared memory without a copy
+	slots      int    // the number of call slots of each worker; zero: the default
+	apart      bool   // the workload gets its own host processes, and their memory use is measured
+	planted    bool   // calls are slowed down on purpose; see plantSlowdown
+	operation  string // what a door does; see doors.go
+	durability string // the knob session_durability; empty: the default
+	stage      stage
+	systems    []string
 }
 
 // workloads returns all workloads in the order in which they're measured. Two rows that a ratio compares are close
@@ -126,10 +130,11 @@ func workloads() []workload {
 		{Name: fewSessions, Size: 100, Callers: 64, sessions: 1000, apart: true, stage: scaleStage, systems: ours},
 		{Name: manySessions, Size: 100, Callers: 64, sessions: 10000, apart: true, stage: scaleStage, systems: ours},
 		{Name: cold, Callers: 1, stage: coldStage, systems: []string{command, bareImport}},
-		// Only --check measures the next two workloads.
-		{Name: memoryChanges, Size: 100, Callers: 64, sessions: 64, remembers: true},
+		// Only --check measures the next three workloads.
+		{Name: asyncChanges, Size: 100, Callers: 64, sessions: 64, remembers: true, durability: "async"},
+		{Name: syncChanges, Size: 100, Callers: 64, sessions: 64, remembers: true, durability: "sync"},
 		{Name: oneMoreWorker, Callers: 1, stage: coldStage},
-	}, durableWorkloads())
+	}, durableWorkloads(), doorWorkloads())
 }
 
 func findWorkload(name string) (workload, error) {

@@ -10,6 +10,7 @@ type part struct {
 func parts() []part {
 	return []part{
 		{"calls", callTables(), nil},
+		{"doors", []table{doorTable()}, nil},
 		{"growth", growthTables(), callBounds()},
 		{"mixed", []table{list(
 			row{"mixed-sleep", "the quick calls' 95th percentile with memory, to that without sessions", ""},
@@ -77,6 +78,16 @@ func callTables() []table {
 			row{"cold", "a cold `snakepit call`, to Python's start with grpc and msgspec", ""},
 		),
 	}
+}
+
+// doorTable returns the time of each operation through each door, and below it the ratio to the door's yardstick. The names
+// must match those in integration/bench/doors.go.
+func doorTable() table {
+	t := table{columns: systems("embedded", "client", "Python client", "async client", "HTTP", "MCP", "command line")}
+	for _, title := range []string{"a plain call", "a change of memory", "200 chunks", "a text of 1 MiB", "a submission"} {
+		t.rows = append(t.rows, row{"seconds/door: " + title, title, seconds}, row{"door: " + title, "… to the yardstick", ""})
+	}
+	return t
 }
 
 func growthTables() []table {
