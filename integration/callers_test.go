@@ -15,7 +15,7 @@ import (
 
 func TestPythonCallers(t *testing.T) {
 	t.Parallel()
-	runCallers(t, newPlace(t), "test_client.py", "test_statuses.py", "test_jobs.py")
+	runCallers(t, newPlace(t), "test_client.py", "test_muxes.py", "test_statuses.py", "test_jobs.py")
 }
 
 func TestPythonCallersOfTheInterpreter(t *testing.T) {

@@ -121,6 +121,8 @@ type api struct {
 	nesting  servedClients
 	draining chan struct{} // closed when the server begins to stop
 	ending   chan struct{} // closed when clients that offer tools have to leave
+	stopped  chan struct{} // closed when the connections are closed
+	stopOnce sync.Once
 
 	// readers are the goroutines that read streams beside their handlers. gRPC ends a
 	// stream when its handler has returned. So Serve waits for the readers; a handler
@@ -136,7 +138,7 @@ func NewServer(engine *host.Host, cfg Config) *Server {
 	if cfg.StopTimeout == nil {
 		cfg.StopTimeout = func() time.Duration { return stopTimeout }
 	}
-	a := &api{engine: engine, cfg: cfg, clients: newClientLimit(cfg.MaxClients, cfg.Logger), draining: make(chan struct{}), ending: make(chan struct{})}
+	a := &api{engine: engine, cfg: cfg, clients: newClientLimit(cfg.MaxClients, cfg.Logger), draining: make(chan struct{}), ending: make(chan struct{}), stopped: make(chan struct{})}
 	return &Server{api: a, methods: newLocalMethods(a)}
 }
 
@@ -174,7 +176,7 @@ func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 	}
 	err := serving.Wait()
 	<-stopped
-	g.Stop() // ends what a broken listener left
+	s.api.disconnect(g) // ends what a broken listener left
 	s.api.readers.Wait()
 	if errors.Is(err, grpc.ErrServerStopped) {
 		return nil
@@ -184,7 +186,7 @@ func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 
 func (a *api) register(g grpc.ServiceRegistrar) {
 	snakepitv1.RegisterHostServer(g, a)
-	snakepitv1.RegisterMuxServer(g, muxServer{Server: &mux.Server{Run: a.runMuxed, Go: a.readers.Go, Socket: a.offerSocket, Stopping: a.draining}})
+	snakepitv1.RegisterMuxServer(g, muxServer{Server: &mux.Server{Run: a.runMuxed, Go: a.readers.Go, Socket: a.offerSocket, Stopping: a.draining, Stopped: a.stopped}})
 	snakepitv1.RegisterClusterServer(g, &clusterServer{engine: a.engine, cluster: a.cfg.Cluster})
 	snakepitv1.RegisterDebugServer(g, debugServer{engine: a.engine})
 	if a.cfg.Access != nil {
@@ -213,7 +215,8 @@ func (a *api) stop(ctx context.Context, g *grpc.Server, listeners []*drainingLis
 		draining.Go(func() { l.drain(ctx) })
 	}
 	draining.Wait()
-	disarm := context.AfterFunc(ctx, g.Stop)
+	disconnect := func() { a.disconnect(g) }
+	disarm := context.AfterFunc(ctx, disconnect)
 	defer disarm()
 	var polite sync.WaitGroup
 	polite.Go(g.GracefulStop)
@@ -223,11 +226,17 @@ func (a *api) stop(ctx context.Context, g *grpc.Server, listeners []*drainingLis
 		polite.Go(func() { a.leaveCalls(cancel) }) //nolint:contextcheck // the save hooks have a time of their own
 		disarm()
 		a.awaitOrLeaveCalls(ctx)
-		defer context.AfterFunc(ctx, g.Stop)()
+		defer context.AfterFunc(ctx, disconnect)()
 	}
 	a.calls.wait(ctx)
 	close(a.ending)
 	polite.Wait()
+}
+
+// disconnect closes all connections, and waits for their handlers.
+func (a *api) disconnect(g *grpc.Server) {
+	a.stopOnce.Do(func() { close(a.stopped) })
+	g.Stop()
 }
 
 // requestCount counts running requests. Streams that last as long as their client

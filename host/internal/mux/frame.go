@@ -38,6 +38,8 @@ const (
 	kindEnd                       // a google.rpc.Status; empty: success
 	kindRelease                   // the offset of a loan that was read
 	kindShare                     // the client has mapped the arenas
+	kindLeave                     // the caller of a standalone mux is to open no more streams
+	kindAlive                     // the host of a standalone mux is there
 )
 
 // Sizes, in bytes.

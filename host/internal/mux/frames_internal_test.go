@@ -46,7 +46,7 @@ func serveFrames(t *testing.T, frames []byte, run func(*ServerStream) error) str
 	defer running.Wait()
 	c := newConn(script{bytes.NewReader(frames)})
 	c.arenas = sharedMemory(t)
-	return status.Convert((&Server{Run: run, Go: running.Go}).serve(t.Context(), c)).Message()
+	return status.Convert((&Server{Run: run, Go: running.Go}).serve(t.Context(), c, (*server).watch)).Message()
 }
 
 func wrongFrames() map[string][]byte {

@@ -32,6 +32,8 @@ const (
 	leaveWait = 5 * time.Second
 )
 
+var errStops = errors.New("the host stops")
+
 // Server runs the streams of muxes. Its fields don't change once it serves.
 type Server struct {
 	// Run runs one stream, and returns its outcome as a gRPC status. The stream's first message has
@@ -46,8 +48,10 @@ type Server struct {
 	// Stopping is closed when the server stops. A mux without streams then ends soon, even if its client
 	// is frozen. It may be nil.
 	Stopping <-chan struct{}
+	// Stopped is closed before the gRPC server closes its connections. That ends the standalone muxes. It may be nil.
+	Stopped <-chan struct{}
 
-	sharing atomic.Int64 // counts the muxes on sockets
+	sharing atomic.Int64 // counts the muxes on sockets, except for standalone ones
 }
 
 // Serve is the handler of Mux.Open. It returns when the mux and its streams have ended.
@@ -59,9 +63,13 @@ func (cfg *Server) Serve(stream snakepitv1.Mux_OpenServer) error {
 	if len(metadata.ValueFromIncomingContext(ctx, socketHeader)) > 0 && cfg.Socket != nil {
 		ticket, await = cfg.Socket(ctx)
 	}
+	standalone := ticket != nil && isStandalone(ctx)
+	if standalone {
+		_ = stream.SetHeader(metadata.Pairs(standaloneHeader, "1")) // as below
+	}
 	_ = stream.Send(&snakepitv1.MuxOpenResponse{Ticket: ticket}) // after an error the stream has ended, which is noticed below
 	if ticket == nil {
-		return cfg.serve(ctx, newConn(serverCarrier(stream)))
+		return cfg.serve(ctx, newConn(serverCarrier(stream)), (*server).watch)
 	}
 	opening, opened := context.WithTimeout(stream.Context(), answerWait)
 	defer opened()
@@ -70,14 +78,21 @@ func (cfg *Server) Serve(stream snakepitv1.Mux_OpenServer) error {
 	if !stop() || socket == nil {
 		return status.Error(codes.Unavailable, "the client hasn't connected")
 	}
-	defer cfg.sharing.Add(-1)
-	c, err := acceptSocket(socket, ticket, cfg.sharing.Add(1) <= maxSharing)
+	mayShare := false
+	if !standalone {
+		defer cfg.sharing.Add(-1)
+		mayShare = cfg.sharing.Add(1) <= maxSharing
+	}
+	c, err := acceptSocket(socket, ticket, mayShare)
 	if err != nil {
 		return status.Errorf(codes.Unavailable, "the client's connection: %v", err)
 	}
+	if standalone {
+		return cfg.serve(ctx, c, (*server).watchStandalone)
+	}
 	defer c.arenas.close()
 	defer context.AfterFunc(stream.Context(), func() { _ = socket.SetReadDeadline(time.Now().Add(linger)) })() // a closed socket fails anyway
-	return cfg.serve(ctx, c)
+	return cfg.serve(ctx, c, (*server).watch)
 }
 
 func serverCarrier(stream snakepitv1.Mux_OpenServer) carrier {
@@ -102,7 +117,8 @@ type server struct {
 	handlers sync.WaitGroup
 }
 
-func (cfg *Server) serve(ctx context.Context, c *conn) error {
+// serve runs a mux. watch returns when the mux has ended.
+func (cfg *Server) serve(ctx context.Context, c *conn, watch func(*server, *Server)) error {
 	s := &server{conn: c, run: cfg.Run, idle: make(chan *ServerStream)}
 	base := callerloss.WithConn(context.WithoutCancel(ctx), &s.loss)
 	s.base = func() context.Context { return base }
@@ -110,15 +126,20 @@ func (cfg *Server) serve(ctx context.Context, c *conn) error {
 	cfg.Go(c.write)
 	cfg.Go(func() { c.fail(c.read()) }) //nolint:contextcheck // each stream has its own
 	s.handlers.Go(c.tidy)
+	watch(s, cfg)
+	s.handlers.Wait()
+	return status.Error(codes.Unavailable, status.Convert(c.err).Message())
+}
+
+// watch is for a mux that ends with its gRPC stream.
+func (s *server) watch(cfg *Server) {
 	select {
-	case <-c.done:
+	case <-s.done:
 	case <-cfg.Stopping:
-		for c.pause(leaveWait) {
+		for s.pause(leaveWait) {
 			s.endIfIdle()
 		}
 	}
-	s.handlers.Wait()
-	return status.Error(codes.Unavailable, status.Convert(c.err).Message())
 }
 
 func (s *server) endIfIdle() {
@@ -126,7 +147,7 @@ func (s *server) endIfIdle() {
 	isIdle := len(s.streams) == 0 && len(s.out) == 0 && !s.writing
 	s.mu.Unlock()
 	if isIdle {
-		s.fail(errors.New("the host stops"))
+		s.fail(errStops)
 	}
 }
 

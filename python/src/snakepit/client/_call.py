@@ -145,6 +145,14 @@ class Call:
         waiter, patience = self._settings.waiter, self._attempts.patience
         patience.check()
         connection = await self._settings.nodes.connect(waiter, patience.check)
+        if self._arguments.chunks is None:
+            try:
+                left = patience.time_left()
+                await connection.muxes.prepare(waiter, left, for_stream=not self._gather)
+                patience.check()
+            except BaseException:
+                connection.release()
+                raise
         return Exchange(connection, waiter, patience.request_timeout())
 
     async def _send(self, exchange: Exchange) -> bytes | None:
@@ -159,9 +167,9 @@ class Call:
         if self._gather and not has_input and self._on_progress is None:
             return await exchange.call(invocation, payload)
         opening = host_pb2.HostStreamOpen(
-            invocation=invocation, payload=payload, input=has_input, gather=self._gather
+            invocation=invocation, input=has_input, gather=self._gather
         )
-        exchange.open(opening, chunks)
+        await exchange.open(opening, payload, chunks)
         return None
 
     def _must_ask_for_input(self, exchange: Exchange) -> bool:

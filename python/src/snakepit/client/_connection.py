@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import grpc
 
 from snakepit.client import _failures
+from snakepit.client._muxes import Muxes
 from snakepit.v1 import host_pb2, host_pb2_grpc
 
 if TYPE_CHECKING:
@@ -46,6 +47,7 @@ class Connection:
         self._ending = contextlib.ExitStack()
         self._channel = _channel(address, address.target(self._ending), timeout)
         self.stub: Any = host_pb2_grpc.HostStub(_Below(self._channel, address.path))  # type: ignore[no-untyped-call]
+        self.muxes = Muxes(self._channel, address)
         self._greeting = self.stub.Status.future(host_pb2.StatusRequest(), **options)
 
     def hold(self) -> bool:
@@ -71,6 +73,7 @@ class Connection:
         """Ends the channel with all its requests."""
         self.retire()
         self._is_closed = True
+        self.muxes.close()
         self._channel.close()
         with self._lock:
             ending = self._ending.pop_all()

@@ -6,7 +6,7 @@ import contextlib
 from typing import TYPE_CHECKING, Any
 
 from snakepit import errors
-from snakepit.client import _failures
+from snakepit.client import _failures, _mux
 from snakepit.client._inputs import Sender
 from snakepit.v1 import host_pb2
 
@@ -16,20 +16,26 @@ if TYPE_CHECKING:
 
 
 class Exchange:
-    """Sends a request and reads its answers. It holds its connection until close."""
+    """Sends a request and reads its answers. It holds its connection until close.
+
+    A request without input takes a mux if one is free, and any other takes gRPC.
+    """
 
     def __init__(self, connection: Connection, waiter: Waiter, timeout: float | None) -> None:
         self.connection = connection
         self._waiter = waiter
         self._timeout = timeout
         self._stream: Any = None
+        self._muxed: _mux.Request | None = None
         self._read: Read | None = None
         self._sender: Sender | None = None
-        self._ending = contextlib.ExitStack()
-        self._ending.callback(connection.release)
+        self._ending: contextlib.ExitStack | None = None  # of a gRPC stream
 
     async def call(self, invocation: host_pb2.Invocation, payload: bytes) -> bytes:
         """Makes a call without chunks or progress, which needs no thread."""
+        muxed = self._take_mux(payload)
+        if muxed is not None:
+            return await muxed.call(invocation, payload)
         request = host_pb2.HostCallRequest(invocation=invocation, payload=payload)
         options = self._options()
         try:
@@ -42,8 +48,14 @@ class Exchange:
         result: bytes = answer.payload
         return result
 
-    def open(self, opening: host_pb2.HostStreamOpen, chunks: object) -> None:
+    async def open(self, opening: host_pb2.HostStreamOpen, payload: bytes, chunks: object) -> None:
         """Begins a stream, with the caller's chunks unless they are None."""
+        muxed = self._take_mux(payload) if chunks is None else None
+        if muxed is not None:
+            await muxed.open(opening, payload)
+            return
+        opening.payload = payload
+        self._ending = contextlib.ExitStack()
         first, options = host_pb2.HostStreamRequest(open=opening), self._options()
         if chunks is not None:
             self._sender = Sender(chunks, self._ending)
@@ -58,8 +70,10 @@ class Exchange:
     async def receive(self) -> host_pb2.HostStreamResponse:
         """Gives the next answer. Only a result ends a stream: any other end is an error."""
         answer: host_pb2.HostStreamResponse | None = None
-        with self.connection.translating(runs=True):
-            if self._read is not None:
+        if self._muxed is not None:
+            answer = await self._muxed.receive()
+        elif self._read is not None:
+            with self.connection.translating(runs=True):
                 answer = await self._read()
         if answer is None:
             details = "the stream has ended without a result"
@@ -72,11 +86,23 @@ class Exchange:
 
     def cancel(self) -> None:
         """Makes receive fail; from any thread."""
-        if self._stream is not None:
-            self._stream.cancel()
+        running = self._muxed or self._stream
+        if running is not None:
+            running.cancel()
 
     def close(self) -> None:
-        self._ending.close()
+        """Is called once."""
+        try:
+            ending = self._muxed or self._ending
+            if ending is not None:
+                ending.close()
+        finally:
+            self.connection.release()
+
+    def _take_mux(self, payload: bytes) -> _mux.Request | None:
+        if len(payload) <= _mux.MAX_PAYLOAD:
+            self._muxed = self.connection.muxes.take(self._waiter, self._timeout)
+        return self._muxed
 
     def _options(self) -> dict[str, Any]:
         return {"timeout": self._timeout, "metadata": self.connection.address.metadata()}

@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import re
+from importlib import import_module
 from typing import Any, Final
+
+import grpc
+from google.protobuf import empty_pb2
 
 from snakepit import errors
 from snakepit._calls import origins, wire
@@ -30,15 +34,28 @@ def translate(failure: Any, address: str, *, runs: bool) -> errors.Error:
         runs: the request was a call.
     """
     status = dict(failure.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
+    return _of_outcome(status, failure.code().name, failure.details() or "", address, runs=runs)
+
+
+def of_status(status: bytes, address: str) -> errors.Error:
+    """Does the same for the google.rpc.Status with which a call on a mux has ended."""
+    unknown: Any = import_module("google.protobuf.unknown_fields")
+    parts = unknown.UnknownFieldSet(empty_pb2.Empty.FromString(status))
+    fields = {part.field_number: part.data for part in parts}
+    code = next((c.name for c in grpc.StatusCode if c.value[0] == fields.get(1)), "UNKNOWN")
+    return _of_outcome(status, code, fields.get(2, b"").decode(), address, runs=True)
+
+
+def _of_outcome(
+    status: bytes, code: str, details: str, address: str, *, runs: bool
+) -> errors.Error:
     own = wire.from_status(status)
     if own is not None:
         return broken(address, "it stops", sent=False) if _is_turned_away(own) else _completed(own)
-    code, details = failure.code().name, failure.details() or ""
     if code in _REFUSALS:
         return errors.make(_REFUSALS[code], f"{address} answers: {details}")
     if code == "DEADLINE_EXCEEDED" and runs:
-        text = f"the call's deadline passed before {address} answered"
-        return errors.DeadlineError(text, may_have_run=True)
+        return late(address)
     if code == "RESOURCE_EXHAUSTED" and "larger than max" in details:
         return errors.PayloadTooLargeError(details, may_have_run=runs, hint="send it in chunks")
     if "request body too large" in details:  # the words of Go's HTTP server
@@ -54,6 +71,18 @@ def broken(address: str, details: str, *, sent: bool) -> errors.Error:
     )
     vars(error)[_OF_CONNECTION] = True
     return error
+
+
+def late(address: str) -> errors.Error:
+    """Makes the error of a call whose host hasn't answered in time."""
+    text = f"the call's deadline passed before {address} answered"
+    return errors.DeadlineError(text, may_have_run=True)
+
+
+def forked() -> RuntimeError:
+    """Makes the error for a client that a child process has inherited."""
+    msg = "gRPC's connections don't survive a fork: start processes with the method spawn"
+    return RuntimeError(msg)
 
 
 def is_of_connection(error: errors.Error) -> bool:

@@ -97,8 +97,7 @@ class Nodes:
 
     def _take(self) -> Connection:
         if self._is_inherited():
-            msg = "gRPC's connections don't survive a fork: start processes with the method spawn"
-            raise RuntimeError(msg)
+            raise _failures.forked()
         with self._lock:
             if self._is_closed:
                 raise _failures.closed(sent=False)
@@ -111,6 +110,8 @@ class Nodes:
             return node.connection
 
     def _choose(self) -> _Node:
+        if len(self._nodes) == 1:
+            return next(iter(self._nodes.values()))
         now = time.monotonic()
         up = [node for node in self._nodes.values() if now - node.failed_at > _DOWN_TIME]
         if not up:

@@ -1,4 +1,4 @@
-"""The two ways to wait for gRPC: by blocking a thread, and on an event loop.
+"""The two ways to wait for a host: by blocking a thread, and on an event loop.
 
 Both use gRPC's blocking channels. A channel of grpc.aio belongs to one event loop, and disturbs
 the other loops of its process, such as that of a worker's own server.
@@ -10,11 +10,13 @@ import asyncio
 import contextlib
 import functools
 import queue
+import select
 import threading
 import time
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
 
 if TYPE_CHECKING:
+    import socket
     from collections.abc import Awaitable, Callable, Coroutine
 
 T = TypeVar("T")
@@ -35,6 +37,10 @@ class Waiter(Protocol):
 
     async def sleep(self, seconds: float) -> None: ...
 
+    async def ready(self, sock: socket.socket, seconds: float, *, for_room: bool) -> bool:
+        """Tells whether a socket can be read, or written, within so many seconds."""
+        ...
+
     def reader(self, stream: Any, ending: contextlib.ExitStack) -> Read:
         """Prepares to read a stream, until ending is closed."""
         ...
@@ -51,6 +57,11 @@ class Blocking:
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251  the purpose of this class
+
+    async def ready(self, sock: socket.socket, seconds: float, *, for_room: bool) -> bool:
+        events = select.poll()
+        events.register(sock, select.POLLOUT if for_room else select.POLLIN)
+        return bool(events.poll(seconds * 1000))
 
     def reader(self, stream: Any, ending: contextlib.ExitStack) -> Read:  # noqa: ARG002
         async def read() -> Any:
@@ -90,6 +101,17 @@ class OnLoop:
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
+    async def ready(self, sock: socket.socket, seconds: float, *, for_room: bool) -> bool:
+        loop, number = asyncio.get_running_loop(), sock.fileno()
+        done = loop.create_future()
+        (loop.add_writer if for_room else loop.add_reader)(number, _settle, done, number)
+        timer = loop.call_later(seconds, _settle, done, None)
+        try:
+            return await done is not None
+        finally:
+            (loop.remove_writer if for_room else loop.remove_reader)(number)
+            timer.cancel()
+
     def reader(self, stream: Any, ending: contextlib.ExitStack) -> Read:
         """Reads on a thread of the stream's own, since idle streams would fill a pool."""
         wanted: queue.SimpleQueue[asyncio.Future[Any] | None] = queue.SimpleQueue()
@@ -117,9 +139,10 @@ def _read_on_demand(stream: Any, wanted: queue.SimpleQueue[asyncio.Future[Any] |
 
 
 def _deliver(future: asyncio.Future[Any], value: object) -> None:
-    def settle() -> None:
-        if not future.done():
-            future.set_result(value)
-
     with contextlib.suppress(RuntimeError):  # the loop is closed, so nobody waits
-        future.get_loop().call_soon_threadsafe(settle)
+        future.get_loop().call_soon_threadsafe(_settle, future, value)
+
+
+def _settle(future: asyncio.Future[Any], value: object) -> None:
+    if not future.done():
+        future.set_result(value)
