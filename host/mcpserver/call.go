@@ -1,6 +1,7 @@
 package mcpserver
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -96,6 +97,9 @@ func (s *server) invocationOf(ctx context.Context, t driver.OfferedTool, p *mcp.
 
 // takeSession reads sessionArgument. It stays among the arguments only for a tool that declares it.
 func (in *invocation) takeSession() error {
+	if !bytes.Contains(in.arguments, []byte(sessionArgument)) && !bytes.Contains(in.arguments, []byte(`\u00`)) {
+		return nil // Large arguments aren't parsed for a name that they can't have, even with escapes.
+	}
 	var named map[string]json.RawMessage
 	_ = json.Unmarshal(in.arguments, &named) // The call refuses arguments that are no object.
 	if named[sessionArgument] == nil {

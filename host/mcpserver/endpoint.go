@@ -1,9 +1,11 @@
 package mcpserver
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -68,7 +70,11 @@ func (e *Endpoint) Serve(w http.ResponseWriter, r *http.Request) error {
 	if !isStateless {
 		return e.serveInSession(w, r, s.server)
 	}
-	s.handler(access.Of(ctx).MaxBody).ServeHTTP(withLargeAsJSON(w, r), r)
+	body, err := readBody(w, r)
+	if err != nil {
+		return err
+	}
+	s.serveBody(withLargeParts(withLargeAsJSON(w, r), r, body))
 	return nil
 }
 
@@ -156,11 +162,14 @@ func (e *Endpoint) whileAllowed(ctx context.Context) (_ context.Context, stop fu
 	}
 }
 
-// handler returns the SDK's handler for one request. It keeps no sessions, so the request's context reaches
-// the call, with its principal and its caller's address. A negative maxBody is no limit.
-func (s *server) handler(maxBody int64) http.Handler {
-	return mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return s.mcp }, &mcp.StreamableHTTPOptions{
-		Stateless: true, PropagateRequestCancellation: true, MaxRequestBodyBytes: maxBody,
+// serveBody passes a request to the SDK's handler. That keeps no sessions, so the request's context reaches the call,
+// with its principal and its caller's address.
+func (s *server) serveBody(w http.ResponseWriter, r *http.Request, body []byte) {
+	again := *r
+	again.Body = io.NopCloser(bytes.NewReader(body))
+	mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return s.mcp }, &mcp.StreamableHTTPOptions{
+		Stateless: true, PropagateRequestCancellation: true,
+		MaxRequestBodyBytes:        -1,   // readBody has checked the token's limit.
 		DisableLocalhostProtection: true, // The listener has checked the host's name, and knows http_hosts.
-	})
+	}).ServeHTTP(w, &again)
 }

@@ -156,6 +156,7 @@ func (s *server) post(r *http.Request, x *exchange) error {
 	if err != nil {
 		return err
 	}
+	w, r, body := withLargeParts(x.w, r, body)
 	ctx := context.WithValue(r.Context(), exchangeKey{}, x)
 	var batch []json.RawMessage
 	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) || json.Unmarshal(body, &batch) != nil {
@@ -168,7 +169,7 @@ func (s *server) post(r *http.Request, x *exchange) error {
 	for _, item := range batch { // The revisions that have batches have no tasks, so no item changes.
 		s.intercept(ctx, x.session, item)
 	}
-	s.serveBody(x.w, r.WithContext(ctx), body)
+	s.serveBody(w, r.WithContext(ctx), body)
 	return nil
 }
 
@@ -198,10 +199,4 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 		return nil, errdefs.Wrap(errdefs.InvalidArguments, err, "the request's body")
 	}
 	return body, nil
-}
-
-func (s *server) serveBody(w http.ResponseWriter, r *http.Request, body []byte) {
-	again := *r
-	again.Body = io.NopCloser(bytes.NewReader(body))
-	s.handler(-1).ServeHTTP(w, &again)
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
+	"github.com/tidwall/gjson"
 )
 
 // maxEvent is the most that the official client for Python reads of one event. It reads JSON of any size.
@@ -61,11 +61,7 @@ func (w *largeAsJSON) Write(event []byte) (int, error) {
 	return len(event), nil
 }
 
-func isResponse(data []byte) bool {
-	message, _ := jsonrpc.DecodeMessage(bytes.TrimSpace(data))
-	_, ok := message.(*jsonrpc.Response)
-	return ok
-}
+func isResponse(message []byte) bool { return !gjson.GetBytes(message, "method").Exists() }
 
 // FlushError is for http.ResponseController.
 func (w *largeAsJSON) FlushError() error {

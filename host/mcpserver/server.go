@@ -116,7 +116,7 @@ func newServer(n *node, rights *access.Principal) *server {
 		SetCacheable: func(_ context.Context, _ mcp.Request, c *mcp.Cacheable) { c.CacheScope = "private" },
 	})
 	s.addTaskMethods()
-	s.mcp.AddReceivingMiddleware(s.withClient, s.withStarted, s.withTasks, s.withResource)
+	s.mcp.AddReceivingMiddleware(passLargeParts, s.withClient, s.withStarted, s.withTasks, s.withResource)
 	return s
 }
 

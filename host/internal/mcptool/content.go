@@ -274,6 +274,9 @@ func unquoted(encoded []byte) (text, mediaType string, err error) {
 	if encoded[0] != '"' {
 		return string(encoded), typeJSON, nil
 	}
+	if bytes.IndexByte(encoded, '\\') < 0 {
+		return string(encoded[1 : len(encoded)-1]), "text/plain", nil
+	}
 	err = json.Unmarshal(encoded, &text)
 	return text, "text/plain", err
 }

@@ -1,0 +1,145 @@
+package mcpserver
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"github.com/tidwall/gjson"
+)
+
+const (
+	// minLargePart is the size in bytes from which a part of a message goes past the SDK.
+	minLargePart = 4 << 10
+	// markSize is the size of a mark in bytes. Its base64 has no padding.
+	markSize = 18
+)
+
+type largePartsKey struct{}
+
+// largeParts keeps a request's large arguments, and the large texts and files of its results, from the SDK, which would
+// scan their JSON several times. The SDK gets a random mark in the place of each part.
+type largeParts struct {
+	http.ResponseWriter
+
+	mu    sync.Mutex        // guards parts; the calls of a batch end side by side
+	parts map[string][]byte // the JSON of each part, by the base64 of its mark
+}
+
+// withLargeParts returns what the SDK gets of a request. Large arguments of a call are then a text that is a mark.
+func withLargeParts(w http.ResponseWriter, r *http.Request, body []byte) (http.ResponseWriter, *http.Request, []byte) {
+	l := &largeParts{ResponseWriter: w}
+	if len(body) >= minLargePart && gjson.GetBytes(body, "method").Str == "tools/call" {
+		found := gjson.GetBytes(body, "params.arguments")
+		start, end := found.Index, found.Index+len(found.Raw)
+		if start > 0 && end-start >= minLargePart && json.Valid(body[start:end]) { // The SDK reports malformed JSON.
+			body = slices.Concat(body[:start], encode(l.keep(body[start:end:end])), body[end:])
+		}
+	}
+	return l, r.WithContext(context.WithValue(r.Context(), largePartsKey{}, l)), body
+}
+
+// passLargeParts is the first middleware that sees a call's arguments, and the last that sees its result.
+func passLargeParts(next mcp.MethodHandler) mcp.MethodHandler {
+	return func(ctx context.Context, method string, r mcp.Request) (mcp.Result, error) {
+		l, _ := ctx.Value(largePartsKey{}).(*largeParts)
+		call, _ := r.GetParams().(*mcp.CallToolParamsRaw)
+		if l == nil || call == nil {
+			return next(ctx, method, r)
+		}
+		call.Arguments = l.fill(call.Arguments)
+		result, err := next(ctx, method, r)
+		if ofTool, _ := result.(*mcp.CallToolResult); ofTool != nil && err == nil {
+			l.markAll(ofTool)
+		}
+		return result, err
+	}
+}
+
+func (l *largeParts) markAll(result *mcp.CallToolResult) {
+	for _, block := range result.Content {
+		switch b := block.(type) {
+		case *mcp.TextContent:
+			b.Text = l.markText(b.Text)
+		case *mcp.ImageContent:
+			b.Data = l.markBytes(b.Data)
+		case *mcp.AudioContent:
+			b.Data = l.markBytes(b.Data)
+		case *mcp.EmbeddedResource:
+			b.Resource.Text, b.Resource.Blob = l.markText(b.Resource.Text), l.markBytes(b.Resource.Blob)
+		}
+	}
+	structured, _ := result.StructuredContent.(map[string]json.RawMessage)
+	for name, value := range structured {
+		if len(value) >= minLargePart && bytes.IndexByte(value, '\n') < 0 { // The SDK drops the line ends that would cut an event.
+			var escaped bytes.Buffer
+			escaped.Grow(len(value))
+			json.HTMLEscape(&escaped, value) // as the SDK does; some clients end a line at U+2028
+			structured[name] = encode(l.keep(escaped.Bytes()))
+		}
+	}
+}
+
+func (l *largeParts) markText(text string) string {
+	if len(text) < minLargePart {
+		return text
+	}
+	return base64.StdEncoding.EncodeToString(l.keep(encode(text)))
+}
+
+func (l *largeParts) markBytes(data []byte) []byte {
+	if len(data) < minLargePart {
+		return data
+	}
+	return l.keep(encode(data))
+}
+
+// keep returns a new mark for a part's JSON.
+func (l *largeParts) keep(part []byte) []byte {
+	mark := make([]byte, markSize)
+	_, _ = rand.Read(mark) // never fails
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.parts == nil {
+		l.parts = map[string][]byte{}
+	}
+	l.parts[base64.StdEncoding.EncodeToString(mark)] = part
+	return mark
+}
+
+// Write gets each message at once from the SDK, so no mark is cut.
+func (l *largeParts) Write(message []byte) (int, error) {
+	if _, err := l.ResponseWriter.Write(l.fill(message)); err != nil {
+		return 0, err
+	}
+	return len(message), nil
+}
+
+// fill replaces each text of a message that is a mark.
+func (l *largeParts) fill(message []byte) []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.parts) == 0 {
+		return message
+	}
+	var pieces [][]byte
+	start, at := 0, 0
+	for text := range bytes.SplitSeq(message, []byte(`"`)) {
+		if part, isMark := l.parts[string(text)]; isMark {
+			delete(l.parts, string(text))
+			pieces = append(pieces, message[start:at-1], part) // The part has its own quotes, or needs none.
+			start = at + len(text) + 1
+		}
+		at += len(text) + 1
+	}
+	return bytes.Join(append(pieces, message[start:]), nil)
+}
+
+// Unwrap is for http.ResponseController.
+func (l *largeParts) Unwrap() http.ResponseWriter { return l.ResponseWriter }
