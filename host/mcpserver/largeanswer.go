@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-
-	"github.com/tidwall/gjson"
 )
 
 // maxEvent is the most that the official client for Python reads of one event. It reads JSON of any size.
@@ -60,8 +58,6 @@ func (w *largeAsJSON) Write(event []byte) (int, error) {
 	}
 	return len(event), nil
 }
-
-func isResponse(message []byte) bool { return !gjson.GetBytes(message, "method").Exists() }
 
 // FlushError is for http.ResponseController.
 func (w *largeAsJSON) FlushError() error {

@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
-	"github.com/tidwall/gjson"
 )
 
 const (
@@ -35,11 +34,10 @@ type largeParts struct {
 // withLargeParts returns what the SDK gets of a request. Large arguments of a call are then a text that is a mark.
 func withLargeParts(w http.ResponseWriter, r *http.Request, body []byte) (http.ResponseWriter, *http.Request, []byte) {
 	l := &largeParts{ResponseWriter: w}
-	if len(body) >= minLargePart && gjson.GetBytes(body, "method").Str == "tools/call" {
-		found := gjson.GetBytes(body, "params.arguments")
-		start, end := found.Index, found.Index+len(found.Raw)
-		if start > 0 && end-start >= minLargePart && json.Valid(body[start:end]) { // The SDK reports malformed JSON.
-			body = slices.Concat(body[:start], encode(l.keep(body[start:end:end])), body[end:])
+	if len(body) >= minLargePart {
+		arguments, at := argumentsOfCall(body)
+		if len(arguments) >= minLargePart {
+			body = slices.Concat(body[:at], encode(l.keep(arguments)), body[at+len(arguments):])
 		}
 	}
 	return l, r.WithContext(context.WithValue(r.Context(), largePartsKey{}, l)), body

@@ -55,6 +55,8 @@ func TestOnlyLargeAndWellFormedArgumentsOfACallGoPastTheSDK(t *testing.T) {
 		{"tools/call", large, true},
 		{"tools/call", `{"text": "small"}`, false},
 		{"tools/call", strings.Replace(large, ":", "", 1), false},
+		{"tools/call", strings.Repeat("[", 1<<20) + strings.Repeat("]", 1<<20), false},
+		{"tools/call", `[{"arguments": {}}, ` + large + `]`, true},
 		{"prompts/get", large, false},
 	} {
 		sent := `{"params": {"_meta": {"arguments": 1}, "arguments": ` + c.arguments + ` }, "method": "` + c.method + `"}`
@@ -66,4 +68,25 @@ func TestOnlyLargeAndWellFormedArgumentsOfACallGoPastTheSDK(t *testing.T) {
 			t.Errorf("%s with %.20s isn't restored", c.method, c.arguments)
 		}
 	}
+}
+
+func FuzzMarkedArgumentsAreWhatADecoderFinds(f *testing.F) {
+	for _, params := range []string{`{"arguments": {"a": [1, "}"]} }`, `{"a": "arguments", "arguments" : 1}`, `["arguments", {}]`, `{"arguments": [}}`, `{"arguments"`} {
+		f.Add(`{"id": {"params": 1}, "params": ` + params + `, "method": "tools/call"}`)
+	}
+	f.Fuzz(func(t *testing.T, message string) {
+		arguments, at := argumentsOfCall([]byte(message))
+		if arguments == nil {
+			return
+		}
+		marked := message[:at] + `"mark"` + message[at+len(arguments):]
+		if message[at:at+len(arguments)] != string(arguments) || (json.Valid([]byte(message)) && !json.Valid([]byte(marked))) {
+			t.Fatalf("%s at %d", arguments, at)
+		}
+		var decoded struct{ Params struct{ Arguments any } }
+		isPlain := strings.Count(strings.ToLower(message), "arguments") == 1 && strings.Count(strings.ToLower(message), "params") == 1 && !strings.Contains(message, `\`)
+		if isPlain && json.Unmarshal([]byte(marked), &decoded) == nil && decoded.Params.Arguments != "mark" {
+			t.Fatalf("%s has the arguments %v", marked, decoded.Params.Arguments)
+		}
+	})
 }

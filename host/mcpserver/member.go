@@ -1,0 +1,47 @@
+package mcpserver
+
+import "github.com/segmentio/encoding/json"
+
+// maxDepth is the deepest JSON that the SDK reads. It bounds the stack of json.Valid.
+const maxDepth = 1000
+
+// memberOf returns the value of an object's first member of that name, and its offset, without decoding anything. It returns
+// nil if there is no such member, or if the object is nested too deeply up to there. The value may be malformed.
+func memberOf(object []byte, name string) (value []byte, offset int) {
+	isNext, start := false, 0
+	for t := json.NewTokenizer(object); t.Next() && t.Depth < maxDepth; {
+		end := len(object) - t.Remaining()
+		switch {
+		case t.Depth != 1 || t.Delim == ':' || t.Delim == ',':
+		case !isNext:
+			isNext = t.IsKey && t.Delim == 0 && string(t.Value) == `"`+name+`"`
+		case t.Delim == '{' || t.Delim == '[':
+			start = end - 1
+		case t.Delim == 0:
+			return t.Value, end - len(t.Value)
+		default:
+			return object[start:end:end], start
+		}
+	}
+	return nil, 0
+}
+
+// argumentsOfCall returns the arguments of a request tools/call, and their offset. It returns nil for any other message,
+// and for malformed arguments.
+func argumentsOfCall(message []byte) (arguments []byte, offset int) {
+	method, _ := memberOf(message, "method")
+	if string(method) != `"tools/call"` {
+		return nil, 0
+	}
+	params, paramsAt := memberOf(message, "params")
+	arguments, offset = memberOf(params, "arguments")
+	if !json.Valid(arguments) {
+		return nil, 0
+	}
+	return arguments, paramsAt + offset
+}
+
+func isResponse(message []byte) bool {
+	method, _ := memberOf(message, "method")
+	return method == nil
+}
