@@ -15,7 +15,6 @@ from collections.abc import Awaitable, Callable
 from concurrent.futures import ProcessPoolExecutor
 
 import byhand
-
 import snakepit
 
 WORKERS = 2

@@ -89,7 +89,8 @@ func doorWorkloads() []workload {
 func doorRatios() (all []ratio) {
 	for _, w := range doorWorkloads() {
 		for _, d := range doors() {
-			if ours := (rowName{w.Name, d.name}); slices.Contains(w.systems, d.name) {
+			ours := rowName{w.Name, d.name}
+			if slices.Contains(w.systems, d.name) {
 				all = append(all, ratio{ours.String(), latency, ours, rowName{w.Name, d.yardstick}})
 			}
 		}

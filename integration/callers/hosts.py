@@ -61,6 +61,7 @@ class Host:
     def start(self):
         command = self._command("serve", self._adapter, "-o", "json", *self._flags)
         self._process = subprocess.Popen(command, stdout=subprocess.PIPE)
+        self.pid = self._process.pid
         self.socket = json.loads(self._process.stdout.readline())["socket"]
 
     def kill(self):

@@ -16,17 +16,17 @@ from snakepit.client import _mux, _muxes
 
 @pytest.fixture
 def muxed(monkeypatch):
-    """Lists the requests that have taken a mux."""
-    requests, make = [], _mux.Request
+    """Lists the mux of each request that has taken one."""
+    taken = []
 
-    def noting(*arguments):
-        requests.append(make(*arguments))
-        return requests[-1]
+    def noting(muxes, mux, *rest):
+        taken.append(mux)
+        return _mux.Request(muxes, mux, *rest)
 
     monkeypatch.setattr(_muxes, "Request", noting)
     monkeypatch.setattr(_muxes, "_SOON", 600)
     monkeypatch.setattr(_muxes, "_OPENING_WAIT", 60)
-    return requests
+    return taken
 
 
 def warm(host):
@@ -42,7 +42,7 @@ def test_calls_streams_and_errors_share_one_mux(host, muxed):
         assert list(client.stream("count", to=3)) == [0, 1, 2]
         assert client.using(on_progress=lambda _: None).call("count", to=2) == [0, 1]
     assert len(muxed) == 4
-    assert len({request._mux for request in muxed}) == 1
+    assert len(set(muxed)) == 1
 
 
 @pytest.mark.parametrize("size", [0, *range(65_400, 65_560, 7), 3 << 20])
@@ -92,8 +92,8 @@ def test_a_call_with_an_id_is_cancelled_and_not_lost(host, muxed, log, how):
 
 def test_a_silent_host_is_given_up_and_a_deadline_holds(muxed, monkeypatch):
     with Host(orphan_grace=0) as host, warm(host) as hasty, warm(host) as patient:
-        os.kill(host._process.pid, signal.SIGSTOP)
-        os.waitpid(host._process.pid, os.WUNTRACED)
+        os.kill(host.pid, signal.SIGSTOP)
+        os.waitpid(host.pid, os.WUNTRACED)
         try:
             with pytest.raises(errors.DeadlineError) as late:
                 hasty.using(timeout=0.05).call("add", a=1, b=2)
@@ -101,7 +101,7 @@ def test_a_silent_host_is_given_up_and_a_deadline_holds(muxed, monkeypatch):
             with pytest.raises(errors.UnavailableError, match="silent") as silent:
                 patient.call("add", a=1, b=2)
         finally:
-            os.kill(host._process.pid, signal.SIGCONT)
+            os.kill(host.pid, signal.SIGCONT)
     assert late.value.may_have_run
     assert silent.value.may_have_run
     assert len(muxed) == 4
@@ -114,7 +114,10 @@ def test_a_call_after_a_restart_is_not_sent_to_the_dead_host(muxed):
 
 
 def test_a_stop_ends_a_mux_whose_stream_is_not_read(muxed):
-    with Host(orphan_grace=0, shutdown_timeout="1s") as host, Client(host.socket, reconnect_wait=0) as client:
+    with (
+        Host(orphan_grace=0, shutdown_timeout="1s") as host,
+        Client(host.socket, reconnect_wait=0) as client,
+    ):
         chunks = client.stream("count", to=10**9)
         assert next(chunks) == 0
         host.output("stop")

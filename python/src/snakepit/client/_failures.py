@@ -34,24 +34,30 @@ def translate(failure: Any, address: str, *, runs: bool) -> errors.Error:
         runs: the request was a call.
     """
     status = dict(failure.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
-    return _of_outcome(status, failure.code().name, failure.details() or "", address, runs=runs)
+    own = _hosts_own(status, address)
+    return own or _of_code(failure.code().name, failure.details() or "", address, runs=runs)
 
 
 def of_status(status: bytes, address: str) -> errors.Error:
     """Does the same for the google.rpc.Status with which a call on a mux has ended."""
+    own = _hosts_own(status, address)
+    if own is not None:
+        return own
     unknown: Any = import_module("google.protobuf.unknown_fields")
     parts = unknown.UnknownFieldSet(empty_pb2.Empty.FromString(status))
     fields = {part.field_number: part.data for part in parts}
     code = next((c.name for c in grpc.StatusCode if c.value[0] == fields.get(1)), "UNKNOWN")
-    return _of_outcome(status, code, fields.get(2, b"").decode(), address, runs=True)
+    return _of_code(code, fields.get(2, b"").decode(), address, runs=True)
 
 
-def _of_outcome(
-    status: bytes, code: str, details: str, address: str, *, runs: bool
-) -> errors.Error:
+def _hosts_own(status: bytes, address: str) -> errors.Error | None:
     own = wire.from_status(status)
-    if own is not None:
-        return broken(address, "it stops", sent=False) if _is_turned_away(own) else _completed(own)
+    if own is None:
+        return None
+    return broken(address, "it stops", sent=False) if _is_turned_away(own) else _completed(own)
+
+
+def _of_code(code: str, details: str, address: str, *, runs: bool) -> errors.Error:
     if code in _REFUSALS:
         return errors.make(_REFUSALS[code], f"{address} answers: {details}")
     if code == "DEADLINE_EXCEEDED" and runs:
