@@ -22,9 +22,7 @@ def change(variables, seed):
     for _ in range(dice.randrange(3)):
         change_file(dice.choice(NAMES), dice)
     for mapping in vars(sys).setdefault("mappings", {}).values():
-        mapping[dice.randrange(8)] = dice.randrange(
-            256
-        )  # only the first write sets a time
+        mapping[dice.randrange(8)] = dice.randrange(256)  # only the first write sets a time
     if dice.random() < 0.5:
         time.sleep(0.025)  # the files' times are then old enough to be trusted
     return fingerprint(variables)
@@ -75,15 +73,12 @@ def change_file(name, dice):
 def fingerprint(variables):
     """Has a line for each variable and file."""
     parts = {
-        f"variable {name}": repr(value).encode()
-        if isinstance(value, list)
-        else bytes(value)
+        f"variable {name}": repr(value).encode() if isinstance(value, list) else bytes(value)
         for name, value in variables.items()
     }
     for name in filter(os.path.exists, NAMES):
         with open(name, "rb") as file:
             parts[f"file {name}"] = file.read()
     return "".join(
-        f"{k}: {len(v)} {hashlib.sha256(v).hexdigest()[:16]}\n"
-        for k, v in sorted(parts.items())
+        f"{k}: {len(v)} {hashlib.sha256(v).hexdigest()[:16]}\n" for k, v in sorted(parts.items())
     )
