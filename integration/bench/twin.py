@@ -79,6 +79,7 @@ def main() -> None:
     config = uvicorn.Config(
         app, loop="uvloop", http="httptools", log_level="warning", access_log=False
     )
+    config.timeout_keep_alive = 3600  # a door's connection waits while the others are measured
     with socket.create_server(("127.0.0.1", 0)) as listener:
         print(f"127.0.0.1:{listener.getsockname()[1]}", flush=True)
         uvicorn.Server(config).run([listener])
