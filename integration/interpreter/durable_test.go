@@ -32,6 +32,7 @@ func TestInterpreterKeepsRandomChangesWhenItsWorkerIsKilled(t *testing.T) {
 	t.Parallel()
 	for name, knob := range sandboxes {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			h := newHost(t, knob)
 			h.run("ann", h.sourceOfChanges()+"\nvariables = {}")
 			h.changeAndKill(func(code string, dice *rand.Rand) string {
@@ -53,10 +54,11 @@ func TestWorkerOfOneSessionKeepsRandomChangesWhenItIsKilled(t *testing.T) {
 	t.Parallel()
 	for name, knob := range sandboxes {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			h := newFolder(t)
 			adapter := filepath.Join(h.dir, "code", "changes.py")
-			h.must(os.Mkdir(filepath.Dir(adapter), 0o755))                                 //nolint:gosec // another user reads it
-			h.must(os.WriteFile(adapter, []byte(h.sourceOfChanges()+evaluatingTool), 0o644)) //nolint:gosec // as above
+			h.must(os.Mkdir(filepath.Dir(adapter), 0o755))
+			h.must(os.WriteFile(adapter, []byte(h.sourceOfChanges()+evaluatingTool), 0o644))
 			h.serve(adapter, knob, "worker_per_session=true")
 			h.changeAndKill(func(code string, _ *rand.Rand) string {
 				value, err := snakepit.Call[string](t.Context(), h, "evaluate", map[string]string{"code": code}, snakepit.Session("ann"))
