@@ -31,11 +31,22 @@ func (n *Node) BackupWith(ctx context.Context, w io.Writer, store checkpoint.Arc
 		return checkpoint.BackupReport{}, err
 	}
 	if store == nil {
+		dropPatches(s)
 		return checkpoint.BackupReport{Lacking: len(withCheckpoints(s))}, writeBackup(ctx, w, s, n.ID(), backupFormat)
 	}
 	b := &memoryBackup{node: n, snapshot: s, export: store.Export(), unpinned: map[driver.SessionID]error{}}
 	defer b.export.Close()
 	return b.write(ctx, w)
+}
+
+// dropPatches takes the bytes of memories out of a backup that is to have none.
+func dropPatches(s *fsm.Snapshot) {
+	for _, has := range withCheckpoints(s) {
+		row, record := *has, *has.Memory
+		record.Patch = ""
+		row.Memory = &record
+		s.ReplaceSession(row.ID, &row)
+	}
 }
 
 // memoryBackup is one run of BackupWith.

@@ -61,6 +61,8 @@ type logStore interface {
 //	newest snapshot damaged                     set aside: the one before and the log give the same
 //	snapshot never finished                     removed
 //
+// Damage that reaches the last record of raft.tail looks like an append that a power cut has torn, and goes unnoticed.
+//
 // These are errors, and nothing is touched: a snapshot or an entry of a newer program; a
 // lost log of a member among several (see memberLost); a node.json that is unreadable, or
 // gone beside a log, since an id or a generation is never guessed. Entries since the last

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -104,6 +105,22 @@ func TestPatchedMemoryGetsItsLostFilesAgainBeforeItLeavesItsWorker(t *testing.T)
 	d.want(1, 2, 3)
 }
 
+func TestOnlyABackupWithMemoryHasItsPatches(t *testing.T) {
+	t.Parallel()
+	const text = "xxxxxxxxxxxxxxxxxxxx"
+	h := newPlace(t).diaryHost(t)
+	for _, size := range []int{1, len(text)} {
+		h.session(t, "ann").do("fill_with_text", map[string]any{"size": size})
+	}
+	for _, hasMemory := range []bool{true, false} {
+		path := filepath.Join(h.place.dir, fmt.Sprint(hasMemory))
+		h.place.must(t, "cluster", "backup", path, fmt.Sprint("--memory=", hasMemory), "--data-dir", h.dataDir())
+		if backup, err := os.ReadFile(path); err != nil || bytes.Contains(backup, []byte(text)) != hasMemory {
+			t.Errorf("with --memory=%t, the backup has %q, %v", hasMemory, backup, err)
+		}
+	}
+}
+
 func TestOldPatchesLeaveTheRegistry(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -123,12 +140,9 @@ func TestOldPatchesLeaveTheRegistry(t *testing.T) {
 	for _, size := range []int{1, size} {
 		forAll(func(d diarist) error { return d.try("fill_with_text", map[string]any{"size": size}) })
 	}
-	backup := filepath.Join(h.place.dir, "backup")
-	eventually(t, "the registry keeps all patches", func() bool {
-		_ = os.Remove(backup) // There is none at first.
-		h.place.must(t, "cluster", "backup", backup, "--memory=false", "--data-dir", h.dataDir())
-		registry, err := os.Stat(backup)
-		return err == nil && registry.Size() < 16<<20
+	eventually(t, "the store gets no folded patches", func() bool {
+		journal, _ := os.ReadFile(filepath.Join(h.dataDir(), "memory", "journal"))
+		return bytes.Count(journal, []byte(strings.Repeat("x", size))) >= sessions/4
 	})
 	h.stop(t, syscall.SIGKILL)
 	h.start(t)

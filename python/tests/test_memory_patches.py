@@ -17,6 +17,7 @@ from snakepit._sessions.memory.mappings import address_of
 from snakepit._sessions.memory.save import Terms, save
 from snakepit._sessions.memory.stay import Stay
 from snakepit._sessions.memory.store import Connection
+from snakepit._sessions.memory.watch import Watch
 
 MAX_PATCH = 32 << 10
 
@@ -127,6 +128,7 @@ def test_key_that_grows_is_soon_pickled_last_and_keeps_its_place(history):
     assert max(sizes[3:]) < 12 << 10
     loaded = s.load()
     assert list(loaded) == ["history", "arrays", "last"]
+    assert b"Arranged" not in s.stored  # an earlier SDK loads it too
     assert loaded["last"] is loaded["arrays"][0]
 
     s.memory["history"].append(threading.Lock())
@@ -147,6 +149,22 @@ def test_text_column_of_pandas_is_pickled_without_a_copy_unless_it_is_a_slice(ro
         own = {buffer.address for buffer in half.array.__arrow_array__().chunk(0).buffers()}
         assert s.addresses
         assert s.addresses <= own
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_watched_buffer_has_its_true_digests_after_any_run_of_writes(seed):
+    dice = random.Random(seed)  # noqa: S311  a test
+    array, last = np.zeros(3 << 20, np.uint8), None
+    for _ in range(12):
+        stretch = dice.choice([slice(0), slice(None), slice(5000, 5001), slice(1 << 20, None)])
+        period, skips = dice.choice([1, 3, 10]), dice.random() < 0.5
+        for call in range(dice.choice([2, 35])):
+            if call % 3 or not skips:
+                array[stretch] = call // period
+            watch = Watch(go_on, reads_all=False)
+            assert watch.digests(array.data) == watch.read(array.data)
+            last = watch  # it keeps the buffer watched
+    assert last is not None
 
 
 def test_unchanged_chunks_get_no_second_sha256(monkeypatch):

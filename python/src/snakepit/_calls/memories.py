@@ -272,7 +272,7 @@ class Memories:
             opened.stay, memory, combined(image.layout.loss, loss), size=image.layout.size()
         )
         stay.tracker.note(*image.as_read)
-        stay.key_order.ranks = {key: rank for rank, key in enumerate(image.pickled_keys)}
+        stay.key_order.resume(list(memory), image.layout.places or [])
         stay.folder = self.folder_of(call.request.session)
         if self._has_restore_hook and image.saved and image.saved.session == call.request.session:
             stay.saved = image.saved

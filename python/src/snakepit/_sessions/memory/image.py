@@ -7,7 +7,6 @@ import ctypes
 import io
 import mmap
 import pickle
-from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
 from snakepit._sessions.memory import faults
@@ -43,8 +42,6 @@ class Image:
         """What the memory's references to the adapter's instance lead to."""
         self.as_read: tuple[bytes, list[Known]] = b"", []
         """Its encoded layout, and its chunks as far as they were read from a store."""
-        self.pickled_keys: list[object] = []
-        """The keys of the last load, if the pickle has them in another order than the memory."""
         self.has_file_times = True
         """False if the restored files couldn't get their old times of modification."""
         self._pickle = allocate(layout.whole_pickle())
@@ -78,10 +75,6 @@ class Image:
         unpickler.adapter = self.adapter
         memory: Memory
         memory, items = unpickler.load()
-        self.pickled_keys = list(items) if self.layout.places else []
-        if self.layout.places and len(self.layout.places) == len(items):
-            placed = sorted(zip(self.layout.places, items.items(), strict=True), key=itemgetter(0))
-            items = [item for _, item in placed]
         dict.update(memory, items)  # without trials
         return memory
 

@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import xxhash
 
-from snakepit._sessions.memory import picklers
+from snakepit._sessions.memory import picklers, plain
 from snakepit._sessions.memory.layout import MIN_PART
+from snakepit._sessions.memory.shapes import PLAIN_TYPES
 
 if TYPE_CHECKING:
     import pickle
-    from collections.abc import Callable
+    from collections.abc import Callable, Collection
 
 # A survey costs a pickler for each key.
 _MAX_KEYS: Final = 256
@@ -70,13 +71,22 @@ class KeyOrder:
         self._last: dict[Any, Measure] = {}
         self._pause = self._skips = 0
 
-    def arranged(self, items: dict[Any, Any]) -> tuple[dict[Any, Any], list[int]]:
-        """Gives items in their order for a pickle, and the place of each in the order they have."""
+    def places(self, items: Collection[Any]) -> list[int]:
+        """Lists the places of some keys in their order for a pickle; none if that is theirs."""
         ranks, keys = self.ranks, list(items) if self.ranks and len(items) <= _MAX_KEYS else []
+        if not PLAIN_TYPES.issuperset(map(type, keys)):  # the hash of another may need its value
+            return []
         places = sorted(range(len(keys)), key=lambda i: ranks.get(keys[i], _MAX_KEYS))
-        if places == sorted(places):
-            return items, []
-        return {keys[i]: items[keys[i]] for i in places}, places
+        return [] if places == sorted(places) else places
+
+    def arranged(self, items: dict[Any, Any]) -> Any:
+        """Gives what is unpickled as items."""
+        places = self.places(items)
+        return plain.Arranged(items, places) if places else items
+
+    def resume(self, keys: list[Any], places: list[int]) -> None:
+        """Goes on with the order of a checkpoint that was loaded."""
+        self.ranks = {keys[i]: rank for rank, i in enumerate(places) if i < len(keys)}
 
     def learn(self, memory: dict[Any, Any], check: Callable[[], None]) -> None:
         """Puts the keys first that are as they were, and the larger ones first among equals.

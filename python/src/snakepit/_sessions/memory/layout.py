@@ -4,7 +4,7 @@ A checkpoint is one pickle of protocol 5 with its out-of-band buffers. The pickl
 empty Memory, which values may refer to, and a plain dict with the items. The shapes of the
 objects' classes follow them.
 
-The chunks are cut from these parts, in this order, and each part begins a new chunk:
+A worker cuts the chunks from these parts, in this order, and begins a new chunk with each part:
 
 1. the pickle without its payloads, which are its large bytes and texts;
 2. each payload;
@@ -13,7 +13,8 @@ The chunks are cut from these parts, in this order, and each part begins a new c
 5. in format 2, the list of what the session's folder holds, its small files together, and each of
    its large files.
 
-So a change of one part never shifts the chunks of another.
+So a change of one part never shifts the chunks of another. A host that applies a patch may cut
+its changed bytes otherwise.
 """
 
 from __future__ import annotations
@@ -63,7 +64,7 @@ class Layout(_Numbered):
     files: tuple[int, int] | msgspec.UnsetType = msgspec.UNSET
     """The sizes of the list of files, and of all files."""
     places: list[int] | msgspec.UnsetType = msgspec.UNSET
-    """For each item of the pickle its place in the memory, if the two orders differ."""
+    """The places of the keys in the order in which their values are pickled. It's only a hint."""
 
     def size(self) -> int:
         """Gives the bytes of all parts."""

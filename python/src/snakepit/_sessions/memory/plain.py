@@ -13,6 +13,18 @@ if TYPE_CHECKING:
     from snakepit._sessions.pickling.pickler import Sink
 
 
+class Arranged:
+    """Is unpickled as a dict with its keys in their order, whose values are pickled in another."""
+
+    def __init__(self, items: dict[Any, Any], places: list[int]) -> None:
+        pairs = list(items.items())
+        self._pairs = [*dict.fromkeys(items).items(), *(pairs[i] for i in places)]
+
+    @override
+    def __reduce__(self) -> tuple[Any, ...]:
+        return dict, (), None, None, iter(self._pairs)
+
+
 class _Pickler(pickle.Pickler):
     memory: Memory
 
@@ -21,12 +33,12 @@ class _Pickler(pickle.Pickler):
         """Isn't called for numbers, texts, bytes, and the built-in collections."""
         if value is self.memory:
             return Memory, ()
-        if value is Memory:
+        if value is Memory or value is dict or type(value) is Arranged:
             return NotImplemented
         raise pickle.PicklingError
 
 
-def dump(memory: Memory, items: dict[Any, Any], sink: Sink) -> bool:
+def dump(memory: Memory, items: dict[Any, Any] | Arranged, sink: Sink) -> bool:
     """Does what picklers.dumper's function does; False if there is a value of another type."""
     pickler = _Pickler(sink, 5, buffer_callback=sink.take_buffer)
     pickler.memory = memory

@@ -41,6 +41,8 @@ _MAX_CHILDREN: Final = 4
 # A worker's own copies count for max_memory, so few may exist of more than so many bytes.
 _SMALL_COPY: Final = 1 << 20
 _MAX_COPIES: Final = 4
+# A thread that has changed a sync memory during one upload is likely to do so during the next ones.
+_FREEZES: Final = 8
 
 _children: Final = threading.BoundedSemaphore(_MAX_CHILDREN)
 _copies: Final = threading.BoundedSemaphore(_MAX_COPIES)
@@ -64,8 +66,9 @@ def save(stay: Stay, store: Connection, connect: Callable[[], None], terms: Term
     """
     files = stay.files = files_of(stay, store.check, reads_all=terms.reads_all)
     try:
-        if stay.is_sync and not stay.needs_freezing:
+        if stay.is_sync and not stay.freezes_due:
             return _save_in_place(stay, store, connect, terms)
+        stay.freezes_due = max(stay.freezes_due - 1, 0)
         connect()
         if files is None:
             return _save_beside_calls(stay, _take(stay, store.check), store)
@@ -98,7 +101,7 @@ def _save_in_place(
             if has_moved and stay.max_patch:
                 stay.key_order.learn(stay.memory, store.check)
     except errors.Error as e:
-        stay.needs_freezing = e.reason == "worker_busy"
+        stay.freezes_due = _FREEZES if e.reason == "worker_busy" else 0
         raise
     stay.size = cut.snapshot.layout.size()
     return taken

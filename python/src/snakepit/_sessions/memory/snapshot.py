@@ -7,6 +7,8 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
+from msgspec import UNSET
+
 from snakepit._sessions.memory import picklers, plain
 from snakepit._sessions.memory.layout import (
     FORMAT,
@@ -99,20 +101,16 @@ def take(
         Exception: a failure that no key is at fault for.
     """
     end = None if budget is None else time.thread_time() + budget
-    whole = dict(stay.memory)
-    items, places = stay.key_order.arranged(whole)
+    items = dict(stay.memory)
     left_out: list[LeftOut] = []
     sink = _Parts(check, end)
-    stay.is_plain = stay.is_plain and plain.dump(stay.memory, items, sink)
+    stay.is_plain = stay.is_plain and plain.dump(stay.memory, stay.key_order.arranged(items), sink)
     if not stay.is_plain:
         sink, left_out = _dump_what_can_be(stay, items, lambda: _Parts(check, end), meet)
-    if left_out:
-        _, places = stay.key_order.arranged({key: whole[key] for key in whole if key in items})
     keys = tuple(left.key for left in left_out[:MAX_KEYS])
     loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
     taken = sink.snapshot(loss, left_out, stay.newly_saved or stay.saved)
-    if places:
-        taken.layout.places = places
+    taken.layout.places = stay.key_order.places(items) or UNSET
     if stay.files is not None:
         taken.add_files(stay.files)
     return taken
@@ -130,7 +128,7 @@ def _dump_what_can_be(
     while True:
         sink = new_sink()
         try:
-            dump(items, sink)
+            dump(stay.key_order.arranged(items), sink)
         except Exception as e:
             if failures.is_passing(e):
                 raise

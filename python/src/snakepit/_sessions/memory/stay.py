@@ -56,8 +56,8 @@ class Stay:
     tracker: Tracker = field(default_factory=Tracker)
     key_order: KeyOrder = field(default_factory=KeyOrder)
     costs: Costs = field(default_factory=Costs)
-    needs_freezing: bool = False
-    """A thread has changed the dict during a checkpoint, so those that are uploaded freeze it."""
+    freezes_due: int = 0
+    """A thread has changed the dict during an upload, so so many next checkpoints freeze it."""
     askers: Askers | None = None
     """The calls that have asked for the dict; None if the host takes every call for one."""
     withheld_calls: list[str] = field(default_factory=list[str])

@@ -95,6 +95,7 @@ class Watch:
     def _protect_stable(self, buffer: _Buffer, kernel: WrittenPages) -> set[int]:
         """Gives the unread chunks whose pages are all protected now."""
         if buffer.claims > _MAX_CLAIMS or not buffer.digests[-1]:
+            buffer.unread.update(range(len(buffer.digests)))
             return set()
         with _lock:
             doubtful = self._doubtful(buffer, kernel)
