@@ -132,7 +132,7 @@ func workloads() []workload {
 		{Name: cold, Callers: 1, stage: coldStage, systems: []string{command, bareImport}},
 		// Only --check measures the next three workloads.
 		{Name: asyncChanges, Size: 100, Callers: 64, sessions: 64, remembers: true, durability: "async"},
-		{Name: syncChanges, Size: 100, Callers: 64, sessions: 64, remembers: true, durability: "sync"},
+		{Name: syncChanges, Size: 100, Callers: 64, sessions: 64, remembers: true, durability: "sync", slots: durableSlots},
 		{Name: oneMoreWorker, Callers: 1, stage: coldStage},
 	}, durableWorkloads(), doorWorkloads())
 }
