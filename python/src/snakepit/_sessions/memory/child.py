@@ -23,7 +23,7 @@ from snakepit._sessions.pickling import failures
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from snakepit._sessions.memory.snapshot import Snapshot
+    from snakepit._sessions.memory.pickled import Snapshot
     from snakepit._sessions.memory.stay import Stay
     from snakepit._sessions.memory.store import Connection
 

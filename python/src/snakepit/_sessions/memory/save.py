@@ -23,16 +23,16 @@ from snakepit._sessions.memory import clone, snapshot
 from snakepit._sessions.memory.child import Child, Report
 from snakepit._sessions.memory.files import Files
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
+from snakepit._sessions.memory.pickled import MAX_COPY
 from snakepit._sessions.memory.tracker import Taken
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from snakepit._sessions.memory.digests import Baseline
-    from snakepit._sessions.memory.snapshot import Snapshot
+    from snakepit._sessions.memory.pickled import Cut, Snapshot
     from snakepit._sessions.memory.stay import Stay
     from snakepit._sessions.memory.store import Connection
-    from snakepit._sessions.memory.tracker import Cut
 
 # For so many seconds of CPU time the worker pickles, before it leaves that to a child.
 _BUDGET: Final = 0.012
@@ -126,7 +126,7 @@ def _save_with_files(stay: Stay, files: Files, store: Connection) -> Taken:
 
 
 def _save_beside_calls(stay: Stay, taken: Snapshot | None, store: Connection) -> Taken:
-    if taken is not None and taken.changeable_size() <= snapshot.MAX_COPY:
+    if taken is not None and taken.changeable_size() <= MAX_COPY:
         return _write_copy(stay, taken, store)
     written = _write_in_child(stay, taken, store) if _can_fork(stay) else None
     return written or _write(stay, taken or snapshot.take(stay, store.check), store)

@@ -4,82 +4,31 @@ from __future__ import annotations
 
 import sys
 import time
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from msgspec import UNSET
 
 from snakepit._sessions.memory import picklers, plain
 from snakepit._sessions.memory.layout import (
     FORMAT,
-    FORMAT_WITH_FILES,
     MIN_PART,
     Layout,
     is_payload,
 )
 from snakepit._sessions.memory.loss import MAX_KEYS, MemoryLoss, combined
+from snakepit._sessions.memory.pickled import LeftOut, Snapshot
 from snakepit._sessions.pickling import failures
 
 if TYPE_CHECKING:
     import pickle
     from collections.abc import Callable
 
-    from snakepit._sessions.memory.files import Files
     from snakepit._sessions.memory.layout import Saved
     from snakepit._sessions.memory.stay import Stay
-
-# Copying so many bytes takes about as long as a fork.
-MAX_COPY: Final = 8 << 20
 
 
 class OverBudget(BaseException):
     """Ends a pickle that takes too long. The adapter's ``except Exception`` lets it pass."""
-
-
-@dataclass(frozen=True, slots=True)
-class LeftOut:
-    """A key that can't be pickled."""
-
-    key: str
-    reason: str
-    kind: type[Exception]
-
-
-@dataclass(slots=True)
-class Snapshot:
-    """A pickled memory."""
-
-    layout: Layout
-    parts: list[bytes | bytearray | memoryview]
-    """A memoryview shows an object of the adapter, which calls can change."""
-    left_out: list[LeftOut]
-    files: Files | None = None
-
-    def add_files(self, files: Files) -> None:
-        """Adds the session's folder."""
-        self.files = files
-        self.layout.format = FORMAT_WITH_FILES
-        self.layout.files = len(files.index), files.size
-        if files.left_out:
-            lost = MemoryLoss(keys=tuple(files.left_out[:MAX_KEYS]))
-            self.layout.loss = combined(self.layout.loss, lost)
-
-    def changeable_size(self) -> int:
-        """Counts the bytes of the parts that calls can change."""
-        return sum(len(part) for part in self.parts if isinstance(part, memoryview))
-
-    def freeze(self, can_change: Callable[[memoryview], bool] = lambda _: True) -> bool:
-        """Copies the parts that calls can change; False if those are too large for that."""
-        views = {
-            i: part
-            for i, part in enumerate(self.parts)
-            if isinstance(part, memoryview) and can_change(part)
-        }
-        if sum(map(len, views.values())) > MAX_COPY:
-            return False
-        for i, view in views.items():
-            self.parts[i] = bytes(view)
-        return True
 
 
 def take(

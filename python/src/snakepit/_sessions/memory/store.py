@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from snakepit._sessions.memory.digests import Chunk, Known
+    from snakepit._sessions.memory.pickled import Cut
     from snakepit._sessions.memory.restorefiles import Restore
-    from snakepit._sessions.memory.tracker import Cut
 
 T = TypeVar("T")
 

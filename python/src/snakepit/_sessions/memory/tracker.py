@@ -10,13 +10,14 @@ import msgspec
 from snakepit._sessions.memory import layout, patch
 from snakepit._sessions.memory.digests import Baseline, Chunk
 from snakepit._sessions.memory.layout import MAX_CHUNK
+from snakepit._sessions.memory.pickled import Cut
 from snakepit._sessions.memory.watch import Watch
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._sessions.memory.digests import Known
-    from snakepit._sessions.memory.snapshot import Snapshot
+    from snakepit._sessions.memory.pickled import Snapshot
     from snakepit._sessions.memory.store import Connection
 
 _NOTHING: Final = Baseline()
@@ -33,16 +34,6 @@ class Taken(msgspec.Struct, omit_defaults=True):
     is_unread: bool = False
     is_in_use: bool = False
     microseconds: int = 0
-
-
-class Cut(msgspec.Struct):
-    """A checkpoint as chunks with their digests."""
-
-    snapshot: Snapshot
-    layout: bytes
-    chunks: list[Chunk]
-    is_unread: bool
-    files: dict[bytes, bytes] = {}
 
 
 class Tracker:
