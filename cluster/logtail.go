@@ -64,12 +64,10 @@ func (t *logTail) append(logs []*raft.Log) error {
 	return nil
 }
 
-// open reports whether there is a file. A new one counts as full, so that it gets a mark first.
+// open reports whether there is a file.
 func (t *logTail) open() bool {
 	if t.file == nil {
-		if t.file, _ = createTailFile(t.path); t.file != nil { // Without room for the file, bolt takes the entries.
-			t.file.end = tailSize
-		}
+		t.file, _ = createTailFile(t.path) // Without room for the file, bolt takes the entries.
 	}
 	return t.file != nil
 }

@@ -123,8 +123,8 @@ func (s *store) FirstIndex() (first uint64, err error) {
 
 // LastIndex implements [raft.LogStore].
 func (s *store) LastIndex() (last uint64, err error) {
-	if _, last = s.tail.bounds(); last != 0 {
-		return last, nil
+	if _, ofTail := s.tail.bounds(); ofTail != 0 {
+		return ofTail, nil
 	}
 	err = s.guarded(func() error {
 		last, err = s.bolt.LastIndex()

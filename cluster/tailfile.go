@@ -35,6 +35,7 @@ type tailFile struct {
 }
 
 // createTailFile writes all blocks of the file, so that the sync of an append has no size or block to record.
+// The new file counts as full, so that it gets a mark first.
 func createTailFile(path string) (*tailFile, error) {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -44,7 +45,7 @@ func createTailFile(path string) (*tailFile, error) {
 	if err = errors.Join(err, file.Sync(), files.SyncDir(filepath.Dir(path))); err != nil {
 		return nil, errors.Join(err, file.Close(), os.Remove(path))
 	}
-	return &tailFile{file: file}, nil
+	return &tailFile{file: file, end: tailSize}, nil
 }
 
 // encodeTailRecord returns a record without its mark and its checksum.

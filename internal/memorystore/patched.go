@@ -131,7 +131,8 @@ func (p *patched) each(ctx context.Context, chunks []patchedChunk, use func(data
 			}
 			if s.place != place {
 				var err error
-				if source, err, _ = next(); err != nil {
+				source, err, _ = next()
+				if err != nil {
 					return err
 				}
 				place = s.place
@@ -163,7 +164,8 @@ func (p *patched) sourcesOf(ctx context.Context, chunks []patchedChunk) iter.Seq
 	return func(yield func([]byte, error) bool) {
 		isWanted := true
 		err := p.base.each(ctx, needed, func(data []byte) error {
-			if isWanted = yield(data, nil); !isWanted {
+			isWanted = yield(data, nil)
+			if !isWanted {
 				return context.Canceled
 			}
 			return nil

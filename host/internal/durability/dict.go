@@ -143,7 +143,8 @@ func (d *dict) noteChange(calls uint64, now time.Time) progress {
 func (d *dict) noteChangeAfter(calls uint64, now time.Time) (_ progress, previous time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if previous = d.lastChangeAt; now.After(previous) {
+	previous = d.lastChangeAt
+	if now.After(previous) {
 		d.lastChangeAt = now
 	}
 	if d.made.changes == d.saved.changes {

@@ -132,7 +132,8 @@ func (k *Keeper) Adopt(s Session) checkpoint.Record {
 	if !row.Exists() {
 		return row.Record
 	}
-	if k.patches.add(len(row.Patch)); k.patches.areMany() {
+	k.patches.add(len(row.Patch))
+	if k.patches.areMany() {
 		k.wake()
 	}
 	if d := k.dictOf(s.ID()); d != nil && d.stay == row.Stay {

@@ -12,14 +12,13 @@ import socket
 import struct
 import threading
 import time
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Protocol
 
 from snakepit import errors
 from snakepit.client import _failures
 from snakepit.v1 import host_pb2
 
 if TYPE_CHECKING:
-    from snakepit.client._muxes import Muxes
     from snakepit.client._waiting import Waiter
 
 MAX_PAYLOAD: Final = 128 << 20
@@ -58,10 +57,21 @@ class Mux:
         return False
 
 
+class Lender(Protocol):
+    """What a Request needs of the muxes that its own is one of."""
+
+    name: str
+    pid: int
+    is_closed: bool
+
+    def give_back(self, request: Request, mux: Mux, *, is_clean: bool) -> None:
+        """Takes a request's mux back. Only a clean one can serve another request."""
+
+
 class Request:
     """One stream of a mux, which it holds until close."""
 
-    def __init__(self, muxes: Muxes, mux: Mux, waiter: Waiter, timeout: float | None) -> None:
+    def __init__(self, muxes: Lender, mux: Mux, waiter: Waiter, timeout: float | None) -> None:
         mux.last_stream += 1
         self._muxes = muxes
         self._mux = mux

@@ -1,9 +1,14 @@
-"""Pickles a memory of built-in values. The rules for other values cost more than a small pickle."""
+"""Pickles a memory of built-in values and numpy's arrays, which need none of the rules of picklers.
+
+Setting those rules up costs more than a small pickle.
+"""
 
 from __future__ import annotations
 
 import pickle
-from typing import TYPE_CHECKING, Any
+import sys
+from types import BuiltinFunctionType, FunctionType
+from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
@@ -11,6 +16,8 @@ from snakepit._sessions.memory.memory import Memory
 
 if TYPE_CHECKING:
     from snakepit._sessions.pickling.pickler import Sink
+
+_NAMED: Final = (type, FunctionType, BuiltinFunctionType)
 
 
 class Arranged:
@@ -35,7 +42,23 @@ class _Pickler(pickle.Pickler):
             return Memory, ()
         if value is Memory or value is dict or type(value) is Arranged:
             return NotImplemented
+        if _is_of_array(value):
+            return NotImplemented
         raise pickle.PicklingError
+
+
+def _is_of_array(value: Any) -> bool:
+    """Tells an array, its dtype, and the classes and functions that their pickles name."""
+    numpy = sys.modules.get("numpy")
+    if numpy is None:
+        return False
+    kind = type(value)
+    if kind is numpy.ndarray or value is numpy.dtype:
+        return True
+    is_named = kind in _NAMED
+    if not is_named and not issubclass(kind, numpy.dtype):
+        return False
+    return str((value if is_named else kind).__module__).partition(".")[0] == "numpy"
 
 
 def dump(memory: Memory, items: dict[Any, Any] | Arranged, sink: Sink) -> bool:

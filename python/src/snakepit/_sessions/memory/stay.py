@@ -63,7 +63,7 @@ class Stay:
     withheld_calls: list[str] = field(default_factory=list[str])
     """The ids of the calls of which the host says that their callers get no result."""
     is_plain: bool = True
-    """No checkpoint has met a value of another type than the built-in ones."""
+    """No checkpoint has met a value that the module plain can't pickle."""
     is_slow: bool = False
     """Its last pickle took too long for the worker's own process."""
     can_pickle_in_child: bool = True
