@@ -236,6 +236,34 @@ def test_files_are_skipped_only_while_nothing_can_write_unseen(policy):
         assert b"\2second" in s.stored
 
 
+JOB = """
+import mmap, os, time
+f = open('f', 'r+b'); m = mmap.mmap(f.fileno(), 0); m[0] = 3; os.mkdir('ready')
+while not os.path.exists('go'): time.sleep(0.01)
+m[1:6] = b'dr' + b'ift'; os.mkdir('done'); time.sleep(60)
+"""
+
+
+@pytest.mark.parametrize(
+    "start",
+    [
+        "subprocess.run(['bash', '-c', 'set -m; \"$0\" job.py &', sys.executable])",
+        "threading.Thread(target=lambda: subprocess.run([sys.executable, 'job.py'], start_new_session=True)).start()",
+    ],
+)
+def test_write_of_a_program_in_a_group_of_its_own_is_stored(start):
+    wait = "\nwhile not os.path.exists({!r}): time.sleep(0.01)".format
+    with durable({}) as s:
+        s.run("import os, subprocess, sys, threading, time; open('f', 'wb').write(bytes(1 << 20))")
+        s.run(f"open('job.py', 'w').write({JOB!r})")
+        s.run(start + wait("ready"))
+        for _ in range(2):
+            time.sleep(2.5 * filestamps.TICK / 1e9)
+            s.run("0")
+        s.run("os.mkdir('go')" + wait("done"))
+        assert b"\3drift" in s.stored
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "named"),

@@ -29,7 +29,7 @@ class AsyncClient(Configured):
     Its methods raise the errors of snakepit.errors. A task that is cancelled cancels its call.
 
     An Input also takes an async iterable. A call with input has a thread of its own, and so has
-    each stream over a network. Other calls share a few.
+    each stream that goes by gRPC. Other calls share a few.
     """
 
     _waiter = OnLoop()

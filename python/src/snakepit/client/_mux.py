@@ -12,6 +12,7 @@ import socket
 import struct
 import threading
 import time
+import weakref
 from typing import TYPE_CHECKING, Final, Protocol
 
 from snakepit import errors
@@ -47,6 +48,11 @@ class Mux:
         connected.setblocking(False)
         self.socket = connected
         self.last_stream = 0
+        _open.add(self)
+
+    def __del__(self) -> None:
+        """A client may be left open at the program's end."""
+        self.socket.close()
 
     def is_usable(self) -> bool:
         """Between requests a host writes only to say that it leaves."""
@@ -55,6 +61,19 @@ class Mux:
         except OSError as e:
             return isinstance(e, BlockingIOError)
         return False
+
+
+_open: Final = weakref.WeakSet[Mux]()
+
+
+def _close_in_child() -> None:
+    """Lets the host see the parent's end, although a forked child lives on."""
+    for mux in list(_open):
+        mux.socket.close()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_close_in_child)
 
 
 class Lender(Protocol):

@@ -77,6 +77,23 @@ def has_programs(own: Collection[int]) -> bool:
     return any(map(_is_program, _children_of(os.getppid())))
 
 
+def is_alone(own: Collection[int]) -> bool:
+    """Tells whether the session surely has no process but the kernel, its standby and its writers.
+
+    Unlike has_programs, it counts each doubt as a program. An orphan goes to the supervisor, whose
+    list is therefore read last.
+    """
+    try:
+        lists = [
+            *Path("/proc/self/task").iterdir(),
+            Path(f"/proc/{os.getppid()}/task/{os.getppid()}"),
+        ]
+        found = {int(pid) for task in lists for pid in (task / "children").read_bytes().split()}
+    except OSError:
+        return False
+    return found <= {os.getpid(), *own}
+
+
 def mark_programs_killed() -> None:
     """Tells each Popen of a rollback. It reports success for a process that isn't its child."""
     kinds: list[type] = [subprocess.Popen]

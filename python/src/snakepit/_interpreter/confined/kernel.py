@@ -221,8 +221,8 @@ class _Kernel:
         self, request: messages.Save, channel: Channel, fds: list[int], *, follows_cell: bool
     ) -> None:
         self._standby.buffers.flush()
-        now, has_programs = time.time_ns(), self._standby.has_programs()
-        has_background = has_programs or background.has_python_threads()
+        now, is_alone = time.time_ns(), self._standby.is_alone()
+        has_background = self._standby.has_programs() or background.has_python_threads()
         request.news.has_ended_background |= has_background  # for the kernel that loads this
         if self._workspace.has_tasks():
             request.news.add(messages.News(explanations=[_ENDED_TASKS]))
@@ -232,7 +232,7 @@ class _Kernel:
         if pid == 0:
             with contextlib.suppress(Exception):  # this child mustn't go on as the kernel
                 self._add_news_of_files(request.news, are_named=follows_cell and not has_background)
-            find = (lambda: None) if has_programs else filestamps.own_writers
+            find = filestamps.own_writers if is_alone else (lambda: None)
             saving = Saving(request, channel, self._workspace)
             saving.run(self._standby, fds, filestamps.Writers(now, find))
         self._writers.append(pid)

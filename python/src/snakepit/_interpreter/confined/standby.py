@@ -100,6 +100,10 @@ class Standby:
         """Tells whether the session has a process other than the kernel, standby and writers."""
         return processes.IS_LINUX and background.has_programs([self._pid, *self._writers])
 
+    def is_alone(self) -> bool:
+        """Tells whether no other process of the session can have one of its files open."""
+        return background.is_alone([self._pid, *self._writers])
+
     def note_writer(self, pid: int) -> None:
         """Remembers a child that isn't a program of the cells. It may outlive this kernel."""
         self._writers = [*self._writers, pid][-supervisor.MAX_WRITERS :]
