@@ -248,7 +248,10 @@ m[1:6] = b'dr' + b'ift'; os.mkdir('done'); time.sleep(60)
     "start",
     [
         "subprocess.run(['bash', '-c', 'set -m; \"$0\" job.py &', sys.executable])",
-        "threading.Thread(target=lambda: subprocess.run([sys.executable, 'job.py'], start_new_session=True)).start()",
+        (
+            "threading.Thread(target=lambda: subprocess.run("
+            "[sys.executable, 'job.py'], start_new_session=True)).start()"
+        ),
     ],
 )
 def test_write_of_a_program_in_a_group_of_its_own_is_stored(start):
