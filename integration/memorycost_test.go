@@ -29,7 +29,7 @@ func contentsOf(t *testing.T, dataDir string, folders ...string) string {
 				return err
 			}
 			content, err := os.ReadFile(path)
-			fmt.Fprint(digest, path, sha256.Sum256(content))
+			digest.Write(fmt.Append(nil, path, sha256.Sum256(content)))
 			return err
 		})
 		if err != nil {
@@ -80,7 +80,9 @@ func TestTraceTellsACheckpointFromItsTool(t *testing.T) {
 	h.session(t, "ann").add(1)
 	call := c.await(t, "the call's span", spanNamed("add"))
 	childNamed := func(name string) exportedSpan {
-		return c.await(t, name, func(s exportedSpan) bool { return s.GetName() == name && bytes.Equal(s.GetParentSpanId(), call.GetSpanId()) })
+		return c.await(t, name, func(s exportedSpan) bool {
+			return s.GetName() == name && bytes.Equal(s.GetParentSpanId(), call.GetSpanId())
+		})
 	}
 	run, checkpoint := childNamed("run"), childNamed("checkpoint")
 	if checkpoint.GetStartTimeUnixNano() < run.GetStartTimeUnixNano() || checkpoint.GetEndTimeUnixNano() < run.GetEndTimeUnixNano() {

@@ -156,8 +156,8 @@ func (s *server) post(r *http.Request, x *exchange) error {
 	if err != nil {
 		return err
 	}
-	w, r, body := withLargeParts(x.w, r, body)
 	ctx := context.WithValue(r.Context(), exchangeKey{}, x)
+	w, r, body := withLargeParts(x.w, r.WithContext(ctx), body)
 	var batch []json.RawMessage
 	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) || json.Unmarshal(body, &batch) != nil {
 		body = s.intercept(ctx, x.session, body)
@@ -169,7 +169,7 @@ func (s *server) post(r *http.Request, x *exchange) error {
 	for _, item := range batch { // The revisions that have batches have no tasks, so no item changes.
 		s.intercept(ctx, x.session, item)
 	}
-	s.serveBody(w, r.WithContext(ctx), body)
+	s.serveBody(w, r, body)
 	return nil
 }
 

@@ -73,9 +73,15 @@ func BenchmarkRemembered(b *testing.B) {
 		"unwatched": unwatched.work("huge", true), "one pass": unwatched.inTool("huge", "one_pass", nil),
 	}
 	shapes := []shape{
-		{"small", 4, "nothing", 0}, {"messages", 4000, "nothing", 0}, {"large", 4, "array", 100 * mib}, {"huge", 4, "array", gib},
-		{"pandas", 4, "pandas", 100 * mib}, {"polars", 4, "polars", 100 * mib}, {"forest", 4, "forest", 100 * mib},
-		{"tensor", 4, "tensor", 100 * mib}, {"small-arrays", 4, "small-arrays", 8 * mib},
+		{"small", 4, "nothing", 0},
+		{"messages", 4000, "nothing", 0},
+		{"large", 4, "array", 100 * mib},
+		{"huge", 4, "array", gib},
+		{"pandas", 4, "pandas", 100 * mib},
+		{"polars", 4, "polars", 100 * mib},
+		{"forest", 4, "forest", 100 * mib},
+		{"tensor", 4, "tensor", 100 * mib},
+		{"small-arrays", 4, "small-arrays", 8 * mib},
 	}
 	for _, s := range shapes {
 		h.hold(s)

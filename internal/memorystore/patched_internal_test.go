@@ -12,8 +12,10 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func (r *rig) patch(id driver.SessionID, change checkpoint.Patch) checkpoint.Row {
+// patch changes the checkpoint of the session "s".
+func (r *rig) patch(change checkpoint.Patch) checkpoint.Row {
 	r.tb.Helper()
+	const id = "s"
 	row := r.registry.row(r.tb, id)
 	next := checkpoint.Record{Number: row.Number + 1, Size: change.Size()}
 	must(r.tb, r.registry.PatchMemory(r.tb.Context(), id, row.Epoch, row.Version(), change, next))
@@ -42,7 +44,7 @@ func TestPatchedCheckpointIsReadAndFoldedWhole(t *testing.T) {
 	for range 25 {
 		var change checkpoint.Patch
 		change, want = checkpointtest.RandomPatch(dice, want)
-		row := r.patch("s", change)
+		row := r.patch(change)
 		r.wantBytes("s", want)
 		if dice.IntN(3) == 0 {
 			stored, err := r.fold(row)
@@ -58,7 +60,7 @@ func TestFoldWritesOnlyTheChunksThatThePatchTouches(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.save("s", dict("array one", "array two", "history"))
-	stored, err := r.fold(r.patch("s", checkpointtest.Appending(25, ", more")))
+	stored, err := r.fold(r.patch(checkpointtest.Appending(25, ", more")))
 	must(t, err)
 	if stored.Written != int64(len(", more")) || stored.Size != int64(len("layout")+31) {
 		t.Errorf("the fold gives %+v", stored)
@@ -70,7 +72,7 @@ func TestPatchBeyondItsCheckpointIsAnError(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.save("s", dict("short"))
-	row := r.patch("s", checkpointtest.Appending(6, "more"))
+	row := r.patch(checkpointtest.Appending(6, "more"))
 	_, readErr := r.read("s")
 	if _, err := r.fold(row); err == nil || readErr == nil {
 		t.Errorf("a fold gives %v, and a read %v", err, readErr)
@@ -85,7 +87,7 @@ func TestNodeWithoutTheFilesReadsAndFoldsAPatchedCheckpoint(t *testing.T) {
 	n, a, _, c := newNetwork(t)
 	a.save("s", dict("one", "two"))
 	n.wantNodes("s", "a", "b")
-	row := a.patch("s", checkpointtest.Appending(5, "!"))
+	row := a.patch(checkpointtest.Appending(5, "!"))
 	if !a.MayPatch(row) || c.MayPatch(row) {
 		t.Errorf("the node with the files may patch: %t, and the one without: %t", a.MayPatch(row), c.MayPatch(row))
 	}
@@ -113,7 +115,7 @@ func TestPatchNeedsWhatANewCheckpointWouldGet(t *testing.T) {
 	} {
 		_, a, b, _ := newNetwork(t)
 		a.save("s", dict("small", strings.Repeat("x", 2*maxDeadBytes)))
-		row := a.patch("s", checkpointtest.Appending(5+2*maxDeadBytes, "more"))
+		row := a.patch(checkpointtest.Appending(5+2*maxDeadBytes, "more"))
 		mayBefore := a.MayPatch(row)
 		spoil(a, b, &row)
 		if !mayBefore || a.MayPatch(row) {

@@ -88,7 +88,7 @@ func (k *Keeper) FirstHookEnded(id driver.SessionID, isOpenHook bool) {
 	}
 	if row, _ := k.records.Row(d.id); isOpenHook || row.Manifest.IsZero() {
 		d.noteFirstHook(hookCounted)
-		d.noteChange(0, time.Now())
+		d.noteChange(time.Now())
 	} else {
 		d.noteFirstHook(hookUncounted)
 	}
@@ -122,7 +122,7 @@ func (k *Keeper) Ended(s Session, c EndedCall) *Pending {
 	}
 	now, settings := time.Now(), d.settings()
 	if !hasAsked {
-		d.noteChange(0, now)
+		d.noteChange(now)
 		return nil
 	}
 	made, previous := d.noteChangeAfter(1, now)

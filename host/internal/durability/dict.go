@@ -133,13 +133,11 @@ func (d *dict) markInherited() {
 	d.changedAt = time.Now().Add(-d.settings().Interval)
 }
 
-// noteChange counts one change of the dict, and adds calls to the number of ended calls. It returns the new counts.
-func (d *dict) noteChange(calls uint64, now time.Time) progress {
-	made, _ := d.noteChangeAfter(calls, now)
-	return made
-}
+// noteChange counts one change of the dict that is no call's end.
+func (d *dict) noteChange(now time.Time) { d.noteChangeAfter(0, now) }
 
-// noteChangeAfter is noteChange, and also returns when the change before this one was counted.
+// noteChangeAfter counts one change of the dict, and adds calls to the number of ended calls. It returns the new counts, and
+// when the change before this one was counted.
 func (d *dict) noteChangeAfter(calls uint64, now time.Time) (_ progress, previous time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -169,7 +167,7 @@ func (d *dict) countRestore() {
 	}
 	d.mu.Unlock()
 	if isUncounted && d.hasHooks() {
-		d.noteChange(0, time.Now())
+		d.noteChange(time.Now())
 	}
 }
 

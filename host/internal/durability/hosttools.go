@@ -320,11 +320,11 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	}
 	if lost != nil {
 		// Force a checkpoint, so that the notice of the loss is stored until a tool has read it.
-		d.noteChange(0, time.Now())
+		d.noteChange(time.Now())
 	}
 	if !row.Exists() && m.keeper.hasState(ctx, m.id) {
 		// Force a checkpoint even if no call follows. Without one, the session's state counts as newer than its memory.
-		d.noteChange(0, time.Now())
+		d.noteChange(time.Now())
 	}
 	if lost != nil && !lost.IsExact {
 		m.keeper.count.uncountedLosses.Add(1)

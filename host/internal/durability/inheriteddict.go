@@ -26,7 +26,7 @@ func (m *memory) inherit(s Session, row checkpoint.Row) {
 	if row.LeftOut > 0 {
 		// The record only counts the keys that can't be pickled. Force a checkpoint to learn their names, so that maySleep
 		// keeps the session awake.
-		d.noteChange(0, time.Now())
+		d.noteChange(time.Now())
 	}
 	m.setDict(d)
 }

@@ -112,7 +112,7 @@ func (k *Keeper) NoteLastHook(s Session, h LastHook) {
 	}
 	d.mu.Unlock()
 	if h != HookExpected {
-		d.noteChange(0, time.Now())
+		d.noteChange(time.Now())
 	}
 }
 
@@ -187,7 +187,7 @@ func (k *Keeper) noteMissingFiles(d *dict) {
 	}
 	d.changes.demandUpload()
 	if d.isClean() {
-		d.noteChange(0, time.Now())
+		d.noteChange(time.Now())
 	}
 }
 

@@ -58,7 +58,7 @@ func Apply(tb testing.TB, base string, p checkpoint.Patch) string {
 func patchesAddUpInTheRecord(f fixture) {
 	s, want := f.openWithMemory("s"), Sample(1)
 	for i, change := range []checkpoint.Patch{Appending(4, "-one"), Appending(8, "-two")} {
-		next := Sample(uint8(2 + i)) //nolint:gosec // 2 and 3
+		next := Sample(uint8(2 + i))
 		f.must(f.memories.PatchMemory(f.Context(), s.ID, s.Epoch, want.Version(), change, next))
 		want.Number, want.Patch = next.Number, []checkpoint.Patch{Appending(4, "-one"), Appending(4, "-one-two")}[i]
 		f.wantRow(s, want)
