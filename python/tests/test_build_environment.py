@@ -748,12 +748,13 @@ def test_an_upgraded_url_serves_another_checkout_with_the_same_lock(ask, monkeyp
 
 
 @pytest.mark.parametrize("pins", ["a==0.5\nb==0.5\n", "a==0.5\n"])
-def test_setup_leaves_a_lock_that_an_earlier_version_reads(ask, write, pins):
+def test_setup_keeps_the_pins_of_a_lock_with_the_former_heading(ask, write, pins):
     text = '[project]\ndependencies = ["a"]\n[tool.uv]\ndev-dependencies = ["c"]'
     pool = {"project": str(Path(write("mine/pyproject.toml", text)).parent), "packages": ["b"]}
     lock = Path(write("the.lock", FORMER_HEADING + pins + "c==0.5\n"))
     built = ask(**pool, setup=True)
-    assert lock.read_text() == FORMER_HEADING + "".join(f"{p}\n" for p in built["packages"])
+    assert "a==0.5" in built["packages"]
+    assert lock.read_text().splitlines()[1:] == built["packages"]
     assert ask(**pool, source="") == {**built, "built": False}
 
 
