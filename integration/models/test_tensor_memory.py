@@ -1,4 +1,4 @@
-"""Tensors in a session's memory, whose large ones the SDK pickles by itself."""
+"""Tensors in a session's memory, which the SDK pickles by itself."""
 
 import pytest
 import torch
@@ -18,6 +18,9 @@ def with_attribute():
 
 MAKERS = {
     "plain": large,
+    "small": lambda: torch.ones(3),
+    "scalar": lambda: torch.tensor(7),
+    "empty": lambda: torch.ones(0),
     "bfloat16": lambda: large(torch.bfloat16),
     "bool": lambda: large(torch.bool),
     "view": lambda: large().T[3:, ::2],
@@ -50,3 +53,19 @@ def test_tensor_comes_back_as_it_was(name):
     )
     if name == "plain":
         assert before.resize_(10**6).numel() == after.resize_(10**6).numel()
+
+
+@tool
+def keep_views(ctx: Context, size: int) -> None:
+    whole = torch.zeros(size)
+    ctx.session.memory.update(view=whole[1::2], whole=whole, other=torch.zeros(size))
+
+
+@pytest.mark.parametrize("size", [4, 1 << 18])
+def test_tensors_go_on_sharing_a_storage(size):
+    with Harness(keep_views, session="ann") as tools:
+        tools.call("keep_views", size=size)
+        tools.kill_worker()
+        memory = tools.memory("ann")
+    memory["view"][0] = 1
+    assert [memory[key].sum() for key in ("whole", "other")] == [1, 0]

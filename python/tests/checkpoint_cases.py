@@ -176,10 +176,18 @@ MEMORY_KEEPS = [
         "x[0].update(a=1) or list(x[1]) == ['a']",
     ),
     Kept(
-        "a view of a numpy array, an `np.memmap`, or the `vars()` of an object",
+        "arrays of numpy that share bytes, such as an array and its slice",
+        "They go on sharing them. The rest of their base isn't stored.",
+        "a = np.zeros((4, 4)); big = np.zeros(1 << 20)\n"
+        "x = [a, a[::-1, 1], np.broadcast_to(a[0], (2, 4)), big[:3], big[1:4]]",
+        "x[0].fill(1) or x[3].fill(2) or [x[1].sum(), x[2].sum(), x[4].sum()] == [4, 8, 4]"
+        " and not x[2].flags.writeable and x[3].base.nbytes == 32",
+    ),
+    Kept(
+        "a view of an array of objects or of a subclass, an `np.memmap`, or an object's `vars()`",
         "It's a copy.",
-        "a = np.zeros(4); p = Point(1); mapped = np.memmap(tempfile.TemporaryFile(), shape=1)\n"
-        "x = [a, a[1:], p, vars(p), mapped]",
+        "a = np.zeros(4, object); p = Point(1)\n"
+        "x = [a, a[1:], p, vars(p), np.memmap(tempfile.TemporaryFile(), shape=1)]",
         "not np.shares_memory(x[0], x[1]) and vars(x[2]) is not x[3] and x[4].filename is None",
     ),
     Kept(

@@ -5,6 +5,7 @@ import io
 import random
 import struct
 import threading
+from decimal import Decimal
 
 import numpy as np
 import pandas as pd
@@ -75,9 +76,10 @@ class Session:
 
     def save(self):
         """Gives the bytes that were sent, and checks what the host then has."""
-        pickled, self.store.sent = snapshot.take(self.stay, go_on), 0
-        self.layout, self.addresses = pickled.layout, set(map(address_of, pickled.parts[1:]))
+        self.store.sent = 0
         self.taken = save(self.stay, self.store, go_on, Terms(self.serial))
+        pickled = snapshot.take(self.stay, go_on)
+        self.layout, self.addresses = pickled.layout, set(map(address_of, pickled.parts[1:]))
         if not self.taken.is_patch:
             self.stored = b"".join(self.store.chunks[name] for name in self.store.names)
         elif self.taken.patch:
@@ -124,6 +126,7 @@ def test_key_that_grows_is_soon_pickled_last_and_keeps_its_place(history):
     for n in range(8):
         s.memory["history"].append({"role": "user", "text": f"one more {n}"})
         sizes.append(s.save())
+        assert s.save() == 0
     assert sizes[0] > 100_000
     assert max(sizes[3:]) < 12 << 10
     loaded = s.load()
@@ -134,6 +137,48 @@ def test_key_that_grows_is_soon_pickled_last_and_keeps_its_place(history):
     s.memory["history"].append(threading.Lock())
     s.save()
     assert list(s.load()) == ["arrays", "last"]
+
+
+VIEWS = {
+    "slice": lambda a: a[1:3],
+    "column": lambda a: a[:, 2],
+    "reversed": lambda a: a[::-1, ::-2],
+    "transposed": lambda a: a.T,
+    "other type": lambda a: a.view("datetime64[s]")[2:],
+    "windows": lambda a: np.lib.stride_tricks.sliding_window_view(a, 2, axis=0),
+    "by its buffer": lambda a: np.frombuffer(memoryview(a), np.uint8)[8:],
+}
+
+
+@pytest.mark.parametrize("beside", [None, Decimal(1)])
+@pytest.mark.parametrize("rows", [4, 100_000])
+@pytest.mark.parametrize("name", VIEWS)
+def test_view_shows_its_array_after_each_restore(name, rows, beside):
+    array = np.arange(rows * 4).reshape(rows, 4)
+    s = Session(view=VIEWS[name](array), array=array, beside=beside)
+    for _ in range(2):
+        assert len(s.stored) < array.nbytes + 2000
+        s = Session(**s.load())
+        s.memory["array"][1, 2] += 5
+        assert s.save() < 12 << 10
+        expected = VIEWS[name](s.memory["array"])
+        assert np.array_equal(s.memory["view"], expected)
+        assert s.memory["view"].flags.writeable == expected.flags.writeable
+
+
+def test_views_that_share_no_byte_leave_their_base_out():
+    matrix = np.zeros((1000, 1000))
+    assert len(Session(x=matrix[:, 0], y=matrix[:, 1], row=np.zeros(10**6)[:5]).stored) < 20_000
+
+
+def test_frames_stay_apart_beside_arrays_that_share_their_bytes():
+    array = np.zeros((4, 2))
+    frame = pd.DataFrame(array, index=[5, 6, 7, 8], copy=False)
+    loaded = Session(array=array, view=array[1:], frame=frame, head=frame[:2]).load()
+    loaded["frame"].iloc[1, 0] = 1
+    loaded["array"][1, 1] = 2
+    assert loaded["head"].to_numpy().sum() == 0
+    assert loaded["view"].sum() == 2
 
 
 @pytest.mark.arrow

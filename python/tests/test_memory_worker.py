@@ -347,6 +347,7 @@ def test_log_names_the_largest_key_once_if_checkpoints_take_most_of_the_time(own
         own_host.result(own_host.request("save", is_sync=True, max_patch=9000))
     (line,) = [line for line in own_host.worker.stderr().splitlines() if "take most" in line]
     assert "of run" in line
+    assert "'small' takes longest to pickle" in line
     assert "'large'" in line
     assert "session_durability: async" in line
 

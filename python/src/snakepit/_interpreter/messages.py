@@ -359,6 +359,8 @@ class Saved(_Message):
     is_unread: bool = False
     has_lost_packer: bool = False
     largest: Largest | None = None
+    slowest: tuple[Name, Count] = ("", 0)
+    """A variable, and the microseconds of its pickle."""
 
 
 class Refusal(_Message):

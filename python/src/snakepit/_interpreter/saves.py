@@ -181,7 +181,11 @@ class Saves:
         noted = self._stay.costs
         if self._is_too_slow and saved.largest is not None:
             kind, name, size = saved.largest
-            noted.report(seconds, costs.describe(f"the largest {kind}", name, size))
+            text = costs.describe(f"the largest {kind}", name, size)
+            slowest, microseconds = saved.slowest
+            if slowest not in ("", name):
+                text += "; " + costs.describe_slowest(slowest, microseconds / 1e6)
+            noted.report(seconds, text)
         self._is_too_slow = noted.note_checkpoint(seconds, is_patch=saved.patch is not None)
 
     def _next_serial(self) -> int:

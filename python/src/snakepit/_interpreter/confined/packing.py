@@ -13,8 +13,10 @@ import gc
 import importlib
 import io
 import pickle
+import time
 from dataclasses import dataclass, field
 from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -82,6 +84,8 @@ class Packed:
     """An earlier attempt has died."""
     largest: tuple[str, int] = ("", 0)
     """The variable with the largest pickle, and its bytes, if that was asked for."""
+    slowest: tuple[str, int] = ("", 0)
+    """The one that takes longest to pickle, and its microseconds."""
 
 
 def pack(workspace: Workspace, news: News, blame: Blame, *, weighs: bool = False) -> Packed:
@@ -106,7 +110,7 @@ def pack(workspace: Workspace, news: News, blame: Blame, *, weighs: bool = False
         else:
             news.add(News(explanations=[caveats.NOT_SEARCHED]))
         if weighs and blame.begin(_WEIGHING):
-            packed.largest = _largest(dump, items, blame)
+            _weigh(packed, dump, items, blame)
     packed.has_lost_packer = blame.has_met_death()
     if "duckdb" in workspace.imports:
         news.add(News(explanations=[caveats.DEFAULT_CONNECTION]))
@@ -118,13 +122,15 @@ def pack(workspace: Workspace, news: News, blame: Blame, *, weighs: bool = False
     return packed
 
 
-def _largest(dump: Callable[..., None], items: dict[str, Any], blame: Blame) -> tuple[str, int]:
-    sizes = {"": 0}
+def _weigh(packed: Packed, dump: Callable[..., None], items: dict[str, Any], blame: Blame) -> None:
     for name, value in items.items():
         with contextlib.suppress(BaseException):  # a variable's own code may raise anything
+            began = time.thread_time_ns()
             alone = _dumped(dump, {name: value}, blame)
-            sizes[name] = sum(memoryview(part).nbytes for part in (*alone.pieces, *alone.buffers))
-    return max(sizes.items(), key=lambda item: item[1])
+            microseconds = (time.thread_time_ns() - began) // 1000
+            size = sum(memoryview(part).nbytes for part in (*alone.pieces, *alone.buffers))
+            packed.largest = max(packed.largest, (name, size), key=itemgetter(1))
+            packed.slowest = max(packed.slowest, (name, microseconds), key=itemgetter(1))
 
 
 def _is_closed(value: Any) -> bool:

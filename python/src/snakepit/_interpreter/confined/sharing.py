@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import objects, paths, views
 from snakepit._interpreter.confined.imported import class_of
+from snakepit._sessions.memory import overlaps
 from snakepit._sessions.memory.image import Allocation
 
 if TYPE_CHECKING:
@@ -124,14 +125,14 @@ def _spans_of(value: Any) -> list[_Span]:
     if issubclass(kind, class_of("pandas.core.generic", "NDFrame")):
         return _spans_of_frame(value)
     if issubclass(kind, class_of("pandas.api.extensions", "ExtensionArray")):
-        return [_span_of(array, value, may_map=True) for array in views.arrays_in(value)]
+        return [_span_of(array, value, may_map=True) for array in overlaps.arrays_in(value)]
     return []
 
 
 def _spans_of_array(array: Any) -> list[_Span]:
     spans = [_span_of(array, views.whole_of(array), may_map=True)]
     if issubclass(type(array), class_of("numpy.ma", "MaskedArray")):
-        spans += [_span_of(mask, array) for mask in views.arrays_in(vars(array).get("_mask"))]
+        spans += [_span_of(mask, array) for mask in overlaps.arrays_in(vars(array).get("_mask"))]
     return spans
 
 
@@ -141,7 +142,7 @@ def _spans_of_frame(frame: Any) -> list[_Span]:
     copies_on_write = not has_option or pandas.options.mode.copy_on_write is True
     owner = _COPY_ON_WRITE if copies_on_write else frame
     blocks = frame._mgr.blocks  # noqa: SLF001
-    arrays = [array for block in blocks for array in views.arrays_in(block.values)]
+    arrays = [array for block in blocks for array in overlaps.arrays_in(block.values)]
     return [_span_of(array, owner, may_map=not array.flags.writeable) for array in arrays]
 
 
@@ -149,7 +150,7 @@ def _span_of(array: Any, owner: object, *, may_map: bool = False) -> _Span:
     """Takes with may_map an array that maps its file again if `paths` can do that."""
     ndarray = sys.modules["numpy"].ndarray
     plain = ndarray.view(array, ndarray)  # no code of a subclass runs
-    start, end = views.bounds_of(plain) if plain.size else (0, 0)
+    start, end = overlaps.bounds_of(plain) if plain.size else (0, 0)
     loses_file = _is_over_mapping(array) and not (may_map and paths.reduce(array))
     return _Span(start, end, id(owner), plain.flags.writeable, loses_file)
 

@@ -61,6 +61,7 @@ class ToStore:
             is_unread=taken.is_unread,
             has_lost_packer=packed.has_lost_packer,
             largest=self._largest(packed) if request.names_largest else None,
+            slowest=(cut(packed.slowest[0], 256), packed.slowest[1]),
         )
 
     def _opened_store(self) -> checkpoints.Store:

@@ -9,15 +9,12 @@ byte-swapped times. A frame, a series or an index shares its values with nothing
 
 from __future__ import annotations
 
-import gc
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from snakepit._interpreter.confined import attributes, objects, paths
 from snakepit._interpreter.confined.imported import class_of
 from snakepit._sessions.memory import picklers, tables
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+from snakepit._sessions.memory.overlaps import arrays_in, bounds_of
 
 _of_pandas: Final[dict[int, object]] = {}  # it keeps each array alive, and so its id
 _mixed_axes: Final[dict[int, tuple[object, bool]]] = {}  # each with whether its labels are constant
@@ -43,13 +40,6 @@ def whole_of(array: Any) -> Any:
         case (paths.view_of, (whole, *_)):
             return whole
     return array
-
-
-def bounds_of(array: Any) -> tuple[int, int]:
-    """Gives the address of the first byte of an array that isn't empty, and that after its last."""
-    spans = [(size - 1) * stride for size, stride in zip(array.shape, array.strides, strict=True)]
-    first = array.ctypes.data + sum(span for span in spans if span < 0)
-    return first, first + sum(map(abs, spans)) + array.itemsize
 
 
 def _reduce_shared(array: Any) -> tuple[Any, ...] | None:
@@ -104,19 +94,6 @@ def _axis_to_pickle(own: Any, copy: Any) -> Any:
 
 def _set_apart(values: object) -> None:
     _of_pandas.update({id(array): array for array in arrays_in(values)})
-
-
-def arrays_in(values: object) -> Iterator[Any]:
-    """Gives an array, or those that an extension array of pandas consists of."""
-    extension = class_of("pandas.api.extensions", "ExtensionArray")
-    waiting, seen = [values], set()
-    while waiting:
-        found = waiting.pop()
-        if issubclass(type(found), class_of("numpy", "ndarray")):
-            yield found
-        elif issubclass(type(found), (dict, extension)) and id(found) not in seen:
-            seen.add(id(found))
-            waiting += gc.get_referents(found)
 
 
 def _reduce_view(view: Any) -> tuple[Any, ...] | None:

@@ -58,11 +58,21 @@ class Costs:
 
 
 def largest_key(memory: dict[Any, Any], check: Callable[[], None]) -> str:
-    """Names the key whose value has the largest pickle."""
-    sizes = {key: found.size + found.buffers for key, found in survey(memory, check).items()}
+    """Names the key whose value is largest, and the one that takes longest to pickle."""
+    found = survey(memory, check)
+    sizes = {key: measure.size + measure.buffers for key, measure in found.items()}
     largest = max(sizes, key=sizes.__getitem__, default=None)
     what = "the largest key of the session's memory"
-    return describe(what, failures.name_of(largest), sizes.get(largest, 0))
+    text = describe(what, failures.name_of(largest), sizes.get(largest, 0))
+    slowest = max(found, key=lambda key: found[key].seconds, default=None)
+    if slowest is largest:
+        return text
+    return f"{text}; {describe_slowest(failures.name_of(slowest), found[slowest].seconds)}"
+
+
+def describe_slowest(name: str, seconds: float) -> str:
+    """Says what takes longest to pickle, which a large array doesn't."""
+    return f"{name[:256]!r} takes longest to pickle, {seconds * 1e3:.0f} ms"
 
 
 def describe(what: str, name: str, size: int) -> str:

@@ -6,6 +6,7 @@ number. So a value that grows changes the bytes of all later values. The keys th
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import xxhash
@@ -30,6 +31,7 @@ class Measure(NamedTuple):
     digest: int
     buffers: int
     """The bytes of those."""
+    seconds: float
 
 
 class _Measurer:
@@ -53,12 +55,13 @@ def survey(memory: dict[Any, Any], check: Callable[[], None]) -> dict[Any, Measu
     """Pickles each key alone. It leaves out those that fail, which their checkpoint reports."""
     dump, found = picklers.dumper(memory), {}
     for key, value in dict(memory).items():
-        sink = _Measurer(check)
+        sink, began = _Measurer(check), time.thread_time()
         try:
             dump({key: value}, sink)
         except Exception:  # noqa: BLE001, S112  a value's own code may raise anything
             continue
-        found[key] = Measure(sink.size, sink.digest.intdigest(), sink.buffers)
+        seconds = time.thread_time() - began
+        found[key] = Measure(sink.size, sink.digest.intdigest(), sink.buffers, seconds)
     return found
 
 
@@ -88,17 +91,20 @@ class KeyOrder:
         """Goes on with the order of a checkpoint that was loaded."""
         self.ranks = {keys[i]: rank for rank, i in enumerate(places) if i < len(keys)}
 
-    def learn(self, memory: dict[Any, Any], check: Callable[[], None]) -> None:
+    def learn(self, memory: dict[Any, Any], check: Callable[[], None]) -> bool:
         """Puts the keys first that are as they were, and the larger ones first among equals.
 
-        It pickles the memory once more, so it pauses for twice as long each time.
+        Tells whether the order has changed. It pickles the memory once more, so it pauses for twice
+        as long each time.
         """
         if self._skips or not 1 < len(memory) <= _MAX_KEYS:
             self._skips = max(self._skips - 1, 0)
-            return
+            return False
+        before = self.places(memory)
         last, now = self._last, survey(memory, check)
         has_changed = {key: key not in last or last[key].digest != now[key].digest for key in now}
         order = sorted(now, key=lambda key: (has_changed[key], -now[key].size))
         if last:
             self._skips = self._pause = 2 * self._pause + 1
         self.ranks, self._last = {key: rank for rank, key in enumerate(order)}, now
+        return self.places(memory) != before

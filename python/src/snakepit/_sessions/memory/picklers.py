@@ -35,6 +35,7 @@ from snakepit._values.annotations import make_readable
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from snakepit._sessions.memory.overlaps import Overlaps
     from snakepit._sessions.pickling.pickler import Sink
 
 _REDUCE: Final = operator.methodcaller("__reduce_ex__", 5)
@@ -43,9 +44,15 @@ _REDUCE: Final = operator.methodcaller("__reduce_ex__", 5)
 class _Reducers(dict[type, Any]):
     """A pickler's dispatch table. It looks at each further class once."""
 
-    def __init__(self, known: Mapping[type, Any], meet: Callable[[type], None] | None) -> None:
+    def __init__(
+        self,
+        known: Mapping[type, Any],
+        meet: Callable[[type], None] | None,
+        overlaps: Overlaps | None,
+    ) -> None:
         super().__init__(known)
         self._meet = meet
+        self._overlaps = overlaps
         self.found: list[type] = []
         """The further classes that the present pickle has objects of."""
 
@@ -59,6 +66,8 @@ class _Reducers(dict[type, Any]):
         if self._meet is not None:
             self._meet(kind)
         self[kind] = tensors.reducer_of(kind) or reducer_of(kind)
+        if self._overlaps is not None:
+            self[kind] = self._overlaps.reducer_of(kind, self[kind])
         if not ofworker.is_of_adapter(kind):  # no pickle names that class
             self.found.append(kind)
         return self[kind]
@@ -182,12 +191,13 @@ def dumper(
     stand_in: Callable[[object], object] | None = None,
     with_shapes: bool = False,
     meet: Callable[[type], None] | None = None,
+    overlaps: Overlaps | None = None,
 ) -> Callable[[dict[Any, Any], Sink], None]:
     """Makes a function that pickles some items of a memory. Pickler explains most arguments.
 
     meet gets each class before the first of its objects is reduced.
     """
-    reducers = _Reducers({**cloud.REDUCERS, **copies.reducers()}, meet)
+    reducers = _Reducers({**cloud.REDUCERS, **copies.reducers()}, meet, overlaps)
     reducers.pop(io.TextIOWrapper, None)  # cloudpickle would turn an open file into a StringIO
     reducers.pop(memoryview, None)  # and a view into bytes
 

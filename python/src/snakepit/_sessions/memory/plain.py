@@ -15,6 +15,7 @@ from typing_extensions import override
 from snakepit._sessions.memory.memory import Memory
 
 if TYPE_CHECKING:
+    from snakepit._sessions.memory.overlaps import Overlaps
     from snakepit._sessions.pickling.pickler import Sink
 
 _NAMED: Final = (type, FunctionType, BuiltinFunctionType)
@@ -34,6 +35,7 @@ class Arranged:
 
 class _Pickler(pickle.Pickler):
     memory: Memory
+    overlaps: Overlaps
 
     @override
     def reducer_override(self, value: Any, /) -> Any:
@@ -42,18 +44,21 @@ class _Pickler(pickle.Pickler):
             return Memory, ()
         if value is Memory or value is dict or type(value) is Arranged:
             return NotImplemented
+        if type(value) is getattr(sys.modules.get("numpy"), "ndarray", None):
+            self.overlaps.note(value)
+            return NotImplemented
         if _is_of_array(value):
             return NotImplemented
         raise pickle.PicklingError
 
 
 def _is_of_array(value: Any) -> bool:
-    """Tells an array, its dtype, and the classes and functions that their pickles name."""
+    """Tells an array's dtype, and the classes and functions that their pickles name."""
     numpy = sys.modules.get("numpy")
     if numpy is None:
         return False
     kind = type(value)
-    if kind is numpy.ndarray or value is numpy.dtype:
+    if value is numpy.dtype:
         return True
     is_named = kind in _NAMED
     if not is_named and not issubclass(kind, numpy.dtype):
@@ -61,10 +66,10 @@ def _is_of_array(value: Any) -> bool:
     return str((value if is_named else kind).__module__).partition(".")[0] == "numpy"
 
 
-def dump(memory: Memory, items: dict[Any, Any] | Arranged, sink: Sink) -> bool:
+def dump(memory: Memory, items: dict[Any, Any] | Arranged, sink: Sink, overlaps: Overlaps) -> bool:
     """Does what picklers.dumper's function does; False if there is a value of another type."""
     pickler = _Pickler(sink, 5, buffer_callback=sink.take_buffer)
-    pickler.memory = memory
+    pickler.memory, pickler.overlaps = memory, overlaps
     try:
         pickler.dump((memory, items))
     except Exception:  # noqa: BLE001  the other pickler knows what a failure means

@@ -96,10 +96,11 @@ def _save_in_place(
         taken = tracker.patch(cut, terms.base, stay.max_patch, store.check)
         if taken is None:
             connect()
-            has_moved = _has_much_new_pickle(tracker.baseline, cut)
+            has_moved = stay.max_patch and _has_much_new_pickle(tracker.baseline, cut)
+            if has_moved and stay.key_order.learn(stay.memory, store.check):
+                pickled = snapshot.take(stay, store.check)  # else the next call would store it all
+                cut = tracker.cut(pickled, store.check, reads_all=terms.reads_all)
             taken = tracker.upload(cut, store)
-            if has_moved and stay.max_patch:
-                stay.key_order.learn(stay.memory, store.check)
     except errors.Error as e:
         stay.freezes_due = _FREEZES if e.reason == "worker_busy" else 0
         raise

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 import time
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from msgspec import UNSET
@@ -16,6 +17,7 @@ from snakepit._sessions.memory.layout import (
     is_payload,
 )
 from snakepit._sessions.memory.loss import MAX_KEYS, MemoryLoss, combined
+from snakepit._sessions.memory.overlaps import Overlaps
 from snakepit._sessions.memory.pickled import LeftOut, Snapshot
 from snakepit._sessions.pickling import failures
 
@@ -52,10 +54,16 @@ def take(
     end = None if budget is None else time.thread_time() + budget
     items = dict(stay.memory)
     left_out: list[LeftOut] = []
-    sink = _Parts(check, end)
-    stay.is_plain = stay.is_plain and plain.dump(stay.memory, stay.key_order.arranged(items), sink)
+    new_sink, overlaps = partial(_Parts, check, end), Overlaps()
+    sink = new_sink()
+    if stay.is_plain:
+        stay.is_plain = plain.dump(stay.memory, stay.key_order.arranged(items), sink, overlaps)
     if not stay.is_plain:
-        sink, left_out = _dump_what_can_be(stay, items, lambda: _Parts(check, end), meet)
+        overlaps = Overlaps()
+        sink, left_out = _dump_what_can_be(stay, items, new_sink, meet, overlaps)
+    if overlaps.find():
+        sink, more = _dump_what_can_be(stay, items, new_sink, meet, overlaps)
+        left_out += more
     keys = tuple(left.key for left in left_out[:MAX_KEYS])
     loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
     taken = sink.snapshot(loss, left_out, stay.newly_saved or stay.saved)
@@ -70,9 +78,10 @@ def _dump_what_can_be(
     items: dict[Any, Any],
     new_sink: Callable[[], _Parts],
     meet: Callable[[type], None] | None,
+    overlaps: Overlaps,
 ) -> tuple[_Parts, list[LeftOut]]:
     """Pickles items, after it has removed those that fail."""
-    dump = picklers.dumper(stay.memory, with_shapes=True, meet=meet)
+    dump = picklers.dumper(stay.memory, with_shapes=True, meet=meet, overlaps=overlaps)
     left_out: list[LeftOut] = []
     while True:
         sink = new_sink()

@@ -1,14 +1,17 @@
-"""Pickles a large tensor of torch without a copy. Its own pickle has one, made by torch.save."""
+"""Pickles tensors of torch without a copy, and a storage that several share once.
+
+Their own pickles have a copy for each, made by torch.save.
+"""
 
 from __future__ import annotations
 
 import ctypes
 import pickle
 import sys
+from functools import partial
 from operator import methodcaller
 from typing import TYPE_CHECKING, Any
 
-from snakepit._sessions.memory.layout import MIN_PART
 from snakepit._sessions.pickling.deferred import Call
 
 if TYPE_CHECKING:
@@ -16,23 +19,27 @@ if TYPE_CHECKING:
 
 
 def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
-    """Gives None for any class but Tensor itself. A Parameter's pickle has such a tensor."""
-    return _reduce if kind is getattr(sys.modules.get("torch"), "Tensor", None) else None
+    """Gives a reducer for one pickle, and only for Tensor itself. A Parameter's has a tensor."""
+    is_tensor = kind is getattr(sys.modules.get("torch"), "Tensor", None)
+    return partial(_reduce, {}) if is_tensor else None
 
 
-def _reduce(tensor: Any) -> Any:
+def _reduce(storages: dict[tuple[int, int], Call], tensor: Any) -> Any:
     """Names only torch's public functions, so that each SDK loads the pickle."""
     torch = sys.modules["torch"]
-    if not _is_plain(tensor, torch) or tensor.untyped_storage().nbytes() < MIN_PART:
+    if not _is_plain(tensor, torch):
         return tensor.__reduce_ex__(5)
     storage = tensor.untyped_storage()
-    # tensor.numpy() would keep the tensor from ever being resized.
-    data: Any = (ctypes.c_char * storage.nbytes()).from_address(storage.data_ptr())
-    data.owner = storage
-    copy = methodcaller("from_buffer", pickle.PickleBuffer(data), dtype=torch.uint8)
+    address, size = key = storage.data_ptr(), storage.nbytes()
+    if key not in storages:
+        # tensor.numpy() would keep the tensor from ever being resized.
+        data: Any = (ctypes.c_char * size).from_address(address)
+        data.owner = storage
+        copy = methodcaller("from_buffer", pickle.PickleBuffer(data), dtype=torch.uint8)
+        storages[key] = Call(copy, torch.UntypedStorage)
     place = tensor.storage_offset(), tuple(tensor.size()), tensor.stride()
     empty = Call(methodcaller("empty", 0, dtype=tensor.dtype, device="cpu"), torch)
-    return methodcaller("set_", Call(copy, torch.UntypedStorage), *place), (empty,)
+    return methodcaller("set_", storages[key], *place), (empty,)
 
 
 def _is_plain(tensor: Any, torch: Any) -> bool:
