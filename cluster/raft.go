@@ -112,13 +112,24 @@ func (n *Node) catchUp(ctx context.Context) error {
 	case <-ctx.Done():
 		return notWrittenError(ctx)
 	}
-	if _, err := n.proposer.propose(ctx, fsm.RaiseGeneration(n.disk.identity.Generation)); err != nil {
+	if err := n.proposeFirst(ctx); err != nil {
 		return err
 	}
 	if err := n.raiseLevel(ctx, n.raft.CurrentTerm()); err != nil {
 		return err
 	}
 	return n.disk.noteGeneration(n.machine.Generation())
+}
+
+// proposeFirst waits for as long as ctx lasts. Raft takes no entry while it writes the first of its term, and a disk
+// is often busy when its machine starts.
+func (n *Node) proposeFirst(ctx context.Context) error {
+	for {
+		_, err := n.proposer.propose(ctx, fsm.RaiseGeneration(n.disk.identity.Generation))
+		if errdefs.ReasonOf(err) != errdefs.NoQuorum || n.failure() != nil {
+			return err
+		}
+	}
 }
 
 // checkMembers makes sure that the log belongs to this node alone.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
@@ -130,6 +131,21 @@ func TestLeaderWhoseDiskLagsGivesWayOnlyToAFasterMajority(t *testing.T) {
 		r.staysUp(2 * time.Second)
 		if now := r.leader(); now == first || now == "" {
 			r.Errorf("the leader is %q", now)
+		}
+	})
+}
+
+func TestSoleHostStartsOnADiskThatIsBusy(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		place := newMemory()
+		stallable(place).slow(5 * time.Second)
+		n, err := Open(t.Context(), Config{openDisk: place.open})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := n.Close(); err != nil {
+			t.Error(err)
 		}
 	})
 }
