@@ -177,7 +177,8 @@ MEMORY_KEEPS = [
     ),
     Kept(
         "arrays of numpy that share bytes, such as an array and its slice",
-        "They go on sharing them. The rest of their base isn't stored.",
+        "They go on sharing them, and what lies between their items is stored too. If that is more "
+        "than 1 MiB and more than they have, as for two views of one column, they are copies.",
         "a = np.zeros((4, 4)); big = np.zeros(1 << 20)\n"
         "x = [a, a[::-1, 1], np.broadcast_to(a[0], (2, 4)), big[:3], big[1:4]]",
         "x[0].fill(1) or x[3].fill(2) or [x[1].sum(), x[2].sum(), x[4].sum()] == [4, 8, 4]"

@@ -171,6 +171,17 @@ def test_views_that_share_no_byte_leave_their_base_out():
     assert len(Session(x=matrix[:, 0], y=matrix[:, 1], row=np.zeros(10**6)[:5]).stored) < 20_000
 
 
+def test_views_of_few_columns_leave_their_matrix_out():
+    matrix = np.zeros((1000, 1000))
+    assert len(Session(column=matrix[:, 0], recent=matrix[-10:, 0]).stored) < 20_000
+    assert len(Session(columns=[matrix[:, i] for i in range(40)]).stored) < 400_000
+
+
+def test_view_of_a_wider_type_stays_aligned():
+    array = np.zeros(100, np.uint8)
+    assert Session(rest=array[1:], wide=array[8:88].view("f8")).load()["wide"].flags.aligned
+
+
 def test_frames_stay_apart_beside_arrays_that_share_their_bytes():
     array = np.zeros((4, 2))
     frame = pd.DataFrame(array, index=[5, 6, 7, 8], copy=False)

@@ -20,6 +20,9 @@ if TYPE_CHECKING:
 # More arrays whose bounds overlap count as sharing bytes, without a look at each pair.
 _MAX_COMPARED: Final = 32
 _MAX_WORK: Final = 1000  # of numpy for one pair, after which that counts as sharing
+# Arrays that have more bytes between their items, and more than of their own, come back as copies.
+# Two views of one column would else store its whole matrix.
+_MAX_GAPS: Final = 1 << 20
 
 
 class _Span(NamedTuple):
@@ -45,7 +48,7 @@ class Overlaps:
         """Ends the first pickle, and tells whether a second one is needed."""
         for arrays in self._by_owner.values():
             if len(arrays) > 1:
-                self._shared += map(_bytes_of, filter(_share_bytes, _groups_of(arrays)))
+                self._shared += [_bytes_of(g) for g in _groups_of(arrays) if _is_kept_together(g)]
         self._shared.sort(key=attrgetter("start"))
         self._apart.update({id(span.array): span.array for span in self._shared})
         return bool(self._shared)
@@ -75,10 +78,11 @@ class Overlaps:
         if not self._shared:
             self.note(array)
         elif id(array) not in self._apart and _is_of_bytes(array):
-            start, end = bounds_of(array)
+            address = array.ctypes.data
+            start, end = _bounds_at(array, address)
             span = self._shared[bisect_right(self._shared, start, key=attrgetter("start")) - 1]
             if span.start <= start and end <= span.end:
-                return _reduce_view(array, span)
+                return _reduce_view(array, span, address)
         return array.__reduce_ex__(5)
 
 
@@ -112,6 +116,14 @@ def _groups_of(arrays: list[Any]) -> Iterator[list[_Span]]:
     yield group
 
 
+def _is_kept_together(group: list[_Span]) -> bool:
+    if len(group) <= 1:
+        return False
+    own = sum(span.array.nbytes for span in group)
+    gaps = max(span.end for span in group) - group[0].start - own
+    return gaps <= max(own, _MAX_GAPS) and _share_bytes(group)
+
+
 def _share_bytes(group: list[_Span]) -> bool:
     """Tells whether a write to one array shows in another. Two columns of a matrix share none."""
     arrays = [span.array for span in group]
@@ -125,13 +137,14 @@ def _share_bytes(group: list[_Span]) -> bool:
 def _bytes_of(group: list[_Span]) -> _Span:
     """Gives an array of the bytes that a group covers. The rest of their base isn't stored."""
     start, end = group[0].start, max(span.end for span in group)
+    start -= start % max(span.array.dtype.alignment for span in group)
     data: Any = (ctypes.c_char * (end - start)).from_address(start)
     data.owner = group[0].array
     return _Span(start, end, sys.modules["numpy"].frombuffer(data, "uint8"))
 
 
-def _reduce_view(view: Any, span: _Span) -> tuple[Any, ...]:
-    arguments = view.shape, view.dtype, span.array, view.ctypes.data - span.start, view.strides
+def _reduce_view(view: Any, span: _Span, address: int) -> tuple[Any, ...]:
+    arguments = view.shape, view.dtype, span.array, address - span.start, view.strides
     if view.flags.writeable:
         return type(view), arguments
     return type(view), arguments, False, None, None, type(view).setflags
@@ -139,8 +152,14 @@ def _reduce_view(view: Any, span: _Span) -> tuple[Any, ...]:
 
 def bounds_of(array: Any) -> tuple[int, int]:
     """Gives the address of the first byte of an array that isn't empty, and that after its last."""
+    return _bounds_at(array, array.ctypes.data)
+
+
+def _bounds_at(array: Any, address: int) -> tuple[int, int]:
+    if array.flags.forc:
+        return address, address + array.nbytes
     spans = [(size - 1) * stride for size, stride in zip(array.shape, array.strides, strict=True)]
-    first = array.ctypes.data + sum(span for span in spans if span < 0)
+    first = address + sum(span for span in spans if span < 0)
     return first, first + sum(map(abs, spans)) + array.itemsize
 
 
