@@ -69,3 +69,28 @@ def test_tensors_go_on_sharing_a_storage(size):
         memory = tools.memory("ann")
     memory["view"][0] = 1
     assert [memory[key].sum() for key in ("whole", "other")] == [1, 0]
+
+
+LEAVES = {
+    "tensor": lambda: torch.ones(2, requires_grad=True),
+    "parameter": lambda: torch.nn.Parameter(torch.ones(2)),
+}
+
+
+@tool
+def accumulate(ctx: Context, name: str) -> list[float]:
+    memory = ctx.session.memory
+    if not memory:
+        leaf = LEAVES[name]()
+        memory.update(leaf=leaf, detached=leaf.detach().zero_())
+    memory["leaf"].sum().backward()
+    memory["detached"] += 1
+    return [float(memory["leaf"].grad[0]), float(memory["leaf"].detach()[0])]
+
+
+@pytest.mark.parametrize("name", LEAVES)
+def test_gradients_add_up_across_a_restore(name):
+    with Harness(accumulate, session="ann") as tools:
+        assert tools.call("accumulate", name=name) == [1, 1]
+        tools.kill_worker()
+        assert tools.call("accumulate", name=name) == [2, 2]

@@ -192,6 +192,13 @@ MEMORY_KEEPS = [
         "not np.shares_memory(x[0], x[1]) and vars(x[2]) is not x[3] and x[4].filename is None",
     ),
     Kept(
+        "an array over the bytes of a frame, an index, a tensor or a `bytearray`",
+        "It's a copy. Tensors keep their gradients, and the storages that they share.",
+        "b = bytearray(4); a = np.zeros(4); import pandas as pd\n"
+        "x = [b, np.frombuffer(b, 'u1'), a, pd.Series(a, copy=False)]",
+        "x[1].fill(1) or x[2].fill(1) or not any(x[0]) and not x[3].any()",
+    ),
+    Kept(
         "a large array",
         "It doesn't own its buffer, so `resize` in place raises. A read-only one stays so.",
         "x = [np.zeros(1 << 17), np.zeros(1 << 17)]; x[1].flags.writeable = False",

@@ -9,12 +9,12 @@ import itertools
 import mmap
 import sys
 import types
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import objects, paths, views
 from snakepit._interpreter.confined.imported import class_of
-from snakepit._sessions.memory import overlaps
+from snakepit._sessions.memory import overlaps, tensors
 from snakepit._sessions.memory.image import Allocation
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ class _Span:
     start: int
     end: int
     owner: int
-    """The id of the object whose memory this will be after a restore."""
+    """The id of the object, or the address of the storage, whose memory it has after a restore."""
     is_writable: bool = False
     loses_file: bool = False
     """It's in a mapping now, and will be a copy."""
@@ -118,7 +118,8 @@ def _spans_of(value: Any) -> list[_Span]:
     if kind is bytearray or kind is class_of("array", "array"):
         return [_span_of(numpy.frombuffer(value, "u1"), value)]
     if issubclass(kind, class_of("torch", "Tensor")):
-        return [_span_of(value.detach().numpy(), value)]
+        span, storage = _span_of(value.detach().numpy(), value), value.untyped_storage().data_ptr()
+        return [replace(span, owner=storage) if tensors.keeps_storage(value) else span]
     if issubclass(kind, class_of("pyarrow.lib", "Array")):
         buffers = [buffer for buffer in value.buffers() if buffer is not None]
         return [_Span(b.address, b.address + b.size, id(value)) for b in buffers]
