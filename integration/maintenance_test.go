@@ -138,7 +138,7 @@ func TestDrainWaitsForAKeyThatNoCheckpointHas(t *testing.T) {
 	hold := func(lock string) string { return f.on(m, "call", "hold", "lock="+lock, "--session", "ann").stdout }
 	hold("true")
 	f.await("the status tells of the key", func() bool { return f.status(m).Memory.Unsaved == 1 })
-	if o := f.on(m, "cluster", "drain", m.name); o.code == 0 || !strings.Contains(o.stderr, `"ann" has keys that can't be pickled`) {
+	if o := f.on(m, "cluster", "drain", m.name); o.code == 0 || !strings.Contains(o.stderr, "a session has keys that can't be pickled") {
 		t.Errorf("the drain: %+v", o)
 	}
 	hold("false")

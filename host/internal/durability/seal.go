@@ -70,7 +70,9 @@ func (k *Keeper) checkKeys(s Session) error {
 		return nil
 	}
 	const text = "session %q has keys that can't be pickled; delete them, or drop them with `snakepit sessions move`: %s"
-	return errdefs.New(errdefs.InvalidResult, text, s.ID(), describeLeftOut(d.keysLeftOut()))
+	e := errdefs.New(errdefs.InvalidResult, text, s.ID(), describeLeftOut(d.keysLeftOut()))
+	e.Public = "a session has keys that can't be pickled; delete them, or drop them with `snakepit sessions move`"
+	return e
 }
 
 // dictOfSession returns the dict of s, or nil. Unlike dictOf, it ignores a dict of an earlier session with the same id.
