@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -128,27 +127,30 @@ func TestOldPatchesLeaveTheRegistry(t *testing.T) {
 	t.Parallel()
 	const sessions, size = 700, 30_000 // Together that is more than half of what a node's patches may take.
 	h := newPlace(t).diaryHost(t, "orphan_grace=0")
-	forAll := func(do func(d diarist) error) {
+	forAll := func(do func(d diarist, size int) error) {
 		t.Helper()
 		var callers errgroup.Group
 		callers.SetLimit(8)
 		for i := range sessions {
-			callers.Go(func() error { return do(h.session(t, fmt.Sprint("s", i))) })
+			callers.Go(func() error { return do(h.session(t, fmt.Sprint("s", i)), size+i) }) // Equal memories would share a chunk.
 		}
 		if err := callers.Wait(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, size := range []int{1, size} {
-		forAll(func(d diarist) error { return d.try("fill_with_text", map[string]any{"size": size}) })
-	}
+	forAll(func(d diarist, _ int) error { return d.try("fill_with_text", map[string]any{"size": 1}) })
+	forAll(func(d diarist, size int) error { return d.try("fill_with_text", map[string]any{"size": size}) })
 	eventually(t, "the store gets no folded patches", func() bool {
-		journal, _ := os.ReadFile(filepath.Join(h.dataDir(), "memory", "journal"))
-		return bytes.Count(journal, []byte(strings.Repeat("x", size))) >= sessions/4
+		var stored int64
+		for _, path := range append(storedFiles(h.dataDir()), filepath.Join(h.dataDir(), "memory", "journal")) {
+			content, _ := os.ReadFile(path)
+			stored += int64(bytes.Count(content, []byte("x")))
+		}
+		return stored >= sessions/4*size
 	})
 	h.stop(t, syscall.SIGKILL)
 	h.start(t)
-	forAll(func(d diarist) error {
+	forAll(func(d diarist, size int) error {
 		if got := d.read(); !slices.Equal(got.Entries, []int{size}) || got.Loss != nil {
 			return fmt.Errorf("session %s has %+v", d.session, got)
 		}

@@ -178,7 +178,7 @@ func TestSlowSaveHookInAnUpgradeHarmsNoOtherSessionOrPool(t *testing.T) {
 			p.adapter(t, "saving.py")
 			file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
 			configure := func(value string) {
-				text := door + "save_timeout: 2s\ncancel_grace: 20s\npool_size: 1\n" +
+				text := door + "save_timeout: 2s\nshutdown_timeout: 10s\ncancel_grace: 20s\npool_size: 1\n" +
 					"pools:\n  changed: {adapter: carrying.py, env: {Q: " + value + "}}\n  same: {adapter: saving.py}\n"
 				if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 					t.Fatal(err)
@@ -518,7 +518,7 @@ func TestMemoryHasALossUnlessACheckpointHasItsLastHooks(t *testing.T) {
 			rewrite(t, adapter, c.hook, c.code)
 			set := knobs("slots="+c.slots, "move_without_save=true")
 			if c.code == slowStop {
-				set = append(set, knobs("save_timeout=500ms", "cancel_grace=20s")...)
+				set = append(set, knobs("save_timeout=500ms", "cancel_grace=20s", "shutdown_timeout=10s")...)
 			}
 			caller := dial(t, p.serve(t, adapter, append(set, "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))...))
 			sessions := []string{"ann", "bob"}

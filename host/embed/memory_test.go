@@ -5,6 +5,7 @@ package embed_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
@@ -82,7 +83,8 @@ func TestPrivateHostCopiesASessionWithItsMemory(t *testing.T) {
 func TestNodeThatLeavesTakesNoLastCopyOfMemoryAlong(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	source := write(t, remembering)
+	// The session's record would hold a small memory, and no node would need files of it.
+	source := write(t, strings.Replace(remembering, "        return", "        ctx.session.memory.setdefault('pad', bytes(100_000))\n        return", 1))
 	first := startNode(t, source)
 	wantCount(t, first, 1)
 	second := startNode(t, source, first)

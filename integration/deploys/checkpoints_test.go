@@ -193,8 +193,11 @@ func TestDamagedCheckpointIsCountedAndHoldsUpNoDeploy(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	n := s.host("n1", "--set=await_deploy=true")
-	n.want("deploy "+s.shop("one", "Line", ""), "exit 0")
+	// The session's record would hold a small checkpoint, which then has no chunk.
+	const pad = "\n    @tool\n    def pad(self, ctx: Context) -> None:\n        ctx.session.memory['pad'] = os.urandom(100_000)\n"
+	n.want("deploy "+s.shop("one", "Line", pad), "exit 0")
 	n.want("call add --session ann", "1 of Line")
+	n.want("call pad --session ann", "exit 0")
 	n.stop()
 	for _, chunk := range s.glob("n1/memory/chunks/*") {
 		s.check(os.WriteFile(chunk, []byte("damaged"), 0o600))
