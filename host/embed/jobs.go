@@ -20,13 +20,16 @@ import (
 // diskReserve is the room that new jobs leave to the registry, and to the outcomes of stored jobs.
 const diskReserve = 32 << 20
 
+// jobsFormatLevel is the level of the registry's rules whose nodes read format 2 of the jobs.
+const jobsFormatLevel = 7
+
 func (h *Host) newStoredJobs() *storedjobs.Layer {
 	k := h.set.host
 	cfg := storedjobs.Config{
 		Engine: h.engine, Driver: h.cfg.Jobs, IsNode: h.node != nil, Issuer: k.JWTIssuer, Timeout: k.StreamTimeout,
 		Store: jobstore.Config{
 			URL: k.JobDatabase, Path: h.dirs.InData(jobstore.File), TTL: k.JobTTL, MaxJobs: int64(k.MaxJobs), MaxBytes: k.MaxJobBytes,
-			Log: h.logger.Named("jobs"),
+			Log: h.logger.Named("jobs"), AllNodesAreCurrent: func() bool { return h.node == nil || h.registry.Overview().Level >= jobsFormatLevel },
 		},
 		Owner:    func() string { return h.registry.Overview().Cluster },
 		MayStart: h.mayStartJobs, Token: h.tokenNamed, CheckRoom: h.checkRoomForJob, Audit: h.auditJobs,

@@ -2,7 +2,7 @@
 //
 //	sp, err := embed.Start(ctx, embed.Config{File: "snakepit.yaml", Jobs: postgres.Driver()})
 //
-// With [SubmitTx], any Go program submits a job in a transaction of its own. The package brings River and pgx into the
+// With [SubmitTx], any Go program submits a job in a transaction of its own. The package brings pgx into the
 // program, which host/embed and host/client alone don't.
 //
 // This package is for programs that use Snakepit.

@@ -3,16 +3,16 @@ package postgres
 import (
 	"cmp"
 	"context"
-	"errors"
+	"maps"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
-	"github.com/riverqueue/river/riverdriver/riverdatabasesql"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
-	"github.com/snakepit-go/snakepit/internal/riverstore"
+	"github.com/snakepit-go/snakepit/internal/jobstore/sqlstore"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -20,7 +20,6 @@ const (
 	// connections is the size of each of a node's two pools. Readers can't keep a write waiting.
 	connections    = 4
 	connectTimeout = 5 * time.Second
-	codeDiskFull   = "53100"
 )
 
 // Driver returns the value for embed.Config.Jobs.
@@ -29,7 +28,7 @@ func Driver() jobstore.Driver { return driver{} }
 type driver struct{}
 
 // Check implements jobstore.Driver.
-func (driver) Check(job jobstore.New) error { return riverstore.Check(job) }
+func (driver) Check(job jobstore.New) error { return sqlstore.Check(job) }
 
 // Open implements jobstore.Driver.
 func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, error) {
@@ -40,24 +39,37 @@ func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, er
 	if err != nil { // Its text may quote the password.
 		return nil, refuseURL("job_database is no URL of PostgreSQL, or names a file that can't be read")
 	}
-	conn.ConnectTimeout = cmp.Or(conn.ConnectTimeout, connectTimeout)
-	conn.RuntimeParams["application_name"] = cmp.Or(conn.RuntimeParams["application_name"], "snakepit")
-	db := riverstore.Database{Writer: stdlib.OpenDB(*conn), Reader: stdlib.OpenDB(*conn), IsShared: true, IsFull: isFull}
+	adjust(conn)
+	db := sqlstore.Database{Writer: stdlib.OpenDB(*conn), Reader: stdlib.OpenDB(*conn), IsShared: true, IsFull: isFull, Cure: cureOf}
 	db.Writer.SetMaxOpenConns(connections)
 	db.Writer.SetMaxIdleConns(connections)
 	db.Reader.SetMaxOpenConns(connections)
 	db.Reader.SetMaxIdleConns(connections)
-	db.River = riverdatabasesql.New(db.Writer)
-	return riverstore.Open(ctx, db, cfg)
+	return sqlstore.Open(ctx, db, cfg)
+}
+
+// adjust lets the connections work with a server as it's found.
+func adjust(conn *pgx.ConnConfig) {
+	conn.ConnectTimeout = cmp.Or(conn.ConnectTimeout, connectTimeout)
+	conn.RuntimeParams["application_name"] = cmp.Or(conn.RuntimeParams["application_name"], "snakepit")
+	// A URL may have settings of pgxpool and of libpq, which pgx would send to the server.
+	maps.DeleteFunc(conn.RuntimeParams, func(name, _ string) bool {
+		return strings.HasPrefix(name, "pool_") || strings.HasPrefix(name, "keepalives")
+	})
+	// Behind a pooler, each transaction may get another session, which lacks the last one's named statements.
+	if conn.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
+		conn.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+	}
+	// After a failover, the name may lead to a replica for a while.
+	if conn.ValidateConnect == nil {
+		conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	}
+	staysOpen := conn.OnPgError
+	conn.OnPgError = func(c *pgconn.PgConn, e *pgconn.PgError) bool { return e.Code != codeReadOnly && staysOpen(c, e) }
 }
 
 func refuseURL(why string) error {
 	e := errdefs.New(errdefs.InvalidConfig, "%s", why)
 	e.Path, e.Hint = "job_database", "set the knob job_database to postgres://USER:PASSWORD@HOST/DATABASE"
 	return e
-}
-
-func isFull(err error) bool {
-	var e *pgconn.PgError
-	return errors.As(err, &e) && e.Code == codeDiskFull
 }

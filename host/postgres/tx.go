@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -8,14 +9,15 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/jobstore/sqlstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
-	"github.com/snakepit-go/snakepit/internal/riverstore"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 // SubmitTx is [snakepit.Submit] in a transaction of the program, so the job exists only if that commits. tx is a *sql.Tx or
-// a pgx.Tx in the database of the host's job_database. Its user needs SELECT on snakepit.store, and INSERT on snakepit.inbox.
+// a pgx.Tx in the database of the host's job_database. Its user needs USAGE on the schema snakepit, SELECT on snakepit.store,
+// and INSERT on snakepit.inbox. The schema is snakepit_jobs if a role was named snakepit when the store was made.
 //
 // The host c checks the job now, and a delay counts from the commit. The returned job can be asked about after the commit. If
 // another job gets its id before that, this one fails with conflict under a longer id, which [snakepit.Jobs] lists.
@@ -43,7 +45,12 @@ func (t inTransaction) Call(ctx context.Context, tool string, in, out any, opts 
 	if err := t.Caller.Call(ctx, tool, request, &prepared, opts...); err != nil {
 		return err
 	}
-	inserted, err := t.insert(ctx, prepared.Key, prepared.Record, prepared.Store)
+	schema := cmp.Or(prepared.Schema, "snakepit")
+	statement := fmt.Sprintf(sqlstore.InsertPrepared, pgx.Identifier{schema}.Sanitize())
+	inserted, err := t.insert(ctx, statement, prepared.Key, prepared.Record, prepared.Store)
+	if codeOf(err) == codeNoRight {
+		return fmt.Errorf("store the job in the transaction, whose role needs USAGE on the schema %[1]s, SELECT on %[1]s.store and INSERT on %[1]s.inbox: %w", schema, err)
+	}
 	if err != nil {
 		return fmt.Errorf("store the job in the transaction, which must be in the database of job_database: %w", err)
 	}
@@ -57,13 +64,13 @@ func (t inTransaction) Call(ctx context.Context, tool string, in, out any, opts 
 	return values.Decode(job, out)
 }
 
-func (t inTransaction) insert(ctx context.Context, args ...any) (rows int64, err error) {
+func (t inTransaction) insert(ctx context.Context, statement string, args ...any) (rows int64, err error) {
 	switch tx := t.tx.(type) {
 	case pgx.Tx:
-		tag, err := tx.Exec(ctx, riverstore.InsertPrepared, args...)
+		tag, err := tx.Exec(ctx, statement, args...)
 		return tag.RowsAffected(), err
 	case *sql.Tx:
-		result, err := tx.ExecContext(ctx, riverstore.InsertPrepared, args...)
+		result, err := tx.ExecContext(ctx, statement, args...)
 		if err != nil {
 			return 0, err
 		}

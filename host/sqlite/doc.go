@@ -2,7 +2,7 @@
 //
 //	sp, err := embed.Start(ctx, embed.Config{Adapter: "tools.py", DataDir: "data", Jobs: sqlite.Driver()})
 //
-// It brings River and modernc.org/sqlite into the program, which host/embed alone doesn't. It needs no cgo. A cluster
+// It brings modernc.org/sqlite into the program, which host/embed alone doesn't. It needs no cgo. A cluster
 // uses host/postgres instead.
 //
 // This package is for programs that use Snakepit.

@@ -10,19 +10,18 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/riverqueue/river/riverdriver/riversqlite"
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
-	"github.com/snakepit-go/snakepit/internal/riverstore"
+	"github.com/snakepit-go/snakepit/internal/jobstore/sqlstore"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const (
 	// With synchronous=NORMAL, a commit in the WAL isn't synced.
-	writerOptions = "_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)&_pragma=journal_size_limit(67108864)"
+	writerOptions = "_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)&_pragma=journal_size_limit(8388608)"
 	readerOptions = "mode=ro&_pragma=busy_timeout(10000)"
 	readers       = 4
 )
@@ -33,7 +32,7 @@ func Driver() jobstore.Driver { return driver{} }
 type driver struct{}
 
 // Check implements jobstore.Driver.
-func (driver) Check(job jobstore.New) error { return riverstore.Check(job) }
+func (driver) Check(job jobstore.New) error { return sqlstore.Check(job) }
 
 // Open implements jobstore.Driver.
 func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, error) {
@@ -59,7 +58,16 @@ func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, er
 	if err != nil {
 		return nil, errors.Join(err, writer.Close())
 	}
-	return riverstore.Open(ctx, riverstore.Database{Writer: writer, Reader: reader, River: riversqlite.New(writer), IsFull: isFull}, cfg)
+	db := sqlstore.Database{Writer: writer, Reader: reader, IsFull: isFull, Cure: func(error) string { return "" }}
+	db.Shrink = func(ctx context.Context) error { return shrink(ctx, writer) }
+	store, err := sqlstore.Open(ctx, db, cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := allowShrinking(ctx, writer); err != nil {
+		cfg.Log.Warn("the store of jobs keeps its room until a start has space for a copy of it", "error", err)
+	}
+	return store, nil
 }
 
 // makeFile gives the store its mode, which SQLite's other files inherit, and lets its folder outlast a power cut.

@@ -28,7 +28,7 @@ func layers() []layer {
 			name: "backends", uses: []string{"wire", "contracts"},
 			folders: []string{
 				"adapters", "cluster", "plugin", "host/backups", "host/boltfile", "host/crashes", "host/s3", "internal/bucket", "internal/memorystore",
-				"host/postgres", "host/sqlite", "internal/riverstore",
+				"host/postgres", "host/sqlite", "internal/jobstore/sqlstore",
 			},
 		},
 		{

@@ -60,12 +60,12 @@ func TestOnlyAProgramThatAsksForS3GetsItsLibrary(t *testing.T) {
 
 func TestOnlyAProgramThatAsksForStoredJobsGetsADatabase(t *testing.T) {
 	t.Parallel()
-	const river, sqlite, pgx = "github.com/riverqueue", "modernc.org", "github.com/jackc"
+	const sqlite, pgx = "modernc.org", "github.com/jackc"
 	for name, want := range map[string][]string{
-		"host/embed": nil, "host/client": nil, "host/sqlite": {river, sqlite}, "host/postgres": {river, pgx}, "cmd/snakepit": {river, sqlite, pgx},
+		"host/embed": nil, "host/client": nil, "host/sqlite": {sqlite}, "host/postgres": {pgx}, "cmd/snakepit": {sqlite, pgx},
 	} {
 		modules := modulesOf(t, name, "")
-		has := slices.DeleteFunc([]string{river, sqlite, pgx}, func(root string) bool {
+		has := slices.DeleteFunc([]string{sqlite, pgx}, func(root string) bool {
 			return !slices.ContainsFunc(modules, func(path string) bool { return within(path, root) })
 		})
 		if !slices.Equal(has, want) {

@@ -3,69 +3,36 @@
 package jobbench_test
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
-	"log/slog"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strconv"
 	"testing"
-	"time"
-
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/riverqueue/river"
-	"github.com/riverqueue/river/riverdriver"
-	"github.com/riverqueue/river/riverdriver/riverpgxv5"
-	"github.com/riverqueue/river/riverdriver/riversqlite"
-	"github.com/riverqueue/river/rivermigrate"
-	_ "modernc.org/sqlite"
 )
 
-type emptyJob struct{ Data string }
-
-func (emptyJob) Kind() string { return "empty" }
-
-// newRiver starts River alone in this process, as durable as a host. It uses SQLite unless it has a URL.
+// newRiver starts the program of testdata/river. It uses SQLite unless it has a URL.
 func newRiver(b *testing.B, url string) runner {
 	b.Helper()
-	if url == "" {
-		db, err := sql.Open("sqlite", "file:"+filepath.Join(b.TempDir(), "river.db")+"?_txlock=immediate&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)")
+	folder := b.TempDir()
+	build := exec.CommandContext(b.Context(), "go", "build", "-C", "testdata/river", "-o", folder, ".")
+	build.Stderr = os.Stderr
+	must(b, build.Run())
+	cmd := exec.CommandContext(context.WithoutCancel(b.Context()), filepath.Join(folder, "river"), strconv.Itoa(submitters), cmp.Or(url, filepath.Join(folder, "river.db")))
+	cmd.Stderr = os.Stderr
+	in, err := cmd.StdinPipe()
+	must(b, err)
+	out, err := cmd.StdoutPipe()
+	must(b, err)
+	must(b, cmd.Start())
+	b.Cleanup(func() { must(b, cmp.Or(in.Close(), cmd.Wait())) })
+	return func(n int) (seconds float64) {
+		_, err := fmt.Fprintln(in, n)
 		must(b, err)
-		b.Cleanup(func() { _ = db.Close() })
-		db.SetMaxOpenConns(1)
-		return startRiver(b, riversqlite.New(db))
-	}
-	// River is faster with 16 connections than with pgx's default of 4, and no faster with 64.
-	pool, err := pgxpool.New(b.Context(), url+"&synchronous_commit=on&pool_max_conns=16")
-	must(b, err)
-	b.Cleanup(pool.Close)
-	return startRiver(b, riverpgxv5.New(pool))
-}
-
-func startRiver[Tx any](b *testing.B, driver riverdriver.Driver[Tx]) runner {
-	b.Helper()
-	ctx, log := context.WithoutCancel(b.Context()), slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	migrator, err := rivermigrate.New(driver, &rivermigrate.Config{Logger: log})
-	must(b, err)
-	_, err = migrator.Migrate(ctx, rivermigrate.DirectionUp, nil)
-	must(b, err)
-	empty := river.NewWorkers()
-	river.AddWorker(empty, river.WorkFunc(func(context.Context, *river.Job[emptyJob]) error { return nil }))
-	queue, err := river.NewClient(driver, &river.Config{
-		Workers: empty, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: 100}}, FetchCooldown: time.Millisecond, Logger: log,
-	})
-	must(b, err)
-	must(b, queue.Start(ctx))
-	b.Cleanup(func() { must(b, queue.Stop(ctx)) })
-	return func(n int) float64 {
-		// River sends such an event once the job's end is committed.
-		completed, cancel := queue.SubscribeConfig(&river.SubscribeConfig{ChanSize: n, Kinds: []river.EventKind{river.EventKindJobCompleted}})
-		defer cancel()
-		return timeOf(func() {
-			repeat(b, submitters, n, func(ctx context.Context, _ int) error {
-				_, err := queue.Insert(ctx, emptyJob{"x"}, nil)
-				return err
-			})
-			await(b, "the end of River's jobs", func() bool { return len(completed) == n })
-		})
+		_, err = fmt.Fscanln(out, &seconds)
+		must(b, err)
+		return seconds
 	}
 }

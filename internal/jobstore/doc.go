@@ -1,5 +1,5 @@
 // Package jobstore is the contract between a host and the database that has its stored jobs. It imports no database, so
-// only a program that names a [Driver] gets one. internal/riverstore implements it.
+// only a program that names a [Driver] gets one. internal/jobstore/sqlstore implements it.
 //
 // Ids and sessions are those of the host, with their callers' prefixes.
 //

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // Run is one attempt of a job, as a node holds it.
@@ -13,7 +14,7 @@ type Run struct {
 	// Attempt is unique, and changes only when an outcome is stored. So it can name the call.
 	Attempt string
 	Timeout time.Duration // zero: the plan has none
-	// Lost is when a node got this attempt and then was lost; zero: no node may have begun it.
+	// Lost is when a node got this attempt and then was lost, by Store.Now; zero: no node may have begun it.
 	Lost time.Time
 	// Stop is closed when the job is cancelled.
 	Stop <-chan struct{}
@@ -31,7 +32,7 @@ type Outcome struct {
 // Verdict says what follows a [Run].
 type Verdict uint8
 
-// The verdicts.
+// The verdicts. Files hold their numbers.
 const (
 	// Ended uses the attempt up. An idempotent job is tried again after an error, and a repeating job runs again.
 	Ended Verdict = iota
@@ -44,3 +45,9 @@ const (
 	// Undecided says that the call may go on without this node. The run comes again, with Lost set.
 	Undecided
 )
+
+// IsCrash reports whether an attempt has ended with its worker.
+func IsCrash(err error) bool {
+	reason := errdefs.ReasonOf(err)
+	return reason == errdefs.WorkerCrashed || reason == errdefs.WorkerHung
+}

@@ -2,6 +2,7 @@ package jobstore
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -12,10 +13,13 @@ import (
 // File is a single host's store, in its data directory.
 const File = "stored-jobs/jobs.db"
 
+// ErrTaken is the cause of the error for a store that another cluster uses.
+var ErrTaken = errors.New("another cluster uses the store")
+
 // Driver opens one kind of database.
 type Driver interface {
-	// Open makes the store if needed. It fails with invalid_config for another kind of database, and for a store that another
-	// cluster uses; with version_mismatch for a later format, which it leaves alone.
+	// Open makes or migrates the store if needed. It bounds each step but a migration. It fails with invalid_config for a
+	// database that refuses, and with [ErrTaken]; with version_mismatch for a later format, which it leaves alone.
 	Open(ctx context.Context, cfg Config) (Store, error)
 	// Check fails as Submit does for a job's plan and names. It needs no store.
 	Check(job New) error
@@ -24,11 +28,13 @@ type Driver interface {
 // Config describes a store.
 type Config struct {
 	URL  string // the knob job_database; empty: the store is the file at Path
-	Path string
+	Path string // its folder has the node's own files, also with a URL
 	// Owner is the id of the host's registry. A store that another owner has left is paused.
 	Owner string
 	// Node is the id of this node, which stays through its restarts.
 	Node string
+	// AllNodesAreCurrent reports whether each node reads this version's format. Until then Open migrates nothing.
+	AllNodesAreCurrent func() bool
 	// TTL is how long a job stays after its end.
 	TTL time.Duration
 	// MaxJobs bounds one caller's unfinished jobs, and MaxBytes the size of all its jobs.
@@ -51,6 +57,8 @@ type Store interface {
 	Summary(ctx context.Context) (jobwire.Summary, error)
 	// IsWithdrawn reports whether the job of a Run.Attempt was replaced, cancelled or paused since. It's false if the store can't tell.
 	IsWithdrawn(ctx context.Context, attempt string) bool
+	// Now returns the time of the database, which all times of jobs are of. It doesn't block.
+	Now() time.Time
 	// Census doesn't block.
 	Census() Census
 	// Snapshot copies a store that is a file to a new file.
@@ -99,6 +107,7 @@ type Census struct {
 	jobwire.Summary
 
 	OldestPool string                   // of the job of OldestDue
+	Unreadable int64                    // how many jobs have rows that can't be read, and so don't run
 	Ended      map[jobwire.State]uint64 // by this process
 	Trouble    error                    // why the database can't be used; nil: it can
 }

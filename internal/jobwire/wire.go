@@ -166,6 +166,7 @@ type Summary struct {
 // Prepared is a checked job that a program stores in a transaction of its own.
 type Prepared struct {
 	Job    Job    `json:"job"`
+	Schema string `json:"schema"` // has the store's tables; empty: snakepit
 	Store  string `json:"store"`  // names the host or cluster, as its database does
 	Key    string `json:"key"`    // the job's id in the store
 	Record []byte `json:"record"` // only a host reads it

@@ -65,12 +65,9 @@ func (s *Server) prepare(ctx context.Context) (err error) {
 		return ErrNotInstalled
 	}
 	s.bin = filepath.Dir(initdb)
-	free, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(s.host, "0"))
-	if err != nil {
+	if s.port, err = freePort(ctx, s.host); err != nil {
 		return err
 	}
-	_, s.port, _ = net.SplitHostPort(free.Addr().String())
-	_ = free.Close()
 	s.dir, err = os.MkdirTemp("/tmp", "sp-postgres-") // Another user may have no way into the test's own folder.
 	if err == nil && os.Geteuid() == 0 {
 		err = os.Chown(s.dir, nobody, nobody)
@@ -82,6 +79,15 @@ func (s *Server) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	return os.WriteFile(filepath.Join(s.dir, "pg_hba.conf"), []byte("host all all all trust\n"), 0o600)
+}
+
+func freePort(ctx context.Context, host string) (string, error) {
+	free, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(host, "0"))
+	if err != nil {
+		return "", err
+	}
+	_, port, _ := net.SplitHostPort(free.Addr().String())
+	return port, free.Close()
 }
 
 // URL is a value for the knob job_database.

@@ -61,7 +61,7 @@ func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jo
 		return jobstore.Outcome{Verdict: jobstore.NotBegun}
 	}
 	if err := l.checkCaller(run.Job, call); err != nil {
-		return judgeCaller(run.Job, err)
+		return l.judgeCaller(run.Job, err)
 	}
 	r := call.request()
 	r.CallID, r.Named, r.Resumable = jobs.RunID(run.Attempt), true, true
@@ -98,7 +98,7 @@ func (l *Layer) wouldKnow(ctx context.Context, run jobstore.Run, call storedCall
 			return false
 		}
 	}
-	return time.Since(run.Lost) < l.cfg.IDsLast/2
+	return l.since(run.Lost) < l.cfg.IDsLast/2
 }
 
 // call returns a call's end. A cancel of the job reaches the call on whichever node it runs.
@@ -144,8 +144,8 @@ func (l *Layer) checkCaller(job jobwire.Job, call storedCall) error {
 	return err
 }
 
-func judgeCaller(job jobwire.Job, err error) jobstore.Outcome {
-	if errdefs.ReasonOf(err) != errdefs.Unauthenticated || time.Since(jobwire.Time(job.Created)) < newTokenWait {
+func (l *Layer) judgeCaller(job jobwire.Job, err error) jobstore.Outcome {
+	if errdefs.ReasonOf(err) != errdefs.Unauthenticated || l.since(jobwire.Time(job.Created)) < newTokenWait {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun, Err: err}
 	}
 	e := errdefs.New(errdefs.Unauthenticated, "the job hasn't run: its token %s was revoked, or has expired", job.Caller)

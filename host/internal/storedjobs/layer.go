@@ -2,6 +2,8 @@ package storedjobs
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"sync"
@@ -117,13 +119,16 @@ func (l *Layer) Close() {
 	l.running.Wait()
 }
 
-// Census returns what the store knew a moment ago. It doesn't block.
+// Census returns what the store knew a moment ago, with its time by this node's clock. It doesn't block.
 func (l *Layer) Census() (summary jobwire.Summary, ended map[jobwire.State]uint64, isOpen bool) {
 	store := l.store.Load()
 	if store == nil {
 		return summary, nil, false
 	}
 	census := (*store).Census()
+	if census.OldestDue != 0 {
+		census.OldestDue += time.Since((*store).Now()).Microseconds()
+	}
 	return census.Summary, census.Ended, true
 }
 
@@ -140,6 +145,9 @@ func (l *Layer) Warnings() (all []string) {
 	}
 	if pool := census.OldestPool; census.OldestDue != 0 && pool != "" && !slices.Contains(l.cfg.Engine.Pools(), pool) && len(l.cfg.Engine.Tools(pool)) == 0 {
 		all = append(all, "stored jobs wait for the pool "+pool+", which no node has: bring it back, or cancel or replace those jobs")
+	}
+	if census.Unreadable > 0 {
+		all = append(all, fmt.Sprintf("%d stored jobs can't be read, and don't run; they are kept as unreadable in the tables job and inbox: mend or delete those rows", census.Unreadable))
 	}
 	if l.hasUnusedFile {
 		all = append(all, "the jobs in "+jobstore.File+" don't run, since only a single host with the driver for SQLite and without job_database runs them: "+
@@ -253,7 +261,7 @@ func (l *Layer) run(ctx context.Context, noteTry func()) {
 			l.cfg.Store.Log.Error("stored jobs wait, and none can be submitted", "error", err)
 		}
 		noteTry()
-		isRefused := l.cfg.Store.URL != "" && errdefs.ReasonOf(err) == errdefs.InvalidConfig
+		isRefused := errors.Is(err, jobstore.ErrTaken)
 		if isRefused && refusedSince.IsZero() {
 			refusedSince = time.Now()
 		}
@@ -264,17 +272,20 @@ func (l *Layer) run(ctx context.Context, noteTry func()) {
 }
 
 func (l *Layer) tryOpening(ctx context.Context) (jobstore.Store, error) {
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	joining, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	cfg := l.cfg.Store
 	cfg.Limits, cfg.Run = l.limits, l.attempt
 	for cfg.Owner = l.cfg.Owner(); cfg.Owner == ""; cfg.Owner = l.cfg.Owner() {
-		if !sleep.For(ctx, 20*time.Millisecond) {
+		if !sleep.For(joining, 20*time.Millisecond) {
 			return nil, errdefs.New(errdefs.NoQuorum, "this node is in no cluster yet")
 		}
 	}
 	return l.cfg.Driver.Open(ctx, cfg)
 }
+
+// since is time.Since for a time of a job, which is the database's. The store is open.
+func (l *Layer) since(t time.Time) time.Duration { return (*l.store.Load()).Now().Sub(t) }
 
 func (l *Layer) limits() map[string]int {
 	if !l.cfg.MayStart() {

@@ -37,7 +37,7 @@ func (l *Layer) HasDueJob(ctx context.Context, id driver.SessionID) bool {
 	defer cancel()
 	for _, state := range []jobwire.State{jobwire.Queued, jobwire.Running} { // A running job may not have reached its session yet.
 		first, err := (*store).List(ctx, jobstore.Filter{Session: string(id), State: state}, "", 1)
-		if err == nil && len(first.Jobs) > 0 && !jobwire.Time(first.Jobs[0].Due).After(time.Now()) {
+		if err == nil && len(first.Jobs) > 0 && l.since(jobwire.Time(first.Jobs[0].Due)) >= 0 {
 			return true
 		}
 	}

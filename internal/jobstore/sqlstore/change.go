@@ -1,0 +1,229 @@
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// serverTime is the time by which all nodes order their jobs.
+	serverTime = "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"
+	// lockLoss is how long a node that is cut off keeps the writers' lock.
+	lockLoss = 5 * time.Second
+)
+
+// beginShared takes the writers' lock. PostgreSQL counts the upload of a statement as idle time. The tables change their sizes
+// faster than the planner learns of it, and the cost that it gives to a scan then would have each statement compiled.
+const beginShared = `SELECT ` + serverTime + ` FROM (SELECT
+	set_config('idle_in_transaction_session_timeout', ?, true), set_config('statement_timeout', '60s', true),
+	set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('jit', 'off', true),
+	CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END,
+	pg_advisory_xact_lock(` + writerLock + `) OFFSET 0) locked`
+
+// change is one transaction. Its steps change jobs in memory, and flush writes each kind of row in one statement.
+type change struct {
+	statements
+
+	store    *store
+	tx       *sql.Tx
+	now      int64
+	owner    string
+	paused   string
+	lastSeq  int64
+	hasInbox bool             // programs have committed jobs that aren't in the table job yet
+	setBack  int64            // when a node last noticed that the database had lost commits
+	commits  map[string]int64 // by node, before this transaction
+
+	known map[int64]job // the jobs that were read or changed; one that doesn't exist is deleted
+	seqOf map[string]int64
+	usage map[string]usage // by owner, with the steps so far
+
+	unwritten unwritten
+	effects   effects
+}
+
+// unwritten is what the next flush writes.
+type unwritten struct {
+	jobs     map[int64]bool
+	calls    map[int64][]byte
+	outcomes map[int64][]byte
+	owners   map[string]bool
+	lines    map[string]bool
+	turns    map[turn]int64
+}
+
+// effects is what this node does once the transaction is committed.
+type effects struct {
+	taken   []job
+	decided []string // the ids that have a new outcome
+	stopped []runID  // the runs that were cancelled
+	ended   []jobwire.State
+
+	isSetBack bool
+}
+
+func newUnwritten() unwritten {
+	return unwritten{
+		jobs: map[int64]bool{}, calls: map[int64][]byte{}, outcomes: map[int64][]byte{},
+		owners: map[string]bool{}, lines: map[string]bool{}, turns: map[turn]int64{},
+	}
+}
+
+// newChange returns a change also with an error. upload is the time that its largest statements may take on their way.
+func (s *store) newChange(ctx context.Context, tx *sql.Tx, upload time.Duration) (*change, error) {
+	c := &change{
+		statements: s.db.in(tx), store: s, tx: tx, now: s.clock.now(),
+		known: map[int64]job{}, seqOf: map[string]int64{}, usage: map[string]usage{}, unwritten: newUnwritten(),
+	}
+	const head = "SELECT owner, paused, (SELECT coalesce(max(seq), 0) FROM snakepit.job)"
+	if !c.isShared {
+		return c, c.one(ctx, []any{&c.owner, &c.paused, &c.lastSeq}, head+" FROM snakepit.store")
+	}
+	if err := c.one(ctx, []any{&c.now}, beginShared, strconv.FormatInt((lockLoss+upload).Milliseconds(), 10)); err != nil {
+		return c, err
+	}
+	s.clock.set(c.now)
+	var commits []byte
+	const query = countCommit + head + ", EXISTS (SELECT FROM snakepit.inbox WHERE NOT unreadable), set_back, " + selectCommits + " FROM snakepit.store"
+	if err := c.one(ctx, []any{&c.owner, &c.paused, &c.lastSeq, &c.hasInbox, &c.setBack, &commits}, query, s.cfg.Node); err != nil {
+		return c, err
+	}
+	return c, json.Unmarshal(commits, &c.commits)
+}
+
+func (c *change) checkOwner() error { return c.store.checkOwner(c.owner) }
+
+func (s *store) checkOwner(owner string) error {
+	if owner == s.cfg.Owner {
+		return nil
+	}
+	e := errdefs.New(errdefs.InvalidConfig, "the jobs in this database belong to another host or cluster, %s", owner).Because(jobstore.ErrTaken)
+	e.Path, e.Hint = "job_database", "give each cluster a database of its own in the knob job_database, and restart this host"
+	return e
+}
+
+// read gets the jobs that some steps name, and the usage of all their owners.
+func (c *change) read(ctx context.Context, steps []*step) error {
+	var ids, seqs []any
+	owners := map[string]bool{allOwners: true}
+	for _, s := range steps {
+		ids, seqs = append(ids, anyOf(s.ids)...), append(seqs, anyOf(s.seqs)...)
+		for _, owner := range s.owners {
+			owners[owner] = true
+		}
+	}
+	for column, values := range map[string][]any{"id": ids, "seq": seqs} {
+		found, err := c.jobsBy(ctx, column, values)
+		if err != nil {
+			return err
+		}
+		for _, j := range found {
+			c.remember(j)
+			owners[j.owner] = true
+		}
+	}
+	return c.readUsage(ctx, slices.Collect(maps.Keys(owners)))
+}
+
+func (c *change) remember(j job) {
+	c.known[j.seq] = j
+	if j.id != "" {
+		c.seqOf[j.id] = j.seq
+	}
+}
+
+// withID returns a job that doesn't exist if no job has the id.
+func (c *change) withID(id string) job { return c.known[c.seqOf[id]] }
+
+// put stores a new or changed job, and keeps its line, its party's turn and its owner's usage in step.
+func (c *change) put(j job) {
+	former := c.forget(j.seq)
+	if j.state != jobwire.Queued {
+		j.ready = 0
+	}
+	if j.state != jobwire.Running {
+		j.taken, j.Holder, j.Progress, j.Stop, j.Lost = 0, "", nil, nil, 0
+	}
+	c.remember(j)
+	c.count(j.owner, j.usage().minus(former.usage()))
+	if !j.isUnfinished() {
+		c.leaveQueue(former)
+	}
+	switch {
+	case j.line != "" && j.state != jobwire.Running:
+		c.unwritten.lines[j.line] = true
+	case j.line == "" && j.ready > 0:
+		c.wake(turn{j.pool, j.party}, j.ready)
+	}
+}
+
+func (c *change) remove(j job) {
+	c.forget(j.seq)
+	c.count(j.owner, usage{}.minus(j.usage()))
+	c.leaveQueue(j)
+	delete(c.unwritten.calls, j.seq)
+	delete(c.unwritten.outcomes, j.seq)
+	if j.line != "" && j.isUnfinished() {
+		c.unwritten.lines[j.line] = true
+	}
+}
+
+// forget returns a job as it was, and marks its row for the next flush.
+func (c *change) forget(seq int64) job {
+	former := c.known[seq]
+	delete(c.known, seq)
+	delete(c.seqOf, former.id)
+	c.unwritten.jobs[seq] = true
+	return former
+}
+
+func (c *change) flush(ctx context.Context) error {
+	var deleted []int64
+	var rows [][]any
+	for _, seq := range slices.Sorted(maps.Keys(c.unwritten.jobs)) { // A replaced job gives its id up first.
+		if j := c.known[seq]; j.exists() {
+			rows = append(rows, j.values())
+		} else {
+			deleted = append(deleted, seq)
+		}
+	}
+	for _, write := range []struct {
+		query string
+		rows  [][]any
+	}{
+		{"DELETE FROM snakepit.job WHERE seq IN (%s)", listOf(deleted)},
+		{"DELETE FROM snakepit.call WHERE seq IN (%s)", listOf(deleted)},
+		{"DELETE FROM snakepit.outcome WHERE seq IN (%s)", listOf(deleted)},
+		{"INSERT INTO snakepit.job (" + jobColumns + `, tool) VALUES %s ON CONFLICT (seq) DO UPDATE SET id = excluded.id, line = excluded.line,
+			state = excluded.state, at = excluded.at, ready = excluded.ready, taken = excluded.taken, detail = excluded.detail`, rows},
+		{"INSERT INTO snakepit.call VALUES %s", pairsOf(c.unwritten.calls)},
+		{"INSERT INTO snakepit.outcome VALUES %s ON CONFLICT (seq) DO UPDATE SET bytes = excluded.bytes", pairsOf(c.unwritten.outcomes)},
+	} {
+		if err := c.execRows(ctx, write.query, write.rows); err != nil {
+			return err
+		}
+	}
+	for _, write := range []func(context.Context) error{c.writeUsage, c.advanceLines, c.writeTurns} {
+		if err := write(ctx); err != nil {
+			return err
+		}
+	}
+	c.unwritten = newUnwritten()
+	return nil
+}
+
+func pairsOf(values map[int64][]byte) (rows [][]any) {
+	for _, seq := range slices.Sorted(maps.Keys(values)) {
+		rows = append(rows, []any{seq, values[seq]})
+	}
+	return rows
+}

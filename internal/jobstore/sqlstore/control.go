@@ -1,0 +1,158 @@
+package sqlstore
+
+import (
+	"context"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// The values of jobwire.Summary.Paused.
+const (
+	pausedByOperator = "an operator has paused the jobs"
+	pausedByRestore  = "the jobs are paused since the restore, because some may have run after the backup"
+	pausedBySetback  = "the jobs are paused, because their database has lost commits, as in a restore or a failover: " +
+		"some that wait may have run, and the latest ones may be missing"
+)
+
+// Cancel implements jobstore.Jobs.
+func (s *store) Cancel(ctx context.Context, id string) (jobwire.Job, error) {
+	return s.changeExisting(ctx, id, func(c *change, j job) error {
+		c.cancel(j, errdefs.New(errdefs.Cancelled, "the job was cancelled"))
+		return nil
+	})
+}
+
+// cancel ends a queued job. A running job ends when its node has stopped it.
+func (c *change) cancel(j job, why error) (hasChanged bool) {
+	switch {
+	case j.state == jobwire.Queued:
+		c.end(j, jobwire.Cancelled, nil, why)
+	case j.state == jobwire.Running && j.Stop == nil:
+		j.Stop = failureOf(why)
+		c.put(j)
+		c.effects.stopped = append(c.effects.stopped, j.run())
+	default:
+		return false
+	}
+	return true
+}
+
+// CancelAll implements jobstore.Jobs. It begins with the latest jobs, so that no cancel lets the next job of a line start.
+func (s *store) CancelAll(ctx context.Context, filter jobstore.Filter, why error) (count int64, err error) {
+	began := s.clock.now()
+	for before := int64(-1); count > before; { // A job may have changed its state between two reads.
+		before = count
+		for _, state := range []jobwire.State{jobwire.Queued, jobwire.Running} {
+			n, err := s.cancelInState(ctx, section{states: []jobwire.State{state}, isLatestFirst: true}, filter, began, why)
+			count += n
+			if err != nil {
+				return count, err
+			}
+		}
+	}
+	return count, nil
+}
+
+func (s *store) cancelInState(ctx context.Context, part section, filter jobstore.Filter, createdBy int64, why error) (count int64, err error) {
+	for after := (place{}); ; {
+		jobs, err := s.readSection(ctx, part, filter, after, maxSteps)
+		if err != nil || len(jobs) == 0 {
+			return count, err
+		}
+		after = placeOf(jobs[len(jobs)-1])
+		jobs = slices.DeleteFunc(jobs, func(j job) bool { return j.Created > createdBy || j.Stop != nil })
+		var changed int64
+		err = s.changeEach(ctx, jobs, func(_ context.Context, c *change, current []job) error {
+			changed = int64(len(slices.DeleteFunc(current, func(j job) bool { return !c.cancel(j, why) })))
+			return nil
+		})
+		if err != nil {
+			return count, err
+		}
+		count += changed
+	}
+}
+
+// Retry implements jobstore.Jobs.
+func (s *store) Retry(ctx context.Context, id string) (jobwire.Job, error) {
+	return s.changeExisting(ctx, id, func(c *change, j job) error {
+		if j.state != jobwire.Failed && j.state != jobwire.Cancelled {
+			e := errdefs.New(errdefs.Conflict, "the job is %s; only a failed or cancelled job is retried", j.state)
+			e.Hint = "to run it anew, submit it with replace"
+			return e
+		}
+		if err := c.checkQuota(j.owner, usage{jobs: 1}, 1); err != nil {
+			return err
+		}
+		j.Attempt, j.OutcomeSize = 0, 0
+		c.unwritten.outcomes[j.seq] = []byte{resultMark} // It frees the room of the last outcome, and nobody reads it.
+		c.queue(j, c.now)
+		return nil
+	})
+}
+
+// SetPaused implements jobstore.Store.
+func (s *store) SetPaused(ctx context.Context, paused bool) error {
+	why := ""
+	if paused {
+		why = pausedByOperator
+	}
+	return s.write(ctx, &step{apply: func(ctx context.Context, c *change) error { return c.setPaused(ctx, why) }})
+}
+
+func (c *change) setPaused(ctx context.Context, why string) error {
+	c.paused = why
+	return c.exec(ctx, "UPDATE snakepit.store SET paused = ?, owner = ?", why, c.owner)
+}
+
+// changeExisting changes the job with an id, and returns it as it is then.
+func (s *store) changeExisting(ctx context.Context, id string, apply func(*change, job) error) (jobwire.Job, error) {
+	if _, err := s.find(ctx, id); err != nil {
+		return jobwire.Job{}, err
+	}
+	return s.changeJob(ctx, &step{ids: []string{id}}, func(c *change) (job, error) {
+		j := c.withID(id)
+		if !j.exists() {
+			return j, errNoJob(id)
+		}
+		err := apply(c, j)
+		return c.withID(id), err
+	})
+}
+
+// changeJob runs a step that gives a job.
+func (s *store) changeJob(ctx context.Context, st *step, apply func(*change) (job, error)) (jobwire.Job, error) {
+	var changed job
+	st.apply = func(_ context.Context, c *change) (err error) {
+		changed, err = apply(c)
+		return err
+	}
+	if err := s.write(ctx, st); err != nil {
+		return jobwire.Job{}, err
+	}
+	return changed.describe(), nil
+}
+
+// changeEach runs a step for jobs that were read before. It gets those that still exist, as they are now.
+func (s *store) changeEach(ctx context.Context, jobs []job, apply func(ctx context.Context, c *change, current []job) error) error {
+	if len(jobs) == 0 {
+		return nil
+	}
+	st := &step{}
+	for _, j := range jobs {
+		st.seqs = append(st.seqs, j.seq)
+	}
+	st.apply = func(ctx context.Context, c *change) error {
+		var current []job
+		for _, read := range jobs {
+			if j := c.known[read.seq]; j.exists() && j.Nonce == read.Nonce {
+				current = append(current, j)
+			}
+		}
+		return apply(ctx, c, current)
+	}
+	return s.write(ctx, st)
+}

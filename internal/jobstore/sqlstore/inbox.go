@@ -1,0 +1,108 @@
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// InsertPrepared stores a jobwire.Prepared in a program's own transaction: %[1]s is its Schema, $1 its Key, $2 its Record, and $3 its
+// Store. It inserts no row into another cluster's database. The table inbox has no unique id, so a long transaction blocks no host.
+const InsertPrepared = "INSERT INTO %[1]s.inbox (id, record) SELECT $1, $2 FROM %[1]s.store WHERE owner = $3"
+
+// Prepare implements jobstore.Jobs.
+func (s *store) Prepare(ctx context.Context, n jobstore.New) (jobwire.Prepared, error) {
+	if !s.db.IsShared {
+		e := errdefs.New(errdefs.InvalidConfig, "this host keeps its jobs in SQLite, so no transaction of PostgreSQL can submit one")
+		e.Path, e.Hint = "job_database", "set the knob job_database to the program's database"
+		return jobwire.Prepared{}, e
+	}
+	r, err := recordOf(n, s.clock.now())
+	if err != nil {
+		return jobwire.Prepared{}, err
+	}
+	described, err := s.changeJob(ctx, r.step(), func(c *change) (job, error) {
+		if found, err := c.check(r); found.exists() || err != nil {
+			return found, err
+		}
+		return r.job(0, c.now), nil
+	})
+	encoded, _ := json.Marshal(r) // Each field has an encoding.
+	return jobwire.Prepared{Job: described, Schema: s.db.schema, Store: s.cfg.Owner, Key: r.ID, Record: encoded}, err
+}
+
+// emptyInbox moves the jobs that programs have committed so far to the table job.
+func (s *store) emptyInbox(ctx context.Context) error {
+	var last int64
+	if err := s.db.reads().one(ctx, []any{&last}, "SELECT coalesce(max(seq), 0) FROM snakepit.inbox WHERE NOT unreadable"); err != nil || last == 0 {
+		return err
+	}
+	for {
+		st, err := s.readInbox(ctx, last)
+		if err != nil || st == nil {
+			return err
+		}
+		if err := s.write(ctx, st); err != nil {
+			return err
+		}
+	}
+}
+
+// readInbox returns a step for the oldest rows up to the last; nil: there are none.
+func (s *store) readInbox(ctx context.Context, last int64) (*step, error) {
+	st := &step{}
+	var seqs, unreadable []int64
+	records := map[int64]record{}
+	scan := func(rows *sql.Rows) error {
+		var seq int64
+		var encoded []byte
+		var r record
+		if err := rows.Scan(&seq, &encoded); err != nil {
+			return err
+		}
+		if json.Unmarshal(encoded, &r) == nil && r.Call != nil {
+			seqs, records[seq] = append(seqs, seq), r
+			st.ids, st.owners, st.size = append(st.ids, r.ID), append(st.owners, r.Owner), st.size+len(r.Call)
+		} else {
+			unreadable = append(unreadable, seq)
+		}
+		return nil
+	}
+	const query = `SELECT seq, record FROM (SELECT seq, record, sum(length(record)) OVER (ORDER BY seq) - length(record) AS before
+		FROM snakepit.inbox WHERE seq <= ? AND NOT unreadable ORDER BY seq LIMIT 64) oldest WHERE before < ? ORDER BY seq`
+	if err := s.db.reads().each(ctx, scan, query, last, maxStepBytes); err != nil || len(seqs)+len(unreadable) == 0 {
+		return nil, err
+	}
+	st.apply = func(ctx context.Context, c *change) error {
+		if err := c.execRows(ctx, "UPDATE snakepit.inbox SET unreadable = true WHERE seq IN (%s)", listOf(unreadable)); err != nil || len(seqs) == 0 {
+			return err
+		}
+		take := func(rows *sql.Rows) error {
+			var seq int64
+			if err := rows.Scan(&seq); err != nil {
+				return err
+			}
+			c.addCommitted(records[seq])
+			return nil
+		}
+		const query = "WITH taken AS (DELETE FROM snakepit.inbox WHERE seq IN "
+		return c.each(ctx, take, query+placeholders(len(seqs))+" RETURNING seq) SELECT seq FROM taken ORDER BY seq", anyOf(seqs)...)
+	}
+	return st, nil
+}
+
+// addCommitted can't refuse a job. If another job has got its id meanwhile, it fails under a longer id, and can be retried.
+func (c *change) addCommitted(r record) {
+	found, conflict := c.repeatedBy(r)
+	switch {
+	case conflict != nil:
+		r.ID += "~" + r.Detail.Nonce[:8]
+		c.end(c.add(r), jobwire.Failed, nil, conflict)
+	case !found.exists():
+		c.add(r)
+	}
+}

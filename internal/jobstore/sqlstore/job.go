@@ -1,0 +1,182 @@
+package sqlstore
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+// rowOverhead is about what a job takes in the tables and indexes, beside its call and its outcome.
+const rowOverhead = 512
+
+// stateUnreadable is that of a job whose turn has come, and whose detail can't be read. Its row stays, and no list has it.
+const stateUnreadable jobwire.State = "unreadable"
+
+// job is a row of the table job. Times are microseconds since 1970.
+type job struct {
+	detail
+
+	seq   int64
+	id    string // empty: another job has replaced it while it ran
+	owner string
+	pool  string
+	party string
+	line  string // the jobs of one line run one at a time; empty: it's in none
+	state jobwire.State
+	at    int64 // when it's due, or when it has ended
+	ready int64 // from when it may be taken; zero: it isn't queued, or isn't the first of its line
+	taken int64 // when a node has taken it for its present run; zero: it isn't running
+
+	call       []byte // nil: it wasn't read with the row
+	unreadable []byte // the column detail, if that can't be read
+}
+
+// detail has what no query looks for.
+type detail struct {
+	Plan     plan   `json:"plan"`
+	Tool     string `json:"tool"`
+	Session  string `json:"session,omitempty"`
+	Digest   uint64 `json:"digest"`
+	Created  int64  `json:"created"`
+	Sender   string `json:"sender,omitempty"` // is jobwire.Submission.Nonce
+	Nonce    string `json:"nonce"`
+	Serial   int64  `json:"serial,omitempty"`    // how many outcomes it has had
+	FormerID string `json:"former_id,omitempty"` // of a job that was replaced while it ran
+
+	IsDeclared bool `json:"declared,omitempty"` // is jobstore.New.IsDeclared
+
+	Attempt  int               `json:"attempt,omitempty"`
+	Refusals int               `json:"refusals,omitempty"` // in a row
+	Crashes  int               `json:"crashes,omitempty"`  // of its workers, in a row
+	Holder   string            `json:"holder,omitempty"`   // the start of the host that has taken it
+	Lost     int64             `json:"lost,omitempty"`     // is jobstore.Run.Lost
+	Stop     *jobwire.Failure  `json:"stop,omitempty"`     // why it was cancelled while it ran
+	Progress *jobwire.Progress `json:"progress,omitempty"`
+	Error    *jobwire.Failure  `json:"error,omitempty"`
+
+	CallSize    int64 `json:"call_size"`
+	OutcomeSize int64 `json:"outcome_size,omitempty"` // zero: it has no outcome
+}
+
+const jobColumns = "seq, id, owner, pool, party, line, state, at, ready, taken, detail"
+
+// jobs returns the rows that a condition selects.
+func (s statements) jobs(ctx context.Context, condition string, args ...any) (all []job, err error) {
+	scan := func(rows *sql.Rows) error {
+		j, err := scanJob(rows)
+		all = append(all, j)
+		return err
+	}
+	err = s.each(ctx, scan, "SELECT "+jobColumns+" FROM snakepit.job WHERE "+condition, args...)
+	return all, err
+}
+
+// scanJob reads jobColumns, and then further columns.
+func scanJob(rows *sql.Rows, further ...any) (j job, err error) {
+	var id sql.NullString
+	var encoded []byte
+	targets := []any{&j.seq, &id, &j.owner, &j.pool, &j.party, &j.line, &j.state, &j.at, &j.ready, &j.taken, &encoded}
+	if err := rows.Scan(append(targets, further...)...); err != nil {
+		return j, err
+	}
+	j.id = id.String
+	if json.Unmarshal(encoded, &j.detail) != nil {
+		j.detail, j.unreadable = detail{}, append([]byte{}, encoded...)
+	}
+	return j, nil
+}
+
+// jobsBy returns the rows that have one of some values in a column.
+func (s statements) jobsBy(ctx context.Context, column string, values []any) (all []job, err error) {
+	for some := range slices.Chunk(values, 64) {
+		found, err := s.jobs(ctx, column+" IN "+placeholders(len(some)), some...)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
+
+// values are in the order of jobColumns, and then the tool.
+func (j job) values() []any {
+	encoded, _ := json.Marshal(j.detail) // Progress has only finite numbers.
+	if j.unreadable != nil {
+		encoded = j.unreadable
+	}
+	id := sql.NullString{String: j.id, Valid: j.id != ""}
+	return []any{j.seq, id, j.owner, j.pool, j.party, j.line, string(j.state), j.at, j.ready, j.taken, string(encoded), j.Tool}
+}
+
+func (j job) exists() bool { return j.seq != 0 }
+
+func (j job) run() runID { return runID{j.Nonce, j.taken} }
+
+func (j job) isUnfinished() bool { return j.state == jobwire.Queued || j.state == jobwire.Running }
+
+// attemptName is jobstore.Run.Attempt.
+func (j job) attemptName() string { return fmt.Sprintf("%d-%s-%d", j.seq, j.Nonce, j.Serial) }
+
+func (j job) usage() (u usage) {
+	if j.isUnfinished() {
+		u.jobs = 1
+	}
+	if j.exists() {
+		u.bytes = rowOverhead + j.CallSize + j.OutcomeSize
+	}
+	return u
+}
+
+func (j job) describe() jobwire.Job {
+	d := jobwire.Job{
+		ID: cmp.Or(j.id, j.FormerID), State: j.state, Tool: j.Tool, Pool: j.pool, Session: j.Session, Caller: j.owner, Created: j.Created,
+		Attempt: j.Attempt, Attempts: j.Plan.Attempts, Every: j.Plan.Every, Cron: j.Plan.Cron, Zone: j.Plan.Zone,
+		IsStopping: j.Stop != nil, Progress: j.Progress, Error: j.Error, IsDeclared: j.IsDeclared,
+	}
+	if j.isUnfinished() {
+		d.Due = j.at
+	} else {
+		d.Ended = j.at
+	}
+	return d
+}
+
+// The lines. A job without a session gets a line when it replaces a running job, so that their runs don't overlap.
+func lineOfSession(session string) string { return "session " + session }
+func lineOfID(id string) string           { return "id " + id }
+
+func failureOf(err error) *jobwire.Failure {
+	if err == nil {
+		return nil
+	}
+	e := errdefs.Of(err)
+	f := &jobwire.Failure{Reason: string(e.Reason), Message: shorten(e.Message)}
+	if public := shorten(e.PublicText()); public != f.PublicText() {
+		f.Public = public
+	}
+	return f
+}
+
+// shorten cuts a text that each look at a job reads.
+func shorten(text string) string {
+	const most = 500
+	return strings.ToValidUTF8(text[:min(len(text), most)], "")
+}
+
+// isStorable reports whether PostgreSQL takes a text. Any other would fail the whole transaction.
+func isStorable(text string) bool { return utf8.ValidString(text) && !strings.Contains(text, "\x00") }
+
+func errNoJob(id string) error {
+	e := errdefs.New(errdefs.CallNotFound, "no stored job has the id %q", names.Cut(id))
+	e.Hint = "a job belongs to the caller that has submitted it, and is forgotten job_ttl after its end"
+	return e
+}

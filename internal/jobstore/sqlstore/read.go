@@ -1,0 +1,149 @@
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// firstLook is the first pause of a reader that waits for a job, which another node may end.
+const firstLook = 10 * time.Millisecond
+
+// Get implements jobstore.Jobs.
+func (s *store) Get(ctx context.Context, id string) (jobwire.Job, error) {
+	j, err := s.find(ctx, id)
+	return j.describe(), err
+}
+
+// find also has a job that a program has just committed.
+func (s *store) find(ctx context.Context, id string) (job, error) {
+	if !isStorable(id) {
+		return job{}, errNoJob(id)
+	}
+	var found []job
+	err := s.read(ctx, func(ctx context.Context, db statements) (err error) {
+		if err := s.awaitInbox(ctx, id); err != nil {
+			return err
+		}
+		found, err = db.jobs(ctx, "id = ?", id)
+		return err
+	})
+	if err != nil {
+		return job{}, err
+	}
+	if len(found) == 0 {
+		return job{}, errNoJob(id)
+	}
+	return found[0], nil
+}
+
+func (s *store) awaitInbox(ctx context.Context, id string) error {
+	if !s.db.IsShared {
+		return nil
+	}
+	var waiting int
+	if err := s.db.reads().one(ctx, []any{&waiting}, "SELECT count(*) FROM snakepit.inbox WHERE id = ? AND NOT unreadable", id); err != nil || waiting == 0 {
+		return err
+	}
+	return s.emptyInbox(ctx)
+}
+
+// read bounds a caller's read, and explains its error.
+func (s *store) read(ctx context.Context, query func(context.Context, statements) error) error {
+	if err := s.refuseAway(); err != nil {
+		return err
+	}
+	bounded, cancel := context.WithTimeout(ctx, baseTimeout)
+	defer cancel()
+	err := query(bounded, s.db.reads())
+	if err != nil && ctx.Err() != nil {
+		return errdefs.Ended(ctx, "while the jobs were read")
+	}
+	return s.db.explain(err)
+}
+
+// Await implements jobstore.Jobs. Once it has seen the job, it outlasts an absence of the database.
+func (s *store) Await(ctx context.Context, id string, onProgress func(jobwire.Progress)) ([]byte, error) {
+	woken, leave := s.waiters.add(id)
+	defer leave()
+	var reported jobwire.Progress
+	for pause := firstLook; ; pause = min(2*pause, upkeepEvery) {
+		j, outcome, err := s.readOutcome(ctx, id)
+		switch {
+		case outcome != nil:
+			return decodeOutcome(outcome)
+		case err != nil && (pause == firstLook || errdefs.ReasonOf(err) != errdefs.HostUnreachable):
+			return nil, err
+		case j.Progress != nil && *j.Progress != reported:
+			reported = *j.Progress
+			onProgress(reported)
+		}
+		select {
+		case <-woken:
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return nil, errdefs.Ended(ctx, "while the job was waited for; it goes on")
+		}
+	}
+}
+
+// readOutcome returns no outcome for a job that has none.
+func (s *store) readOutcome(ctx context.Context, id string) (j job, outcome []byte, err error) {
+	j, err = s.find(ctx, id)
+	if err != nil || j.OutcomeSize == 0 {
+		return j, nil, err
+	}
+	err = s.read(ctx, func(ctx context.Context, db statements) error {
+		scan := func(rows *sql.Rows) (err error) {
+			j, err = scanJob(rows, &outcome)
+			return err
+		}
+		j = job{}
+		return db.each(ctx, scan, "SELECT "+jobColumns+", bytes FROM snakepit.job JOIN snakepit.outcome USING (seq) WHERE id = ?", id)
+	})
+	if j.OutcomeSize == 0 { // It was retried or replaced meanwhile.
+		outcome = nil
+	}
+	return j, outcome, err
+}
+
+// waiters has a channel for each reader that waits for a job.
+type waiters struct {
+	mu   sync.Mutex // guards byID
+	byID map[string]map[chan struct{}]bool
+}
+
+func (w *waiters) add(id string) (woken <-chan struct{}, leave func()) {
+	own := make(chan struct{}, 1)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.byID[id] == nil {
+		w.byID[id] = map[chan struct{}]bool{}
+	}
+	w.byID[id][own] = true
+	return own, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		delete(w.byID[id], own)
+		if len(w.byID[id]) == 0 {
+			delete(w.byID, id)
+		}
+	}
+}
+
+func (w *waiters) wake(ids []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, id := range ids {
+		for woken := range w.byID[id] {
+			select {
+			case woken <- struct{}{}:
+			default:
+			}
+		}
+	}
+}

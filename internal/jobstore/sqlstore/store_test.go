@@ -1,0 +1,525 @@
+//go:build unix
+
+package sqlstore_test
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/testpostgres"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+type plan = jobwire.Submission
+
+const hour = 3600_000_000
+
+func rules() map[string]func(*rig) {
+	return map[string]func(*rig){
+		"an id names one job":                     idNamesOneJob,
+		"a replaced job ends its run first":       replacedJobEndsItsRunFirst,
+		"a session's jobs start as they got due":  sessionKeepsItsOrder,
+		"a refusal costs no attempt and no place": refusalCostsNothing,
+		"callers take turns":                      callersTakeTurns,
+		"an idempotent job is tried again":        idempotentJobIsTriedAgain,
+		"a repeating job goes on until cancelled": repeatingJobGoesOn,
+		"a cancelled job can be retried":          cancelledJobCanBeRetried,
+		"a lost run comes again with its name":    lostRunComesAgain,
+		"a pause outlasts a restart":              pauseOutlastsARestart,
+		"another registry's store is paused":      foreignStoreIsPaused,
+		"quotas refuse and free":                  quotasRefuseAndFree,
+		"a result too large to keep says so":      largeResultSaysSo,
+		"pages have each job once":                pagesHaveEachJobOnce,
+		"progress is shown":                       progressIsShown,
+		"an unreadable job is kept and counted":   unreadableJobIsKept,
+		"a crashing repetition skips runs":        crashingRepetitionSkipsRuns,
+		"an early retry keeps the first run":      earlyRetryKeepsTheFirstRun,
+		"a later format is left alone":            laterFormatIsLeftAlone,
+	}
+}
+
+func TestRulesHoldOnSQLite(t *testing.T) {
+	t.Parallel()
+	for name, rule := range rules() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			rule(newRig(t, nil))
+		})
+	}
+}
+
+func TestRulesHoldOnPostgreSQL(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	for name, rule := range rules() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			rule(newRig(t, testpostgres.Start(t)))
+		})
+	}
+}
+
+func idNamesOneJob(r *rig) {
+	first := r.submit("a", plan{After: hour})
+	if again := r.submit("a", plan{}); again.Due != first.Due {
+		r.t.Errorf("the repeat is due at %d, and the job at %d", again.Due, first.Due)
+	}
+	other := newJob("a", plan{})
+	other.Digest++
+	_, err := r.Submit(r.t.Context(), other)
+	r.wantReason(err, errdefs.Conflict)
+	_, err = r.Submit(r.t.Context(), newJob("a", plan{Every: hour}))
+	r.wantReason(err, errdefs.Conflict)
+	_, err = r.Submit(r.t.Context(), newJob("a\x00", plan{}))
+	r.wantReason(err, errdefs.InvalidArguments)
+	r.wantError("a\x00\xff", errdefs.CallNotFound)
+
+	r.submit("a", plan{Replace: true, Nonce: "n"})
+	r.next("a").succeed("new")
+	r.wantResult("a", "new")
+	for _, repeat := range []plan{{}, {Replace: true, Nonce: "n"}} {
+		if again := r.submit("a", repeat); again.State != jobwire.Done {
+			r.t.Errorf("a repeat of the ended job is %s", again.State)
+		}
+	}
+}
+
+func replacedJobEndsItsRunFirst(r *rig) {
+	r.room.Store(3)
+	r.submit("a", plan{Every: 1_000_000})
+	old := r.next("a")
+	r.submit("a", plan{Replace: true})
+	r.submit("a", plan{Replace: true})
+	r.wantNoRun()
+	old.succeed("old")
+	r.next("a").succeed("new")
+	r.wantResult("a", "new")
+	if s := r.summary(); s.Queued+s.Running != 0 {
+		r.t.Errorf("%+v", s)
+	}
+}
+
+func sessionKeepsItsOrder(r *rig) {
+	r.room.Store(8)
+	r.submit("later", plan{Session: "s", After: hour})
+	r.submit("0", plan{Session: "s"})
+	run := r.next("0")
+	r.submit("last", plan{Session: "s", At: r.submit("cancelled", plan{Session: "s", After: hour}).Due - hour + 3_000_000})
+	const jobs = 20
+	for i := 1; i <= jobs; i++ {
+		r.submit(fmt.Sprint(i), plan{Session: "s", Caller: fmt.Sprint("caller", i%3)})
+	}
+	r.wantNoRun()
+	for due := int64(0); run.Job.ID != "last"; run = r.next("") {
+		if run.Job.Due < due {
+			r.t.Errorf("job %s starts after one that was due later", run.Job.ID)
+		}
+		due = run.Job.Due
+		run.fail()
+	}
+	n, err := r.CancelAll(r.t.Context(), jobstore.Filter{Session: "s"}, errdefs.New(errdefs.Cancelled, "closed"))
+	<-run.Stop
+	if n < 3 || err != nil {
+		r.t.Errorf("%d jobs were cancelled, %v", n, err)
+	}
+	r.wantError("later", errdefs.Cancelled)
+}
+
+func refusalCostsNothing(r *rig) {
+	r.submit("a", plan{Session: "s"})
+	r.submit("b", plan{Session: "s"})
+	first := r.next("a")
+	first.end <- jobstore.Outcome{Verdict: jobstore.NotBegun, Err: errdefs.New(errdefs.QueueTimeout, "busy")}
+	again := r.next("a")
+	if again.Attempt != first.Attempt || again.Job.Attempt != 0 || again.Job.Error.Reason != "queue_timeout" || string(again.Call) != "call of a" {
+		r.t.Errorf("after %+v comes %+v", first.Run, again.Run)
+	}
+	again.succeed("")
+	r.next("b").succeed("after a")
+	r.wantResult("b", "after a")
+}
+
+func callersTakeTurns(r *rig) {
+	r.room.Store(0)
+	for id := range strings.FieldsSeq("a1 a2 a3 a4 a5 b1 b2 c1") {
+		r.submit(id, plan{Caller: id[:1], Session: "session of " + id})
+	}
+	r.room.Store(1)
+	for id := range strings.FieldsSeq("a1 b1 c1 a2 b2 a3 a4 a5") {
+		r.next(id).succeed("")
+	}
+}
+
+func idempotentJobIsTriedAgain(r *rig) {
+	r.submit("once", plan{})
+	r.next("once").fail()
+	r.wantError("once", errdefs.PythonException)
+
+	r.submit("a", plan{Idempotent: true, Attempts: 2})
+	first := r.next("a")
+	first.fail()
+	second := r.next("a")
+	if second.Attempt == first.Attempt || second.began.Sub(first.began) < time.Second {
+		r.t.Errorf("attempt %s follows %s after %s", second.Attempt, first.Attempt, second.began.Sub(first.began))
+	}
+	second.fail()
+	if job := r.await("a", jobwire.Failed); job.Attempt != 2 {
+		r.t.Errorf("%+v", job)
+	}
+}
+
+func repeatingJobGoesOn(r *rig) {
+	r.room.Store(2)
+	first := r.submit("a", plan{Every: 1_000_000})
+	r.next("a").fail()
+	r.next("a").succeed("second")
+	run := r.next("a")
+	r.wantResult("a", "second")
+	if (run.Job.Due-first.Due)%1_000_000 != 0 {
+		r.t.Errorf("the third run is due %d µs after the first", run.Job.Due-first.Due)
+	}
+	if job, err := r.Cancel(r.t.Context(), "a"); !job.IsStopping || err != nil {
+		r.t.Errorf("%+v, %v", job, err)
+	}
+	<-run.Stop
+	run.succeed("third")
+	r.await("a", jobwire.Cancelled)
+}
+
+func cancelledJobCanBeRetried(r *rig) {
+	r.submit("a", plan{After: hour})
+	_, err := r.Retry(r.t.Context(), "a")
+	r.wantReason(err, errdefs.Conflict)
+	if job, err := r.Cancel(r.t.Context(), "a"); job.State != jobwire.Cancelled || err != nil {
+		r.t.Errorf("%+v, %v", job, err)
+	}
+	r.wantError("a", errdefs.Cancelled)
+	if _, err := r.Retry(r.t.Context(), "a"); err != nil {
+		r.t.Fatal(err)
+	}
+	r.next("a").succeed("retried")
+	r.wantResult("a", "retried")
+}
+
+func lostRunComesAgain(r *rig) {
+	r.submit("a", plan{Session: "s"})
+	r.submit("b", plan{Session: "s"})
+	first := r.next("a")
+	var lost []time.Time
+	for range 2 {
+		r.reopen(func(*jobstore.Config) {})
+		again := r.next("a")
+		if lost = append(lost, again.Lost); again.Attempt != first.Attempt || first.began.Sub(again.Lost).Abs() > 5*time.Second {
+			r.t.Errorf("%+v, after %+v at %s", again.Run, first.Run, first.began)
+		}
+		first.end = again.end
+	}
+	if !first.Lost.IsZero() || !lost[0].Equal(lost[1]) {
+		r.t.Errorf("the times of loss are %v, then %v", first.Lost, lost)
+	}
+	first.succeed("joined")
+	r.wantResult("a", "joined")
+	r.next("b").succeed("")
+}
+
+func pauseOutlastsARestart(r *rig) {
+	if err := r.SetPaused(r.t.Context(), true); err != nil {
+		r.t.Fatal(err)
+	}
+	job := r.submit("a", plan{})
+	r.reopen(func(*jobstore.Config) {})
+	r.submit("b", plan{})
+	if s := r.summary(); s.Paused == "" || s.Queued != 2 || s.OldestDue != job.Due {
+		r.t.Errorf("%+v", s)
+	}
+	if err := r.SetPaused(r.t.Context(), false); err != nil {
+		r.t.Fatal(err)
+	}
+	r.next("a").succeed("")
+}
+
+func foreignStoreIsPaused(r *rig) {
+	r.submit("a", plan{})
+	r.next("a")
+	r.stop()
+	r.cfg.Owner = "restored"
+	if r.server != nil { // The first cluster's heartbeat is recent.
+		r.until("the first cluster is gone", func() bool {
+			store, err := r.driver.Open(r.t.Context(), r.cfg)
+			if err == nil {
+				store.Run(ended(r.t))
+			}
+			return errdefs.ReasonOf(err) != errdefs.InvalidConfig
+		})
+	}
+	r.open()
+	if run := r.next("a"); time.Since(run.Lost) < 24*time.Hour || !strings.Contains(r.summary().Paused, "restore") {
+		r.t.Errorf("lost at %s, and %+v", run.Lost, r.summary())
+	}
+}
+
+func quotasRefuseAndFree(r *rig) {
+	r.reopen(func(cfg *jobstore.Config) { cfg.MaxJobs, cfg.MaxBytes, cfg.TTL = 1, 10_000, time.Second })
+	r.submit("a", plan{Caller: "ann", After: hour})
+	_, err := r.Submit(r.t.Context(), newJob("b", plan{Caller: "ann"}))
+	r.wantReason(err, errdefs.RateLimited)
+	r.wantError("b", errdefs.CallNotFound)
+	large := newJob("c", plan{Caller: "bob"})
+	large.Call = make([]byte, 10_000)
+	_, err = r.Submit(r.t.Context(), large)
+	r.wantReason(err, errdefs.RateLimited)
+
+	r.submit("a", plan{Caller: "ann", Replace: true})
+	r.next("a").succeed("")
+	r.until("the ended job is gone", func() bool { return r.summary() == jobwire.Summary{} })
+	r.wantError("a", errdefs.CallNotFound)
+}
+
+func largeResultSaysSo(r *rig) {
+	r.submit("fits", plan{})
+	r.next("fits").succeed(strings.Repeat("x", jobwire.MaxValue))
+	if got, err := r.outcome("fits"); len(got) != jobwire.MaxValue {
+		r.t.Errorf("%d bytes, %v", len(got), err)
+	}
+	r.submit("a", plan{Idempotent: true})
+	r.next("a").succeed(strings.Repeat("x", jobwire.MaxValue+1))
+	r.wantError("a", errdefs.PayloadTooLarge)
+}
+
+func pagesHaveEachJobOnce(r *rig) {
+	for id := range strings.FieldsSeq("e1 e2 e3") {
+		r.submit(id, plan{Caller: "ann"})
+		if run := r.next(id); id == "e2" {
+			run.fail()
+		} else {
+			run.succeed("")
+		}
+	}
+	r.submit("r", plan{Caller: "bob"})
+	r.next("r")
+	r.submit("q2", plan{Caller: "ann", After: hour, Session: "s"})
+	r.submit("q1", plan{Caller: "bob"})
+	for want, filter := range map[string]jobstore.Filter{
+		"r q1 q2 e3 e2 e1": {}, "q2 e3 e2 e1": {Owner: "ann"}, "e3 e1": {State: jobwire.Done}, "q2": {Session: "s"}, "": {Session: "s", Owner: "bob"},
+	} {
+		var ids []string
+		for page := (jobwire.Page{}); ; {
+			var err error
+			if page, err = r.List(r.t.Context(), filter, page.Next, 2); err != nil {
+				r.t.Fatal(err)
+			}
+			for _, j := range page.Jobs {
+				ids = append(ids, j.ID)
+			}
+			if page.Next == "" {
+				break
+			}
+		}
+		if !slices.Equal(ids, strings.Fields(want)) {
+			r.t.Errorf("%+v lists %v, want %s", filter, ids, want)
+		}
+	}
+}
+
+func progressIsShown(r *rig) {
+	r.submit("a", plan{})
+	run := r.next("a")
+	run.Report(jobwire.Progress{Done: 3, Total: math.Inf(1), Message: "page 3"})
+	_, err := r.Await(r.t.Context(), "a", func(p jobwire.Progress) {
+		if p != (jobwire.Progress{Done: 3, Message: "page 3"}) {
+			r.t.Errorf("%+v", p)
+		}
+		run.succeed("")
+	})
+	if job := r.await("a", jobwire.Done); job.Progress != nil || err != nil {
+		r.t.Errorf("%+v, %v", job, err)
+	}
+}
+
+func unreadableJobIsKept(r *rig) {
+	r.room.Store(0)
+	r.submit("bad", plan{Session: "s"})
+	r.submit("good", plan{Session: "s"})
+	db, prefix := r.database()
+	r.exec(db, "UPDATE "+prefix+"job SET detail = 'no JSON' WHERE id = 'bad'")
+	want := int64(1)
+	if r.server != nil {
+		r.exec(db, "INSERT INTO "+prefix+"inbox (id, record) VALUES ('later', 'no JSON')")
+		want++
+	}
+	r.room.Store(1)
+	r.next("good").succeed("")
+	r.until("the rows are counted", func() bool { return r.Census().Unreadable == want })
+	r.wantNoRun()
+	var detail string
+	if err := db.QueryRowContext(r.t.Context(), "SELECT detail FROM "+prefix+"job WHERE id = 'bad'").Scan(&detail); detail != "no JSON" || r.summary().Queued != 0 {
+		r.t.Errorf("the row has %q, %v; %+v", detail, err, r.summary())
+	}
+}
+
+func crashingRepetitionSkipsRuns(r *rig) {
+	r.submit("a", plan{Every: 1_000_000})
+	var last heldRun
+	for range 2 {
+		last = r.next("a")
+		last.end <- jobstore.Outcome{Err: errdefs.New(errdefs.WorkerCrashed, "SIGSEGV")}
+	}
+	if pause := jobwire.Time(r.await("a", jobwire.Queued).Due).Sub(last.began); pause < 4*time.Second {
+		r.t.Errorf("the third run is due %s after the second", pause)
+	}
+}
+
+func earlyRetryKeepsTheFirstRun(r *rig) {
+	first := r.submit("a", plan{After: hour / 2, Every: hour})
+	for _, act := range []func(context.Context, string) (jobwire.Job, error){r.Cancel, r.Retry} {
+		if _, err := act(r.t.Context(), "a"); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+	r.next("a").succeed("")
+	if next := r.await("a", jobwire.Queued); next.Due != first.Due {
+		r.t.Errorf("the next run is due at %d, want %d", next.Due, first.Due)
+	}
+}
+
+func (r *rig) exec(db *sql.DB, statements ...string) {
+	r.t.Helper()
+	for _, statement := range statements {
+		if _, err := db.ExecContext(r.t.Context(), statement); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+}
+
+func TestSQLiteGivesItsRoomBack(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, nil)
+	r.reopen(func(cfg *jobstore.Config) { cfg.TTL = time.Millisecond })
+	r.room.Store(0)
+	for _, id := range []string{"a", "b"} {
+		large := newJob(id, plan{})
+		large.Call = make([]byte, 6<<20)
+		if _, err := r.Submit(t.Context(), large); err != nil {
+			t.Fatal(err)
+		}
+	}
+	size := func() int64 {
+		info, _ := os.Stat(r.cfg.Path)
+		return info.Size()
+	}
+	if size() < 6<<20 {
+		t.Fatalf("the file has %d bytes with the jobs", size())
+	}
+	r.room.Store(1)
+	r.next("a").succeed("")
+	r.next("b").succeed("")
+	r.until("the file is small", func() bool { return size() < 1<<20 })
+}
+
+func laterFormatIsLeftAlone(r *rig) {
+	r.submit("a", plan{After: hour})
+	r.stop()
+	db, prefix := r.database()
+	setFormat := func(n int) {
+		if _, err := db.ExecContext(r.t.Context(), fmt.Sprint("UPDATE ", prefix, "store SET format = ", n)); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+	setFormat(3)
+	_, err := r.driver.Open(r.t.Context(), r.cfg)
+	r.wantReason(err, errdefs.VersionMismatch)
+	setFormat(2)
+	r.open()
+	r.await("a", jobwire.Queued)
+}
+
+func (r *rig) database() (db *sql.DB, prefix string) {
+	r.t.Helper()
+	driver, name, prefix := "sqlite", "file:"+strings.ReplaceAll(r.cfg.Path, "?", "%3F"), ""
+	if r.server != nil {
+		driver, name, prefix = "pgx", r.cfg.URL, "snakepit_jobs."
+	}
+	db, err := sql.Open(driver, name)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() { _ = db.Close() })
+	return db, prefix
+}
+
+func TestOutcomeOutlastsACrashOfTheDatabase(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	r := newRig(t, testpostgres.Start(t))
+	r.submit("a", plan{})
+	run := r.next("a")
+	if err := r.server.Crash(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	run.succeed("kept")
+	_, err := r.Submit(t.Context(), newJob("b", plan{}))
+	r.wantReason(err, errdefs.HostUnreachable)
+	r.until("the trouble is known", func() bool { return r.Census().Trouble != nil })
+	if err := r.server.Up(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	r.await("a", jobwire.Done)
+	r.wantResult("a", "kept")
+	r.until("the trouble is over", func() bool { return r.Census().Trouble == nil })
+	r.wantNoRun()
+}
+
+func TestNodesShareTheJobsAndTheirCancels(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	server := testpostgres.Start(t)
+	one, other := newRig(t, server), newRig(t, server)
+	one.room.Store(0)
+	one.submit("a", plan{})
+	run := other.next("a")
+	if _, err := one.Cancel(t.Context(), "a"); err != nil {
+		t.Fatal(err)
+	}
+	<-run.Stop
+	other.stop()
+	rescued := one.next("a")
+	<-rescued.Stop
+	rescued.end <- jobstore.Outcome{Verdict: jobstore.NotBegun}
+	one.wantError("a", errdefs.Cancelled)
+}
+
+func TestOutcomeOfANodeThatWasTakenForLostCounts(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	server := testpostgres.Start(t)
+	first, second := newRig(t, server), newRig(t, server)
+	second.room.Store(0)
+	first.submit("a", plan{})
+	run := first.next("a")
+	db, _ := first.database()
+	if err := first.SetPaused(t.Context(), true); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := db.ExecContext(t.Context(), "UPDATE snakepit_jobs.job SET taken = taken + 1"); err != nil { // Now no node holds the job's run.
+		t.Fatal(err)
+	}
+	var rescued heldRun
+	select {
+	case rescued = <-first.runs:
+	case rescued = <-second.runs:
+	}
+	rescued.end <- jobstore.Outcome{Verdict: jobstore.NotBegun}
+	second.await("a", jobwire.Queued)
+	run.succeed("late")
+	second.wantResult("a", "late")
+}

@@ -1,0 +1,148 @@
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+)
+
+// turn is a party's place in a pool's queue. Its row has the time at which the party is next looked at: no later than its
+// first job is ready, and no earlier than it was last served. So parties take turns, however many jobs each has.
+type turn struct{ pool, party string }
+
+// wake has a party looked at when one of its jobs is ready. A job that has been due for long doesn't put its party first.
+func (c *change) wake(t turn, ready int64) {
+	ready = max(ready, c.now)
+	if former, isSet := c.unwritten.turns[t]; !isSet || ready < former {
+		c.unwritten.turns[t] = ready
+	}
+}
+
+// leaveQueue has the party of a job for later looked at now, so that a party without jobs leaves no row.
+func (c *change) leaveQueue(j job) {
+	if j.state == jobwire.Queued && j.at > c.now {
+		c.wake(turn{j.pool, j.party}, c.now)
+	}
+}
+
+func (c *change) writeTurns(ctx context.Context) error {
+	var rows [][]any
+	for t, ready := range c.unwritten.turns {
+		rows = append(rows, []any{t.pool, t.party, ready})
+	}
+	return c.execRows(ctx, "INSERT INTO snakepit.turn AS t VALUES %s ON CONFLICT (pool, party) DO UPDATE SET ready = excluded.ready WHERE excluded.ready < t.ready", rows)
+}
+
+// advanceLines makes one job of each changed line ready: the one that is due first, unless a job of the line runs.
+func (c *change) advanceLines(ctx context.Context) error {
+	const first = `(SELECT seq FROM snakepit.job WHERE line = ? AND line <> '' AND state = 'queued' ORDER BY at, seq LIMIT 1)`
+	const running = `(SELECT 1 FROM snakepit.job WHERE line = ? AND line <> '' AND state = 'running')`
+	wake := func(rows *sql.Rows) error {
+		var t turn
+		var ready int64
+		err := rows.Scan(&t.pool, &t.party, &ready)
+		c.wake(t, ready)
+		return err
+	}
+	for line := range c.unwritten.lines {
+		if err := c.exec(ctx, "UPDATE snakepit.job SET ready = 0 WHERE line = ? AND line <> '' AND ready > 0 AND (seq <> "+first+" OR EXISTS "+running+")", line, line, line); err != nil {
+			return err
+		}
+		err := c.each(ctx, wake, "UPDATE snakepit.job SET ready = CASE ready WHEN 0 THEN at ELSE ready END WHERE seq = "+first+
+			" AND NOT EXISTS "+running+" RETURNING pool, party, ready", line, line)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// takeReady takes as many ready jobs as this node has room for.
+func (c *change) takeReady(ctx context.Context, limits map[string]int) error {
+	if c.paused != "" {
+		return nil
+	}
+	for pool, limit := range limits {
+		jobs, err := c.takeTurns(ctx, pool, limit-c.store.held.count(pool))
+		if err != nil {
+			return err
+		}
+		for _, j := range jobs {
+			c.remember(j)
+			if err := c.take(ctx, j); err != nil {
+				return err
+			}
+		}
+	}
+	return c.flush(ctx)
+}
+
+// takeTurns shares a pool's room among the parties that have waited longest.
+func (c *change) takeTurns(ctx context.Context, pool string, room int) (taken []job, err error) {
+	const spareParties = 64 // A party's jobs may have been cancelled.
+	if room <= 0 {
+		return nil, nil
+	}
+	var parties []string
+	scan := func(rows *sql.Rows) error {
+		parties = append(parties, "")
+		return rows.Scan(&parties[len(parties)-1])
+	}
+	if err := c.each(ctx, scan, "SELECT party FROM snakepit.turn WHERE pool = ? AND ready <= ? ORDER BY ready LIMIT ?", pool, c.now, room+spareParties); err != nil {
+		return nil, err
+	}
+	for i, party := range parties {
+		left := room - len(taken)
+		if left == 0 {
+			break
+		}
+		jobs, err := c.takeTurn(ctx, turn{pool, party}, max(left/(len(parties)-i), 1))
+		if err != nil {
+			return nil, err
+		}
+		taken = append(taken, jobs...)
+	}
+	return taken, nil
+}
+
+// takeTurn returns at most n of a party's ready jobs, and puts the party behind the others.
+func (c *change) takeTurn(ctx context.Context, t turn, n int) ([]job, error) {
+	const query = "SELECT " + jobColumns + `, (SELECT bytes FROM snakepit.call c WHERE c.seq = j.seq AND length(bytes) < 4096)
+		FROM snakepit.job j WHERE pool = ? AND party = ? AND ready > 0 ORDER BY ready, seq LIMIT ?`
+	var jobs []job
+	scan := func(rows *sql.Rows) error {
+		var call []byte
+		j, err := scanJob(rows, &call)
+		j.call = call
+		jobs = append(jobs, j)
+		return err
+	}
+	if err := c.each(ctx, scan, query, t.pool, t.party, n+1); err != nil {
+		return nil, err
+	}
+	if later := slices.IndexFunc(jobs, func(j job) bool { return j.ready > c.now }); later >= 0 {
+		n = min(n, later)
+	}
+	if n >= len(jobs) {
+		return jobs, c.exec(ctx, "DELETE FROM snakepit.turn WHERE pool = ? AND party = ?", t.pool, t.party)
+	}
+	next := max(jobs[n].ready, c.now+1)
+	return jobs[:n], c.exec(ctx, "UPDATE snakepit.turn SET ready = ? WHERE pool = ? AND party = ?", next, t.pool, t.party)
+}
+
+// take gives a job a new run on this node, which starts after the commit.
+func (c *change) take(ctx context.Context, j job) error {
+	if j.unreadable != nil {
+		j.state = stateUnreadable
+		err := c.readUsage(ctx, []string{j.owner, allOwners})
+		c.put(j)
+		return err
+	}
+	j.state, j.taken, j.Holder = jobwire.Running, max(c.now, j.taken+1), c.store.node
+	c.put(j)
+	c.store.held.add(j.run(), j.pool)
+	c.effects.taken = append(c.effects.taken, j)
+	return nil
+}

@@ -1,0 +1,94 @@
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+)
+
+// writeRetry is the pause while an outcome can't be stored.
+const writeRetry = 250 * time.Millisecond
+
+// work makes the run of a job that this node has taken. If it returns without a stored outcome, the upkeep rescues the job.
+func (s *store) work(ctx context.Context, j job) {
+	id := j.run()
+	defer s.held.remove(id)
+	o := s.attempt(ctx, j)
+	s.held.end(id)
+	if o.Verdict != jobstore.Undecided {
+		s.storeOutcome(ctx, j, o)
+	}
+}
+
+func (s *store) attempt(ctx context.Context, j job) jobstore.Outcome {
+	id := j.run()
+	call, err := s.callOf(ctx, j)
+	switch {
+	case call == nil && j.Lost != 0:
+		return jobstore.Outcome{Verdict: jobstore.Undecided}
+	case call == nil:
+		return jobstore.Outcome{Verdict: jobstore.NotBegun, Err: err}
+	case j.Stop != nil:
+		s.held.stop(id)
+	}
+	return s.cfg.Run(ctx, jobstore.Run{
+		Job: j.describe(), Call: call, Attempt: j.attemptName(), Timeout: time.Duration(j.Plan.Timeout) * time.Microsecond, Lost: jobwire.Time(j.Lost),
+		Stop: s.held.stopped(id), Report: func(p jobwire.Progress) { s.held.report(id, p) },
+	})
+}
+
+// callOf reads a large call outside the writers' lock. It returns nil if the job has another run by now.
+func (s *store) callOf(ctx context.Context, j job) (call []byte, err error) {
+	if j.call != nil {
+		return j.call, nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), baseTimeout+time.Duration(j.CallSize>>20)*time.Second)
+	defer cancel()
+	const query = "SELECT bytes FROM snakepit.job JOIN snakepit.call USING (seq) WHERE seq = ? AND taken = ?"
+	err = s.db.reads().one(ctx, []any{&call}, query, j.seq, j.taken)
+	return call, s.db.explain(err)
+}
+
+// IsWithdrawn implements jobstore.Store.
+func (s *store) IsWithdrawn(ctx context.Context, attempt string) (isWithdrawn bool) {
+	var seq int64
+	_, _ = fmt.Sscanf(attempt, "%d-", &seq) // No job has the seq zero.
+	scan := func(rows *sql.Rows) error {
+		var paused string
+		j, err := scanJob(rows, &paused)
+		isWithdrawn = err == nil && j.attemptName() == attempt && (j.id == "" || j.Stop != nil || paused != "")
+		return err
+	}
+	_ = s.read(ctx, func(ctx context.Context, db statements) error {
+		return db.each(ctx, scan, "SELECT "+jobColumns+", (SELECT paused FROM snakepit.store) FROM snakepit.job WHERE seq = ?", seq)
+	})
+	return isWithdrawn
+}
+
+// storeOutcome tries for as long as the host runs, and once more at its stop. Then it keeps the outcome for the next start.
+func (s *store) storeOutcome(ctx context.Context, j job, o jobstore.Outcome) {
+	for {
+		isLastTry := ctx.Err() != nil
+		if s.write(context.WithoutCancel(ctx), finishing(j, o)) == nil {
+			return
+		}
+		if isLastTry {
+			s.keepOutcome(j, o)
+			return
+		}
+		sleep.For(ctx, writeRetry)
+	}
+}
+
+func finishing(j job, o jobstore.Outcome) *step {
+	finish := func(_ context.Context, c *change) error {
+		c.finish(j, o)
+		return nil
+	}
+	return &step{seqs: []int64{j.seq}, size: min(len(o.Result), jobwire.MaxValue), apply: finish}
+}

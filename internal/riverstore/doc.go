@@ -1,7 +1,0 @@
-// Package riverstore implements jobstore.Store on River, over SQLite or PostgreSQL. DESIGN.md has the way of a job.
-//
-// # Concurrency
-//
-// One goroutine writes: changes that are under way together share a transaction and its sync. On PostgreSQL a lock
-// lets one node write at a time. Reads have connections of their own.
-package riverstore
