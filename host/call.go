@@ -62,7 +62,7 @@ type attempt struct {
 	turn       *sessions.Turn
 	atHome     bool
 	resumable  bool                        // it counts in Host.resumables
-	outlasts   bool                        // it's a carried leg on another node, which needs nothing of this engine
+	outlasts   bool                        // it's a carried leg or a stored job on another node, which needs nothing of this engine
 	onRelease  func()                      // called by release; may be nil
 	reopen     func(context.Context) error // set for a caller that has joined another caller's named call
 	wasCut     atomic.Bool                 // the host has ended its stream for an old sandbox

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -37,7 +38,7 @@ func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 	}
 	watchdog.noteStart()
 	r.forwardedCalls.Add(1)
-	if c.isCarriedLeg && to.node != "" {
+	if (c.isCarriedLeg || jobs.IsRunID(c.id)) && to.node != "" {
 		a.outlasts, a.resumable = true, true
 		h.resumables.Add()
 	}

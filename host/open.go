@@ -122,7 +122,7 @@ func (h *Host) openRun(o opening, c *Call) error {
 	if c.attempt.Load() != nil { // a further attempt, which the breaker has let through already
 		return h.begin(o, c)
 	}
-	probe, err := c.target.pool.AdmitCall()
+	probe, err := c.admit()
 	if err != nil {
 		return err
 	}

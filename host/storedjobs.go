@@ -28,6 +28,14 @@ func (h *Host) jobShares() map[string]jobs.Share {
 	return shares
 }
 
+// admit asks the pool's breaker. A stored job is never its probe: a bad one would open it again.
+func (c *Call) admit() (probe uint64, err error) {
+	if jobs.IsRunID(c.id) {
+		return 0, c.target.pool.RefusesCall(0)
+	}
+	return c.target.pool.AdmitCall()
+}
+
 // placeJob is placeInTurn within the jobs' share. A job gets here with its id claimed, and with its session's turn, so neither
 // wait takes a slot.
 func (c *Call) placeJob(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (*attempt, error) {
@@ -37,6 +45,7 @@ func (c *Call) placeJob(ctx context.Context, turn *sessions.Turn, t *pool.Ticket
 		turn.Pass()
 		return nil, err
 	}
+	t.MarkStored()
 	a, err := c.placeInTurn(ctx, turn, t)
 	if err != nil {
 		free()

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/backupfile"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/files"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -66,10 +67,13 @@ func (h *Host) hasBackupFailed() bool {
 }
 
 func (h *Host) writeBackup(ctx context.Context, w io.Writer, withMemory bool) (checkpoint.BackupReport, error) {
+	release := h.jobs.HoldForBackup()
+	defer release()
 	err := h.withJobStore(ctx, func(store io.Reader, size int64) error { return backupfile.WriteJobs(w, store, size) })
 	if err != nil {
 		return checkpoint.BackupReport{}, err
 	}
+	w = jobstore.ReleaseAtWrite(w, release)
 	if !withMemory {
 		return h.registry.BackupWith(ctx, w, nil)
 	}

@@ -42,7 +42,8 @@ func (h *Host) newBucketWriter() *bucket.Writer {
 		options.Encryption, options.KMSKey = knobs.BackupEncryption, knobs.BackupKMSKey
 	}
 	return bucket.NewWriter(bucket.Config{
-		Driver: h.cfg.S3, Registry: h.registry, Source: bucketSource{h.deploys, h.registry, h.memory.store}, WithJobs: h.withJobStore,
+		Driver: h.cfg.S3, Registry: h.registry, Source: bucketSource{h.deploys, h.registry, h.memory.store},
+		WithJobs: h.withJobStore, HoldJobs: h.jobs.HoldForBackup,
 		Node: cmp.Or(knobs.Node, defaults.Node), Log: h.logger.Named("backups"),
 		Dir: dir, Interval: knobs.BackupInterval, Keep: knobs.BackupKeep, Memory: knobs.BackupMemory, Options: options,
 	})

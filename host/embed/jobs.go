@@ -78,10 +78,24 @@ func (h *Host) stopNotice() string {
 	return fmt.Sprintf("the host stops when its running jobs have ended, or after %s: %s; a second signal or `snakepit stop --force` cuts them off", longest, awaited)
 }
 
+// awaitJobsOf lets the running jobs of some pools finish while the host serves, and begins no further ones there.
+func (h *Host) awaitJobsOf(ctx context.Context, pools []string) error {
+	h.jobs.HoldPools(pools)
+	var hasEnded bool
+	awaitFact(ctx, func() bool {
+		hasEnded = h.jobs.RunningIn(pools) == 0
+		return hasEnded
+	})
+	if !hasEnded {
+		return errdefs.Ended(ctx, "while the upgrade waited for the running jobs of the pools that it changes; this host goes on")
+	}
+	return nil
+}
+
 // leaveRunningJobs does for stored jobs in an upgrade what the API does for its clients' calls. Otherwise the engine would wait
-// for the jobs, and all new calls with it. The jobs of an outdated pool can't go on, so they are waited for.
+// for the jobs, and all new calls with it.
 func (h *Host) leaveRunningJobs(ctx context.Context, overdue time.Time) {
-	if h.jobs.Running() == 0 || len(h.outdatedPools(h.successor.Load())) > 0 {
+	if h.jobs.Running() == 0 {
 		return
 	}
 	ctx, cancel := context.WithDeadline(ctx, overdue)

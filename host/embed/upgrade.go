@@ -18,7 +18,7 @@ const successorGrace = 30 * time.Second
 // Upgrade starts a new process with Config.Successor. It takes over this host's data
 // directory, listener, workers and sessions. Upgrade blocks until the new process has
 // checked its configuration, built its environments and tried a worker of each changed pool,
-// and returns its pid; ctx bounds that, and this host serves meanwhile. From then on this
+// and until those pools' running stored jobs have ended. It returns the new pid; ctx bounds that, and this host serves meanwhile. From then on this
 // host accepts no calls, and new calls wait for the new process. This host ends by
 // itself after its running calls, or after upgrade_wait. Its HTTP port serves without a gap, and
 // this host ends only when its own HTTP connections have.
@@ -42,6 +42,7 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	h.awaitPort(ctx)
 	next, err := h.startSuccessor(ctx)
 	if err != nil {
+		h.jobs.HoldPools(nil)
 		h.upgrading.Store(false)
 		return 0, err
 	}
@@ -90,6 +91,10 @@ func (h *Host) startSuccessor(ctx context.Context) (*upgrade.Successor, error) {
 		return nil, err
 	}
 	if err := next.CheckRules(h.registry.Overview().Level); err != nil {
+		next.End()
+		return nil, err
+	}
+	if err := h.awaitJobsOf(ctx, h.outdatedPools(next)); err != nil {
 		next.End()
 		return nil, err
 	}

@@ -81,8 +81,12 @@ func (p *Pool) taint(m *Member) bool {
 
 // countCrash tells the breaker of a worker that crashed or hung, once for each worker. The
 // SIGKILL of a worker that was frozen for too long doesn't count: the node had lost its
-// lease. Nor does the end of a claimed worker, which says something about its session alone.
+// lease. Nor does the end of a claimed worker, which says something about its session alone,
+// nor that of a worker with a stored job.
 func (p *Pool) countCrash(m *Member, why error) {
+	if m.storedJobs.Load() > 0 {
+		m.blameJob()
+	}
 	if m.crashCounted.Swap(true) || p.isClaimed(m) {
 		return
 	}
@@ -92,6 +96,13 @@ func (p *Pool) countCrash(m *Member, why error) {
 		return
 	}
 	p.breaker.Crashed(time.Now(), why, killed)
+}
+
+// blameJob keeps a worker's end from the breaker and from its seat's backoff, which would lock callers out. The job's tool is
+// slowed down instead.
+func (m *Member) blameJob() {
+	m.blameless.Store(true)
+	m.crashCounted.Store(true)
 }
 
 // countKill tells the breaker of a worker that is about to be killed. The kill counts as a failure

@@ -102,6 +102,9 @@ func (p *Pool) grant(m *Member, t *Ticket) *Grant {
 	g.place.Value = g
 	m.enter()
 	m.claimFor(t)
+	if t.isStored {
+		m.storedJobs.Add(1)
+	}
 	g.revocable = t.revocable && t.movesFrom == nil && m.canRevoke()
 	if g.revocable {
 		m.revocable++
@@ -139,6 +142,9 @@ func (p *Pool) releaseLocked(g *Grant, out *replies) {
 func (p *Pool) endGrant(g *Grant) {
 	m := g.member
 	m.leave(g)
+	if g.ticket.isStored {
+		m.storedJobs.Add(-1)
+	}
 	p.unstall(g)
 	p.noteEnd(g)
 	g.countEnded()

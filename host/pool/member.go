@@ -88,9 +88,10 @@ type Member struct {
 	leavesSince     time.Time               // since when its sessions wait for a newer sandbox; zero: they don't
 	lacksNamespaces bool                    // its sandbox has Landlock alone; constant once it's ready
 	isGivenUp       bool                    // a session's call needs a newer sandbox, so the worker is to end
+	storedJobs      atomic.Int32            // how many of its calls are attempts of stored jobs
 	crashCounted    atomic.Bool             // the breaker has been told of its crash
 	overran         atomic.Bool             // it's evicted for a tool's own timeout
-	blameless       atomic.Bool             // it was killed only because callers gave up
+	blameless       atomic.Bool             // it was killed only because callers gave up, or has ended with a stored job
 	served          atomic.Bool             // a call on it has ended well
 	tainted         atomic.Bool             // its seat stays empty for Barrier.Taint
 	evictor         atomic.Pointer[evictor] // nil: every call on it stops

@@ -35,11 +35,11 @@ func (p *Pool) GiveBackProbe(probe uint64) { p.breaker.GiveBack(probe) }
 // call. The breaker learns whether the worker answered, and an exception may taint the
 // worker. probe is what AdmitCall has returned.
 //
-// It reads the outcome only if the run is revocable, the breaker has counted a failure,
+// It reads the outcome only if the run is revocable or a stored job's, the breaker has counted a failure,
 // Barrier.ErrorTypes are configured, or no call on the worker has ended well yet.
 func (g *Grant) CheckOutcome(run driver.Running, probe uint64) {
 	p := g.member.pool
-	if probe == 0 && !g.revocable && g.member.served.Load() && p.breaker.Quiet() && len(p.Config().Barrier.ErrorTypes) == 0 {
+	if probe == 0 && !g.revocable && !g.ticket.isStored && g.member.served.Load() && p.breaker.Quiet() && len(p.Config().Barrier.ErrorTypes) == 0 {
 		return
 	}
 	ender, ok := run.(driver.Ender)
@@ -54,6 +54,9 @@ func (g *Grant) CheckOutcome(run driver.Running, probe uint64) {
 		return
 	}
 	g.revoked = errors.Is(err, driver.ErrRevoked)
+	if g.ticket.isStored && errdefs.ReasonOf(err) == errdefs.WorkerCrashed { // The seat may notice after the slot is free.
+		g.member.blameJob()
+	}
 	if answered(err) {
 		p.breaker.Succeeded(probe)
 	} else {

@@ -38,6 +38,7 @@ type Ticket struct {
 	isHook     bool  // it's the host's own
 	isReserved bool  // its tool is no tool of the adapter
 	isJob      bool  // only its deadline ends its wait
+	isStored   bool  // it's the attempt of a stored job
 	hasQueued  bool  // it has waited for a slot
 	firstLook  *look // at the paths of a sandbox; nil: it has had none
 	timer      *time.Timer
@@ -72,6 +73,9 @@ func NewTicket(p *Pool, id string, r driver.Request, line *Lineage) *Ticket {
 	}
 	return t
 }
+
+// MarkStored says that the call is the attempt of a stored job. The breaker counts no crash of a worker that has one.
+func (t *Ticket) MarkStored() { t.isStored = true }
 
 // Lineage names the calls that the ticket's call is nested in; nil: none.
 func (t *Ticket) Lineage() *Lineage { return t.line }

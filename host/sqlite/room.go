@@ -34,7 +34,7 @@ func shrink(ctx context.Context, db *sql.DB) error {
 		return err
 	}
 	defer pages.Close() //nolint:errcheck // Err has its error.
-	for pages.Next() { // Each row frees a page.
+	for pages.Next() {  // Each row frees a page.
 	}
 	if err := pages.Err(); err != nil {
 		return err

@@ -34,6 +34,26 @@ func TestDrainedNodeMayBeSwitchedOffUnderRunningJobs(t *testing.T) {
 	s.endBy(unix.SIGTERM, s.nodes[:2]...)
 }
 
+func TestUpgradeLeavesAJobThatRunsOnAnotherNode(t *testing.T) {
+	slow.System(t)
+	s := startClusterWithDatabase(t)
+	home := s.nodes[2]
+	home.tool("call", "errand", "job=first", "--session", "ann")
+	s.insist(home, "sessions", "move", "ann", home.name)
+	s.nodes[0].tool("submit", "errand", "job=long", "seconds=20", "--session", "ann", "--id", "long")
+	isRunning := func() bool { return strings.Contains(home.tool("jobs", "--state", "running"), "long") }
+	s.eventually("the job's start", isRunning)
+	s.nodes[0].tool("upgrade")
+	s.nodes[1].tool("upgrade")
+	if !isRunning() {
+		t.Error("the upgrades have waited for the job, or have ended it")
+	}
+	if result := home.tool("result", "long"); !strings.HasPrefix(result, "long ") {
+		t.Errorf("the job gives %q", result)
+	}
+	s.endBy(unix.SIGTERM, s.nodes...)
+}
+
 func TestSubmissionIsRefusedClearlyWhileTheDatabaseIsAway(t *testing.T) {
 	slow.System(t)
 	s := startClusterWithDatabase(t)

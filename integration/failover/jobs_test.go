@@ -61,11 +61,17 @@ func startLoneHost(t *testing.T) jobSite {
 
 func startClusterWithDatabase(t *testing.T) jobSite {
 	t.Helper()
+	s := newClusterWithDatabase(t)
+	s.start()
+	return s
+}
+
+func newClusterWithDatabase(t *testing.T) jobSite {
+	t.Helper()
 	s := jobSite{site: newSite(t)}
 	s.lan.plug(database)
 	s.postgres = s.startDatabase(t)
 	s.configure(t, "job_database="+s.postgres.URL())
-	s.start()
 	return s
 }
 

@@ -87,6 +87,36 @@ func TestClusterOfTheLastReleaseIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 	s.endBy(unix.SIGTERM, s.nodes...)
 }
 
+func TestJobsOfTheLastReleaseOutliveItsUpgradeNodeByNode(t *testing.T) {
+	slow.System(t)
+	s := newClusterWithDatabase(t)
+	old := programOf(t, release.Newest())
+	for _, n := range s.nodes {
+		n.install(old)
+	}
+	s.start()
+	s.strikeJobs(t, []jobFault{{name: "an upgrade of all nodes", strike: func(jobRound) {
+		for _, n := range s.nodes {
+			n.install(binary)
+			n.tool("upgrade")
+		}
+	}}}, 2)
+}
+
+func TestJobsOfTheLastReleaseOnSQLiteOutliveItsUpgrade(t *testing.T) {
+	slow.Test(t)
+	s := jobSite{site: newLoneSite(t)}
+	s.configure(t)
+	n := s.nodes[0]
+	n.install(programOf(t, release.Newest()))
+	n.begin()
+	n.await()
+	s.strikeJobs(t, []jobFault{{name: "an upgrade", strike: func(jobRound) {
+		n.install(binary)
+		n.tool("upgrade")
+	}}}, 2)
+}
+
 // BenchmarkMillionIDs measures the most that a node has of memory and disk while ids come and expire, once both are level.
 // Run it with -benchtime 1x.
 func BenchmarkMillionIDs(b *testing.B) {

@@ -45,3 +45,23 @@ def need(path: str) -> str:
 def wait(ctx: Context) -> None:
     ctx.progress(3, 10, "<i>pages</i>")
     time.sleep(600)
+
+
+@tool
+def until(ctx: Context, path: str) -> str:
+    ctx.progress(1, 2, "waiting")
+    while not Path(path).exists():
+        time.sleep(0.01)
+    return "found"
+
+
+@tool
+def chain(ctx: Context, step: int) -> None:
+    """Each job submits the next one of its session."""
+    ctx.session.memory["step"] = step
+    ctx.submit("chain", {"step": step + 1}, id=f"step-{step + 1}")
+
+
+@tool
+def last_step(ctx: Context) -> int:
+    return ctx.session.memory.get("step", 0)

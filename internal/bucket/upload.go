@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
 )
 
 // upload writes the chunks of one backup that the bucket lacks, and names them in the index. It's for one goroutine.
@@ -42,11 +43,16 @@ func newUpload(ctx context.Context, p *prefix, progress *Progress) *upload {
 
 // run returns when no request is under way.
 func (u *upload) run(cfg Config) (memory checkpoint.BackupReport, err error) {
+	release := func() {}
+	if cfg.HoldJobs != nil {
+		release = cfg.HoldJobs()
+	}
+	defer release()
 	if cfg.WithJobs != nil {
 		err = cfg.WithJobs(u.ctx, u.addJobs)
 	}
 	if err == nil {
-		memory, err = u.addAll(cfg.Source)
+		memory, err = u.addAll(cfg.Source, release)
 	}
 	if putErr := u.puts.Wait(); putErr != nil {
 		return memory, putErr
@@ -59,7 +65,7 @@ func (u *upload) addJobs(store io.Reader, _ int64) (err error) {
 	return err
 }
 
-func (u *upload) addAll(from Source) (memory checkpoint.BackupReport, err error) {
+func (u *upload) addAll(from Source, releaseJobs func()) (memory checkpoint.BackupReport, err error) {
 	// The code is read before and after the registry, since a deploy may end at any time in between.
 	if _, err := u.addCode(from); err != nil {
 		return memory, err
@@ -69,7 +75,7 @@ func (u *upload) addAll(from Source) (memory checkpoint.BackupReport, err error)
 		sink = u
 	}
 	registry := stream{upload: u}
-	memory, err = from.WriteRegistry(u.ctx, &registry, sink)
+	memory, err = from.WriteRegistry(u.ctx, jobstore.ReleaseAtWrite(&registry, releaseJobs), sink)
 	if err != nil {
 		return memory, err
 	}

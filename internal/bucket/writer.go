@@ -35,6 +35,8 @@ type Config struct {
 	Log      hclog.Logger
 	// WithJobs passes use a copy of the host's store of jobs, if it has one. Nil: it has none.
 	WithJobs func(ctx context.Context, use func(store io.Reader, size int64) error) error
+	// HoldJobs keeps jobs from changing sessions until release. Nil: there are none.
+	HoldJobs func() (release func())
 
 	// The knobs backup_*.
 	Dir      files.BucketURL // zero: there is no schedule

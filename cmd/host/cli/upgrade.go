@@ -28,7 +28,8 @@ configuration is wrong or a changed pool has a syntax error, a missing module or
 command fails and nothing changes.
 
 If the new process has to build a Python environment, the command waits for that, and the running
-host goes on serving. Ctrl-C ends the build, and nothing changes.
+host goes on serving. It also waits so for the running stored jobs of each pool that has changed, and
+starts no further ones there. Ctrl-C ends either wait, and nothing changes.
 
 The command prints the new pid once the new process serves. Sending SIGUSR2 to the host starts an
 upgrade too.`,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
@@ -34,12 +35,14 @@ func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome 
 		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
 	}
 	end := l.shares.hold(run.Job, jobs.RunID(run.Attempt))
+	began := time.Now()
 	var o jobstore.Outcome
 	if run.Lost.IsZero() {
 		o = l.start(ctx, run, call)
 	} else {
 		o = l.join(ctx, run, call)
 	}
+	l.crashes.note(run.Job, began, o)
 	end(o.Verdict != jobstore.NotBegun)
 	if o.Verdict == jobstore.NotBegun && o.Err != nil {
 		sleep.For(ctx, refusalPause)
@@ -60,8 +63,11 @@ func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jo
 	if pool.IsDone(run.Stop) || !l.cfg.MayStart() {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun}
 	}
-	if err := l.checkCaller(run.Job, call); err != nil {
-		return l.judgeCaller(run.Job, err)
+	if o := l.checkCaller(run.Job, call); o.Err != nil {
+		return o
+	}
+	if err := l.crashes.refuse(run.Job); err != nil {
+		return jobstore.Outcome{Verdict: jobstore.NotBegun, Err: err}
 	}
 	r := call.request()
 	r.CallID, r.Named, r.Resumable = jobs.RunID(run.Attempt), true, true
@@ -69,7 +75,7 @@ func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jo
 		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
 	}
 	result, err := l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout), run)
-	return judge(ctx, run.Job, result, err)
+	return judge(ctx, result, err)
 }
 
 // join reads the call of a lost node, and never starts it. Without such a call the attempt hasn't begun, unless the engine
@@ -88,7 +94,7 @@ func (l *Layer) join(ctx context.Context, run jobstore.Run, call storedCall) job
 	case e.Where.Tool == driver.Result && calls.Refused(err): // It says nothing of the call.
 		return jobstore.Outcome{Verdict: jobstore.Undecided}
 	}
-	return judge(ctx, run.Job, result, err)
+	return judge(ctx, result, err)
 }
 
 // wouldKnow reports whether the engine would still have the id of a call that had begun when its node was lost.
@@ -105,6 +111,7 @@ func (l *Layer) wouldKnow(ctx context.Context, run jobstore.Run, call storedCall
 func (l *Layer) call(ctx context.Context, r driver.Request, timeout time.Duration, run jobstore.Run) ([]byte, error) {
 	var cancelling sync.WaitGroup
 	defer cancelling.Wait()
+	ctx = callerloss.With(ctx, func() bool { return true }) // Only its id cancels the call, and not the end of this host.
 	ctx, end := context.WithTimeout(ctx, timeout)
 	defer end()
 	cancelling.Go(func() { l.cancelAtStop(ctx, r.CallID, run.Stop) })
@@ -135,16 +142,15 @@ func (l *Layer) cancelAtStop(ctx context.Context, id string, stop <-chan struct{
 	}
 }
 
-// checkCaller fails if the job's token is gone. A JWT can't be checked again.
-func (l *Layer) checkCaller(job jobwire.Job, call storedCall) error {
-	if job.Caller == "" || identity.Decode(call.Identity).Kind == identity.JWT {
-		return nil
+// checkCaller gives an outcome with an error if the host no longer accepts the job's token, or the issuer of its JWT.
+func (l *Layer) checkCaller(job jobwire.Job, call storedCall) jobstore.Outcome {
+	if job.Caller == "" {
+		return jobstore.Outcome{}
+	}
+	if who := identity.Decode(call.Identity); who.Kind == identity.JWT {
+		return l.checkIssuer(who.Issuer)
 	}
 	_, err := l.cfg.Token(job.Caller)
-	return err
-}
-
-func (l *Layer) judgeCaller(job jobwire.Job, err error) jobstore.Outcome {
 	if errdefs.ReasonOf(err) != errdefs.Unauthenticated || l.since(jobwire.Time(job.Created)) < newTokenWait {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun, Err: err}
 	}
@@ -153,17 +159,30 @@ func (l *Layer) judgeCaller(job jobwire.Job, err error) jobstore.Outcome {
 	return jobstore.Outcome{Verdict: jobstore.Revoked, Err: e}
 }
 
+func (l *Layer) checkIssuer(issuer string) jobstore.Outcome {
+	if issuer == l.cfg.Issuer {
+		return jobstore.Outcome{}
+	}
+	e := errdefs.New(errdefs.Unauthenticated, "the job hasn't run: the host doesn't accept %s, the issuer of its JWT", issuer)
+	if l.cfg.IsNode && l.cfg.Issuer == "" { // Other nodes may have the knob.
+		e.Hint = "it waits for a node with that jwt_issuer"
+		return jobstore.Outcome{Verdict: jobstore.NotBegun, Err: e}
+	}
+	e.Hint = "set jwt_issuer again and retry the job, or submit it as another caller"
+	return jobstore.Outcome{Verdict: jobstore.Revoked, Err: e}
+}
+
 // judge says what the end of a call means for its job.
-func judge(ctx context.Context, job jobwire.Job, result []byte, err error) jobstore.Outcome {
+func judge(ctx context.Context, result []byte, err error) jobstore.Outcome {
 	if err == nil {
 		return jobstore.Outcome{Result: result}
 	}
 	e := errdefs.Of(err)
 	o := jobstore.Outcome{Err: err}
-	lacksHostTool := e.Reason == errdefs.ToolNotFound && job.Pool == "" // Its program or client may offer it soon.
+	isMissing := e.Reason == errdefs.ToolNotFound || e.Reason == errdefs.PoolNotFound // A deploy or a client may bring it back.
 	switch {
 	case e.Ran:
-	case !e.MayHaveRun && (calls.Refused(err) || lacksHostTool || e.Reason == errdefs.PoolNotFound):
+	case !e.MayHaveRun && (calls.Refused(err) || isMissing):
 		o.Verdict = jobstore.NotBegun
 	case calls.Interrupted(err) || e.Reason == errdefs.NoQuorum || ctx.Err() != nil:
 		o.Verdict = jobstore.Undecided

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -59,6 +61,7 @@ type Layer struct {
 	cfg       Config
 	lookups   jobs.Lookups
 	shares    shares
+	crashes   crashes
 	concealed *conceal.Log
 	started   time.Time
 	ctx       context.Context //nolint:containedctx // It ends the goroutine that a first submission starts.
@@ -67,7 +70,9 @@ type Layer struct {
 	hasUnusedFile bool // the data directory has a store that this host doesn't run
 
 	isStopping atomic.Bool
-	isUsed     atomic.Bool // the store is open, or is being opened
+	heldPools  atomic.Pointer[[]string]
+	backups    atomic.Int64 // how many hold the jobs of sessions
+	isUsed     atomic.Bool  // the store is open, or is being opened
 	store      atomic.Pointer[jobstore.Store]
 	openErr    atomic.Pointer[error] // of the latest try
 
@@ -81,6 +86,7 @@ func New(cfg Config) *Layer {
 	l := &Layer{cfg: cfg, concealed: conceal.NewLog(cfg.Store.Log), started: time.Now()}
 	l.ctx, l.end = context.WithCancel(context.Background())
 	l.lookups = cfg.Engine.UseStoredJobs(l)
+	l.crashes.byTool = map[toolOfPool]streak{}
 	l.shares.read = l.lookups.Shares
 	l.hasUnusedFile = l.hasFile() && (cfg.Store.URL != "" || l.refuseWithoutStore() != nil)
 	return l
@@ -146,6 +152,9 @@ func (l *Layer) Warnings() (all []string) {
 	if pool := census.OldestPool; census.OldestDue != 0 && pool != "" && !slices.Contains(l.cfg.Engine.Pools(), pool) && len(l.cfg.Engine.Tools(pool)) == 0 {
 		all = append(all, "stored jobs wait for the pool "+pool+", which no node has: bring it back, or cancel or replace those jobs")
 	}
+	if pools := l.heldPools.Load(); pools != nil && l.RunningIn(*pools) > 0 {
+		all = append(all, "an upgrade waits for the running jobs of the pools that it changes, "+strings.Join(*pools, ", ")+": `snakepit jobs --state running` lists them")
+	}
 	if census.Unreadable > 0 {
 		all = append(all, fmt.Sprintf("%d stored jobs can't be read, and don't run; they are kept as unreadable in the tables job and inbox: mend or delete those rows", census.Unreadable))
 	}
@@ -156,7 +165,7 @@ func (l *Layer) Warnings() (all []string) {
 	if census.Paused != "" {
 		all = append(all, census.Paused+": `snakepit jobs` lists them, and `snakepit jobs resume` lets them run")
 	}
-	return all
+	return append(all, l.crashes.warnings()...)
 }
 
 // Snapshot copies the store to a new file, if it's one of this host's data directory.
@@ -291,5 +300,7 @@ func (l *Layer) limits() map[string]int {
 	if !l.cfg.MayStart() {
 		return nil
 	}
-	return l.shares.limits()
+	limits := l.shares.limits()
+	maps.DeleteFunc(limits, func(pool string, _ int) bool { return l.isHeld(pool) })
+	return limits
 }

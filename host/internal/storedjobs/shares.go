@@ -197,9 +197,9 @@ func (l *Layer) TakeSlot(ctx context.Context, pool, id string, hasTurn bool) (fr
 	if err != nil {
 		return nil, err
 	}
-	if l.isStopping.Load() { // After the grant, so that Awaited sees each job that gets past this.
+	if err := l.refuseHeld(pool, hasTurn); err != nil { // After the grant, so that Awaited and RunningIn see each job that gets past this.
 		s.free(pool, id)
-		return nil, errdefs.New(errdefs.WorkerBusy, "the host stops, and starts no further job")
+		return nil, err
 	}
 	return func() { s.free(pool, id) }, nil
 }

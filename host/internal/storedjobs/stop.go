@@ -11,9 +11,6 @@ import (
 // maxNamedJobs is how many jobs Awaited names.
 const maxNamedJobs = 5
 
-// BeginStop keeps the jobs that this node has taken and not begun from beginning. They go back to their queue.
-func (l *Layer) BeginStop() { l.isStopping.Store(true) }
-
 // Awaited names the running jobs that a stop would fail; empty: there are none. A job that another node has taken and
 // that runs here counts as one, since only that node knows whether it has another attempt.
 func (l *Layer) Awaited() string {

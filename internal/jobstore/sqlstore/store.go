@@ -77,10 +77,10 @@ func (s *store) Run(ctx context.Context) {
 
 	s.startRun = nil
 	ended := make(chan struct{})
-	go func() {
+	tasks.Go(func() {
 		runs.Wait()
 		close(ended)
-	}()
+	})
 	s.runWriter(ctx, ended) // The last runs store their outcomes.
 	close(s.closed)
 	tasks.Wait()
