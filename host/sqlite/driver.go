@@ -58,7 +58,7 @@ func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, er
 	if err != nil {
 		return nil, errors.Join(err, writer.Close())
 	}
-	db := sqlstore.Database{Writer: writer, Reader: reader, IsFull: isFull, Cure: func(error) string { return "" }}
+	db := sqlstore.Database{Writer: writer, Reader: reader, IsFull: isFull}
 	db.Shrink = func(ctx context.Context) error { return shrink(ctx, writer) }
 	store, err := sqlstore.Open(ctx, db, cfg)
 	if err != nil {

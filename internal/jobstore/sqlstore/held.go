@@ -54,7 +54,7 @@ func (h *heldRuns) with(id runID, f func(*heldRun)) bool {
 
 func (h *heldRuns) has(id runID) bool { return h.with(id, func(*heldRun) {}) }
 
-// end frees a run's room, so that the transaction with its outcome can release the next job.
+// end frees a run's room, so that the transaction with its outcome can take the next job.
 func (h *heldRuns) end(id runID) {
 	h.with(id, func(run *heldRun) {
 		if !run.hasEnded {

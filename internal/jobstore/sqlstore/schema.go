@@ -42,7 +42,7 @@ CREATE TABLE snakepit.turn (pool TEXT NOT NULL, party TEXT NOT NULL, ready BIGIN
 CREATE INDEX turn_by_time ON snakepit.turn (pool, ready);
 CREATE TABLE snakepit.usage (owner TEXT PRIMARY KEY, jobs BIGINT NOT NULL, bytes BIGINT NOT NULL);` + historyTables
 
-// historyTables are for the attempts of a job, and for the jobs that it waits for. DESIGN.md has their rules.
+// historyTables are reserved for the attempts of a job, and for the jobs that it waits for. Nothing writes them.
 const historyTables = `
 CREATE TABLE snakepit.attempt (seq BIGINT NOT NULL, serial BIGINT NOT NULL, record BLOB NOT NULL, PRIMARY KEY (seq, serial));
 CREATE TABLE snakepit.need (seq BIGINT NOT NULL, needed BIGINT NOT NULL, PRIMARY KEY (seq, needed))`

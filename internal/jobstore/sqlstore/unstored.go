@@ -9,7 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 )
 
-const unstoredPattern = "outcome-*.json"
+func unstoredFile(attempt string) string { return "outcome-" + attempt + ".json" }
 
 // unstored is an outcome that the database didn't take before a stop. It's a file in the data directory until the next start.
 type unstored struct {
@@ -24,7 +24,7 @@ type unstored struct {
 func (s *store) keepOutcome(j job, o jobstore.Outcome) {
 	kept := unstored{Seq: j.seq, Nonce: j.Nonce, Serial: j.Serial, Taken: j.taken, Verdict: o.Verdict, Outcome: encodeOutcome(o.Result, o.Err)}
 	data, _ := json.Marshal(kept) // Each field has an encoding.
-	if err := replaceFile(filepath.Join(s.folder(), "outcome-"+j.attemptName()+".json"), data); err != nil {
+	if err := replaceFile(filepath.Join(s.folder(), unstoredFile(j.attemptName())), data); err != nil {
 		s.cfg.Log.Error("a job's outcome is lost: neither the database nor the data directory takes it", "job", j.id, "error", err)
 	}
 }
@@ -63,7 +63,7 @@ func (s *store) storeKept(ctx context.Context, path string) error {
 func (s *store) findKeptOutcomes() (paths []string) {
 	entries, _ := os.ReadDir(s.folder()) // A node may have no such folder.
 	for _, entry := range entries {
-		if isKept, _ := filepath.Match(unstoredPattern, entry.Name()); isKept {
+		if isKept, _ := filepath.Match(unstoredFile("*"), entry.Name()); isKept {
 			paths = append(paths, filepath.Join(s.folder(), entry.Name()))
 		}
 	}

@@ -47,7 +47,7 @@ func (s *store) callOf(ctx context.Context, j job) (call []byte, err error) {
 	if j.call != nil {
 		return j.call, nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), baseTimeout+time.Duration(j.CallSize>>20)*time.Second)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), baseTimeout+transferTime(j.CallSize))
 	defer cancel()
 	const query = "SELECT bytes FROM snakepit.job JOIN snakepit.call USING (seq) WHERE seq = ? AND taken = ?"
 	err = s.db.reads().one(ctx, []any{&call}, query, j.seq, j.taken)

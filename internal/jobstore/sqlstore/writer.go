@@ -145,7 +145,7 @@ func (s *store) commit(ctx context.Context, steps []*step, limits map[string]int
 func (s *store) transact(ctx context.Context, steps []*step, limits map[string]int) (refusals []error, err error) {
 	var upload time.Duration
 	for _, st := range steps {
-		upload += time.Duration(st.size>>20) * time.Second
+		upload += transferTime(int64(st.size))
 	}
 	ctx, cancel := context.WithTimeout(ctx, baseTimeout+upload)
 	defer cancel()
@@ -167,6 +167,9 @@ func (s *store) transact(ctx context.Context, steps []*step, limits map[string]i
 	}
 	return refusals, c.commit()
 }
+
+// transferTime is what a statement gets beyond baseTimeout for its bytes: a second for each MiB.
+func transferTime(bytes int64) time.Duration { return time.Duration(bytes>>20) * time.Second }
 
 func (c *change) commit() error {
 	if err := c.tx.Commit(); err != nil {
